@@ -7,9 +7,11 @@ import {
   AddPartitionsToTxn,
   AlterClientQuotas,
   AlterConfigs,
+  AlterJobs,
   AlterPartitionReassignments,
   AlterUserScramCredentials,
   type ApiSchema,
+  ClaimJobs,
   ConsumerGroupDescribe,
   ConsumerGroupHeartbeat,
   CreateAcls,
@@ -24,6 +26,7 @@ import {
   DescribeCluster,
   DescribeConfigs,
   DescribeGroups,
+  DescribeJobs,
   DescribeLogDirs,
   DescribeProducers,
   DescribeQuorum,
@@ -403,6 +406,15 @@ reads(DescribeSchedule, ({ request, response }) => {
   const operation = hasEntries ? 'read' : 'describe'
   return response.partitions.map(({ errorCode }) => ofTopic(operation, request.topic, errorCode))
 })
+
+// A refusal can be for a permission that the body needs, so only the others are evidence.
+for (const api of [AlterJobs, ClaimJobs, DescribeJobs]) {
+  reads(api, ({ request, response: { errorCode } }) =>
+    errorCode === topicRefused
+      ? []
+      : [ofTopic(api === ClaimJobs ? 'read' : 'describe', request.topic, errorCode)],
+  )
+}
 
 reads(DescribeTopicPartitions, ({ response }) =>
   response.topics.map(({ name, errorCode }) => ofTopic('describe', name ?? undefined, errorCode)),

@@ -78,6 +78,9 @@ const promised = [
   'DeleteShareGroupOffsets 0-0',
   'DescribeSchedule 0-0',
   'DescribeSharePartitions 0-0',
+  'AlterJobs 0-0',
+  'ClaimJobs 0-0',
+  'DescribeJobs 0-0',
 ]
 
 test('every API is advertised from the oldest to the newest version that clients need', () => {

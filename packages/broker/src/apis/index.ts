@@ -48,6 +48,7 @@ import { findCoordinator } from './find-coordinator.ts'
 import { heartbeat } from './heartbeat.ts'
 import { incrementalAlterConfigs } from './incremental-alter-configs.ts'
 import { initProducerId } from './init-producer-id.ts'
+import { alterJobs, claimJobs, describeJobs } from './jobs.ts'
 import { joinGroup } from './join-group.ts'
 import { leaveGroup } from './leave-group.ts'
 import { listConfigResources } from './list-config-resources.ts'
@@ -148,5 +149,8 @@ export const handlers: readonly Handler<BrokerServices>[] = [
   deleteShareGroupOffsets,
   describeSchedule,
   describeSharePartitions,
+  alterJobs,
+  claimJobs,
+  describeJobs,
   shareState,
 ]

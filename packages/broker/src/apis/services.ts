@@ -15,6 +15,7 @@ import type { TransactionCoordinator } from '../coordinator/transaction/transact
 import type { FetchSessionCache } from '../fetch/core/fetch-session-cache.ts'
 import type { ReplicationThrottle } from '../fetch/fetch-reader.ts'
 import type { ParkedFetches } from '../fetch/parked-fetches.ts'
+import type { JobStores } from '../jobs/job-stores.ts'
 import type { TopicsOnDemand } from '../metadata/topics-on-demand.ts'
 import type { BrokerReport } from '../metrics/report.ts'
 import type { ResponseMemory } from '../network/response-memory.ts'
@@ -50,6 +51,7 @@ export interface BrokerServices {
   readonly transactions: TransactionCoordinator
   readonly partitions: PartitionLookup
   readonly schedules: Pick<Schedules, 'replicaOf'>
+  readonly jobStores: Pick<JobStores, 'replicaOf' | 'trimCache'>
   /**
    * Resolves to true if this broker can confirm that the controller has not fenced it. After a
    * false result, a request handler must not tell a client that data does not exist. Another broker

@@ -64,7 +64,8 @@ export class Retention implements AsyncDisposable {
 /** Applies retention to one partition. Returns true if more records may be due for deletion. */
 function applyRetention(partition: Partition, wallMs: number): boolean {
   const { leader, log, config, lastStableOffset } = partition
-  if (leader === undefined || !config.isDeleted) return false
+  // A job store deletes its own log, which holds the state of its jobs.
+  if (leader === undefined || !config.isDeleted || config.isJobStore) return false
   const { logStartOffset, sizeBytes, openedMs } = log
   let seen = 0
   function* oldest(): Generator<BatchInfo> {
@@ -100,6 +101,7 @@ export function deleteRecords(partition: Partition, requested: number): Deletion
   if (leader === undefined) return { error: 'NOT_LEADER_OR_FOLLOWER' }
   // A compact-only topic guarantees that the last record of every key is kept.
   if (config.isCompacted && !config.isDeleted) return { error: 'POLICY_VIOLATION' }
+  if (config.isJobStore) return { error: 'POLICY_VIOLATION' }
   // A new leader's high watermark may lag behind (KIP-207), so any record before the start of its
   // leader epoch may already be committed.
   const maybeCommitted = Math.max(highWatermark, leader.leaderEpochStartOffset)

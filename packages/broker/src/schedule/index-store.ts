@@ -1,19 +1,36 @@
-// Stores delayed-job indexes on disk, one for each partition that holds delayed jobs. All indexes
-// on a broker share one LMDB environment, which exists only while there is an index.
+// Stores indexes that are derived from logs on disk, one for each partition. All indexes of one
+// kind on a broker share one LMDB environment, which exists only while there is an index.
 //
 // Each index is a table with a number, and every key in the table starts with that number. Table 0
 // is the catalog, which maps each table number to the id of a partition's log. An empty id means
-// that the table is being deleted. Every stored value ends with a checksum.
+// that the table is being deleted. Every stored value has a checksum.
 
 import { Buffer } from 'node:buffer'
 import { type Environment, type Put, type StorageEngine, StorageError } from '@klamm/base/env'
 import type { Changes, StoredTable } from './core/layered-table.ts'
 
-/**
- * The name of the LMDB environment (database file). When the stored format changes, use a new name
- * and delete the LMDB environments that have the earlier names.
- */
-const environmentName = 'schedule-1'
+export interface IndexFormat {
+  /**
+   * The name of the LMDB environment (database file). When the stored format changes, use a new
+   * name and delete the LMDB environments that have the earlier names.
+   */
+  readonly name: string
+  encode(key: string, value: string): Uint8Array
+  /** Undefined if the checksum is wrong. */
+  decode(key: string, stored: Uint8Array): string | undefined
+}
+
+/** For the indexes of schedule topics, whose values are short Latin-1 texts. */
+const scheduleFormat: IndexFormat = {
+  name: 'schedule-1',
+  encode: (key, value) => bytesOf(value + checksum(key, value)),
+  decode(key, stored) {
+    const text = textOf(stored)
+    const value = text.slice(0, -checksumLength)
+    return text.slice(-checksumLength) === checksum(key, value) ? value : undefined
+  },
+}
+
 /**
  * Reserve room for a few million delayed jobs from the start. When LMDB has to grow its memory map,
  * the old mapping is kept too, which inflates resident memory.
@@ -36,6 +53,7 @@ export interface IndexTable extends StoredTable {
 
 export class IndexStore implements AsyncDisposable {
   readonly #engine: StorageEngine
+  readonly #format: IndexFormat
   #environment: Environment | undefined
   #isLoaded = false
   /**
@@ -49,7 +67,8 @@ export class IndexStore implements AsyncDisposable {
   readonly #catalogChanges = new Map<string, string | null>()
   #lastNumber = 0
 
-  constructor(engine: StorageEngine) {
+  constructor(engine: StorageEngine, format: IndexFormat = scheduleFormat) {
+    this.#format = format
     this.#engine = engine
   }
 
@@ -69,13 +88,13 @@ export class IndexStore implements AsyncDisposable {
     return {
       logId,
       prefix,
-      get(key) {
+      get: key => {
         const value = readable()?.get(bytesOf(prefix + key))
-        return value && verified(prefix + key, value)
+        return value && this.#verified(prefix + key, value)
       },
       visit: (from, to, visit) =>
         visitRange(readable(), prefix + from, prefix + to, (key, value) =>
-          visit(key.slice(prefixLength), verified(key, value)),
+          visit(key.slice(prefixLength), this.#verified(key, value)),
         ),
     }
   }
@@ -115,7 +134,7 @@ export class IndexStore implements AsyncDisposable {
     const puts: Put[] = []
     for (const [{ logId, prefix }, changes] of changed) {
       if (this.#tables.get(logId) !== prefix) continue
-      for (const [key, value] of changes) puts.push(putOf(prefix + key, value))
+      for (const [key, value] of changes) puts.push(this.#putOf(prefix + key, value))
     }
     if (puts.length === 0 && this.#environment === undefined) {
       // The LMDB environment does not exist yet, so deleted indexes have nothing on disk to remove.
@@ -123,9 +142,10 @@ export class IndexStore implements AsyncDisposable {
       this.#deleted.clear()
       return
     }
-    this.#environment ??= this.#engine.open(environmentName, environmentOptions)
+    this.#environment ??= this.#engine.open(this.#format.name, environmentOptions)
     this.#removeSomeDeleted(puts)
-    for (const [prefix, logId] of this.#catalogChanges) puts.push(putOf(catalog + prefix, logId))
+    for (const [prefix, logId] of this.#catalogChanges)
+      puts.push(this.#putOf(catalog + prefix, logId))
     this.#catalogChanges.clear()
     await this.#environment.commit(puts)
   }
@@ -134,13 +154,24 @@ export class IndexStore implements AsyncDisposable {
     await this.#environment?.close()
   }
 
+  #putOf(key: string, value: string | null): Put {
+    return { key: bytesOf(key), value: value === null ? null : this.#format.encode(key, value) }
+  }
+
+  #verified(key: string, stored: Uint8Array): string {
+    const { name, decode } = this.#format
+    const value = decode(key, stored)
+    if (value !== undefined) return value
+    throw new StorageError('corrupt', `an entry in database ${name} has a wrong checksum`)
+  }
+
   #load(): void {
     if (this.#isLoaded) return
     this.#isLoaded = true
-    if (!this.#engine.list().includes(environmentName)) return
-    this.#environment = this.#engine.open(environmentName, environmentOptions)
+    if (!this.#engine.list().includes(this.#format.name)) return
+    this.#environment = this.#engine.open(this.#format.name, environmentOptions)
     visitRange(this.#environment, catalog, prefixOf(1), (key, value) => {
-      const [logId, prefix] = [verified(key, value), key.slice(prefixLength)]
+      const [logId, prefix] = [this.#verified(key, value), key.slice(prefixLength)]
       if (logId === '') this.#deleted.add(prefix)
       else this.#tables.set(logId, prefix)
       this.#lastNumber = numberOf(prefix)
@@ -161,7 +192,7 @@ export class IndexStore implements AsyncDisposable {
     const environment = this.#environment
     this.#environment = undefined
     await environment?.close()
-    await this.#engine.drop(environmentName)
+    await this.#engine.drop(this.#format.name)
     this.#isDiscarded = false
   }
 
@@ -169,7 +200,7 @@ export class IndexStore implements AsyncDisposable {
     const full = puts.length + maxRemovedKeys
     for (const prefix of this.#deleted) {
       const end = prefixOf(numberOf(prefix) + 1)
-      visitRange(this.#environment, prefix, end, key => puts.push(putOf(key, null)) < full)
+      visitRange(this.#environment, prefix, end, key => puts.push(this.#putOf(key, null)) < full)
       if (puts.length >= full) return
       this.#deleted.delete(prefix)
       this.#catalogChanges.set(prefix, null)
@@ -184,17 +215,6 @@ function visitRange(
   visit: (key: string, value: Uint8Array) => boolean,
 ): void {
   environment?.visit(bytesOf(from), bytesOf(to), (key, value) => visit(textOf(key), value))
-}
-
-function putOf(key: string, value: string | null): Put {
-  return { key: bytesOf(key), value: value === null ? null : bytesOf(value + checksum(key, value)) }
-}
-
-function verified(key: string, stored: Uint8Array): string {
-  const text = textOf(stored)
-  const value = text.slice(0, -checksumLength)
-  if (text.slice(-checksumLength) === checksum(key, value)) return value
-  throw new StorageError('corrupt', `an entry in database ${environmentName} has a wrong checksum`)
 }
 
 /**

@@ -10,17 +10,16 @@ import {
   type StorageEngine,
   StorageError,
   TaskScope,
-  type Timer,
 } from '@klamm/base/env'
 import type { BrokerLayers } from '../config/effective.ts'
 import type { MetadataChanges, MetadataImage } from '../metadata/index.ts'
 import type { MetadataPublisher } from '../metadata/publisher.ts'
 import type { ScheduleReport } from '../metrics/report.ts'
 import type { Partition } from '../partition/partition.ts'
-import { clockToleranceMs } from './core/cron-ticks.ts'
 import type { Changes } from './core/layered-table.ts'
 import { IndexMismatchError } from './core/schedule-index.ts'
 import type { MoveServices } from './due-jobs.ts'
+import { DueTimes } from './due-times.ts'
 import { IndexStore, type IndexTable } from './index-store.ts'
 import { LogIndexer } from './log-indexer.ts'
 import { recordsPerStep, ScheduleReplica } from './schedule-replica.ts'
@@ -48,8 +47,6 @@ const storeThresholdChanges = 7_000
  * The buffer can stay full after a write, because updates from uncommitted records must wait.
  */
 const storeRetryMs = 10
-/** The wall clock may jump, so it is checked this often (in ms) until the next job is due. */
-const wallCheckMs = 1_000
 const warningIntervalMs = 60_000
 
 export class Schedules implements MetadataPublisher, AsyncDisposable {
@@ -67,15 +64,8 @@ export class Schedules implements MetadataPublisher, AsyncDisposable {
   readonly #targets = new Map<string, Targets>()
   readonly #runnable = new Set<ScheduleReplica>()
   readonly #nextTurn: NextTurn
-  /**
-   * The wall time at which each replica's next delayed job is due. `#earliestMs` is a lower bound
-   * of these times.
-   */
-  readonly #dueMs = new Map<ScheduleReplica, number>()
-  #earliestMs = Number.POSITIVE_INFINITY
-  /** The latest wall time that was seen, for noticing that the clock has stepped back. */
-  #latestMs = 0
-  #timer: Timer | undefined
+  /** When each replica's next delayed job is due. */
+  readonly #dueTimes: DueTimes<ScheduleReplica>
   readonly #changeCount = { total: 0 }
   readonly #unstored = new Set<ScheduleReplica>()
   readonly #storeNow: Notifier
@@ -90,6 +80,7 @@ export class Schedules implements MetadataPublisher, AsyncDisposable {
     this.#store = new IndexStore(storage)
     this.#scope = new TaskScope((_task, error) => onFailure(error))
     this.#nextTurn = new NextTurn(clock, () => this.#run())
+    this.#dueTimes = new DueTimes(clock, replica => this.#wake(replica))
     this.#storeNow = new Notifier(clock)
   }
 
@@ -142,7 +133,7 @@ export class Schedules implements MetadataPublisher, AsyncDisposable {
    * start indexes those records again from the log.
    */
   async [Symbol.asyncDispose](): Promise<void> {
-    this.#timer?.cancel()
+    this.#dueTimes.stop()
     for (const replica of [...this.#replicas.values()]) this.#close(replica)
     await this.#scope[Symbol.asyncDispose]()
     await this.#store[Symbol.asyncDispose]()
@@ -168,7 +159,8 @@ export class Schedules implements MetadataPublisher, AsyncDisposable {
   #close(replica: ScheduleReplica): void {
     this.#replicas.delete(replica.partition.key)
     replica.partition.schedule = undefined
-    for (const each of [this.#runnable, this.#dueMs, this.#unstored]) each.delete(replica)
+    for (const each of [this.#runnable, this.#unstored]) each.delete(replica)
+    this.#dueTimes.set(replica, undefined)
     replica.close()
   }
 
@@ -198,7 +190,7 @@ export class Schedules implements MetadataPublisher, AsyncDisposable {
    */
   #run(): void {
     let work = 0
-    this.#latestMs = Math.max(this.#latestMs, this.#options.clock.wallMs())
+    this.#dueTimes.noteTime()
     for (const replica of [...this.#runnable]) {
       if (work >= recordsPerStep) break
       if (!this.#runnable.delete(replica)) continue
@@ -218,35 +210,7 @@ export class Schedules implements MetadataPublisher, AsyncDisposable {
   #afterStep(replica: ScheduleReplica, nextMs: number | undefined): void {
     if (replica.indexer.hasUnstoredChanges) this.#unstored.add(replica)
     this.#storeLater()
-    if (nextMs === undefined) this.#dueMs.delete(replica)
-    else this.#dueMs.set(replica, nextMs)
-    if (nextMs === undefined || nextMs >= this.#earliestMs) return
-    this.#earliestMs = nextMs
-    this.#setTimer()
-  }
-
-  #setTimer(): void {
-    const { clock } = this.#options
-    this.#timer?.cancel()
-    if (this.#earliestMs === Number.POSITIVE_INFINITY) return
-    const wallMs = clock.wallMs()
-    const hasSteppedBack = wallMs < this.#latestMs - clockToleranceMs
-    if (hasSteppedBack) for (const replica of this.#dueMs.keys()) this.#wake(replica)
-    this.#latestMs = hasSteppedBack ? wallMs : Math.max(this.#latestMs, wallMs)
-    const delayMs = Math.min(Math.ceil(this.#earliestMs - wallMs), wallCheckMs)
-    this.#timer = clock.setTimer(Math.max(delayMs, 0), () => {
-      if (clock.wallMs() >= this.#earliestMs || this.#dueMs.size === 0) this.#wakeDue()
-      this.#setTimer()
-    })
-  }
-
-  #wakeDue(): void {
-    const wallMs = this.#options.clock.wallMs()
-    this.#earliestMs = Number.POSITIVE_INFINITY
-    for (const [replica, dueMs] of this.#dueMs) {
-      if (dueMs > wallMs) this.#earliestMs = Math.min(this.#earliestMs, dueMs)
-      else this.#wake(replica)
-    }
+    this.#dueTimes.set(replica, nextMs)
   }
 
   #storeLater(): void {

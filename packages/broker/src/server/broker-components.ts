@@ -7,6 +7,7 @@ import type { BrokerServices } from '../apis/services.ts'
 import type { BrokerLayers } from '../config/effective.ts'
 import type { GroupService } from '../coordinator/group/group-service.ts'
 import type { ProducerIds } from '../coordinator/producer-ids.ts'
+import type { JobStores } from '../jobs/job-stores.ts'
 import type { MetadataChanges } from '../metadata/index.ts'
 import { AutopilotReadiness, brokerLayers } from '../metadata/index.ts'
 import type { BrokerReport } from '../metrics/report.ts'
@@ -42,6 +43,7 @@ import {
   leadershipListener,
   startHangingCheck,
 } from './wiring/coordinators.ts'
+import { createJobStores } from './wiring/job-stores.ts'
 import {
   brokerSender,
   createControllerChannel,
@@ -82,6 +84,7 @@ export class BrokerComponents implements AsyncDisposable {
   readonly partitions: PartitionManager
   readonly producerMemory: ProducerMemory
   readonly schedules: Schedules
+  readonly jobStores: JobStores
   readonly sharePartitions: SharePartitions
   readonly fetchSessions: BrokerServices['fetchSessions']
   readonly quorum: Quorum
@@ -118,24 +121,18 @@ export class BrokerComponents implements AsyncDisposable {
     const groupPublisher = createGroupPublisher(context, this.groups)
     this.uncleanElections = new UncleanElections(options.brokerId)
     const schedules = createSchedules(context, disk, producer, producerIds)
-    const onLeadership = leadershipListener([
-      this.groups.runtime,
-      transactions.runtime,
-      shareCoordinator.runtime,
-      schedules,
-    ])
-    this.partitions = all.use(
-      createPartitions(context, {
-        incarnationId,
-        stores,
-        disk,
-        replication,
-        onLeadership,
-        onReplica: schedules.onReplica,
-      }),
-    )
+    const jobStores = createJobStores(context, disk, producer, send)
+    const runtimes = [this.groups.runtime, transactions.runtime, shareCoordinator.runtime]
+    const onLeadership = leadershipListener([...runtimes, schedules, jobStores])
+    const onReplica: Schedules['onReplica'] = (partition, exists) => {
+      schedules.onReplica(partition, exists)
+      jobStores.onReplica(partition, exists)
+    }
+    const replicas = { incarnationId, stores, disk, replication, onLeadership, onReplica }
+    this.partitions = all.use(createPartitions(context, replicas))
     this.producerMemory = new ProducerMemory(this.partitions, broker.memory, env)
     this.schedules = all.use(schedules)
+    this.jobStores = all.use(jobStores)
     this.startGate = createStartGate(context)
     this.readiness = new AutopilotReadiness(options.brokerId, this.partitions)
     const publishers = [
@@ -143,6 +140,7 @@ export class BrokerComponents implements AsyncDisposable {
       this.partitions,
       forgottenBrokers([replication.fetchers, peers]),
       schedules,
+      jobStores,
       groupPublisher,
       shareCoordinator,
       { name: 'shares', publish: (each: MetadataChanges) => this.sharePartitions.publish(each) },
@@ -189,6 +187,7 @@ export class BrokerComponents implements AsyncDisposable {
       disk: () => this.diskReport(),
       fetchSessions: this.fetchSessions,
       groups: this.groups,
+      jobStores: this.jobStores,
       producerIds,
       recordWork: all.use(new RecordWork(env, recordWorker)),
       schedules: this.schedules,

@@ -106,7 +106,8 @@ export class SharePartition {
    * deleted from the log once the group has acknowledged or archived them.
    */
   get isQueue(): boolean {
-    return this.partition.config.queueGroup === this.group.id
+    const { queueGroup, isJobStore } = this.partition.config
+    return queueGroup === this.group.id && !isJobStore
   }
 
   /** Whether any member is waiting for records or holds acquired records. */

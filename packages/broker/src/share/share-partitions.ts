@@ -58,6 +58,7 @@ export class SharePartitions implements MetadataPublisher, AsyncDisposable {
     const { leader } = partition
     if (found !== undefined || leader === undefined) return found
     if (this.context.scope.signal.aborted) return undefined
+    if (partition.config.isJobStore && partition.config.queueGroup === groupId) return undefined
     let entry = this.#groups.get(groupId)
     const isNew = entry?.partitions.has(partition) !== true
     // The limit on replicas bounds the share partitions of queues, and an accepted job must run.

@@ -57,3 +57,21 @@ test('an internal topic cannot become a queue, whose records the leader would de
   const configs = [{ name: 'klamm.queue.group', value: 'g' }]
   expect(c.createTopic('__share_group_state', { configs }).message).toContain('internal topic')
 })
+
+test('a job store needs its feature level and a group, and stays a store', () => {
+  const store = { name: 'klamm.queue.store', value: 'true' }
+  const group = { name: 'klamm.queue.group', value: 'q' }
+  const old = new TestCluster()
+  old.commit(
+    old.controller.updateFeatures([{ name: 'klamm.version', level: 3, direction: 'up' }], false),
+  )
+  expect(old.createTopic('q', { configs: [store, group] }).message).toContain('at level 4')
+  const c = cluster(true)
+  const alter = (...configs: (typeof store)[]) =>
+    c.commit(c.controller.alterConfigs([{ type: 'topic', name: 'q', configs }], false))[0]?.message
+  c.heartbeat(1)
+  expect(c.createTopic('q', { configs: [store] }).message).toContain('needs klamm.queue.group')
+  expect(c.createTopic('q', { configs: [store, group] }).error).toBe('NONE')
+  expect(alter(group)).toContain('cannot be turned off')
+  expect(alter(store, group, { name: 'cleanup.policy', value: 'compact' })).toContain('compaction')
+})

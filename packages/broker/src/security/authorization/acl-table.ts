@@ -5,8 +5,10 @@ import {
   AddOffsetsToTxn,
   AddPartitionsToTxn,
   AlterConfigs,
+  AlterJobs,
   AlterShareGroupOffsets,
   type ApiName,
+  ClaimJobs,
   ConsumerGroupDescribe,
   ConsumerGroupHeartbeat,
   CreatePartitions,
@@ -17,6 +19,7 @@ import {
   DeleteTopics,
   DescribeConfigs,
   DescribeGroups,
+  DescribeJobs,
   DescribeProducers,
   DescribeSchedule,
   DescribeShareGroupOffsets,
@@ -27,6 +30,7 @@ import {
   Heartbeat,
   IncrementalAlterConfigs,
   InitProducerId,
+  type JobsRequest,
   JoinGroup,
   LeaveGroup,
   ListGroups,
@@ -53,6 +57,7 @@ import {
   either,
   group,
   producerId,
+  type RequiredAcl,
   requireAcl,
   subscription,
   topic,
@@ -65,6 +70,15 @@ import { filterCreated, filterGroups, filterOffsets } from './response-filters.t
 
 /** Open to all clients, even before authentication. */
 const unauthenticated: AccessRow = {}
+
+function queueTopic(operation: 'describe' | 'read'): RequiredAcl<JobsRequest> {
+  const { text, authorizationError } = topic(operation)
+  return {
+    text,
+    authorizationError: (item, context, request) =>
+      authorizationError(item.topic, context, request),
+  }
+}
 
 /** Inter-broker APIs, which clients cannot call regardless of their ACLs. */
 const brokers: AccessRow = { whole: cluster('clusterAction') }
@@ -298,6 +312,19 @@ export const accessTable = {
   DescribeSharePartitions: row(DescribeSharePartitions, {
     whole: group('describe'),
     additionalChecks: 'Describe Topic',
+  }),
+  AlterJobs: row(AlterJobs, {
+    whole: queueTopic('describe'),
+    additionalChecks: 'by [operation](job-store.md#permissions)',
+  }),
+  ClaimJobs: row(ClaimJobs, {
+    whole: queueTopic('read'),
+    isLongRunning: true,
+    additionalChecks: "Read Group, for the topic's `klamm.queue.group`",
+  }),
+  DescribeJobs: row(DescribeJobs, {
+    whole: queueTopic('describe'),
+    additionalChecks: 'by [query](job-store.md#permissions)',
   }),
   ShareState: brokers,
 } as const satisfies { readonly [N in ApiName]?: AccessRow }

@@ -110,6 +110,7 @@ interface DispatchDependencies {
     | 'disk'
     | 'fetchSessions'
     | 'groups'
+    | 'jobStores'
     | 'logOffsets'
     | 'producerIds'
     | 'recordWork'

@@ -1,0 +1,204 @@
+// AlterJobs (10002), ClaimJobs (10003) and DescribeJobs (10004), Klamm only: the requests to the
+// leader of a job store. Sent by the queue client, and AlterJobs also between brokers.
+
+import { Buffer } from 'node:buffer'
+import {
+  AlterJobs,
+  ClaimJobs,
+  DescribeJobs,
+  errorCodes,
+  type JobsRequest,
+  type JobsResponse,
+  KafkaError,
+} from '@klamm/protocol'
+import {
+  type AlterJobsBody,
+  type ClaimJobsBody,
+  type JobOperation,
+  type JobOutcome,
+  type JobQuery,
+  type JobRefusal,
+  jobLimits,
+} from '@klamm/protocol/jobs'
+import { isTrue } from '../config/topic-config.ts'
+import { alterJobs as alter } from '../jobs/core/operations.ts'
+import { answer, summaryOf } from '../jobs/core/queries.ts'
+import {
+  alterShape,
+  claimShape,
+  operationShape,
+  outcomeShape,
+  queryShape,
+} from '../jobs/core/requests.ts'
+import { refusalOf, type Shape } from '../jobs/core/shapes.ts'
+import type { Leading, StoreReplica } from '../jobs/store-replica.ts'
+import { handler, type RequestContext } from '../request/handler.ts'
+import { mayAddJobs, mayAlter, mayQuery, mayWork } from '../security/authorization/job-access.ts'
+import type { BrokerServices } from './services.ts'
+
+type Needs = Pick<BrokerServices, 'jobStores' | 'metadata' | 'partitions'>
+type Serve = (needs: Needs, context: RequestContext, request: JobsRequest) => Promise<unknown>
+
+const noBody = new Uint8Array(0)
+
+function refuse(_request: JobsRequest, errorCode: number): JobsResponse {
+  return { throttleTimeMs: 0, errorCode, errorMessage: null, body: noBody }
+}
+
+function handlerOf(serve: Serve) {
+  return async (needs: Needs, context: RequestContext, request: JobsRequest) => {
+    try {
+      const body = Buffer.from(JSON.stringify(await serve(needs, context, request)))
+      return { throttleTimeMs: 0, errorCode: errorCodes.NONE, errorMessage: null, body }
+    } catch (error) {
+      if (!(error instanceof KafkaError)) throw error
+      return { ...refuse(request, errorCodes[error.errorName]), errorMessage: error.message }
+    }
+  }
+}
+
+export const alterJobs = handler({
+  schema: AlterJobs,
+  versions: [0, 0],
+  refuse,
+  handle: handlerOf(async (needs, context, request) => {
+    const { access, listener } = context
+    const body = parse<AlterJobsBody>(request, alterShape, listener === 'peer')
+    const operations = body.operations.map(
+      each => refusalOf(operationShape, each, 'operation') ?? each,
+    )
+    const valid = operations.filter((each): each is JobOperation => !('refused' in each))
+    const group = groupOf(needs, request.topic)
+    if (access.isEnforced && !valid.every(each => mayAlter(access, request.topic, group, each))) {
+      throw denied(request)
+    }
+    for (const each of valid) {
+      if (each.op === 'flow') for (const node of each.nodes) checkTarget(needs, node)
+      if (each.op === 'deliver' && listener !== 'peer') throw denied(request)
+    }
+    const replica = replicaOf(needs, request)
+    const { leader } = readyIn(replica) ?? (await replica.whenLeading())
+    const adds = valid.some(({ op }) => op === 'add' || op === 'flow')
+    const error = leader.writeError(adds ? 'client' : 'coordinator')
+    if (error !== undefined) throw error
+    const { mark } = leader
+    const results = leader.change(store => alter(store, { ...body, operations }))
+    if (results === undefined)
+      throw new KafkaError('REQUEST_TIMED_OUT', 'the request was overtaken')
+    await leader.settled(mark)
+    return results
+  }),
+})
+
+export const claimJobs = handler({
+  schema: ClaimJobs,
+  versions: [0, 0],
+  refuse,
+  handle: handlerOf(async (needs, { access, signal }, request) => {
+    const checkAccess = (): void => {
+      if (!access.isEnforced || mayWork(access, request.topic, groupOf(needs, request.topic)))
+        return
+      const message = `not authorized to read the group of the queue ${request.topic}`
+      throw new KafkaError('GROUP_AUTHORIZATION_FAILED', message)
+    }
+    checkAccess()
+    const body = parse<ClaimJobsBody>(request, claimShape)
+    const refusalFor = (outcome: JobOutcome): JobRefusal | undefined => {
+      const invalid = refusalOf(outcomeShape, outcome, 'outcome')
+      if (invalid !== undefined || outcome.is !== 'suspended') return invalid
+      const wait = outcome.waits.find(w => w.kind === 'invoke' && !mayAddJobs(access, w.topic))
+      const message = `not authorized to add the job of step ${wait?.name} to its queue`
+      return wait && { refused: 'INVALID_REQUEST', message }
+    }
+    const outcomes = (body.outcomes ?? []).map(each => refusalFor(each) ?? each)
+    const replica = replicaOf(needs, request)
+    const { claims } = readyIn(replica) ?? (await replica.whenLeading())
+    const result = await claims.handle({ ...body, outcomes }, signal)
+    checkAccess()
+    return result
+  }),
+})
+
+export const describeJobs = handler({
+  schema: DescribeJobs,
+  versions: [0, 0],
+  refuse,
+  handle: handlerOf(async (needs, { access }, request) => {
+    const query = parse<JobQuery>(request, queryShape)
+    if (!mayQuery(access, request.topic, query)) throw denied(request)
+    const replica = replicaOf(needs, request)
+    const { leader, watches } = readyIn(replica) ?? (await replica.whenLeading())
+    const { mark } = leader
+    // Produced records and due jobs must be in the answer.
+    if (leader.writeError() === undefined) leader.change(() => undefined)
+    let result: unknown
+    if (query.op === 'watch') result = await watches.handle(query)
+    else {
+      const isBrief = !access.may('read', 'topic', request.topic) && query.op === 'summary'
+      result = leader.view(store =>
+        isBrief ? { ...summaryOf(store), lastError: undefined } : answer(store, query),
+      )
+      needs.jobStores.trimCache()
+      await leader.settled(mark)
+    }
+    if (!mayQuery(access, request.topic, query)) throw denied(request)
+    return result
+  }),
+})
+
+function parse<T>({ body }: JobsRequest, shape: Shape, isUnlimited = false): T {
+  const { requestLength } = jobLimits
+  const bytes = Buffer.from(body.buffer, body.byteOffset, body.length)
+  const text = isUnlimited || body.length <= 3 * requestLength ? bytes.toString() : undefined
+  if (text === undefined || (text.length > requestLength && !isUnlimited)) {
+    const message = `the request has ${body.length} bytes, but the limit is ${requestLength}`
+    throw new KafkaError('MESSAGE_TOO_LARGE', message)
+  }
+  let value: unknown
+  try {
+    value = JSON.parse(text)
+  } catch {
+    throw new KafkaError('INVALID_REQUEST', 'the body of the request must be JSON')
+  }
+  const refusal = refusalOf(shape, value, 'request')
+  if (refusal !== undefined) throw new KafkaError(refusal.refused, refusal.message)
+  return value as T
+}
+
+function replicaOf({ partitions, jobStores }: Needs, request: JobsRequest): StoreReplica {
+  const { topic, partitionIndex } = request
+  const { partition, error } = partitions.find(undefined, topic, partitionIndex)
+  if (partition === undefined) {
+    throw new KafkaError(error, `this broker has no replica of partition ${partitionIndex}`)
+  }
+  const replica = jobStores.replicaOf(partition)
+  if (replica === undefined) throw notAStore(topic)
+  return replica
+}
+
+function readyIn({ leading }: StoreReplica): Leading | undefined {
+  return leading?.leader.isReady === true ? leading : undefined
+}
+
+function groupOf({ metadata }: Needs, topic: string): string {
+  return metadata.image.configs.of('topic', topic).get('klamm.queue.group')?.trim() ?? topic
+}
+
+function checkTarget({ metadata }: Needs, target: { topic: string; partition: number }): void {
+  const { topics, configs } = metadata.image
+  const { topic, partition } = target
+  if (topics.byName(topic)?.partitions[partition] === undefined) {
+    const message = `partition ${partition} of the topic ${topic} does not exist`
+    throw new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', message)
+  }
+  if (!isTrue(configs.of('topic', topic).get('klamm.queue.store'))) throw notAStore(topic)
+}
+
+function notAStore(topic: string): KafkaError {
+  return new KafkaError('INVALID_TOPIC_EXCEPTION', `the topic ${topic} is not a job store`)
+}
+
+function denied({ topic }: JobsRequest): KafkaError {
+  const message = `not authorized for this operation on the queue ${topic}`
+  return new KafkaError('TOPIC_AUTHORIZATION_FAILED', message)
+}

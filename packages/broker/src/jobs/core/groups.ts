@@ -1,0 +1,86 @@
+// Groups (tenants, or the keys of an ordered queue), their limits, and the rotation in which those
+// that may start a job take turns. Jobs without a group form one that has no limits of its own.
+
+import type { DescribedGroup, JobRate } from '@klamm/protocol/jobs'
+import { digits, kinds, quoted } from './keys.ts'
+import { allowedStarts, nextFreeMs } from './rate-window.ts'
+import { clearTimer, type Group, type Store, setTimer } from './store.ts'
+
+/** Returns the group for a change, which `saveGroups` writes. */
+export function openGroup(store: Store, name: string): Group {
+  let group = store.groups.get(name)
+  if (group === undefined) {
+    group = store.rows.read<Group>(kinds.group + quoted(name)) ?? newGroup(name)
+    store.groups.set(name, group)
+  }
+  return group
+}
+
+export function newGroup(name: string): Group {
+  return { name, waiting: 0, active: 0, holding: 0, turn: 0, wakeAt: 0, starts: [] }
+}
+
+export function saveGroups({ groups, rows }: Store): void {
+  if (groups.size === 0) return
+  for (const group of groups.values()) {
+    const key = kinds.group + quoted(group.name)
+    const isUsed = group.waiting + group.active + group.holding + group.starts.length > 0
+    if (isUsed || group.rules !== undefined) rows.write(key, group)
+    else rows.delete(key)
+  }
+  groups.clear()
+}
+
+export function rateOf(store: Store, group: Group): JobRate | undefined {
+  const rate = group.rules?.rate ?? (group.name === '' ? undefined : store.rules.groups.rate)
+  return rate?.max === 0 ? undefined : rate
+}
+
+export function isOrderKey(store: Store, group: string): boolean {
+  return store.rules.isOrdered && group !== ''
+}
+
+/** Why the group may not start a job now. */
+export function groupHeldBy(store: Store, group: Group): DescribedGroup['heldBy'] {
+  const { name, rules, active } = group
+  const isOverRate = allowedStarts(group.starts, rateOf(store, group), store.nowMs) === 0
+  if (rules?.isPaused === true) return 'pause'
+  if (isOrderKey(store, name) && active + group.holding > 0) return 'order'
+  const limit = rules?.concurrency ?? (name === '' ? 0 : (store.rules.groups.concurrency ?? 0))
+  if (limit > 0 && active >= limit) return 'concurrency'
+  return isOverRate ? 'rate' : undefined
+}
+
+/** Updates the group's place in the rotation and its timer. Call it after each change. */
+export function settleGroup(store: Store, group: Group): void {
+  const heldBy = groupHeldBy(store, group)
+  const mayStart = group.waiting > 0 && heldBy === undefined
+  if (mayStart && group.turn === 0) joinRotation(store, group)
+  if (!mayStart && group.turn !== 0) leaveRotation(store, group)
+  // An idle group's timer deletes its row, once its starts have left the window.
+  const needsTimer = heldBy === 'rate' || group.waiting + group.active === 0
+  const wakeAt = needsTimer ? (nextFreeMs(group.starts, rateOf(store, group)) ?? 0) : 0
+  if (wakeAt === group.wakeAt) return
+  const key = kinds.group + quoted(group.name)
+  if (group.wakeAt !== 0) clearTimer(store, group.wakeAt, key)
+  if (wakeAt !== 0) setTimer(store, wakeAt, key)
+  group.wakeAt = wakeAt
+}
+
+/** Moves the group to the end of the rotation, if it is in it. */
+export function endTurn(store: Store, group: Group): void {
+  if (group.turn === 0) return
+  leaveRotation(store, group)
+  joinRotation(store, group)
+}
+
+function joinRotation({ meta, rows }: Store, group: Group): void {
+  meta.turn += 1
+  group.turn = meta.turn
+  rows.set(kinds.turn + digits(group.turn), quoted(group.name))
+}
+
+function leaveRotation({ rows }: Store, group: Group): void {
+  rows.delete(kinds.turn + digits(group.turn))
+  group.turn = 0
+}

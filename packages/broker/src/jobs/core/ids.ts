@@ -1,0 +1,64 @@
+// Finds jobs by id, and reserves the ids that users choose.
+
+import { isFinal, type Job, never, readJob } from './job.ts'
+import { kinds, quoted } from './keys.ts'
+import { type Store, setTimer } from './store.ts'
+
+/** The job number is 0 if only the reservation is left. */
+type IdRow = [job: number, window?: number | 'finished', sinceMs?: number]
+
+function keyOf(id: string): string {
+  return kinds.id + quoted(id)
+}
+
+/** The latest job with the id. */
+export function findJob({ rows }: Store, id: string): Job | undefined {
+  const row = rows.read<IdRow>(keyOf(id))
+  return row === undefined ? undefined : readJob(rows, row[0])
+}
+
+export function nameJob(store: Store, job: Job, window: number | 'finished' | undefined): void {
+  if (window) store.rows.write(keyOf(job.id), [job.number, window, store.nowMs])
+  else store.rows.set(keyOf(job.id), `[${job.number}]`)
+}
+
+/** With `corrects`, a window that a clock which was ahead has begun starts now. */
+export function isReserved({ rows, nowMs }: Store, id: string, corrects: boolean): boolean {
+  const [number = 0, window, sinceMs = 0] = rows.read<IdRow>(keyOf(id)) ?? []
+  if (window === undefined) return false
+  if (corrects && sinceMs > nowMs) rows.write(keyOf(id), [number, window, nowMs])
+  if (window !== 'finished' && nowMs < sinceMs + window) return true
+  const job = readJob(rows, number)
+  if (job === undefined || isFinal(job.state)) return false
+  return window === 'finished' || !job.isAnnounced
+}
+
+export function endReservation({ rows }: Store, id: string): void {
+  const row = rows.read<IdRow>(keyOf(id))
+  if (row?.[1] === undefined) return
+  if (row[0] === 0) rows.delete(keyOf(id))
+  else rows.write(keyOf(id), [row[0]])
+}
+
+/** Call when a job is deleted. A reservation outlasts the job. */
+export function forgetName(store: Store, job: Job): void {
+  const key = keyOf(job.id)
+  const row = store.rows.read<IdRow>(key)
+  if (row?.[0] === job.number) keepIfReserved(store, key, row)
+}
+
+/** Handles the timer of an id row. */
+export function expireReservation(store: Store, key: string): void {
+  const row = store.rows.read<IdRow>(key)
+  if (row?.[0] === 0) keepIfReserved(store, key, row)
+}
+
+function keepIfReserved(store: Store, key: string, [, window, sinceMs = 0]: IdRow): void {
+  const endMs = typeof window === 'number' ? Math.min(sinceMs + window, never) : 0
+  if (endMs <= store.nowMs) {
+    store.rows.delete(key)
+    return
+  }
+  store.rows.write(key, [0, window, sinceMs])
+  setTimer(store, endMs, key)
+}

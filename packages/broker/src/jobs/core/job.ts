@@ -1,0 +1,160 @@
+// A job's main row. Its payload, result and details have rows of their own, so this one is small.
+
+import { type JobAddress, type JobRules, type JobState, jobStates } from '@klamm/protocol/jobs'
+import { digits, kinds } from './keys.ts'
+import type { Rows } from './rows.ts'
+
+/** The job that invoked another one, and the step that waits for it. */
+export interface Parent extends JobAddress {
+  readonly number: number
+  readonly step: string
+}
+
+/** What few jobs have. A job without it has no detail rows. */
+export interface Extras {
+  flow?: { readonly id: string; readonly ref: string } | undefined
+  parent?: Parent | undefined
+  /** The dependencies that the job still waits for; undefined if it has none. */
+  pending?: number | undefined
+  runsAfterFailure?: boolean | undefined
+  /** The count and the length of its steps and signals. */
+  steps?: number | undefined
+  stepsLength?: number | undefined
+  logLines?: number | undefined
+  /** Set while the job is delayed for a retry. */
+  backoffMs?: number | undefined
+  /** Set while a delayed or suspended job of an ordered queue holds up its key. */
+  holdsKey?: boolean | undefined
+}
+
+export interface Job {
+  readonly number: number
+  readonly id: string
+  readonly name: string
+  state: JobState
+  readonly addedAt: number
+  /** When the job was first due. */
+  timestamp: number
+  /**
+   * When it entered its state. For a delayed job, when it is due; for a suspended one, its next
+   * deadline, or `never`.
+   */
+  at: number
+  /** Its place in the order of arrival. 0 puts it last when it next becomes waiting. */
+  sequence: number
+  /** The priority under which it waits. */
+  priority: number
+  /** Whether the topic has had an ordinary record for it. */
+  isAnnounced: boolean
+  attemptsMade: number
+  /** How often it has been claimed. */
+  start: number
+  startedAt: number
+  /** The last start that its worker has reported an outcome for. */
+  settled: number
+  suspicion: number
+  /** The length of its payload, result and details. */
+  length: number
+  rules: JobRules | undefined
+  extras: Extras | undefined
+}
+
+/** Later than any due time. */
+export const never = 2 ** 48 - 1
+
+type Stored = [
+  id: string,
+  name: string,
+  state: number,
+  addedAt: number,
+  timestamp: number,
+  at: number,
+  sequence: number,
+  priority: number,
+  isAnnounced: number,
+  attemptsMade: number,
+  start: number,
+  startedAt: number,
+  settled: number,
+  suspicion: number,
+  length: number,
+  rules: JobRules | 0,
+  extras: Extras | 0,
+]
+
+export function readJob(rows: Rows, number: number): Job | undefined {
+  const row = rows.read<Stored>(kinds.job + digits(number))
+  if (row === undefined) return undefined
+  const addedAt = row[3]
+  return {
+    number,
+    id: row[0],
+    name: row[1],
+    state: jobStates[row[2]] as JobState,
+    addedAt,
+    timestamp: addedAt + row[4],
+    at: addedAt + row[5],
+    sequence: row[6],
+    priority: row[7],
+    isAnnounced: row[8] === 1,
+    attemptsMade: row[9],
+    start: row[10],
+    startedAt: addedAt + row[11],
+    settled: row[12],
+    suspicion: row[13],
+    length: row[14],
+    rules: row[15] || undefined,
+    extras: row[16] || undefined,
+  }
+}
+
+export function saveJob(rows: Rows, job: Job): void {
+  const { addedAt } = job
+  const row: Stored = [
+    job.id,
+    job.name,
+    jobStates.indexOf(job.state),
+    addedAt,
+    job.timestamp - addedAt,
+    job.at - addedAt,
+    job.sequence,
+    job.priority,
+    job.isAnnounced ? 1 : 0,
+    job.attemptsMade,
+    job.start,
+    job.startedAt - addedAt,
+    job.settled,
+    job.suspicion,
+    job.length,
+    job.rules ?? 0,
+    job.extras ?? 0,
+  ]
+  rows.set(kinds.job + digits(job.number), JSON.stringify(row))
+}
+
+export function extrasOf(job: Job): Extras {
+  job.extras ??= {}
+  return job.extras
+}
+
+/** The empty string for a job without a group. */
+export function groupOf(job: Job): string {
+  return job.rules?.group ?? ''
+}
+
+export function isFinal(state: JobState): state is 'completed' | 'dead' | 'cancelled' {
+  return state === 'completed' || state === 'dead' || state === 'cancelled'
+}
+
+/** Writes a row that belongs to the job, and charges the job for it. The job must be saved. */
+export function writeOwned(rows: Rows, job: Job, key: string, value: unknown): void {
+  job.length -= rows.get(key)?.length ?? 0
+  job.length += rows.write(key, value)
+}
+
+export function deleteOwned(rows: Rows, job: Job, key: string): void {
+  const length = rows.get(key)?.length
+  if (length === undefined) return
+  job.length -= length
+  rows.delete(key)
+}

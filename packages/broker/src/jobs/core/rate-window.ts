@@ -1,0 +1,41 @@
+// A rate limit over a sliding window, small enough to be stored with every commit. Starts that are
+// close together share a bucket, which has the time of its last one. So the limit is never
+// exceeded, and a start is late by at most a 32nd of the window.
+
+import type { JobRate } from '@klamm/protocol/jobs'
+
+/** Oldest first. */
+export type Starts = [lastMs: number, count: number][]
+
+const maxBuckets = 32
+
+/** How many more starts the window allows now. Forgets the starts that have left it. */
+export function allowedStarts(starts: Starts, rate: JobRate | undefined, nowMs: number): number {
+  if (rate === undefined) {
+    starts.length = 0
+    return Number.POSITIVE_INFINITY
+  }
+  while (starts[0] !== undefined && starts[0][0] + rate.windowMs <= nowMs) starts.shift()
+  let count = 0
+  for (const bucket of starts) {
+    // A clock that was ahead delays nothing by more than one window.
+    bucket[0] = Math.min(bucket[0], nowMs)
+    count += bucket[1]
+  }
+  return Math.max(0, rate.max - count)
+}
+
+export function countStart(starts: Starts, rate: JobRate | undefined, nowMs: number): void {
+  if (rate === undefined) return
+  const widthMs = rate.windowMs / maxBuckets
+  const last = starts.at(-1)
+  if (last !== undefined && Math.floor(last[0] / widthMs) === Math.floor(nowMs / widthMs)) {
+    last[0] = nowMs
+    last[1] += 1
+  } else starts.push([nowMs, 1])
+}
+
+/** When the oldest bucket leaves the window. */
+export function nextFreeMs(starts: Starts, rate: JobRate | undefined): number | undefined {
+  return starts[0] === undefined || rate === undefined ? undefined : starts[0][0] + rate.windowMs
+}

@@ -1,0 +1,85 @@
+// The workers that a leader knows, with their claims. One lease covers all claims of a worker. It
+// is not stored: a new leader starts a full one.
+
+import type { Claim, ClaimJobsResult } from '@klamm/protocol/jobs'
+import { suspicions } from '@klamm/protocol/suspicion'
+
+export interface Worker {
+  readonly id: string
+  readonly label: string
+  /** The value of the rows that list its jobs as active. */
+  readonly row: string
+  sequence: number
+  capacity: number
+  maxSuspicion: number
+  /** On the monotonic clock. */
+  expiresMs: number
+  /** Why the lease is about to end, if the connection has closed. */
+  isDisconnected: boolean
+  /** False for the worker of an earlier leader, until its first request. */
+  hasCalled: boolean
+  /** The start of each claim, by job number. */
+  readonly claims: Map<number, number>
+  suspects: number
+  hasAlone: boolean
+  /** Lost claims that it has not been told of. */
+  revoked: ClaimJobsResult['revoked'][number][]
+}
+
+export class Workers {
+  readonly byId = new Map<string, Worker>()
+  /** The workers whose `revoked` has grown. The driver clears it. */
+  readonly notified = new Set<Worker>()
+  readonly #byJob = new Map<number, Worker>()
+
+  open(id: string, label: string, expiresMs: number): Worker {
+    let worker = this.byId.get(id)
+    if (worker === undefined) {
+      worker = {
+        id,
+        label,
+        row: JSON.stringify([id, label]),
+        sequence: -1,
+        capacity: 0,
+        maxSuspicion: suspicions.alone,
+        expiresMs,
+        isDisconnected: false,
+        hasCalled: false,
+        claims: new Map(),
+        suspects: 0,
+        hasAlone: false,
+        revoked: [],
+      }
+      this.byId.set(id, worker)
+    }
+    return worker
+  }
+
+  of(job: number): Worker | undefined {
+    return this.#byJob.get(job)
+  }
+
+  claimed(worker: Worker, [job, start]: Claim, suspicion: number): void {
+    this.#byJob.set(job, worker)
+    worker.claims.set(job, start)
+    if (suspicion !== suspicions.none) worker.suspects += 1
+    if (suspicion === suspicions.alone) worker.hasAlone = true
+  }
+
+  ended(job: number, suspicion: number): void {
+    const worker = this.#byJob.get(job)
+    if (worker === undefined) return
+    this.#byJob.delete(job)
+    worker.claims.delete(job)
+    if (suspicion !== suspicions.none) worker.suspects -= 1
+    if (suspicion === suspicions.alone) worker.hasAlone = false
+  }
+
+  /** Tells the job's worker that it has lost the job. Call it before the claim ends. */
+  revoke([job, start]: Claim, reason: 'cancelled' | 'lost'): void {
+    const worker = this.#byJob.get(job)
+    if (worker === undefined) return
+    worker.revoked.push([job, start, reason])
+    this.notified.add(worker)
+  }
+}

@@ -1,0 +1,42 @@
+// Builds the copy of a dead job for the dead letter topic, in the form of a share group's.
+
+import { jobHeaders, type NewRecord, textHeader } from '@klamm/protocol'
+import type { Partition } from '../partition/partition.ts'
+import { recordRange } from '../share/core/record-ranges.ts'
+import { type DeadLetterContent, deadLetter } from '../share/record-copies.ts'
+import { readJob } from './core/job.ts'
+import type { DeadLetter } from './core/outbox.ts'
+import { payloadOf } from './core/states.ts'
+import type { Store } from './core/store.ts'
+import { recordOf } from './state-batches.ts'
+
+/** The offset in the copy's headers is the job's number. */
+export function deadLetterCopy(
+  store: Store,
+  partition: Partition,
+  message: string,
+  form: DeadLetterContent,
+): NewRecord {
+  const { number, id, name, attemptsMade, failure, error, stack } = JSON.parse(
+    message,
+  ) as DeadLetter
+  const job = readJob(store.rows, number)
+  const payload = job === undefined ? { data: null } : payloadOf(store, job)
+  const content = recordOf({ id, name, payload }, store.nowMs)
+  const priority = job?.rules?.priority ?? 0
+  if (store.rules.preventsStarvation && priority !== 0) {
+    content.headers.push(textHeader(jobHeaders.priority, priority < 0 ? 'high' : 'low'))
+  }
+  if (job === undefined) content.headers.push(textHeader(jobHeaders.omitted, 'the job was removed'))
+  const details = { deliveryCount: attemptsMade, failure, error, stack }
+  const failed = {
+    groupId: partition.config.queueGroup ?? '',
+    topic: partition.topicName,
+    topicId: partition.topicId,
+    partition: partition.partitionIndex,
+    offset: number,
+    range: recordRange({ first: number, end: number + 1 }, 'deadLettering', details),
+    content,
+  }
+  return deadLetter(failed, form, store.nowMs)
+}

@@ -1,0 +1,124 @@
+// One replica of a job store. It follows the log, and runs the store while it is the leader.
+
+import { Notifier } from '@klamm/base/env'
+import { KafkaError } from '@klamm/protocol'
+import type { Partition } from '../partition/partition.ts'
+import { ClaimRequests } from './claim-requests.ts'
+import { kinds } from './core/keys.ts'
+import { Rows } from './core/rows.ts'
+import type { Meta, StoreRules } from './core/store.ts'
+import { OutboxSender, type SenderServices } from './outbox-sender.ts'
+import { type LeaderOptions, notLeading, StoreLeader } from './store-leader.ts'
+import type { TableReplica } from './table-replica.ts'
+import { WatchRequests } from './watch-requests.ts'
+
+export interface ReplicaOptions extends Omit<LeaderOptions, 'rules'>, SenderServices {
+  readonly rules: () => StoreRules
+}
+
+export interface Leading {
+  readonly leader: StoreLeader
+  readonly claims: ClaimRequests
+  readonly watches: WatchRequests
+}
+
+/** The part of the log that one step applies. */
+export const bytesPerStep = 512 * 1024
+const maxWaitMs = 10_000
+
+export class StoreReplica {
+  readonly partition: Partition
+  readonly table: TableReplica
+  readonly #options: ReplicaOptions
+  readonly #progress: Notifier
+  readonly #unsubscribe: readonly (() => void)[]
+  #leading: Leading | undefined
+  #isClosed = false
+
+  constructor(options: ReplicaOptions) {
+    const { partition, table, clock, wake } = options
+    this.partition = partition
+    this.table = table
+    this.#options = options
+    this.#progress = new Notifier(clock)
+    const onEvent = (): void => {
+      const leader = this.#leading?.leader
+      if (leader === undefined || !leader.isLeading || leader.hasNews) wake()
+    }
+    this.#unsubscribe = [
+      partition.subscribe('follower', onEvent),
+      partition.subscribe('consumer', onEvent),
+    ]
+  }
+
+  /** Undefined unless this broker leads the store and has loaded it. */
+  get leading(): Leading | undefined {
+    return this.#leading?.leader.isLeading === true ? this.#leading : undefined
+  }
+
+  /** Waits until the store can serve a request. Rejects with a retriable KafkaError. */
+  async whenLeading(): Promise<Leading> {
+    const { clock, wake } = this.#options
+    const endMs = clock.monotonicMs() + maxWaitMs
+    for (;;) {
+      if (this.#isClosed || this.partition.leader === undefined) throw notLeading()
+      if (this.leading?.leader.isReady === true) return this.leading
+      const leftMs = Math.ceil(endMs - clock.monotonicMs())
+      if (leftMs <= 0) {
+        const message = 'the job store is still reading its log, or waits for the disk; retry'
+        throw new KafkaError('REQUEST_TIMED_OUT', message)
+      }
+      if (this.leading === undefined) wake()
+      await this.#progress.wait(leftMs)
+    }
+  }
+
+  /** Does a bounded amount of work, and returns it as a number of bytes. */
+  step(): number {
+    const { table, partition } = this
+    if (this.leading === undefined) this.#stopLeading()
+    const bytes = this.#leading === undefined ? table.advance(bytesPerStep) : 0
+    if (this.#leading === undefined && table.isCurrent) this.#startLeading()
+    const leader = this.#leading?.leader
+    const mark = leader?.mark
+    leader?.step()
+    if (leader === undefined && !table.isCurrent && !table.isFull) this.#options.wake()
+    if (leader?.isReady === true || partition.leader === undefined) this.#progress.notify()
+    return bytes + (leader?.mark === mark ? 0 : bytesPerStep / 4)
+  }
+
+  rulesChanged(): void {
+    this.leading?.leader.setRules(this.#options.rules())
+  }
+
+  close(): void {
+    this.#isClosed = true
+    for (const unsubscribe of this.#unsubscribe) unsubscribe()
+    this.#stopLeading()
+    this.table.close()
+    this.#progress.notify()
+  }
+
+  #startLeading(): void {
+    const { table, partition } = this
+    if (partition.leader === undefined) return
+    // This table may have rows that the replica which repaired the store never had.
+    const repairedFrom = new Rows(table.tree).read<Meta>(kinds.meta)?.repairedFrom ?? 0
+    if (repairedFrom > table.builtFrom) {
+      table.rebuild(repairedFrom)
+      return
+    }
+    const options = { ...this.#options, rules: this.#options.rules() }
+    const leader = new StoreLeader(options, partition.leader)
+    const [claims, watches] = [new ClaimRequests(leader), new WatchRequests(leader)]
+    leader.parts.push(claims, watches, new OutboxSender(leader, this.#options))
+    this.#leading = { leader, claims, watches }
+  }
+
+  #stopLeading(): void {
+    if (this.#leading === undefined) return
+    this.#leading.leader.close()
+    this.#leading = undefined
+    this.#options.onChanged(undefined)
+  }
+}

@@ -1,0 +1,229 @@
+// One replica's table of job rows, which it derives from the log (invariant JOB-1). Changed pages
+// are written to disk as a checkpoint once the log up to there is committed. So after a truncation
+// the replica only drops what is in memory, and reads the log again from the checkpoint.
+
+import { Buffer } from 'node:buffer'
+import { StorageError } from '@klamm/base/env'
+import { crc32c, readBatchHeader } from '@klamm/protocol'
+import type { Partition } from '../partition/partition.ts'
+import type { Changes } from '../schedule/core/layered-table.ts'
+import type { IndexFormat, IndexStore, IndexTable } from '../schedule/index-store.ts'
+import { batchesFrom } from '../schedule/log-reads.ts'
+import type { PageCache } from './core/page-cache.ts'
+import { PageTree, type TreeRoot } from './core/page-tree.ts'
+import { applyChanges } from './core/rows.ts'
+import { changesIn, isStateBatch } from './state-batches.ts'
+
+/** Pages as UTF-8, after a checksum of their key and text. */
+export const tableFormat: IndexFormat = {
+  name: 'jobs-1',
+  encode(key, text) {
+    const bytes = Buffer.allocUnsafeSlow(4 + Buffer.byteLength(text))
+    bytes.write(text, 4)
+    bytes.writeUInt32BE(checksumOf(key, bytes))
+    return new Uint8Array(bytes.buffer, 0, bytes.length)
+  },
+  decode(key, { buffer, byteOffset, length }) {
+    const bytes = Buffer.from(buffer, byteOffset, length)
+    const isIntact = length >= 4 && bytes.readUInt32BE() === checksumOf(key, bytes)
+    return isIntact ? bytes.toString('utf8', 4) : undefined
+  },
+}
+
+function checksumOf(key: string, bytes: Uint8Array): number {
+  return (crc32c(Buffer.from(key, 'latin1')) ^ crc32c(bytes.subarray(4))) >>> 0
+}
+
+const checkpointKey = 'checkpoint'
+/** However full the broker's cache is, a table may change this much, so that none starves. */
+const reservedBytes = 256 * 1024
+
+interface Checkpoint {
+  /** The table reflects the log in [builtFrom, nextOffset). */
+  readonly builtFrom: number
+  readonly nextOffset: number
+  /** The leader epoch of the last batch in that range. */
+  readonly epoch: number
+  readonly root: TreeRoot
+  /** The greatest length that the table has had. */
+  readonly peakLength: number
+}
+
+interface Sealed {
+  readonly pages: Map<string, string | null>
+  readonly checkpoint: Checkpoint
+  readonly bytes: number
+  isBeingStored: boolean
+}
+
+/** Methods throw StorageError if the stored table is corrupt. */
+export class TableReplica {
+  readonly #partition: Partition
+  readonly #store: IndexStore
+  readonly #cache: PageCache
+  #stored!: IndexTable
+  #tree!: PageTree
+  #builtFrom = 0
+  #nextOffset = 0
+  #peakLength = 0
+  #sealed: Sealed | undefined
+  #sealedOffset = 0
+  #storedOffset = 0
+  #truncationCount = 0
+
+  constructor(partition: Partition, store: IndexStore, cache: PageCache) {
+    this.#partition = partition
+    this.#store = store
+    this.#cache = cache
+    this.#stored = store.table(partition.key)
+    if (!this.#resume()) this.rebuild()
+  }
+
+  /** `advance` and `rebuild` may replace it. */
+  get tree(): PageTree {
+    return this.#tree
+  }
+
+  get builtFrom(): number {
+    return this.#builtFrom
+  }
+
+  get storedOffset(): number {
+    return this.#storedOffset
+  }
+
+  get peakLength(): number {
+    return this.#peakLength
+  }
+
+  get isCurrent(): boolean {
+    const { logEndOffset, truncationCount } = this.#partition.log
+    return this.#nextOffset === logEndOffset && this.#truncationCount === truncationCount
+  }
+
+  get hasUnstoredChanges(): boolean {
+    return this.#sealed !== undefined || this.#nextOffset > this.#sealedOffset
+  }
+
+  /** Whether the table must not change until a checkpoint is written. */
+  get isFull(): boolean {
+    const { unstoredBytes, maxBytes } = this.#cache
+    const ownBytes = this.#tree.changedBytes + (this.#sealed?.bytes ?? 0)
+    return unstoredBytes >= maxBytes && ownBytes >= reservedBytes && this.hasUnstoredChanges
+  }
+
+  /** Applies about `maxBytes` more of the log. Returns how many bytes that were. */
+  advance(maxBytes: number): number {
+    this.#handleTruncation()
+    if (this.isCurrent || this.isFull) return 0
+    const batches = batchesFrom(this.#partition, this.#nextOffset, maxBytes)
+    if (batches.length === 0) this.#nextOffset = this.#partition.log.logEndOffset
+    let bytes = 1
+    for (const batch of batches) {
+      const header = readBatchHeader(batch)
+      if (isStateBatch(header)) applyChanges(this.#tree, changesIn(batch, header))
+      this.#nextOffset = header.baseOffset + header.lastOffsetDelta + 1
+      bytes += batch.length
+    }
+    return bytes
+  }
+
+  /** On the leader, which changes the tree itself: all changes have been appended. */
+  logged(): void {
+    this.#nextOffset = this.#partition.log.logEndOffset
+  }
+
+  /** The pages of a checkpoint that is ready for the disk. Call `stored` after the write. */
+  takeChanges(): readonly [IndexTable, Changes] | undefined {
+    const { highWatermark, log, leader } = this.#partition
+    if (leader === undefined) this.#handleTruncation()
+    if (!this.hasUnstoredChanges || this.#truncationCount !== log.truncationCount) return undefined
+    this.#sealed ??= this.#seal()
+    const committedOffset = Math.min(highWatermark, log.durableEndOffset)
+    if (this.#sealed.checkpoint.nextOffset > committedOffset) return undefined
+    this.#sealed.isBeingStored = true
+    return [this.#stored, this.#sealed.pages]
+  }
+
+  stored(): void {
+    if (this.#sealed?.isBeingStored !== true) return
+    this.#storedOffset = this.#sealed.checkpoint.nextOffset
+    this.#unseal()
+  }
+
+  /** Starts again with an empty table, at the log start or at `fromOffset` if that is later. */
+  rebuild(fromOffset = 0): void {
+    this.close()
+    this.#store.delete(this.#partition.key)
+    this.#stored = this.#store.table(this.#partition.key)
+    this.#resume(fromOffset)
+  }
+
+  /** Frees the memory. The stored table is kept. */
+  close(): void {
+    this.#unseal()
+    this.#tree.close()
+  }
+
+  #seal(): Sealed {
+    const { root } = this.#tree
+    const [builtFrom, nextOffset] = [this.#builtFrom, this.#nextOffset]
+    this.#peakLength = Math.max(this.#peakLength, root.length)
+    const epoch = this.#epochBefore(nextOffset)
+    const checkpoint = { builtFrom, nextOffset, epoch, root, peakLength: this.#peakLength }
+    const pages = this.#tree.seal().set(checkpointKey, JSON.stringify(checkpoint))
+    let bytes = 0
+    for (const text of pages.values()) bytes += text?.length ?? 0
+    this.#cache.unstoredBytes += bytes
+    this.#sealedOffset = nextOffset
+    return { pages, checkpoint, bytes, isBeingStored: false }
+  }
+
+  #unseal(): void {
+    this.#cache.unstoredBytes -= this.#sealed?.bytes ?? 0
+    this.#sealed = undefined
+  }
+
+  #handleTruncation(): void {
+    const { truncationCount, logStartOffset } = this.#partition.log
+    if (this.#truncationCount === truncationCount && this.#nextOffset >= logStartOffset) return
+    if (this.#sealed?.isBeingStored !== true) this.#unseal()
+    this.#tree.close()
+    if (!this.#resume()) this.rebuild()
+  }
+
+  /** Continues from the last checkpoint. Returns false if that does not match the log. */
+  #resume(fromOffset = 0): boolean {
+    const { logStartOffset, logEndOffset, truncationCount } = this.#partition.log
+    const text = this.#read(checkpointKey)
+    const checkpoint = text === undefined ? undefined : (JSON.parse(text) as Checkpoint)
+    this.#truncationCount = truncationCount
+    this.#tree = new PageTree(name => this.#page(name), this.#cache, checkpoint?.root)
+    this.#builtFrom = checkpoint?.builtFrom ?? Math.max(logStartOffset, fromOffset)
+    this.#nextOffset = checkpoint?.nextOffset ?? this.#builtFrom
+    this.#peakLength = checkpoint?.peakLength ?? 0
+    this.#sealedOffset = this.#nextOffset
+    if (this.#sealed === undefined) this.#storedOffset = this.#nextOffset
+    if (checkpoint === undefined) return true
+    const { nextOffset, epoch } = checkpoint
+    const isInLog = nextOffset >= logStartOffset && nextOffset <= logEndOffset
+    return isInLog && this.#epochBefore(nextOffset) === epoch
+  }
+
+  #read(key: string): string | undefined {
+    return this.#sealed?.pages.get(key) ?? this.#stored.get(key)
+  }
+
+  #page(name: string): string {
+    const text = this.#read(name)
+    if (text !== undefined) return text
+    throw new StorageError(
+      'corrupt',
+      `a page of the job table of ${this.#partition.key} is missing`,
+    )
+  }
+
+  #epochBefore(offset: number): number {
+    return this.#partition.log.epochs.epochAt(offset - 1) ?? -1
+  }
+}

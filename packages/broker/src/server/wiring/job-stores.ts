@@ -1,0 +1,33 @@
+// Constructs the component that manages job stores.
+
+import { JobStores } from '../../jobs/job-stores.ts'
+import type { SendToBroker } from '../../network/peer-channels.ts'
+import type { InternalProducer } from '../../produce/internal-producer.ts'
+import type { DiskMonitor } from '../../storage/disk/disk-monitor.ts'
+import type { WiringContext } from './context.ts'
+
+/** A smaller cache would write a checkpoint for nearly every large request. */
+const minCacheBytes = 4 * 1024 * 1024
+
+export function createJobStores(
+  { env, image, layers, memory, later, onFailure, confirmNotFenced }: WiringContext,
+  disk: DiskMonitor,
+  producer: InternalProducer,
+  send: SendToBroker,
+): JobStores {
+  return new JobStores({
+    clock: env.clock,
+    random: env.random.fork('job stores'),
+    log: env.log,
+    storage: env.storage,
+    image,
+    layers,
+    producer,
+    send,
+    cacheBytes: Math.max(minCacheBytes, memory.limits.dueJobs),
+    hasReplicas: () => later.partitions.brokerEpoch >= 0,
+    hasDiskSpace: () => disk.rejection('coordinator') === undefined,
+    confirmNotFenced,
+    onFailure,
+  })
+}
