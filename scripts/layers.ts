@@ -54,6 +54,7 @@ const pureModules = [
   '@klamm/protocol/errors',
   '@klamm/protocol/autopilot-status',
   '@klamm/protocol/batch-header',
+  '@klamm/protocol/jobs',
   '@klamm/protocol/suspicion',
   '@klamm/protocol/replica-health',
 ]

@@ -210,6 +210,15 @@ export type {
   QueueSummary,
   StepInfo,
 } from './queue/lookup-types.ts'
+export type { Outbox } from './queue/outbox/outbox.ts'
+export { outboxTableSql } from './queue/outbox/table.ts'
+export type {
+  OutboxCounts,
+  OutboxEvents,
+  OutboxOptions,
+  Queryable,
+  RejectedJob,
+} from './queue/outbox/types.ts'
 export type { Queue } from './queue/queue.ts'
 export type {
   AddedJob,

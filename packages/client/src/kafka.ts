@@ -14,6 +14,8 @@ import type { RawData } from './producer/messages.ts'
 import { Producer } from './producer/producer.ts'
 import type { ProducerOptions } from './producer/producer-options.ts'
 import type { AddedFlow, FlowJob } from './queue/flow-types.ts'
+import { type Outbox, openOutbox } from './queue/outbox/outbox.ts'
+import type { OutboxOptions } from './queue/outbox/types.ts'
 import type { Queue } from './queue/queue.ts'
 import { Queues } from './queue/queues.ts'
 import { listQueues } from './queue/setup.ts'
@@ -115,6 +117,14 @@ export class Kafka {
     return addFlow(this.#queues, jobs, options)
   }
 
+  /**
+   * Starts a relay, which moves the jobs that were added with the option `db` from PostgreSQL to
+   * their queues. Rejects if the outbox table does not exist.
+   */
+  async outbox(options: OutboxOptions): Promise<Outbox> {
+    return await openOutbox(this.#openCore(), this.#newQueues(), options)
+  }
+
   /** The names of the cluster's job queues, sorted. */
   async listQueues(options?: AdminCallOptions): Promise<string[]> {
     await using core = this.core()
@@ -134,13 +144,13 @@ export class Kafka {
   }
 
   get #queues(): Queues {
-    if (this.#queuesOnceUsed !== undefined) return this.#queuesOnceUsed
-    const brokers = new SharedBrokers()
-    this.#queuesOnceUsed = new Queues(
-      () => openCore(this.#options, undefined, brokers),
-      this.#owner,
-    )
+    this.#queuesOnceUsed ??= this.#newQueues()
     return this.#queuesOnceUsed
+  }
+
+  #newQueues(): Queues {
+    const brokers = new SharedBrokers()
+    return new Queues(() => openCore(this.#options, undefined, brokers), this.#owner)
   }
 
   #producerOn<K, V>(core: ClientCore, options: ProducerOptions<K, V>): Producer<K, V> {

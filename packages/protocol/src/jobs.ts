@@ -91,6 +91,11 @@ export interface NewJob extends JobPayload {
    * - 0 drops nothing, ends a reservation, and replaces a delayed job that has the id.
    */
   readonly dedup?: number | 'finished' | undefined
+  /**
+   * Makes it safe to send an `add` again, whatever has happened to the job or its id since: the
+   * partition drops later ones with this token for that many ms.
+   */
+  readonly once?: readonly [token: string, ms: number] | undefined
 }
 
 export interface JobAddress {

@@ -86,6 +86,10 @@ export class EventHub<Events = ConsumerEvents> {
     this.#listeners.get(name)?.delete(listener as Listener)
   }
 
+  has(name: keyof Events): boolean {
+    return (this.#listeners.get(name)?.size ?? 0) > 0
+  }
+
   clear(): void {
     this.#listeners.clear()
   }

@@ -7,6 +7,7 @@ import { jobLimits } from '@klamm/protocol/jobs'
 import { invalid } from '../errors.ts'
 import { formatValue } from './errors.ts'
 import { defaultWaitMs, maxLabelLength, maxListed, maxTimerMs } from './limits.ts'
+import { quotedTable } from './outbox/table.ts'
 import type {
   GroupLimits,
   JobOptions,
@@ -61,6 +62,7 @@ const advice: ReadonlyMap<string, string> = new Map([
     concurrency: workerOptionHint('concurrency'),
     timeout: workerOptionHint('timeout'),
     transaction: 'pass it as the last argument of add or addBulk',
+    db: 'pass it as the last argument of add or addBulk',
     defaultJobOptions: 'set attempts and backoff directly in the options of the queue',
     connection: 'remove it: the queue connects with the options of its Kafka client',
     repeat: 'use queue.upsertJobScheduler(id, { pattern })',
@@ -143,8 +145,10 @@ export function checkQueueOptions<D, R>(options: QueueOptions<D, R>): void {
     'create',
     'data',
     'result',
+    'outboxTable',
     'signal',
   ])
+  if (options.outboxTable !== undefined) quotedTable('outboxTable', options.outboxTable)
   for (const name of ['ordered', 'priorities', 'create'] as const) {
     checkOneOf(name, options[name], [true, false])
   }

@@ -31,6 +31,7 @@ import {
   limitOf,
   waitOptionsOf,
 } from './options.ts'
+import { insertJobs } from './outbox/jobs.ts'
 import { Payloads } from './records.ts'
 import { schedulerPrefix } from './schedule.ts'
 import { deleteQueue, type OpenedQueue } from './setup.ts'
@@ -76,7 +77,7 @@ export interface QueueHost extends StoreHost {
 export const storeFor = Symbol('storeFor')
 export const switchToStore = Symbol('switchToStore')
 
-const addOptionNames = ['transaction', 'signal']
+const addOptionNames = ['transaction', 'db', 'signal']
 const singleAddOptionNames = [...jobOptionNames, ...addOptionNames]
 const noOptions = {}
 
@@ -93,6 +94,7 @@ export class Queue<Data = unknown, Result = unknown> implements AsyncDisposable 
   readonly #opened: OpenedQueue
   readonly #parts: QueueParts<Data, Result>
   readonly #workers = new Set<Worker<Data, Result>>()
+  readonly #outboxTable: string | undefined
   #backend: QueueBackend<Data, Result>
   #producer: Producer | undefined
   #isClosing = false
@@ -112,6 +114,7 @@ export class Queue<Data = unknown, Result = unknown> implements AsyncDisposable 
     this.#context = context
     this.#host = host
     this.#opened = opened
+    this.#outboxTable = options.outboxTable
     this.#parts = {
       context,
       data: new Payloads('data', topics.normal, options.data),
@@ -148,7 +151,7 @@ export class Queue<Data = unknown, Result = unknown> implements AsyncDisposable 
     const job = { name, data, opts: options }
     checkJob(job, options ?? noOptions)
     const backend = this.#backend
-    const [receipt] = await backend.add([job], options ?? noOptions)
+    const [receipt] = await this.#add([job], options ?? noOptions)
     return this.#added(name, receipt as JobReceipt, backend)
   }
 
@@ -169,7 +172,7 @@ export class Queue<Data = unknown, Result = unknown> implements AsyncDisposable 
       return job.name
     })
     const backend = this.#backend
-    const receipts = await backend.add(jobs, options)
+    const receipts = await this.#add(jobs, options)
     return receipts.map((receipt, i) => this.#added(names[i] as string, receipt, backend))
   }
 
@@ -426,6 +429,14 @@ export class Queue<Data = unknown, Result = unknown> implements AsyncDisposable 
     await this.#producer?.close({ timeoutMs: Math.max(0, untilMs - clock.monotonicMs()) })
     await core[Symbol.asyncDispose]()
   })
+
+  #add(jobs: readonly BulkJob<Data>[], options: AddOptions): Promise<JobReceipt[]> {
+    if (options.db === undefined) return this.#backend.add(jobs, options)
+    this.#requireOpen()
+    const { adder } = this[storeFor]('the option db')
+    const nowMs = this.#context.core.env.clock.wallMs()
+    return insertJobs(adder, { queue: this.name, table: this.#outboxTable, nowMs }, jobs, options)
+  }
 
   #requireOpen(): void {
     if (this.#isClosing || this.#context.core.scope.signal.aborted) throw closedError(this.name)

@@ -4,6 +4,7 @@
 import type { TransactionScope } from '../producer/transaction/transaction.ts'
 import type { Serde } from '../serde/serde.ts'
 import type { JobDependency, Steps } from './flow-types.ts'
+import type { Queryable } from './outbox/types.ts'
 
 /** The names of the priorities -1, 0 and 1. */
 export type JobPriority = 'high' | 'normal' | 'low'
@@ -88,6 +89,8 @@ export interface QueueOptions<Data = unknown, Result = unknown> extends SettingO
   /** The formats of job data and of results. Default: `json()`. */
   readonly data?: Serde<Data> | undefined
   readonly result?: Serde<Result> | undefined
+  /** The table for jobs added with `db`: a name or schema.name. Default: `klamm_outbox`. */
+  readonly outboxTable?: string | undefined
   /** Aborts the opening of the queue. */
   readonly signal?: AbortSignal | undefined
   /** @private For tests: whether a new queue is created as before job stores existed. */
@@ -139,6 +142,11 @@ export interface JobOptions extends JobRunOptions {
 export interface AddOptions {
   /** A transaction from a producer or a pipeline. The jobs are added only if it commits. */
   readonly transaction?: Pick<TransactionScope<never, never>, 'send'> | undefined
+  /**
+   * A PostgreSQL connection. The jobs are inserted into the outbox table, as part of its current
+   * transaction, and `Kafka.outbox` relays them once that commits. `duplicate` is always false.
+   */
+  readonly db?: Queryable | undefined
   /** Stops waiting for the broker's acknowledgement. The jobs may be stored anyway. */
   readonly signal?: AbortSignal | undefined
 }

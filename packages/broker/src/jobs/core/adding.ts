@@ -2,7 +2,7 @@
 
 import type { JobRefusal, NewJob } from '@klamm/protocol/jobs'
 import { deleteJob } from './endings.ts'
-import { findJob, isReserved, nameJob } from './ids.ts'
+import { findJob, isReserved, nameJob, takeToken } from './ids.ts'
 import type { Job } from './job.ts'
 import { digits, kinds } from './keys.ts'
 import { listJob, payloadText } from './states.ts'
@@ -10,7 +10,8 @@ import type { Store } from './store.ts'
 
 /** Returns false for a duplicate. */
 export function addJob(store: Store, given: NewJob): boolean {
-  const { id, dedup } = given
+  const { id, dedup, once } = given
+  if (once !== undefined && !takeToken(store, ...once)) return false
   if (dedup && isReserved(store, id, true)) return false
   if (dedup === 0) {
     const earlier = findJob(store, id)

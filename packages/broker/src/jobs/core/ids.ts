@@ -40,6 +40,14 @@ export function endReservation({ rows }: Store, id: string): void {
   else rows.write(keyOf(id), [row[0]])
 }
 
+/** Reserves the token of an `add` like an id that no job can have. False if it is reserved. */
+export function takeToken(store: Store, token: string, windowMs: number): boolean {
+  const key = `${kinds.id}!${quoted(token)}`
+  if (store.rows.get(key) !== undefined) return false
+  keepIfReserved(store, key, [0, windowMs, store.nowMs])
+  return true
+}
+
 /** Call when a job is deleted. A reservation outlasts the job. */
 export function forgetName(store: Store, job: Job): void {
   const key = keyOf(job.id)

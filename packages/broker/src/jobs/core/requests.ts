@@ -50,6 +50,7 @@ const job = object({
   rules: optional(rulesShape),
   runAt: optional(time),
   dedup: optional(or('finished', time)),
+  once: optional(pair(name, duration)),
 })
 
 const target = { topic: text(249, 1), partition: count }

@@ -86,7 +86,7 @@ export class JobAdder<Data> {
     if (signal?.aborted) return Promise.reject(abortedError(signal))
     if (jobs.length === 0) return Promise.resolve([])
     const added = this.traced(jobs.length, headers =>
-      this.#send(headers === undefined ? jobs : jobs.map(job => ({ ...job, headers }))),
+      this.send(headers === undefined ? jobs : jobs.map(job => ({ ...job, headers }))),
     )
     return signal === undefined ? added : untilAborted(added, signal)
   }
@@ -107,7 +107,8 @@ export class JobAdder<Data> {
     return diagnostics.producerSend.tracePromise(run, event)
   }
 
-  #send(jobs: readonly NewJob[]): Promise<StoreReceipt[]> {
+  /** Like `add`, but leaves the headers of the jobs as they are. */
+  send(jobs: readonly NewJob[]): Promise<StoreReceipt[]> {
     const ids = this.#store.leaders.count === 1 ? [] : jobs.filter(job => job.dedup).map(j => j.id)
     if (ids.length === 0 && this.#gate === undefined) return this.#enqueue(jobs, undefined)
     const reserved = ids.length === 0 ? undefined : this.#reservations.ask(ids)

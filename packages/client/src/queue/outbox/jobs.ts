@@ -1,0 +1,50 @@
+// Turns jobs into rows of the outbox table, and rows into jobs. A row has the job in the form in
+// which it is sent to a job store, so the relay needs neither its options nor its serde.
+
+import type { JobHeader, NewJob } from '@klamm/protocol/jobs'
+import { abortedError, invalid } from '../../errors.ts'
+import { type JobAdder, type StoreReceipt, untilAborted } from '../store/job-adder.ts'
+import type { AddOptions, BulkJob } from '../types.ts'
+import { checkQueryable, type NewRow, OutboxTable, type Row } from './table.ts'
+import type { Queryable } from './types.ts'
+
+export async function insertJobs<Data>(
+  adder: JobAdder<Data>,
+  to: { readonly queue: string; readonly table: string | undefined; readonly nowMs: number },
+  given: readonly BulkJob<Data>[],
+  { db, transaction, signal }: AddOptions,
+): Promise<StoreReceipt[]> {
+  checkQueryable('db', db)
+  if (transaction !== undefined) throw invalid('db and transaction must not both be set')
+  if (signal?.aborted) throw abortedError(signal)
+  const jobs = given.map(job => adder.prepare(job))
+  if (jobs.length === 0) return []
+  const table = new OutboxTable(db as Queryable, to.table)
+  const inserted = adder.traced(jobs.length, async headers => {
+    await table.insert(
+      to.queue,
+      jobs.map(job => rowOf(job, headers)),
+    )
+    return jobs.map(({ id, dedup }) => {
+      // A wait must not take the end of an earlier job with this id for that of the new one.
+      const isReusable = dedup === 0 || dedup === 'finished'
+      return { id, duplicate: false, ...(isReusable && { addedAt: to.nowMs }) }
+    })
+  })
+  return await (signal === undefined ? inserted : untilAborted(inserted, signal))
+}
+
+function rowOf({ data, ...job }: NewJob, headers: readonly JobHeader[] | undefined): NewRow {
+  return { jobId: job.id, job: JSON.stringify({ ...job, headers }), data }
+}
+
+/** Undefined if someone has damaged the row. The brokers check the other fields. */
+export function jobOf({ job, data, token }: Row, dedupMs: number): NewJob | undefined {
+  try {
+    const fields: NewJob = JSON.parse(job)
+    const isRoutable = [fields.id, fields.rules?.group ?? ''].every(key => typeof key === 'string')
+    return isRoutable ? { ...fields, data, once: [token, dedupMs] } : undefined
+  } catch {
+    return undefined
+  }
+}

@@ -1,0 +1,223 @@
+// The public `Outbox` class: the relay that moves committed rows from the outbox table to their
+// queues. It adds the jobs and then deletes the rows. Each job carries its row's token, and the
+// brokers drop a job whose token they have seen, so sending a row again is harmless.
+
+import { once } from '@klamm/base/env'
+import { ownedClient } from '../../client-owner.ts'
+import { EventHub } from '../../consumer/events.ts'
+import type { ClientCore } from '../../core.ts'
+import { KafkaError } from '../../errors.ts'
+import { pause } from '../../network/retry.ts'
+import { defaultDedupMs, maxTimerMs } from '../limits.ts'
+import { checkInteger, checkNames, checkOneOf, limitOf } from '../options.ts'
+import type { Queues } from '../queues.ts'
+import { asError } from '../thrown.ts'
+import type { ListOptions } from '../types.ts'
+import { jobOf } from './jobs.ts'
+import { checkQueryable, maxPolledQueues, OutboxTable, type Row } from './table.ts'
+import { Targets } from './targets.ts'
+import type { OutboxCounts, OutboxEvents, OutboxOptions, RejectedJob } from './types.ts'
+
+/** How many queues are sent to at a time. Each holds one batch in memory. */
+const parallelQueues = 16
+
+/** How long to wait after the table could not be read. */
+const errorPauseMs = 1_000
+
+const defaultCloseMs = 10_000
+
+const optionNames = ['pool', 'table', 'createTable', 'pollInterval', 'lease', 'dedupFor']
+
+function checkOutboxOptions(options: OutboxOptions): void {
+  checkNames('an outbox', options, optionNames)
+  checkQueryable('pool', options.pool)
+  checkOneOf('createTable', options.createTable, [true, false])
+  for (const name of ['pollInterval', 'lease', 'dedupFor'] as const) {
+    if (options[name] !== undefined) checkInteger(name, options[name], 1, maxTimerMs)
+  }
+}
+
+/** Takes ownership of `core` and `queues`. */
+export async function openOutbox(
+  core: ClientCore,
+  queues: Queues,
+  options: OutboxOptions,
+): Promise<Outbox> {
+  let outbox: Outbox | undefined
+  const destroy = (): Promise<void> => core[Symbol.asyncDispose]()
+  const close = (timeoutMs: number): Promise<void> => outbox?.close({ timeoutMs }) ?? destroy()
+  queues.owner?.adopt(ownedClient(core, { isConsumer: true, close }))
+  try {
+    checkOutboxOptions(options)
+    const table = new OutboxTable(options.pool, options.table)
+    await table.open(options.createTable === true)
+    outbox = new Outbox(core, table, new Targets(queues, core.scope.signal), options)
+    outbox[start]()
+    return outbox
+  } catch (error) {
+    await destroy()
+    throw error
+  }
+}
+
+const start = Symbol('start')
+
+/**
+ * Relays the jobs that were added with the option `db` from PostgreSQL to their queues. Any number
+ * of relays, in any processes, can share one table.
+ */
+export class Outbox implements AsyncDisposable {
+  readonly #core: ClientCore
+  readonly #table: OutboxTable
+  readonly #targets: Targets
+  readonly #options: OutboxOptions
+  readonly #events: EventHub<OutboxEvents>
+  readonly #closing = new AbortController()
+  /** The queues that wait for their turn, in order. */
+  readonly #due = new Set<string>()
+  readonly #sending = new Map<string, Promise<void>>()
+
+  /** @private */
+  constructor(core: ClientCore, table: OutboxTable, targets: Targets, options: OutboxOptions) {
+    this.#core = core
+    this.#table = table
+    this.#targets = targets
+    this.#options = options
+    this.#events = new EventHub(core.env.log)
+  }
+
+  /** Adds a listener. An event without a listener is logged. */
+  on<E extends keyof OutboxEvents>(event: E, listener: (value: OutboxEvents[E]) => void): this {
+    this.#events.on(event, listener)
+    return this
+  }
+
+  /** Removes a listener. */
+  off<E extends keyof OutboxEvents>(event: E, listener: (value: OutboxEvents[E]) => void): this {
+    this.#events.off(event, listener)
+    return this
+  }
+
+  /** Counts the committed rows of the table. */
+  getCounts(): Promise<OutboxCounts> {
+    return this.#table.counts()
+  }
+
+  /** Lists the jobs that were set aside, newest first. */
+  async getRejected(options: ListOptions = {}): Promise<RejectedJob[]> {
+    return await this.#table.rejected(limitOf('getRejected', options))
+  }
+
+  /** Makes the jobs that were set aside pending again, and resolves with their number. */
+  retryRejected(): Promise<number> {
+    return this.#table.retryRejected()
+  }
+
+  /**
+   * Stops the relay, after waiting up to `timeoutMs` (default: 10 s) for the rows that it is
+   * sending. Pending rows stay for the next relay. Does not close the pool.
+   */
+  async close(options: { readonly timeoutMs?: number | undefined } = {}): Promise<void> {
+    checkNames('close', options, ['timeoutMs'])
+    const { timeoutMs = defaultCloseMs } = options
+    checkInteger('timeoutMs', timeoutMs, 0, maxTimerMs)
+    this.#closing.abort()
+    const timeout = Promise.withResolvers<void>()
+    const timer = this.#core.env.clock.setTimer(timeoutMs, timeout.resolve)
+    await Promise.race([Promise.all(this.#sending.values()), timeout.promise])
+    timer.cancel()
+    await this.#destroy()
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close()
+  }
+
+  /** @private */
+  [start](): void {
+    // Not in the core's scope, which would wait for a statement that cannot be aborted.
+    void this.#poll().catch((error: unknown) => this.#report(error))
+  }
+
+  readonly #destroy = once(async () => {
+    await this.#core[Symbol.asyncDispose]()
+    await this.#targets.close()
+  })
+
+  get #isClosed(): boolean {
+    return this.#closing.signal.aborted || this.#core.scope.signal.aborted
+  }
+
+  async #poll(): Promise<void> {
+    const { pollInterval = 200 } = this.#options
+    const ends = { signal: this.#closing.signal, closed: this.#core.scope.signal }
+    for (let after = ''; !this.#isClosed; ) {
+      let waitMs = pollInterval
+      try {
+        const queues = await this.#table.queuesAfter(after)
+        after = queues[maxPolledQueues - 1] ?? ''
+        for (const queue of queues) if (!this.#sending.has(queue)) this.#due.add(queue)
+        this.#sendDue()
+      } catch (error) {
+        this.#report(error)
+        waitMs = Math.max(pollInterval, errorPauseMs)
+      }
+      await pause(this.#core.env.clock, waitMs, ends)
+    }
+  }
+
+  /** Queues take turns by batches, so one that is unavailable or has a backlog delays no other. */
+  #sendDue(): void {
+    for (const queue of this.#due) {
+      if (this.#isClosed || this.#sending.size >= parallelQueues) return
+      this.#due.delete(queue)
+      const sent = this.#sendBatch(queue)
+        .catch((error: unknown) => this.#report(error, queue))
+        .finally(() => {
+          this.#sending.delete(queue)
+          this.#sendDue()
+        })
+      this.#sending.set(queue, sent)
+    }
+  }
+
+  async #sendBatch(queue: string): Promise<void> {
+    const { lease = 5_000, dedupFor = defaultDedupMs } = this.#options
+    const rows = await this.#table.lease(queue, lease)
+    if (rows.length === 0) return
+    const parsed = rows.map(row => ({ row, job: jobOf(row, dedupFor) }))
+    const valid = parsed.flatMap(({ row, job }) => (job === undefined ? [] : { row, job }))
+    const refusals = await this.#targets.add(
+      queue,
+      valid.map(({ job }) => job),
+    )
+    for (const { row, job } of parsed) {
+      if (job === undefined) await this.#setAside(queue, row, 'the column job is not a job in JSON')
+    }
+    const added: string[] = []
+    for (const [i, { row }] of valid.entries()) {
+      const refusal = refusals[i]
+      if (refusal === undefined) added.push(row.rowId)
+      else await this.#setAside(queue, row, refusal.message)
+    }
+    await this.#table.delete(queue, added)
+    this.#due.add(queue)
+  }
+
+  async #setAside(queue: string, row: Row, error: string): Promise<void> {
+    if (!(await this.#table.setAside(queue, row.rowId, error))) return
+    const rejected = { queue, id: row.jobId, error, addedAt: Number(row.addedAt) }
+    if (this.#events.has('rejected')) this.#events.emit('rejected', rejected)
+    else this.#core.env.log.error('a job of the outbox was rejected and set aside', rejected)
+  }
+
+  #report(thrown: unknown, queue?: string): void {
+    if (this.#isClosed) return
+    const cause = asError(thrown)
+    const message = `the outbox keeps the jobs of queue ${queue} for now: ${cause.message}`
+    const isOfQueue = queue !== undefined && KafkaError.is(cause)
+    const error = isOfQueue ? new KafkaError(cause.code, message, { cause }) : cause
+    if (this.#events.has('error')) this.#events.emit('error', error)
+    else this.#core.env.log.warn('the outbox could not relay its jobs', { error })
+  }
+}
