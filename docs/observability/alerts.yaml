@@ -72,6 +72,14 @@ groups:
           summary: "{{ $value }} dead letters of {{ $labels.group }} cannot be written: the queue stops when they fill its window"
           runbook: docs/operate/runbook.md#dead-letters
 
+      - alert: KlammQueueOutboxStuck
+        expr: min_over_time(klamm_queue_outbox_messages[5m]) > 0 and resets(klamm_queue_outbox_messages[5m]) == 0
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $value }} jobs, results or dead letters from {{ $labels.topic }} do not reach their target"
+          runbook: docs/operate/runbook.md#queue-backlog
+
       - alert: KafkaBrokerAway
         expr: sum by (job) (kafka_controller_kafkacontroller_fencedbrokercount) > 0
         for: 5m
@@ -119,7 +127,7 @@ groups:
           runbook: docs/operate/runbook.md#queue-backlog
 
       - alert: KlammDelayedJobsOverdue
-        expr: klamm_schedule_overdue_seconds > 60 or klamm_schedule_blocked_jobs > 0
+        expr: klamm_schedule_overdue_seconds > 60 or klamm_schedule_blocked_jobs > 0 or klamm_queue_overdue_seconds > 60
         for: 5m
         labels: { severity: warning }
         annotations:

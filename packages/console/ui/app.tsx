@@ -12,7 +12,7 @@ import { Empty, ErrorNotice, Loading, Notice } from './components/states.tsx'
 import { Plain } from './components/text.tsx'
 import { showToast, ToastHost } from './components/toast.tsx'
 import { LimitedViewNotice } from './components/visibility.tsx'
-import { apiUrl, asError, iconUrl, request, session } from './lib/api.ts'
+import { apiUrl, asError, iconUrl, isPathSegment, request, session } from './lib/api.ts'
 import { href } from './lib/route.ts'
 import { useRoute } from './lib/router.ts'
 import { useStore } from './lib/store.ts'
@@ -23,6 +23,7 @@ import { GroupsScreen } from './screens/groups/groups.tsx'
 import { LoginScreen } from './screens/login.tsx'
 import { OperationsScreen } from './screens/operations.tsx'
 import { OverviewScreen } from './screens/overview.tsx'
+import { JobScreen } from './screens/queues/job.tsx'
 import { QueueScreen } from './screens/queues/queue.tsx'
 import { QueuesScreen } from './screens/queues/queues.tsx'
 import { SecurityScreen } from './screens/security/security.tsx'
@@ -106,9 +107,12 @@ function Screen({ path: [id = 'overview', name, ...rest] }: { path: readonly str
     if (id === 'groups') return <GroupScreen groupId={name} />
     // Validate the name, because it is inserted into API URLs. A name such as `..` would send the
     // request to a different route.
-    const isTopicName = /^(?!\.\.?$)[\w.-]+$/.test(name)
-    if (id === 'topics' && isTopicName) return <TopicScreen topic={name} />
-    if (id === 'queues' && isTopicName) return <QueueScreen name={name} />
+    if (id === 'topics' && isPathSegment(name)) return <TopicScreen topic={name} />
+    if (id === 'queues') return <QueueScreen name={name} />
+  }
+  const [kind, jobId, ...more] = rest
+  if (id === 'queues' && name && kind === 'jobs' && jobId && more.length === 0) {
+    return <JobScreen queue={name} id={jobId} />
   }
   return (
     <>

@@ -9,15 +9,18 @@ export {
   readHealthFacts,
   readReplicaSettings,
 } from './health/read-health.ts'
+export { readFlow } from './state/flow.ts'
 export {
   type AnyGroup,
-  countWorkers,
   fetchPositions,
   findGroup,
 } from './state/groups.ts'
+export { refusalText, searchJobs, timeOfState } from './state/job-search.ts'
 export { type PartitionLag, readLags, totalLag } from './state/lag.ts'
 export { readLastFailure } from './state/last-failure.ts'
 export { checkGroupChange, checkTopicChange, queueAmong } from './state/managed-topics.ts'
+export { readQueueState } from './state/queue-state.ts'
 export { countHeldBack, heldBackText } from './state/record-counts.ts'
 export { abortOpenTransaction } from './state/transactions.ts'
+export type { FlowJob } from './state/types.ts'
 export { limitedViewText, readVisibility } from './state/visibility.ts'

@@ -309,7 +309,7 @@ test('the group page shows lag and a diagnosis, and resets offsets after a previ
 })
 
 test('a dead job shows its payload and error and is redriven; a delayed one is cancelled', async () => {
-  await using mail = await kafka.queue('mail')
+  await using mail = await kafka.queue('mail', { legacy: true })
   const worker = mail.worker(() => Promise.reject(new UnrecoverableError(markup)))
   const job = await mail.add('welcome', { to: 'nobody' })
   await expect(job.waitUntilFinished()).rejects.toThrow()
@@ -340,6 +340,60 @@ test('a dead job shows its payload and error and is redriven; a delayed one is c
   await open('queues/mail?tab=workers&explain=1')
   await page.getByRole('heading', { name: 'No workers', exact: true }).waitFor()
   await page.getByText('Next step').first().waitFor()
+})
+
+test('a job store pages and searches its jobs, and pauses and limits its groups', async () => {
+  await using queue = await kafka.queue('../store', { legacy: false })
+  const jobs = Array.from({ length: 60 }, (_, i) => ({
+    name: 'job',
+    data: i,
+    opts: { jobId: `job ${i}`, group: markup },
+  }))
+  await queue.addBulk(jobs)
+  await open('queues')
+  await link('../store').press('Enter')
+  await texts(column('Jobs', 2).first()).toEqual(['job 59'])
+  await button('Next page').press('Enter')
+  await texts(column('Jobs', 2).first()).toEqual(['job 9'])
+  await page.getByRole('searchbox').fill('job 42')
+  await texts(column('Jobs', 2)).toEqual(['job 42'])
+
+  await link('Groups').last().press('Enter')
+  await texts(column('Groups', 1)).toEqual([markup])
+  await button(/^Edit /).press('Enter')
+  await submit('Save', { Concurrency: '3', 'Jobs per period': '0' })
+  expect((await queue.getGroups()).groups).toMatchObject([{ concurrency: 3, limiter: false }])
+  await button('Pause').press('Enter')
+  await submit('Pause')
+  await button('Resume').waitFor()
+  await button('Drain').press('Enter')
+  await submit('Delete jobs')
+  await texts(stat('Waiting')).toEqual(['0'])
+})
+
+test("a job's page shows its flow, steps, log and errors, and changes the job", async () => {
+  await using queue = await kafka.queue('flows', { legacy: false })
+  queue.worker(async (job, { step }) => {
+    await step.run(markup, () => job.log(markup))
+    throw new UnrecoverableError(`${await step.waitForEvent('approved')}`)
+  })
+  const { jobs } = await kafka.addFlow([
+    { ref: markup, queue },
+    { ref: 'last', queue, dependsOn: [markup], data: 1 },
+  ])
+  await open(`queues/flows/jobs/${jobs.last.id}`)
+  await button('Update').press('Enter')
+  await submit('Update', { Payload: '{"n":2}', Priority: '-3' })
+  expect(await queue.getJob(jobs.last.id)).toMatchObject({ data: { n: 2 }, opts: { priority: -3 } })
+  await link(markup).press('Enter')
+  await texts(column('Steps', 2)).toEqual([markup, 'approved'])
+  await page.getByRole('region', { name: 'Log lines' }).getByText(markup).waitFor()
+  await button('Signal').press('Enter')
+  await submit('Send', { Value: JSON.stringify(markup) })
+  await page.getByRole('region', { name: 'Stack trace' }).getByText(markup).waitFor()
+  await button('Remove').press('Enter')
+  await submit('Remove')
+  await texts(column('Jobs', 2)).toEqual([jobs.last.id])
 })
 
 test('the Operations page lists the quorum and aborts an open transaction', async () => {

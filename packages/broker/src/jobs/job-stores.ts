@@ -14,12 +14,14 @@ import { KafkaError } from '@klamm/protocol'
 import type { BrokerLayers } from '../config/effective.ts'
 import type { MetadataChanges } from '../metadata/index.ts'
 import type { MetadataPublisher } from '../metadata/publisher.ts'
+import type { JobStoreReport } from '../metrics/report.ts'
 import type { Partition } from '../partition/partition.ts'
 import type { Changes } from '../schedule/core/layered-table.ts'
 import { DueTimes } from '../schedule/due-times.ts'
 import { IndexStore, type IndexTable } from '../schedule/index-store.ts'
 import { PageCache } from './core/page-cache.ts'
 import type { SenderServices } from './outbox-sender.ts'
+import { reportOf } from './report.ts'
 import { bytesPerStep, StoreReplica } from './store-replica.ts'
 import { storeRules } from './store-rules.ts'
 import { TableReplica, tableFormat } from './table-replica.ts'
@@ -85,6 +87,12 @@ export class JobStores implements MetadataPublisher, AsyncDisposable {
 
   replicas(): Iterable<StoreReplica> {
     return this.#replicas.values()
+  }
+
+  report(): JobStoreReport[] {
+    const reports = [...this.#replicas.values()].map(reportOf)
+    this.#cache.trim()
+    return reports
   }
 
   /** Call when a replica is opened or removed, and when its config changes. */

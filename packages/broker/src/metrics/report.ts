@@ -2,6 +2,7 @@
 // Built on demand; between reports the broker only maintains counters.
 
 import type { AutopilotStatus } from '@klamm/protocol/autopilot-status'
+import type { StoreSummary } from '@klamm/protocol/jobs'
 import type { MemoryReport } from './memory-refusals.ts'
 import type { RaftRates } from './raft-meter.ts'
 import type { ApiTimes } from './request-meter.ts'
@@ -39,6 +40,8 @@ export interface BrokerReport {
   readonly schedules?: readonly ScheduleReport[]
   /** The share partitions in memory. Absent if the broker runs an earlier release. */
   readonly sharePartitions?: readonly SharePartitionReport[]
+  /** This broker's replicas of job stores. Absent if it runs an earlier release. */
+  readonly jobStores?: readonly JobStoreReport[]
   /** Absent if the broker runs an earlier release. */
   readonly memory?: MemoryReport
   /** Absent if the autopilot is off. */
@@ -106,6 +109,21 @@ export interface ScheduleReport {
   readonly overdueMs: number
   /** Number of due jobs written to their target topics in this leader epoch. */
   readonly moved: number
+}
+
+export interface JobStoreReport {
+  readonly topic: string
+  readonly partition: number
+  /** Absent unless this broker leads the store and has loaded it. */
+  readonly jobs?: Pick<
+    StoreSummary,
+    'counts' | 'retrying' | 'isPaused' | 'heldBy' | 'outbox' | 'totals' | 'bytes'
+  > & {
+    readonly oldestWaitingMs: number
+    /** How long the first delayed job has been due. */
+    readonly overdueMs: number
+    readonly workers: number
+  }
 }
 
 export interface GroupReport {

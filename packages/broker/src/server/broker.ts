@@ -176,6 +176,7 @@ export class Broker implements AsyncDisposable {
       uncleanElections: this.#components.uncleanElections.count,
       schedules: this.#components.schedules.report(),
       sharePartitions: this.#components.sharePartitions.report(),
+      jobStores: this.#components.jobStores.report(),
       memory: this.#memory.report(),
       ...(autopilot && { autopilot: { ...autopilot, notReady: readiness.reason } }),
       ...stateReport({

@@ -118,7 +118,8 @@ function lag(): Command {
         // also have committed offsets.
         const positions = await fetchPositions(admin, group ?? { groupId, groupType: 'classic' })
         if (positions.length === 0) existing(groupId, group)
-        const { lagsOf, error } = await readLags(admin, [{ group, positions }])
+        await using core = kafka.core()
+        const { lagsOf, error } = await readLags(core, [{ group, positions }])
         printLags(globals, lagsOf({ group, positions }), group?.groupType === 'share')
         await noticeLimitedView(kafka)
         if (error !== undefined) throw error

@@ -7,6 +7,7 @@ import { noticeLimitedView } from '../inspect.ts'
 import { withAdmin } from '../options.ts'
 import { counted, isHumanReadable, printJson, printStatus } from '../output.ts'
 import { type AddOptions, addJobs, futureTime } from '../queue/add-jobs.ts'
+import { concurrency, limitOf, priority } from '../queue/job-arguments.ts'
 import { openQueue } from '../queue/open-queue.ts'
 import {
   type JobState,
@@ -15,10 +16,11 @@ import {
   printQueues,
   printStacks,
 } from '../queue/queue-output.ts'
+import { storeCommands } from './queue-store.ts'
 
 export function queueCommand(nowMs: () => number): Command {
-  return new Command('queue')
-    .description('list, describe, alter and delete job queues; add, show, redrive and cancel jobs')
+  const queue = new Command('queue')
+    .description('list, describe, pause, alter and delete job queues; add, find and change jobs')
     .addCommand(list(nowMs))
     .addCommand(describe(nowMs))
     .addCommand(add())
@@ -28,6 +30,8 @@ export function queueCommand(nowMs: () => number): Command {
     .addCommand(cancel())
     .addCommand(alter())
     .addCommand(remove())
+  for (const command of storeCommands()) queue.addCommand(command)
+  return queue
 }
 
 function list(nowMs: () => number): Command {
@@ -48,9 +52,9 @@ function describe(nowMs: () => number): Command {
     .description('show the job counts, workers and settings of a queue')
     .argument('<queue>')
     .action((name: string, _options: object, command: Command) =>
-      withAdmin(command, async (admin, globals, kafka) => {
+      withAdmin(command, async (_admin, globals, kafka) => {
         await using queue = await openQueue(kafka, name)
-        await printQueue({ globals, admin, kafka }, queue, nowMs)
+        await printQueue(globals, kafka, queue, nowMs)
       }),
     )
 }
@@ -75,12 +79,10 @@ function add(): Command {
         .argParser(futureTime)
         .conflicts('delay'),
     )
-    .addOption(
-      new Option(
-        '--priority <priority>',
-        'the priority of the jobs; applies only to a queue that has priorities',
-      ).choices(['high', 'normal', 'low']),
-    )
+    .option('--priority <priority>', 'high, normal, low or an integer; lower runs first', priority)
+    .option('--group <group>', 'the tenant; groups take turns, and have their own limits')
+    .option('--attempts <number>', "how often each job is tried; default: the queue's", positive)
+    .option('--job-timeout <duration>', 'how long an attempt may take', duration)
     .option('-k, --key <key>', 'in an ordered queue, jobs with the same key run in order')
     .option(
       '--id <id>',
@@ -201,22 +203,26 @@ function cancel(): Command {
 interface AlterOptions {
   readonly partitions?: number
   readonly deadLetterRetention?: number
+  readonly concurrency?: number | 'none'
 }
 
 function alter(): Command {
   return new Command('alter')
-    .description('add partitions to a queue, or change how long it keeps dead letters')
+    .description('add partitions to a queue, or change its concurrency or dead letter retention')
     .argument('<queue>')
     .option('-p, --partitions <count>', 'the new number of partitions', positive)
     .option('--dead-letter-retention <duration>', 'such as 12h or 30d', duration)
-    .action((name: string, { partitions, deadLetterRetention }: AlterOptions, command: Command) => {
-      if (partitions === undefined && deadLetterRetention === undefined) {
-        throw new InvalidArgumentError('--partitions or --dead-letter-retention must be given')
+    .option('--concurrency <jobs>', 'how many jobs run at the same time, or none', concurrency)
+    .action((name: string, options: AlterOptions, command: Command) => {
+      const settings = { ...options, concurrency: limitOf(options.concurrency) }
+      if (Object.keys(options).length === 0) {
+        const names = '--concurrency, --partitions or --dead-letter-retention'
+        throw new InvalidArgumentError(`${names} must be given`)
       }
       return withAdmin(command, async (_admin, _globals, kafka) => {
         // Open it without options first, so that a misspelled name does not create a queue.
         await using _existing = await openQueue(kafka, name)
-        await using _altered = await kafka.queue(name, { partitions, deadLetterRetention })
+        await using _altered = await kafka.queue(name, settings)
         printStatus(`updated queue ${name}`)
       })
     })

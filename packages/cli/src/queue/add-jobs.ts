@@ -20,6 +20,9 @@ export interface AddOptions {
   readonly at?: number
   readonly priority?: NonNullable<JobOptions['priority']>
   readonly key?: string
+  readonly group?: string
+  readonly attempts?: number
+  readonly jobTimeout?: number
   readonly id?: string
   readonly text?: true
   readonly create?: true
@@ -55,7 +58,7 @@ export async function addJobs(
   data: string | undefined,
   options: AddOptions,
 ): Promise<void> {
-  const problem = data === undefined ? undefined : problemOf(Buffer.from(data), options)
+  const problem = data === undefined ? undefined : payloadProblem(Buffer.from(data), options)
   if (problem !== undefined) throw new InvalidArgumentError(`the payload is ${problem}`)
   // If standard input is a directory, Node reads it as empty instead of reporting an error.
   if (data === undefined && fstatSync(0).isDirectory()) {
@@ -63,11 +66,14 @@ export async function addJobs(
   }
   await using queue = await openQueue(kafka, queueName, options.create)
   const adder = new JobAdder(queue, globals, options)
-  if (data === undefined) await adder.addLines(await maxMessageBytesOf(admin, queueName))
+  if (data === undefined) await adder.addLines(await maxMessageBytesOf(admin, queue.topic))
   else await adder.add([Buffer.from(data)])
 }
 
-function problemOf(payload: Buffer, { text }: AddOptions): string | undefined {
+export function payloadProblem(
+  payload: Buffer,
+  { text }: Pick<AddOptions, 'text'>,
+): string | undefined {
   if (text) return undefined
   if (!isUtf8(payload)) return 'not valid UTF-8; convert the input with iconv'
   try {
@@ -94,8 +100,18 @@ class JobAdder {
 
   async add(payloads: readonly Buffer[]): Promise<void> {
     if (payloads.length === 0) return
-    const { name, delay, at: runAt, priority, key, id: jobId } = this.#options
-    const opts = { delay, runAt, priority, key, jobId }
+    const {
+      name,
+      delay,
+      at: runAt,
+      priority,
+      key,
+      group,
+      attempts,
+      jobTimeout,
+      id: jobId,
+    } = this.#options
+    const opts = { delay, runAt, priority, key, group, attempts, timeout: jobTimeout, jobId }
     const jobs = await this.#queue.addBulk(payloads.map(data => ({ name, data, opts })))
     this.#added += jobs.length
     write(jobs.map(job => this.#lineOf(job)).join('\n'))
@@ -132,7 +148,7 @@ class JobAdder {
       for (const line of lines) {
         this.#line += 1
         if (line.every(byte => byte === 0x20 || byte === 0x09)) continue
-        const problem = problemOf(line, this.#options)
+        const problem = payloadProblem(line, this.#options)
         if (problem !== undefined) return problem
         payloads.push(line)
       }

@@ -2,9 +2,15 @@
 // so they are printed only through output.ts, which escapes control characters.
 
 import type { Buffer } from 'node:buffer'
-import type { Admin, Kafka, QueueSettings, StoredJob } from '@klamm/client'
+import {
+  type JobCounts,
+  type Kafka,
+  KafkaError,
+  type QueueSettings,
+  type StoredJob,
+} from '@klamm/client'
 import { QueueInspector } from '@klamm/client/internal'
-import { countWorkers, readLastFailure } from '@klamm/inspect'
+import { readLastFailure, readQueueState } from '@klamm/inspect'
 import { encoded } from '../consume/record-format.ts'
 import type { GlobalOptions } from '../options.ts'
 import {
@@ -30,50 +36,76 @@ const maxCellLength = 60
 /** The number of queues whose counts are requested concurrently. */
 const parallelQueues = 8
 
+type QueueRow = JobCounts & { name: string; blocked?: number; suspended?: number; paused?: boolean }
+
 export async function printQueues(
   globals: GlobalOptions,
   kafka: Kafka,
   nowMs: () => number,
 ): Promise<void> {
-  const rowOf = async (name: string) => {
+  const rowOf = async (name: string): Promise<QueueRow> => {
     await using queue = await openQueue(kafka, name)
-    return { name, ...(await queue.getJobCounts()) }
+    if (!queue.isStore) return { name, ...(await queue.getJobCounts()) }
+    const { counts, oldestWaitingAt, paused } = await queue.getSummary()
+    return { name, ...counts, oldestWaitingAt, paused }
   }
   const names = await kafka.listQueues()
-  const rows: Awaited<ReturnType<typeof rowOf>>[] = []
+  const rows: QueueRow[] = []
   for (let i = 0; i < names.length; i += parallelQueues) {
     rows.push(...(await Promise.all(names.slice(i, i + parallelQueues).map(rowOf))))
   }
+  const ifUsed = (column: Column<QueueRow>) => (rows.some(column.cell) ? [column] : [])
   printRows(globals, rows, [
     { title: 'QUEUE', cell: row => row.name },
     { title: 'WAITING', cell: row => row.waiting },
     { title: 'ACTIVE', cell: row => row.active },
     { title: 'DELAYED', cell: row => row.delayed },
+    ...ifUsed({ title: 'BLOCKED', cell: row => row.blocked }),
+    ...ifUsed({ title: 'SUSPENDED', cell: row => row.suspended }),
     { title: 'DEAD', cell: row => row.dead },
     { title: 'OLDEST', cell: row => ageText(row.oldestWaitingAt, nowMs()) },
+    ...ifUsed({ title: 'PAUSED', cell: row => row.paused }),
   ])
 }
 
 export async function printQueue(
-  { globals, admin, kafka }: { globals: GlobalOptions; admin: Admin; kafka: Kafka },
+  globals: GlobalOptions,
+  kafka: Kafka,
   queue: RawQueue,
   nowMs: () => number,
 ): Promise<void> {
-  const { name } = queue
-  const [counts, settings, workers] = await Promise.all([
-    queue.getJobCounts(),
-    queue.getSettings(),
-    countWorkers(admin, name),
-  ])
+  const { name, isStore } = queue
   await using core = kafka.core()
-  const lastFailure = await readLastFailure(await QueueInspector.open(core, name), counts)
-  if (!isHumanReadable(globals))
-    return printJson({ name, ...counts, workers, lastFailure, ...settings })
+  const inspector = await QueueInspector.open(core, name)
+  const [state, settings] = await Promise.all([readQueueState(inspector), queue.getSettings()])
+  const { counts, workers, summary } = state
+  if (KafkaError.is(counts)) throw counts
+  if (KafkaError.is(workers)) throw workers
+  const lastFailure = await readLastFailure(inspector, counts).catch((error: unknown) => {
+    if (!KafkaError.is(error) || error.code !== 'TOPIC_AUTHORIZATION_FAILED') throw error
+    return undefined
+  })
+  const ofStore = summary && { ...summary.counts, paused: summary.paused, heldBy: summary.heldBy }
+  if (!isHumanReadable(globals)) {
+    const more = summary && { totals: summary.totals, bytes: summary.bytes }
+    return printJson({
+      name,
+      isStore,
+      ...counts,
+      ...ofStore,
+      ...more,
+      workers,
+      lastFailure,
+      ...settings,
+    })
+  }
   const { oldestWaitingAt, ...numbers } = counts
-  const { backoff, limiter } = settings
+  const { backoff, limiter, concurrency, groups, history, ...plain } = settings
   printFields(globals, {
     name,
+    isStore,
     ...numbers,
+    ...ofStore,
     oldest: ageText(oldestWaitingAt, nowMs()),
     workers,
     ...(lastFailure && {
@@ -81,13 +113,23 @@ export async function printQueue(
       lastErrorAge: ageText(lastFailure.time ?? undefined, nowMs()),
       failuresInARow: lastFailure.inARow || undefined,
     }),
-    ...settings,
-    backoff: backoffText(backoff),
-    limiter: limiter === false ? 'none' : `${limiter.max} jobs in ${limiter.duration} ms`,
+    ...plain,
     deadLetterRetention: `${settings.deadLetterRetention} ms`,
-    groups: settings.groups && JSON.stringify(settings.groups),
-    history: settings.history && JSON.stringify(settings.history),
+    backoff: backoffText(backoff),
+    limiter: limiterText(limiter),
+    ...(isStore && {
+      concurrency: concurrency || 'none',
+      groupConcurrency: groups?.concurrency || 'none',
+      groupLimiter: limiterText(groups?.limiter),
+      history: Object.entries({ ms: history?.age, jobs: history?.count, bytes: history?.bytes })
+        .filter(([, limit]) => limit !== undefined)
+        .map(([unit, limit]) => `${limit} ${unit}`),
+    }),
   })
+}
+
+export function limiterText(limiter: QueueSettings['limiter'] | undefined): string {
+  return limiter ? `${limiter.max} jobs in ${limiter.duration} ms` : 'none'
 }
 
 export async function printJobs(
@@ -134,31 +176,39 @@ export async function printJobs(
       return printRows(globals, await queue.getJobSchedulers({ limit }), [
         { title: 'ID', cell: each => each.id },
         { title: 'NAME', cell: each => shortened(each.name) },
-        { title: 'PATTERN', cell: each => each.pattern },
+        { title: 'PATTERN', cell: each => (each.every ? `every ${each.every} ms` : each.pattern) },
         { title: 'ZONE', cell: each => each.tz ?? 'UTC' },
         { title: 'NEXT', cell: each => timeText(each.next) },
       ])
   }
 }
 
-/** Prints the error of each dead letter, indented so that it cannot pass for another job's line. */
 export async function printStacks(queue: RawQueue, limit: number): Promise<void> {
   const letters = await queue.deadLetters.list({ limit })
   if (letters.length === 0) printStatus('no results')
-  for (const { id, name, failedAt, error, stack = error } of letters) {
-    write(printable(`${id} (${name}) failed at ${timeText(failedAt)}`).replaceAll('\n', '\\n'))
-    const text = stack.includes(error) ? stack : `${error}\n${stack}`
-    write(`${printable(text).replace(/^/gm, '  ')}\n`)
+  for (const letter of letters) {
+    printStack(`${letter.id} (${letter.name}) failed at ${timeText(letter.failedAt)}`, letter)
   }
 }
 
-function backoffText(backoff: QueueSettings['backoff']): string {
+/** The error is indented, so that it cannot pass for another job's title. */
+export function printStack(
+  title: string,
+  { error, stack = error }: { readonly error?: string | undefined; stack?: string | undefined },
+): void {
+  write(printable(title).replaceAll('\n', '\\n'))
+  if (error === undefined || stack === undefined) return
+  const text = stack.includes(error) ? stack : `${error}\n${stack}`
+  write(`${printable(text).replace(/^/gm, '  ')}\n`)
+}
+
+export function backoffText(backoff: QueueSettings['backoff']): string {
   if (backoff === false) return 'none'
   const { type, delay, maxDelay, jitter } = backoff
   return `${type}, ${delay}${maxDelay === undefined ? '' : ` to ${maxDelay}`} ms, jitter ${jitter}`
 }
 
-function shortened(text: string): string {
+export function shortened(text: string): string {
   const characters = [...text.slice(0, 2 * maxCellLength + 2)]
   if (characters.length <= maxCellLength) return text
   return `${characters.slice(0, maxCellLength - 1).join('')}…`

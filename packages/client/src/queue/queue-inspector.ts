@@ -1,19 +1,24 @@
 // Reads the state of a queue for tools that display many queues. It uses the caller's connections
 // instead of opening its own, has no producer, and changes nothing.
 
+import { queueTopicConfigs } from '@klamm/protocol'
 import type { ClientCore } from '../core.ts'
 import { KafkaError } from '../errors.ts'
 import { deadLetterFields } from './legacy/dead-letter-record.ts'
 import { countDeadLetters } from './legacy/dead-letters.ts'
 import { countDueJobs, describeDueJobs, type RecentOutcomes } from './legacy/due-jobs.ts'
 import { offsetAt, readPage } from './log-reader.ts'
+import type { QueueSummary } from './lookup-types.ts'
 import { Payloads } from './records.ts'
 import { countDelayed, listDelayed } from './schedule.ts'
+import { summarize } from './store/job-reader.ts'
+import { isJobStore, leadersOf } from './store/upkeep.ts'
 import {
   exists,
   findQueue,
   notFound,
   type QueueContext,
+  readableConfigs,
   readSettings,
   type TopicRole,
   type TopicStates,
@@ -33,6 +38,12 @@ export async function countJobs(context: QueueContext): Promise<JobCounts> {
 }
 
 export class QueueInspector {
+  readonly name: string
+  /** The main topic, and the id of the group. */
+  readonly topic: string
+  readonly core: ClientCore
+  /** If so, only `topics`, `summary`, `settings` and `delayed` apply. */
+  readonly isStore: boolean
   readonly #context: QueueContext
   readonly #states: TopicStates
 
@@ -46,10 +57,21 @@ export class QueueInspector {
       const message = `cannot describe queue ${name}: not authorized to describe the topic ${name}`
       throw new KafkaError('TOPIC_AUTHORIZATION_FAILED', message, { topic: name })
     }
-    return new QueueInspector({ ...address, openCore: () => core }, states)
+    const context = { ...address, openCore: () => core }
+    // The config comes first, because it can be read while the partitions have no leader.
+    const topic = { type: 'topic', name: address.topics.normal } as const
+    const [configs] = context.hasStores ? await readableConfigs(core, [topic]) : []
+    const isStore = configs
+      ? configs.get(queueTopicConfigs.store)?.value === 'true'
+      : await isJobStore(context)
+    return new QueueInspector(context, states, isStore)
   }
 
-  private constructor(context: QueueContext, states: TopicStates) {
+  private constructor(context: QueueContext, states: TopicStates, isStore: boolean) {
+    this.name = context.name
+    this.topic = context.topics.normal
+    this.core = context.core
+    this.isStore = isStore
     this.#context = context
     this.#states = states
   }
@@ -59,6 +81,11 @@ export class QueueInspector {
    */
   topics(...roles: readonly TopicRole[]): string[] {
     return roles.filter(role => exists(this.#states[role])).map(role => this.#context.topics[role])
+  }
+
+  async summary(): Promise<QueueSummary> {
+    using leaders = await leadersOf(this.#context)
+    return await summarize({ leaders, context: this.#context })
   }
 
   counts(): Promise<JobCounts> {

@@ -1,4 +1,5 @@
-// Job queues. Times are in ms since the epoch, and durations in ms.
+// Job queues. Times are in ms since the epoch, and durations in ms. The query parameter `queue`
+// replaces `:name`, for names that cannot be part of a path. jobs.ts has the routes of job stores.
 
 import type { LastFailure } from '@klamm/inspect/state/types'
 
@@ -17,17 +18,46 @@ export interface QueueSummary {
   readonly name: string
   readonly counts: JobCounts | null
   readonly workers: number | null
+  readonly isPaused?: boolean | undefined
   /** Why a field is null, such as a missing ACL. */
   readonly error: string | null
 }
 
 /**
- * GET /api/v1/queues/:name -> QueueDetail. The queue's workers are the members of the share group
- * that has the same name as the queue.
+ * GET /api/v1/queues/:name -> QueueDetail. Unless the queue is a job store, its workers are the
+ * members of the share group that has the same name.
  */
 export interface QueueDetail extends QueueSummary {
   readonly settings: QueueSettings | null
   readonly lastFailure?: LastFailure | undefined
+  /** Present for a job store, and null if its state could not be read. */
+  readonly store?: StoreState | null | undefined
+}
+
+export interface StoreState {
+  readonly counts: Readonly<Record<StoredJobState, number>>
+  readonly heldBy?: 'pause' | 'concurrency' | 'rate' | 'groups' | undefined
+  readonly bytes: number
+  readonly workers: readonly { readonly name: string; readonly active: number }[]
+}
+
+export type StoredJobState =
+  | JobState
+  | 'active'
+  | 'blocked'
+  | 'suspended'
+  | 'completed'
+  | 'cancelled'
+
+export interface RateLimit {
+  readonly max: number
+  readonly duration: number
+}
+
+/** False means no limit. */
+export interface Limits {
+  readonly concurrency?: number | false | undefined
+  readonly limiter?: RateLimit | false | undefined
 }
 
 export interface QueueSettings {
@@ -40,18 +70,20 @@ export interface QueueSettings {
         readonly maxDelay?: number | undefined
         readonly jitter?: number | undefined
       }
-  readonly limiter: false | { readonly max: number; readonly duration: number }
+  readonly limiter: false | RateLimit
   readonly ordered: boolean
   readonly priorities: boolean
   readonly partitions: number
   readonly replicationFactor: number
   readonly deadLetterRetention: number
+  readonly concurrency?: number | false | undefined
+  readonly groups?: Limits | undefined
+  readonly history?: { readonly [Limit in 'age' | 'count' | 'bytes']?: number | undefined }
 }
 
 /**
- * The state by which jobs are listed. A job is also listed as `waiting` while it runs, and during a
- * retry backoff of up to a minute. Brokers report how many jobs are running or in backoff, but not
- * which ones.
+ * The states by which the jobs of any queue are listed. A job is also listed as `waiting` while it
+ * runs and, unless the queue is a job store, during a retry backoff of up to a minute.
  */
 export type JobState = 'waiting' | 'delayed' | 'dead'
 
@@ -102,8 +134,9 @@ export interface SchedulerList {
 export interface Scheduler {
   readonly id: string
   readonly name: string
-  /** A cron pattern. */
+  /** A cron pattern; empty if there is an interval. */
   readonly pattern: string
+  readonly every?: number | undefined
   readonly tz: string | null
   readonly next: number
 }

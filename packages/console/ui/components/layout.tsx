@@ -14,12 +14,14 @@ interface HeaderProps {
   title: string
   /** The label of the breadcrumb link to the list page that this page belongs to. */
   parent?: string
+  /** A second breadcrumb link, to the page of the item that this page belongs to. */
+  within?: string
   subtitle?: ComponentChildren
   /** The page's action buttons. */
   children?: ComponentChildren
 }
 
-export function PageHeader({ title, parent, subtitle, children }: HeaderProps) {
+export function PageHeader({ title, parent, within, subtitle, children }: HeaderProps) {
   const { path } = useRoute()
   useEffect(() => {
     document.title = `${visible(title, 80)} · Klamm`
@@ -29,7 +31,15 @@ export function PageHeader({ title, parent, subtitle, children }: HeaderProps) {
       <div>
         {parent !== undefined && (
           <p class="small muted">
-            <a href={href(path.slice(0, 1))}>{parent}</a> /
+            <a href={href(path.slice(0, 1))}>{parent}</a> /{' '}
+            {within !== undefined && (
+              <>
+                <a href={href(path.slice(0, 2))}>
+                  <Plain text={within} maxLength={120} />
+                </a>{' '}
+                /
+              </>
+            )}
           </p>
         )}
         <h1>

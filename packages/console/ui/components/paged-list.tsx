@@ -70,7 +70,8 @@ export function SearchBox({ label }: { label: string }) {
   useEffect(() => () => clearTimeout(timer.current), [])
   const onInput = (): void => {
     clearTimeout(timer.current)
-    const apply = (): void => setQuery({ search: input.current?.value, page: undefined })
+    const apply = (): void =>
+      setQuery({ search: input.current?.value, page: undefined, cursor: undefined })
     timer.current = setTimeout(apply, typingPauseMs)
   }
   return (
@@ -118,3 +119,47 @@ function Pager({ page: { items, total, page, pageSize } }: { page: Page<unknown>
     </nav>
   )
 }
+
+/**
+ * Pages through a list that has a cursor instead of page numbers. A cursor only leads forward, so
+ * the cursors of the pages that were passed are remembered.
+ */
+export function CursorPager({ next, children }: { next: string | null; children: string }) {
+  const route = useRoute()
+  const cursor = route.query.get('cursor') ?? undefined
+  const go = (to: string | undefined): void =>
+    navigate(withQuery(route, { cursor: to, open: undefined }))
+  const forward = (): void => {
+    if (next === null) return
+    previousCursors.set(next, cursor)
+    go(next)
+  }
+  return (
+    <nav class="pager row small muted" aria-label="Pages">
+      <span role="status">{children}</span>
+      {(cursor !== undefined || next !== null) && (
+        <span class="row push">
+          <Button look="compact" disabled={cursor === undefined} onClick={() => go(undefined)}>
+            First page
+          </Button>
+          <Button
+            look="compact"
+            icon="left"
+            label="Previous page"
+            disabled={cursor === undefined || !previousCursors.has(cursor)}
+            onClick={() => go(previousCursors.get(cursor ?? ''))}
+          />
+          <Button
+            look="compact"
+            icon="right"
+            label="Next page"
+            disabled={next === null}
+            onClick={forward}
+          />
+        </span>
+      )}
+    </nav>
+  )
+}
+
+const previousCursors = new Map<string, string | undefined>()

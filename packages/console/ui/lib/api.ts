@@ -36,6 +36,17 @@ export function apiUrl(path: string, query: Query = {}): string {
   return `${root}/api/v1/${path}${queryString(query)}`
 }
 
+/** Whether a name can stand in the path of a URL as it is. */
+export function isPathSegment(name: string): boolean {
+  return /^(?!\.\.?$)[\w.-]+$/.test(name)
+}
+
+/** `route` is empty, or starts with a slash. */
+export function queueUrl(queue: string, route: string, query: Query = {}): string {
+  if (isPathSegment(queue)) return apiUrl(`queues/${queue}${route}`, query)
+  return apiUrl(`queues/-${route}`, { queue, ...query })
+}
+
 export async function request<T>(
   method: Method,
   url: string,

@@ -40,7 +40,7 @@ export function hexDump(hex: string): string {
   return lines.join('\n')
 }
 
-function isJson(text: string): boolean {
+export function isJson(text: string): boolean {
   try {
     JSON.parse(text)
     return true

@@ -5,6 +5,7 @@
 import { KafkaError } from '@klamm/client'
 import type { ClientCore, QueueInspector } from '@klamm/client/internal'
 import { keyOf } from '../state/groups.ts'
+import { storesAmong } from '../state/stores.ts'
 import {
   readAutopilot,
   readCoordinatorReplicas,
@@ -15,14 +16,21 @@ import {
 } from './cluster-state.ts'
 import { diagnose } from './core/diagnose.ts'
 import type { ExplainKind, Explanation } from './core/explanation.ts'
-import { last } from './core/measures.ts'
-import type { Observations, ObservedQueue, ReplicaState } from './core/observations.ts'
+import { isUnmoved, last } from './core/measures.ts'
+import type {
+  DelayedJob,
+  Observations,
+  ObservedPartition,
+  ObservedQueue,
+  ReplicaState,
+} from './core/observations.ts'
 import { counted } from './core/text.ts'
 import { defaultWindowMs, maxDelayedJobs, maxWindowMs, minWindowMs } from './limits.ts'
 import { Observer, truncatedFirstLine } from './observer.ts'
 import { probe } from './probes.ts'
 import { findReaders } from './readers.ts'
 import { sample } from './sampler.ts'
+import { observeStore } from './store-observer.ts'
 import { findSubject, type Subject } from './subject.ts'
 
 export interface ExplainRequest {
@@ -62,7 +70,12 @@ async function observeReaders(
   const observed = (await findReaders(observer, topic)).map(subject => {
     const kind = subject.queue === undefined ? 'group' : 'queue'
     const own = new Observer(observer.core, observer.signal)
-    return observe(own, { kind, name: subject.group.groupId, subject, windowMs })
+    return observe(own, {
+      kind,
+      name: subject.queue?.name ?? subject.group.groupId,
+      subject,
+      windowMs,
+    })
   })
   return await Promise.all(observed)
 }
@@ -75,6 +88,7 @@ async function observe(
 ): Promise<Observations> {
   const { kind, name, subject, windowMs } = plan
   const { queue: inspector } = subject
+  if (inspector?.isStore) return await observeStoreQueue(observer, { ...plan, queue: inspector })
   const [level, all, deadBefore] = await Promise.all([
     klammLevel(observer),
     readReplicas(observer, subject.topics, essential),
@@ -89,7 +103,7 @@ async function observe(
     subject.group === undefined && led.length === 0
       ? { windowMs: 0, group: undefined, partitions: [] }
       : await sample(observer, { subject, partitions: led, windowMs, countsRecords: level >= 3 })
-  const [probed, replicas, disks, quotas, queue, autopilot] = await Promise.all([
+  const [probed, replicas, disks, quotas, queue, autopilot, stores] = await Promise.all([
     probe(observer, samples.partitions),
     currentReplicas(
       observer,
@@ -101,11 +115,12 @@ async function observe(
     readQuotas(observer, kind),
     inspector && observeQueue(observer, inspector, deadBefore),
     level > 0 ? readAutopilot(observer) : undefined,
+    level >= 4 && inspector === undefined ? storesAmong(observer.core, subject.topics) : undefined,
   ])
   const partitions = probed.map(each => {
     const { high, logStart } = last(each.samples)
     return {
-      ...each,
+      ...(stores?.has(each.topic) && kind !== 'topic' ? inStore(observer, each) : each),
       bytesPerRecord: (disks.sizes.get(keyOf(each)) ?? 0) / Math.max(1, high - logStart),
     }
   })
@@ -119,6 +134,49 @@ async function observe(
     nowMs,
     queue,
     ...cluster,
+    unchecked: observer.unchecked,
+  }
+}
+
+/** Marks the lag of an ordinary group in the topic of a job store as inexact. */
+function inStore(observer: Observer, partition: ObservedPartition): ObservedPartition {
+  const why = 'it is a job store, whose offsets also count the state changes of jobs'
+  observer.couldNotCheck(`the exact lag in topic ${partition.topic}`, why)
+  if (!isUnmoved(partition) || partition.nextRecord !== undefined) return partition
+  const what = `whether a record is left to read in topic ${partition.topic}`
+  observer.couldNotCheck(what, why, essential)
+  return { ...partition, nextRecord: null }
+}
+
+async function observeStoreQueue(
+  observer: Observer,
+  plan: Pick<Observations, 'kind' | 'name' | 'windowMs'> & { readonly queue: QueueInspector },
+): Promise<Observations> {
+  const { kind, name, queue } = plan
+  const all = await readReplicas(observer, [queue.topic], essential)
+  const offline = all.filter(({ leaderId }) => leaderId < 0).length
+  if (offline > 0) {
+    const what = `the jobs in ${counted(offline, 'offline partition')}`
+    observer.couldNotCheck(what, 'an offline partition has no leader', essential)
+  }
+  const { windowMs, store } =
+    offline > 0
+      ? { windowMs: 0, store: undefined }
+      : await observeStore(observer, queue, plan.windowMs)
+  const [replicas, disks, delayed = [], autopilot] = await Promise.all([
+    currentReplicas(observer, { topics: [queue.topic], queue }, undefined, false),
+    readDisks(observer, all, true),
+    observer.check('the jobs in the schedule topic', () => readDelayed(queue)),
+    readAutopilot(observer),
+  ])
+  return {
+    ...{ kind, name, windowMs, store, replicas, autopilot },
+    nowMs: observer.core.env.clock.wallMs(),
+    group: undefined,
+    queue: { limiter: undefined, isOrdered: false, dead: undefined, newlyDead: 0, delayed },
+    partitions: [],
+    fullDisks: disks.full,
+    quotas: [],
     unchecked: observer.unchecked,
   }
 }
@@ -164,17 +222,21 @@ async function observeQueue(
   const [settings, dead, delayed = []] = await Promise.all([
     observer.check('the rate limit', () => queue.settings()),
     observer.check('dead letters', readDead),
-    observer.check('delayed jobs', () => queue.delayed(maxDelayedJobs)),
+    observer.check('delayed jobs', () => readDelayed(queue)),
   ])
   return {
     limiter: settings?.limiter || undefined,
     isOrdered: settings?.ordered ?? false,
     ...(dead ?? { newlyDead: 0, dead: undefined }),
-    delayed: delayed.map(({ id, attemptsMade, runAt, error }) => ({
-      id: truncatedFirstLine(id),
-      attemptsMade,
-      runAt,
-      error: error && truncatedFirstLine(error),
-    })),
+    delayed,
   }
+}
+
+async function readDelayed(queue: QueueInspector): Promise<DelayedJob[]> {
+  return (await queue.delayed(maxDelayedJobs)).map(({ id, attemptsMade, runAt, error }) => ({
+    id: truncatedFirstLine(id),
+    attemptsMade,
+    runAt,
+    error: error && truncatedFirstLine(error),
+  }))
 }

@@ -40,7 +40,7 @@ async function findQueue({ core }: Observer, topic: string): Promise<Reader | un
   const managed = await findManagedTopic(core, topic)
   if (managed?.queue === undefined || !holdsDueJobs(managed.role)) return undefined
   const queue = await QueueInspector.open(core, managed.queue)
-  return { topics: [topic], queue, group: { groupId: managed.queue, groupType: 'share' } }
+  return { topics: [topic], queue, group: { groupId: queue.topic, groupType: 'share' } }
 }
 
 async function findGroups(observer: Observer, topic: string): Promise<Reader[]> {

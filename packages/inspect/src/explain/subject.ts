@@ -4,7 +4,7 @@
 import { KafkaError } from '@klamm/client'
 import { QueueInspector } from '@klamm/client/internal'
 import { type AnyGroup, fetchPositions, findGroup } from '../state/groups.ts'
-import { isQueueGroup } from '../state/managed-topics.ts'
+import { queueOfGroup } from '../state/managed-topics.ts'
 import { orError } from '../state/or-error.ts'
 import type { ExplainKind } from './core/explanation.ts'
 import { type Observer, twice } from './observer.ts'
@@ -51,7 +51,7 @@ async function findTopic({ admin }: Observer, topic: string): Promise<Subject> {
 async function findQueue({ core }: Observer, name: string): Promise<Subject> {
   const queue = await QueueInspector.open(core, name)
   const topics = queue.topics('high', 'normal', 'low')
-  return { topics, queue, group: { groupId: name, groupType: 'share' } }
+  return { topics, queue, group: { groupId: queue.topic, groupType: 'share' } }
 }
 
 async function findGroupTopics(observer: Observer, groupId: string): Promise<Subject> {
@@ -59,9 +59,8 @@ async function findGroupTopics(observer: Observer, groupId: string): Promise<Sub
   const group = await findGroup(admin, groupId)
   if (group === undefined)
     throw new KafkaError('GROUP_ID_NOT_FOUND', `there is no group ${groupId}`)
-  if (group.groupType === 'share' && (await isQueueGroup(observer.core, groupId))) {
-    return await findQueue(observer, groupId)
-  }
+  const queue = group.groupType === 'share' ? await queueOfGroup(observer.core, groupId) : undefined
+  if (queue !== undefined) return await findQueue(observer, queue)
   const positions = await observer.check(
     "the group's offsets",
     () => twice(() => fetchPositions(admin, group)),

@@ -1,21 +1,63 @@
 // Finds the error with which the jobs of a queue are failing, before they become dead letters.
 
 import type { QueueInspector } from '@klamm/client/internal'
+import type { JobQuery, StoreSummary } from '@klamm/protocol/jobs'
 import { failuresOf } from './core/failures.ts'
+import { describeAllJobs, readSummaries } from './stores.ts'
 import type { LastFailure } from './types.ts'
 
 /** How many of the delayed jobs are searched for a retry. */
 const maxDelayedJobs = 20
+
+/** How many dead and delayed jobs of each partition are searched for failed attempts. */
+const maxFailedJobs = 20
 
 /** Undefined if no job is known to have failed, or if jobs succeed again and none is delayed. */
 export async function readLastFailure(
   queue: QueueInspector,
   counts: { readonly delayed: number },
 ): Promise<LastFailure | undefined> {
+  if (queue.isStore) return lastFailureOfStore(queue, await readSummaries(queue.core, queue.topic))
   const { last, inARow } = failuresOf(await queue.outcomes())
   if (inARow === 0 && counts.delayed === 0) return undefined
   if (last !== undefined) return { error: last.error, time: last.timeMs, inARow }
   // A leader forgets the outcomes when it restarts or is idle, but retries keep their error.
   const retry = (await queue.delayed(maxDelayedJobs)).findLast(({ error }) => error !== undefined)
   return retry && { error: retry.error ?? null, time: null, inARow }
+}
+
+/** A store has no count of the failures in a row, so it is put together from its latest jobs. */
+export async function lastFailureOfStore(
+  { core, topic }: QueueInspector,
+  summaries: readonly StoreSummary[],
+): Promise<LastFailure | undefined> {
+  const [last] = summaries.flatMap(each => each.lastError ?? []).sort((a, b) => b.at - a.at)
+  if (last === undefined) return undefined
+  const sum = (of: (summary: StoreSummary) => number): number =>
+    summaries.reduce((total, each) => total + of(each), 0)
+  const failure = { error: last.error, time: last.at }
+  if (sum(({ totals }) => totals.completed) === 0) {
+    return { ...failure, inARow: sum(({ totals }) => totals.failed) }
+  }
+  const newest = async (state: JobQuery<'list'>['state'], limit: number) => {
+    const pages = await describeAllJobs(core, topic, { op: 'list', state, order: 'newest', limit })
+    return pages.flatMap(({ items }) => items)
+  }
+  // If the completed jobs have left the history, nobody knows whether one came after the error.
+  const ends = (await newest('completed', 1)).map(({ finishedAt = 0 }) => finishedAt)
+  const successMs = ends.length === 0 ? undefined : Math.max(...ends)
+  if (successMs === undefined || successMs >= last.at) {
+    const isOver = successMs !== undefined || sum(({ counts }) => counts.dead) === 0
+    return isOver && sum(({ retrying }) => retrying) === 0 ? undefined : { ...failure, inARow: 0 }
+  }
+  const failed = await Promise.all([
+    newest('dead', maxFailedJobs),
+    newest('delayed', maxFailedJobs),
+  ])
+  const attempts = failed.flat().map(({ addedAt, startedAt = 0, attemptsMade }) => {
+    if (addedAt > successMs) return attemptsMade
+    return startedAt > successMs ? Math.min(1, attemptsMade) : 0
+  })
+  const inARow = attempts.reduce((total, count) => total + count, 0)
+  return { ...failure, inARow: Math.max(1, inARow) }
 }

@@ -6,12 +6,14 @@ import { type AdminCallOptions, KafkaError } from '@klamm/client'
 import {
   type ClientCore,
   exists,
+  queueNameOf,
   readableConfigs,
   type TopicRole,
   topicStates,
   topicsOf,
 } from '@klamm/client/internal'
 import { queueGroupConfigs, queueTopicConfigs } from '@klamm/protocol'
+import { shellWord } from './core/shell-word.ts'
 
 export type TopicChange = 'create' | 'delete' | 'trim' | 'partitions' | 'produce' | 'benchmark'
 
@@ -100,7 +102,7 @@ const ownerConfigs: Partial<Record<TopicRole, string>> = {
   later: queueTopicConfigs.scheduleTarget,
 }
 
-/** The queue that a topic of this name would belong to, if that queue exists. */
+/** The main topic of the queue that a topic of this name would belong to, if that queue exists. */
 function placeOf(topic: string): { readonly queue: string; readonly role: TopicRole } {
   for (const [role, pattern] of Object.entries(topicsOf('*')) as [TopicRole, string][]) {
     const [prefix = '', suffix = ''] = pattern.split('*')
@@ -115,7 +117,9 @@ function placeOf(topic: string): { readonly queue: string; readonly role: TopicR
 export function queueAmong(topic: string, topics: ReadonlySet<string>): string | undefined {
   const { queue } = placeOf(topic)
   const { events, control } = topicsOf(queue)
-  return topics.has(queue) && (topics.has(events) || topics.has(control)) ? queue : undefined
+  return topics.has(queue) && (topics.has(events) || topics.has(control))
+    ? queueNameOf(queue)
+    : undefined
 }
 
 /** Undefined for an ordinary topic, and for what is left of a queue that has lost its job topic. */
@@ -126,12 +130,12 @@ export async function findManagedTopic(
 ): Promise<ManagedTopic | undefined> {
   if (internalTopics.has(topic)) return { topic, role: 'internal', isMissing: false }
   const { queue, role } = placeOf(topic)
-  if (!/^[a-zA-Z0-9][\w.-]{0,199}$/.test(queue)) return undefined
+  if (!/^([a-zA-Z0-9][\w.-]{0,199}|_[a-zA-Z0-9-]{1,236})$/.test(queue)) return undefined
   const states = await topicStates({ core, name: queue, topics: topicsOf(queue) }, options)
   const { normal, events, control } = states
   if (normal === 'missing' || (events === 'missing' && control === 'missing')) return undefined
   const isQueue = exists(events) || exists(control)
-  const managed = { topic, queue, role, isMissing: states[role] === 'missing' }
+  const managed = { topic, queue: queueNameOf(queue), role, isMissing: states[role] === 'missing' }
   const config = ownerConfigs[role]
   if (config === undefined || !exists(states[role]) || (isQueue && role === 'normal')) {
     return isQueue ? managed : undefined
@@ -146,10 +150,10 @@ export async function findManagedTopic(
 
 /** Why the change is refused, and what to do instead; undefined if it is allowed. */
 export function refusalOf(managed: ManagedTopic, change: TopicChange): string | undefined {
-  const { topic, queue, role, isMissing } = managed
+  const { topic, queue = '', role, isMissing } = managed
   if (isMissing) {
     if (change !== 'create' && change !== 'produce') return undefined
-    const advice = `to add a job, run \`klamm queue add ${queue}\``
+    const advice = `to add a job, run \`klamm queue add ${shellWord(queue)}\``
     return `cannot ${verbs[change]} ${topic}: the name is reserved for queue ${queue}; ${advice}`
   }
   // Any producer may add a job by writing to a topic that workers read.
@@ -159,13 +163,13 @@ export function refusalOf(managed: ManagedTopic, change: TopicChange): string | 
 }
 
 export function configRefusalOf(managed: ManagedTopic, config: string): string | undefined {
-  const { topic, queue, role, isMissing } = managed
+  const { topic, queue = '', role, isMissing } = managed
   const isRetention = config.startsWith('retention.')
   const mayExpire = topic === auditTopic || role === 'events'
   if (isMissing || harmlessConfigs.test(config) || (isRetention && mayExpire)) return undefined
   const advice =
     role === 'dead' && isRetention
-      ? `run \`klamm queue alter ${queue} --dead-letter-retention DURATION\` instead`
+      ? `run \`klamm queue alter ${shellWord(queue)} --dead-letter-retention DURATION\` instead`
       : adviceOf(managed, 'trim')
   return `cannot change ${config} of topic ${topic}: ${purposeOf(managed)}, which the change could lose or reject; ${advice}`
 }
@@ -187,17 +191,17 @@ function adviceOf({ topic, queue = '', role }: ManagedTopic, change: TopicChange
     if (change === 'partitions') return 'its number of partitions is fixed when it is created'
     return `${internalTopics.get(topic)?.advice}`
   }
-  if (change === 'produce') return `to add a job, run \`klamm queue add ${queue}\``
+  if (change === 'produce') return `to add a job, run \`klamm queue add ${shellWord(queue)}\``
   if (change === 'partitions') {
-    return `to add partitions to the queue, run \`klamm queue alter ${queue} --partitions COUNT\``
+    return `to add partitions to the queue, run \`klamm queue alter ${shellWord(queue)} --partitions COUNT\``
   }
   return role === 'dead'
-    ? `to delete dead letters, run \`klamm queue discard ${queue} --all --yes\`; ${deleteAdvice(queue)}`
-    : `to cancel a job, run \`klamm queue cancel ${queue} ID\`; ${deleteAdvice(queue)}`
+    ? `to delete dead letters, run \`klamm queue discard ${shellWord(queue)} --all --yes\`; ${deleteAdvice(queue)}`
+    : `to cancel a job, run \`klamm queue cancel ${shellWord(queue)} ID\`; ${deleteAdvice(queue)}`
 }
 
 function deleteAdvice(queue: string): string {
-  return `to delete the whole queue, run \`klamm queue delete ${queue} --yes\``
+  return `to delete the whole queue, run \`klamm queue delete ${shellWord(queue)} --yes\``
 }
 
 /** Rejects with POLICY_VIOLATION if one of the changes, or a change of `configs`, is refused. */
@@ -214,13 +218,14 @@ export async function checkTopicChange(
   for (const config of configs) refuse(configRefusalOf(managed, config))
 }
 
-export async function isQueueGroup(
+/** The name of the queue whose workers are in this group, if any. */
+export async function queueOfGroup(
   core: ClientCore,
   groupId: string,
   options?: AdminCallOptions,
-): Promise<boolean> {
-  if (placeOf(groupId).role !== 'normal') return false
-  return (await findManagedTopic(core, groupId, options))?.queue === groupId
+): Promise<string | undefined> {
+  if (placeOf(groupId).role !== 'normal') return undefined
+  return (await findManagedTopic(core, groupId, options))?.queue
 }
 
 type GroupChange = 'delete' | 'reset' | 'join' | { readonly configs: readonly string[] }
@@ -234,16 +239,17 @@ export async function checkGroupChange(
 ): Promise<void> {
   const config =
     typeof change === 'object' && change.configs.find(name => queueWiring.includes(name))
-  if (config === undefined || !(await isQueueGroup(core, groupId, options))) return
+  const queue = config === undefined ? undefined : await queueOfGroup(core, groupId, options)
+  if (queue === undefined) return
   const verb = config
     ? `change ${config} of`
     : { delete: 'delete', reset: 'reset the offsets of', join: 'consume as' }[`${change}`]
   const advice =
     change === 'join'
-      ? `choose another group, or show the jobs with \`klamm queue peek ${groupId}\``
-      : `to cancel a job, run \`klamm queue cancel ${groupId} ID\`; ${deleteAdvice(groupId)}`
+      ? `choose another group, or show the jobs with \`klamm queue peek ${shellWord(queue)}\``
+      : `to cancel a job, run \`klamm queue cancel ${shellWord(queue)} ID\`; ${deleteAdvice(queue)}`
   refuse(
-    `cannot ${verb} group ${groupId}: it records which jobs of queue ${groupId} have run; ${advice}`,
+    `cannot ${verb} group ${groupId}: it records which jobs of queue ${queue} have run; ${advice}`,
   )
 }
 

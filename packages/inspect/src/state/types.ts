@@ -11,3 +11,19 @@ export interface LastFailure {
 
 /** `unknown`: the record is behind an open transaction, and the end of its own was not found. */
 export type TransactionMark = 'open' | 'aborted' | 'unknown'
+
+/** A job of a flow. */
+export interface FlowJob {
+  readonly ref: string
+  readonly queue: string
+  readonly id: string
+  /** Null if the job could not be read; `note` then says why. */
+  readonly name: string | null
+  /** Null if it is not known. Otherwise one of the states of a job. */
+  readonly state: string | null
+  readonly note: string | null
+  /** The `ref` of each job that it depends on. */
+  readonly dependsOn: readonly string[]
+  /** The length of the longest chain of dependencies that leads to it. */
+  readonly depth: number
+}

@@ -66,7 +66,7 @@ interface Committed {
   readonly offset: number
   /**
    * Undefined if the partition's end offset is unknown, because none of the brokers that responded
-   * has a replica of the partition.
+   * has a replica of the partition. Also in a job store, whose offsets count state changes too.
    */
   readonly lag: number | undefined
 }
@@ -107,9 +107,10 @@ const committed = oncePerScrape((reports): readonly Committed[] => {
   const groups = groupsOf(reports)
   if (groups.length === 0) return []
   const logs = logsOf(reports)
+  const stores = new Set(reports.flatMap(({ jobStores = [] }) => jobStores.map(each => each.topic)))
   return groups.flatMap(({ groupId, offsets }) =>
     offsets.map(({ topic, partition, offset }) => {
-      const log = logs.get(topic)?.get(partition)
+      const log = stores.has(topic) ? undefined : logs.get(topic)?.get(partition)
       const lag = log && Math.max(0, log.end - Math.max(offset, log.start))
       return { labels: { consumergroup: groupId, topic, partition }, offset, lag }
     }),

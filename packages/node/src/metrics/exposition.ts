@@ -7,6 +7,7 @@ import { memoryMetrics } from './memory-metrics.ts'
 import type { Metrics, Sample } from './metric.ts'
 import type { NodeReport } from './node-report.ts'
 import { ownMetrics } from './own-metrics.ts'
+import { queueMetrics } from './queue-metrics.ts'
 import { scheduleMetrics } from './schedule-metrics.ts'
 import { shareMetrics } from './share-metrics.ts'
 import { familyText } from './text-format.ts'
@@ -18,6 +19,7 @@ export const metrics: Metrics = {
   ...memoryMetrics,
   ...shareMetrics,
   ...scheduleMetrics,
+  ...queueMetrics,
 }
 
 export const contentType = Registry.PROMETHEUS_CONTENT_TYPE

@@ -3,11 +3,40 @@
 import { type Metric, type Metrics, perBroker } from './metric.ts'
 import type { NodeReport } from './node-report.ts'
 
-type ShareReport = NonNullable<NodeReport['sharePartitions']>[number]
+type Reported = NonNullable<NodeReport['sharePartitions']>[number]
 
-function perPartition(type: Metric['type'], help: string, of: (report: ShareReport) => number) {
-  return perBroker(type, help, ({ sharePartitions = [] }) =>
-    sharePartitions.map(report => ({ labels: labelsOf(report), value: of(report) })),
+/** A count that is undefined has no sample. */
+type ShareReport = Omit<Reported, 'records' | 'events'> & {
+  readonly records: Partial<Reported['records']>
+  readonly events: Partial<Reported['events']>
+}
+
+/** A job store has the series that apply to it, so that alerts on a queue outlast its upgrade. */
+function sharesOf({ sharePartitions = [], jobStores = [] }: NodeReport): ShareReport[] {
+  const stores = new Set(jobStores.map(({ topic }) => topic))
+  const ofStores = jobStores.flatMap(({ topic, partition, jobs }) => {
+    if (jobs === undefined) return []
+    const { counts, retrying, totals, oldestWaitingMs } = jobs
+    const records = { waiting: counts.waiting, active: counts.active, backingOff: retrying }
+    const events = { accepted: totals.completed, deadLettered: totals.dead }
+    return { groupId: topic, topic, partition, records, events, oldestWaitingMs }
+  })
+  const others = sharePartitions.filter(
+    ({ groupId, topic }) => groupId !== topic || !stores.has(topic),
+  )
+  return [...others, ...ofStores]
+}
+
+function perPartition(
+  type: Metric['type'],
+  help: string,
+  of: (report: ShareReport) => number | undefined,
+) {
+  return perBroker(type, help, broker =>
+    sharesOf(broker).flatMap(report => {
+      const value = of(report)
+      return value === undefined ? [] : { labels: labelsOf(report), value }
+    }),
   )
 }
 
@@ -16,11 +45,12 @@ function perPartitionBy(
   label: string,
   type: Metric['type'],
   help: string,
-  of: (report: ShareReport) => Readonly<Record<string, number>>,
+  of: (report: ShareReport) => Readonly<Record<string, number | undefined>>,
 ) {
-  return perBroker(type, help, ({ sharePartitions = [] }) =>
-    sharePartitions.flatMap(report =>
-      Object.entries(of(report)).map(([name, value]) => {
+  return perBroker(type, help, broker =>
+    sharesOf(broker).flatMap(report =>
+      Object.entries(of(report)).flatMap(([name, value]) => {
+        if (value === undefined) return []
         return { labels: { ...labelsOf(report), [label]: name }, value }
       }),
     ),

@@ -149,26 +149,8 @@ export class JobReader<Data, Result> {
     return { waiting, active, delayed, dead, oldestWaitingAt }
   }
 
-  async summary(): Promise<QueueSummary> {
-    const { leaders, context } = this.#store
-    // Ask in the order in which jobs move, so that one is counted twice rather than missed.
-    const { count, cronCount, nextDueMs } = await describeSchedule(context, 'waiting', {})
-    const all = await leaders.each(partition => leaders.query(partition, { op: 'summary' }))
-    const counts = sums(all.map(each => each.counts))
-    const dueTimes = [...all.map(each => each.nextDueAt), cronCount < count ? nextDueMs : undefined]
-    const errors = all.flatMap(({ lastError }) => lastError ?? [])
-    const withWaiting = all.filter(each => each.counts.waiting > 0)
-    return {
-      counts: { ...counts, delayed: counts.delayed + count - cronCount },
-      ...sums(all.map(({ retrying, bytes }) => ({ retrying, bytes }))),
-      oldestWaitingAt: earliest(all.map(each => each.oldestWaitingAt)),
-      nextDueAt: earliest(dueTimes),
-      paused: all.some(({ isPaused }) => isPaused),
-      heldBy: withWaiting.find(({ heldBy }) => heldBy !== undefined)?.heldBy,
-      totals: sums(all.map(({ totals }) => totals)),
-      lastError: errors.sort((a, b) => b.at - a.at)[0],
-      workers: workersIn(all),
-    }
+  summary(): Promise<QueueSummary> {
+    return summarize(this.#store)
   }
 
   async #all(query: ListQuery): Promise<ListedJob[]> {
@@ -208,6 +190,30 @@ export class JobReader<Data, Result> {
       cursor: query.cursor,
       compare,
     })
+  }
+}
+
+export async function summarize({
+  leaders,
+  context,
+}: Pick<Store, 'leaders' | 'context'>): Promise<QueueSummary> {
+  // Ask in the order in which jobs move, so that one is counted twice rather than missed.
+  const { count, cronCount, nextDueMs } = await describeSchedule(context, 'waiting', {})
+  const all = await leaders.each(partition => leaders.query(partition, { op: 'summary' }))
+  const counts = sums(all.map(each => each.counts))
+  const dueTimes = [...all.map(each => each.nextDueAt), cronCount < count ? nextDueMs : undefined]
+  const errors = all.flatMap(({ lastError }) => lastError ?? [])
+  const withWaiting = all.filter(each => each.counts.waiting > 0)
+  return {
+    counts: { ...counts, delayed: counts.delayed + count - cronCount },
+    ...sums(all.map(({ retrying, bytes }) => ({ retrying, bytes }))),
+    oldestWaitingAt: earliest(all.map(each => each.oldestWaitingAt)),
+    nextDueAt: earliest(dueTimes),
+    paused: all.some(({ isPaused }) => isPaused),
+    heldBy: withWaiting.find(({ heldBy }) => heldBy !== undefined)?.heldBy,
+    totals: sums(all.map(({ totals }) => totals)),
+    lastError: errors.sort((a, b) => b.at - a.at)[0],
+    workers: workersIn(all),
   }
 }
 

@@ -36,7 +36,7 @@ export async function copyRules(context: QueueContext, count: number): Promise<v
   await new Groups(leaders, new Operations(leaders)).copyRules(count)
 }
 
-async function leadersOf(context: QueueContext): Promise<Leaders> {
+export async function leadersOf(context: QueueContext): Promise<Leaders> {
   await context.core.metadata.topic(context.topics.normal)
   return new Leaders(context, new Polls())
 }

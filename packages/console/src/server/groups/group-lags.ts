@@ -1,6 +1,6 @@
 // Reads the members and the lag of several groups together, so that they share their requests.
 
-import { type Admin, type GroupOverview, KafkaError } from '@klamm/client'
+import { type GroupOverview, KafkaError } from '@klamm/client'
 import { concurrently } from '@klamm/inspect/state/concurrently'
 import { type AnyGroup, describeAnyGroups, fetchPositions } from '@klamm/inspect/state/groups'
 import {
@@ -12,7 +12,7 @@ import {
 } from '@klamm/inspect/state/lag'
 import { orError } from '@klamm/inspect/state/or-error'
 import type { GroupSummary } from '../../api/groups.ts'
-import type { CallOptions } from '../context.ts'
+import type { CallOptions, UserContext } from '../context.ts'
 import { optionalTimeoutMs } from '../limits.ts'
 
 /** The maximum number of concurrent requests for the offsets of groups. */
@@ -34,7 +34,7 @@ export interface ListedGroup {
  * whole list.
  */
 export async function summarize(
-  admin: Admin,
+  { admin, core }: Pick<UserContext, 'admin' | 'core'>,
   groups: readonly GroupOverview[],
   call: CallOptions,
 ): Promise<ListedGroup[]> {
@@ -63,7 +63,7 @@ export async function summarize(
     return { overview, group, positions }
   })
   const lags = await lagReader(
-    admin,
+    core,
     read.flatMap(({ group, positions }) => (positions ? { group, positions } : [])),
     call,
   )
@@ -89,14 +89,14 @@ export function describedFields({ groupId, groupType, state, members }: AnyGroup
 
 /** The lag of an offline partition is undefined. */
 export async function lagReader(
-  admin: Admin,
+  core: UserContext['core'],
   groups: readonly GroupPositions[],
   call: CallOptions,
 ) {
   // Use a short timeout, because the client retries an offline partition until the timeout ends.
   const count = groups.reduce((sum, { positions }) => sum + positions.length, 0)
   const timeoutMs = Math.min(Math.ceil(optionalTimeoutMs + count / 10), call.timeoutMs)
-  const { lagsOf, error } = await readLags(admin, groups, { ...call, timeoutMs })
+  const { lagsOf, error } = await readLags(core, groups, { ...call, timeoutMs })
   const totalOf = (
     partitions: readonly PartitionLag[],
   ): Pick<GroupSummary, 'topics' | 'lag' | 'isUpperBound' | 'error'> => {

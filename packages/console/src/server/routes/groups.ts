@@ -2,7 +2,7 @@
 // offsets.
 
 import { type GroupOverview, KafkaError } from '@klamm/client'
-import { listQueues } from '@klamm/client/internal'
+import { listQueues, queueNameOf } from '@klamm/client/internal'
 import { groupedBy } from '@klamm/inspect/explain/core/measures'
 import {
   type AnyGroup,
@@ -11,7 +11,7 @@ import {
   keyOf,
   membersByPartition,
 } from '@klamm/inspect/state/groups'
-import { checkGroupChange, isQueueGroup } from '@klamm/inspect/state/managed-topics'
+import { checkGroupChange, queueOfGroup } from '@klamm/inspect/state/managed-topics'
 import { type Context, Hono } from 'hono'
 import { z } from 'zod'
 import type { Page } from '../../api/common.ts'
@@ -74,7 +74,9 @@ export const groupRoutes = new Hono<ConsoleEnv>()
       hasShareGroups ? await cached('queues', 1_000, call => listQueues(core, call)) : [],
     )
     const items = page.items.map(each =>
-      queues.has(each.groupId) ? { ...each, queue: each.groupId } : each,
+      each.type === 'share' && queues.has(queueNameOf(each.groupId))
+        ? { ...each, queue: queueNameOf(each.groupId) }
+        : each,
     )
     return c.json({ ...page, items })
   })
@@ -90,7 +92,7 @@ export const groupRoutes = new Hono<ConsoleEnv>()
     return c.json({
       ...describedFields(group),
       ...totals,
-      queue: (await isQueueGroup(core, group.groupId, call)) ? group.groupId : undefined,
+      queue: await queueOfGroup(core, group.groupId, call),
       assignor: group.groupType === 'share' ? group.assignor : group.protocol,
       groupEpoch: group.groupEpoch ?? null,
       topicLags,
@@ -175,7 +177,8 @@ const listedSorts = {
  * depends on those values.
  */
 async function listGroups(c: Context<ConsoleEnv>): Promise<Page<GroupSummary>> {
-  const { admin, cached, call } = c.var.context
+  const { context } = c.var
+  const { admin, cached, call } = context
   const { search, sort, topic } = queryOf(c, listQuery)
   const all = await cached('groups', 1_000, options => admin.listGroups(options))
   const columns = {
@@ -191,7 +194,7 @@ async function listGroups(c: Context<ConsoleEnv>): Promise<Page<GroupSummary>> {
     const rows = all.map(overview => ({ ...listedFields(overview), overview }))
     const page = pageOf<(typeof rows)[number]>(c, rows, columns)
     const listed = await summarize(
-      admin,
+      context,
       page.items.map(({ overview }) => overview),
       call,
     )
@@ -207,7 +210,7 @@ async function listGroups(c: Context<ConsoleEnv>): Promise<Page<GroupSummary>> {
   }
   // Cache only the unfiltered list. Caching each search separately would keep many large results in
   // memory.
-  const load = (options: typeof call) => summarize(admin, matching, options)
+  const load = (options: typeof call) => summarize(context, matching, options)
   const listed = await (wanted === '' ? cached('group lags', 2_000, load) : load(call))
   const selected = listed.filter(({ topics }) => topic === undefined || topics.has(topic))
   return pageOf<GroupSummary>(
@@ -228,7 +231,7 @@ async function readGroup(c: Context<ConsoleEnv>) {
   const { admin, call } = context
   const group = await requireGroup(context, queryOf(c, z.object({ groupId })).groupId)
   const read = { group, positions: await fetchPositions(admin, group, call) }
-  const lags = await lagReader(admin, [read], call)
+  const lags = await lagReader(context.core, [read], call)
   return { group, partitions: lags.lagsOf(read), lags }
 }
 

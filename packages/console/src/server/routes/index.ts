@@ -8,6 +8,7 @@ import type { Settings } from '../options.ts'
 import { explainRoutes } from './explain.ts'
 import { faultRoutes } from './faults.ts'
 import { groupRoutes } from './groups.ts'
+import { jobRoutes } from './jobs.ts'
 import { messageRoutes } from './messages.ts'
 import { operationRoutes } from './operations.ts'
 import { overviewRoutes } from './overview.ts'
@@ -23,6 +24,7 @@ export function apiRoutes(settings: Settings, log: Logger): Hono<ConsoleEnv> {
     messageRoutes(log),
     groupRoutes,
     queueRoutes,
+    jobRoutes,
     operationRoutes,
     explainRoutes,
     securityRoutes,

@@ -1,58 +1,64 @@
-// The page of one queue: its jobs by state, its cron schedulers, workers and settings.
+// The page of one queue: its jobs by state, its groups, schedulers, workers and settings.
 
 import type {
   LastFailure,
   QueueDetail,
-  QueueSettings,
   Scheduler,
   SchedulerList,
+  StoreState,
 } from '../../../src/api/queues.ts'
+import { ChangeButton } from '../../components/button.tsx'
+import { openDialog } from '../../components/dialog.tsx'
 import { ExplainButton, ExplainPanel } from '../../components/explain.tsx'
-import { Card, Facts, PageHeader, Stat, Stats, Tabs, tabOf } from '../../components/layout.tsx'
+import { Card, PageHeader, Stat, Stats, Tabs, tabOf } from '../../components/layout.tsx'
 import { Empty, Loaded, Notice } from '../../components/states.tsx'
 import { type Column, Table } from '../../components/table.tsx'
 import { Plain } from '../../components/text.tsx'
-import { apiUrl } from '../../lib/api.ts'
-import { age, count, dateTime, duration, firstLine, percent, plural } from '../../lib/format.ts'
+import { queueUrl } from '../../lib/api.ts'
+import { age, count, dateTime, duration, firstLine } from '../../lib/format.ts'
 import { useRoute } from '../../lib/router.ts'
 import { useApi } from '../../lib/use-api.ts'
 import { Members } from '../groups/group.tsx'
+import { DrainDialog, PauseDialog } from './job-dialogs.tsx'
+import { JobGroups } from './job-groups.tsx'
+import { JobSearch } from './job-search.tsx'
 import { Jobs, maxListed } from './jobs.tsx'
 import { lacksWorkers } from './queues.tsx'
+import { Settings } from './settings.tsx'
 
-const tabs = {
-  waiting: 'Waiting and active',
-  delayed: 'Delayed',
-  dead: 'Dead',
-  schedulers: 'Schedulers',
-  workers: 'Workers',
-  settings: 'Settings',
-}
+const commonTabs = { schedulers: 'Schedulers', workers: 'Workers', settings: 'Settings' }
+const shareTabs = { waiting: 'Waiting and active', delayed: 'Delayed', dead: 'Dead', ...commonTabs }
+const storeTabs = { jobs: 'Jobs', groups: 'Groups', ...commonTabs }
+
+const noWorkersHint = 'Jobs wait until a program calls worker() on this queue.'
 
 export function QueueScreen({ name }: { name: string }) {
-  const tab = tabOf(useRoute(), tabs)
-  const detail = useApi<QueueDetail>(apiUrl(`queues/${name}`))
+  const detail = useApi<QueueDetail>(queueUrl(name, ''))
+  const { store, isPaused = false } = detail.data ?? {}
   return (
     <>
       <PageHeader title={name} parent="Queues">
         {detail.data && <ExplainButton kind="queue" />}
+        {store && (
+          <>
+            <ChangeButton
+              icon={isPaused ? 'play' : 'pause'}
+              onClick={() => openDialog(<PauseDialog queue={name} isPaused={!isPaused} />)}
+            >
+              {isPaused ? 'Resume' : 'Pause'}
+            </ChangeButton>
+            <ChangeButton look="danger" onClick={() => openDialog(<DrainDialog queue={name} />)}>
+              Drain
+            </ChangeButton>
+          </>
+        )}
       </PageHeader>
       <Loaded from={detail}>
         {queue => (
           <>
             <Summary queue={queue} />
             <ExplainPanel kind="queue" name={name} />
-            <Tabs tabs={tabs} />
-            {(tab === 'waiting' || tab === 'delayed' || tab === 'dead') && (
-              <Jobs key={tab} queue={name} state={tab} />
-            )}
-            {tab === 'schedulers' && <Schedulers queue={name} />}
-            {tab === 'workers' && (
-              <Members groupId={name} label="Workers">
-                Jobs wait until a program calls worker() on this queue.
-              </Members>
-            )}
-            {tab === 'settings' && <Settings settings={queue.settings} />}
+            {queue.store === undefined ? <ShareTabs queue={queue} /> : <StoreTabs queue={queue} />}
           </>
         )}
       </Loaded>
@@ -60,14 +66,65 @@ export function QueueScreen({ name }: { name: string }) {
   )
 }
 
+function StoreTabs({ queue }: { queue: QueueDetail }) {
+  const { name, store, settings } = queue
+  const tab = tabOf(useRoute(), storeTabs)
+  return (
+    <>
+      <Tabs tabs={settings?.ordered ? { ...storeTabs, groups: 'Keys' } : storeTabs} />
+      {tab === 'jobs' && <JobSearch queue={queue} />}
+      {tab === 'groups' && <JobGroups queue={name} settings={settings} />}
+      {tab === 'schedulers' && <Schedulers queue={name} />}
+      {tab === 'workers' && <Workers workers={store?.workers} />}
+      {tab === 'settings' && <Settings queue={queue} />}
+    </>
+  )
+}
+
+function ShareTabs({ queue }: { queue: QueueDetail }) {
+  const { name } = queue
+  const tab = tabOf(useRoute(), shareTabs)
+  return (
+    <>
+      <Tabs tabs={shareTabs} />
+      {(tab === 'waiting' || tab === 'delayed' || tab === 'dead') && (
+        <Jobs key={tab} queue={name} state={tab} />
+      )}
+      {tab === 'schedulers' && <Schedulers queue={name} />}
+      {tab === 'workers' && (
+        <Members groupId={name} label="Workers">
+          {noWorkersHint}
+        </Members>
+      )}
+      {tab === 'settings' && <Settings queue={queue} />}
+    </>
+  )
+}
+
+const heldTexts = {
+  concurrency: 'Waiting jobs do not start now, because the queue is at its concurrency.',
+  rate: 'Waiting jobs do not start now, because the queue is at its rate limit.',
+  groups: 'Waiting jobs do not start now, because their groups are paused or at their limits.',
+  keys: 'Each waiting job is behind an unfinished job with the same key.',
+}
+
 function Summary({ queue }: { queue: QueueDetail }) {
-  const { counts, workers, error, lastFailure } = queue
+  const { counts, workers, error, lastFailure, isPaused, store, settings } = queue
+  const heldBy = store?.heldBy === 'groups' && settings?.ordered ? 'keys' : store?.heldBy
   return (
     <>
       {error !== null && (
         <Notice tone="warn">
           <Plain text={error} maxLength={1_000} />
         </Notice>
+      )}
+      {isPaused && (
+        <Notice tone="warn" icon="pause">
+          <strong>Paused.</strong> Jobs can be added, but none starts.
+        </Notice>
+      )}
+      {heldBy !== undefined && heldBy !== 'pause' && (
+        <Notice tone="info">{heldTexts[heldBy]}</Notice>
       )}
       {lastFailure !== undefined && <FailureNotice {...lastFailure} />}
       <Stats>
@@ -83,6 +140,26 @@ function Summary({ queue }: { queue: QueueDetail }) {
         </Stat>
       </Stats>
     </>
+  )
+}
+
+const workerColumns: readonly Column<StoreState['workers'][number] & { key: string }>[] = [
+  { title: 'Name', look: 'name', cell: ({ name }) => <Plain text={name} /> },
+  { title: 'Running jobs', look: 'number', cell: ({ active }) => count(active) },
+]
+
+function Workers({ workers }: { workers: StoreState['workers'] | undefined }) {
+  const rows = workers?.map((worker, index) => ({ ...worker, key: `${index}` }))
+  return (
+    <Card>
+      {rows === undefined && (
+        <Empty title="The workers could not be read">See the notice above for the reason.</Empty>
+      )}
+      {rows?.length === 0 && <Empty title="No workers">{noWorkersHint}</Empty>}
+      {rows?.[0] && (
+        <Table label="Workers" columns={workerColumns} rows={rows} rowKey={row => row.key} />
+      )}
+    </Card>
   )
 }
 
@@ -105,7 +182,11 @@ function FailureNotice({ error, time, inARow }: LastFailure) {
 const schedulerColumns: readonly Column<Scheduler>[] = [
   { title: 'Id', look: 'name', cell: ({ id }) => <Plain text={id} /> },
   { title: 'Job name', look: 'clip', cell: ({ name }) => <Plain text={name} /> },
-  { title: 'Cron pattern', look: 'mono nowrap', cell: ({ pattern }) => <Plain text={pattern} /> },
+  {
+    title: 'Repeats',
+    look: 'mono nowrap',
+    cell: ({ pattern, every }) => (every ? `every ${duration(every)}` : <Plain text={pattern} />),
+  },
   {
     title: 'Time zone',
     look: 'clip',
@@ -115,14 +196,14 @@ const schedulerColumns: readonly Column<Scheduler>[] = [
 ]
 
 function Schedulers({ queue }: { queue: string }) {
-  const url = apiUrl(`queues/${queue}/schedulers`, { limit: maxListed })
+  const url = queueUrl(queue, '/schedulers', { limit: maxListed })
   return (
     <Card>
       <Loaded from={useApi<SchedulerList>(url)}>
         {({ items, hasMore }) =>
           items.length === 0 ? (
             <Empty title="No schedulers">
-              Add a job that repeats on a cron pattern with <code>upsertJobScheduler()</code>.
+              Add a job that repeats with <code>upsertJobScheduler()</code>.
             </Empty>
           ) : (
             <>
@@ -139,44 +220,4 @@ function Schedulers({ queue }: { queue: string }) {
       </Loaded>
     </Card>
   )
-}
-
-function Settings({ settings }: { settings: QueueSettings | null }) {
-  if (settings === null) {
-    return (
-      <Card>
-        <Empty title="The settings could not be read">See the notice above for the reason.</Empty>
-      </Card>
-    )
-  }
-  const { attempts, backoff, limiter, ordered, priorities, deadLetterRetention } = settings
-  const facts = [
-    ['Attempts', count(attempts)],
-    ['Back-off', backoff === false ? 'None' : describeBackoff(backoff)],
-    [
-      'Rate limit',
-      limiter ? `${plural(limiter.max, 'job')} in ${duration(limiter.duration)}` : 'None',
-    ],
-    ['Order', ordered ? 'One job at a time for each key' : 'None'],
-    ['Priorities', priorities ? 'High, normal and low' : 'None'],
-    ['Partitions', count(settings.partitions)],
-    ['Replication factor', count(settings.replicationFactor)],
-    ['Dead-letter retention', deadLetterRetention < 0 ? 'Forever' : duration(deadLetterRetention)],
-  ] as const
-  return (
-    <Card>
-      <div class="card-body">
-        <Facts facts={facts} />
-      </div>
-    </Card>
-  )
-}
-
-function describeBackoff(backoff: Exclude<QueueSettings['backoff'], false>): string {
-  const { type, delay, maxDelay, jitter } = backoff
-  return [
-    type === 'fixed' ? `Fixed, ${duration(delay)}` : `Exponential from ${duration(delay)}`,
-    maxDelay === undefined ? '' : ` up to ${duration(maxDelay)}`,
-    jitter ? `, with ${percent(jitter)} jitter` : '',
-  ].join('')
 }

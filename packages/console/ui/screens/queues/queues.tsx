@@ -27,9 +27,9 @@ const columns: readonly Column<QueueSummary>[] = [
     title: 'Name',
     sort: 'name',
     look: 'name',
-    cell: ({ name, error }) => (
+    cell: ({ name, error, isPaused }) => (
       <>
-        <NameLink to="queues" name={name} />
+        <NameLink to="queues" name={name} /> {isPaused && <Badge tone="warn">paused</Badge>}
         <RowProblem error={error} />
       </>
     ),

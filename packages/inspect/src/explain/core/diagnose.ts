@@ -31,6 +31,8 @@ import {
   underReplicated,
 } from './replica-findings.ts'
 import { failingJobs, overdueJobs, rateLimit, stalledShareGroup } from './share-findings.ts'
+import { healthyStoreEvidence, storeFindings } from './store-findings.ts'
+import { countOf } from './store-measures.ts'
 import {
   capitalized,
   counted,
@@ -38,6 +40,7 @@ import {
   nounsOf,
   numberText,
   sentences,
+  shellWord,
   subjectText,
 } from './text.ts'
 
@@ -51,12 +54,15 @@ const codes: readonly FindingCode[] = [
   'lost_partitions',
   'offset_out_of_range',
   'rebalance_loop',
+  'paused',
   'no_members',
   'rebalancing',
   'open_transaction',
   'quota',
   'failing_record',
   'stalled',
+  'ordered',
+  'blocked',
   'no_committed_offset',
   'hot_partition',
   'falling_behind',
@@ -71,7 +77,6 @@ export function diagnose(observed: Observations): Explanation {
     explanation: diagnose(each),
   }))
   const unchecked = [...observed.unchecked, ...readers.flatMap(uncheckedOfReader)]
-  const membership = rebalanceLoop(observed) ?? noMembers(observed) ?? longRebalance(observed)
   const found = [
     offlinePartitions(observed),
     diskFull(observed),
@@ -83,9 +88,7 @@ export function diagnose(observed: Observations): Explanation {
     openTransaction(observed),
     overdueJobs(observed),
     noCommittedOffset(observed),
-    ...(membership === undefined
-      ? throughputFindings(observed)
-      : [membership, failingJobs(observed)]),
+    ...progressFindings(observed),
     ...readerFindings(readers),
   ].filter(finding => finding !== undefined)
   if (
@@ -108,13 +111,22 @@ export function diagnose(observed: Observations): Explanation {
   return { kind, name, windowMs: Math.round(windowMs), diagnosis, others, unchecked: facts }
 }
 
+function progressFindings(observed: Observations): (Finding | undefined)[] {
+  if (observed.store !== undefined) return storeFindings(observed, observed.store)
+  const membership = rebalanceLoop(observed) ?? noMembers(observed) ?? longRebalance(observed)
+  if (membership === undefined) return throughputFindings(observed)
+  return [membership, failingJobs(observed)]
+}
+
 /**
  * Returns the findings about throughput and lag. If one finding explains why there is no progress,
  * the findings that only report the lack of progress are omitted.
  */
 function throughputFindings(observed: Observations): (Finding | undefined)[] {
   const { kind, group } = observed
-  if (kind === 'topic') return [quotaReached(observed), hotPartitions(observed)]
+  if (kind === 'topic') {
+    return isStoreTopic(observed) ? [] : [quotaReached(observed), hotPartitions(observed)]
+  }
   if (group === undefined) return []
   const isShare = group.type === 'share'
   const isManual = last(group.samples).members.length === 0
@@ -142,6 +154,11 @@ function throughputFindings(observed: Observations): (Finding | undefined)[] {
   const isStuck = stuck.some(finding => finding !== undefined)
   const slow = isStuck ? [] : [hotPartitions(assigned), lagTrend(assigned)]
   return [limit, unassignedLag(rest), ...stuck, ...slow]
+}
+
+/** The growth of its offsets does not tell how many records arrive. */
+function isStoreTopic({ readers = [] }: Observations): boolean {
+  return readers.some(({ store }) => store !== undefined)
 }
 
 function without(observed: Observations, excluded: Observations['partitions']): Observations {
@@ -184,35 +201,45 @@ function unknown(observed: Observations): Finding {
 }
 
 function healthy(observed: Observations, unchecked: readonly UncheckedFact[]): Finding {
-  const { group, queue, partitions, windowMs, name } = observed
+  const { queue, store, name } = observed
+  const evidence = store ? healthyStoreEvidence(observed, store) : offsetEvidence(observed)
+  const dead = store ? countOf(store, 'dead') : (queue?.dead ?? 0)
+  const deadText = `The queue has ${counted(dead, 'dead letter')} from before this diagnosis began.`
+  const caveat = unchecked.length > 0 ? ', as far as it could be checked' : ''
+  const peek = `\`klamm queue peek ${shellWord(name)} --state dead\` shows the dead letters.`
+  return {
+    code: 'healthy',
+    severity: 'ok',
+    summary: `${capitalized(subjectText(observed))} is healthy${caveat}.`,
+    evidence: dead > 0 ? [...evidence, deadText] : evidence,
+    nextStep: dead > 0 ? peek : null,
+  }
+}
+
+function offsetEvidence(observed: Observations): string[] {
+  const { group, queue, partitions, windowMs } = observed
   const { record, member } = nounsOf(observed)
   const markers =
     queue === undefined && sum(partitions, produced) > 0
       ? ' (counting any transaction markers)'
       : ''
   const arrived = `In ${durationText(windowMs)}, ${counted(sum(partitions, produced), record)}${markers} arrived`
-  const evidence =
-    group === undefined
-      ? [
-          `${arrived} in ${counted(partitions.length, 'partition')}.`,
-          ...sentences(
-            observed.readers ?? [],
-            each =>
-              `${capitalized(subjectText(each))} has a lag of ${numberText(sum(each.partitions, lagOf))}.`,
-          ),
-        ]
-      : [
-          `It has ${counted(last(group.samples).members.length, member)} and a lag of ${numberText(sum(partitions, lagOf))}.`,
-          `${arrived} and consumers processed ${numberText(sum(partitions, consumed))}.`,
-        ]
-  const dead = queue?.dead ?? 0
-  const deadText = `The queue has ${counted(dead, 'dead letter')} from before this diagnosis began.`
-  const caveat = unchecked.length > 0 ? ', as far as it could be checked' : ''
-  return {
-    code: 'healthy',
-    severity: 'ok',
-    summary: `${capitalized(subjectText(observed))} is healthy${caveat}.`,
-    evidence: dead > 0 ? [...evidence, deadText] : evidence,
-    nextStep: dead > 0 ? `\`klamm queue peek ${name} --state dead\` shows the dead letters.` : null,
+  if (group !== undefined) {
+    return [
+      `It has ${counted(last(group.samples).members.length, member)} and a lag of ${numberText(sum(partitions, lagOf))}.`,
+      `${arrived} and consumers processed ${numberText(sum(partitions, consumed))}.`,
+    ]
   }
+  const readers = observed.readers ?? []
+  return [
+    ...(isStoreTopic(observed)
+      ? []
+      : [`${arrived} in ${counted(partitions.length, 'partition')}.`]),
+    ...sentences(readers, each => {
+      const left = each.store
+        ? counted(countOf(each.store, 'waiting'), 'waiting job')
+        : `a lag of ${numberText(sum(each.partitions, lagOf))}`
+      return `${capitalized(subjectText(each))} has ${left}.`
+    }),
+  ]
 }

@@ -5,6 +5,8 @@
 import { present } from '@klamm/base'
 import type { ObservedPartition, Progress } from './observations.ts'
 
+export { groupedBy } from '../../state/core/grouping.ts'
+
 type Sampled = Pick<ObservedPartition, 'samples'>
 
 export function first<T>(items: readonly T[]): T {
@@ -25,15 +27,6 @@ export function countChanges<T>(
   differ: (before: T, after: T) => boolean,
 ): number {
   return items.filter((item, i) => i > 0 && differ(items[i - 1] as T, item)).length
-}
-
-export function groupedBy<T, K>(items: readonly T[], keyOf: (item: T) => K): Map<K, T[]> {
-  const groups = new Map<K, T[]>()
-  for (const item of items) {
-    const key = keyOf(item)
-    if (groups.get(key)?.push(item) === undefined) groups.set(key, [item])
-  }
-  return groups
 }
 
 export function progressOf({ samples }: Sampled): Progress[] {

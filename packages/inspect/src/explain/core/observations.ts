@@ -2,6 +2,7 @@
 // several times. `diagnose` derives its findings from this data.
 
 import type { AutopilotStatus } from '@klamm/protocol/autopilot-status'
+import type { StoreSummary } from '@klamm/protocol/jobs'
 import type {
   PartitionProblem,
   PartitionReplicas,
@@ -23,6 +24,8 @@ export interface Observations {
    */
   readonly group: ObservedGroup | undefined
   readonly queue: ObservedQueue | undefined
+  /** For a queue that is a job store. It has no `group` and no `partitions`. */
+  readonly store?: ObservedStore | undefined
   /** The partitions whose samples span at least half of the window. */
   readonly partitions: readonly ObservedPartition[]
   /**
@@ -187,4 +190,42 @@ export interface DelayedJob {
   readonly runAt: number
   /** The error of the last attempt, if the job waits for a retry. */
   readonly error?: string | undefined
+}
+
+export interface ObservedStore {
+  readonly topic: string
+  /** Oldest first, each with the summaries of all partitions. There are at least two. */
+  readonly samples: readonly (readonly StoreSummary[])[]
+  /** Undefined if the settings could not be read. */
+  readonly limits?:
+    | {
+        readonly limiter: ObservedQueue['limiter'] | false
+        readonly concurrency?: number | false | undefined
+        readonly ordered: boolean
+      }
+    | undefined
+  /** Those with the most waiting jobs first. */
+  readonly heldGroups: readonly HeldGroup[]
+  readonly lastFailure?:
+    | { readonly error: string | null; readonly time: number | null; readonly inARow: number }
+    | undefined
+  /** Those among the delayed jobs that are due first. */
+  readonly retries: readonly DelayedJob[]
+  readonly oldestActive?:
+    | { readonly id: string; readonly worker: string; readonly startedAt: number }
+    | undefined
+  readonly oldestBlocked?:
+    | {
+        readonly id: string
+        readonly addedAt: number
+        readonly waitsFor: readonly { readonly queue: string; readonly id: string }[]
+      }
+    | undefined
+}
+
+export interface HeldGroup {
+  readonly id: string
+  readonly waiting: number
+  readonly active: number
+  readonly heldBy: 'pause' | 'concurrency' | 'rate' | 'order'
 }

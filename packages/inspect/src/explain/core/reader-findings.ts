@@ -3,12 +3,14 @@
 import type { Explanation, Finding, FindingCode } from './explanation.ts'
 import { produced, sum } from './measures.ts'
 import type { Observations } from './observations.ts'
+import { growthOf } from './store-measures.ts'
 
 /** The findings that are about a group. The others are about the topic, which has its own. */
 const groupCodes: readonly FindingCode[] = [
   'offset_out_of_range',
   'rebalance_loop',
   'no_members',
+  'paused',
   'rebalancing',
   'failing_record',
   'stalled',
@@ -43,6 +45,8 @@ function findingOf({ observed, explanation }: DiagnosedReader): Finding | undefi
       groupCodes.includes(code) && (code !== 'no_members' || severity === 'problem'),
   )
   // If nothing is produced either, the application may have been stopped on purpose.
-  const isIdle = finding?.code === 'no_members' && sum(observed.partitions, produced) === 0
+  const { store, partitions } = observed
+  const arrived = store === undefined ? sum(partitions, produced) : growthOf(store, 'added')
+  const isIdle = finding?.code === 'no_members' && arrived === 0
   return isIdle ? { ...finding, severity: 'warning' } : finding
 }

@@ -30,13 +30,13 @@ import {
  * A delayed job counts as overdue once this much time has passed since it was due. The margin
  * allows for clock skew.
  */
-const overdueMs = 60_000
+export const overdueMs = 60_000
 
 /** From this many failed attempts in a row, the cause is not a single mishap. */
 const minFailuresInARow = 3
 
 /** Once its jobs have all become dead letters, a queue counts as failing for this long. */
-const recentFailureMs = 10 * 60_000
+export const recentFailureMs = 10 * 60_000
 
 export function failingJobs(observed: Observations): Finding | undefined {
   const { queue, partitions, windowMs, name, nowMs } = observed

@@ -3,6 +3,7 @@
 import { counted, numberText } from '../../state/core/counts.ts'
 import type { Member, Observations, TopicPartition } from './observations.ts'
 
+export { shellWord } from '../../state/core/shell-word.ts'
 export { counted, numberText }
 
 /** The maximum number of partitions, members or jobs that one finding lists by name. */
@@ -63,12 +64,4 @@ export function listed(items: readonly (string | number)[]): string {
 export function brokersText(ids: readonly number[]): string {
   const unique = [...new Set(ids)].sort((a, b) => a - b)
   return `${unique.length === 1 ? 'broker' : 'brokers'} ${listed(unique)}`
-}
-
-/**
- * Quotes a name for use in a shell command. Quoting is essential, because any Kafka client can
- * choose the name, and users paste the suggested commands into their shell.
- */
-export function shellWord(name: string): string {
-  return /^\w[\w.:@/-]*$/.test(name) ? name : `'${name.replaceAll("'", "'\\''")}'`
 }

@@ -1,0 +1,31 @@
+// The part of a broker's monitoring report that is about one replica of a job store.
+
+import { KafkaError } from '@klamm/protocol'
+import type { JobStoreReport } from '../metrics/report.ts'
+import { summaryOf } from './core/queries.ts'
+import type { Store } from './core/store.ts'
+import type { StoreReplica } from './store-replica.ts'
+
+export function reportOf({ partition, leading }: StoreReplica): JobStoreReport {
+  const at = { topic: partition.topicName, partition: partition.partitionIndex }
+  try {
+    return leading?.leader.isReady ? { ...at, jobs: leading.leader.view(jobsOf) } : at
+  } catch (error) {
+    // The leader has reported the failure of its table already.
+    if (error instanceof KafkaError) return at
+    throw error
+  }
+}
+
+function jobsOf(store: Store): NonNullable<JobStoreReport['jobs']> {
+  const { nowMs } = store
+  const { oldestWaitingAt = nowMs, nextDueAt = nowMs, ...summary } = summaryOf(store)
+  const { counts, retrying, isPaused, heldBy, outbox, totals, bytes } = summary
+  return {
+    ...{ counts, retrying, isPaused, outbox, totals, bytes },
+    heldBy: counts.waiting > 0 ? heldBy : undefined,
+    oldestWaitingMs: Math.max(0, nowMs - oldestWaitingAt),
+    overdueMs: Math.max(0, nowMs - nextDueAt),
+    workers: summary.workers.length,
+  }
+}

@@ -1,0 +1,162 @@
+// Prints the jobs, flows and groups of a job store. Their texts come from any client,
+// so they are printed only through output.ts, which escapes control characters.
+
+import type { Buffer } from 'node:buffer'
+import type { GroupInfo, JobDetails, JobInfo, JobPage, StepInfo } from '@klamm/client'
+import { type FlowJob, timeOfState } from '@klamm/inspect'
+import { encoded } from '../consume/record-format.ts'
+import type { GlobalOptions } from '../options.ts'
+import {
+  type Column,
+  isHumanReadable,
+  printable,
+  printFields,
+  printJson,
+  printRows,
+  printStatus,
+  write,
+} from '../output.ts'
+import { backoffText, limiterText, printStack, shortened, timeText } from './queue-output.ts'
+
+type RawJob = JobInfo<Buffer, Buffer>
+
+function withText<Job extends RawJob>(job: Job) {
+  const [data, dataEncoding] = encoded(job.data ?? null)
+  const [result, resultEncoding] = encoded(job.result ?? null)
+  return { ...job, data, dataEncoding, result, resultEncoding }
+}
+
+function payloadText(bytes: Buffer | undefined): string | undefined {
+  const [text, encoding] = encoded(bytes ?? null)
+  return text === null ? undefined : `${encoding ? 'base64:' : ''}${text}`
+}
+
+const firstLine = (text: string): string => shortened(text.split('\n')[0] ?? '')
+
+export function printJobPage(
+  globals: GlobalOptions,
+  { jobs, cursor }: JobPage<Buffer, Buffer>,
+  showsStacks: boolean,
+): void {
+  if (!isHumanReadable(globals)) {
+    printJson({ jobs: jobs.map(withText), cursor: cursor ?? null })
+    return
+  }
+  const optional: Column<RawJob>[] = [
+    { title: 'GROUP', cell: job => job.group && shortened(job.group) },
+    { title: 'KEY', cell: job => job.key && shortened(job.key) },
+    { title: 'WORKER', cell: job => job.worker },
+    { title: 'ERROR', cell: job => job.error && firstLine(job.error) },
+  ]
+  if (showsStacks && jobs.length > 0) {
+    for (const job of jobs) {
+      printStack(`${job.id} (${job.name}) ${job.state}, ${timeText(timeOfState(job))}`, job)
+    }
+  } else {
+    printRows(globals, jobs, [
+      { title: 'ID', cell: job => job.id },
+      { title: 'NAME', cell: job => shortened(job.name) },
+      { title: 'STATE', cell: job => job.state },
+      { title: 'TIME', cell: job => timeText(timeOfState(job)) },
+      { title: 'ATTEMPTS', cell: job => job.attemptsMade },
+      ...optional.filter(({ cell }) => jobs.some(job => cell(job) !== undefined)),
+      { title: 'DATA', cell: job => shortened(payloadText(job.data) ?? '') },
+    ])
+  }
+  printCursor(cursor)
+}
+
+function printCursor(cursor: string | undefined): void {
+  if (cursor !== undefined) printStatus(`for the next page, add --cursor ${cursor}`)
+}
+
+export function printJob(globals: GlobalOptions, job: JobDetails<Buffer, Buffer>): void {
+  if (!isHumanReadable(globals)) {
+    printJson(withText(job))
+    return
+  }
+  const { id, name, state, group, key, worker, attemptsMade, opts = {}, parent, steps } = job
+  const time = (ms: number | undefined) => (ms === undefined ? undefined : timeText(ms))
+  const fields = {
+    ...{ id, name, state, group, key, worker, attemptsMade },
+    ...{ priority: opts.priority, attempts: opts.attempts },
+    backoff: opts.backoff === undefined ? undefined : backoffText(opts.backoff),
+    timeout: opts.timeout && `${opts.timeout} ms`,
+    added: time(job.addedAt),
+    due: time(job.runAt),
+    started: time(job.startedAt),
+    finished: time(job.finishedAt),
+    flow: job.flow && `${job.flow.id}, as ${job.flow.ref}`,
+    invokedBy: parent && `${parent.id} in ${parent.queue}`,
+    data: payloadText(job.data),
+    progress: JSON.stringify(job.progress),
+    result: payloadText(job.result) ?? job.resultError,
+    error: job.error,
+  }
+  const given = Object.entries(fields).filter(([, value]) => value !== undefined)
+  printFields(globals, Object.fromEntries(given))
+  if (steps.length > 0) {
+    write('')
+    printRows(globals, steps, stepColumns)
+  }
+  if (job.attempts.length > 0) write('')
+  for (const attempt of job.attempts) {
+    const { startedAt, endedAt } = attempt
+    const when = `${timeText(startedAt)} on ${attempt.worker}`
+    printStack(`the attempt of ${when} failed after ${endedAt - startedAt} ms`, attempt)
+  }
+  if (job.log.length > 0) write('\nlog')
+  for (const { at, text } of job.log) {
+    write(`  ${timeText(at)}  ${printable(text).replaceAll('\n', '\\n')}`)
+  }
+}
+
+const stepColumns: readonly Column<StepInfo>[] = [
+  { title: 'STEP', cell: step => shortened(step.name) },
+  { title: 'KIND', cell: step => step.kind },
+  { title: 'STARTED', cell: step => timeText(step.startedAt) },
+  {
+    title: 'TOOK',
+    cell({ startedAt, endedAt, until }) {
+      if (endedAt !== undefined) return `${endedAt - startedAt} ms`
+      return until === undefined ? 'not ended' : `not ended, until ${timeText(until)}`
+    },
+  },
+  { title: 'CHILD', cell: ({ child }) => child && `${child.id} in ${child.queue}` },
+  { title: 'OUTCOME', cell: step => firstLine(step.error ?? JSON.stringify(step.value) ?? '') },
+]
+
+export function printFlow(globals: GlobalOptions, jobs: readonly FlowJob[]): void {
+  printRows(globals, jobs, [
+    { title: 'REF', cell: job => job.ref },
+    { title: 'QUEUE', cell: job => job.queue },
+    { title: 'ID', cell: job => job.id },
+    { title: 'STATE', cell: job => job.state ?? 'unknown' },
+    { title: 'DEPENDS ON', cell: job => shortened(job.dependsOn.join(', ')) },
+    ...(jobs.some(({ note }) => note !== null)
+      ? [{ title: 'NOTE', cell: (job: FlowJob) => job.note ?? '' }]
+      : []),
+  ])
+}
+
+export function printGroups(
+  globals: GlobalOptions,
+  { groups, cursor }: { groups: readonly GroupInfo[]; cursor: string | undefined },
+): void {
+  if (!isHumanReadable(globals)) {
+    printJson({ groups, cursor: cursor ?? null })
+    return
+  }
+  printRows(globals, groups, [
+    { title: 'GROUP', cell: ({ id }) => id || '(none)' },
+    { title: 'WAITING', cell: group => group.waiting },
+    { title: 'ACTIVE', cell: group => group.active },
+    { title: 'CONCURRENCY', cell: ({ concurrency = 'default' }) => concurrency || 'none' },
+    {
+      title: 'RATE',
+      cell: ({ limiter }) => (limiter === undefined ? 'default' : limiterText(limiter)),
+    },
+    { title: 'HELD BY', cell: ({ paused, heldBy }) => (paused ? 'pause' : heldBy) },
+  ])
+  printCursor(cursor)
+}

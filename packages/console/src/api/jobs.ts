@@ -1,0 +1,142 @@
+// The jobs and groups of queues that are job stores. Times are in ms since the epoch, and durations
+// in ms. Other queues respond with ERR_UNSUPPORTED_VERSION.
+
+import type { FlowJob } from '@klamm/inspect/state/types'
+import type { JobData, Limits, QueueSettings, StoredJobState } from './queues.ts'
+
+/**
+ * GET /api/v1/queues/:name/search?state=&search=&group=&order=&cursor=&limit= -> JobPage
+ *
+ * `order` is `newest` (default) or `oldest`. `limit` is 50 by default, up to 500. A search that
+ * takes long ends with a short or empty page that has a cursor.
+ */
+export interface JobPage {
+  readonly items: readonly ListedJob[]
+  readonly cursor: string | null
+}
+
+export interface ListedJob {
+  readonly id: string
+  readonly name: string
+  readonly state: StoredJobState
+  /** The tenant or, in an ordered queue, the key. */
+  readonly group: string | null
+  readonly priority: number
+  readonly attemptsMade: number
+  readonly addedAt: number
+  /** When it became due, is due, started or finished, depending on its state. */
+  readonly time: number
+  readonly worker: string | null
+  readonly data: JobData | null
+  readonly dataError: string | null
+  readonly error: string | null
+  readonly stack: string | null
+}
+
+export interface JobLink {
+  readonly queue: string
+  readonly id: string
+}
+
+/** GET /api/v1/queues/:name/job?id= -> JobDetail */
+export interface JobDetail extends ListedJob {
+  readonly startedAt: number | null
+  /** The job's own options, which replace those of the queue and the worker. */
+  readonly options: {
+    readonly attempts?: number | undefined
+    readonly backoff?: QueueSettings['backoff'] | undefined
+    readonly timeout?: number | undefined
+  }
+  readonly progress: JobData | null
+  readonly result: JobData | null
+  readonly attempts: readonly Attempt[]
+  readonly log: readonly { readonly at: number; readonly text: string }[]
+  readonly steps: readonly Step[]
+  readonly flow: { readonly id: string; readonly ref: string } | null
+  readonly parent: JobLink | null
+}
+
+/** An attempt that failed. */
+export interface Attempt {
+  readonly startedAt: number
+  readonly endedAt: number
+  readonly worker: string
+  readonly error: string
+  readonly stack?: string | undefined
+}
+
+export interface Step {
+  readonly name: string
+  readonly kind: 'run' | 'sleep' | 'event' | 'invoke'
+  readonly startedAt: number
+  readonly endedAt?: number | undefined
+  readonly until?: number | undefined
+  readonly value: JobData | null
+  readonly error?: string | undefined
+  readonly child?: JobLink | undefined
+}
+
+/** GET /api/v1/queues/:name/flow?id= -> Flow. The jobs that are connected to the job `id`. */
+export interface Flow {
+  /** Sorted by depth. */
+  readonly jobs: readonly FlowJob[]
+}
+
+/**
+ * POST /api/v1/queues/:name/job. Responds with CONFLICT if the job's state does not allow the
+ * action, and with NOT_FOUND if there is no such job.
+ */
+export type JobRequest = { readonly id: string } & (
+  | { readonly action: 'retry' | 'promote' | 'remove' }
+  /** `value` is JSON text. */
+  | { readonly action: 'signal'; readonly name: string; readonly value?: string | undefined }
+  | {
+      readonly action: 'update'
+      /** Stored as it is. */
+      readonly data?: string | undefined
+      readonly priority?: number | undefined
+      readonly attempts?: number | undefined
+      readonly timeout?: number | undefined
+      readonly runAt?: number | undefined
+    }
+)
+
+/** POST /api/v1/queues/:name/pause */
+export interface PauseRequest {
+  readonly isPaused: boolean
+}
+
+/** POST /api/v1/queues/:name/drain -> DrainResponse */
+export interface DrainRequest {
+  readonly states: readonly Exclude<StoredJobState, 'active'>[]
+  readonly group?: string | undefined
+}
+
+export interface DrainResponse {
+  readonly removed: number
+}
+
+/** GET /api/v1/queues/:name/groups?id=&cursor= -> JobGroupPage. `id` selects one group. */
+export interface JobGroupPage {
+  readonly items: readonly JobGroup[]
+  readonly cursor: string | null
+}
+
+/** A limit is missing if that of the queue applies. */
+export interface JobGroup extends Limits {
+  readonly id: string
+  readonly waiting: number
+  readonly active: number
+  readonly paused: boolean
+  readonly heldBy?: 'pause' | 'concurrency' | 'rate' | 'order' | undefined
+}
+
+/** POST /api/v1/queues/:name/groups. An omitted field stays; null returns to the queue's limit. */
+export interface JobGroupRequest {
+  readonly id: string
+  readonly concurrency?: Limits['concurrency'] | null
+  readonly limiter?: Limits['limiter'] | null
+  readonly paused?: boolean | undefined
+}
+
+export type { FlowJob }

@@ -1,0 +1,89 @@
+// Opens the queue that a request names, with payloads in the form in which the page shows them.
+
+import { Buffer, isUtf8 } from 'node:buffer'
+import type { Queue, Serde } from '@klamm/client'
+import { QueueInspector } from '@klamm/client/internal'
+import type { Context } from 'hono'
+import type { JobData } from '../api/queues.ts'
+import type { ConsoleEnv } from './context.ts'
+import { ApiError } from './errors.ts'
+import { integerParameter } from './input.ts'
+
+/**
+ * The maximum number of requests to list or change jobs that one user can have in progress. Such
+ * requests are expensive, because each opens its own broker connections and fetches records.
+ */
+const maxOpenQueues = 8
+
+/** Maximum number of jobs in one listing, and of job ids in one request. */
+export const maxJobs = 500
+export const maxDataBytes = 16 * 1024
+
+export const limitParameter = integerParameter(1, maxJobs).default(50)
+
+export function queueNameIn(c: Context): string {
+  return c.req.query('queue') ?? c.req.param('name') ?? ''
+}
+
+const openQueues = () => ({ count: 0 })
+
+/**
+ * Runs `use` with an open queue. If the browser disconnects during a GET request, the queue is
+ * closed, which aborts the job listing. A change that is in progress continues.
+ */
+export async function withQueue<T>(
+  c: Context<ConsoleEnv>,
+  use: (queue: Queue<JobData, JobData>) => Promise<T>,
+): Promise<T> {
+  const { kafka, core, call, state } = c.var.context
+  const name = queueNameIn(c)
+  const open = state(openQueues)
+  if (open.count >= maxOpenQueues) {
+    const message = `${maxOpenQueues} requests for jobs are in progress; try again when one has finished`
+    throw new ApiError('TOO_MANY_REQUESTS', message)
+  }
+  open.count += 1
+  const done = new AbortController()
+  try {
+    // Fail at once if the queue does not exist; `kafka.queue` would wait for it to be created.
+    await QueueInspector.open(core, name)
+    await using queue = await kafka.queue(name, {
+      create: false,
+      data: jobData,
+      result: jobData,
+      signal: call.signal,
+    })
+    const close = (): void => void queue.close({ timeoutMs: 0 })
+    const ends = c.req.method === 'GET' ? [call.signal, core.scope.signal] : [core.scope.signal]
+    for (const end of ends) end.addEventListener('abort', close, { signal: done.signal })
+    return await use(queue)
+  } finally {
+    done.abort()
+    open.count -= 1
+  }
+}
+
+const jobData: Serde<JobData> = {
+  serialize: ({ text, encoding }) => Buffer.from(text, encoding),
+  deserialize: dataOf,
+}
+
+/** Keeps only the start of each payload, so that a listing does not retain whole fetch buffers. */
+function dataOf(data: Uint8Array): JobData {
+  const isTruncated = data.length > maxDataBytes
+  const start = data.subarray(0, maxDataBytes)
+  const shown = { bytes: data.length, isTruncated }
+  if (!isUtf8(data))
+    return { ...shown, encoding: 'base64', text: Buffer.from(start).toString('base64') }
+  // With `stream: true`, a multi-byte character that was split by the truncation is omitted.
+  return { ...shown, encoding: 'utf8', text: new TextDecoder().decode(start, { stream: true }) }
+}
+
+export function dataOfText(text: string): JobData {
+  return { text, encoding: 'utf8', bytes: Buffer.byteLength(text), isTruncated: false }
+}
+
+/** For progress and the values of steps, which are JSON. */
+export function dataOfValue(value: unknown): JobData | null {
+  return value === undefined ? null : dataOf(Buffer.from(JSON.stringify(value)))
+}

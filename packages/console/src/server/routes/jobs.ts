@@ -1,0 +1,170 @@
+// The HTTP routes that find and change the jobs and groups of a job store.
+
+import type { JobDetails, JobInfo, Queue } from '@klamm/client'
+import { readFlow } from '@klamm/inspect/state/flow'
+import { refusalText, searchJobs, timeOfState } from '@klamm/inspect/state/job-search'
+import { withShortTimeout } from '@klamm/inspect/state/short-timeout'
+import { jobLimits, jobStates } from '@klamm/protocol/jobs'
+import { Hono } from 'hono'
+import { z } from 'zod'
+import type {
+  DrainResponse,
+  Flow,
+  JobDetail,
+  JobGroupPage,
+  JobPage,
+  ListedJob,
+} from '../../api/jobs.ts'
+import type { JobData } from '../../api/queues.ts'
+import type { ConsoleEnv } from '../context.ts'
+import { ApiError } from '../errors.ts'
+import { bodyOf, parseJson, queryOf } from '../input.ts'
+import { dataOfText, dataOfValue, limitParameter, withQueue } from '../open-queue.ts'
+
+/** A search responds with what it has found after this long. */
+const searchMs = 2_000
+
+const groupsPerPage = 50
+
+const id = z
+  .string()
+  .min(1)
+  .max(4 * jobLimits.labelLength)
+const label = z.string().min(1).max(jobLimits.labelLength)
+const cursor = z.string().optional()
+const integer = z.number().int().optional()
+
+const searchQuery = z.object({
+  state: z.enum(jobStates).optional(),
+  search: label.optional(),
+  group: label.optional(),
+  order: z.enum(['newest', 'oldest']).optional(),
+  limit: limitParameter,
+  cursor,
+})
+
+const jobBody = z.discriminatedUnion('action', [
+  z.strictObject({ id, action: z.enum(['retry', 'promote', 'remove']) }),
+  z.strictObject({ id, action: z.literal('signal'), name: label, value: z.string().optional() }),
+  z.strictObject({
+    id,
+    action: z.literal('update'),
+    data: z.string().optional(),
+    priority: integer,
+    attempts: integer,
+    timeout: integer,
+    runAt: integer,
+  }),
+])
+
+const drainBody = z.strictObject({
+  states: z
+    .array(z.enum(jobStates).exclude(['active']))
+    .min(1)
+    .max(jobStates.length),
+  group: label.optional(),
+})
+
+const rate = z.strictObject({ max: z.number(), duration: z.number() })
+const groupBody = z.strictObject({
+  id: label,
+  concurrency: z.union([z.number(), z.literal(false)]).nullish(),
+  limiter: z.union([rate, z.literal(false)]).nullish(),
+  paused: z.boolean().optional(),
+})
+
+export const jobRoutes: Hono<ConsoleEnv> = new Hono<ConsoleEnv>()
+  .get('/queues/:name/search', async c => {
+    const filter = queryOf(c, searchQuery)
+    const { clock } = c.var.context
+    const untilMs = clock.monotonicMs() + searchMs
+    const { jobs, cursor = null } = await withQueue(c, queue =>
+      searchJobs(queue, filter, () => clock.monotonicMs() < untilMs),
+    )
+    return c.json({ items: jobs.map(listedJobOf), cursor } satisfies JobPage)
+  })
+  .get('/queues/:name/job', async c => {
+    const query = queryOf(c, z.object({ id }))
+    const detail = await withQueue(c, async queue => {
+      const job = await queue.getJob(query.id)
+      if (job === undefined) throw refusal(queue.name, query.id, 'show', job)
+      return detailOf(job)
+    })
+    return c.json(detail)
+  })
+  .get('/queues/:name/flow', async c => {
+    const query = queryOf(c, z.object({ id }))
+    const flow = await withQueue(c, async (queue): Promise<Flow> => {
+      const jobs = await readFlow(withShortTimeout(c.var.context.core), queue.topic, query.id)
+      if (jobs === undefined) throw refusal(queue.name, query.id, 'show', undefined)
+      return { jobs }
+    })
+    return c.json(flow)
+  })
+  .post('/queues/:name/job', async c => {
+    const body = await bodyOf(c, jobBody)
+    await withQueue(c, async queue => {
+      if (await changeJob(queue, body)) return
+      throw refusal(queue.name, body.id, body.action, await queue.getJob(body.id))
+    })
+    return c.json({})
+  })
+  .post('/queues/:name/pause', async c => {
+    const { isPaused } = await bodyOf(c, z.strictObject({ isPaused: z.boolean() }))
+    await withQueue(c, queue => (isPaused ? queue.pause() : queue.resume()))
+    return c.json({})
+  })
+  .post('/queues/:name/drain', async c => {
+    const body = await bodyOf(c, drainBody)
+    const removed = await withQueue(c, queue => queue.drain(body))
+    return c.json({ removed } satisfies DrainResponse)
+  })
+  .get('/queues/:name/groups', async c => {
+    const { id, ...query } = queryOf(c, z.object({ id: label.optional(), cursor }))
+    const options = { ...query, ...(id !== undefined && { id }), limit: groupsPerPage }
+    const page = await withQueue(c, queue => queue.getGroups(options))
+    return c.json({ items: page.groups, cursor: page.cursor ?? null } satisfies JobGroupPage)
+  })
+  .post('/queues/:name/groups', async c => {
+    const { id, ...options } = await bodyOf(c, groupBody)
+    await withQueue(c, queue => queue.setGroup(id, options))
+    return c.json({})
+  })
+
+function changeJob(queue: Queue<JobData, JobData>, body: z.output<typeof jobBody>) {
+  if (body.action === 'signal') {
+    const value = body.value === undefined ? undefined : parseJson(body.value, 'the value')
+    return queue.signal(body.id, body.name, value)
+  }
+  if (body.action !== 'update') return queue[body.action](body.id)
+  const { id, data, priority, attempts, timeout, runAt } = body
+  const changes = { priority, attempts, timeout, runAt }
+  return queue.update(id, data === undefined ? changes : { ...changes, data: dataOfText(data) })
+}
+
+function refusal(...args: Parameters<typeof refusalText>): ApiError {
+  return new ApiError(args[3] === undefined ? 'NOT_FOUND' : 'CONFLICT', refusalText(...args))
+}
+
+function listedJobOf(job: JobInfo<JobData, JobData>): ListedJob {
+  const { id, name, state, attemptsMade, addedAt } = job
+  const { worker = null, data = null, dataError = null, error = null, stack = null } = job
+  return {
+    ...{ id, name, state, attemptsMade, addedAt, worker, data, dataError, error, stack },
+    group: (job.group ?? job.key)?.slice(0, jobLimits.labelLength) ?? null,
+    priority: job.opts?.priority ?? 0,
+    time: timeOfState(job),
+  }
+}
+
+function detailOf(job: JobDetails<JobData, JobData>): JobDetail {
+  const { attempts, log, startedAt = null, result = null, flow = null, parent = null } = job
+  return {
+    ...listedJobOf(job),
+    ...{ attempts, log, startedAt, result, flow, parent },
+    error: job.error ?? job.resultError ?? null,
+    options: job.opts ?? {},
+    progress: dataOfValue(job.progress),
+    steps: job.steps.map(step => ({ ...step, value: dataOfValue(step.value) })),
+  }
+}

@@ -1,0 +1,249 @@
+// The dialogs that change one job, or all jobs of a queue.
+
+import type {
+  DrainRequest,
+  DrainResponse,
+  JobDetail,
+  JobRequest,
+  PauseRequest,
+} from '../../../src/api/jobs.ts'
+import type {
+  CancelRequest,
+  CancelResponse,
+  RedriveRequest,
+  RedriveResponse,
+} from '../../../src/api/queues.ts'
+import { Dialog } from '../../components/dialog.tsx'
+import { Input, Select, TextArea } from '../../components/fields.tsx'
+import { Plain } from '../../components/text.tsx'
+import { change, queueUrl, request } from '../../lib/api.ts'
+import { dateTime, plural } from '../../lib/format.ts'
+import { isJson } from '../../lib/payload-text.ts'
+import { href } from '../../lib/route.ts'
+import { navigate } from '../../lib/router.ts'
+
+interface Named {
+  readonly id: string
+  readonly name: string
+}
+
+interface JobProps<Job = Named> {
+  queue: string
+  job: Job
+}
+
+function changeJob(queue: string, body: JobRequest): Promise<unknown> {
+  return change('POST', queueUrl(queue, '/job'), body)
+}
+
+/** Puts the dead `job` back in the queue or, if it is omitted, all dead jobs. */
+export function RedriveDialog({ queue, job }: { queue: string; job?: Named }) {
+  const redrive = async (): Promise<string> => {
+    const body: RedriveRequest = job ? { ids: [job.id] } : { all: true }
+    const url = queueUrl(queue, '/redrive')
+    return `Redrove ${plural((await change<RedriveResponse>('POST', url, body)).redriven, 'job')}`
+  }
+  return (
+    <Dialog
+      title={job ? 'Redrive this job?' : 'Redrive all dead jobs?'}
+      action="Redrive"
+      onSubmit={redrive}
+    >
+      <p>
+        {job ? <JobName job={job} /> : 'Each dead job'} returns to the queue, and a worker runs it
+        again. Fix the cause of the error first.
+      </p>
+    </Dialog>
+  )
+}
+
+export function CancelDialog({ queue, job, isStore }: JobProps & { isStore?: boolean }) {
+  const cancel = async (): Promise<string> => {
+    const body: CancelRequest = { ids: [job.id] }
+    const { results } = await change<CancelResponse>('POST', queueUrl(queue, '/cancel'), body)
+    if (isStore) return 'Cancelled the job, unless it had finished'
+    if (results[0]?.result === 'removed') return 'Removed the job'
+    return 'Requested the cancellation. The job is listed until a worker drops it.'
+  }
+  return (
+    <Dialog
+      title="Cancel this job?"
+      action="Cancel job"
+      dismiss="Keep job"
+      isDestructive
+      onSubmit={cancel}
+    >
+      <p>
+        <JobName job={job} /> will not run. If it has already started, the worker is asked to stop.
+      </p>
+    </Dialog>
+  )
+}
+
+export const jobActions = {
+  retry: { verb: 'Retry', done: 'Retried', text: 'runs again, with all its attempts.' },
+  promote: { verb: 'Promote', done: 'Promoted', text: 'becomes due now.' },
+  remove: { verb: 'Remove', done: 'Removed', text: 'is deleted, with its log and its result.' },
+}
+
+export function ActionDialog({
+  queue,
+  job,
+  action,
+}: JobProps & { action: keyof typeof jobActions }) {
+  const { verb, done, text } = jobActions[action]
+  const act = async (): Promise<string> => {
+    const body: JobRequest = { id: job.id, action }
+    if (action === 'remove') {
+      // Leave the job's page before it is reloaded.
+      await request('POST', queueUrl(queue, '/job'), { body })
+      navigate(href(['queues', queue]))
+    } else await changeJob(queue, body)
+    return `${done} the job`
+  }
+  return (
+    <Dialog
+      title={`${verb} this job?`}
+      action={verb}
+      isDestructive={action === 'remove'}
+      onSubmit={act}
+    >
+      <p>
+        <JobName job={job} /> {text}
+      </p>
+    </Dialog>
+  )
+}
+
+export function UpdateDialog({ queue, job }: JobProps<JobDetail>) {
+  const { id, data, state, options } = job
+  const isEditable = data !== null && !data.isTruncated && data.encoding === 'utf8'
+  const before = {
+    // A text area has only line feeds.
+    data: isEditable ? data.text.replace(/\r\n?/g, '\n') : '',
+    priority: `${job.priority}`,
+    attempts: `${options.attempts ?? ''}`,
+    timeout: `${options.timeout ?? ''}`,
+    runAt: state === 'delayed' ? dateTime(job.time).replace(' ', 'T') : '',
+  }
+  const update = async (form: FormData): Promise<string> => {
+    const text = (name: keyof typeof before): string => `${form.get(name) ?? before[name]}`
+    const changed = (name: keyof typeof before, parse: (text: string) => number = Number) =>
+      text(name) === '' || parse(text(name)) === parse(before[name] || 'NaN')
+        ? undefined
+        : parse(text(name))
+    const payload = text('data') === before.data ? undefined : text('data')
+    if (payload !== undefined && isJson(before.data) && !isJson(payload)) {
+      throw new Error('The payload was JSON, and the new one is not valid JSON.')
+    }
+    const changes = {
+      data: payload,
+      priority: changed('priority'),
+      attempts: changed('attempts'),
+      timeout: changed('timeout'),
+      runAt: changed('runAt', Date.parse),
+    }
+    if (Object.values(changes).every(value => value === undefined)) return 'Nothing was changed'
+    await changeJob(queue, { id, action: 'update', ...changes })
+    return 'Updated the job'
+  }
+  const number = (name: keyof typeof before) =>
+    ({ type: 'number', name, defaultValue: before[name] }) as const
+  return (
+    <Dialog title="Update job" action="Update" isWide onSubmit={update}>
+      {isEditable ? (
+        <TextArea label="Payload" name="data" rows={6} defaultValue={before.data} />
+      ) : (
+        <p class="muted">The payload is not text, or too long to edit here.</p>
+      )}
+      <Input label="Priority" hint="A lower number runs first." {...number('priority')} />
+      <Input label="Attempts" placeholder="As the queue" min={1} {...number('attempts')} />
+      <Input label="Timeout in ms" placeholder="As the worker" min={1} {...number('timeout')} />
+      {(state === 'waiting' || state === 'delayed') && (
+        <Input
+          label="Due at"
+          name="runAt"
+          type="datetime-local"
+          step={1}
+          defaultValue={before.runAt}
+        />
+      )}
+    </Dialog>
+  )
+}
+
+export function SignalDialog({ queue, job }: JobProps<JobDetail>) {
+  const awaited = job.steps.find(({ kind, endedAt }) => kind === 'event' && endedAt === undefined)
+  const signal = async (form: FormData): Promise<string> => {
+    const [name, value] = [`${form.get('name')}`, `${form.get('value')}`.trim() || undefined]
+    await changeJob(queue, { id: job.id, action: 'signal', name, value })
+    return 'Sent the signal'
+  }
+  return (
+    <Dialog title="Send a signal" action="Send" onSubmit={signal}>
+      <Input
+        label="Name"
+        name="name"
+        hint="As in step.waitForEvent(name)."
+        required
+        defaultValue={awaited?.name ?? ''}
+      />
+      <TextArea label="Value" name="value" rows={4} hint="JSON, or nothing." />
+    </Dialog>
+  )
+}
+
+export function PauseDialog({ queue, isPaused }: { queue: string; isPaused: boolean }) {
+  const verb = isPaused ? 'Pause' : 'Resume'
+  const submit = async (): Promise<string> => {
+    await change('POST', queueUrl(queue, '/pause'), { isPaused } satisfies PauseRequest)
+    return `${verb}d the queue`
+  }
+  return (
+    <Dialog title={`${verb} this queue?`} action={verb} onSubmit={submit}>
+      <p>
+        {isPaused
+          ? 'No worker starts a job until the queue is resumed. Running jobs continue.'
+          : 'The workers start jobs again.'}
+      </p>
+    </Dialog>
+  )
+}
+
+const drained = {
+  'waiting,delayed': 'Waiting and delayed',
+  waiting: 'Waiting',
+  delayed: 'Delayed',
+  blocked: 'Blocked',
+  suspended: 'Suspended',
+  completed: 'Completed',
+  dead: 'Dead',
+  cancelled: 'Cancelled',
+}
+
+export function DrainDialog({ queue }: { queue: string }) {
+  const drain = async (form: FormData): Promise<string> => {
+    const states = `${form.get('states')}`.split(',') as DrainRequest['states']
+    const body: DrainRequest = { states, group: `${form.get('group')}` || undefined }
+    const { removed } = await change<DrainResponse>('POST', queueUrl(queue, '/drain'), body)
+    return `Removed ${plural(removed, 'job')}`
+  }
+  return (
+    <Dialog title="Drain this queue?" action="Delete jobs" isDestructive onSubmit={drain}>
+      <p>These jobs are deleted, which cannot be undone. Running jobs continue.</p>
+      <Select label="Jobs" name="states" options={drained} />
+      <Input label="Group" name="group" placeholder="All groups" />
+    </Dialog>
+  )
+}
+
+function JobName({ job: { id, name } }: { job: Named }) {
+  return (
+    <>
+      <strong>
+        <Plain text={name} maxLength={80} />
+      </strong>{' '}
+      (<Plain text={id} maxLength={80} />)
+    </>
+  )
+}

@@ -1,0 +1,179 @@
+// The groups (tenants) of a job store with their limits or, in an ordered queue, its keys.
+
+import type { JobGroup, JobGroupPage, JobGroupRequest } from '../../../src/api/jobs.ts'
+import type { QueueSettings } from '../../../src/api/queues.ts'
+import { ChangeButton } from '../../components/button.tsx'
+import { Dialog, openDialog } from '../../components/dialog.tsx'
+import { Input, Select } from '../../components/fields.tsx'
+import { Badge, Card } from '../../components/layout.tsx'
+import { CursorPager, SearchBox } from '../../components/paged-list.tsx'
+import { Empty, Loaded } from '../../components/states.tsx'
+import { type Column, Table } from '../../components/table.tsx'
+import { Plain } from '../../components/text.tsx'
+import { change, queueUrl } from '../../lib/api.ts'
+import { count, dash, plural } from '../../lib/format.ts'
+import { href } from '../../lib/route.ts'
+import { useRoute } from '../../lib/router.ts'
+import { useApi } from '../../lib/use-api.ts'
+import { visible } from '../../lib/visible.ts'
+import { concurrencyText, rateText } from './settings.tsx'
+
+const heldTexts = {
+  pause: 'paused',
+  concurrency: 'at its concurrency',
+  rate: 'at its rate limit',
+  order: 'behind an earlier job',
+}
+
+export function JobGroups({ queue, settings }: { queue: string; settings: QueueSettings | null }) {
+  const { search: id, cursor } = Object.fromEntries(useRoute().query)
+  const groups = useApi<JobGroupPage>(queueUrl(queue, '/groups', { id, cursor }))
+  const noun = settings?.ordered ? 'key' : 'group'
+  return (
+    <Card>
+      <div class="toolbar">
+        <SearchBox label={`Find a ${noun} by its exact id`} />
+        <ChangeButton look="push" onClick={() => openDialog(<GroupDialog queue={queue} />)}>
+          Set limits of a {noun}
+        </ChangeButton>
+      </div>
+      <Loaded from={groups}>
+        {({ items, cursor: next }) => (
+          <>
+            {items.length === 0 ? (
+              <Empty title={`No ${noun}s`}>
+                A {noun} is listed while it has waiting or running jobs, or limits of its own.
+              </Empty>
+            ) : (
+              <Table
+                label="Groups"
+                columns={columnsOf(queue, settings)}
+                rows={items}
+                rowKey={group => group.id}
+              />
+            )}
+            {(items.length > 0 || next !== null || cursor !== undefined) && (
+              <CursorPager next={next}>{`${plural(items.length, noun)} on this page`}</CursorPager>
+            )}
+          </>
+        )}
+      </Loaded>
+    </Card>
+  )
+}
+
+function columnsOf(queue: string, settings: QueueSettings | null): readonly Column<JobGroup>[] {
+  const limit = <T,>(own: T | undefined, ofQueue: T | undefined, text: (value?: T) => string) =>
+    own === undefined ? <span class="muted">{settings ? text(ofQueue) : dash}</span> : text(own)
+  return [
+    {
+      title: 'Id',
+      look: 'name',
+      cell: ({ id }) =>
+        id === '' ? (
+          <i class="muted">jobs without one</i>
+        ) : (
+          <a href={href(['queues', queue], { group: id })}>
+            <Plain text={id} maxLength={120} />
+          </a>
+        ),
+    },
+    {
+      title: 'Status',
+      cell({ paused, heldBy }) {
+        const reason = paused ? 'pause' : heldBy
+        return reason && <Badge tone={paused ? 'warn' : 'info'}>{heldTexts[reason]}</Badge>
+      },
+    },
+    { title: 'Waiting', look: 'number', cell: ({ waiting }) => count(waiting) },
+    { title: 'Active', look: 'number', cell: ({ active }) => count(active) },
+    {
+      title: 'Concurrency',
+      look: 'number',
+      cell: ({ id, concurrency }) => {
+        if (id === '') return dash
+        return settings?.ordered
+          ? 1
+          : limit(concurrency, settings?.groups?.concurrency, concurrencyText)
+      },
+    },
+    {
+      title: 'Rate limit',
+      look: 'nowrap',
+      cell: ({ id, limiter }) =>
+        id === '' ? dash : limit(limiter, settings?.groups?.limiter, rateText),
+    },
+    {
+      title: 'Actions',
+      look: 'actions',
+      cell: group =>
+        group.id !== '' && (
+          <ChangeButton
+            look="compact"
+            label={`Edit ${visible(group.id)}`}
+            onClick={() => openDialog(<GroupDialog queue={queue} group={group} />)}
+          >
+            Edit
+          </ChangeButton>
+        ),
+    },
+  ]
+}
+
+function GroupDialog({ queue, group }: { queue: string; group?: JobGroup }) {
+  const { concurrency, limiter } = group ?? {}
+  const save = async (form: FormData): Promise<string> => {
+    const limit = (name: string) => (form.get(name) === '' ? null : Number(form.get(name)) || false)
+    const max = limit('max')
+    const body: JobGroupRequest = {
+      id: group?.id ?? `${form.get('id')}`,
+      paused: form.get('status') === 'paused',
+      concurrency: limit('concurrency'),
+      limiter: typeof max === 'number' ? { max, duration: Number(form.get('duration')) } : max,
+    }
+    await change('POST', queueUrl(queue, '/groups'), body)
+    return 'Saved the limits'
+  }
+  const statuses = [
+    ['running', 'Its jobs may start'],
+    ['paused', 'Paused'],
+  ] as const
+  const number = { type: 'number', min: 0, placeholder: 'As the queue' } as const
+  const hint = '0 means no limit.'
+  return (
+    <Dialog
+      title={group ? <Plain text={group.id} maxLength={80} /> : 'Set limits'}
+      action="Save"
+      onSubmit={save}
+    >
+      {group === undefined && <Input label="Id" name="id" required />}
+      <Select
+        label="Status"
+        name="status"
+        options={group?.paused ? statuses.toReversed() : statuses}
+      />
+      <Input
+        {...number}
+        label="Concurrency"
+        name="concurrency"
+        hint={hint}
+        defaultValue={concurrency === undefined ? '' : `${concurrency || 0}`}
+      />
+      <Input
+        {...number}
+        label="Jobs per period"
+        name="max"
+        hint={hint}
+        defaultValue={limiter === undefined ? '' : `${limiter ? limiter.max : 0}`}
+      />
+      <Input
+        type="number"
+        min={1}
+        label="Period in ms"
+        name="duration"
+        required
+        defaultValue={`${limiter ? limiter.duration : 1_000}`}
+      />
+    </Dialog>
+  )
+}

@@ -1,0 +1,102 @@
+// The parts that show a job in lists and on its page.
+
+import type { JobLink } from '../../../src/api/jobs.ts'
+import type { JobData, StoredJobState } from '../../../src/api/queues.ts'
+import { CopyButton } from '../../components/copy-button.tsx'
+import { Badge, type Tone } from '../../components/layout.tsx'
+import { CodeBlock, Plain, RowProblem } from '../../components/text.tsx'
+import { bytes, dash } from '../../lib/format.ts'
+import { indentJson } from '../../lib/payload-text.ts'
+import { href } from '../../lib/route.ts'
+
+interface StateLook {
+  readonly label: string
+  readonly tone: Tone
+  /** What the time of a job in this state means. */
+  readonly time: string
+}
+
+export const jobStates: Readonly<Record<StoredJobState, StateLook>> = {
+  waiting: { label: 'Waiting', tone: 'neutral', time: 'Due since' },
+  active: { label: 'Active', tone: 'info', time: 'Started at' },
+  delayed: { label: 'Delayed', tone: 'warn', time: 'Due at' },
+  blocked: { label: 'Blocked', tone: 'warn', time: 'Added at' },
+  suspended: { label: 'Suspended', tone: 'warn', time: 'Added at' },
+  completed: { label: 'Completed', tone: 'good', time: 'Completed at' },
+  dead: { label: 'Dead', tone: 'bad', time: 'Failed at' },
+  cancelled: { label: 'Cancelled', tone: 'neutral', time: 'Cancelled at' },
+}
+
+export function isJobState(text: string | null): text is StoredJobState {
+  return text !== null && Object.hasOwn(jobStates, text)
+}
+
+export function StateBadge({ state }: { state: StoredJobState }) {
+  return <Badge tone={jobStates[state].tone}>{state}</Badge>
+}
+
+export function jobHref({ queue, id }: JobLink): string {
+  return href(['queues', queue, 'jobs', id])
+}
+
+export function codeLine(text: string | null | undefined) {
+  return (
+    <code>
+      {text === null || text === undefined ? dash : <Plain text={text} maxLength={200} />}
+    </code>
+  )
+}
+
+export function ErrorBlock(props: { error: string | null; stack?: string | null | undefined }) {
+  const { error, stack } = props
+  if (error === null) return null
+  return (
+    <div class="payload">
+      <h3>Error</h3>
+      <CodeBlock label="Error" text={error} />
+      {stack && (
+        <>
+          <h3>Stack trace and causes</h3>
+          <CodeBlock label="Stack trace" text={stack} />
+        </>
+      )}
+    </div>
+  )
+}
+
+interface DataProps {
+  title: string
+  data: JobData | null
+  /** Why the data is missing. */
+  problem?: string | null
+}
+
+export function DataBlock({ title, data, problem = null }: DataProps) {
+  if (data === null && problem === null) return null
+  return (
+    <div class="payload">
+      <div class="row">
+        <h3>{title}</h3>
+        {data !== null && (
+          <>
+            <span class="muted small">
+              {bytes(data.bytes)}
+              {data.encoding === 'base64' && ', shown in base64'}
+            </span>
+            <span class="push">
+              {data.isTruncated ? (
+                <Badge tone="warn">truncated</Badge>
+              ) : (
+                <CopyButton text={data.text} what={title.toLowerCase()} />
+              )}
+            </span>
+          </>
+        )}
+      </div>
+      {data !== null && (
+        <CodeBlock label={title} text={indentJson(data.text)} isJson={/^[[{]/.test(data.text)} />
+      )}
+      <RowProblem error={problem} />
+    </div>
+  )
+}

@@ -1,0 +1,144 @@
+// The page of one job of a job store: its state, data, attempts, steps, flow and log.
+
+import type { ComponentChildren, VNode } from 'preact'
+import type { Attempt, JobDetail } from '../../../src/api/jobs.ts'
+import { ChangeButton } from '../../components/button.tsx'
+import { openDialog } from '../../components/dialog.tsx'
+import { Card, Facts, PageHeader } from '../../components/layout.tsx'
+import { Loaded } from '../../components/states.tsx'
+import { type Column, Table } from '../../components/table.tsx'
+import { CodeBlock, Plain } from '../../components/text.tsx'
+import { queueUrl } from '../../lib/api.ts'
+import { count, duration, firstLine, timestamp } from '../../lib/format.ts'
+import { href } from '../../lib/route.ts'
+import { useApi } from '../../lib/use-api.ts'
+import { FlowGraph } from './flow-graph.tsx'
+import { ActionDialog, CancelDialog, SignalDialog, UpdateDialog } from './job-dialogs.tsx'
+import { codeLine, DataBlock, ErrorBlock, jobHref, jobStates, StateBadge } from './job-parts.tsx'
+import { isFinished } from './job-search.tsx'
+import { backoffText } from './settings.tsx'
+import { StepTimeline } from './step-timeline.tsx'
+
+export function JobScreen({ queue, id }: { queue: string; id: string }) {
+  const detail = useApi<JobDetail>(queueUrl(queue, '/job', { id }))
+  return (
+    <>
+      <PageHeader title={id} parent="Queues" within={queue}>
+        {detail.data && <Actions queue={queue} job={detail.data} />}
+      </PageHeader>
+      <Loaded from={detail}>
+        {job => (
+          <>
+            <div class="columns">
+              <Card>
+                <div class="card-body">
+                  <Facts facts={factsOf(queue, job)} />
+                </div>
+              </Card>
+              <Card>
+                <div class="card-body stack">
+                  <DataBlock title="Payload" data={job.data} problem={job.dataError} />
+                  <DataBlock title="Progress" data={job.progress} />
+                  <DataBlock title="Result" data={job.result} />
+                </div>
+              </Card>
+            </div>
+            {job.error !== null && (
+              <Card>
+                <div class="card-body">
+                  <ErrorBlock {...job} />
+                </div>
+              </Card>
+            )}
+            {job.flow !== null && <FlowGraph queue={queue} id={id} />}
+            {job.steps.length > 0 && <StepTimeline job={job} />}
+            {job.attempts.length > 0 && <Attempts attempts={job.attempts} />}
+            {job.log.length > 0 && <Log log={job.log} />}
+          </>
+        )}
+      </Loaded>
+    </>
+  )
+}
+
+function Actions(props: { queue: string; job: JobDetail }) {
+  const { job } = props
+  const button = (label: string, dialog: VNode, look = '') => (
+    <ChangeButton look={look} onClick={() => openDialog(dialog)}>
+      {label}
+    </ChangeButton>
+  )
+  return (
+    <>
+      {isFinished(job) && button('Retry', <ActionDialog {...props} action="retry" />)}
+      {job.state === 'delayed' && button('Promote', <ActionDialog {...props} action="promote" />)}
+      {!isFinished(job) && button('Signal', <SignalDialog {...props} />)}
+      {button('Update', <UpdateDialog {...props} />)}
+      {!isFinished(job) && button('Cancel job', <CancelDialog {...props} isStore />, 'danger')}
+      {job.state !== 'active' &&
+        button('Remove', <ActionDialog {...props} action="remove" />, 'danger')}
+    </>
+  )
+}
+
+function factsOf(queue: string, job: JobDetail): (readonly [string, ComponentChildren])[] {
+  const { state, group, worker, parent, options, startedAt } = job
+  const time = jobStates[state].time
+  const facts: Record<string, ComponentChildren> = {
+    State: <StateBadge state={state} />,
+    Name: <Plain text={job.name} />,
+    'Group or key': group !== null && (
+      <a href={href(['queues', queue], { group })}>
+        <Plain text={group} />
+      </a>
+    ),
+    Worker: worker !== null && <Plain text={worker} />,
+    'Added at': timestamp(job.addedAt),
+    'Started at': startedAt !== null && timestamp(startedAt),
+    [time]: timestamp(job.time),
+    'Attempts made': count(job.attemptsMade),
+    'Attempts allowed': options.attempts !== undefined && count(options.attempts),
+    Priority: count(job.priority),
+    'Back-off': options.backoff !== undefined && backoffText(options.backoff),
+    Timeout: options.timeout !== undefined && duration(options.timeout),
+    'Invoked by': parent !== null && (
+      <a href={jobHref(parent)}>
+        <Plain text={parent.id} /> in <Plain text={parent.queue} />
+      </a>
+    ),
+  }
+  return Object.entries(facts).filter(([, value]) => value !== false)
+}
+
+const attemptColumns: readonly Column<Attempt>[] = [
+  { title: 'Started at', look: 'nowrap', cell: ({ startedAt }) => timestamp(startedAt) },
+  { title: 'Duration', look: 'number', cell: each => duration(each.endedAt - each.startedAt) },
+  { title: 'Worker', look: 'clip', cell: ({ worker }) => <Plain text={worker} /> },
+  { title: 'Error', look: 'fill', cell: ({ error }) => codeLine(firstLine(error)) },
+]
+
+function Attempts({ attempts }: { attempts: readonly Attempt[] }) {
+  return (
+    <Card title="Failed attempts">
+      <Table
+        label="Failed attempts"
+        columns={attemptColumns}
+        rows={attempts.toReversed()}
+        rowKey={attempt => `attempt ${attempts.indexOf(attempt) + 1}`}
+        detail={attempt => <ErrorBlock {...attempt} />}
+      />
+    </Card>
+  )
+}
+
+function Log({ log }: { log: JobDetail['log'] }) {
+  // Further lines of an entry are indented, so that they cannot pass for entries.
+  const lines = log.map(({ at, text }) => `${timestamp(at)}  ${text.replaceAll('\n', '\n    ')}`)
+  return (
+    <Card title="Log">
+      <div class="card-body">
+        <CodeBlock label="Log lines" text={lines.join('\n')} />
+      </div>
+    </Card>
+  )
+}

@@ -1,0 +1,71 @@
+// The settings of a queue.
+
+import type { Limits, QueueDetail, QueueSettings } from '../../../src/api/queues.ts'
+import { Card, Facts } from '../../components/layout.tsx'
+import { Empty } from '../../components/states.tsx'
+import { bytes, count, duration, percent, plural } from '../../lib/format.ts'
+
+export function Settings({ queue: { settings, store } }: { queue: QueueDetail }) {
+  if (settings === null) {
+    return (
+      <Card>
+        <Empty title="The settings could not be read">See the notice above for the reason.</Empty>
+      </Card>
+    )
+  }
+  const { attempts, backoff, limiter, ordered, priorities, deadLetterRetention } = settings
+  const ofKind: readonly (readonly [string, string])[] =
+    store === undefined
+      ? [['Priorities', priorities ? 'High, normal and low' : 'None']]
+      : [
+          ['Concurrency', concurrencyText(settings.concurrency)],
+          ['Concurrency of each group', concurrencyText(settings.groups?.concurrency)],
+          ['Rate limit of each group', rateText(settings.groups?.limiter)],
+          ['History', historyText(settings.history)],
+          ['Size of the jobs', bytes(store?.bytes)],
+        ]
+  const facts = [
+    ['Attempts', count(attempts)],
+    ['Back-off', backoffText(backoff)],
+    ['Rate limit', rateText(limiter)],
+    ['Order', ordered ? 'One job at a time for each key' : 'None'],
+    ...ofKind,
+    ['Partitions', count(settings.partitions)],
+    ['Replication factor', count(settings.replicationFactor)],
+    ['Dead-letter retention', deadLetterRetention < 0 ? 'Forever' : duration(deadLetterRetention)],
+  ] as const
+  return (
+    <Card>
+      <div class="card-body">
+        <Facts facts={facts} />
+      </div>
+    </Card>
+  )
+}
+
+export function concurrencyText(concurrency: Limits['concurrency']): string {
+  return concurrency ? count(concurrency) : 'No limit'
+}
+
+export function rateText(limiter: Limits['limiter']): string {
+  return limiter ? `${plural(limiter.max, 'job')} in ${duration(limiter.duration)}` : 'No limit'
+}
+
+export function backoffText(backoff: QueueSettings['backoff']): string {
+  if (backoff === false) return 'None'
+  const { type, delay, maxDelay, jitter } = backoff
+  return [
+    type === 'fixed' ? `Fixed, ${duration(delay)}` : `Exponential from ${duration(delay)}`,
+    maxDelay === undefined ? '' : ` up to ${duration(maxDelay)}`,
+    jitter ? `, with ${percent(jitter)} jitter` : '',
+  ].join('')
+}
+
+function historyText(history: QueueSettings['history'] = {}): string {
+  const limits = [
+    history.age === undefined ? [] : duration(history.age),
+    history.count === undefined ? [] : plural(history.count, 'job'),
+    history.bytes === undefined ? [] : bytes(history.bytes),
+  ]
+  return `At most ${limits.flat().join(', ')}`
+}

@@ -1,0 +1,140 @@
+// Finds the settings of a job store that keep its jobs from starting: a pause, a limit of the queue
+// or of a group, the order of a key, and the dependencies of a flow.
+
+import type { Finding } from './explanation.ts'
+import { first, last } from './measures.ts'
+import type { HeldGroup, Observations, ObservedStore } from './observations.ts'
+import { countOf, countsOf, growthOf, isHeldBy } from './store-measures.ts'
+import {
+  capitalized,
+  counted,
+  durationText,
+  numberText,
+  sentences,
+  shellWord,
+  subjectText,
+} from './text.ts'
+
+export function throughputText({ windowMs }: Observations, store: ObservedStore): string {
+  const [added, completed] = [growthOf(store, 'added'), growthOf(store, 'completed')]
+  const waiting = numberText(countOf(store, 'waiting'))
+  return `In ${durationText(windowMs)}, ${counted(added, 'job')} arrived and ${numberText(completed)} completed. Waiting: ${waiting}, running: ${numberText(countOf(store, 'active'))}.`
+}
+
+export function pausedQueue(observed: Observations, store: ObservedStore): Finding | undefined {
+  const partitions = last(store.samples)
+  const paused = partitions.filter(({ isPaused }) => isPaused).length
+  if (paused === 0) return undefined
+  const part =
+    paused < partitions.length ? ` in ${paused} of its ${partitions.length} partitions` : ''
+  return {
+    code: 'paused',
+    severity: 'warning',
+    summary: `${capitalized(subjectText(observed))} is paused${part}, so no job starts.`,
+    evidence: [throughputText(observed, store)],
+    nextStep: `\`klamm queue resume ${shellWord(observed.name)}\` lets the workers start jobs again.`,
+  }
+}
+
+export function queueLimit(observed: Observations, store: ObservedStore): Finding | undefined {
+  const reason = (['rate', 'concurrency'] as const).find(each => isHeldBy(store, each))
+  if (reason === undefined) return undefined
+  const { limiter, concurrency } = store.limits ?? {}
+  const [option, limit] =
+    reason === 'rate'
+      ? ['limiter', `rate limit${limiter ? ` of ${rateText(limiter)}` : ''}`]
+      : ['concurrency', `concurrency${concurrency ? ` of ${numberText(concurrency)}` : ''}`]
+  const running = reason === 'rate' ? [] : longestRunningText(observed, store)
+  return {
+    code: 'quota',
+    severity: 'warning',
+    summary: `Jobs of ${subjectText(observed)} are delayed by its ${limit}.`,
+    evidence: [throughputText(observed, store), ...running],
+    nextStep: `If the limit is not intended, raise the \`${option}\` option of the queue. More workers do not help.`,
+  }
+}
+
+export function longestRunningText({ nowMs }: Observations, store: ObservedStore): string[] {
+  const job = store.oldestActive
+  if (job === undefined) return []
+  const ms = Math.max(0, nowMs - job.startedAt)
+  return [`Job ${job.id} has been running on worker ${job.worker} for ${durationText(ms)}.`]
+}
+
+/**
+ * Groups that are at their limits while other jobs keep the workers busy are normal. A paused group
+ * is always reported, because its jobs never start on their own.
+ */
+export function heldGroups(observed: Observations, store: ObservedStore): Finding[] {
+  const queue = shellWord(observed.name)
+  const subject = subjectText(observed)
+  const having = (...reasons: HeldGroup['heldBy'][]): HeldGroup[] =>
+    store.heldGroups.filter(({ heldBy }) => reasons.includes(heldBy))
+  const paused = having('pause')
+  const found: Finding[] = []
+  if (paused.length > 0) {
+    found.push({
+      code: 'paused',
+      severity: 'warning',
+      summary: `Jobs of ${subject} do not start because their group is paused.`,
+      evidence: sentences(paused, groupText),
+      nextStep: `\`klamm queue resume ${queue} --group GROUP\` lets the jobs of a group start again.`,
+    })
+  }
+  if (!isHeldBy(store, 'groups')) return found
+  const held = having('concurrency', 'rate', 'order')
+  if (held.length === 0 && found.length > 0) return found
+  const evidence = [throughputText(observed, store), ...sentences(held, groupText)]
+  const limited: Finding =
+    store.limits?.ordered || having('order').length > 0
+      ? {
+          code: 'ordered',
+          severity: 'warning',
+          summary: `Each waiting job of ${subject} is behind an unfinished job with the same key.`,
+          evidence: [...evidence, ...longestRunningText(observed, store)],
+          nextStep: `\`klamm queue jobs ${queue} --group KEY\` shows the jobs of a key. More workers do not help.`,
+        }
+      : {
+          code: 'quota',
+          severity: 'warning',
+          summary: `Jobs of ${subject} are delayed by the limits of their groups.`,
+          evidence,
+          nextStep: `\`klamm queue groups ${queue}\` shows the limits, and \`klamm queue set-group\` changes them. More workers do not help.`,
+        }
+  return [...found, limited]
+}
+
+function groupText({ id, waiting, active, heldBy }: HeldGroup): string {
+  const jobs = counted(waiting, 'waiting job')
+  return {
+    pause: `Group ${id} is paused, with ${jobs}.`,
+    concurrency: `Group ${id} is at its concurrency, with ${numberText(active)} running and ${jobs}.`,
+    rate: `Group ${id} is at its rate limit, with ${jobs}.`,
+    order: `Key ${id} has ${jobs} behind one that ${active > 0 ? 'is running' : 'waits for a retry or a step'}.`,
+  }[heldBy]
+}
+
+/** Reported if jobs were blocked for the whole window, and the oldest is still the same. */
+export function blockedJobs(observed: Observations, store: ObservedStore): Finding | undefined {
+  const blocked = countsOf(store, 'blocked')
+  const job = store.oldestBlocked
+  if (job === undefined || first(blocked) === 0) return undefined
+  const ageMs = observed.nowMs - job.addedAt
+  const [dependency] = job.waitsFor
+  if (ageMs < observed.windowMs || dependency === undefined) return undefined
+  const count = last(blocked)
+  return {
+    code: 'blocked',
+    severity: 'warning',
+    summary: `${counted(count, 'job')} of ${subjectText(observed)} ${count === 1 ? 'waits' : 'wait'} for dependencies.`,
+    evidence: [
+      `The oldest, ${job.id}, was added ${durationText(ageMs)} ago.`,
+      ...sentences(job.waitsFor, ({ id, queue }) => `It waits for job ${id} of queue ${queue}.`),
+    ],
+    nextStep: `\`klamm queue flow ${shellWord(observed.name)} JOB\` shows the flow of a job, and \`klamm explain queue ${shellWord(dependency.queue)}\` why the dependency has not finished.`,
+  }
+}
+
+function rateText({ max, duration }: { max: number; duration: number }): string {
+  return `${counted(max, 'job')} in ${durationText(duration)}`
+}
