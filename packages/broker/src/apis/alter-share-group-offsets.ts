@@ -13,7 +13,12 @@ import type { StartOffset } from '../coordinator/share/share-groups.ts'
 import { handler } from '../request/handler.ts'
 import { firstOccurrenceFilter } from './deduplicate.ts'
 import type { BrokerServices } from './services.ts'
-import { failureOf, groupIdFailure, shareGroupsFailure } from './share-group-errors.ts'
+import {
+  failureOf,
+  groupIdFailure,
+  shareGroupsFailure,
+  storeFailure,
+} from './share-group-errors.ts'
 
 type Needs = Pick<BrokerServices, 'shareGroups' | 'metadata' | 'hasCaughtUp'>
 
@@ -35,7 +40,8 @@ export const alterShareGroupOffsets = handler({
         const failure =
           topic?.partitions[partition] === undefined
             ? unknownPartition
-            : problemWith(startOffset, isFirst(topicName, partition))
+            : (storeFailure(needs, groupId, topicName) ??
+              problemWith(startOffset, isFirst(topicName, partition)))
         if (failure === undefined) offsets.push({ topicId, partition, startOffset })
         const errorCode = errorCodes[failure?.error ?? 'NONE']
         return { partitionIndex: partition, errorCode, errorMessage: failure?.message ?? null }

@@ -10,7 +10,12 @@ import {
 } from '@klamm/protocol'
 import { handler } from '../request/handler.ts'
 import type { BrokerServices } from './services.ts'
-import { failureOf, groupIdFailure, shareGroupsFailure } from './share-group-errors.ts'
+import {
+  failureOf,
+  groupIdFailure,
+  shareGroupsFailure,
+  storeFailure,
+} from './share-group-errors.ts'
 
 type Needs = Pick<BrokerServices, 'shareGroups' | 'metadata' | 'hasCaughtUp'>
 
@@ -26,7 +31,9 @@ export const deleteShareGroupOffsets = handler({
     const topics = request.topics.map(({ topicName }) => {
       return { topicName, topicId: needs.metadata.image.topics.byName(topicName)?.id ?? zeroUuid }
     })
-    const asked = new Set(topics.map(({ topicId }) => topicId))
+    const refusalOf = (topic: { topicName: string }) =>
+      storeFailure(needs, groupId, topic.topicName)
+    const asked = new Set(topics.filter(each => !refusalOf(each)).map(({ topicId }) => topicId))
     const stored = new Set<string>()
     const isDeleted = (topicId: string) => {
       stored.add(topicId)
@@ -38,6 +45,10 @@ export const deleteShareGroupOffsets = handler({
       (await needs.shareGroups.deleteOffsets(groupId, isDeleted, signal).catch(failureOf))
     if (failure !== undefined) return refused(request, errorCodes[failure.error], failure.message)
     const responses = topics.map(topic => {
+      const refusal = refusalOf(topic)
+      if (refusal !== undefined) {
+        return { ...topic, errorCode: errorCodes[refusal.error], errorMessage: refusal.message }
+      }
       if (stored.has(topic.topicId))
         return { ...topic, errorCode: errorCodes.NONE, errorMessage: null }
       const errorMessage =

@@ -3,6 +3,7 @@
 import { KafkaError } from '@klamm/protocol'
 import type { Failure } from '../coordinator/group/core/consumer/types.ts'
 import { shareGroupsEnabled } from '../metadata/index.ts'
+import { storeRoleOf } from '../metadata/store-topics.ts'
 import type { BrokerServices } from './services.ts'
 
 export const shareGroupsDisabledMessage =
@@ -29,4 +30,15 @@ export function groupIdFailure(groupId: string): Failure | undefined {
 export function failureOf(error: unknown): Failure {
   if (error instanceof KafkaError) return { error: error.errorName, message: error.message }
   throw error
+}
+
+/** A job store has no offsets that could be changed. */
+export function storeFailure(
+  { metadata }: Pick<BrokerServices, 'metadata'>,
+  groupId: string,
+  topic: string,
+): Failure | undefined {
+  if (storeRoleOf(metadata.image, groupId, topic) === undefined) return undefined
+  const message = `The queue ${groupId} is a job store; retry or remove its jobs instead.`
+  return { error: 'INVALID_REQUEST', message }
 }

@@ -8,6 +8,7 @@ import { kinds } from './core/keys.ts'
 import { Rows } from './core/rows.ts'
 import type { Meta, StoreRules } from './core/store.ts'
 import { OutboxSender, type SenderServices } from './outbox-sender.ts'
+import { ShareBridge } from './share-bridge.ts'
 import { type LeaderOptions, notLeading, StoreLeader } from './store-leader.ts'
 import type { TableReplica } from './table-replica.ts'
 import { WatchRequests } from './watch-requests.ts'
@@ -20,6 +21,7 @@ export interface Leading {
   readonly leader: StoreLeader
   readonly claims: ClaimRequests
   readonly watches: WatchRequests
+  readonly shares: ShareBridge
 }
 
 /** The part of the log that one step applies. */
@@ -111,8 +113,9 @@ export class StoreReplica {
     const options = { ...this.#options, rules: this.#options.rules() }
     const leader = new StoreLeader(options, partition.leader)
     const [claims, watches] = [new ClaimRequests(leader), new WatchRequests(leader)]
-    leader.parts.push(claims, watches, new OutboxSender(leader, this.#options))
-    this.#leading = { leader, claims, watches }
+    const shares = new ShareBridge(leader)
+    leader.parts.push(claims, watches, shares, new OutboxSender(leader, this.#options))
+    this.#leading = { leader, claims, watches, shares }
   }
 
   #stopLeading(): void {

@@ -8,6 +8,7 @@ import type { BrokerLayers } from '../config/effective.ts'
 import type { GroupService } from '../coordinator/group/group-service.ts'
 import type { ProducerIds } from '../coordinator/producer-ids.ts'
 import type { JobStores } from '../jobs/job-stores.ts'
+import { storeShares } from '../jobs/share-access.ts'
 import type { MetadataChanges } from '../metadata/index.ts'
 import { AutopilotReadiness, brokerLayers } from '../metadata/index.ts'
 import type { BrokerReport } from '../metrics/report.ts'
@@ -179,7 +180,10 @@ export class BrokerComponents implements AsyncDisposable {
     const auditLog = all.use(createAuditLog(context, topicsOnDemand, producer))
     const share = createShareServices(context, { groups: this.groups, topicsOnDemand, send })
     const persister = share.sharePersister
-    const shares = all.use(createSharePartitions(context, { persister, producer, topicsOnDemand }))
+    const stores = storeShares(this.jobStores)
+    const shares = all.use(
+      createSharePartitions(context, { persister, producer, stores, topicsOnDemand }),
+    )
     const { recordWorker = simulatedRecordWorker(env.clock) } = options
     const services = {
       ...share,

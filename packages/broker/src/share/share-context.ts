@@ -9,6 +9,7 @@ import type { TopicsOnDemand } from '../metadata/topics-on-demand.ts'
 import type { BrokerMemory } from '../metrics/memory-refusals.ts'
 import type { InternalProducer } from '../produce/internal-producer.ts'
 import type { ParsedBatchCache } from './parsed-batches.ts'
+import type { StoreShares } from './store-shares.ts'
 
 export interface ShareOptions {
   readonly brokerId: number
@@ -20,6 +21,8 @@ export interface ShareOptions {
   readonly memory: BrokerMemory
   readonly persister: SharePersister
   readonly producer: Pick<InternalProducer, 'produce'>
+  /** Undefined in a test without job stores. */
+  readonly stores?: StoreShares | undefined
   readonly topicsOnDemand: TopicsOnDemand
   readonly onFailure: (error: unknown) => void
 }

@@ -12,6 +12,7 @@ import { maxLeaseRenewalWaitMs } from './limits.ts'
 import { guarded } from './share-context.ts'
 import type { DeliveredRecords, SharePartition } from './share-partition.ts'
 import type { SharePartitions } from './share-partitions.ts'
+import { type ClaimedRecords, isStoreOf, type StoreShare } from './store-shares.ts'
 
 export interface ShareFetchLimits {
   readonly maxRecords: number
@@ -48,7 +49,7 @@ export interface PartitionError {
 
 export interface FetchedPartition {
   readonly partition: TopicPartition
-  readonly result: DeliveredRecords | PartitionError
+  readonly result: DeliveredRecords | ClaimedRecords | PartitionError
 }
 
 export interface PartitionAccess {
@@ -81,12 +82,21 @@ interface ReadyPartition {
   readonly share: SharePartition
 }
 
+interface ReadyStore {
+  readonly partition: TopicPartition
+  /** Undefined while the store is loading. */
+  readonly store: StoreShare | undefined
+}
+
+/** How often a fetch checks whether a job store has loaded. */
+const loadingRetryMs = 20
+
 export class ShareFetch {
   readonly signal: AbortSignal
   readonly #options: ShareFetchOptions
   readonly #result = Promise.withResolvers<readonly FetchedPartition[]>()
   /** The share partitions on which this fetch is waiting for records. */
-  readonly #parkedAt = new Set<SharePartition>()
+  readonly #parkedAt = new Set<SharePartition | StoreShare>()
   #deadlineMs: number
   #timer: { readonly atMs: number; readonly timer: Timer } | undefined
   #cancelMemoryWait: (() => void) | undefined
@@ -138,7 +148,8 @@ export class ShareFetch {
       return
     }
     const fetched: FetchedPartition[] = []
-    const ready = this.#readyPartitions(fetched)
+    const stores: ReadyStore[] = []
+    const ready = this.#readyPartitions(fetched, stores)
     this.#renewalDeadlineMs ??= this.#renewLeases(ready, nowMs)
     if (fetched.length === 0 && nowMs < this.#renewalDeadlineMs) {
       this.#retryAt(this.#renewalDeadlineMs, nowMs)
@@ -148,7 +159,10 @@ export class ShareFetch {
     const retryMs =
       availableBytes === undefined
         ? this.#deadlineMs
-        : this.#acquire(ready, availableBytes, nowMs, fetched)
+        : Math.min(
+            this.#acquire(ready, availableBytes, nowMs, fetched),
+            this.#claim(stores, nowMs, fetched),
+          )
     if (fetched.length > 0 || nowMs >= this.#deadlineMs) {
       this.#finish(fetched)
       return
@@ -180,9 +194,9 @@ export class ShareFetch {
 
   /**
    * Returns the share partitions to acquire from, in order. For the other partitions, adds an error
-   * to `fetched`.
+   * to `fetched`, or an entry to `stores`.
    */
-  #readyPartitions(fetched: FetchedPartition[]) {
+  #readyPartitions(fetched: FetchedPartition[], stores: ReadyStore[]) {
     const { member, partitions, limits } = this.#options
     const { groupId } = member.session
     const ready: ReadyPartition[] = []
@@ -190,6 +204,10 @@ export class ShareFetch {
     for (const partition of member.session.partitions.values()) {
       const led = findLeaderPartition(partition, this.#options)
       if ('error' in led) fetched.push({ partition, result: led })
+      else if (isStoreOf(groupId, led)) {
+        stores.push({ partition, store: partitions.context.stores?.shareOf(led) })
+        continue
+      }
       const share = 'error' in led ? undefined : partitions.open(groupId, led)
       if (share === undefined) continue
       if (share.store.isClosed) {
@@ -262,6 +280,33 @@ export class ShareFetch {
     }
     memory.read(bytes)
     return retryMs
+  }
+
+  /** Like `#acquire`, for job stores, which apply rate limits and priorities themselves. */
+  #claim(stores: ReadyStore[], nowMs: number, fetched: FetchedPartition[]): number {
+    const { member, limits, memory } = this.#options
+    if (stores.length === 0) return this.#deadlineMs
+    let [maxRecords, maxBytes] = [limits.maxRecords, limits.maxBytes]
+    const count = (result: FetchedPartition['result']): void => {
+      if ('error' in result) return
+      maxRecords -= result.recordCount
+      maxBytes -= result.sizeInBytes
+    }
+    for (const { result } of fetched) count(result)
+    maxBytes = Math.min(maxBytes, Math.max(1, memory.availableBytes ?? 0))
+    const rotated = stores.splice(member.fetchCount % stores.length).concat(stores)
+    for (const { partition, store } of rotated) {
+      if (store === undefined || maxRecords <= 0 || maxBytes <= 0) continue
+      this.#parkedAt.add(store)
+      const rest = { ...limits, maxRecords, maxBytes, atLeastOneBatch: true }
+      const result = store.acquire(member.session.memberId, rest)
+      if (result === undefined) continue
+      count(result)
+      memory.read(result.sizeInBytes)
+      fetched.push({ partition, result })
+    }
+    const isLoading = rotated.some(({ store }) => store === undefined)
+    return Math.min(this.#deadlineMs, isLoading ? nowMs + loadingRetryMs : this.#deadlineMs)
   }
 
   #retryAt(atMs: number, nowMs: number): void {

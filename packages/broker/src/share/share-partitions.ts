@@ -14,6 +14,7 @@ import { ParsedBatchCache } from './parsed-batches.ts'
 import { guarded, type ShareContext, type ShareOptions } from './share-context.ts'
 import { ShareGroup } from './share-group.ts'
 import { SharePartition } from './share-partition.ts'
+import { isStoreOf } from './store-shares.ts'
 
 type ReplicaOf = (topicId: string, partitionIndex: number) => Partition | undefined
 
@@ -58,7 +59,7 @@ export class SharePartitions implements MetadataPublisher, AsyncDisposable {
     const { leader } = partition
     if (found !== undefined || leader === undefined) return found
     if (this.context.scope.signal.aborted) return undefined
-    if (partition.config.isJobStore && partition.config.queueGroup === groupId) return undefined
+    if (isStoreOf(groupId, partition)) return undefined
     let entry = this.#groups.get(groupId)
     const isNew = entry?.partitions.has(partition) !== true
     // The limit on replicas bounds the share partitions of queues, and an accepted job must run.
@@ -97,6 +98,7 @@ export class SharePartitions implements MetadataPublisher, AsyncDisposable {
    */
   release(groupId: string, memberId: string): void {
     for (const each of this.#groups.get(groupId)?.partitions.values() ?? []) each.release(memberId)
+    this.context.stores?.release(groupId, memberId)
   }
 
   publish({ after, brokers, topics, configs, featuresChanged }: MetadataChanges): void {

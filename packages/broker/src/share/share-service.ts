@@ -15,9 +15,7 @@ import {
   parseAcknowledgements,
   type ShareError,
 } from './core/acknowledgements.ts'
-import type { RecentOutcomes } from './core/recent-outcomes.ts'
-import type { Span } from './core/record-ranges.ts'
-import type { ShareCounts } from './core/share-counts.ts'
+import { noRenewalError } from './core/share-partition-state.ts'
 import { type ShareSession, ShareSessions, type TopicPartition } from './core/share-sessions.ts'
 import { maxShareIdLength, shortErrorLength } from './limits.ts'
 import { guarded, isShortOfMemory } from './share-context.ts'
@@ -33,6 +31,7 @@ import {
 import { configOfGroup } from './share-group.ts'
 import { notLoadedError } from './share-partition.ts'
 import type { SharePartitions } from './share-partitions.ts'
+import { isStoreOf, type ShareDescription } from './store-shares.ts'
 
 export interface AcknowledgedPartition extends TopicPartition {
   readonly acknowledgementBatches: readonly AcknowledgementBatch[]
@@ -115,6 +114,7 @@ export class ShareService {
       const { lookup, mayRead } = request
       const options = { member, limits, memory: fetch.memory, lookup, mayRead, signal }
       fetched = await new ShareFetch({ ...options, partitions: this.#partitions }).run()
+      if (fetched.some(({ result }) => 'isCommitted' in result)) fetched = await committed(fetched)
     }
     const { lockDurationMs } =
       this.#partitions.group(groupId)?.config ?? configOfGroup(groupId, this.#partitions.context)
@@ -125,11 +125,11 @@ export class ShareService {
     groupId: string,
     partition: TopicPartition,
     access: PartitionAccess,
-  ): Promise<
-    (ShareCounts & RecentOutcomes & { readonly finished: readonly Span[] }) | PartitionError
-  > {
+  ): Promise<ShareDescription | PartitionError> {
     const led = findLeaderPartition(partition, access)
     if ('error' in led) return led
+    const { stores } = this.#partitions.context
+    if (stores !== undefined && isStoreOf(groupId, led)) return await stores.describe(led)
     const share = this.#partitions.open(groupId, led)
     if (share === undefined) return { error: 'COORDINATOR_NOT_AVAILABLE' }
     const { store } = share
@@ -222,10 +222,24 @@ export class ShareService {
     })
     if ('error' in parsed) return parsed
     const share = this.#partitions.find(request.groupId, led)
+    if (share === undefined && isStoreOf(request.groupId, led)) {
+      const { context } = this.#partitions
+      const renews = parsed.some(({ type }) => type === 'renew')
+      if (renews && !configOfGroup(request.groupId, context).allowsRenewal) return noRenewalError
+      return context.stores?.shareOf(led)?.acknowledge(request.memberId, parsed) ?? notLoadedError
+    }
     if (share === undefined) return notLoadedError
     if (share.store.isClosed) return { error: 'NOT_LEADER_OR_FOLLOWER' }
     return share.acknowledge(request.memberId, parsed) ?? success
   }
+}
+
+/** Leaves out the jobs whose claims may not be committed. */
+async function committed(fetched: readonly FetchedPartition[]): Promise<FetchedPartition[]> {
+  const isKept = await Promise.all(
+    fetched.map(({ result }) => ('isCommitted' in result ? result.isCommitted : true)),
+  )
+  return fetched.filter((_, i) => isKept[i])
 }
 
 function hasAcknowledgements({ partitions }: ShareRequest): boolean {

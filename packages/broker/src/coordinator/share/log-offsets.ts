@@ -1,8 +1,10 @@
 // Queries partition leaders for log offsets, which are needed to compute the start offsets and the
 // lag of share groups.
 
+import { Buffer } from 'node:buffer'
 import { type Clock, Deadline, NetworkError, TimeoutError } from '@klamm/base/env'
-import { errorCodes, ListOffsets, Metadata } from '@klamm/protocol'
+import { DescribeJobs, errorCodes, ListOffsets, Metadata } from '@klamm/protocol'
+import type { StoreSummary } from '@klamm/protocol/jobs'
 import { type MetadataImage, noLeader } from '../../metadata/index.ts'
 import type { SendToBroker } from '../../network/peer-channels.ts'
 import type { PartitionId, PartitionState } from './core/types.ts'
@@ -93,6 +95,24 @@ export class LogOffsets {
     const firsts = await this.at(open, ({ startWallMs }) => startWallMs, options)
     const found = new Map(open.map((state, i) => [state, firsts[i] === -1 ? ends[i] : firsts[i]]))
     return states.map(state => (state.startOffset < 0 ? found.get(state) : state.startOffset))
+  }
+
+  /** The jobs of a store that are waiting, running or backing off; undefined if that is unknown. */
+  async storeLag(at: PartitionId, signal: AbortSignal): Promise<number | undefined> {
+    const { clock, image, send } = this.#options
+    const [topic, leader] = [image().topics.byId(at.topicId)?.name, this.#leaderOf(at)]
+    if (topic === undefined || leader === noLeader) return undefined
+    using deadline = new Deadline(clock, timeoutMs, 'counting jobs', signal)
+    const request = { topic, partitionIndex: at.partition, body: Buffer.from('{"op":"summary"}') }
+    try {
+      const { errorCode, body } = await send(leader, DescribeJobs, 0, request, deadline.signal)
+      if (errorCode !== errorCodes.NONE) return undefined
+      const { counts, retrying } = JSON.parse(Buffer.from(body).toString()) as StoreSummary
+      return counts.waiting + counts.active + retrying
+    } catch (error) {
+      if (error instanceof NetworkError || error instanceof TimeoutError) return undefined
+      throw error
+    }
   }
 
   #leaderOf({ topicId, partition }: PartitionId): number {

@@ -3,6 +3,7 @@
 
 import { nameOf } from '../../config/topic-config.ts'
 import type { MetadataImage, TopicImage } from '../../metadata/index.ts'
+import { storeRoleOf } from '../../metadata/store-topics.ts'
 import { initialState, type PartitionState } from './core/types.ts'
 import { earliest, grouped, type LogOffsets, latest } from './log-offsets.ts'
 import type { ShareGroups } from './share-groups.ts'
@@ -46,7 +47,8 @@ export async function shareLags(
   // first consumer joins. A queue topic has its config `klamm.queue.group` set to the group id. The
   // topic must also be named after the group, or be listed in the group config
   // `klamm.priority.topics`.
-  const queueTopics = (offsetReset === 'earliest' ? [groupId, ...priorityTopics] : [])
+  const queueTopics = [groupId, ...priorityTopics]
+    .filter(name => offsetReset === 'earliest' || storeRoleOf(image, groupId, name) !== undefined)
     .filter(name => nameOf(image.configs.of('topic', name).get('klamm.queue.group')) === groupId)
     .map(name => image.topics.byName(name))
   const topics = [
@@ -66,7 +68,16 @@ export async function shareLags(
     logOffsets.at(states, () => earliest, options),
     logOffsets.at(states, () => latest, options),
   ])
-  const lags = states.map((state, i) => lagOf(state, starts[i], logStarts[i], ends[i]))
+  const lagAt = async (state: PartitionState, i: number): Promise<PartitionLag> => {
+    const role = storeRoleOf(image, groupId, image.topics.byId(state.topicId)?.name ?? '')
+    if (role === undefined) return lagOf(state, starts[i], logStarts[i], ends[i])
+    // A priority topic's records are deleted once the store has them.
+    if (role === 'priority')
+      return lagOf({ ...state, finishedCount: 0 }, logStarts[i], logStarts[i], ends[i])
+    const lag = (await logOffsets.storeLag(state, signal)) ?? -1
+    return { startOffset: ends[i] ?? -1, leaderEpoch: state.leaderEpoch, lag }
+  }
+  const lags = await Promise.all(states.map(lagAt))
   return new Map(topics.map(topic => [topic, lags.splice(0, topic.partitions.length)]))
 }
 

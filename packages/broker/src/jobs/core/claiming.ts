@@ -44,7 +44,12 @@ export function hasClaimable(store: Store): boolean {
   return heldBy === undefined && store.rows.first(kinds.turn) !== undefined
 }
 
-export function claimJobs(store: Store, worker: Worker): ClaimedJob[] {
+/** The jobs may exceed `maxLength` by one of them. */
+export function claimJobs(
+  store: Store,
+  worker: Worker,
+  maxLength: number = maxResponseLength,
+): ClaimedJob[] {
   const { meta, rules, rows } = store
   if (worker.claims.size >= worker.capacity || !hasClaimable(store)) return []
   const room = Math.min(
@@ -53,7 +58,8 @@ export function claimJobs(store: Store, worker: Worker): ClaimedJob[] {
     (rules.concurrency || Number.POSITIVE_INFINITY) - meta.counts.active,
     allowedStarts(meta.starts, rules.rate, store.nowMs),
   )
-  const claiming: Claiming = { worker, jobs: [], room, length: 0, skipped: 0 }
+  const length = Math.max(0, maxResponseLength - maxLength)
+  const claiming: Claiming = { worker, jobs: [], room, length, skipped: 0 }
   while (claiming.room > 0 && claiming.skipped < maxSkipped) {
     const [first, second] = rows.under(kinds.turn, 2)
     if (first === undefined) break

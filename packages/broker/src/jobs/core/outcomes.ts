@@ -96,7 +96,7 @@ export function dropWorker(store: Store, worker: Worker): boolean {
 }
 
 /** Follows `afterFailure` of share groups: only a job that ran alone is blamed for a crash. */
-function loseAttempt(store: Store, job: Job, worker: Worker, isOnlyOne: boolean): void {
+export function loseAttempt(store: Store, job: Job, worker: Worker, isOnlyOne: boolean): void {
   const isGone = worker.isDisconnected || !worker.hasCalled
   const error = isGone
     ? 'the worker disconnected during the attempt; its process may have crashed'

@@ -44,7 +44,7 @@ export function createShareServices(
 
 export function createSharePartitions(
   { env: { clock, log, random }, options, image, layers, memory, later, onFailure }: WiringContext,
-  given: Pick<ShareOptions, 'persister' | 'producer' | 'topicsOnDemand'>,
+  given: Pick<ShareOptions, 'persister' | 'producer' | 'stores' | 'topicsOnDemand'>,
 ): SharePartitions {
   const { brokerId } = options
   const own = { brokerId, clock, log, random: random.fork('share partitions') }

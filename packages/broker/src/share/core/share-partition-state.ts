@@ -286,10 +286,7 @@ export class SharePartitionState {
     { rules }: ShareInputs,
   ): ShareError | undefined {
     const { type, first, end } = acknowledgement
-    const error = 'INVALID_RECORD_STATE'
-    if (type === 'renew' && !rules.allowsRenewal) {
-      return { error, message: 'lock renewal is disabled by share.renew.acknowledge.enable' }
-    }
+    if (type === 'renew' && !rules.allowsRenewal) return noRenewalError
     // Records below the start offset are finished. As in Kafka, a late acknowledgement of such a
     // record normally succeeds and does nothing. But suppose that the group moves failed records to
     // a back-off topic for a later retry. A finished record may then be delivered again, so
@@ -375,7 +372,12 @@ export class SharePartitionState {
   }
 }
 
-function notAcquired(offset: number): ShareError {
+export const noRenewalError: ShareError = {
+  error: 'INVALID_RECORD_STATE',
+  message: 'lock renewal is disabled by share.renew.acknowledge.enable',
+}
+
+export function notAcquired(offset: number): ShareError {
   const message = `offset ${offset} is not acquired by this member: its lock has expired, it was acknowledged already, or the partition leader has changed`
   return { error: 'INVALID_RECORD_STATE', message }
 }

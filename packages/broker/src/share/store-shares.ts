@@ -1,0 +1,41 @@
+// What share sessions need of job stores. The group that `klamm.queue.group` names has no share
+// partitions on a store: its members claim the store's jobs.
+
+import type { ErrorName } from '@klamm/protocol'
+import type { Partition } from '../partition/partition.ts'
+import type { Acknowledgement, ShareError } from './core/acknowledgements.ts'
+import type { AcquireLimits } from './core/acquisition-plan.ts'
+import type { RecentOutcomes } from './core/recent-outcomes.ts'
+import type { Span } from './core/record-ranges.ts'
+import type { ShareCounts } from './core/share-counts.ts'
+import type { DeliveredRecords } from './share-partition.ts'
+
+export type ShareDescription = ShareCounts & RecentOutcomes & { readonly finished: readonly Span[] }
+
+export interface ClaimedRecords extends DeliveredRecords {
+  /** The records must not be sent unless this resolves with true. */
+  readonly isCommitted: Promise<boolean>
+}
+
+/** One store, for one leader epoch. */
+export interface StoreShare {
+  /** The callbacks of waiting fetches, oldest first. */
+  readonly parked: Set<() => void>
+  acquire(member: string, limits: AcquireLimits): ClaimedRecords | undefined
+  acknowledge(
+    member: string,
+    acknowledgements: readonly Acknowledgement[],
+  ): ShareError | Promise<ErrorName>
+}
+
+export interface StoreShares {
+  /** Undefined unless this broker leads the store and has loaded it. */
+  shareOf(partition: Partition): StoreShare | undefined
+  /** Call when the member's session ends. */
+  release(groupId: string, member: string): void
+  describe(partition: Partition): Promise<ShareDescription | { readonly error: ErrorName }>
+}
+
+export function isStoreOf(groupId: string, { config }: Partition): boolean {
+  return config.isJobStore && config.queueGroup === groupId
+}
