@@ -224,7 +224,10 @@ test.each([0, 50])(
       await using cluster = await startCluster(spec)
       await cluster.ready()
       const kafka = cluster.client()
-      const [jobs, plain] = await Promise.all([kafka.queue('jobs'), kafka.queue('plain')])
+      const [jobs, plain] = await Promise.all([
+        kafka.queue('jobs'),
+        kafka.queue('plain', { legacy: true }),
+      ])
       if (round === 1) await Promise.all([jobs.add('a', 1), plain.add('a', 1)])
       jobs.worker(job => hang(job.attemptsMade))
       const consumer = kafka.shareConsumer({ groupId: 'plain', topics: ['plain'] })

@@ -128,37 +128,40 @@ test('a module that cannot be loaded stops the worker before it takes a job', as
   expect(await queue.getJobCounts()).toMatchObject({ waiting: 1, dead: 0 })
 })
 
-test('users who may only produce and consume can use an existing queue', async () => {
-  const options = { attempts: 3, ordered: true }
-  await using owned = await cluster.client().queue('mail', options)
+test.each([
+  ['mail', false],
+  ['legacy-mail', true],
+])('users who may only produce and consume can use the existing queue %s', async (name, legacy) => {
+  const options = { attempts: 3, ordered: true, legacy }
+  await using owned = await cluster.client().queue(name, options)
   await using admin = cluster.client().admin()
   const allow = (
     user: string,
     operation: Acl['operation'],
     type: Acl['resourceType'],
-    name: string,
+    resourceName: string,
   ): Acl => ({
     principal: `User:${user}`,
     operation,
     resourceType: type,
-    resourceName: name,
+    resourceName,
     patternType: 'prefixed',
   })
   const as = (username: string): Kafka => {
     const sasl = { mechanism: 'scram-sha-256', username, password: 'secret' } as const
     return new Kafka({ brokers: cluster.bootstrapServers, sasl })
   }
-  await expect(as('api').queue('mail')).rejects.toMatchObject({
+  await expect(as('api').queue(name)).rejects.toMatchObject({
     code: 'TOPIC_AUTHORIZATION_FAILED',
   })
   await admin.createAcls([
-    allow('api', 'write', 'topic', 'mail'),
-    allow('worker', 'read', 'topic', 'mail'),
-    allow('worker', 'write', 'topic', 'mail.job-events'),
-    allow('worker', 'read', 'group', 'mail'),
+    allow('api', 'write', 'topic', name),
+    allow('worker', 'read', 'topic', name),
+    allow('worker', 'write', 'topic', `${name}.job-events`),
+    allow('worker', 'read', 'group', name),
   ])
-  await using api = await as('api').queue<number>('mail', { ...options, attempts: 9 })
-  await using work = await as('worker').queue<number>('mail', options)
+  await using api = await as('api').queue<number>(name, { ...options, attempts: 9 })
+  await using work = await as('worker').queue<number>(name, options)
   const errors: unknown[] = []
   work.worker(job => job.data + 1).on('error', error => errors.push(error))
   const jobs = [await api.add('a', 1), await api.add('a', 2, { key: 'k', jobId: 'j' })]
@@ -168,12 +171,17 @@ test('users who may only produce and consume can use an existing queue', async (
   expect(await owned.getSettings()).toMatchObject({ attempts: 3 })
 
   await expect(api.worker(() => {}).waitUntilReady()).rejects.toMatchObject({
-    code: 'GROUP_AUTHORIZATION_FAILED',
+    // Both permissions are missing.
+    code: legacy ? 'GROUP_AUTHORIZATION_FAILED' : 'TOPIC_AUTHORIZATION_FAILED',
   })
   await expect(jobs[0]?.waitUntilFinished()).rejects.toMatchObject({
     code: 'TOPIC_AUTHORIZATION_FAILED',
   })
-  await expect(as('api').queue('mail-2')).rejects.toThrow('AUTHORIZATION_FAILED')
+  await expect(as('api').queue(`${name}-2`)).rejects.toThrow('AUTHORIZATION_FAILED')
+  await admin.createAcls([allow('api', 'read', 'topic', name)])
+  await expect(api.worker(() => {}).waitUntilReady()).rejects.toMatchObject({
+    code: 'GROUP_AUTHORIZATION_FAILED',
+  })
 })
 
 test('a job delayed for a week does not block 100,000 later jobs, and each runs once', async () => {

@@ -100,7 +100,7 @@ describe('a topic', () => {
     'jobs',
     ['problem no_members', 'Queue jobs'],
     async s => {
-      const queue = await s.kafka.queue(s.name)
+      const queue = await s.kafka.queue(s.name, { legacy: true })
       s.every(1_000, () => queue.add('job', {}))
       return s.explain('topic')
     },
@@ -122,6 +122,7 @@ describe('a queue', () => {
       ['problem failing_record', 'none succeeded', /The last error, \d+ m?s ago: cannot parse/],
       async s => {
         const queue = await s.kafka.queue<string>(s.name, {
+          legacy: true,
           attempts: 10,
           ordered,
           backoff: { type: 'fixed', delay },
@@ -141,6 +142,7 @@ describe('a queue', () => {
     ['warning failing_record', '1 failed attempt: cannot parse'],
     async s => {
       const queue = await s.kafka.queue<string>(s.name, {
+        legacy: true,
         backoff: { type: 'fixed', delay: 120_000 },
       })
       queue.worker(({ data }) => fail(data))

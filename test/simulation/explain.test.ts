@@ -117,7 +117,7 @@ describe('no false alarm', () => {
     'mail',
     ['ok healthy', '1 worker'],
     async s => {
-      const queue = await s.kafka.queue(s.name)
+      const queue = await s.kafka.queue(s.name, { legacy: true })
       queue.worker(() => s.sleep(300), { concurrency: 5 })
       s.every(1_000, () => queue.add('job', {}))
       return s.explain('queue')
@@ -129,7 +129,7 @@ describe('no false alarm', () => {
     'long',
     ['ok healthy', 'lag of 1'],
     async s => {
-      const queue = await s.kafka.queue(s.name)
+      const queue = await s.kafka.queue(s.name, { legacy: true })
       queue.worker(() => s.sleep(200_000))
       await queue.add('job', {})
       return s.explain('queue')
@@ -312,7 +312,7 @@ describe('a share group', () => {
     'plain',
     ['ok healthy'],
     async s => {
-      const queue = await s.kafka.queue(s.name)
+      const queue = await s.kafka.queue(s.name, { legacy: true })
       queue.worker(() => {})
       return s.explain('group')
     },
@@ -382,7 +382,7 @@ describe('a queue', () => {
     'idle',
     ['problem no_members', 'no workers, and 3 jobs'],
     async s => {
-      await (await s.kafka.queue(s.name)).addBulk(jobs(3))
+      await (await s.kafka.queue(s.name, { legacy: true })).addBulk(jobs(3))
       return s.explain('queue')
     },
   )
@@ -393,6 +393,7 @@ describe('a queue', () => {
     ['problem failing_record', 'job at offset 0', 'holds up'],
     async s => {
       const queue = await s.kafka.queue(s.name, {
+        legacy: true,
         attempts: 100,
         ordered: true,
         backoff: { type: 'fixed', delay: 2_000 },
@@ -408,7 +409,10 @@ describe('a queue', () => {
     'postponed',
     ['problem failing_record', 'failed attempt: the address is invalid'],
     async s => {
-      const queue = await s.kafka.queue(s.name, { backoff: { type: 'fixed', delay: 300_000 } })
+      const queue = await s.kafka.queue(s.name, {
+        legacy: true,
+        backoff: { type: 'fixed', delay: 300_000 },
+      })
       await queue.add('job', {})
       queue.worker(fail)
       return s.explain('queue')
@@ -420,7 +424,7 @@ describe('a queue', () => {
     'dying',
     ['problem failing_record', 'the address is invalid', 'redrive dying --all'],
     async s => {
-      const queue = await s.kafka.queue(s.name, { attempts: 1 })
+      const queue = await s.kafka.queue(s.name, { legacy: true, attempts: 1 })
       queue.worker(fail)
       s.every(2_000, () => queue.add('job', {}))
       return s.explain('queue')
@@ -428,14 +432,17 @@ describe('a queue', () => {
   )
 
   scenario('waits for its rate limit', 'limited', ['warning quota', '1 job in 1 s'], async s => {
-    const queue = await s.kafka.queue(s.name, { limiter: { max: 1, duration: 1_000 } })
+    const queue = await s.kafka.queue(s.name, {
+      legacy: true,
+      limiter: { max: 1, duration: 1_000 },
+    })
     await queue.addBulk(jobs(60))
     queue.worker(() => {})
     return s.explain('queue')
   })
 
   scenario('has a paused worker', 'paused', ['problem stalled', 'acquire any jobs'], async s => {
-    const queue = await s.kafka.queue(s.name)
+    const queue = await s.kafka.queue(s.name, { legacy: true })
     const worker = queue.worker(() => {})
     await worker.waitUntilReady()
     await worker.pause()
@@ -449,7 +456,7 @@ describe('a queue', () => {
     'busy',
     ['warning stalled', 'had at most 1 job in progress'],
     async s => {
-      const queue = await s.kafka.queue(s.name)
+      const queue = await s.kafka.queue(s.name, { legacy: true })
       await queue.addBulk(jobs(3))
       queue.worker(() => s.sleep(200_000))
       return s.explain('queue')
@@ -461,7 +468,7 @@ describe('a queue', () => {
     'swamped',
     ['problem falling_behind', 'Add workers'],
     async s => {
-      const queue = await s.kafka.queue(s.name)
+      const queue = await s.kafka.queue(s.name, { legacy: true })
       s.every(1_000, () => queue.addBulk(jobs(4)))
       queue.worker(() => s.sleep(1_000))
       return s.explain('queue')
@@ -473,7 +480,7 @@ describe('a queue', () => {
     'uncommitted',
     ['problem open_transaction', '3 jobs'],
     async s => {
-      const queue = await s.kafka.queue(s.name)
+      const queue = await s.kafka.queue(s.name, { legacy: true })
       queue.worker(() => {})
       await s.openTransaction()
       return s.explain('queue')
@@ -485,7 +492,7 @@ describe('a queue', () => {
     'blocked',
     ['problem stalled', 'Job keyless was due 2 min ago'],
     async s => {
-      const queue = await s.kafka.queue(s.name)
+      const queue = await s.kafka.queue(s.name, { legacy: true })
       queue.worker(() => {})
       const configs = { 'cleanup.policy': 'compact,delete' }
       await s.kafka.admin().alterConfigs({ resources: [{ type: 'topic', name: s.name, configs }] })

@@ -273,7 +273,11 @@ export type JobOutcome = { readonly claim: Claim } & (
       readonly isFinal?: boolean | undefined
     }
   /** The job returns to the queue without using an attempt. */
-  | { readonly is: 'released' }
+  | {
+      readonly is: 'released'
+      /** The handler was never called, so the claim does not count towards rate limits. */
+      readonly isUnstarted?: boolean | undefined
+    }
   /** The job is waiting again as soon as one of `waits` has ended. */
   | { readonly is: 'suspended'; readonly waits: readonly StepWait[] }
 )

@@ -87,14 +87,15 @@ test(
 
 test(
   'jobs with a higher priority are listed and run first',
-  inWorld(async (kafka, world) => {
+  inWorld(async (kafka, world, isStore) => {
     const queue = await kafka.queue<number>('mail', { priorities: true })
     const priorities = ['low', 'normal', 'high', 'low', 'high'] as const
     const startMs = world.clock.wallMs()
     await queue.addBulk(
       priorities.map((priority, data) => ({ name: 'a', data, opts: { priority } })),
     )
-    await expectCounts(world, queue, { waiting: 5, oldestWaitingAt: startMs })
+    // A job store takes the time when the request arrives.
+    await expectCounts(world, queue, { waiting: 5, oldestWaitingAt: startMs + Number(isStore) })
     expect((await queue.getWaiting({ limit: 4 })).map(job => job.data)).toEqual([2, 4, 1, 0])
     const seen: string[] = []
     queue.worker(job => void seen.push(`${job.priority} ${job.data}`))

@@ -2,13 +2,13 @@
 
 import { expect, test } from 'vitest'
 import { rememberedBytes, rememberedJobs } from '../../../packages/client/src/queue/limits.ts'
-import { eventsOf, inWorld } from './world.ts'
+import { eventsOf, onLegacy } from './world.ts'
 
 const topic = 'mail.job-control'
 
 test(
   'a cancelled job does not run even if its worker has evicted the cancellation',
-  inWorld(async (kafka, world) => {
+  onLegacy(async (kafka, world) => {
     const queue = await kafka.queue('mail')
     const worker = queue.worker(() => {})
     const events = eventsOf(worker)
@@ -33,7 +33,7 @@ test(
 
 test(
   'the cancellation limit includes concurrent cancellations and those of other processes',
-  inWorld(async (kafka, world) => {
+  onLegacy(async (kafka, world) => {
     const queue = await kafka.queue('mail')
     await queue.add('waiting', 0)
     await world.clock.sleep(1_000)

@@ -3,7 +3,7 @@
 import { KafkaError } from '@klamm/client'
 import { type Simulation, simulate } from '@klamm/cluster/simulation'
 import { expect, test } from 'vitest'
-import { config, expectCounts } from './world.ts'
+import { config, createsStores, expectCounts } from './world.ts'
 
 const seeds = Number(process.env.QUEUE_SEEDS ?? 2)
 
@@ -20,38 +20,42 @@ async function persistently<T>(world: Simulation, call: () => Promise<T>): Promi
   }
 }
 
-test('under faults, waitUntilFinished settles, and repeated redrives add a dead letter once', () =>
-  simulate({ seeds, config, limit: '1h' }, async world => {
-    const open = (attempts?: number) =>
-      persistently(world, () =>
-        world.client().queue<number, number>('mail', { attempts, backoff: false }),
+test.each(['job store', 'legacy queue'])(
+  'under faults, waits on a %s settle, and repeated redrives add a dead letter once',
+  kind =>
+    simulate({ seeds, config, limit: '1h' }, async world => {
+      createsStores(world, kind === 'job store')
+      const open = (attempts?: number) =>
+        persistently(world, () =>
+          world.client().queue<number, number>('mail', { attempts, backoff: false }),
+        )
+      const [queue, other] = await Promise.all([open(4), open()])
+      let isBroken = true
+      other.worker(
+        ({ data }) => {
+          if (data % 2 === 0 && isBroken) throw new Error('broken')
+          return -data
+        },
+        { concurrency: 3 },
       )
-    const [queue, other] = await Promise.all([open(4), open()])
-    let isBroken = true
-    other.worker(
-      ({ data }) => {
-        if (data % 2 === 0 && isBroken) throw new Error('broken')
-        return -data
-      },
-      { concurrency: 3 },
-    )
-    const jobs = []
-    for (let data = 1; data <= 8; data++) {
-      const job = await persistently(world, () => queue.add('a', data, { jobId: `${data}` }))
-      const result = job.waitUntilFinished({ timeoutMs: 900_000 })
-      if (data % 2 === 0) await expect(result).rejects.toMatchObject({ code: 'ERR_JOB_FAILED' })
-      else expect(await result).toBe(-data)
-      jobs.push(job)
-      await world.clock.sleep(2_000)
-    }
-    isBroken = false
-    const redrive = (each: typeof queue) =>
-      persistently(world, () => each.deadLetters.redrive({ all: true }))
-    const counts = await Promise.all([queue, other].map(redrive))
-    expect(counts.reduce((sum, count) => sum + count)).toBeLessThanOrEqual(4)
-    await world.heal()
-    for (const job of jobs) expect(await job.waitUntilFinished()).toBe(-Number(job.id))
-    await redrive(queue)
-    await expectCounts(world, queue, {})
-    expect(await queue.getSettings()).toMatchObject({ attempts: 4 })
-  }))
+      const jobs = []
+      for (let data = 1; data <= 8; data++) {
+        const job = await persistently(world, () => queue.add('a', data, { jobId: `${data}` }))
+        const result = job.waitUntilFinished({ timeoutMs: 900_000 })
+        if (data % 2 === 0) await expect(result).rejects.toMatchObject({ code: 'ERR_JOB_FAILED' })
+        else expect(await result).toBe(-data)
+        jobs.push(job)
+        await world.clock.sleep(2_000)
+      }
+      isBroken = false
+      const redrive = (each: typeof queue) =>
+        persistently(world, () => each.deadLetters.redrive({ all: true }))
+      const counts = await Promise.all([queue, other].map(redrive))
+      expect(counts.reduce((sum, count) => sum + count)).toBeLessThanOrEqual(4)
+      await world.heal()
+      for (const job of jobs) expect(await job.waitUntilFinished()).toBe(-Number(job.id))
+      await redrive(queue)
+      await expectCounts(world, queue, {})
+      expect(await queue.getSettings()).toMatchObject({ attempts: 4 })
+    }),
+)

@@ -1,7 +1,7 @@
 // Creating, changing, listing and deleting queues, and the errors for invalid options.
 
 import { expect, test } from 'vitest'
-import { expectCounts, inWorld } from './world.ts'
+import { expectCounts, inWorld, onStore } from './world.ts'
 
 test(
   'concurrent calls that create a queue all succeed, and an omitted option resets nothing',
@@ -114,7 +114,6 @@ test(
       [() => kafka.queue('mail.later'), "'.later' is reserved for the internal topics"],
       [open({ defaultJobOptions: {} }), 'set attempts and backoff directly'],
       [open({ timeout: 2 }), 'queue.worker(handler, { timeout })'],
-      [open({ concurrency: 2 }), 'klamm queue upgrade mail'],
       [open({ attempts: 0 }), 'attempts must be an integer from 1 to 1000, got 0'],
       [
         open({ backoff: 1_000 }),
@@ -126,7 +125,6 @@ test(
         add({ limiter: false }),
         'limiter is not an option of a job; set it for the queue: kafka.queue(name, { limiter })',
       ],
-      [add({ attempts: 3 }), 'the job option attempts needs a job store'],
       [add({ dealy: 3 }), 'the options are delay, runAt,'],
       [add({ delay: -1 }), 'delay must be a number of ms'],
       [
@@ -134,8 +132,6 @@ test(
         "runAt must be a Date or ms since the epoch, before the year 10000, got 'soon'",
       ],
       [add({ priority: 'top' }), "priority must be 'high' or 'normal' or 'low', got 'top'"],
-      [add({ priority: 1 }), 'a numeric priority needs a job store'],
-      [add({ priority: 'high' }), "requires kafka.queue('mail', { priorities: true })"],
       [add({ key: 'k' }), "requires kafka.queue('mail', { ordered: true })"],
       [add({ dedupFor: 1 }), 'dedupFor requires a jobId'],
       [add({ transaction: {} }), 'transaction must be the tx object'],
@@ -149,7 +145,6 @@ test(
       [() => queue.worker(() => {}, any({ limiter: {} })), 'kafka.queue(name, { limiter })'],
       [() => queue.worker(() => {}, { concurrency: 0 }), 'concurrency must be an integer from 1'],
       [() => queue.worker('./job.js'), "new URL('./job.js', import.meta.url), got './job.js'"],
-      [() => queue.upsertJobScheduler('s', any({ every: 10 })), 'every needs a job store'],
       [() => queue.upsertJobScheduler('s', { pattern: 'often' }), 'often'],
       [() => queue.upsertJobScheduler('s', { pattern: '* * * * *', tz: 'Mars/Base' }), 'Mars/Base'],
       [
@@ -161,5 +156,77 @@ test(
       await expect((async () => call())()).rejects.toThrow(message)
     await expectCounts(world, queue, {})
     expect(await queue.getJobSchedulers()).toEqual([])
+  }),
+)
+
+test(
+  'S11: a queue can have any reasonable name, also one whose topic would collide',
+  onStore(async (kafka, world) => {
+    const names = ['email:send', 'größe', 'mail.send', 'mail_send', 'sync users']
+    for (const name of names) {
+      const queue = await kafka.queue<number, string>(name, { attempts: 2 })
+      queue.worker(() => name)
+    }
+    const topics: string[] = []
+    for (const name of names) {
+      const queue = await world.client().queue(name, { create: false })
+      expect(await (await queue.add('a', 1)).waitUntilFinished()).toBe(name)
+      expect(await queue.getSettings()).toMatchObject({ attempts: 2 })
+      topics.push(queue.topic)
+    }
+    expect(topics.slice(0, 4)).toEqual([
+      '_email-3asend',
+      '_gr-c3-b6-c3-9fe',
+      'mail.send',
+      '_mail-5fsend',
+    ])
+    expect(await kafka.listQueues()).toEqual(names)
+    await (await kafka.queue('a/b')).delete()
+    expect(await kafka.listQueues()).toEqual(names)
+  }),
+)
+
+test(
+  'a job store checks its own options, and another queue names the upgrade for them',
+  inWorld(async (kafka, world, isStore) => {
+    const queue = await kafka.queue('mail')
+    const any = (value: unknown) => value as never
+    const add = (options: unknown) => () => queue.add('a', 1, any(options))
+    const open = (options: unknown) => () => kafka.queue('mail', any(options))
+    type Case = [() => unknown, string]
+    const ofLegacy: Case[] = [
+      [add({ priority: 'high' }), "requires kafka.queue('mail', { priorities: true })"],
+      ...[
+        open({ concurrency: 2 }),
+        open({ history: { count: 1 } }),
+        ...[{ attempts: 3 }, { priority: 1 }, { group: 'g' }, { timeout: 1 }].map(add),
+        add({ jobId: 'j', dedupFor: 'finished' }),
+        () => queue.upsertJobScheduler('s', { every: 10 }),
+        () => queue.getJob('j'),
+        () => queue.pause(),
+        () => queue.batchWorker(() => {}, { size: 2 }),
+        () => kafka.addFlow([{ ref: 'a', queue: 'mail' }]),
+      ].map(call => [call, 'run klamm queue upgrade mail'] as Case),
+    ]
+    const ofStore: Case[] = [
+      [open({ concurrency: 0 }), 'concurrency must be an integer from 1'],
+      [open({ groups: { limiter: { max: 1 } } }), 'groups.limiter.duration must be an integer'],
+      [open({ history: { jobs: 1 } }), 'the options are age, count, bytes'],
+      [add({ priority: 0.5 }), 'priority must be an integer from -2097152 to 2097152'],
+      [add({ attempts: 1_001 }), 'attempts must be an integer from 1 to 1000'],
+      [add({ group: 'g'.repeat(257) }), 'group must be a string of 1 to 256 characters'],
+      [add({ jobId: 'j', dedupFor: 'ever' }), "dedupFor must be 'finished'"],
+      [() => kafka.queue('ö'.repeat(40)), 'is too long: each byte other than a letter or digit'],
+      [() => queue.upsertJobScheduler('s', { every: 1_000, tz: 'UTC' }), 'must not be combined'],
+      [() => queue.getJobs(any({ state: 'failed' })), "state must be 'waiting' or 'active'"],
+      [() => queue.getJobs({ cursor: 'next' }), 'cursor must be that of an earlier page'],
+      [() => queue.drain(any({ states: ['active'] })), "a state to drain must be 'blocked'"],
+      [() => queue.update('j', any({ group: 'g' })), 'group is not an option of update'],
+      [() => queue.setGroup('g', { concurrency: 0 }), 'concurrency must be an integer from 1'],
+      [() => queue.batchWorker(() => {}, any({})), 'size must be an integer from 1 to 10000'],
+    ]
+    for (const [call, message] of isStore ? ofStore : ofLegacy)
+      await expect((async () => call())()).rejects.toThrow(message)
+    await expectCounts(world, queue, {})
   }),
 )

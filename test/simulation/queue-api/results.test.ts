@@ -74,7 +74,7 @@ test(
 
 test(
   'delayed, waiting, running and retrying jobs are cancelled from another process',
-  inWorld(async (kafka, world) => {
+  inWorld(async (kafka, world, isStore) => {
     const queue = await kafka.queue('mail', {
       backoff: { type: 'fixed', delay: 90_000, jitter: 0 },
     })
@@ -99,19 +99,17 @@ test(
     await world.until(() => started.length === 2)
     await other.cancel(running.id)
     await other.cancel(retrying.id)
-    await world.until(() => events.length === 3)
+    await world.until(() => events.includes('cancelled running'))
     expect(reason).toMatchObject({ code: 'ERR_JOB_CANCELLED' })
     await worker.close()
     await world.clock.sleep(100_000)
     const later = eventsOf(queue.worker(({ name }) => void started.push(name)))
     await expectCounts(world, queue, {})
     expect(started).toEqual(['retrying', 'running'])
-    expect([...events, ...later]).toEqual([
-      'cancelled waiting',
-      'failed retrying: once',
-      'cancelled running',
-      'cancelled retrying',
-    ])
+    const seen = ['failed retrying: once', 'cancelled running']
+    // A job store gives no cancelled job to a worker.
+    const skipped = ['cancelled waiting', ...seen, 'cancelled retrying']
+    expect([...events, ...later]).toEqual(isStore ? seen : skipped)
     for (const job of [delayed, waiting, retrying, running]) {
       await expect(job.waitUntilFinished()).rejects.toMatchObject({ code: 'ERR_JOB_CANCELLED' })
     }
@@ -216,7 +214,7 @@ test(
 
 test(
   'a redriven job ignores a cancellation from before the redrive, but not a later one',
-  inWorld(async (kafka, world) => {
+  inWorld(async (kafka, world, isStore) => {
     const queue = await kafka.queue<number, string>('mail', { attempts: 1 })
     const generated = await queue.add('a', 1)
     const named = await queue.add('a', 1, { jobId: 'named' })
@@ -232,7 +230,11 @@ test(
     for (const job of [generated, named]) expect(await job.waitUntilFinished()).toBe('sent')
     await expect(late.waitUntilFinished()).rejects.toMatchObject({ code: 'ERR_JOB_CANCELLED' })
     await expectCounts(world, queue, {})
-    expect(events.sort()).toEqual(['cancelled a', 'completed a', 'completed a'])
+    expect(events.sort()).toEqual([
+      ...(isStore ? [] : ['cancelled a']),
+      'completed a',
+      'completed a',
+    ])
   }),
 )
 

@@ -1,10 +1,7 @@
 // Workers: concurrency, retries, the rate limit, timeouts, locks and the graceful close.
 
 import { expect, test } from 'vitest'
-import { aborted, eventsOf, expectCounts, inWorld } from './world.ts'
-
-const jobs = (count: number) =>
-  Array.from({ length: count }, (_, data) => ({ name: `${data}`, data }))
+import { aborted, eventsOf, expectCounts, inWorld, jobs, onLegacy } from './world.ts'
 
 test(
   'a worker follows changes of its concurrency, and starts no jobs while paused',
@@ -149,7 +146,7 @@ test(
 
 test(
   'a lost lock aborts the signal, and the job runs again',
-  inWorld(async (kafka, world) => {
+  onLegacy(async (kafka, world) => {
     const queue = await kafka.queue('mail', { replicationFactor: 1 })
     let runs = 0
     let reason: unknown
@@ -200,7 +197,7 @@ test(
 
 test(
   'finished jobs are deleted from the log',
-  inWorld(async (kafka, world) => {
+  onLegacy(async (kafka, world) => {
     const queue = await kafka.queue('mail')
     await queue.addBulk(jobs(100))
     queue.worker(() => {}, { concurrency: 10 })
@@ -215,7 +212,7 @@ test(
 
 test(
   'a share consumer rejects setConcurrency() during iteration, as it would strand messages',
-  inWorld(async kafka => {
+  onLegacy(async kafka => {
     await (await kafka.queue('mail')).add('a', 1)
     const consumer = kafka.shareConsumer({ groupId: 'mail', topics: ['mail'] })
     for await (const _ of consumer.messages()) {

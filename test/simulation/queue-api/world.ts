@@ -1,6 +1,16 @@
 // Real brokers and clients in virtual time, without faults, for the tests of `kafka.queue`.
 
-import type { Job, JobCounts, Kafka, Queue, Worker } from '@klamm/client'
+import type {
+  BulkJob,
+  Job,
+  JobCounts,
+  JobFilter,
+  JobInfo,
+  JobOptions,
+  Kafka,
+  Queue,
+  Worker,
+} from '@klamm/client'
 import { type Simulation, simulate } from '@klamm/cluster/simulation'
 import { expect } from 'vitest'
 
@@ -10,14 +20,69 @@ export const config = {
   'transaction.state.log.num.partitions': 1,
 }
 
-export function inWorld(
-  body: (kafka: Kafka, world: Simulation) => Promise<void>,
-  brokers = 1,
-): () => Promise<void> {
-  return () =>
-    simulate({ seed: 1, brokers, faults: [], config, limit: '1h' }, world =>
-      body(world.client(), world),
-    )
+type Body = (kafka: Kafka, world: Simulation, isStore: boolean) => Promise<void>
+
+/** Makes the queues that the world's clients create job stores, or queues of the earlier kind. */
+export function createsStores(world: Simulation, isStore: boolean): void {
+  const client = world.client.bind(world)
+  world.client = options => {
+    const kafka = client(options)
+    const queue = kafka.queue.bind(kafka)
+    kafka.queue = (name, given) => queue(name, { legacy: !isStore, ...given })
+    return kafka
+  }
+}
+
+function run(kinds: readonly boolean[], body: Body, brokers: number): () => Promise<void> {
+  return async () => {
+    for (const isStore of kinds) {
+      await simulate({ seed: 1, brokers, faults: [], config, limit: '30h' }, world => {
+        createsStores(world, isStore)
+        return body(world.client(), world, isStore)
+      }).catch((error: Error) => {
+        error.message = `${isStore ? 'on a job store' : 'on a legacy queue'} ${error.message}`
+        throw error
+      })
+    }
+  }
+}
+
+/** Runs a test on both kinds of queue. */
+export function inWorld(body: Body, brokers = 1): () => Promise<void> {
+  return run([false, true], body, brokers)
+}
+
+export function onStore(body: Body, brokers = 1): () => Promise<void> {
+  return run([true], body, brokers)
+}
+
+export function onLegacy(body: Body, brokers = 1): () => Promise<void> {
+  return run([false], body, brokers)
+}
+
+/** For a test that patches a class, and so needs a run of its own for each kind. */
+export const kinds = [
+  ['a legacy queue', onLegacy],
+  ['a job store', onStore],
+] as const
+
+export function jobs(count: number, opts?: JobOptions): BulkJob<number>[] {
+  return Array.from({ length: count }, (_, data) => ({ name: `${data}`, data, opts }))
+}
+
+/** All pages of `getJobs`. */
+export async function listAll<Data, Result>(
+  queue: Queue<Data, Result>,
+  filter: JobFilter = {},
+): Promise<JobInfo<Data, Result>[]> {
+  const all: JobInfo<Data, Result>[] = []
+  let cursor: string | undefined
+  do {
+    const page = await queue.getJobs({ ...filter, cursor })
+    all.push(...page.jobs)
+    cursor = page.cursor
+  } while (cursor !== undefined)
+  return all
 }
 
 /** A worker's events, as `completed a` or `failed a: the message`, with the jobs' names. */

@@ -88,7 +88,7 @@ test.each([
 ])('a retry that waits %s runs after its back-off', async (_, delay) => {
   const site = await ScheduleCluster.start({ config })
   const backoff = { type: 'fixed', delay, jitter: 0 } as const
-  const queue = await site.settle(site.kafka.queue('mail', { backoff }))
+  const queue = await site.settle(site.kafka.queue('mail', { legacy: true, backoff }))
   const runsMs: number[] = []
   const worker = queue.worker(job => {
     runsMs.push(site.wallMs)

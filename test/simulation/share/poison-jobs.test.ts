@@ -18,6 +18,7 @@ test.each<[PoisonOptions, number]>([
   [{ attempts: [3], poison: [2, 7, 12], rounds: 2 }, 7],
 ])('only the jobs that kill their process become dead letters: %j', async (options, kills) => {
   expect(await runPoisonJobs(1, options)).toBe(kills)
+  expect(await runPoisonJobs(1, { ...options, isStore: true })).toBe(kills)
 })
 
 test('a suspect that waits for a suspect of another queue does not block it for good', async () => {

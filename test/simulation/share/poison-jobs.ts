@@ -12,6 +12,7 @@ import { neverStored } from './stored-states.ts'
 export interface PoisonOptions {
   /** The `attempts` of each queue. Every queue has ten jobs for each of `rounds`. */
   readonly attempts: readonly number[]
+  readonly isStore?: boolean
   readonly rounds?: number
   /** The jobs of the first queue that kill their process. */
   readonly poison?: readonly number[]
@@ -53,7 +54,11 @@ async function operate(world: SimWorld, options: PoisonOptions): Promise<number>
   const kafka = new Kafka({ brokers, env })
   const queues = []
   for (const [i, attempts] of options.attempts.entries()) {
-    const queue = await kafka.queue<number>(`q${i}`, { attempts, partitions })
+    const queue = await kafka.queue<number>(`q${i}`, {
+      attempts,
+      partitions,
+      legacy: !options.isStore,
+    })
     for (let n = 0; n < 10 * rounds; n++) {
       const name = i === 0 && poison.includes(n) ? 'poison' : 'good'
       const messages = [

@@ -38,7 +38,7 @@ export async function prepareQueue(
     ordered: order === 'keys',
     priorities: order === 'priorities',
   }
-  await (await context.kafka.queue(queueName, settings)).close()
+  await (await context.kafka.queue(queueName, { ...settings, legacy: true })).close()
   const priorities =
     order === 'priorities' ? (['high', 'normal', 'low'] as const) : (['normal'] as const)
   const topics = await admin.describeTopics(

@@ -60,7 +60,7 @@ export abstract class QueueProgram<Options extends QueueProgramOptions> implemen
     const { signal } = this.#abort
     while (!signal.aborted) {
       try {
-        return await kafka.queue(queueName, { ...this.options.settings, signal })
+        return await kafka.queue(queueName, { legacy: true, ...this.options.settings, signal })
       } catch (error) {
         requireKafkaError(error)
         await clock.sleep(100)

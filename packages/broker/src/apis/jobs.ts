@@ -42,14 +42,22 @@ type Serve = (needs: Needs, context: RequestContext, request: JobsRequest) => Pr
 const noBody = new Uint8Array(0)
 
 function refuse(_request: JobsRequest, errorCode: number): JobsResponse {
-  return { throttleTimeMs: 0, errorCode, errorMessage: null, body: noBody }
+  return { throttleTimeMs: 0, errorCode, errorMessage: null, partitionCount: 0, body: noBody }
 }
 
 function handlerOf(serve: Serve) {
   return async (needs: Needs, context: RequestContext, request: JobsRequest) => {
     try {
       const body = Buffer.from(JSON.stringify(await serve(needs, context, request)))
-      return { throttleTimeMs: 0, errorCode: errorCodes.NONE, errorMessage: null, body }
+      const partitionCount =
+        needs.metadata.image.topics.byName(request.topic)?.partitions.length ?? 0
+      return {
+        throttleTimeMs: 0,
+        errorCode: errorCodes.NONE,
+        errorMessage: null,
+        partitionCount,
+        body,
+      }
     } catch (error) {
       if (!(error instanceof KafkaError)) throw error
       return { ...refuse(request, errorCodes[error.errorName]), errorMessage: error.message }

@@ -136,6 +136,7 @@ export interface GroupOptions {
 
 /** A group that has waiting or running jobs, or options of its own. */
 export interface GroupInfo {
+  /** Empty for the jobs without a group. */
   readonly id: string
   readonly waiting: number
   readonly active: number

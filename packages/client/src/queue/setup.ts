@@ -53,9 +53,6 @@ import type { QueueOptions, SettingOptions } from './types.ts'
 
 type SetupOptions = SettingOptions & Pick<QueueOptions, 'create' | 'signal' | 'legacy'>
 
-/** Whether new queues are job stores where the cluster allows it. */
-const createsStores = false
-
 interface Stored {
   readonly states: TopicStates
   /** An entry is undefined if its topic is missing or the user may not describe the configs. */
@@ -96,7 +93,7 @@ export async function locate(
 }
 
 function wantsStore({ hasStores, name, topics }: FoundQueue, { legacy }: SetupOptions): boolean {
-  return hasStores && (topics.normal !== name || !(legacy ?? !createsStores))
+  return hasStores && (topics.normal !== name || legacy !== true)
 }
 
 /** Kafka refuses a topic that differs from an existing one only in `.` and `_`. */

@@ -16,6 +16,8 @@ const messages = {
      */
     errorCode: int16(),
     errorMessage: nullableString(),
+    /** The topic's partitions, so that clients notice new ones; 0 after an error. */
+    partitionCount: int32(),
     /** Empty after an error. */
     body: bytes(),
   },

@@ -11,8 +11,10 @@ import {
 import { suspicions } from '@klamm/protocol/suspicion'
 import { retryDelayMs } from '../../share/core/failed-delivery.ts'
 import { completeJob, type JobError, killJob, setError } from './endings.ts'
-import { deleteOwned, extrasOf, type Job, readJob, writeOwned } from './job.ts'
+import { openGroup, rateOf } from './groups.ts'
+import { deleteOwned, extrasOf, groupOf, type Job, readJob, writeOwned } from './job.ts'
 import { detailKey, digits, kinds, numberAt } from './keys.ts'
+import { uncountStart } from './rate-window.ts'
 import { moveJob } from './states.ts'
 import { suspendJob, waitsRefusal } from './steps.ts'
 import { hasRoom, type Store } from './store.ts'
@@ -37,6 +39,11 @@ export function applyOutcome(
   if (refusal !== undefined) return refusal
   job.settled = start
   if (outcome.is === 'released') {
+    if (outcome.isUnstarted === true) {
+      const group = openGroup(store, groupOf(job))
+      uncountStart(store.meta.starts, store.rules.rate, job.startedAt)
+      uncountStart(group.starts, rateOf(store, group), job.startedAt)
+    }
     moveJob(store, job, 'waiting')
     return job.state
   }

@@ -35,6 +35,16 @@ export function countStart(starts: Starts, rate: JobRate | undefined, nowMs: num
   } else starts.push([nowMs, 1])
 }
 
+/** Takes back a start that `countStart` counted at `startMs`. */
+export function uncountStart(starts: Starts, rate: JobRate | undefined, startMs: number): void {
+  const at = starts.findIndex(([lastMs]) => lastMs >= startMs)
+  const bucket = starts[at]
+  if (rate === undefined || bucket === undefined) return
+  // The start's own bucket may have left the window.
+  if (bucket[0] - startMs >= rate.windowMs / maxBuckets) return
+  if (--bucket[1] === 0) starts.splice(at, 1)
+}
+
 /** When the oldest bucket leaves the window. */
 export function nextFreeMs(starts: Starts, rate: JobRate | undefined): number | undefined {
   return starts[0] === undefined || rate === undefined ? undefined : starts[0][0] + rate.windowMs

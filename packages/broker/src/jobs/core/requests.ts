@@ -133,7 +133,7 @@ export const outcomeShape: Shape = tagged('is', {
     stack: optional(text(limits.stackLength)),
     isFinal: optional(boolean),
   },
-  released: { claim },
+  released: { claim, isUnstarted: optional(boolean) },
   suspended: { claim, waits: list(wait, limits.steps, 1) },
 })
 

@@ -1,7 +1,6 @@
 // The groups of a job store. Every partition has the rules of all groups, because a group's jobs
 // move to another partition when partitions are added.
 
-import { Buffer } from 'node:buffer'
 import { type DescribedGroup, type GroupRules, jobLimits } from '@klamm/protocol/jobs'
 import type { GroupInfo, GroupOptions, GroupPage, PageOptions } from '../lookup-types.ts'
 import { checkLabel, checkLimits, checkNames, checkOneOf, limitOf } from '../options.ts'
@@ -51,7 +50,7 @@ export class Groups {
     const { items, cursor } = await mergedPage(sources, {
       limit,
       cursor: options.cursor,
-      compare: (a, b) => Buffer.compare(Buffer.from(a.group), Buffer.from(b.group)),
+      compare: (a, b) => compareIds(a.group, b.group),
       combine: (a, b) => ({
         ...a,
         waiting: a.waiting + b.waiting,
@@ -78,6 +77,12 @@ export class Groups {
       cursor = page.cursor
     } while (cursor !== undefined)
   }
+}
+
+/** The order in which a partition lists its groups. */
+function compareIds(a: string, b: string): number {
+  const [first, second] = [JSON.stringify(a), JSON.stringify(b)]
+  return first < second ? -1 : Number(first > second)
 }
 
 function merged<Given, Rule>(

@@ -13,7 +13,7 @@ import {
   unnamedJobOptionNames,
 } from '../options.ts'
 import { queueNameOf } from '../topics.ts'
-import type { StepHost, StepRequest } from '../worker/handler-steps.ts'
+import type { EndedStep, StepHost, StepRequest } from '../worker/handler-steps.ts'
 import type { HeldJob } from './claim-session.ts'
 import { base64Of, bytesOf } from './job-format.ts'
 import { maxOperationsLength } from './operations.ts'
@@ -45,7 +45,7 @@ export class JobSteps implements StepHost {
     return [...this.#waits.values()]
   }
 
-  async begin(request: StepRequest): Promise<{ readonly value: unknown } | undefined> {
+  async begin(request: StepRequest): Promise<EndedStep | undefined> {
     const { name, kind } = request
     const { id } = this.#held.job
     // The handler of an attempt that has ended must not start further work.
@@ -60,7 +60,9 @@ export class JobSteps implements StepHost {
       const message = `job ${id} has reached the limit of ${jobLimits.steps} steps and signals`
       throw new KafkaError('MESSAGE_TOO_LARGE', message)
     }
-    if (known?.endedAt !== undefined) return { value: await this.#valueOf(known, request) }
+    if (known?.endedAt !== undefined) {
+      return { endedAt: known.endedAt, value: await this.#valueOf(known, request) }
+    }
     this.#known.set(name, { name, kind, startedAt: this.#store.context.core.env.clock.wallMs() })
     if (request.kind !== 'run') this.#await(await this.#waitOf(request))
     return undefined

@@ -97,6 +97,7 @@ export class Leaders implements Disposable {
     if (isProbe) probed.add(leaderId)
     try {
       const response = await promise
+      if (response.partitionCount > this.#count) core.metadata.invalidate(topic)
       if (response.errorCode === 0) return JSON.parse(textOf(response.body)) as T
       const where = { topic, partition, brokerId: leaderId }
       throw errorOf(response.errorCode, response.errorMessage, `queue ${this.name}`, where)

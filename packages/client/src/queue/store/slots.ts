@@ -181,5 +181,5 @@ export class Slots<Data, Result> {
 }
 
 function release(held: HeldJob): void {
-  held.session.report(held, { claim: held.job.claim, is: 'released' })
+  held.session.report(held, { claim: held.job.claim, is: 'released', isUnstarted: true })
 }

@@ -16,9 +16,14 @@ export type StepRequest = { readonly name: string } & (
     }
 )
 
+export interface EndedStep {
+  readonly endedAt: number
+  readonly value?: unknown
+}
+
 export interface StepHost {
-  /** Resolves with the value of a step that has ended; otherwise with undefined. */
-  begin(request: StepRequest): Promise<{ readonly value: unknown } | undefined>
+  /** Resolves with undefined unless the step has ended. */
+  begin(request: StepRequest): Promise<EndedStep | undefined>
   /** Stores the result of a step, and resolves with it as later attempts get it. */
   save(name: string, value: unknown): Promise<unknown>
   trace<T>(name: string, work: () => Promise<T>): Promise<T>
@@ -34,13 +39,15 @@ export function stepsOn(host: StepHost, defer: (run: () => void) => unknown): St
   const suspendIfIdle = (): void => {
     if (busy === 0) host.suspend()
   }
+  const inOrder = replayOrder(defer)
   const step = async <T>(request: StepRequest, work?: () => unknown): Promise<T> => {
     const { name } = request
     if (names.has(name)) throw new Error(`the step name ${name} is used twice in one job`)
     names.add(name)
     busy += 1
     try {
-      const ended = await host.begin(request)
+      const begun = host.begin(request)
+      const ended = await (request.kind === 'run' ? begun : inOrder(begun))
       if (ended !== undefined) return ended.value as T
       if (request.kind === 'run') {
         return (await host.trace(name, async () => host.save(name, await work?.()))) as T
@@ -65,5 +72,29 @@ export function stepsOn(host: StepHost, defer: (run: () => void) => unknown): St
     sleep: (name, ms) => step({ kind: 'sleep', name, ms }),
     waitForEvent: (name, options) => step({ kind: 'event', name, options }),
     invoke: (name, queue, data, options) => step({ kind: 'invoke', name, queue, data, options }),
+  }
+}
+
+/**
+ * Passes on the waits that begin together in the order in which they ended, so that a race has the
+ * same winner each time the handler starts again.
+ */
+function replayOrder(
+  defer: (run: () => void) => unknown,
+): (begun: Promise<EndedStep | undefined>) => Promise<EndedStep | undefined> {
+  let beginning = 0
+  const ended: { readonly at: number; readonly resume: () => void }[] = []
+  const flush = (): void => {
+    if (beginning > 0) return
+    for (const { resume } of ended.splice(0).sort((a, b) => a.at - b.at)) resume()
+  }
+  return async begun => {
+    beginning += 1
+    const step = await begun.finally(() => {
+      if (--beginning === 0) defer(flush)
+    })
+    if (step !== undefined)
+      await new Promise<void>(resume => ended.push({ at: step.endedAt, resume }))
+    return step
   }
 }

@@ -1,0 +1,94 @@
+// Workers that take jobs in batches.
+
+import { expect, test } from 'vitest'
+import { aborted, eventsOf, expectCounts, jobs, onStore } from './world.ts'
+
+test(
+  'a batch starts when it is full, or maxWait after its first job',
+  onStore(async (kafka, world) => {
+    const queue = await kafka.queue<number>('rows', { partitions: 2 })
+    const batches: [size: number, second: number][] = []
+    const startMs = world.clock.monotonicMs()
+    const second = (): number => Math.floor((world.clock.monotonicMs() - startMs) / 1_000)
+    queue.batchWorker(batch => batches.push([batch.length, second()]), { size: 10, maxWait: 5_000 })
+    await queue.addBulk(jobs(23))
+    await world.clock.sleep(3_000)
+    await queue.add('a', 0)
+    await expectCounts(world, queue, {})
+    expect(batches).toEqual([
+      [10, 0],
+      [10, 0],
+      [4, 5],
+    ])
+  }),
+)
+
+test(
+  'each job of a batch has its own outcome',
+  onStore(async (kafka, world) => {
+    const queue = await kafka.queue<number, number>('rows', { attempts: 1 })
+    const added = await queue.addBulk(jobs(3))
+    const worker = queue.batchWorker(
+      ([first, second]) => {
+        first?.complete(7)
+        second?.fail(new RangeError('too long'))
+      },
+      { size: 3 },
+    )
+    const events = eventsOf(worker)
+    expect(await Promise.allSettled(added.map(job => job.waitUntilFinished()))).toMatchObject([
+      { value: 7 },
+      { reason: { message: expect.stringContaining('RangeError: too long') } },
+      { status: 'fulfilled', value: undefined },
+    ])
+    await expectCounts(world, queue, { dead: 1 })
+    expect(events).toEqual(['completed 0', 'failed 1: too long', 'completed 2'])
+  }),
+)
+
+test(
+  'a job that makes its batches throw is the only dead letter',
+  onStore(async (kafka, world) => {
+    const queue = await kafka.queue<number>('rows', { attempts: 3, backoff: false })
+    await queue.addBulk(jobs(5))
+    const sizes: number[] = []
+    queue.batchWorker(
+      batch => {
+        sizes.push(batch.length)
+        if (batch.some(({ data }) => data === 2)) throw new Error('bad row')
+      },
+      { size: 5 },
+    )
+    await expectCounts(world, queue, { dead: 1 })
+    expect(await queue.deadLetters.list()).toMatchObject([{ data: 2, attemptsMade: 3 }])
+    expect(sizes).toEqual([5, 5, 1, 1, 1, 1, 1])
+  }),
+)
+
+test(
+  'a cancellation aborts a batch only with its last job, and closing releases a partial one',
+  onStore(async (kafka, world) => {
+    const queue = await kafka.queue<number>('rows')
+    let reason: unknown
+    const worker = queue.batchWorker(
+      async (_, { signal }) => {
+        reason = await aborted(signal)
+      },
+      { size: 2, maxWait: 600_000 },
+    )
+    const events = eventsOf(worker)
+    const added = await queue.addBulk(jobs(2))
+    for (const { id } of added) {
+      await world.clock.sleep(1_000)
+      expect(reason).toBeUndefined()
+      await queue.cancel(id)
+    }
+    await world.until(() => events.length === 2)
+    expect(events).toEqual(['cancelled 0', 'cancelled 1'])
+    await queue.add('a', 1)
+    await expectCounts(world, queue, { active: 1 })
+    await worker.close()
+    expect(await queue.getWaiting()).toMatchObject([{ name: 'a', attemptsMade: 0 }])
+    await expectCounts(world, queue, { waiting: 1 })
+  }),
+)

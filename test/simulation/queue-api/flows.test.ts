@@ -1,0 +1,108 @@
+// Flows: jobs that depend on each other, across queues.
+
+import { bytes, type FlowJob, UnrecoverableError } from '@klamm/client'
+import { expect, test } from 'vitest'
+import { onStore } from './world.ts'
+
+test(
+  'the jobs of a diamond run after their dependencies, and get their results',
+  onStore(async (kafka, world) => {
+    const numbers = await kafka.queue<number, number>('numbers', { partitions: 3 })
+    const reports = await kafka.queue<undefined, unknown>('daily report')
+    // This client has no queue open.
+    const flow = await world.client().addFlow([
+      { ref: 'report', queue: 'daily report', dependsOn: ['left', 'right'] },
+      { ref: 'left', queue: 'numbers', data: 10, dependsOn: ['root'] },
+      { ref: 'right', queue: 'numbers', data: 20, dependsOn: ['root'], opts: { group: 'g' } },
+      { ref: 'root', queue: 'numbers', name: 'start', data: 1 },
+    ])
+    const { root, left, right, report } = flow.jobs
+    expect(await numbers.getJob(root.id)).toMatchObject({
+      name: 'start',
+      flow: { id: flow.id, ref: 'root' },
+      dependents: [
+        { ref: 'left', id: left.id },
+        { ref: 'right', queue: 'numbers' },
+      ],
+    })
+    await world.until(async () => (await reports.getJob(report.id))?.state === 'blocked')
+    reports.worker(job => job.dependencies())
+    numbers.worker(async job => job.data + Number((await job.dependencies()).root?.result ?? 0))
+    expect(await report.waitUntilFinished()).toEqual({
+      left: { ref: 'left', queue: 'numbers', id: left.id, state: 'completed', result: 11 },
+      right: { ref: 'right', queue: 'numbers', id: right.id, state: 'completed', result: 21 },
+    })
+  }, 3),
+)
+
+test(
+  'a failed dependency makes its dependents dead letters, unless they run anyway',
+  onStore(async kafka => {
+    const queue = await kafka.queue('mail')
+    const { jobs } = await kafka.addFlow([
+      { ref: 'broken', queue },
+      { ref: 'late', queue, opts: { delay: 3_600_000 } },
+      { ref: 'child', queue, dependsOn: ['broken'] },
+      { ref: 'grandchild', queue, dependsOn: ['child'] },
+      { ref: 'cleanup', queue, dependsOn: ['broken', 'late'], onDependencyFailure: 'run' },
+    ])
+    queue.worker(async job => {
+      if (job.name === 'broken') throw new UnrecoverableError('no address')
+      return await job.dependencies()
+    })
+    await expect(jobs.grandchild.waitUntilFinished()).rejects.toMatchObject({
+      code: 'ERR_JOB_FAILED',
+    })
+    await queue.cancel(jobs.late.id)
+    expect(await jobs.cleanup.waitUntilFinished()).toMatchObject({
+      broken: { state: 'dead', error: 'UnrecoverableError: no address' },
+      late: { state: 'cancelled' },
+    })
+  }),
+)
+
+test(
+  'large results reach many dependents, in the format of their queue',
+  onStore(async kafka => {
+    const files = await kafka.queue('files', { result: bytes() })
+    const sizes = await kafka.queue('sizes')
+    const refs = Array.from({ length: 12 }, (_, i) => `${i}`)
+    const { jobs } = await kafka.addFlow([
+      { ref: 'file', queue: files },
+      ...refs.map(ref => ({ ref, queue: sizes, dependsOn: ['file'] })),
+    ])
+    files.worker(() => Buffer.alloc(900_000, 255))
+    sizes.worker(
+      async job => ((await job.dependencies()).file?.result as Buffer | undefined)?.length,
+    )
+    for (const ref of refs) expect(await jobs[ref]?.waitUntilFinished()).toBe(900_000)
+  }),
+)
+
+test(
+  'nothing is stored of a flow that is invalid or too large',
+  onStore(async kafka => {
+    const queue = await kafka.queue('mail')
+    const job = (ref: string, ...dependsOn: string[]): FlowJob => ({ ref, queue, dependsOn })
+    const many = (count: number): FlowJob[] => Array.from({ length: count }, (_, i) => job(`${i}`))
+    const refs = many(100).map(({ ref }) => ref)
+    const cases: [FlowJob[], string][] = [
+      [[], 'a flow must have 1 to 1000 jobs, got 0'],
+      [many(1_001), 'a flow must have 1 to 1000 jobs, got 1001'],
+      [[...many(100), ...refs.map(ref => job(`x${ref}`, ...refs))], 'may have 5000 dependencies'],
+      [[job('a'), job('a')], "two jobs of the flow have the ref 'a'"],
+      [[job('a', 'b')], "'a' depends on 'b', which is not a ref of the flow"],
+      [[job('z'), job('a', 'b'), job('b', 'a')], 'a cycle: a depends on b depends on a'],
+      [[job('a'), { ref: 'b', queue: 'unknown' }], 'queue unknown does not exist'],
+      [[job('a'), { ...job('b'), data: 1n }], 'cannot be serialized'],
+      [[{ ...job('a'), opts: { jobId: 'j' } as never }], 'cannot have a jobId'],
+      [many(7).map(each => ({ ...each, data: 'x'.repeat(990_000) })), 'the flow takes'],
+    ]
+    for (const [jobs, message] of cases) await expect(kafka.addFlow(jobs)).rejects.toThrow(message)
+    expect((await queue.getSummary()).totals.added).toBe(0)
+
+    const chain = many(1_000).map(({ ref }, i) => (i === 999 ? job(ref) : job(ref, `${i + 1}`)))
+    await kafka.addFlow(chain)
+    expect((await queue.getSummary()).counts).toMatchObject({ waiting: 1, blocked: 999 })
+  }),
+)
