@@ -1,10 +1,11 @@
 // Tests the parts of `kafka.queue` that need a real cluster: handlers in threads, ACLs, and large
 // numbers of jobs. The other tests run in virtual time, in test/simulation/queue-api.
 
+import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { nodeClock } from '@klamm/base/node'
 import { type Acl, Kafka } from '@klamm/client'
 import type { Cluster } from '@klamm/cluster'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { strayGraceMs } from '../../packages/client/src/queue/limits.ts'
 import { testCluster } from './test-cluster.ts'
 
@@ -205,4 +206,27 @@ test('a job delayed for a week does not block 100,000 later jobs, and each runs 
   expect(runs.every(times => times === 1)).toBe(true)
   expect(await queue.getJobCounts()).toMatchObject({ waiting: 0, active: 0, delayed: 1, dead: 0 })
   expect(await queue.getDelayed()).toMatchObject([{ name: 'late', runAt: runAt.getTime() }])
+})
+
+test('a handler in a thread has traced steps, a log and dependencies', async () => {
+  const kafka = cluster.client()
+  await using doubles = await kafka.queue<number>('doubles')
+  await using queue = await kafka.queue<number>('thread-steps', { attempts: 1 })
+  const traced: string[] = []
+  const onEnd = (event: unknown): void => {
+    const { name, error } = event as { name: string; error?: Error }
+    traced.push(`${name} ${error?.name}`)
+  }
+  subscribe('tracing:klamm:client:job.step:asyncEnd', onEnd)
+  onTestFinished(() => void unsubscribe('tracing:klamm:client:job.step:asyncEnd', onEnd))
+  doubles.worker(({ data }) => 2 * data)
+  queue.worker(new URL('./queue-handlers/steps.ts', import.meta.url))
+  const { jobs } = await kafka.addFlow([
+    { ref: 'before', queue: doubles, data: 1 },
+    { ref: 'main', queue, data: 21, dependsOn: ['before'] },
+  ])
+  await expect.poll(() => queue.signal(jobs.main.id, 'go', 'now'), polling).toBe(true)
+  expect(await jobs.main.waitUntilFinished()).toEqual([true, null, 'now', 42, 'SyntaxError', 2])
+  expect((await queue.getJob(jobs.main.id))?.log).toMatchObject([{ text: 'first' }])
+  expect(traced).toEqual(['first undefined', 'broken SyntaxError'])
 })

@@ -1,7 +1,9 @@
 // Durable steps: run, sleep, waitForEvent and invoke.
 
+import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { UnrecoverableError } from '@klamm/client'
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test } from 'vitest'
+import type { ProcessEvent, SendEvent } from '../../../packages/client/src/diagnostics.ts'
 import { eventsOf, expectCounts, onLegacy, onStore } from './world.ts'
 
 test(
@@ -174,5 +176,34 @@ test(
       const job = await queue.add(name, 1)
       await expect(job.waitUntilFinished()).rejects.toThrow('klamm queue upgrade orders')
     }
+  }),
+)
+
+test(
+  'each run of a job is traced with its error, and gets the headers of the add',
+  onStore(async kafka => {
+    const runs: unknown[] = []
+    const listeners: Record<string, (event: unknown) => void> = {
+      'producer.send:start': event => Object.assign((event as SendEvent).headers, { trace: 't' }),
+      'consumer.process:asyncEnd': event => {
+        const { job, messages, error } = event as ProcessEvent & { error?: Error }
+        runs.push([job?.isFirstRun, `${messages[0]?.headers.get('trace')}`, error?.message])
+      },
+    }
+    for (const [name, listener] of Object.entries(listeners)) {
+      subscribe(`tracing:klamm:client:${name}`, listener)
+      onTestFinished(() => void unsubscribe(`tracing:klamm:client:${name}`, listener))
+    }
+    const queue = await kafka.queue('orders')
+    queue.worker(async (_, { step }) => {
+      if (runs.length === 0) throw new Error('once')
+      await step.sleep('nap', 1_000)
+    })
+    await (await queue.add('a', 1)).waitUntilFinished()
+    expect(runs).toEqual([
+      [true, 't', 'once'],
+      [false, 't', undefined],
+      [false, 't', undefined],
+    ])
   }),
 )

@@ -13,6 +13,8 @@ import {
 } from '@opentelemetry/sdk-trace'
 import { expect, test } from 'vitest'
 import { ConsumerBench } from '../consumer/testing/consumer-bench.ts'
+import { diagnostics, type ProcessEvent, type SendEvent, type StepEvent } from '../diagnostics.ts'
+import { Headers } from '../headers.ts'
 import { Kafka } from '../kafka.ts'
 import { refusal, stored, text } from '../producer/testing/stored.ts'
 import { contextOf, traceClients } from './index.ts'
@@ -170,4 +172,37 @@ test('a failed send’s span has the Kafka error name, and disposal stops tracin
   expect(sdk.spans).toHaveLength(1)
   expect(stored(cluster, 't')[0]?.headers).toEqual([])
   await cluster.settle(producer.close())
+})
+
+test('a job’s first run continues the trace of its add, and a retry links to it', async () => {
+  using sdk = new Sdk()
+  const add: SendEvent = { clientId: 'c', topic: 'mail', messages: 1, headers: {} }
+  await diagnostics.producerSend.tracePromise(async () => [{ partition: 0 }], add)
+  const list = Object.entries(add.headers).map(([key, text]) => ({ key, value: Buffer.from(text) }))
+  for (const attemptsMade of [0, 1]) {
+    const attempt: ProcessEvent = {
+      ...{ clientId: 'c', groupId: 'mail', topic: 'mail', partition: 0, offset: 0 },
+      messages: [{ key: null, value: '', headers: new Headers(list) }],
+      job: { id: 'j', name: 'welcome', attemptsMade, isFirstRun: attemptsMade === 0 },
+      around: run => run(),
+    }
+    const step: StepEvent = {
+      clientId: 'c',
+      queue: 'mail',
+      jobId: 'j',
+      name: 's',
+      around: run => run(),
+    }
+    const handler = () => diagnostics.jobStep.tracePromise(async () => {}, step)
+    await diagnostics.consumerProcess.tracePromise(() => attempt.around(handler), attempt)
+  }
+  const [send, step, first, , retry] = sdk.spans
+  expect(first?.parentSpanContext?.spanId).toBe(send?.spanContext().spanId)
+  expect([step?.name, step?.parentSpanContext?.spanId]).toEqual([
+    'step s',
+    first?.spanContext().spanId,
+  ])
+  expect(retry?.parentSpanContext).toBeUndefined()
+  expect(retry?.links[0]?.context.spanId).toBe(send?.spanContext().spanId)
+  expect(retry?.attributes).toMatchObject({ 'messaging.message.id': 'j', 'klamm.job.attempt': 2 })
 })
