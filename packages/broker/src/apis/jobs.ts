@@ -25,6 +25,7 @@ import { alterJobs as alter } from '../jobs/core/operations.ts'
 import { answer, summaryOf } from '../jobs/core/queries.ts'
 import {
   alterShape,
+  claimNameShape,
   claimShape,
   operationShape,
   outcomeShape,
@@ -72,6 +73,9 @@ export const alterJobs = handler({
   handle: handlerOf(async (needs, context, request) => {
     const { access, listener } = context
     const body = parse<AlterJobsBody>(request, alterShape, listener === 'peer')
+    if (body.session !== undefined && body.sequence === undefined) {
+      throw new KafkaError('INVALID_REQUEST', 'a request with a session must have a sequence')
+    }
     const operations = body.operations.map(
       each => refusalOf(operationShape, each, 'operation') ?? each,
     )
@@ -118,7 +122,12 @@ export const claimJobs = handler({
       const message = `not authorized to add the job of step ${wait?.name} to its queue`
       return wait && { refused: 'INVALID_REQUEST', message }
     }
-    const outcomes = (body.outcomes ?? []).map(each => refusalFor(each) ?? each)
+    const outcomes = (body.outcomes ?? []).map(each => {
+      const refusal = refusalFor(each)
+      if (refusal === undefined) return each
+      const claim = (each as JobOutcome | null)?.claim
+      return { ...refusal, claim: claimNameShape(claim) === undefined ? claim : undefined }
+    })
     const replica = replicaOf(needs, request)
     const { claims } = readyIn(replica) ?? (await replica.whenLeading())
     const result = await claims.handle({ ...body, outcomes }, signal)

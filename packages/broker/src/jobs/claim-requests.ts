@@ -4,6 +4,7 @@
 import type { Timer } from '@klamm/base/env'
 import { KafkaError } from '@klamm/protocol'
 import type {
+  Claim,
   ClaimedJob,
   ClaimJobsBody,
   ClaimJobsResult,
@@ -15,9 +16,9 @@ import { applyOutcome, dropWorker, reconcile } from './core/outcomes.ts'
 import type { Worker } from './core/workers.ts'
 import type { LeaderPart, StoreLeader } from './store-leader.ts'
 
-/** An outcome that is invalid has been replaced by its refusal. */
+/** An outcome that is invalid has been replaced by its refusal, with its claim if it names one. */
 export interface ClaimRequest extends Omit<ClaimJobsBody, 'outcomes'> {
-  readonly outcomes: readonly (JobOutcome | JobRefusal)[]
+  readonly outcomes: readonly (JobOutcome | (JobRefusal & { readonly claim?: Claim | undefined }))[]
 }
 
 /** How long a worker has to come back on a new connection. */
@@ -122,17 +123,16 @@ export class ClaimRequests implements LeaderPart {
     const { store } = this.#leader
     const outcomes = request.outcomes.map(outcome => {
       this.#leader.spill()
-      return 'refused' in outcome ? outcome : applyOutcome(store, worker, outcome)
+      if ('refused' in outcome) return { refused: outcome.refused, message: outcome.message }
+      return applyOutcome(store, worker, outcome)
     })
     const held = request.leaves === true ? [] : request.held
     if (held !== undefined) {
       worker.revoked = []
       // The worker sends another outcome for a job whose outcome was refused.
       const refused = request.outcomes.filter((_, i) => typeof outcomes[i] === 'object')
-      const kept = request.leaves
-        ? []
-        : refused.flatMap(each => ('claim' in each ? [each.claim] : []))
-      reconcile(store, worker, [...held, ...kept])
+      const kept = request.leaves ? [] : refused.flatMap(({ claim }) => (claim ? [claim] : []))
+      reconcile(store, worker, [...held, ...kept], () => this.#leader.spill())
     }
     if (request.leaves !== true) return { outcomes, jobs: claimJobs(store, worker) }
     // It stays until its lease ends, so that a request which this one has overtaken does nothing.

@@ -7,6 +7,7 @@ import type { Clock, Logger, Timer } from '@klamm/base/env'
 import { type ErrorName, KafkaError, patchBatchStart } from '@klamm/protocol'
 import type { PartitionLeader } from '../partition/core/partition-leader.ts'
 import type { Partition } from '../partition/partition.ts'
+import { clockToleranceMs } from '../schedule/core/cron-ticks.ts'
 import type { Appender } from '../storage/disk/disk-space.ts'
 import { saveGroups } from './core/groups.ts'
 import { never } from './core/job.ts'
@@ -67,6 +68,8 @@ export class StoreLeader {
   readonly #options: LeaderOptions
   readonly #leader: PartitionLeader
   readonly #reclaimer: Reclaimer
+  /** The wall clock less the monotonic one. At first, the wall time is that of the last commit. */
+  #clockOffsetMs: number
   #commitCount = 0
   #isClosed = false
   #isChanging = false
@@ -86,6 +89,7 @@ export class StoreLeader {
     const address = { topic: partition.topicName, partition: partition.partitionIndex }
     const tools = { ticksOf: schedulerTicks, textOf }
     this.store = newStore({ rows, meta, rules, address, random, ...tools })
+    this.#clockOffsetMs = meta.clockMs - clock.monotonicMs()
     this.#readClock()
     if (meta.completeFrom < table.builtFrom) {
       const message = 'the job store has lost rows with its last complete replica; repairing it'
@@ -246,8 +250,12 @@ export class StoreLeader {
   }
 
   #readClock(): void {
-    this.store.nowMs = Math.floor(this.clock.wallMs())
-    this.store.monotonicMs = this.clock.monotonicMs()
+    const { store, clock } = this
+    store.nowMs = Math.floor(clock.wallMs())
+    store.monotonicMs = clock.monotonicMs()
+    const offsetMs = store.nowMs - store.monotonicMs
+    if (offsetMs > this.#clockOffsetMs + clockToleranceMs) store.jumpedMs = store.monotonicMs
+    this.#clockOffsetMs = offsetMs
   }
 
   #commit(): void {

@@ -27,7 +27,9 @@ export class WatchRequests implements LeaderPart {
     const { add = [], remove = [], waitMs } = query
     const isNew = !watchers.byName.has(query.watcher)
     const hasRoom = !isNew || watchers.byName.size < limits.watchers
-    if (!hasRoom || watchers.count + add.length - remove.length > limits.ids) {
+    const known = watchers.byName.get(query.watcher)?.ids
+    const freed = new Set(remove.filter(id => known?.has(id))).size
+    if (!hasRoom || watchers.count + add.length - freed > limits.ids) {
       const what = `${limits.ids} jobs, by at most ${limits.watchers} clients`
       throw new KafkaError('POLICY_VIOLATION', `a partition lets clients wait for at most ${what}`)
     }

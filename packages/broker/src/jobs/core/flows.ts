@@ -23,6 +23,8 @@ import { type Store, setTimer } from './store.ts'
  * removed, or may still be in the outbox of a partition that is offline.
  */
 const earlyEndingMs = 14 * 86_400_000
+/** A job takes copies of results up to this length. Deleting it reads all its rows at once. */
+const maxDependentLength = 16 * 1024 * 1024
 
 export function addFlow(store: Store, id: string, nodes: readonly FlowNode[]): true | JobRefusal {
   const refusal = flowRefusal(store, nodes)
@@ -96,10 +98,14 @@ export function dependencyEnded(store: Store, id: string, ref: string, ending: E
   }
   const key = dependencyKey(job, ref)
   const before = rows.read<JobDependency>(key)
-  // A dependency that is retried ends again. That matters only to a job that can still run.
-  if (before === undefined || job.state === 'completed' || job.state === 'cancelled') return
+  // A dependency that is retried ends again. A dead or cancelled job needs its end for a retry.
+  if (before === undefined || job.state === 'completed') return
   const { topic, partition } = before
-  writeOwned(rows, job, key, { ref, topic, partition, id: before.id, ...ending })
+  const { length } = job
+  const fits = ending.result === undefined || length + ending.result.length <= maxDependentLength
+  const copy = fits ? ending : { state: ending.state, isResultOmitted: true }
+  writeOwned(rows, job, key, { ref, topic, partition, id: before.id, ...copy })
+  if (job.state === 'cancelled') store.meta.historyLength += job.length - length
   const extras = extrasOf(job)
   if (job.state !== 'blocked') saveJob(rows, job)
   else if (ending.state !== 'completed' && extras.runsAfterFailure !== true) {
@@ -108,8 +114,10 @@ export function dependencyEnded(store: Store, id: string, ref: string, ending: E
     killJob(store, job, 'rejected', { error: `dependency ${quoted(ref)} ${what}${reason}` })
   } else {
     if (before.state === undefined) extras.pending = (extras.pending ?? 1) - 1
+    // The time of the add is in the future too, if a clock was ahead.
+    const isDelayed = !job.isAnnounced && job.timestamp > Math.max(job.addedAt, store.nowMs)
     if (extras.pending !== 0) saveJob(rows, job)
-    else if (job.timestamp > store.nowMs) moveJob(store, job, 'delayed', job.timestamp)
+    else if (isDelayed) moveJob(store, job, 'delayed', job.timestamp)
     else moveJob(store, job, 'waiting')
   }
 }

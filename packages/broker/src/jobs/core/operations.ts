@@ -38,6 +38,8 @@ type Session = [sequence: number, endMs: number, results: AlterJobsResult]
 
 const sessionMs = 15 * 60_000
 const bulkJobs = 1_000
+/** What reading a job, and evaluating a cron pattern, count towards the work of one request. */
+const [readCost, patternCost] = [100, 20_000]
 
 export interface Alteration {
   readonly session?: string | undefined
@@ -64,10 +66,12 @@ export function alterJobs(store: Store, request: Alteration): AlterJobsResult | 
   return results
 }
 
-/** Handles the timer of a session. */
+/** Handles the timer of a session. After a jump of the clock, its client may still be retrying. */
 export function expireSession(store: Store, key: string): void {
   const endMs = store.rows.read<Session>(key)?.[1] ?? 0
   if (endMs > store.nowMs) setTimer(store, endMs, key)
+  else if (store.monotonicMs - store.jumpedMs < sessionMs)
+    setTimer(store, store.nowMs + sessionMs, key)
   else store.rows.delete(key)
 }
 
@@ -118,7 +122,10 @@ const appliers: {
     settleGroup(store, group)
     return true
   },
-  setScheduler: (store, { scheduler }) => setScheduler(store, scheduler),
+  setScheduler(store, { scheduler }) {
+    if (scheduler.pattern !== undefined) store.rows.charge(patternCost)
+    return setScheduler(store, scheduler)
+  },
   removeScheduler: (store, { id }) => removeScheduler(store, id),
   signal(store, { id, name, value }) {
     const job = findJob(store, id)
@@ -172,7 +179,7 @@ function retryJob(store: Store, job: Job): boolean {
   reopenSteps(store, job, job.state === 'completed')
   job.state = reopenDependencies(store, job) > 0 ? 'blocked' : 'waiting'
   Object.assign(job, { at: store.nowMs, sequence: 0, attemptsMade: 0, suspicion: 0 })
-  job.timestamp = Math.min(job.timestamp, store.nowMs)
+  job.timestamp = Math.min(job.isAnnounced ? job.timestamp : job.addedAt, store.nowMs)
   listJob(store, job)
   return true
 }
@@ -209,6 +216,7 @@ function updateJob(store: Store, given: JobOperations['update'][0]): Result<'upd
 function bulk(store: Store, given: JobOperations['bulk'][0]): Result<'bulk'> {
   const { action, state, group, until = store.nowMs } = given
   const jobs = listed(store, given, bulkJobs)
+  store.rows.charge(jobs.length * readCost)
   let count = 0
   for (const [i, { number, cursor }] of jobs.entries()) {
     const job = readJob(store.rows, number)

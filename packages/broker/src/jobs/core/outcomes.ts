@@ -59,9 +59,15 @@ export function applyOutcome(
 
 /**
  * Compares the claims that a worker says it has with those that it does have. Returns the others to
- * the queue without using an attempt, and notes those that it has lost.
+ * the queue without using an attempt, and notes those that it has lost. `spill` is called between
+ * the jobs, of which there can be too many for one commit.
  */
-export function reconcile(store: Store, worker: Worker, held: readonly Claim[]): void {
+export function reconcile(
+  store: Store,
+  worker: Worker,
+  held: readonly Claim[],
+  spill?: () => void,
+): void {
   const known = new Set<number>()
   for (const [number, start] of held) {
     if (worker.claims.get(number) === start) known.add(number)
@@ -75,6 +81,7 @@ export function reconcile(store: Store, worker: Worker, held: readonly Claim[]):
   for (const claim of [...worker.claims]) {
     const job = known.has(claim[0]) ? undefined : claimedJob(store, claim)
     if (job !== undefined) moveJob(store, job, 'waiting')
+    spill?.()
   }
 }
 

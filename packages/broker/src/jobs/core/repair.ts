@@ -10,7 +10,7 @@ import { end, kinds, numberAt, quoted } from './keys.ts'
 import { after, type Row } from './rows.ts'
 import type { Scheduler } from './schedulers.ts'
 import { listJob } from './states.ts'
-import { type Group, noCounts, type Store, setTimer } from './store.ts'
+import { commitLength, type Group, noCounts, type Store, setTimer } from './store.ts'
 
 const rowsPerStep = 500
 const derived: readonly string[] = [
@@ -33,11 +33,17 @@ export function startRepair({ meta }: Store, builtFrom: number): void {
 export function repairStep(store: Store, position: string): void {
   const [pass, from] = [position.slice(0, 1), position.slice(1)]
   const rows: Row[] = []
-  store.rows.tree.scan(from, end, (key, value) => rows.push([key, value]) < rowsPerStep)
+  let [length, hasMore] = [0, false]
+  store.rows.tree.scan(from, end, (key, value) => {
+    length += value.length
+    hasMore = rows.push([key, value]) >= rowsPerStep || length >= commitLength
+    return !hasMore
+  })
   for (const row of rows) (pass === passes.clear ? clear : rebuild)(store, row)
-  const last = rows.length === rowsPerStep ? rows.at(-1)?.[0] : undefined
+  const last = hasMore ? rows.at(-1)?.[0] : undefined
   if (last !== undefined) store.meta.repair = pass + after(last)
   else store.meta.repair = pass === passes.clear ? passes.rebuild : undefined
+  store.hasNewMessages = true
   store.rows.write(kinds.meta, store.meta)
 }
 

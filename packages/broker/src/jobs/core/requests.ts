@@ -39,6 +39,7 @@ const changeableRules = {
   timeoutMs: optional(duration),
 }
 
+export const claimNameShape: Shape = claim
 export const rulesShape: Shape = object({ ...changeableRules, group: optional(label) })
 
 const job = object({

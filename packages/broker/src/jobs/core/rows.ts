@@ -53,7 +53,7 @@ export class Rows {
     this.#changedLength += key.length + value.length + 2
   }
 
-  /** Counts something else that the commit appends. */
+  /** Counts something else that the commit appends, or work that changes no row. */
   charge(length: number): void {
     this.#changedLength += length
   }

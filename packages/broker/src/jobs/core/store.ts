@@ -108,6 +108,8 @@ export interface Store extends Omit<StoreOptions, 'rules'> {
   /** The wall clock as an integer, and the monotonic clock. The driver sets them. */
   nowMs: number
   monotonicMs: number
+  /** The monotonic time at which the wall clock last jumped ahead, or may have. */
+  jumpedMs: number
   /** No timer, delayed job or expiry is due before this time. */
   nextDueMs: number
   hasNewMessages: boolean
@@ -126,6 +128,7 @@ export function newStore(options: StoreOptions): Store {
     ...options,
     nowMs: 0,
     monotonicMs: 0,
+    jumpedMs: Number.NEGATIVE_INFINITY,
     nextDueMs: 0,
     hasNewMessages: options.meta.outbox > 0,
     groups: new Map(),

@@ -34,6 +34,8 @@ export interface AppendRules {
   readonly isCompacted: boolean
   /** record.validation.enable: whether the records inside a batch are validated. */
   readonly validatesRecords: boolean
+  /** klamm.queue.store: whether the records become jobs. */
+  readonly isJobStore?: boolean
   /** max.decompressed.message.bytes: the size limit for one record in a compressed batch. */
   readonly maxDecompressedMessageBytes: number
 }
@@ -144,6 +146,9 @@ function checkClientBatch(
     return rejected('INVALID_RECORD', 'clients must not set a delete horizon')
   }
   if (producerId < 0) {
+    if (rules.isJobStore === true && baseSequence < -1) {
+      return rejected('INVALID_RECORD', `the base sequence ${baseSequence} is the job store's own`)
+    }
     const isPlain = producerId === -1 && !isTransactionalBatch(header)
     return isPlain ? undefined : rejected('INVALID_RECORD', `invalid producer id ${producerId}`)
   }
