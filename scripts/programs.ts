@@ -34,6 +34,7 @@ export const programs: Readonly<Record<string, Readonly<Record<string, Program>>
       'test/simulation/elastic/main.ts',
       'instances that join, leave and lose their disks in virtual time',
     ],
+    'sim:jobs': ['test/simulation/jobs/main.ts', 'job stores under faults against a model'],
     'sim:bugs': [
       'test/simulation/mutations/main.ts',
       'whether the simulation finds each known bug',

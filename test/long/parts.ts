@@ -57,6 +57,12 @@ function simulations(scaled: Scaled): Part[] {
       '--seeds',
       `${scaled(50)}`,
     ]),
+    computing('jobs', 'test/simulation/jobs/main.ts', [
+      '--first',
+      '9',
+      '--seeds',
+      `${scaled(150)}`,
+    ]),
     // Whole seeds only: a shorter warm-up leaves code to be compiled, which looks like a leak.
     { name: 'fuzz', args: ['test/fuzz/main.ts', '--frames', `${scaled(5) * 20_000}`] },
   ]

@@ -11,6 +11,7 @@ import { groupMutations } from './groups.ts'
 import { iamMutations } from './iam.ts'
 import { inSyncMutations } from './in-sync.ts'
 import { javascriptMutations } from './javascript.ts'
+import { jobStoreMutations } from './job-stores.ts'
 import { joiningMutations } from './joining.ts'
 import type { Mutation } from './mutation.ts'
 import { producerMutations } from './producers.ts'
@@ -37,6 +38,7 @@ export const mutations: readonly Mutation[] = [
   ...transactionMutations,
   ...shareGroupMutations,
   ...queueMutations,
+  ...jobStoreMutations,
   ...clientMutations,
   ...accessMutations,
   ...iamMutations,

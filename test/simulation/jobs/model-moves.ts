@@ -1,0 +1,227 @@
+// Judges the changes that a store makes outside of AlterJobs: each needs a cause that the model
+// knows of. The model then makes the change in its own way.
+
+import type { JobOutcome, JobRate, NewJob, StepWait } from '@klamm/protocol/jobs'
+import { demand } from '../violation.ts'
+import { type Ending, groupOf, isFinal, type Job, type Model } from './model.ts'
+import { nameOf } from './scenario.ts'
+import type { JobRow, StoredRows } from './stored-rows.ts'
+
+/** What a worker has sent and received. Times are virtual. */
+export interface WorkerRecord {
+  /** By `${claim}`. */
+  readonly outcomes: Map<string, JobOutcome>
+  readonly received: Set<string>
+  /** When it sent the last request that a leader has certainly seen. */
+  renewedMs: number
+  /** Set once it has left, or has sent a list of its claims that may arrive late. */
+  mayRelease: boolean
+}
+
+export interface Evidence {
+  readonly rows: StoredRows
+  readonly workers: Map<string, WorkerRecord>
+  /** The committed records of producers that are not jobs yet, in order. */
+  readonly produced: (NewJob & { readonly orderKey: string | undefined })[]
+  readonly virtualMs: () => number
+  readonly hasClockJumps: boolean
+}
+
+/** The retention of the simulation's dead letter topic. */
+export const deadMs = 600_000
+
+function must(invariant: string, holds: boolean, model: Model, id: string, what: string): void {
+  demand(invariant, holds, () => `${nameOf(model.place)} at ${model.nowMs}: job ${id} ${what}`)
+}
+
+export function jobAppeared(model: Model, { produced }: Evidence, { id }: JobRow): void {
+  const linked = model.mail.linked.get(id)
+  const [schedulerId = '', tick] = id.split(':')
+  const scheduler = model.schedulers.get(schedulerId)
+  if (produced[0]?.id === id) {
+    const [{ orderKey, ...job }] = produced.splice(0, 1) as [Evidence['produced'][number]]
+    const key = model.settings.isOrdered && orderKey !== undefined ? { group: orderKey } : {}
+    model.create({ ...job, rules: { ...key, ...job.rules } })
+  } else if (scheduler !== undefined) {
+    const { definition, ticks, last } = scheduler
+    const { everyMs = 0, missed, skipsOverlap, name, data, rules } = definition
+    const tickMs = Number(tick)
+    must('JOB-5', tickMs <= model.nowMs && tickMs % everyMs === 0, model, id, 'is not a due tick')
+    must('JOB-7', !ticks.includes(tickMs), model, id, 'repeats a tick')
+    const isGap = missed === 'all' && tickMs > (ticks.at(-1) ?? tickMs) + everyMs
+    must('JOB-8', !isGap, model, id, 'follows a tick that was left out')
+    const overlaps = skipsOverlap === true && last !== undefined && !isFinal(last.state)
+    must('JOB-5', !overlaps, model, id, 'overlaps the previous one')
+    ticks.push(tickMs)
+    scheduler.last = model.create({ id, name, data, rules })
+  } else {
+    const isExpected = linked !== undefined && nameOf(linked) === nameOf(model.place)
+    must('JOB-7', isExpected, model, id, 'has appeared twice, or without a cause')
+    model.mail.linked.delete(id)
+    if (linked !== undefined) model.create(linked.job, linked)
+  }
+}
+
+export function jobVanished(model: Model, job: Job): void {
+  const { settings, counts, nowMs } = model
+  const { id, state, at } = job
+  must('JOB-2', isFinal(state), model, id, `was deleted while ${state}`)
+  const isKept = (other: Job) => other.state === 'completed' || other.state === 'cancelled'
+  const isExcess =
+    isKept(job) &&
+    counts.completed + counts.cancelled > settings.historyJobs &&
+    ![...model.jobs.values()].some(other => isKept(other) && other.at < at)
+  const isExpired = at + (state === 'dead' ? deadMs : settings.historyMs) <= nowMs
+  must('JOB-2', isExcess || isExpired, model, id, `is ${state}, and was deleted too soon`)
+  model.delete(job)
+}
+
+export function jobChanged(model: Model, evidence: Evidence, job: Job, row: JobRow): void {
+  const { id } = job
+  model.touched.add(job)
+  for (const [name, step] of job.steps) {
+    if (step.child === undefined || step.end !== undefined) continue
+    if (evidence.rows.step(job.number, name)?.endedAt === undefined) continue
+    const [ending] = model.mail.endings.get(step.child) ?? []
+    must('JOB-7', ending !== undefined, model, id, `has the end of ${step.child} too early`)
+    model.endWait(job, step, { value: ending?.result, hasFailed: ending?.state !== 'completed' })
+  }
+  const { state } = job
+  if (state === 'delayed' && row.state === state && job.isBackingOff && evidence.hasClockJumps) {
+    job.at = Math.min(job.at, row.at)
+  }
+  if (row.state === state && row.start === job.start) return
+  const change = `went from ${state} to ${row.state}`
+  if (row.state === 'active') start(model, job, evidence.rows.worker(job.number) ?? '')
+  else if (state === 'active') endAttempt(model, evidence, job, row)
+  else if (row.state === 'waiting' && (state === 'delayed' || state === 'suspended')) {
+    must('JOB-5', job.at <= model.nowMs, model, id, `${change} before ${job.at}`)
+    if (state === 'delayed') model.move(job, 'waiting')
+    else model.resume(job)
+  } else must(state === 'blocked' ? 'JOB-5' : 'JOB-3', false, model, id, `${change} for no reason`)
+}
+
+export function dependencyChanged(model: Model, job: Job, ref: string, ending: Ending): void {
+  const dependency = job.dependencies.get(ref) ?? { taken: 0 }
+  const index = (model.mail.endings.get(ref) ?? []).findIndex(
+    ({ state, result }, i) =>
+      i >= dependency.taken && state === ending.state && result === ending.result,
+  )
+  must('JOB-7', index >= 0, model, job.id, `has got an end of ${ref} twice, or without a cause`)
+  Object.assign(dependency, { ending, taken: index + 1, isReopened: false })
+  model.touched.add(job)
+  if (job.state !== 'blocked') return
+  if (ending.state !== 'completed' && !job.runsAfterFailure) model.finish(job, 'dead')
+  else if ([...job.dependencies.values()].every(each => each.ending)) model.unblock(job)
+}
+
+function start(model: Model, job: Job, worker: string): void {
+  const { settings, counts, passedBy } = model
+  const { id, state } = job
+  const group = groupOf(job)
+  const others = model.jobsOf(group)
+  must(state === 'active' ? 'JOB-3' : 'JOB-5', state === 'waiting', model, id, `started ${state}`)
+  const isFull = settings.concurrency > 0 && counts.active >= settings.concurrency
+  const obstacle = model.isPaused
+    ? 'the queue is paused'
+    : isFull
+      ? `${counts.active} jobs run`
+      : model.obstacleOf(group, others)
+  must('JOB-5', obstacle === undefined, model, id, `started although ${obstacle}`)
+  countStart(model, id, undefined, settings.rate)
+  countStart(model, id, group, model.rateOf(group))
+  const ahead = others
+    .filter(each => each.state === 'waiting' && (!each.isSuspect || model.isOrderKey(group)))
+    .find(({ priority, order }) => (priority - job.priority || order - job.order) < 0)
+  must('JOB-6', ahead === undefined, model, id, `has overtaken ${ahead?.id}`)
+  const waiting = [...model.jobs.values()].filter(each => each.state === 'waiting')
+  passedBy.delete(group)
+  for (const other of new Set(waiting.map(groupOf))) {
+    if (other === group || !model.mayStart(other)) continue
+    const passers = passedBy.get(other) ?? new Set()
+    must('JOB-6', !passers.has(group), model, id, `is its group's second while "${other}" waits`)
+    passedBy.set(other, passers.add(group))
+  }
+  job.start += 1
+  job.worker = worker
+  model.move(job, 'active')
+}
+
+function countStart(model: Model, id: string, group: string | undefined, rate?: JobRate): void {
+  if (!rate?.max) return
+  const recent = (model.starts.get(group) ?? []).filter(ms => ms > model.nowMs - rate.windowMs)
+  must('JOB-5', recent.length < rate.max, model, id, `exceeds the rate of ${group ?? 'the queue'}`)
+  model.starts.set(group, [...recent, model.nowMs])
+}
+
+function endAttempt(model: Model, evidence: Evidence, job: Job, row: JobRow): void {
+  const { id } = job
+  const claim = `${[job.number, job.start]}`
+  const worker = evidence.workers.get(job.worker)
+  const attempts = job.rules.attempts ?? model.settings.attempts
+  if (row.settled === job.start) {
+    const outcome = worker?.outcomes.get(claim)
+    must('JOB-3', outcome !== undefined, model, id, 'has an outcome that its worker did not send')
+    if (outcome !== undefined) applyOutcome(model, job, outcome, attempts)
+  } else if (row.attemptsMade > job.attemptsMade) {
+    const silentMs = evidence.virtualMs() - (worker?.renewedMs ?? 0)
+    must('JOB-3', silentMs >= 2_000, model, id, `lost its claim ${silentMs} ms after a renewal`)
+    fail(model, job)
+    job.isSuspect = true
+    const spare = Math.max(2, attempts) - job.attemptsMade
+    if (spare < 0 || (spare === 0 && row.state === 'dead')) model.finish(job, 'dead')
+    else if (row.state === 'delayed') backOff(model, job)
+    else model.move(job, 'waiting')
+  } else {
+    const isHeld = worker?.received.has(claim) === true && !worker.mayRelease
+    must('JOB-3', row.state === 'waiting' && !isHeld, model, id, 'was taken from its worker')
+    model.move(job, 'waiting')
+  }
+}
+
+function applyOutcome(model: Model, job: Job, outcome: JobOutcome, attempts: number): void {
+  job.isSuspect &&= outcome.is === 'released'
+  if (outcome.is === 'released') model.move(job, 'waiting')
+  else if (outcome.is === 'completed') model.finish(job, 'completed', outcome.result)
+  else if (outcome.is === 'suspended') suspend(model, job, outcome.waits)
+  else {
+    fail(model, job)
+    if (outcome.isFinal || job.attemptsMade >= attempts) model.finish(job, 'dead')
+    else backOff(model, job)
+  }
+}
+
+function fail(model: Model, job: Job): void {
+  job.attemptsMade += 1
+  model.totals.failed += 1
+}
+
+function backOff(model: Model, job: Job): void {
+  const own = job.rules.backoff
+  const delayMs = own
+    ? Math.min(own.maxDelayMs, own.delayMs * 2 ** (job.attemptsMade - 1))
+    : model.settings.backoffMs
+  model.move(job, delayMs > 0 ? 'delayed' : 'waiting', model.nowMs + delayMs)
+  job.isBackingOff = delayMs > 0
+}
+
+function suspend(model: Model, job: Job, waits: readonly StepWait[]): void {
+  for (const wait of waits) {
+    const { kind, name } = wait
+    if (job.steps.has(name)) continue
+    const value = job.signals.get(name)
+    job.signals.delete(name)
+    job.attemptsMade = 0
+    if (wait.kind === 'invoke') {
+      model.mail.linked.set(wait.job.id, wait)
+      job.steps.set(name, { kind, child: wait.job.id })
+    } else if (value !== undefined) job.steps.set(name, { kind, end: { value } })
+    else job.steps.set(name, { kind, until: wait.ms && model.nowMs + wait.ms })
+  }
+  const deadlines = waits.map(({ name }) => {
+    const step = job.steps.get(name)
+    return step?.end ? 0 : (step?.until ?? Number.POSITIVE_INFINITY)
+  })
+  if (Math.min(...deadlines) <= model.nowMs) model.resume(job)
+  else model.move(job, 'suspended', Math.min(...deadlines))
+}

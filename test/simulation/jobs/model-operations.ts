@@ -1,0 +1,158 @@
+// Predicts the result and the effect of each operation of AlterJobs on the model.
+
+import type { Claim, JobOperation, JobState, NewJob } from '@klamm/protocol/jobs'
+import { groupOf, isFinal, type Job, type Model } from './model.ts'
+import { nameOf } from './scenario.ts'
+
+/** Stands for any refusal. */
+export const refused = 'refused'
+
+export function predict(model: Model, operation: JobOperation): unknown {
+  switch (operation.op) {
+    case 'add':
+      return add(model, operation.job)
+    case 'flow':
+      return addFlow(model, operation)
+    case 'bulk':
+      return bulk(model, operation)
+    case 'pause':
+      model.isPaused = operation.isPaused
+      return true
+    case 'setGroup':
+      model.groupRules.set(operation.group, operation.rules)
+      model.starts.delete(operation.group)
+      model.groupChanged(operation.group)
+      return true
+    case 'setScheduler': {
+      const { scheduler: definition } = operation
+      const before = model.schedulers.get(definition.id)
+      const ticks = before?.definition.everyMs === definition.everyMs ? before?.ticks : undefined
+      // Another policy may have skipped ticks.
+      if (before?.definition.missed !== definition.missed) ticks?.push(Number.NaN)
+      model.schedulers.set(definition.id, { definition, ticks: ticks ?? [], last: before?.last })
+      return true
+    }
+    case 'removeScheduler':
+      return model.schedulers.delete(operation.id)
+    case 'progress':
+    case 'log':
+      return claimed(model, operation.claim) !== undefined
+    case 'step': {
+      const job = claimed(model, operation.claim)
+      if (job === undefined || job.steps.has(operation.name)) return job !== undefined
+      job.steps.set(operation.name, { kind: 'run', end: { value: operation.value } })
+      job.attemptsMade = 0
+      return true
+    }
+    case 'deliver':
+      return refused
+    default:
+      return onJob(model, operation)
+  }
+}
+
+type ById = JobOperation<'cancel' | 'remove' | 'retry' | 'promote' | 'update' | 'signal'>
+
+function onJob(model: Model, operation: ById): JobState | typeof refused | boolean | null {
+  const job = model.latest.get(operation.id)
+  if (operation.op === 'cancel') model.reservations.delete(operation.id)
+  if (job === undefined) return operation.op === 'cancel' ? null : false
+  const { state } = job
+  model.touched.add(job)
+  if ('only' in operation && (operation.only ?? state) !== state) return false
+  switch (operation.op) {
+    case 'cancel':
+      if (!isFinal(state)) model.finish(job, 'cancelled')
+      return state
+    case 'remove':
+      return state === 'active' ? refused : remove(model, job)
+    case 'retry':
+      return retry(model, job)
+    case 'promote':
+      if (state === 'delayed') model.move(job, 'waiting')
+      return state === 'delayed'
+    case 'update':
+      return update(model, job, operation)
+    case 'signal': {
+      const { name, value } = operation
+      const step = job.steps.get(name)
+      if (isFinal(state) || job.signals.has(name) || step?.end !== undefined) return false
+      if (step === undefined) job.signals.set(name, value)
+      else model.endWait(job, step, { value })
+      return true
+    }
+  }
+}
+
+function claimed(model: Model, [number, start]: Claim): Job | undefined {
+  const job = model.jobs.get(number)
+  if (job !== undefined) model.touched.add(job)
+  return job?.state === 'active' && job.start === start ? job : undefined
+}
+
+function add(model: Model, given: NewJob): boolean {
+  const earlier = model.latest.get(given.id)
+  const reservation = model.reservations.get(given.id)
+  if (given.dedup && reservation !== undefined) {
+    const { window } = reservation
+    reservation.sinceMs = Math.min(reservation.sinceMs, model.nowMs)
+    if (window !== 'finished' && model.nowMs < reservation.sinceMs + window) return false
+    const isLive = earlier !== undefined && !isFinal(earlier.state)
+    if (isLive && (window === 'finished' || !earlier.wasDue)) return false
+  }
+  if (given.dedup === 0 && earlier?.state === 'delayed' && !earlier.wasDue) model.delete(earlier)
+  model.create(given)
+  return true
+}
+
+function addFlow(model: Model, { nodes }: JobOperation<'flow'>): true {
+  for (const { topic, partition, job, runsAfterFailure, ...node } of nodes) {
+    const links = { runsAfterFailure, dependsOn: node.dependsOn.map(i => nodes[i]?.job.id ?? '') }
+    if (nameOf({ topic, partition }) === nameOf(model.place)) model.create(job, links)
+    else model.mail.linked.set(job.id, { topic, partition, job, ...links })
+  }
+  return true
+}
+
+function remove(model: Model, job: Job): true {
+  if (model.latest.get(job.id) === job) model.reservations.delete(job.id)
+  model.delete(job)
+  return true
+}
+
+function retry(model: Model, job: Job): boolean {
+  if (!isFinal(job.state)) return false
+  for (const [name, { end }] of job.steps) {
+    if (job.state === 'completed' || end?.hasFailed) job.steps.delete(name)
+  }
+  const dependencies = [...job.dependencies.values()]
+  for (const each of dependencies) {
+    if (job.runsAfterFailure || (each.ending?.state ?? 'completed') === 'completed') continue
+    Object.assign(each, { ending: undefined, isReopened: true })
+  }
+  Object.assign(job, { order: 0, attemptsMade: 0, isSuspect: false })
+  Object.assign(job, { result: undefined, runAt: undefined })
+  model.move(job, dependencies.every(({ ending }) => ending) ? 'waiting' : 'blocked')
+  return true
+}
+
+function update(model: Model, job: Job, { data, rules, runAt }: JobOperation<'update'>) {
+  if (runAt !== undefined && job.state !== 'waiting' && job.state !== 'delayed') return refused
+  job.data = data ?? job.data
+  job.rules = { ...job.rules, ...rules }
+  if (runAt !== undefined && runAt > model.nowMs) {
+    model.move(job, 'delayed', runAt)
+    job.isBackingOff = false
+    if (!job.holdsKey) job.order = 0
+  } else if (runAt !== undefined || job.state === 'waiting') model.move(job, 'waiting')
+  return true
+}
+
+function bulk(model: Model, { action, state, group, until = model.nowMs }: JobOperation<'bulk'>) {
+  const chosen = [...model.jobs.values()]
+    .filter(job => job.state === state && (group ?? groupOf(job)) === groupOf(job))
+    .filter(job => (isFinal(state) ? job.at : job.addedAt) <= until)
+    .sort((a, b) => a.at - b.at)
+  const count = chosen.filter(job => (action === 'remove' ? remove : retry)(model, job)).length
+  return { count, until }
+}

@@ -1,0 +1,233 @@
+// What a job store should hold, in plain maps. It shares no code with the store, and follows
+// protocol/jobs.ts and docs/reference/job-store.md. model-operations.ts predicts what a request
+// does; model-moves.ts judges what the store does by its own choice.
+
+import type {
+  Base64,
+  GroupRules,
+  JobRate,
+  JobRules,
+  JobState,
+  NewJob,
+  SchedulerDefinition,
+} from '@klamm/protocol/jobs'
+import type { Place, Settings } from './scenario.ts'
+
+export interface Ending {
+  readonly state: JobState
+  readonly result?: Base64 | undefined
+}
+
+export interface Step {
+  readonly kind: string
+  readonly until?: number | undefined
+  readonly child?: string | undefined
+  end?: { readonly value?: Base64 | undefined; readonly hasFailed?: boolean } | undefined
+}
+
+export interface Links {
+  readonly dependsOn?: readonly string[]
+  readonly runsAfterFailure?: boolean | undefined
+}
+
+export interface Dependency {
+  ending?: Ending | undefined
+  /** How many of the dependency's endings have had their effect. */
+  taken: number
+  /** Set when a retry has discarded a failure. */
+  isReopened?: boolean
+}
+
+export interface Job {
+  readonly number: number
+  readonly id: string
+  readonly addedAt: number
+  state: JobState
+  rules: JobRules
+  data: Base64 | null
+  result?: Base64 | undefined
+  /** When a delayed job is due, a suspended one resumes, or a finished one has ended. */
+  at: number
+  /** The due time of a job that was blocked first. */
+  runAt?: number | undefined
+  isBackingOff: boolean
+  wasDue: boolean
+  /** Its place among the waiting jobs; 0 if it has none yet. */
+  order: number
+  priority: number
+  holdsKey: boolean
+  attemptsMade: number
+  start: number
+  worker: string
+  /** Whether its last attempt was lost. Not every worker may get such a job. */
+  isSuspect: boolean
+  readonly runsAfterFailure: boolean
+  /** By the id of the dependency, which the load also uses as its ref. */
+  readonly dependencies: Map<string, Dependency>
+  readonly steps: Map<string, Step>
+  readonly signals: Map<string, Base64>
+}
+
+/** What the stores of a run tell each other. Linked jobs have ids that are unique in the run. */
+export class Mail {
+  /** The jobs of flows and steps that must still arrive. */
+  readonly linked = new Map<string, Place & Links & { readonly job: NewJob }>()
+  readonly endings = new Map<string, Ending[]>()
+  /** How often a job with each id has died. */
+  readonly deaths = new Map<string, number>()
+}
+
+export function isFinal(state: JobState): boolean {
+  return state === 'completed' || state === 'dead' || state === 'cancelled'
+}
+
+export function groupOf(job: Job): string {
+  return job.rules.group ?? ''
+}
+
+export class Model {
+  readonly place: Place
+  readonly mail: Mail
+  settings: Settings
+  nowMs = 0
+  isPaused = false
+  readonly jobs = new Map<number, Job>()
+  readonly latest = new Map<string, Job>()
+  readonly reservations = new Map<string, { window: number | 'finished'; sinceMs: number }>()
+  readonly groupRules = new Map<string, GroupRules>()
+  readonly schedulers = new Map<
+    string,
+    { definition: SchedulerDefinition; readonly ticks: number[]; last?: Job | undefined }
+  >()
+  readonly counts: Record<JobState, number> = {
+    ...{ waiting: 0, active: 0, delayed: 0, blocked: 0, suspended: 0 },
+    ...{ completed: 0, dead: 0, cancelled: 0 },
+  }
+  readonly totals = { added: 0, completed: 0, failed: 0, dead: 0 }
+  /** The times of the starts under a rate limit, by group; the key undefined has all. */
+  readonly starts = new Map<string | undefined, number[]>()
+  /** For each group that may start a job, the others that have started one meanwhile. */
+  readonly passedBy = new Map<string, Set<string>>()
+  /** The ids of the jobs that plain consumers must have got. */
+  readonly dueIds = new Set<string>()
+  /** The jobs that the current commit may have changed. */
+  readonly touched = new Set<Job>()
+  #order = 0
+
+  constructor(place: Place, mail: Mail, settings: Settings) {
+    this.place = place
+    this.mail = mail
+    this.settings = settings
+  }
+
+  create(given: NewJob, { dependsOn = [], runsAfterFailure = false }: Links = {}): Job {
+    const { id, data, rules = {}, dedup } = given
+    const runAt = (given.runAt ?? 0) > this.nowMs ? given.runAt : undefined
+    const job: Job = {
+      ...{ number: ++this.totals.added, id, addedAt: this.nowMs, state: 'blocked', rules, data },
+      ...{ at: 0, runAt, isBackingOff: false, wasDue: false, order: 0, priority: 0 },
+      ...{ holdsKey: false, attemptsMade: 0, start: 0, worker: '', isSuspect: false },
+      runsAfterFailure,
+      dependencies: new Map(dependsOn.map(each => [each, { taken: 0 }])),
+      steps: new Map(),
+      signals: new Map(),
+    }
+    this.counts.blocked += 1
+    this.jobs.set(job.number, job)
+    this.latest.set(id, job)
+    this.touched.add(job)
+    if (dedup) this.reservations.set(id, { window: dedup, sinceMs: this.nowMs })
+    else this.reservations.delete(id)
+    if (dependsOn.length === 0) this.unblock(job)
+    return job
+  }
+
+  unblock(job: Job): void {
+    if ((job.runAt ?? 0) > this.nowMs) this.move(job, 'delayed', job.runAt)
+    else this.move(job, 'waiting')
+  }
+
+  move(job: Job, state: JobState, at: number = this.nowMs): void {
+    const isOrderKey = this.isOrderKey(groupOf(job))
+    const pauses = state === 'delayed' || state === 'suspended'
+    job.holdsKey = pauses && isOrderKey && (job.holdsKey || job.state === 'active')
+    this.counts[job.state] -= 1
+    this.counts[state] += 1
+    Object.assign(job, { state, at, isBackingOff: job.isBackingOff && state === 'delayed' })
+    if (state === 'waiting') {
+      job.order ||= ++this.#order
+      job.priority = isOrderKey ? 0 : (job.rules.priority ?? 0)
+      job.wasDue = true
+      this.dueIds.add(job.id)
+    }
+    this.touched.add(job)
+    this.groupChanged(groupOf(job))
+  }
+
+  finish(job: Job, state: 'completed' | 'dead' | 'cancelled', result?: Base64): void {
+    const { endings, deaths } = this.mail
+    job.result = result
+    this.move(job, state)
+    if (state !== 'cancelled') this.totals[state] += 1
+    if (state === 'dead') deaths.set(job.id, (deaths.get(job.id) ?? 0) + 1)
+    endings.set(job.id, [...(endings.get(job.id) ?? []), { state, result }])
+  }
+
+  delete(job: Job): void {
+    if (!isFinal(job.state)) this.finish(job, 'cancelled')
+    this.counts[job.state] -= 1
+    this.jobs.delete(job.number)
+    if (this.latest.get(job.id) === job) this.latest.delete(job.id)
+    this.touched.add(job)
+  }
+
+  /** Ends the steps whose time has come, and makes the job waiting. */
+  resume(job: Job): void {
+    for (const step of job.steps.values()) {
+      if (step.until !== undefined && step.until <= this.nowMs) step.end ??= {}
+    }
+    this.move(job, 'waiting')
+  }
+
+  endWait(job: Job, step: Step, end: Step['end']): void {
+    step.end = end
+    this.touched.add(job)
+    if (job.state === 'suspended') this.resume(job)
+  }
+
+  isOrderKey(group: string): boolean {
+    return this.settings.isOrdered && group !== ''
+  }
+
+  jobsOf(group: string): Job[] {
+    return [...this.jobs.values()].filter(job => !isFinal(job.state) && groupOf(job) === group)
+  }
+
+  rateOf(group: string): JobRate | undefined {
+    const rate = this.groupRules.get(group)?.rate ?? (group ? this.settings.groupRate : undefined)
+    return rate?.max ? rate : undefined
+  }
+
+  /** Why the group may not start a job, apart from its rate limit. */
+  obstacleOf(group: string, jobs: readonly Job[]): string | undefined {
+    const rules = this.groupRules.get(group)
+    const active = jobs.filter(({ state }) => state === 'active').length
+    const limit = rules?.concurrency ?? (group === '' ? 0 : this.settings.groupConcurrency)
+    if (rules?.isPaused) return 'its group is paused'
+    if (limit > 0 && active >= limit) return `its group runs ${active} jobs, of at most ${limit}`
+    const isKeyTaken = active > 0 || jobs.some(({ holdsKey }) => holdsKey)
+    return this.isOrderKey(group) && isKeyTaken ? 'another job has its key' : undefined
+  }
+
+  /** Whether the group certainly has a job that any worker could get. */
+  mayStart(group: string): boolean {
+    const jobs = this.jobsOf(group)
+    const waiting = jobs.filter(({ state }) => state === 'waiting')
+    if (waiting.length === 0 || waiting.some(({ isSuspect }) => isSuspect)) return false
+    return this.rateOf(group) === undefined && this.obstacleOf(group, jobs) === undefined
+  }
+
+  groupChanged(group: string): void {
+    if (this.passedBy.has(group) && !this.mayStart(group)) this.passedBy.delete(group)
+  }
+}

@@ -1,0 +1,11 @@
+// A few seeds of the job store simulation. `npm run suite -- sim:jobs` runs more.
+
+import { expect, test } from 'vitest'
+import { scenarioOf } from './scenario.ts'
+import { simulateJobs } from './simulation.ts'
+
+test.each([2, 3, 5, 7, 8])('job stores agree with their model with seed %i', async seed => {
+  const { failure, jobs } = await simulateJobs(scenarioOf(seed))
+  expect(failure).toBeUndefined()
+  expect(jobs).toBeGreaterThan(0)
+})

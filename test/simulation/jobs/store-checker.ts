@@ -1,0 +1,247 @@
+// Follows the committed log of one job store, and compares each commit with the model.
+//
+// The log gives the order of the requests. Each AlterJobs request of the load begins by setting the
+// scheduler `mark`, whose name identifies the request, and ends with the row of its session.
+
+import {
+  type BatchHeader,
+  headerText,
+  isControlBatch,
+  isTransactionalBatch,
+  readRecords,
+} from '@klamm/protocol'
+import { type JobOperation, type JobState, jobStates } from '@klamm/protocol/jobs'
+import type { ReadBatch } from '../log-reading.ts'
+import { demand } from '../violation.ts'
+import type { Ending, Job, Model } from './model.ts'
+import {
+  dependencyChanged,
+  type Evidence,
+  jobAppeared,
+  jobChanged,
+  jobVanished,
+  type WorkerRecord,
+} from './model-moves.ts'
+import { predict, refused } from './model-operations.ts'
+import { nameOf, type Settings } from './scenario.ts'
+import { changesOf, listKinds, numberIn, StoredRows } from './stored-rows.ts'
+
+export const stepNames = ['run0', 'run1', 'sleep', 'event0', 'event1', 'child'] as const
+
+export function markOf(name: string): JobOperation {
+  const scheduler = { id: 'mark', everyMs: 3e12, missed: 'skip', name, data: null } as const
+  return { op: 'setScheduler', scheduler }
+}
+
+export interface SentRequest {
+  readonly operations: readonly JobOperation[]
+  /** The model's results, once the request is committed. */
+  expected?: string
+}
+
+/** Results as text, with the reasons of refusals left out. */
+export function resultsText(results: readonly unknown[]): string {
+  return JSON.stringify(results, (_, value) => (value?.refused === undefined ? value : refused))
+}
+
+/** What a worker must be told about the job that it claims. */
+export function claimText(
+  worker: string,
+  { id, data, attemptsMade }: Pick<Job, 'id' | 'data' | 'attemptsMade'>,
+  steps: readonly (readonly [name: string, value: string | undefined])[],
+): string {
+  return `${worker} ${id} ${attemptsMade} ${data?.slice(-16)} ${steps.map(String).sort()}`
+}
+
+export class StoreChecker implements Evidence {
+  readonly model: Model
+  readonly rows = new StoredRows()
+  readonly workers = new Map<string, WorkerRecord>()
+  readonly produced: Evidence['produced'] = []
+  readonly virtualMs: () => number
+  readonly hasClockJumps: boolean
+  /** By the name in their mark. */
+  readonly requests = new Map<string, SentRequest>()
+  /** By `${claim}`. */
+  readonly claims = new Map<string, string>()
+  readonly settled = new Set<string>()
+  /** The counts after each commit; the index is the commit's number. */
+  readonly counts: Record<JobState, number>[]
+  /** The states of the latest job with each id, and the commits that they began with. */
+  readonly states = new Map<string, [commit: number, state: JobState | null][]>()
+  /** The ids in the topic's ordinary records. */
+  readonly visibleIds = new Set<string>()
+  endOffset = 0
+  readonly #open = new Map<number, Evidence['produced']>()
+  #request: SentRequest | undefined
+
+  constructor(model: Model, virtualMs: () => number, hasClockJumps: boolean) {
+    this.model = model
+    this.virtualMs = virtualMs
+    this.hasClockJumps = hasClockJumps
+    this.counts = [{ ...model.counts }]
+  }
+
+  get name(): string {
+    return nameOf(this.model.place)
+  }
+
+  /** `settings` returns those of the leader that has appended the batch. */
+  committed({ header, bytes, endOffset }: ReadBatch, settings: () => Settings): void {
+    this.endOffset = endOffset
+    const records = [...readRecords(bytes, header)]
+    const { producerId, baseSequence } = header
+    if (isControlBatch(header) && producerId < 0) {
+      this.#commit(header, textOf(records[0]?.value, 'utf8') ?? '', settings())
+    } else if (isControlBatch(header)) {
+      if (records[0]?.key?.[3] === 1) this.produced.push(...(this.#open.get(producerId) ?? []))
+      this.#open.delete(producerId)
+    } else {
+      if (isTransactionalBatch(header) && !this.#open.has(producerId))
+        this.#open.set(producerId, [])
+      const pending = isTransactionalBatch(header) ? this.#open.get(producerId) : this.produced
+      for (const { key, value, headers } of records) {
+        const id = headerText(headers, 'klamm.id') ?? ''
+        this.visibleIds.add(id)
+        if (baseSequence === -2) continue
+        const rules = JSON.parse(headerText(headers, 'klamm.rules') ?? '{}')
+        const data = textOf(value, 'base64') ?? null
+        pending?.push({ id, name: '', data, rules, orderKey: textOf(key, 'utf8') })
+      }
+    }
+  }
+
+  #commit({ maxTimestamp }: BatchHeader, changes: string, settings: Settings): void {
+    const { model } = this
+    model.nowMs = maxTimestamp
+    if (settings.lockMs !== model.settings.lockMs) {
+      model.settings = settings
+      model.passedBy.clear()
+      model.starts.clear()
+    }
+    for (const [key, value] of changesOf(changes)) {
+      // The store forgets the starts that a clock which is ahead takes for old.
+      if (this.hasClockJumps) model.starts.clear()
+      if (this.rows.apply(key, value)) this.#changed(key, value)
+    }
+    this.#must('JOB-4', this.#request === undefined, () => 'a commit has a part of a request')
+    const commit = this.counts.push({ ...model.counts }) - 1
+    for (const job of model.touched) {
+      this.#compare(job)
+      const states = this.states.get(job.id) ?? [[0, null]]
+      states.push([commit, model.latest.get(job.id)?.state ?? null])
+      this.states.set(job.id, states)
+    }
+    model.touched.clear()
+    this.#checkCounts()
+  }
+
+  #changed(key: string, value: string): void {
+    const { model } = this
+    if (key === 'h"mark"') {
+      const { name } = (JSON.parse(value) as { definition: { name: string } }).definition
+      this.#request = this.requests.get(name)
+      const isFirst = this.#request?.expected === undefined
+      this.#must('JOB-4', isFirst, () => `request ${name} was applied twice`)
+    } else if (key[0] === 's' && value !== '') this.#applyRequest(key, value)
+    else if (this.#request !== undefined) return
+    else if (key[0] === 'j') this.#jobChanged(numberIn(key))
+    else if (key[0] === 'n' && key[9] === 'd' && value !== '') {
+      const { ref, state, result } = JSON.parse(value) as Partial<Ending> & { ref: string }
+      const job = model.jobs.get(numberIn(key))
+      if (job && state) dependencyChanged(model, job, ref, { state, result })
+    } else if (key[0] === 'i' && value === '') {
+      const id = JSON.parse(key.slice(1)) as string
+      const { window = 'finished', sinceMs = 0 } = model.reservations.get(id) ?? {}
+      const isOver = window === 'finished' || sinceMs + window <= model.nowMs
+      this.#must('JOB-4', isOver, () => `the reservation of ${id} has ended early`)
+      model.reservations.delete(id)
+    }
+  }
+
+  #applyRequest(key: string, value: string): void {
+    const request = this.#request
+    this.#request = undefined
+    this.#must('JOB-4', request !== undefined, () => `the last request of ${key} was applied again`)
+    if (request === undefined) return
+    const expected = resultsText(request.operations.map(each => predict(this.model, each)))
+    const stored = resultsText((JSON.parse(value) as unknown[][])[2] ?? [])
+    request.expected = expected
+    this.#must('JOB-4', stored === expected, () => {
+      return `${stored} instead of ${expected} for ${brief(request.operations)}`
+    })
+  }
+
+  #jobChanged(number: number): void {
+    const { model } = this
+    const [job, row] = [model.jobs.get(number), this.rows.job(number)]
+    if (job === undefined && row !== undefined) jobAppeared(model, this, row)
+    if (job !== undefined && row === undefined) jobVanished(model, job)
+    if (job === undefined || row === undefined) return
+    const { start } = job
+    jobChanged(model, this, job, row)
+    this.settled.add(`${[number, row.settled]}`)
+    if (job.start === start) return
+    const steps = [...job.steps].map(([name, { end }]) => [name, end?.value] as const)
+    this.claims.set(`${[number, job.start]}`, claimText(job.worker, job, steps))
+  }
+
+  #compare(job: Job): void {
+    const { number, id, state, attemptsMade, start, at } = job
+    const { rows } = this
+    const row = rows.job(number)
+    const same = (invariant: string, what: string, stored: unknown, expected: unknown): void =>
+      this.#must(invariant, stored === expected, () => {
+        return `job ${id} (${number}) has the ${what} ${brief(stored)}, not ${brief(expected)}`
+      })
+    same('JOB-2', 'state', row?.state, this.model.jobs.has(number) ? state : undefined)
+    if (row === undefined) return
+    same('JOB-2', 'id', row.id, id)
+    same('JOB-3', 'attempts', `${row.attemptsMade}/${row.start}`, `${attemptsMade}/${start}`)
+    if (state === 'delayed') same('JOB-5', 'due time', row.at, at)
+    same('JOB-2', 'data', rows.data(number), job.data)
+    same('JOB-2', 'result', rows.result(number), job.result)
+    for (const name of stepNames) {
+      const [stored, step] = [rows.step(number, name), job.steps.get(name)]
+      const found = stored && `${[stored.endedAt !== undefined, stored.value, !!stored.error]}`
+      const expected = step && `${[!!step.end, step.end?.value, !!step.end?.hasFailed]}`
+      same('JOB-7', `step ${name}`, found, expected)
+    }
+    for (const [ref, { ending }] of job.dependencies) {
+      same('JOB-7', `dependency ${ref}`, rows.dependency(number, ref)?.state, ending?.state)
+    }
+  }
+
+  #checkCounts(): void {
+    const { rows, model } = this
+    const { meta } = rows
+    const same = (what: string, stored: number | undefined, expected: number): void =>
+      this.#must('JOB-2', stored === expected, () => `${what} is ${stored}, not ${expected}`)
+    for (const state of jobStates) {
+      same(`the count of ${state} jobs`, meta?.counts[state], model.counts[state])
+      same(`the length of the list "${state}"`, rows.countOf(listKinds[state]), model.counts[state])
+    }
+    for (const [name, total] of Object.entries(model.totals)) same(name, meta?.totals[name], total)
+    let retrying = 0
+    for (const job of model.jobs.values()) {
+      if (job.state === 'delayed' && job.attemptsMade > 0) retrying += 1
+    }
+    same('retrying', meta?.retrying, retrying)
+    same('the number of payloads', rows.countOf('p'), model.jobs.size)
+    same('the count of messages', meta?.outbox, rows.countOf('m'))
+    same('the count of schedulers', meta?.schedulers, model.schedulers.size)
+  }
+
+  #must(invariant: string, holds: boolean, detail: () => string): void {
+    demand(invariant, holds, () => `${this.name} at offset ${this.endOffset - 1}: ${detail()}`)
+  }
+}
+
+function textOf(bytes: Uint8Array | null | undefined, encoding: 'utf8' | 'base64') {
+  if (!bytes) return undefined
+  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString(encoding)
+}
+
+function brief(value: unknown): string {
+  return `${JSON.stringify(value)}`.replaceAll(/A{20,}/g, '…')
+}

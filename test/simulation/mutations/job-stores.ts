@@ -1,0 +1,132 @@
+// Bugs of job stores. The job store simulation looks for them, and a seed counts only if the
+// checker of the given invariant fails.
+
+import { ClaimRequests } from '../../../packages/broker/src/jobs/claim-requests.ts'
+import { kinds } from '../../../packages/broker/src/jobs/core/keys.ts'
+import { Rows } from '../../../packages/broker/src/jobs/core/rows.ts'
+import type { Store } from '../../../packages/broker/src/jobs/core/store.ts'
+import { Workers } from '../../../packages/broker/src/jobs/core/workers.ts'
+import { Reclaimer } from '../../../packages/broker/src/jobs/reclaimer.ts'
+import { StoreLeader } from '../../../packages/broker/src/jobs/store-leader.ts'
+import { scenarioOf } from '../jobs/scenario.ts'
+import { simulateJobs } from '../jobs/simulation.ts'
+import { Violation } from '../violation.ts'
+import { type Mutation, method, type Undo } from './mutation.ts'
+
+function bug(invariant: string, name: string, what: string, apply: () => Undo): Mutation {
+  const hunt = async (seed: number): Promise<Error | undefined> => {
+    const { failure } = await simulateJobs(scenarioOf(seed))
+    return failure instanceof Violation && failure.invariant === invariant ? failure : undefined
+  }
+  return { name: `job-${name}`, what, apply, hunt }
+}
+
+/** The leader does not find the rows whose keys match. */
+function overlooking(pattern: RegExp): () => Undo {
+  return () =>
+    method(Rows.prototype, 'read', original => {
+      return function <T>(this: Rows, key: string) {
+        return pattern.test(key) ? undefined : (original.call(this, key) as T)
+      }
+    })
+}
+
+/** Calls `change` on the store before the leader's work for each request. */
+function beforeWork(change: (store: Store) => void): () => Undo {
+  return () =>
+    method(StoreLeader.prototype, 'change', original => {
+      return function <T>(this: StoreLeader, work: (store: Store) => T) {
+        change(this.store)
+        return original.call(this, work) as T
+      }
+    })
+}
+
+export const jobStoreMutations: readonly Mutation[] = [
+  bug(
+    'JOB-1',
+    'reclaims-live-rows',
+    'the log is deleted although some rows were not logged again',
+    () =>
+      method(Reclaimer.prototype, 'relog', original => {
+        return function (store) {
+          const { rows } = store
+          const log = (key: string, value: string): void => {
+            if (key[0] !== kinds.scheduler) rows.log(key, value)
+          }
+          const members = { log, tree: rows.tree, write: rows.write.bind(rows) }
+          const forgetful = { ...members, changedLength: 0 } as unknown as Rows
+          return original.call(this, { ...store, rows: forgetful })
+        }
+      }),
+  ),
+  bug(
+    'JOB-2',
+    'listed-in-two-states',
+    'a job stays in the list of dead jobs when it leaves it',
+    () =>
+      method(Rows.prototype, 'delete', original => {
+        return function (key) {
+          if (key[0] !== kinds.dead) original.call(this, key)
+        }
+      }),
+  ),
+  bug('JOB-3', 'lost-claim-stays-valid', 'a worker can end a job that was cancelled', () =>
+    method(Workers.prototype, 'revoke', original => {
+      return function (claim, reason) {
+        const worker = this.of(claim[0])
+        original.call(this, claim, reason)
+        if (reason !== 'cancelled') return
+        this.ended(claim[0], 0)
+        worker?.claims.set(...claim)
+      }
+    }),
+  ),
+  bug(
+    'JOB-3',
+    'lease-ends-early',
+    'a worker loses its jobs although it keeps calling',
+    beforeWork(({ workers }) => {
+      for (const worker of workers.byId.values()) worker.expiresMs -= 1_000
+    }),
+  ),
+  bug('JOB-4', 'sessions-are-ignored', 'a repeated request is applied again', overlooking(/^s/)),
+  bug('JOB-4', 'answers-before-commit', 'a response leaves before its change is replicated', () =>
+    method(StoreLeader.prototype, 'settled', () => () => Promise.resolve()),
+  ),
+  bug(
+    'JOB-5',
+    'concurrency-is-ignored',
+    'a queue runs more jobs than its concurrency allows',
+    beforeWork(store => {
+      store.rules = { ...store.rules, concurrency: 0 }
+    }),
+  ),
+  bug(
+    'JOB-5',
+    'rate-window-is-forgotten',
+    'the rate limit counts only the starts of one commit',
+    beforeWork(({ meta }) => meta.starts.splice(0)),
+  ),
+  bug('JOB-6', 'first-group-takes-all', 'the first group is served until it is empty', () =>
+    method(Rows.prototype, 'under', original => {
+      return function (prefix, limit, from) {
+        return original.call(this, prefix, prefix === kinds.turn ? 1 : limit, from)
+      }
+    }),
+  ),
+  bug('JOB-7', 'message-arrives-twice', 'a repeated message is applied again', overlooking(/^v/)),
+  bug('JOB-7', 'step-is-overwritten', 'a step that runs again replaces its saved result', () =>
+    method(Rows.prototype, 'get', original => {
+      return function (key) {
+        return /^n.{8}s"run/.test(key) ? undefined : original.call(this, key)
+      }
+    }),
+  ),
+  bug('JOB-8', 'leases-never-end', 'the jobs of a dead worker stay active', () =>
+    method(ClaimRequests.prototype, 'step', () => () => undefined),
+  ),
+  bug('JOB-8', 'log-is-never-deleted', 'the log grows with every job', () =>
+    method(Reclaimer.prototype, 'deleteLog', () => () => undefined),
+  ),
+]
