@@ -31,6 +31,19 @@ describe('no false alarm', () => {
     })
   }
 
+  scenario(
+    'an open transaction holds up no job',
+    'uncommitted',
+    ['ok healthy', '10 jobs arrived and 10 completed'],
+    async s => {
+      const queue = await open(s)
+      queue.worker(() => {})
+      await s.openTransaction()
+      s.every(1_000, () => queue.add('job', {}))
+      return s.explain('queue', 12_500)
+    },
+  )
+
   scenario('a backlog that shrinks', 'shrinking', ['ok catching_up'], async s => {
     const queue = await open(s)
     await queue.addBulk(jobs(100))
@@ -165,7 +178,7 @@ describe('failures', () => {
   scenario(
     'every job since the last success has died, before the observation',
     'died',
-    ['problem failing_record', 'the address is invalid', 'redrive died --all'],
+    ['problem failing_record', 'The last 3 attempts failed', 'redrive died --all'],
     async s => {
       const queue = await open(s, { attempts: 1 })
       queue.worker(({ name }) => name === 'good' || fail())

@@ -121,9 +121,9 @@ export async function printQueue(
       concurrency: concurrency || 'none',
       groupConcurrency: groups?.concurrency || 'none',
       groupLimiter: limiterText(groups?.limiter),
-      history: Object.entries({ ms: history?.age, jobs: history?.count, bytes: history?.bytes })
-        .filter(([, limit]) => limit !== undefined)
-        .map(([unit, limit]) => `${limit} ${unit}`),
+      history: history
+        ? `${history.age} ms, ${history.count} jobs, ${history.bytes} bytes`
+        : 'default',
     }),
   })
 }

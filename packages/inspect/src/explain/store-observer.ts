@@ -33,6 +33,11 @@ export async function observeStore(
   const { windowMs, samples } = await sample(observer, topic, plannedMs)
   if (samples.length === 0) return { windowMs, store: undefined }
   const summaries = last(samples)
+  if (summaries.some(({ totals, lastError }) => totals.failed > 0 && lastError === undefined)) {
+    const isEssential = summaries.some(({ counts }) => counts.dead > 0)
+    const why = `the user lacks an ACL (Read on topic ${topic})`
+    observer.couldNotCheck('when and why jobs failed', why, { isEssential })
+  }
   const oldest = async (state: DescribedJob['state'], limit: number, parts?: ['dependencies']) => {
     if (summaries.every(({ counts }) => counts[state] === 0)) return []
     const query: JobQuery<'list'> = { op: 'list', state, order: 'oldest', limit, parts }

@@ -51,6 +51,18 @@ test('consumer lag is computed from the reports of the coordinator and the leade
   ])
 })
 
+test('a group has offsets but no lag in the topic of a job store', async () => {
+  const at = { topic: 'orders', partition: 0 }
+  const report = reportWith({
+    replicas: [replica(0, 9, true)],
+    jobStores: [at],
+    groups: [{ groupId: 'audit', members: 1, offsets: [{ ...at, offset: 3 }] }],
+  })
+  expect(await linesOf('kafka_consumergroup_current_offset', report)).toHaveLength(1)
+  expect(await linesOf('kafka_consumergroup_lag', report)).toEqual([])
+  expect(await linesOf('kafka_consumergroup_lag_sum', report)).toEqual([])
+})
+
 test('a partition has one series even if two brokers report that they lead it', async () => {
   const reports = [1, 2].map(brokerId => {
     return reportWith({ brokerId, replicas: [replica(0, 10 - brokerId, true)] })

@@ -134,8 +134,8 @@ export class OutboxTable {
       ), batch AS (
         SELECT *, sum(octet_length(job) + coalesce(octet_length(data), 0))
           OVER (ORDER BY id ROWS BETWEEN UNBOUNDED PRECEDING AND 1 PRECEDING) AS bytes_before
-        FROM ${this.#table} WHERE ${pendingOfQueue} AND EXISTS (SELECT FROM leased)
-        ORDER BY id LIMIT ${batchRows}
+        FROM (SELECT * FROM ${this.#table} WHERE ${pendingOfQueue} AND EXISTS (SELECT FROM leased)
+          ORDER BY id LIMIT ${batchRows}) AS first_rows
       ) SELECT id::text AS "rowId", token::text AS token, job_id AS "jobId", job,
         translate(encode(data, 'base64'), chr(10), '') AS data, ${epochMs('added_at')} AS "addedAt"
       FROM batch WHERE coalesce(bytes_before, 0) < ${batchBytes} ORDER BY id`
@@ -143,10 +143,11 @@ export class OutboxTable {
   }
 
   async delete(queue: string, rowIds: readonly string[]): Promise<void> {
-    // Locking in order keeps two relays that delete the same rows from a deadlock.
-    const sql = `DELETE FROM ${this.#table} WHERE ${pendingOfQueue} AND id IN (
-      SELECT id FROM ${this.#table} WHERE ${pendingOfQueue} AND id = ANY($2::text::bigint[])
-      ORDER BY id FOR UPDATE)`
+    // Locking in order keeps two relays that delete the same rows from a deadlock. The arrays avoid
+    // a join, which takes quadratic time when the statistics say that the table is empty.
+    const sql = `DELETE FROM ${this.#table} WHERE ${pendingOfQueue} AND id = ANY(ARRAY(
+      SELECT id FROM ${this.#table} WHERE ${pendingOfQueue}
+        AND id = ANY(ARRAY(SELECT unnest($2::text::bigint[]))) ORDER BY id FOR UPDATE))`
     await this.#query(sql, queue, `{${rowIds.join(',')}}`)
   }
 

@@ -57,7 +57,7 @@ export function JobSearch({ queue }: { queue: QueueDetail }) {
         </Button>
         {state === 'dead' && (
           <ChangeButton onClick={() => openDialog(<RedriveDialog queue={queue.name} />)}>
-            Retry all dead jobs
+            Redrive all
           </ChangeButton>
         )}
       </div>
@@ -164,8 +164,12 @@ function columnsOf(
     },
     { title: 'Attempts', look: 'number', cell: ({ attemptsMade }) => count(attemptsMade) },
     state !== undefined && has('error')
-      ? { title: 'Error', look: 'fill', cell: ({ error }) => codeLine(error && firstLine(error)) }
-      : { title: 'Payload', look: 'fill', cell: ({ data }) => codeLine(data?.text) },
+      ? {
+          title: 'Error',
+          look: 'fill tight',
+          cell: ({ error }) => codeLine(error && firstLine(error)),
+        }
+      : { title: 'Payload', look: 'fill tight', cell: ({ data }) => codeLine(data?.text) },
     { title: 'Actions', look: 'actions', cell: job => <MainAction queue={queue} job={job} /> },
   ]
   return columns.filter(column => column !== false)

@@ -43,7 +43,7 @@ export function JobScreen({ queue, id }: { queue: string; id: string }) {
                 </div>
               </Card>
             </div>
-            {job.error !== null && (
+            {job.error !== null && (isFinished(job) || job.attemptsMade > 0) && (
               <Card>
                 <div class="card-body">
                   <ErrorBlock {...job} />

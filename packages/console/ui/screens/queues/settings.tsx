@@ -61,11 +61,7 @@ export function backoffText(backoff: QueueSettings['backoff']): string {
   ].join('')
 }
 
-function historyText(history: QueueSettings['history'] = {}): string {
-  const limits = [
-    history.age === undefined ? [] : duration(history.age),
-    history.count === undefined ? [] : plural(history.count, 'job'),
-    history.bytes === undefined ? [] : bytes(history.bytes),
-  ]
-  return `At most ${limits.flat().join(', ')}`
+function historyText(history: QueueSettings['history']): string {
+  if (history === undefined) return 'Default'
+  return `At most ${duration(history.age)}, ${count(history.count)} jobs and ${bytes(history.bytes)}`
 }

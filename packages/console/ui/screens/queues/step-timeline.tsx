@@ -66,8 +66,11 @@ function Outcome({ step, job }: { step: Step; job: JobDetail }) {
   const { child, endedAt, until, error, value, kind } = step
   const waiting = `Waiting${until === undefined ? '' : ` until ${dateTime(until)}`}`
   const unfinished = isFinished(job) ? 'Not finished' : waiting
+  const isLate = until !== undefined && (endedAt ?? 0) >= until
   const ended =
-    kind === 'event' && value === null ? 'Timed out' : codeLine(error ?? (value?.text || null))
+    kind === 'event' && value === null && isLate
+      ? 'Timed out'
+      : codeLine(error ?? (value?.text || null))
   return (
     <>
       {child !== undefined && (

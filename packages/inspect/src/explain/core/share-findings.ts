@@ -33,7 +33,7 @@ import {
 export const overdueMs = 60_000
 
 /** From this many failed attempts in a row, the cause is not a single mishap. */
-const minFailuresInARow = 3
+export const minFailuresInARow = 3
 
 /** Once its jobs have all become dead letters, a queue counts as failing for this long. */
 export const recentFailureMs = 10 * 60_000

@@ -4,7 +4,7 @@
 import type { Finding } from './explanation.ts'
 import { first, last, sum } from './measures.ts'
 import type { Observations, ObservedStore } from './observations.ts'
-import { overdueMs, recentFailureMs } from './share-findings.ts'
+import { minFailuresInARow, overdueMs, recentFailureMs } from './share-findings.ts'
 import {
   blockedJobs,
   heldGroups,
@@ -112,12 +112,13 @@ function failingJobs(observed: Observations, store: ObservedStore): Finding | un
   const succeeded = growthOf(store, 'completed')
   const retrying = sum(last(store.samples), each => each.retrying)
   const dead = countOf(store, 'dead')
+  const inARow = lastFailure?.inARow ?? 0
   const isRecent = nowMs - (lastFailure?.time ?? 0) < recentFailureMs
-  const isSeries = isRecent && dead > 0 && (lastFailure?.inARow ?? 0) >= 3
+  const isSeries = isRecent && dead > 0 && inARow >= minFailuresInARow
   if (failed + newlyDead + retrying === 0 && !isSeries) return undefined
   const hasSucceeded = last(store.samples).some(({ totals }) => totals.completed > 0)
   const isAllFailing =
-    succeeded === 0 && (!hasSucceeded || Math.max(failed, lastFailure?.inARow ?? 0) >= 3)
+    succeeded === 0 && (!hasSucceeded || Math.max(failed, inARow) >= minFailuresInARow)
   const subject = subjectText(observed)
   const queue = shellWord(name)
   const ago = durationText(Math.max(0, nowMs - (lastFailure?.time ?? nowMs)))
@@ -131,6 +132,7 @@ function failingJobs(observed: Observations, store: ObservedStore): Finding | un
       : `Some jobs of ${subject} failed and ${newlyDead > 0 ? 'became dead letters' : 'are retried'}.`,
     evidence: [
       ...(lastFailure?.error ? [`The last error, ${ago} ago: ${lastFailure.error}`] : []),
+      ...(inARow > 1 ? [`The last ${numberText(inARow)} attempts failed.`] : []),
       `In ${durationText(windowMs)}, ${counted(failed, 'attempt')} failed and ${numberText(succeeded)} succeeded. New dead letters: ${numberText(newlyDead)}, waiting for a retry: ${numberText(retrying)}.`,
       ...sentences(retries, ({ id, attemptsMade, error }) => {
         const attempts = counted(attemptsMade, 'failed attempt')
