@@ -1,4 +1,4 @@
-<!-- The jars of `npm run suite -- interop:aws`: Kafka's command-line tools and AWS's IAM library. -->
+<!-- The jars of the suite `interop:aws`: Kafka's command-line tools and AWS's IAM library. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>klamm</groupId>

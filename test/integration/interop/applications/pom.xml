@@ -1,4 +1,4 @@
-<!-- The jars of `npm run suite -- interop:apps`. The profile `mirror` adds MirrorMaker. -->
+<!-- The jars of the suite `interop:apps`. The profile `mirror` adds MirrorMaker. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>klamm</groupId>
