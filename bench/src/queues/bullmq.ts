@@ -14,7 +14,7 @@ interface BullMq {
   }
   readonly Worker: new (
     name: string,
-    handler: (job: { data: Payload }) => Promise<void>,
+    handler: (job: { data: Payload }) => Promise<unknown>,
     options: object,
   ) => {
     on(event: 'completed', listener: () => void): void
@@ -31,7 +31,10 @@ export const contestant: Contestant = async ([server = ''], name) => {
   await queue.waitUntilReady()
   return {
     add: payload => queue.add('job', payload),
-    addBulk: payloads => queue.addBulk(payloads.map(data => ({ name: 'job', data }))),
+    addBulk: (payloads, ids) =>
+      queue.addBulk(
+        payloads.map((data, i) => ({ name: 'job', data, opts: ids && { jobId: ids[i] } })),
+      ),
     async work(concurrency, handle) {
       const worker = new Worker(name, async job => handle(job.data), { connection, concurrency })
       const completions = new Completions()

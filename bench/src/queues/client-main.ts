@@ -1,6 +1,7 @@
 // The process of one system's client, which both adds jobs and handles them. It checks that every
 // job that was added is handled exactly once, and that the server has it as completed.
 
+import { randomUUID } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { serve } from '../clients/peer.ts'
 import type { BenchQueue, Contestant, Payload } from './contestant.ts'
@@ -8,9 +9,14 @@ import type { BenchQueue, Contestant, Payload } from './contestant.ts'
 export type Step =
   | { readonly kind: 'open' }
   /** `parallel` calls at a time, each with `perCall` jobs. */
-  | { readonly kind: 'add'; readonly parallel: number; readonly perCall: number }
+  | {
+      readonly kind: 'add'
+      readonly parallel: number
+      readonly perCall: number
+      readonly hasIds?: true
+    }
   /** Handles the jobs of the last `add`. */
-  | { readonly kind: 'process'; readonly concurrency: number }
+  | { readonly kind: 'process'; readonly concurrency: number; readonly hasResults?: true }
   /** Adds jobs at a steady rate for an idle worker. */
   | { readonly kind: 'latency'; readonly perSecond: number }
 
@@ -71,14 +77,22 @@ class Handled {
   }
 }
 
-async function add(jobs: number, parallel: number, perCall: number): Promise<Timing> {
+async function add({
+  jobs,
+  parallel,
+  perCall,
+  hasIds,
+}: Request & { kind: 'add' }): Promise<Timing> {
   const queue = queues.throughput
   let next = 0
   const payload = (): Payload => ({ n: next++, text })
   const loop = async (): Promise<void> => {
     while (next < jobs) {
       const length = Math.min(perCall, jobs - next)
-      await (perCall === 1 ? queue.add(payload()) : queue.addBulk(Array.from({ length }, payload)))
+      const ids = hasIds && Array.from({ length }, () => randomUUID())
+      await (perCall === 1
+        ? queue.add(payload())
+        : queue.addBulk(Array.from({ length }, payload), ids))
     }
   }
   const stopwatch = new Stopwatch()
@@ -89,12 +103,14 @@ async function add(jobs: number, parallel: number, perCall: number): Promise<Tim
 }
 
 /** Timed from the start of the first handler, so that connecting and joining are left out. */
-async function work(jobs: number, concurrency: number): Promise<Timing> {
+async function work(request: Request & { kind: 'process' }): Promise<Timing> {
+  const { jobs, concurrency, hasResults } = request
   const handled = new Handled(jobs)
   let stopwatch: Stopwatch | undefined
   const worker = await queues.throughput.work(concurrency, payload => {
     stopwatch ??= new Stopwatch()
     handled.add(payload)
+    return hasResults && { sent: true, n: payload.n }
   })
   await handled.all
   await worker.confirmed(jobs)
@@ -136,9 +152,9 @@ async function latency(jobs: number, perSecond: number): Promise<Timing> {
 async function run(request: Request): Promise<Timing> {
   switch (request.kind) {
     case 'add':
-      return add(request.jobs, request.parallel, request.perCall)
+      return add(request)
     case 'process':
-      return work(request.jobs, request.concurrency)
+      return work(request)
     case 'latency':
       return latency(request.jobs, request.perSecond)
     case 'open': {

@@ -15,9 +15,10 @@ export interface Payload {
 export interface BenchQueue {
   /** Resolves when the server has stored the job. */
   add(payload: Payload): Promise<unknown>
-  addBulk(payloads: readonly Payload[]): Promise<unknown>
+  /** `ids` are chosen by the caller, so the server must check them for duplicates. */
+  addBulk(payloads: readonly Payload[], ids?: readonly string[]): Promise<unknown>
   /** Starts one worker, which holds at most `concurrency` jobs at a time. */
-  work(concurrency: number, handle: (payload: Payload) => void): Promise<BenchWorker>
+  work(concurrency: number, handle: (payload: Payload) => unknown): Promise<BenchWorker>
   /** The number of jobs that the server does not have as completed. */
   unfinished(): Promise<number>
   /** Maintenance that the system would do in the background; it is not timed. */

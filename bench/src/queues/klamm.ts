@@ -9,10 +9,15 @@ export const contestant: Contestant = async (brokers, name) => {
   await using admin = kafka.admin()
   // A new broker listens before it has joined the cluster.
   while ((await admin.describeCluster()).brokers.length < brokers.length) await sleep(100)
-  const queue = await kafka.queue<Payload>(name, { replicationFactor: brokers.length })
+  const queue = await kafka.queue<Payload>(name, {
+    replicationFactor: brokers.length,
+  })
   return {
     add: payload => queue.add('job', payload),
-    addBulk: payloads => queue.addBulk(payloads.map(data => ({ name: 'job', data }))),
+    addBulk: (payloads, ids) =>
+      queue.addBulk(
+        payloads.map((data, i) => ({ name: 'job', data, opts: ids && { jobId: ids[i] } })),
+      ),
     async work(concurrency, handle) {
       const worker = queue.worker(async job => handle(job.data), { concurrency })
       const completions = new Completions()

@@ -35,6 +35,14 @@ export const loads: readonly Load[] = [
     ],
   },
   {
+    name: 'ids',
+    targetMs: 1_500,
+    steps: [
+      { row: 'add-bulk-ids', kind: 'add', parallel: 1, perCall: 1_000, hasIds: true },
+      { row: 'process-100-results', kind: 'process', concurrency: 100, hasResults: true },
+    ],
+  },
+  {
     name: 'single',
     targetMs: 800,
     steps: [

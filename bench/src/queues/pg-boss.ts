@@ -37,10 +37,10 @@ export const contestant: Contestant = async ([server = ''], name) => {
   const sql = (text: string) => boss.getDb().executeSql(text)
   return {
     add: payload => boss.send(name, payload),
-    addBulk: payloads =>
+    addBulk: (payloads, ids) =>
       boss.insert(
         name,
-        payloads.map(data => ({ data })),
+        payloads.map((data, i) => (ids ? { data, id: ids[i] } : { data })),
       ),
     async work(concurrency, handle) {
       // NOTIFY wakes all workers, and only one of them would find the job.
