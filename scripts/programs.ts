@@ -18,6 +18,7 @@ export const programs: Readonly<Record<string, Readonly<Record<string, Program>>
     scale: ['bench/src/scale/main.ts', 'small requests and idle cost by the size of a cluster'],
     idle: ['bench/src/idle/main.ts', 'the memory and CPU time that Klamm adds to an idle service'],
     retained: ['bench/src/retained/main.ts', 'memory and start-up time by retained batches'],
+    backlog: ['bench/src/backlog.ts', 'what waiting jobs and idle queues cost a broker'],
     schedule: ['bench/src/schedule.ts', 'what a million delayed jobs cost a broker'],
     endurance: ['bench/src/endurance.ts', 'the store under sustained writes with retention'],
     console: ['bench/src/console.ts', "the console's pages on a large cluster"],

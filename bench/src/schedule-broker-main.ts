@@ -1,5 +1,5 @@
-// The broker process of `schedule.ts`. It sends its address, and then answers every message with
-// its resource use.
+// The broker process of `schedule.ts` and `backlog.ts`. It sends its address, and then answers
+// every message with its resource use.
 
 import { readdirSync, readFileSync } from 'node:fs'
 import { startCluster } from '@klamm/cluster'
