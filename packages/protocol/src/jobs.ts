@@ -210,6 +210,24 @@ export interface JobOperations {
     },
     boolean,
   ]
+  /**
+   * Adds a dead letter from before the queue was a store as a dead job. False if one with this or a
+   * higher offset of the `source` was added before.
+   */
+  importDead: [
+    {
+      readonly source: string
+      readonly offset: number
+      readonly job: NewJob
+      readonly attemptsMade: number
+      readonly failedAt: number
+      readonly error: string
+      readonly stack?: string | undefined
+    },
+    boolean,
+  ]
+  /** Between brokers: records of one of the queue's other topics. Returns the next offset. */
+  feed: [{ readonly source: string; readonly message: string }, number | null]
   /** Between brokers: an entry of another partition's outbox. */
   deliver: [{ readonly source: string; readonly sequence: number; readonly message: string }, true]
 }

@@ -35,11 +35,15 @@ export const jobHeaders = {
   rules: 'klamm.rules',
 } as const
 
+/** On a dead letter that is the copy of a dead job in a job store. */
+export const storeCopyHeader = '__dlq.errors.store'
+
 export const queueTopicConfigs = {
   scheduleTarget: 'klamm.schedule.target',
   queueGroup: 'klamm.queue.group',
   store: 'klamm.queue.store',
   name: 'klamm.queue.name',
+  upgraded: 'klamm.queue.upgraded',
 } as const
 
 export const queueGroupConfigs = {

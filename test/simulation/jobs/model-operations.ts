@@ -45,6 +45,8 @@ export function predict(model: Model, operation: JobOperation): unknown {
       return true
     }
     case 'deliver':
+    case 'feed':
+    case 'importDead':
       return refused
     default:
       return onJob(model, operation)

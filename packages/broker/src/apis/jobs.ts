@@ -86,10 +86,12 @@ export const alterJobs = handler({
     }
     for (const each of valid) {
       if (each.op === 'flow') for (const node of each.nodes) checkTarget(needs, node)
-      if (each.op === 'deliver' && listener !== 'peer') throw denied(request)
+      if ((each.op === 'deliver' || each.op === 'feed') && listener !== 'peer')
+        throw denied(request)
     }
     const replica = replicaOf(needs, request)
-    const { leader } = readyIn(replica) ?? (await replica.whenLeading())
+    const isFeed = valid[0]?.op === 'feed'
+    const { leader } = readyIn(replica) ?? (await replica.whenLeading(isFeed))
     const adds = valid.some(({ op }) => op === 'add' || op === 'flow')
     const error = leader.writeError(adds ? 'client' : 'coordinator')
     if (error !== undefined) throw error

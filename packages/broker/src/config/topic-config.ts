@@ -47,6 +47,8 @@ export interface TopicConfig {
   /** Set for a schedule topic: the target topic to which records move when they are due. */
   readonly scheduleTarget: string | undefined
   readonly isJobStore: boolean
+  /** Whether the store's jobs were those of a share group before. */
+  readonly isUpgradedQueue: boolean
 }
 
 /**
@@ -92,6 +94,7 @@ export function topicConfig(
     acceptsDeadLetters: isTrue(text('errors.deadletterqueue.group.enable')),
     queueGroup: nameOf(text('klamm.queue.group')),
     isJobStore: isTrue(text('klamm.queue.store')),
+    isUpgradedQueue: isTrue(text('klamm.queue.upgraded')),
     scheduleTarget: nameOf(text('klamm.schedule.target')),
   }
 }

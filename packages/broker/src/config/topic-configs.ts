@@ -146,6 +146,13 @@ export const topicConfigs = {
       'Makes each partition a job store, which keeps the state of every job. Needs ' +
       'klamm.queue.group, and cannot be turned off.',
   },
+  'klamm.queue.upgraded': {
+    type: 'boolean',
+    default: 'false',
+    doc:
+      'Set by klamm queue upgrade, together with klamm.queue.store: the store takes over the ' +
+      'state of the share group.',
+  },
   'klamm.schedule.target': {
     type: 'string',
     default: '',

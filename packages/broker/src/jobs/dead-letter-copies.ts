@@ -1,6 +1,6 @@
 // Builds the copy of a dead job for the dead letter topic, in the form of a share group's.
 
-import { jobHeaders, type NewRecord, textHeader } from '@klamm/protocol'
+import { jobHeaders, type NewRecord, storeCopyHeader, textHeader } from '@klamm/protocol'
 import type { Partition } from '../partition/partition.ts'
 import { recordRange } from '../share/core/record-ranges.ts'
 import { type DeadLetterContent, deadLetter } from '../share/record-copies.ts'
@@ -38,5 +38,7 @@ export function deadLetterCopy(
     range: recordRange({ first: number, end: number + 1 }, 'deadLettering', details),
     content,
   }
-  return deadLetter(failed, form, store.nowMs)
+  const copy = deadLetter(failed, form, store.nowMs)
+  copy.headers.push(textHeader(storeCopyHeader, 'true'))
+  return copy
 }

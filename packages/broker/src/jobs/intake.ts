@@ -10,9 +10,10 @@ import {
 } from '@klamm/protocol'
 import type { Partition } from '../partition/partition.ts'
 import { batchAt, batchesFrom } from '../schedule/log-reads.ts'
+import { addProduced, ownLog } from './core/arrivals.ts'
 import { digits, end, kinds, numberAt } from './core/keys.ts'
 import { hasRoom, type Store } from './core/store.ts'
-import { addProducedJob } from './produced-jobs.ts'
+import { type ProducedRecord, producedJobOf, unreadableBatch } from './produced-jobs.ts'
 import { isAnnouncement } from './state-batches.ts'
 
 const batchesPerStep = 2_000
@@ -21,6 +22,7 @@ const batchesPerStep = 2_000
 export function takeIn(store: Store, partition: Partition): boolean {
   const { meta, rows } = store
   const { logStartOffset, logEndOffset } = partition.log
+  if (meta.upgrade === 'state') return true
   meta.intakeOffset = Math.max(meta.intakeOffset, logStartOffset)
   for (let count = 0; meta.intakeOffset < logEndOffset; count++) {
     if (count === batchesPerStep || !hasRoom(store)) return false
@@ -77,7 +79,12 @@ function addRecords(store: Store, partition: Partition, fromOffset: number): num
   const [batch] = batchesFrom(partition, fromOffset, 0)
   if (batch === undefined) return undefined
   const header = readBatchHeader(batch)
-  const { topicName, partitionIndex } = partition
+  const add = (record: ProducedRecord): void => {
+    const job = producedJobOf(partition, record, store.rules.isOrdered)
+    // Current clients send the jobs of a transaction as records too.
+    const isFromOldClient = job.isFromOldClient && !isTransactionalBatch(header)
+    addProduced(store, ownLog, { ...job, isFromOldClient })
+  }
   try {
     const cursor = openRecords(batch, header)
     while (cursor.next()) {
@@ -85,15 +92,11 @@ function addRecords(store: Store, partition: Partition, fromOffset: number): num
       if (offset < fromOffset) continue
       if (offset > fromOffset && !hasRoom(store)) return offset
       const { key, value, timestamp } = cursor
-      const positionId = `${topicName}-${partitionIndex}-${offset}`
-      addProducedJob(store, { positionId, key, value, timestamp, headers: cursor.headers() })
+      add({ offset, key, value, timestamp, headers: cursor.headers() })
     }
   } catch (error) {
-    // Only a topic that does not validate records can hold such a batch.
     if (!(error instanceof RecordsError)) throw error
-    const positionId = `${topicName}-${partitionIndex}-${fromOffset}`
-    const record = { positionId, key: null, value: batch, timestamp: -1, headers: [] }
-    addProducedJob(store, record, `the record batch cannot be read: ${error.message}`)
+    add(unreadableBatch(batch, fromOffset, error))
   }
   return undefined
 }

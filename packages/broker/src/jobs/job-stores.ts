@@ -20,6 +20,7 @@ import type { Changes } from '../schedule/core/layered-table.ts'
 import { DueTimes } from '../schedule/due-times.ts'
 import { IndexStore, type IndexTable } from '../schedule/index-store.ts'
 import { PageCache } from './core/page-cache.ts'
+import { Feeders, type FeedServices } from './feeders.ts'
 import type { SenderServices } from './outbox-sender.ts'
 import { reportOf } from './report.ts'
 import { bytesPerStep, StoreReplica } from './store-replica.ts'
@@ -29,6 +30,7 @@ import { TableReplica, tableFormat } from './table-replica.ts'
 export interface JobStoresOptions extends Omit<SenderServices, 'warnings' | 'release'> {
   readonly clock: Clock
   readonly storage: StorageEngine
+  readonly handOver: FeedServices['handOver']
   readonly layers: () => BrokerLayers
   /** For the clean pages of all tables, and again for the changed ones. */
   readonly cacheBytes: number
@@ -49,6 +51,7 @@ const shrinking = { peakLength: 64 * 1024 * 1024, factor: 8, logBytes: 128 * 102
 
 export class JobStores implements MetadataPublisher, AsyncDisposable {
   readonly name = 'job stores'
+  readonly feeders: Feeders
   readonly #options: JobStoresOptions
   readonly #tables: IndexStore
   readonly #cache: PageCache
@@ -78,6 +81,7 @@ export class JobStores implements MetadataPublisher, AsyncDisposable {
     this.#nextTurn = new NextTurn(clock, () => this.#run())
     this.#dueTimes = new DueTimes(clock, replica => this.#wake(replica))
     this.#storeNow = new Notifier(clock)
+    this.feeders = new Feeders({ ...options, release: owned => this.#release(owned) })
   }
 
   /** Undefined unless the partition is a job store. */
@@ -98,6 +102,7 @@ export class JobStores implements MetadataPublisher, AsyncDisposable {
   /** Call when a replica is opened or removed, and when its config changes. */
   onReplica(partition: Partition, exists: boolean): void {
     if (this.#scope.signal.aborted) return
+    this.feeders.onReplica(partition, exists)
     const replica = this.replicaOf(partition)
     const isStore = exists && partition.config.isJobStore
     if (isStore && replica === undefined) this.#guarded(() => this.#open(partition), partition)
@@ -109,6 +114,7 @@ export class JobStores implements MetadataPublisher, AsyncDisposable {
   }
 
   leadershipChanged(partition: Partition): void {
+    this.feeders.onReplica(partition)
     const replica = this.replicaOf(partition)
     if (replica !== undefined) this.#wake(replica)
   }
@@ -120,6 +126,7 @@ export class JobStores implements MetadataPublisher, AsyncDisposable {
       this.#guarded(() => this.#tables.deleteOthers(logId => this.#replicas.has(logId)))
       this.#storeLater()
     }
+    if (topics.length + configs.length > 0) this.feeders.metadataChanged()
     if (this.#replicas.size === 0 || (topics.length === 0 && configs.length === 0)) return
     // The new metadata becomes current only after all publishers have returned.
     this.#hasNewRules = true
@@ -135,6 +142,7 @@ export class JobStores implements MetadataPublisher, AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     for (const replica of [...this.#replicas.values()]) this.#close(replica)
     this.#dueTimes.stop()
+    await this.feeders[Symbol.asyncDispose]()
     await this.#scope[Symbol.asyncDispose]()
     await this.#tables[Symbol.asyncDispose]()
   }
@@ -155,10 +163,14 @@ export class JobStores implements MetadataPublisher, AsyncDisposable {
         this.#afterWork(replica)
       },
       onError: error => this.#handleError(error),
-      release: owned => this.#scope.spawn('stop sending', async () => owned[Symbol.asyncDispose]()),
+      release: owned => this.#release(owned),
     })
     this.#replicas.set(partition.key, replica)
     this.#wake(replica)
+  }
+
+  #release(owned: AsyncDisposable): void {
+    this.#scope.spawn('stop sending', async () => owned[Symbol.asyncDispose]())
   }
 
   #close(replica: StoreReplica): void {

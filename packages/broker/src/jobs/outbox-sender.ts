@@ -22,6 +22,7 @@ import { bounce } from './core/inbox.ts'
 import {
   deadLetters,
   delivered,
+  eventTargets,
   isLocal,
   messagesFor,
   type Outgoing,
@@ -29,6 +30,7 @@ import {
   type Target,
 } from './core/outbox.ts'
 import { deadLetterCopy } from './dead-letter-copies.ts'
+import { eventRecord } from './fed-records.ts'
 import type { LeaderPart, StoreLeader } from './store-leader.ts'
 
 export interface SenderServices {
@@ -123,7 +125,9 @@ export class OutboxSender implements LeaderPart {
     const leader = this.#leader
     const isCopy = target.topic === deadLetters.topic
     const sent = await (isCopy
-      ? this.#copy(messages, signal)
+      ? target.partition === deadLetters.partition
+        ? this.#copy(messages, signal)
+        : this.#notify(target, messages, signal)
       : this.#send(target, messages, signal))
     const isBounced = sent === 'missing' && leader.clock.monotonicMs() - sinceMs >= missingMs
     if (typeof sent === 'string' && !isBounced) {
@@ -160,6 +164,32 @@ export class OutboxSender implements LeaderPart {
     const response = await this.#services.send(leader, AlterJobs, 0, request, deadline.signal)
     if (response.errorCode !== 0) return errorNameOf(response.errorCode)
     return (JSON.parse(Buffer.from(response.body).toString()) as unknown[]).length
+  }
+
+  /** Resolves with the number of events that are done. A leader change can repeat one. */
+  async #notify(
+    { partition }: Target,
+    messages: readonly Outgoing[],
+    signal: AbortSignal,
+  ): Promise<number | ErrorName> {
+    const { address, nowMs } = this.#leader.store
+    const suffix = partition === eventTargets.events.partition ? 'job-events' : 'job-control'
+    const topic = `${address.topic}.${suffix}`
+    if (this.#services.image().topics.byName(topic) === undefined) return messages.length
+    const produce = (some: readonly Outgoing[]): Promise<ErrorName> => {
+      const records = some.map(({ message }) => eventRecord(message, nowMs))
+      return this.#services.producer.produce({ topic, partition: 0, records }, signal)
+    }
+    let error = await produce(messages)
+    if (error !== 'MESSAGE_TOO_LARGE') return error === 'NONE' ? messages.length : error
+    const [first] = messages as [Outgoing]
+    error = await produce([first])
+    if (error === 'MESSAGE_TOO_LARGE') {
+      const cut = { value: undefined, error: `its result exceeds max.message.bytes of ${topic}` }
+      const message = JSON.stringify({ ...JSON.parse(first.message), ...cut })
+      error = await produce([{ ...first, message }])
+    }
+    return error === 'NONE' || error === 'MESSAGE_TOO_LARGE' ? 1 : error
   }
 
   /** Resolves with the number of dead letters that are done. A leader change can repeat a copy. */

@@ -11,20 +11,18 @@ import {
   type RecordHeader,
 } from '@klamm/protocol'
 import { type JobHeader, type JobRules, jobLimits, namedPriorities } from '@klamm/protocol/jobs'
-import { newJob } from './core/adding.ts'
-import { killJob } from './core/endings.ts'
+import type { Partition } from '../partition/partition.ts'
+import type { ProducedJob } from './core/arrivals.ts'
 import { rulesShape } from './core/requests.ts'
 import { refusalOf } from './core/shapes.ts'
-import { listJob } from './core/states.ts'
-import type { Store } from './core/store.ts'
 
 export interface ProducedRecord {
-  /** The id of a record without the id header. */
-  readonly positionId: string
+  readonly offset: number
   readonly key: Uint8Array | null
   readonly value: Uint8Array | null
   readonly headers: readonly RecordHeader[]
   readonly timestamp: number
+  readonly problem?: string
 }
 
 const interpreted: ReadonlySet<string> = new Set([
@@ -38,33 +36,49 @@ const interpreted: ReadonlySet<string> = new Set([
 /** Only a compressed batch or a raised `max.message.bytes` allows such a record. */
 const maxRecordBytes = 16 * 1024 * 1024
 
-export function addProducedJob(store: Store, record: ProducedRecord, problem?: string): void {
-  const { key, value, headers, timestamp } = record
+/** Only a topic that does not validate records can hold such a batch. */
+export function unreadableBatch(value: Uint8Array, offset: number, error: Error): ProducedRecord {
+  const problem = `the record batch cannot be read: ${error.message}`
+  return { offset, key: null, value, timestamp: -1, headers: [], problem }
+}
+
+export function producedJobOf(
+  { topicName, partitionIndex }: Partition,
+  record: ProducedRecord,
+  isOrdered: boolean,
+): ProducedJob {
+  const { offset, key, value, headers, timestamp, problem } = record
   const givenId = headerText(headers, jobHeaders.id)
   const isIdValid = givenId !== undefined && givenId !== '' && givenId.length <= maxJobIdBytes
-  const rules = rulesOf(store, record)
+  const rules = rulesOf(record, isOrdered)
   let bytes = (key?.length ?? 0) + (value?.length ?? 0)
   for (const header of headers) bytes += header.key.length + (header.value?.length ?? 0) + 8
   const fits = bytes <= maxRecordBytes
   const others = fits ? headers.filter(header => !interpreted.has(header.key)) : []
-  const job = newJob(store, {
-    id: isIdValid ? givenId : record.positionId,
+  const job = {
+    id: isIdValid ? givenId : `${topicName}-${partitionIndex}-${offset}`,
     name: headerText(headers, jobHeaders.name)?.slice(0, jobLimits.labelLength) ?? '',
     rules: typeof rules === 'string' ? undefined : rules,
     data: fits ? base64Of(value) : null,
     key: (fits && base64Of(key)) || undefined,
     headers: others.length > 0 ? others.map(headerOf) : undefined,
-  })
-  job.isAnnounced = true
-  job.attemptsMade = Math.min(headerInteger(headers, jobHeaders.attempts) || 0, jobLimits.attempts)
-  if (timestamp >= 0) job.timestamp = Math.min(timestamp, store.nowMs)
-  listJob(store, job)
+  }
   const tooLarge = `the record has ${bytes} bytes, but a job may have ${maxRecordBytes}`
   const error = problem ?? (fits ? rules : tooLarge)
-  if (typeof error === 'string') killJob(store, job, 'rejected', { error })
+  return {
+    job,
+    offset,
+    attemptsMade: Math.min(headerInteger(headers, jobHeaders.attempts) || 0, jobLimits.attempts),
+    timestamp,
+    error: typeof error === 'string' ? error : undefined,
+    isFromOldClient: isIdValid && !headers.some(header => header.key === jobHeaders.rules),
+  }
 }
 
-function rulesOf(store: Store, { key, headers }: ProducedRecord): JobRules | string | undefined {
+function rulesOf(
+  { key, headers }: ProducedRecord,
+  isOrdered: boolean,
+): JobRules | string | undefined {
   const text = headerText(headers, jobHeaders.rules)
   let rules: JobRules | undefined
   if (text !== undefined) {
@@ -78,7 +92,7 @@ function rulesOf(store: Store, { key, headers }: ProducedRecord): JobRules | str
   }
   const named = headerText(headers, jobHeaders.priority)
   if (named === 'high' || named === 'low') rules = { priority: namedPriorities[named], ...rules }
-  if (store.rules.isOrdered && key !== null) rules = { group: orderKeyOf(key), ...rules }
+  if (isOrdered && key !== null) rules = { group: orderKeyOf(key), ...rules }
   return rules
 }
 

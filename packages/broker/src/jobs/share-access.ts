@@ -1,6 +1,7 @@
 // Finds the store for a request of a share consumer.
 
 import { KafkaError } from '@klamm/protocol'
+import { noOutcomes } from '../share/core/recent-outcomes.ts'
 import type { StoreShares } from '../share/store-shares.ts'
 import type { JobStores } from './job-stores.ts'
 
@@ -13,6 +14,15 @@ export function storeShares(stores: JobStores): StoreShares {
       }
     },
     async describe(partition) {
+      if (!partition.config.isJobStore) {
+        const [startOffset, endOffset] = [
+          stores.feeders.positionOf(partition),
+          partition.lastStableOffset,
+        ]
+        const counts = { active: 0, backingOff: 0, deadLettering: 0, oldestWaitingTimestamp: -1 }
+        const waiting = Math.max(0, endOffset - startOffset)
+        return { ...noOutcomes, ...counts, startOffset, endOffset, waiting, finished: [] }
+      }
       try {
         const leading = await stores.replicaOf(partition)?.whenLeading()
         if (leading === undefined) return { error: 'NOT_LEADER_OR_FOLLOWER' }

@@ -3,7 +3,7 @@
 // of its own, and a change of the leader ends all locks without using an attempt.
 
 import { totalBytes } from '@klamm/base'
-import { BatchBuilder, type ErrorName, KafkaError } from '@klamm/protocol'
+import { BatchBuilder, type ErrorName, KafkaError, textHeader } from '@klamm/protocol'
 import { type Claim, type ClaimedJob, type JobOutcome, jobLimits } from '@klamm/protocol/jobs'
 import { type Suspicion, suspicions } from '@klamm/protocol/suspicion'
 import type { Acknowledgement, ShareError } from '../share/core/acknowledgements.ts'
@@ -13,14 +13,17 @@ import { type AcquiredRecords, notAcquired } from '../share/core/share-partition
 import type { ClaimedRecords, ShareDescription, StoreShare } from '../share/store-shares.ts'
 import { claimJobs, hasClaimable } from './core/claiming.ts'
 import { readJob } from './core/job.ts'
+import { addedHeader, deliveredAddedAt } from './core/old-clients.ts'
 import { applyOutcome, claimedJob, loseAttempt, reconcile } from './core/outcomes.ts'
 import { summaryOf } from './core/queries.ts'
 import type { Store } from './core/store.ts'
-import type { Worker } from './core/workers.ts'
+import { shareWorkerPrefix, type Worker } from './core/workers.ts'
+import type { FeedProgress } from './feed-progress.ts'
 import { recordOf } from './state-batches.ts'
 import type { LeaderPart, StoreLeader } from './store-leader.ts'
 
-const workerPrefix = 'share-member:'
+/** How long an accepted job waits for its result, which its worker has written to a topic. */
+const resultWaitMs = 5_000
 /** How soon a fetch tries again while the store cannot be changed. */
 const blockedRetryMs = 100
 
@@ -29,11 +32,14 @@ interface Member {
   readonly workerId: string
   /** By job number, in the order in which they expire. A cancelled job keeps its lock. */
   readonly locks: Map<number, { readonly start: number; readonly dueMs: number }>
+  /** Resolves when the acknowledgements so far are applied. */
+  applied: Promise<unknown>
 }
 
 export class ShareBridge implements LeaderPart, StoreShare {
   readonly parked = new Set<() => void>()
   readonly #leader: StoreLeader
+  readonly #feeds: FeedProgress
   readonly #members = new Map<string, Member>()
   #outcomes = noOutcomes
   #sessionCount = 0
@@ -42,7 +48,8 @@ export class ShareBridge implements LeaderPart, StoreShare {
   #isAcquiring = false
   #isWaking = false
 
-  constructor(leader: StoreLeader) {
+  constructor(leader: StoreLeader, feeds: FeedProgress) {
+    this.#feeds = feeds
     this.#leader = leader
   }
 
@@ -70,7 +77,8 @@ export class ShareBridge implements LeaderPart, StoreShare {
     // Waking the others after a fetch that has changed nothing would never end.
     if (counts.waiting !== waiting || jobs?.length) this.#wakeParked()
     if (!jobs?.length) return undefined
-    const records = recordsOf(jobs)
+    const records = this.#ifLeading(() => leader.view(store => recordsOf(store, jobs)))
+    if (records === undefined) return undefined
     leader.partition.consumed('NONE', records.sizeInBytes, leader.store.monotonicMs)
     const unsent = jobs.map(({ claim }): JobOutcome => ({ claim, is: 'released' }))
     const isCommitted = leader.committed().then(
@@ -91,29 +99,41 @@ export class ShareBridge implements LeaderPart, StoreShare {
     const held = this.#ifLeading(() => leader.view(() => this.#held(member, acknowledgements)))
     if (held === undefined) return Promise.resolve('NOT_LEADER_OR_FOLLOWER')
     if ('error' in held) return held
-    this.#workerOf(memberId, member)
     const outcomes: JobOutcome[] = []
+    const waitMs = held.some(([, { type }]) => type === 'accept') ? resultWaitMs : 0
+    this.#workerOf(memberId, member, waitMs)
     for (const [claim, acknowledgement] of held) {
-      if (acknowledgement.type === 'renew') this.#lock(member, claim)
-      else outcomes.push(outcomeOf(claim, acknowledgement))
+      const isRenewal = acknowledgement.type === 'renew'
+      this.#lock(member, claim, isRenewal ? 0 : waitMs)
+      if (!isRenewal) outcomes.push(outcomeOf(claim, acknowledgement))
     }
     if (outcomes.length === 0) return Promise.resolve('NONE')
     const failed = (): ErrorName =>
       leader.isLeading ? 'COORDINATOR_NOT_AVAILABLE' : 'NOT_LEADER_OR_FOLLOWER'
-    if (!this.#settle(member, outcomes)) return Promise.resolve(failed())
-    this.#outcomes = outcomesAfter(this.#outcomes, acknowledgements, leader.store.nowMs)
-    return leader.committed().then(() => 'NONE', failed)
+    const apply = (hasResults: boolean): Promise<ErrorName> => {
+      if (!this.#settle(member, outcomes, hasResults)) return Promise.resolve(failed())
+      this.#outcomes = outcomesAfter(this.#outcomes, acknowledgements, leader.store.nowMs)
+      return leader.committed().then(() => 'NONE', failed)
+    }
+    if (waitMs === 0) return apply(true)
+    // A queue's worker accepts a job after it has written the result, or has read a cancellation.
+    const fed = this.#feeds.caughtUp(['job-events', 'job-control'], waitMs)
+    const result = fed.then(apply)
+    member.applied = Promise.all([member.applied, fed]).then(() => undefined)
+    return result
   }
 
   /** The member's session has ended, so its jobs have lost their attempt. */
   release(memberId: string): void {
-    const leader = this.#leader
-    const worker = leader.store.workers.byId.get(this.#members.get(memberId)?.workerId ?? '')
+    const member = this.#members.get(memberId)
     this.#members.delete(memberId)
-    if (worker === undefined) return
-    worker.isDisconnected = true
-    worker.expiresMs = 0
-    leader.callAt(0)
+    void member?.applied.then(() => {
+      const worker = this.#leader.store.workers.byId.get(member.workerId)
+      if (worker === undefined) return
+      worker.isDisconnected = true
+      worker.expiresMs = 0
+      this.#leader.callAt(0)
+    })
   }
 
   /** No offset of the log stands for an unfinished job, so all are reported as finished. */
@@ -158,25 +178,29 @@ export class ShareBridge implements LeaderPart, StoreShare {
   #open(memberId: string): Member {
     let member = this.#members.get(memberId)
     if (member === undefined) {
-      member = { workerId: `${workerPrefix}${this.#sessionCount++}`, locks: new Map() }
+      member = {
+        workerId: `${shareWorkerPrefix}${this.#sessionCount++}`,
+        locks: new Map(),
+        applied: Promise.resolve(),
+      }
       this.#members.set(memberId, member)
     }
     return member
   }
 
   /** Also renews the worker's lease, which outlasts each of its locks. */
-  #workerOf(memberId: string, { workerId }: Member): Worker {
+  #workerOf(memberId: string, { workerId }: Member, extraMs = 0): Worker {
     const { workers, monotonicMs, rules } = this.#leader.store
     const worker = workers.open(workerId, `share consumer ${memberId}`, 0)
     worker.hasCalled = true
     worker.revoked = []
-    worker.expiresMs = Math.max(worker.expiresMs, monotonicMs + rules.lockMs)
+    worker.expiresMs = Math.max(worker.expiresMs, monotonicMs + rules.lockMs + extraMs)
     return worker
   }
 
-  #lock({ locks }: Member, [number, start]: Claim): void {
+  #lock({ locks }: Member, [number, start]: Claim, extraMs = 0): void {
     const { monotonicMs, rules } = this.#leader.store
-    const dueMs = monotonicMs + rules.lockMs
+    const dueMs = monotonicMs + rules.lockMs + extraMs
     locks.delete(number)
     locks.set(number, { start, dueMs })
     this.#nextDueMs = Math.min(this.#nextDueMs, dueMs)
@@ -204,13 +228,19 @@ export class ShareBridge implements LeaderPart, StoreShare {
   }
 
   /** Returns false if the store cannot be changed now. */
-  #settle({ locks, workerId }: Member, outcomes: readonly JobOutcome[]): boolean {
+  #settle(
+    { locks, workerId }: Member,
+    outcomes: readonly JobOutcome[],
+    hasResults = true,
+  ): boolean {
     const leader = this.#leader
     const apply = (store: Store): true => {
       const worker = store.workers.byId.get(workerId)
       for (const outcome of outcomes) {
         locks.delete(outcome.claim[0])
-        if (worker !== undefined) applyOutcome(store, worker, outcome)
+        const result = store.workers.results.get(outcome.claim[0]) ?? (hasResults ? {} : unread)
+        const full = outcome.is === 'completed' ? { ...outcome, ...result } : outcome
+        if (worker !== undefined) applyOutcome(store, worker, full)
         leader.spill()
       }
       return true
@@ -239,7 +269,7 @@ export class ShareBridge implements LeaderPart, StoreShare {
   #releaseEarlier(store: Store): void {
     this.#hasReleasedEarlier = true
     for (const worker of store.workers.byId.values()) {
-      if (!worker.id.startsWith(workerPrefix)) continue
+      if (!worker.id.startsWith(shareWorkerPrefix)) continue
       reconcile(store, worker, [])
       store.workers.byId.delete(worker.id)
       this.#leader.spill()
@@ -270,6 +300,8 @@ export class ShareBridge implements LeaderPart, StoreShare {
   }
 }
 
+const unread = { error: "its result could not be read from the queue's topic of events" }
+
 const errors = {
   release: 'The consumer released the record.',
   reject: 'The consumer rejected the record.',
@@ -284,7 +316,7 @@ function outcomeOf(claim: Claim, acknowledgement: Acknowledgement): JobOutcome {
 }
 
 /** One batch for each run of consecutive numbers, in ascending order, as clients expect. */
-function recordsOf(jobs: readonly ClaimedJob[]): Omit<ClaimedRecords, 'isCommitted'> {
+function recordsOf(store: Store, jobs: readonly ClaimedJob[]): Omit<ClaimedRecords, 'isCommitted'> {
   const batches: { readonly baseOffset: number; readonly builder: BatchBuilder }[] = []
   const acquired: AcquiredRecords[] = []
   for (const job of [...jobs].sort((a, b) => a.claim[0] - b.claim[0])) {
@@ -293,7 +325,15 @@ function recordsOf(jobs: readonly ClaimedJob[]): Omit<ClaimedRecords, 'isCommitt
     const follows = last?.lastOffset === offset - 1
     if (!follows) batches.push({ baseOffset: offset, builder: new BatchBuilder() })
     const record = recordOf({ id: job.id, name: job.name, payload: job }, job.timestamp)
-    batches.at(-1)?.builder.append(record)
+    let { headers } = record
+    const addedAt = deliveredAddedAt(store, job.id, job.headers)
+    if (addedAt !== undefined) {
+      headers = [
+        ...headers.filter(({ key }) => key !== addedHeader),
+        textHeader(addedHeader, addedAt),
+      ]
+    }
+    batches.at(-1)?.builder.append({ ...record, headers })
     const deliveryCount = job.attemptsMade + 1
     const suspicion = (job.suspicion ?? suspicions.none) as Suspicion
     const joins = follows && last.deliveryCount === deliveryCount && last.suspicion === suspicion

@@ -85,7 +85,11 @@ export class StoreLeader {
     this.#reclaimer = new Reclaimer(partition, table)
     const rows = new Rows(table.tree)
     const { logStartOffset, logEndOffset } = partition.log
-    const meta = rows.read<Meta>(kinds.meta) ?? firstMeta(logStartOffset, logEndOffset)
+    const upgrade = partition.config.isUpgradedQueue ? 'state' : undefined
+    const meta: Meta = rows.read<Meta>(kinds.meta) ?? {
+      ...firstMeta(logStartOffset, logEndOffset),
+      upgrade,
+    }
     const address = { topic: partition.topicName, partition: partition.partitionIndex }
     const tools = { ticksOf: schedulerTicks, textOf }
     this.store = newStore({ rows, meta, rules, address, random, ...tools })
@@ -106,6 +110,11 @@ export class StoreLeader {
 
   /** False while a request would have to wait. */
   get isReady(): boolean {
+    return this.mayBeFed && this.store.meta.upgrade === undefined
+  }
+
+  /** Like `isReady`, for the records that an upgrade waits for. */
+  get mayBeFed(): boolean {
     return this.store.meta.repair === undefined && !this.#options.table.isFull
   }
 
@@ -116,7 +125,10 @@ export class StoreLeader {
 
   /** Whether the log has records that the store has not looked at. */
   get hasNews(): boolean {
-    return !this.#isChanging && this.store.meta.intakeOffset < this.partition.log.logEndOffset
+    const { intakeOffset, upgrade } = this.store.meta
+    return (
+      !this.#isChanging && upgrade !== 'state' && intakeOffset < this.partition.log.logEndOffset
+    )
   }
 
   /** Why the store cannot be changed now. Only new jobs count as a client's for a full disk. */

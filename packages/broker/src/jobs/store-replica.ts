@@ -7,13 +7,15 @@ import { ClaimRequests } from './claim-requests.ts'
 import { kinds } from './core/keys.ts'
 import { Rows } from './core/rows.ts'
 import type { Meta, StoreRules } from './core/store.ts'
+import { FeedProgress } from './feed-progress.ts'
+import type { FeedServices } from './feeders.ts'
 import { OutboxSender, type SenderServices } from './outbox-sender.ts'
 import { ShareBridge } from './share-bridge.ts'
 import { type LeaderOptions, notLeading, StoreLeader } from './store-leader.ts'
 import type { TableReplica } from './table-replica.ts'
 import { WatchRequests } from './watch-requests.ts'
 
-export interface ReplicaOptions extends Omit<LeaderOptions, 'rules'>, SenderServices {
+export interface ReplicaOptions extends Omit<LeaderOptions, 'rules'>, SenderServices, FeedServices {
   readonly rules: () => StoreRules
 }
 
@@ -59,15 +61,16 @@ export class StoreReplica {
   }
 
   /** Waits until the store can serve a request. Rejects with a retriable KafkaError. */
-  async whenLeading(): Promise<Leading> {
+  async whenLeading(isFeed = false): Promise<Leading> {
     const { clock, wake } = this.#options
     const endMs = clock.monotonicMs() + maxWaitMs
     for (;;) {
       if (this.#isClosed || this.partition.leader === undefined) throw notLeading()
-      if (this.leading?.leader.isReady === true) return this.leading
+      if (this.leading?.leader[isFeed ? 'mayBeFed' : 'isReady'] === true) return this.leading
       const leftMs = Math.ceil(endMs - clock.monotonicMs())
       if (leftMs <= 0) {
-        const message = 'the job store is still reading its log, or waits for the disk; retry'
+        const message =
+          'the job store is still reading its log, is being upgraded, or waits for the disk; retry'
         throw new KafkaError('REQUEST_TIMED_OUT', message)
       }
       if (this.leading === undefined) wake()
@@ -85,7 +88,7 @@ export class StoreReplica {
     const mark = leader?.mark
     leader?.step()
     if (leader === undefined && !table.isCurrent && !table.isFull) this.#options.wake()
-    if (leader?.isReady === true || partition.leader === undefined) this.#progress.notify()
+    if (leader?.mayBeFed === true || partition.leader === undefined) this.#progress.notify()
     return bytes + (leader?.mark === mark ? 0 : bytesPerStep / 4)
   }
 
@@ -113,8 +116,9 @@ export class StoreReplica {
     const options = { ...this.#options, rules: this.#options.rules() }
     const leader = new StoreLeader(options, partition.leader)
     const [claims, watches] = [new ClaimRequests(leader), new WatchRequests(leader)]
-    const shares = new ShareBridge(leader)
-    leader.parts.push(claims, watches, shares, new OutboxSender(leader, this.#options))
+    const feeds = new FeedProgress(leader, this.#options)
+    const shares = new ShareBridge(leader, feeds)
+    leader.parts.push(claims, watches, shares, feeds, new OutboxSender(leader, this.#options))
     this.#leading = { leader, claims, watches, shares }
   }
 

@@ -112,6 +112,8 @@ export class Partition {
   #consumersWaiting: Set<Wake> | undefined
   /** Whether all replicas are in the ISR according to the metadata. Used only on a follower. */
   #isFullyReplicated = false
+  /** Called when a consumer has read the partition, or waits for its records. */
+  onFetched: (() => void) | undefined
   #consumedMs = Number.NEGATIVE_INFINITY
 
   constructor(options: PartitionOptions) {
@@ -310,6 +312,7 @@ export class Partition {
   /** Records a fetch response sent to a consumer. */
   consumed(error: ErrorName, sizeInBytes: number, nowMs: number): void {
     this.#consumedMs = nowMs
+    this.onFetched?.()
     this.traffic.fetched(error, sizeInBytes)
   }
 
@@ -408,6 +411,7 @@ export class Partition {
     if (who === 'follower') this.#followersWaiting = waiting
     else this.#consumersWaiting = waiting
     waiting.add(run)
+    if (who === 'consumer') this.onFetched?.()
     return () => waiting.delete(run)
   }
 

@@ -122,7 +122,9 @@ export class BrokerComponents implements AsyncDisposable {
     const groupPublisher = createGroupPublisher(context, this.groups)
     this.uncleanElections = new UncleanElections(options.brokerId)
     const schedules = createSchedules(context, disk, producer, producerIds)
-    const jobStores = createJobStores(context, disk, producer, send)
+    const jobStores = createJobStores(context, disk, producer, send, (partition, signal) =>
+      this.sharePartitions.handOver(partition, signal),
+    )
     const runtimes = [this.groups.runtime, transactions.runtime, shareCoordinator.runtime]
     const onLeadership = leadershipListener([...runtimes, schedules, jobStores])
     const onReplica: Schedules['onReplica'] = (partition, exists) => {

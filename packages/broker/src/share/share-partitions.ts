@@ -5,16 +5,18 @@
 
 import { TaskScope, type Timer } from '@klamm/base/env'
 import { queueTopicConfigs } from '@klamm/protocol'
+import type { ShareState } from '../coordinator/share/core/share-state.ts'
 import { type MetadataChanges, shareGroupsEnabled } from '../metadata/index.ts'
 import type { MetadataPublisher } from '../metadata/publisher.ts'
 import type { SharePartitionReport } from '../metrics/report.ts'
 import type { Partition } from '../partition/partition.ts'
+import { handOver } from './hand-over.ts'
 import { sharePartitionIdleMs } from './limits.ts'
 import { ParsedBatchCache } from './parsed-batches.ts'
 import { guarded, type ShareContext, type ShareOptions } from './share-context.ts'
 import { ShareGroup } from './share-group.ts'
 import { SharePartition } from './share-partition.ts'
-import { isStoreOf } from './store-shares.ts'
+import { feedsStoreOf, isStoreOf } from './store-shares.ts'
 
 type ReplicaOf = (topicId: string, partitionIndex: number) => Partition | undefined
 
@@ -53,13 +55,30 @@ export class SharePartitions implements MetadataPublisher, AsyncDisposable {
     return found?.isClosed === false ? found : undefined
   }
 
-  /** Undefined if this broker does not lead the partition, or has too many share partitions. */
+  /** Whether a job store has the group's state of the partition. */
+  isInStore(groupId: string, partition: Partition): boolean {
+    return isStoreOf(groupId, partition) || feedsStoreOf(groupId, partition, this.context.image())
+  }
+
+  /**
+   * Undefined if this broker does not lead the partition, has too many share partitions, or if a
+   * job store has the state.
+   */
   open(groupId: string, partition: Partition): SharePartition | undefined {
+    return this.isInStore(groupId, partition) ? undefined : this.#open(groupId, partition)
+  }
+
+  /** For a partition of a queue that has become a job store; see `handOver`. */
+  handOver(partition: Partition, signal: AbortSignal): Promise<ShareState> {
+    const share = this.#open(partition.config.queueGroup ?? '', partition)
+    return handOver(this.context, partition, share, signal)
+  }
+
+  #open(groupId: string, partition: Partition): SharePartition | undefined {
     const found = this.find(groupId, partition)
     const { leader } = partition
     if (found !== undefined || leader === undefined) return found
     if (this.context.scope.signal.aborted) return undefined
-    if (isStoreOf(groupId, partition)) return undefined
     let entry = this.#groups.get(groupId)
     const isNew = entry?.partitions.has(partition) !== true
     // The limit on replicas bounds the share partitions of queues, and an accepted job must run.

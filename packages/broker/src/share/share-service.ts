@@ -129,7 +129,8 @@ export class ShareService {
     const led = findLeaderPartition(partition, access)
     if ('error' in led) return led
     const { stores } = this.#partitions.context
-    if (stores !== undefined && isStoreOf(groupId, led)) return await stores.describe(led)
+    if (stores !== undefined && this.#partitions.isInStore(groupId, led))
+      return await stores.describe(led)
     const share = this.#partitions.open(groupId, led)
     if (share === undefined) return { error: 'COORDINATOR_NOT_AVAILABLE' }
     const { store } = share

@@ -2,6 +2,8 @@
 // partitions on a store: its members claim the store's jobs.
 
 import type { ErrorName } from '@klamm/protocol'
+import type { MetadataImage } from '../metadata/index.ts'
+import { storeRoleOf } from '../metadata/store-topics.ts'
 import type { Partition } from '../partition/partition.ts'
 import type { Acknowledgement, ShareError } from './core/acknowledgements.ts'
 import type { AcquireLimits } from './core/acquisition-plan.ts'
@@ -33,7 +35,18 @@ export interface StoreShares {
   shareOf(partition: Partition): StoreShare | undefined
   /** Call when the member's session ends. */
   release(groupId: string, member: string): void
+  /** For a store, or one of its priority topics. */
   describe(partition: Partition): Promise<ShareDescription | { readonly error: ErrorName }>
+}
+
+/** Whether the partition's records are moved to the group's store: it is of a priority topic. */
+export function feedsStoreOf(
+  groupId: string,
+  { config, topicName }: Partition,
+  image: MetadataImage,
+): boolean {
+  if (config.queueGroup !== groupId || !/\.(high|low)$/.test(topicName)) return false
+  return storeRoleOf(image, groupId, topicName) === 'priority'
 }
 
 export function isStoreOf(groupId: string, { config }: Partition): boolean {

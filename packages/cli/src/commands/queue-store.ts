@@ -21,6 +21,7 @@ export function storeCommands(): Command[] {
     byIds('promote', 'make delayed jobs due now'),
     byIds('remove', 'delete jobs that are not running').requiredOption('--yes', confirmation),
     ...[update(), signal(), drain(), pausing(true), pausing(false), groups(), setGroup()],
+    upgrade(),
   ]
 }
 
@@ -271,4 +272,18 @@ function setGroup(): Command {
         printStatus(`updated group ${group} of queue ${name}`)
       })
     })
+}
+
+function upgrade(): Command {
+  return new Command('upgrade')
+    .description('turn a queue from before 0.3.0 into a job store; this cannot be undone')
+    .argument('<queue>')
+    .action((_name: string, _options: object, command: Command) =>
+      withQueue(command, async (queue, globals) => {
+        await queue.upgrade()
+        const counts = await queue.getJobCounts()
+        if (isHumanReadable(globals)) printStatus(`Queue ${queue.name} is a job store.`)
+        else printJson({ queue: queue.name, isStore: true, counts })
+      }),
+    )
 }

@@ -6,7 +6,7 @@ import { invalid } from '../errors.ts'
 import { Producer } from '../producer/producer.ts'
 import type { JobReceipt, QueueBackend, QueueParts } from './backend.ts'
 import { DeadLetters } from './dead-letters.ts'
-import { closedError, formatValue, hasCode, needsStore } from './errors.ts'
+import { closedError, formatValue, needsStore } from './errors.ts'
 import { LegacyQueue } from './legacy/legacy-queue.ts'
 import { maxBatchSize, maxTimerMs, minFlushMs } from './limits.ts'
 import type {
@@ -58,6 +58,7 @@ import type {
   WaitOptions,
   WorkerOptions,
 } from './types.ts'
+import { importDeadLetters, makeStore, watchForUpgrade } from './upgrade.ts'
 import {
   closeOverrunMs,
   defaultCloseMs,
@@ -96,6 +97,8 @@ export class Queue<Data = unknown, Result = unknown> implements AsyncDisposable 
   readonly #workers = new Set<Worker<Data, Result>>()
   readonly #outboxTable: string | undefined
   #backend: QueueBackend<Data, Result>
+  /** After an upgrade, it still serves the waits for the jobs that it has added. */
+  #former: QueueBackend<Data, Result> | undefined
   #producer: Producer | undefined
   #isClosing = false
   #closeAtMs = Number.POSITIVE_INFINITY
@@ -127,7 +130,15 @@ export class Queue<Data = unknown, Result = unknown> implements AsyncDisposable 
     this.#backend = opened.isStore
       ? new StoreQueue(this.#parts, opened, host)
       : new LegacyQueue(this.#parts, opened)
-    core.scope.signal.addEventListener('abort', () => void this.#backend.close(0))
+    core.scope.signal.addEventListener('abort', () => {
+      for (const backend of [this.#former, this.#backend]) void backend?.close(0)
+    })
+    if (!opened.isStore)
+      watchForUpgrade(
+        context,
+        () => this.isStore,
+        () => this[switchToStore](),
+      )
   }
 
   /**
@@ -376,6 +387,19 @@ export class Queue<Data = unknown, Result = unknown> implements AsyncDisposable 
   }
 
   /**
+   * Turns a queue from before 0.3.0 into a job store, with its jobs and dead letters. This cannot
+   * be undone. It is safe while the queue is in use, and to repeat. Rejects with
+   * ERR_UNSUPPORTED_VERSION on Apache Kafka and below `klamm.version` 4.
+   */
+  async upgrade(): Promise<void> {
+    this.#requireOpen()
+    await makeStore(this.#context, this.isStore)
+    this[switchToStore]()
+    this.#requireOpen()
+    await importDeadLetters(this.#context, this[storeFor]('upgrade').operations)
+  }
+
+  /**
    * Deletes the queue with all its jobs, and closes this object and its workers. Rejects with
    * NON_EMPTY_GROUP while other workers are connected.
    */
@@ -411,14 +435,14 @@ export class Queue<Data = unknown, Result = unknown> implements AsyncDisposable 
     throw needsStore(this.#context, feature)
   }
 
-  /** @private Call once the queue was upgraded. Workers and pending waits move to the store. */
+  /** @private Call once the queue was upgraded. The workers move to the store. */
   [switchToStore](): void {
     const legacy = this.#backend
     if (this.isStore || this.#isClosing || this.#context.core.scope.signal.aborted) return
     const store = new StoreQueue(this.#parts, this.#opened, this.#host)
     this.#backend = store
     for (const worker of this.#workers) worker[moveTo](store)
-    void legacy.close(0)
+    this.#former = legacy
   }
 
   readonly #shutDown = once(async () => {
@@ -467,22 +491,12 @@ export class Queue<Data = unknown, Result = unknown> implements AsyncDisposable 
     return { id, name, duplicate, waitUntilFinished }
   }
 
-  /** `job` is from `origin`. The wait continues on the store if the queue is upgraded. */
   async #wait(
     job: Pick<JobReceipt, 'id'>,
     origin: QueueBackend<Data, Result>,
-    given: WaitOptions | undefined,
+    options: WaitOptions | undefined,
   ): Promise<Result> {
-    const options = waitOptionsOf(given)
-    const { clock } = this.#context.core.env
-    const untilMs = clock.monotonicMs() + options.timeoutMs
-    try {
-      return await origin.wait(job, options)
-    } catch (error) {
-      if (origin === this.#backend || !hasCode(error, 'ERR_CLOSED')) throw error
-      const leftMs = Math.max(1, Math.round(untilMs - clock.monotonicMs()))
-      return await this.#backend.wait({ id: job.id }, { ...options, timeoutMs: leftMs })
-    }
+    return await origin.wait(job, waitOptionsOf(options))
   }
 }
 

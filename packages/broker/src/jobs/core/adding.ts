@@ -5,6 +5,7 @@ import { deleteJob } from './endings.ts'
 import { findJob, isReserved, nameJob, takeToken } from './ids.ts'
 import type { Job } from './job.ts'
 import { digits, kinds } from './keys.ts'
+import { deleteNote } from './notes.ts'
 import { listJob, payloadText } from './states.ts'
 import type { Store } from './store.ts'
 
@@ -14,6 +15,7 @@ export function addJob(store: Store, given: NewJob): boolean {
   if (once !== undefined && !takeToken(store, ...once)) return false
   if (dedup && isReserved(store, id, true)) return false
   if (dedup === 0) {
+    deleteNote(store, 'window', id)
     const earlier = findJob(store, id)
     if (earlier?.state === 'delayed' && !earlier.isAnnounced) deleteJob(store, earlier, true)
   }

@@ -4,6 +4,7 @@ import type { FlowLink, JobEvent } from '@klamm/protocol/jobs'
 import { forgetName } from './ids.ts'
 import { deleteOwned, extrasOf, isFinal, type Job, writeOwned } from './job.ts'
 import { detailKey, digits, kinds } from './keys.ts'
+import { tellShareWorker, writeEvent } from './old-clients.ts'
 import { deadLetters, type Ending, type Failure, post, postEnding } from './outbox.ts'
 import { moveJob, resultOf, unlistJob } from './states.ts'
 import type { Store } from './store.ts'
@@ -52,7 +53,10 @@ export function killJob(store: Store, job: Job, failure: Failure, reason: JobErr
 
 /** The job must not have finished. */
 export function cancelJob(store: Store, job: Job): void {
-  if (job.state === 'active') store.workers.revoke([job.number, job.start], 'cancelled')
+  if (job.state === 'active') {
+    tellShareWorker(store, job)
+    store.workers.revoke([job.number, job.start], 'cancelled')
+  }
   moveJob(store, job, 'cancelled')
   report(store, job, { state: 'cancelled' })
 }
@@ -90,6 +94,9 @@ function report(store: Store, job: Job, ending: Ending, tellsWatchers = true): v
   const { id, extras, attemptsMade } = job
   if (tellsWatchers && store.watchers.has(id)) {
     store.watchers.emit({ id, attemptsMade, ...ending }, true)
+  }
+  if (tellsWatchers && ending.state !== 'dead' && store.meta.events !== undefined) {
+    writeEvent(store, job, { type: ending.state, value: ending.result, error: ending.error })
   }
   if (extras?.flow === undefined && extras?.parent === undefined) return
   const dependents = store.rows.read<FlowLink[]>(detailKey(job.number, 'dependents'))

@@ -2,6 +2,7 @@
 
 import { isFinal, type Job, never, readJob } from './job.ts'
 import { kinds, quoted } from './keys.ts'
+import { deleteNote, readNote } from './notes.ts'
 import { type Store, setTimer } from './store.ts'
 
 /** The job number is 0 if only the reservation is left. */
@@ -23,7 +24,9 @@ export function nameJob(store: Store, job: Job, window: number | 'finished' | un
 }
 
 /** With `corrects`, a window that a clock which was ahead has begun starts now. */
-export function isReserved({ rows, nowMs }: Store, id: string, corrects: boolean): boolean {
+export function isReserved(store: Store, id: string, corrects: boolean): boolean {
+  const { rows, nowMs } = store
+  if (readNote(store, 'window', id)) return true
   const [number = 0, window, sinceMs = 0] = rows.read<IdRow>(keyOf(id)) ?? []
   if (window === undefined) return false
   if (corrects && sinceMs > nowMs) rows.write(keyOf(id), [number, window, nowMs])
@@ -33,7 +36,9 @@ export function isReserved({ rows, nowMs }: Store, id: string, corrects: boolean
   return window === 'finished' || !job.isAnnounced
 }
 
-export function endReservation({ rows }: Store, id: string): void {
+export function endReservation(store: Store, id: string): void {
+  const { rows } = store
+  deleteNote(store, 'window', id)
   const row = rows.read<IdRow>(keyOf(id))
   if (row?.[1] === undefined) return
   if (row[0] === 0) rows.delete(keyOf(id))

@@ -37,8 +37,16 @@ export const kinds = {
   session: 's',
   /** Target, sequence. */
   outbox: 'm',
-  /** Source. The last sequence that was received from another partition's outbox. */
+  /**
+   * Source. The last sequence that was received from another partition's outbox. With `f`
+   * or `d` before the source: the position in another topic of the queue, or among its dead
+   * letters.
+   */
   inbox: 'v',
+  /** The kind of note, job id. */
+  note: 'l',
+  /** Source, last offset. A range of the share group's last state, during an upgrade. */
+  shared: 'q',
   /** Job id, reference. The end of a dependency that arrived before its dependent. */
   early: 'y',
   /** Producer id, offset. A batch of a transaction whose records are not jobs yet. */

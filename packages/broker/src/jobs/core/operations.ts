@@ -10,7 +10,9 @@ import {
   jobLimits,
 } from '@klamm/protocol/jobs'
 import { addJob, sizeRefusal } from './adding.ts'
+import { importDead } from './arrivals.ts'
 import { cancelJob, deleteJob } from './endings.ts'
+import { applyFeed, type Feed } from './feeds.ts'
 import { addFlow, reopenDependencies } from './flows.ts'
 import { openGroup, settleGroup } from './groups.ts'
 import { endReservation, findJob } from './ids.ts'
@@ -27,6 +29,7 @@ import {
 } from './job.ts'
 import { detailKey, digits, kinds, quoted } from './keys.ts'
 import { listed } from './listing.ts'
+import { noteCancellation, writeEvent } from './old-clients.ts'
 import { claimedJob } from './outcomes.ts'
 import { removeScheduler, setScheduler } from './schedulers.ts'
 import { listJob, moveJob, payloadOf, payloadText, unlistJob } from './states.ts'
@@ -89,6 +92,9 @@ const appliers: {
     const state = job?.state ?? null
     endReservation(store, id)
     if (job !== undefined && !isFinal(job.state)) cancelJob(store, job)
+    // An older client's job, or a retry from before the upgrade, may still be on its way.
+    else if (store.meta.events !== undefined)
+      noteCancellation(store, id, store.nowMs - 1, store.nowMs - 1)
     return state
   },
   remove(store, { id, only }) {
@@ -138,6 +144,7 @@ const appliers: {
     writeOwned(store.rows, job, detailKey(job.number, 'progress'), value)
     saveJob(store.rows, job)
     store.watchers.emit({ id: job.id, state: 'active', progress: value }, false)
+    writeEvent(store, job, { type: 'progress', value })
     return true
   },
   log(store, { claim, text }) {
@@ -157,6 +164,8 @@ const appliers: {
     const job = claimedJob(store, step.claim)
     return job !== undefined && saveStep(store, job, step)
   },
+  importDead,
+  feed: (store, { source, message }) => applyFeed(store, source, JSON.parse(message) as Feed),
   deliver(store, outgoing) {
     receive(store, outgoing.source, outgoing)
     return true

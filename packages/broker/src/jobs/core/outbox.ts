@@ -47,6 +47,21 @@ export interface DeadLetter {
 /** The dead letter topic's name is looked up when the message is sent. */
 export const deadLetters: Target = { topic: '', partition: 0 }
 
+/** The queue's topics for events and for cancellations, which clients before 0.3.0 read. */
+export const eventTargets = {
+  events: { topic: '', partition: 1 },
+  control: { topic: '', partition: 2 },
+} as const
+
+/** The message for one of `eventTargets`. */
+export interface JobNotice {
+  readonly type: 'completed' | 'cancelled' | 'progress'
+  readonly id: string
+  readonly addedAt: number
+  readonly value?: string | undefined
+  readonly error?: string | undefined
+}
+
 export interface Outgoing {
   readonly sequence: number
   readonly message: string
@@ -60,7 +75,11 @@ export function isLocal({ address }: Store, { topic, partition }: Target): boole
   return topic === address.topic && partition === address.partition
 }
 
-export function post(store: Store, target: Target, message: Message | DeadLetter): void {
+export function post(
+  store: Store,
+  target: Target,
+  message: Message | DeadLetter | JobNotice,
+): void {
   const { meta } = store
   // The clock keeps sequences ascending even if an unclean election has lost the latest ones.
   meta.message = Math.max(meta.message + 1, store.nowMs)

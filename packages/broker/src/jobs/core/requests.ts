@@ -110,6 +110,16 @@ export const operationShape: Shape = tagged('op', {
   progress: { claim, value: payload },
   log: { claim, text: text(limits.logLineLength) },
   step: { claim, name, value: payload, startedAt: time },
+  importDead: {
+    source: name,
+    offset: counter,
+    job,
+    attemptsMade: count,
+    failedAt: time,
+    error: text(limits.errorLength),
+    stack: optional(text(limits.stackLength)),
+  },
+  feed: { source: name, message: text(Number.POSITIVE_INFINITY) },
   deliver: { source: name, sequence: counter, message: text(Number.POSITIVE_INFINITY) },
 })
 

@@ -66,6 +66,17 @@ export interface Meta {
   /** The next key of a repair that is under way, and where the log of the last one begins. */
   repair?: string | undefined
   repairedFrom?: number | undefined
+  /** The step of an upgrade that is under way. */
+  upgrade?: 'state' | 'jobs' | undefined
+  /** Until when events are written for older clients, and the earlier ones that are still to be. */
+  events?: { readonly untilMs: number; missed?: MissedEvents | undefined } | undefined
+  hasNotes?: boolean | undefined
+}
+
+interface MissedEvents {
+  readonly fromMs: number
+  readonly toMs: number
+  key: string
 }
 
 export interface Group {

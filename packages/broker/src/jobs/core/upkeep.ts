@@ -8,6 +8,7 @@ import { expireReservation } from './ids.ts'
 import { receiveOwn } from './inbox.ts'
 import { never, readJob } from './job.ts'
 import { digitCount, kinds, numberAt } from './keys.ts'
+import { writeMissedEvents } from './missed-events.ts'
 import { expireSession } from './operations.ts'
 import { after, type Row } from './rows.ts'
 import { correctScheduler, runScheduler, type Scheduler } from './schedulers.ts'
@@ -32,7 +33,8 @@ export function upkeep(store: Store): boolean {
   const isTrimmed = trimHistory(store)
   if (meta.sweeps.groups !== undefined) sweepGroups(store, meta.sweeps.groups)
   if (meta.sweeps.clock !== undefined) sweepClock(store, meta.sweeps.clock)
-  const isSweeping = (meta.sweeps.groups ?? meta.sweeps.clock) !== undefined
+  const isSweeping =
+    writeMissedEvents(store) || (meta.sweeps.groups ?? meta.sweeps.clock) !== undefined
   return hasMessages || !isTrimmed || isSweeping || nowMs >= store.nextDueMs
 }
 
@@ -88,7 +90,7 @@ function runTimer(store: Store, timer: string): void {
   if (key[0] === kinds.id) expireReservation(store, key)
   else if (key[0] === kinds.session) expireSession(store, key)
   else if (key[0] === kinds.scheduler) runScheduler(store, key)
-  else if (key[0] === kinds.early) store.rows.delete(key)
+  else if (key[0] === kinds.early || key[0] === kinds.note) store.rows.delete(key)
   else if (key[0] === kinds.group) {
     const group = openGroup(store, JSON.parse(key.slice(1)) as string)
     group.wakeAt = 0

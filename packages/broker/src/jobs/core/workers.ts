@@ -3,6 +3,10 @@
 
 import type { Claim, ClaimJobsResult } from '@klamm/protocol/jobs'
 import { suspicions } from '@klamm/protocol/suspicion'
+import type { Ending } from './outbox.ts'
+
+/** The ids of the workers that are members of the queue's share group. */
+export const shareWorkerPrefix = 'share-member:'
 
 export interface Worker {
   readonly id: string
@@ -30,6 +34,8 @@ export class Workers {
   readonly byId = new Map<string, Worker>()
   /** The workers whose `revoked` has grown. The driver clears it. */
   readonly notified = new Set<Worker>()
+  /** By job number: what share consumers have reported for jobs that they are about to accept. */
+  readonly results = new Map<number, Pick<Ending, 'result' | 'error'>>()
   readonly #byJob = new Map<number, Worker>()
 
   open(id: string, label: string, expiresMs: number): Worker {
@@ -70,6 +76,7 @@ export class Workers {
     const worker = this.#byJob.get(job)
     if (worker === undefined) return
     this.#byJob.delete(job)
+    this.results.delete(job)
     worker.claims.delete(job)
     if (suspicion !== suspicions.none) worker.suspects -= 1
     if (suspicion === suspicions.alone) worker.hasAlone = false

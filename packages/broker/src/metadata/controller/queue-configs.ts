@@ -16,7 +16,7 @@ type Values = ReadonlyMap<string, string>
 /** Maximum priority levels of a queue. Each level is a topic that every consumer fetches from. */
 const maxPriorityTopics = 10
 
-const jobStoreConfigs = /^klamm\.(queue\.(store|name)$|concurrency$|groups\.|history\.)/
+const jobStoreConfigs = /^klamm\.(queue\.(store|name|upgraded)$|concurrency$|groups\.|history\.)/
 
 /**
  * Validates the queue configs of a topic or group against each other. `values` are its configs
@@ -35,7 +35,9 @@ export function problemWithQueueConfigs(
   }
   const conflict =
     resource.type === 'topic'
-      ? (topicConflict(state, resource.name, values) ?? storeConflict(state, before, values))
+      ? (topicConflict(state, resource.name, values) ??
+        storeConflict(state, before, values) ??
+        upgradeConflict(state, resource.name, before, values))
       : groupConflict(values)
   return conflict === undefined ? undefined : refused('INVALID_CONFIG', conflict)
 }
@@ -98,6 +100,33 @@ function storeConflict(state: ControllerState, before: Values, values: Values): 
   const policy = topicValue('cleanup.policy', values, layersOf(state))?.trim()
   if (policy === 'delete') return undefined
   return `${store} needs cleanup.policy=delete, because compaction would remove jobs; got ${policy}`
+}
+
+/** Without the share group's state, a store would run the finished jobs in its log again. */
+function upgradeConflict(
+  state: ControllerState,
+  topic: string,
+  before: Values,
+  values: Values,
+): string | undefined {
+  const [store, upgraded, group] = [
+    'klamm.queue.store',
+    'klamm.queue.upgraded',
+    'klamm.queue.group',
+  ]
+  const exists = state.image.topics.byName(topic) !== undefined
+  const isUpgrade = exists && isTrue(values.get(store)) && !isTrue(before.get(store))
+  if (isUpgrade && !isTrue(values.get(upgraded))) {
+    return `${store} cannot be turned on for an existing topic; run klamm queue upgrade ${topic}`
+  }
+  if (isUpgrade || isTrue(before.get(upgraded))) {
+    const isSameGroup = nameOf(values.get(group)) === nameOf(before.get(group))
+    if (isSameGroup && isTrue(values.get(upgraded))) return undefined
+    return `${group} and ${upgraded} of an upgraded queue cannot be changed`
+  }
+  return isTrue(values.get(upgraded)) && !isTrue(values.get(store))
+    ? `${upgraded} needs ${store}`
+    : undefined
 }
 
 function groupConflict(values: Values): string | undefined {

@@ -32,6 +32,7 @@ export function mayAlter(
     case 'step':
       return mayWork(access, topic, group)
     case 'deliver':
+    case 'feed':
       return access.may('clusterAction', 'cluster', 'kafka-cluster')
     default:
       return mayAddJobs(access, topic) && access.may('read', 'topic', topic)

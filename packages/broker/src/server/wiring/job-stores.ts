@@ -1,6 +1,6 @@
 // Constructs the component that manages job stores.
 
-import { JobStores } from '../../jobs/job-stores.ts'
+import { JobStores, type JobStoresOptions } from '../../jobs/job-stores.ts'
 import type { SendToBroker } from '../../network/peer-channels.ts'
 import type { InternalProducer } from '../../produce/internal-producer.ts'
 import type { DiskMonitor } from '../../storage/disk/disk-monitor.ts'
@@ -14,6 +14,7 @@ export function createJobStores(
   disk: DiskMonitor,
   producer: InternalProducer,
   send: SendToBroker,
+  handOver: JobStoresOptions['handOver'],
 ): JobStores {
   return new JobStores({
     clock: env.clock,
@@ -24,6 +25,7 @@ export function createJobStores(
     layers,
     producer,
     send,
+    handOver,
     cacheBytes: Math.max(minCacheBytes, memory.limits.dueJobs),
     hasReplicas: () => later.partitions.brokerEpoch >= 0,
     hasDiskSpace: () => disk.rejection('coordinator') === undefined,

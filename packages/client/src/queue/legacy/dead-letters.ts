@@ -163,6 +163,14 @@ export class DeadLetterLog<Data> implements DeadLetterSource<Data> {
   }
 }
 
+/** The dead letters that were neither redriven nor removed, page by page. */
+export async function pendingDeadLetters(
+  context: QueueContext,
+): Promise<AsyncIterable<readonly StoredRecord[]>> {
+  const { pending } = await readState(context)
+  return readRanges(context.core, { topic: context.topics.dead, partition: 0 }, pending)
+}
+
 export async function countDeadLetters(context: QueueContext): Promise<number> {
   return sizeOf((await readState(context)).pending)
 }
