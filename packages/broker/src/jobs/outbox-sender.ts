@@ -88,6 +88,7 @@ export class OutboxSender implements LeaderPart {
     const { log, random, warnings } = this.#services
     let backoff = new Backoff(retryBackoff, random)
     let sinceMs = leader.clock.monotonicMs()
+    let missingSinceMs = sinceMs
     // Let the commit that has started this task be appended.
     await Promise.resolve()
     while (leader.isLeading) {
@@ -96,10 +97,11 @@ export class OutboxSender implements LeaderPart {
         const messages = leader.view(store => messagesFor(store, target, requestLength))
         if (messages.length === 0) break
         await leader.committed()
-        error = await this.#deliver(target, messages, sinceMs, signal)
+        error = await this.#deliver(target, messages, missingSinceMs, signal)
       } catch (thrown) {
         error = errorOf(thrown)
       }
+      if (error !== 'UNKNOWN_TOPIC_OR_PARTITION') missingSinceMs = leader.clock.monotonicMs()
       if (error === 'NONE') {
         backoff = new Backoff(retryBackoff, random)
         sinceMs = leader.clock.monotonicMs()
