@@ -213,6 +213,7 @@ export class OutboxSender implements LeaderPart {
         records.push(record)
       }
       const error = await this.#services.producer.produce({ topic, partition, records }, signal)
+      if (error === 'NONE' && form !== 'whole') leader.store.tally.incompleteDeadLetters += 1
       if (error === 'NONE') return records.length
       if (error !== 'MESSAGE_TOO_LARGE') return error
     }

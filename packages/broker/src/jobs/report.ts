@@ -27,5 +27,6 @@ function jobsOf(store: Store): NonNullable<JobStoreReport['jobs']> {
     oldestWaitingMs: Math.max(0, nowMs - oldestWaitingAt),
     overdueMs: Math.max(0, nowMs - nextDueAt),
     workers: summary.workers.length,
+    deliveries: { ...store.tally },
   }
 }

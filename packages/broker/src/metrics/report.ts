@@ -123,6 +123,8 @@ export interface JobStoreReport {
     /** How long the first delayed job has been due. */
     readonly overdueMs: number
     readonly workers: number
+    /** What a share partition counts too, since this broker became the leader. */
+    readonly deliveries?: Readonly<Record<string, number>>
   }
 }
 

@@ -79,7 +79,11 @@ function add(): Command {
         .argParser(futureTime)
         .conflicts('delay'),
     )
-    .option('--priority <priority>', 'high, normal, low or an integer; lower runs first', priority)
+    .addOption(
+      new Option('--priority <priority>', 'an integer, of which the lower runs first, or a name')
+        .choices(['high', 'normal', 'low'])
+        .argParser(priority),
+    )
     .option('--group <group>', 'the tenant; groups take turns, and have their own limits')
     .option('--attempts <number>', "how often each job is tried; default: the queue's", positive)
     .option('--job-timeout <duration>', 'how long an attempt may take', duration)

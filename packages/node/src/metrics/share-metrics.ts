@@ -18,7 +18,7 @@ function sharesOf({ sharePartitions = [], jobStores = [] }: NodeReport): ShareRe
     if (jobs === undefined) return []
     const { counts, retrying, totals, oldestWaitingMs } = jobs
     const records = { waiting: counts.waiting, active: counts.active, backingOff: retrying }
-    const events = { accepted: totals.completed, deadLettered: totals.dead }
+    const events = { ...jobs.deliveries, accepted: totals.completed, deadLettered: totals.dead }
     return { groupId: topic, topic, partition, records, events, oldestWaitingMs }
   })
   const others = sharePartitions.filter(

@@ -119,6 +119,7 @@ function startJob(store: Store, claiming: Claiming, group: Group, number: number
   job.start += 1
   job.startedAt = nowMs
   meta.claims += 1
+  store.tally.delivered += 1
   countStart(meta.starts, store.rules.rate, nowMs)
   countStart(group.starts, rateOf(store, group), nowMs)
   store.workers.claimed(worker, [number, job.start], suspicion)

@@ -5,9 +5,9 @@ import { forgetName } from './ids.ts'
 import { deleteOwned, extrasOf, isFinal, type Job, writeOwned } from './job.ts'
 import { detailKey, digits, kinds } from './keys.ts'
 import { tellShareWorker, writeEvent } from './old-clients.ts'
-import { deadLetters, type Ending, type Failure, post, postEnding } from './outbox.ts'
+import { deadLetters, type Ending, post, postEnding } from './outbox.ts'
 import { moveJob, resultOf, unlistJob } from './states.ts'
-import type { Store } from './store.ts'
+import type { Failure, Store } from './store.ts'
 
 export interface JobError {
   readonly error: string

@@ -5,7 +5,7 @@
 import type { FlowLink, JobAddress, NewJob } from '@klamm/protocol/jobs'
 import type { Parent } from './job.ts'
 import { digitCount, digits, end, kinds, numberAt, quoted } from './keys.ts'
-import type { Store } from './store.ts'
+import type { Failure, Store } from './store.ts'
 
 export type Target = Omit<JobAddress, 'id'>
 
@@ -29,9 +29,6 @@ export type Message =
   | { readonly kind: 'job'; readonly job: NewJob; readonly links: Links }
   | { readonly kind: 'dependency'; readonly id: string; readonly ref: string; readonly end: Ending }
   | { readonly kind: 'child'; readonly parent: Parent; readonly id: string; readonly end: Ending }
-
-/** Why the last attempt of a job has failed, as a share group names it. */
-export type Failure = 'rejected' | 'released' | 'expired' | 'disconnected'
 
 /** The message for the dead letter topic. The payload is read when it is sent. */
 export interface DeadLetter {

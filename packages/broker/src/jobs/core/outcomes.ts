@@ -47,7 +47,10 @@ export function applyOutcome(
     moveJob(store, job, 'waiting')
     return job.state
   }
-  if (outcome.is === 'failed') recordFailure(store, job, outcome)
+  if (outcome.is === 'failed') {
+    store.tally[outcome.isFinal === true ? 'rejected' : 'released'] += 1
+    recordFailure(store, job, outcome)
+  }
   setSuspicion(store, job, suspicions.none)
   if (outcome.is === 'completed') completeJob(store, job, outcome)
   else if (outcome.is === 'suspended') suspendJob(store, job, outcome.waits)
@@ -116,6 +119,7 @@ export function loseAttempt(store: Store, job: Job, worker: Worker, isOnlyOne: b
     ? 'the worker disconnected during the attempt; its process may have crashed'
     : 'the lock expired: the worker did not renew it, for example because its event loop was blocked'
   const wasAlone = job.suspicion === suspicions.alone
+  store.tally[isGone ? 'disconnected' : 'expired'] += 1
   recordFailure(store, job, { error })
   const [made, limit] = [job.attemptsMade, Math.max(2, attemptsOf(store, job))]
   if (made > limit || (made === limit && wasAlone)) {

@@ -17,6 +17,9 @@ import type { Rows } from './rows.ts'
 import { Watchers } from './watchers.ts'
 import { Workers } from './workers.ts'
 
+/** Why an attempt has failed, as a share group names it. */
+export type Failure = 'rejected' | 'released' | 'expired' | 'disconnected'
+
 /** The queue's settings. Limits are this partition's part, and 0 means none. */
 export interface StoreRules {
   readonly attempts: number
@@ -124,6 +127,8 @@ export interface Store extends Omit<StoreOptions, 'rules'> {
   /** No timer, delayed job or expiry is due before this time. */
   nextDueMs: number
   hasNewMessages: boolean
+  /** For the metrics, since this broker became the leader. */
+  readonly tally: Record<Failure | 'delivered' | 'incompleteDeadLetters', number>
   /** The groups that this commit has used. */
   readonly groups: Map<string, Group>
   readonly announcements: Announcement[]
@@ -142,6 +147,14 @@ export function newStore(options: StoreOptions): Store {
     jumpedMs: Number.NEGATIVE_INFINITY,
     nextDueMs: 0,
     hasNewMessages: options.meta.outbox > 0,
+    tally: {
+      delivered: 0,
+      released: 0,
+      rejected: 0,
+      expired: 0,
+      disconnected: 0,
+      incompleteDeadLetters: 0,
+    },
     groups: new Map(),
     announcements: [],
     workers: new Workers(),
