@@ -127,7 +127,7 @@ class Honest {
     await using admin = this.#kafka.admin()
     const topics = ['honest', ...prey].map(topic => ({ topic, numPartitions: 1 }))
     await admin.createTopics({ topics })
-    await (await this.#kafka.queue(queue.topic)).close()
+    await (await this.#kafka.queue(queue.topic, { legacy: true })).close()
   }
 
   async topicIds(names: readonly string[]): Promise<string[]> {
