@@ -11,10 +11,11 @@ import {
   workerProgram,
 } from '../../integration/interop/share-workers/programs.ts'
 import { clients } from './clients.ts'
+import { flows } from './flows.ts'
 import { kills, takeover } from './kills.ts'
 import { disk, passing } from './volume.ts'
 
-const scenarios = { kills, takeover, clients, passing, disk }
+const scenarios = { kills, flows, takeover, clients, passing, disk }
 
 interface Options {
   readonly scenario: readonly (keyof typeof scenarios)[]
@@ -41,7 +42,7 @@ const options = new Command('chaos:queue')
   )
   .option(
     '--brokers <count>',
-    'the number of brokers in `kills`, `takeover` and `passing`',
+    'the number of brokers in `kills`, `flows`, `takeover` and `passing`',
     count,
     3,
   )
