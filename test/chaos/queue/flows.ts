@@ -35,9 +35,9 @@ export async function flows(scenario: Scenario): Promise<string> {
       { ref: 'right', queue: parts, data: 1 },
       { ref: 'order', queue: orders, data: n, opts, dependsOn: ['left', 'right'] },
     ])
-    ids.set(n, jobs.order.id)
+    ids.set(n, jobs.order!.id)
     // A job in another partition is found only once the flow has reached it.
-    while (!(await orders.signal(jobs.order.id, 'go', 7))) await sleep(20)
+    while (!(await orders.signal(jobs.order!.id, 'go', 7))) await sleep(20)
     for (const { id, active } of (await parts.getGroups()).groups) {
       if (id !== '') mostActive = Math.max(mostActive, active)
     }
