@@ -3,6 +3,8 @@
 import { type JobState, type JobStep, jobStates } from '@klamm/protocol/jobs'
 import type { Ending } from './model.ts'
 
+const { byteLength } = Buffer
+
 export interface JobRow {
   readonly id: string
   readonly state: JobState
@@ -43,6 +45,14 @@ function keyOf(kind: string, number: number, rest = ''): string {
   return `${kind}00000${low}${rest}`
 }
 
+function integerOf(text: string): number {
+  const zigzag = [...text].reduceRight(
+    (sum, digit) => sum * 32 + ((digit.charCodeAt(0) - 48) % 32),
+    0,
+  )
+  return zigzag % 2 === 0 ? zigzag / 2 : -(zigzag + 1) / 2
+}
+
 export function* changesOf(text: string): Generator<readonly [key: string, value: string]> {
   const lines = text.split('\n')
   for (let i = 0; i + 1 < lines.length; i += 2) yield [lines[i] ?? '', lines[i + 1] ?? '']
@@ -50,7 +60,7 @@ export function* changesOf(text: string): Generator<readonly [key: string, value
 
 export class StoredRows {
   readonly all = new Map<string, string>()
-  /** The length of all keys and values. */
+  /** The size of all keys and values. */
   length = 0
   readonly #counts = new Map<string, number>()
 
@@ -62,7 +72,7 @@ export class StoredRows {
     if (value === '') this.all.delete(key)
     else this.all.set(key, value)
     this.#counts.set(key.charAt(0), this.countOf(key.charAt(0)) + step)
-    this.length += value.length - before.length + step * key.length
+    this.length += byteLength(value) - byteLength(before) + step * byteLength(key)
     return true
   }
 
@@ -75,12 +85,15 @@ export class StoredRows {
   }
 
   job(number: number): JobRow | undefined {
-    const row = this.#json<[string, ...number[]]>(keyOf('j', number))
+    const row = this.all.get(keyOf('j', number))
     if (row === undefined) return undefined
-    const field = (index: number): number => row[index] as number
+    const [, integers = '', id = ''] = /^((?:[P-o]*[0-O]){13})([^\t]*)/.exec(row) ?? []
+    const fields = (integers.match(/[P-o]*[0-O]/g) ?? []).map(integerOf)
+    const field = (index: number): number => fields[index] as number
     return {
-      ...{ id: row[0], state: jobStates[field(2)] as JobState, at: field(3) + field(5) },
-      ...{ attemptsMade: field(9), start: field(10), settled: field(12), length: field(14) },
+      id: id[0] === '"' ? (JSON.parse(id) as string) : id,
+      ...{ state: jobStates[field(1)] as JobState, at: field(0) + field(3) },
+      ...{ attemptsMade: field(7), start: field(8), settled: field(10), length: field(12) },
     }
   }
 

@@ -48,15 +48,12 @@ export const jobStoreMutations: readonly Mutation[] = [
     'reclaims-live-rows',
     'the log is deleted although some rows were not logged again',
     () =>
-      method(Reclaimer.prototype, 'relog', original => {
-        return function (store) {
-          const { rows } = store
-          const log = (key: string, value: string): void => {
-            if (key[0] !== kinds.scheduler) rows.log(key, value)
+      method(Rows.prototype, 'relog', () => {
+        return function (from) {
+          for (const [key, value] of this.under('', Number.POSITIVE_INFINITY, from)) {
+            if (key[0] !== kinds.scheduler) this.set(key, value)
           }
-          const members = { log, tree: rows.tree, write: rows.write.bind(rows) }
-          const forgetful = { ...members, changedLength: 0 } as unknown as Rows
-          return original.call(this, { ...store, rows: forgetful })
+          return undefined
         }
       }),
   ),

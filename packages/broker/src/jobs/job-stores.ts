@@ -16,9 +16,8 @@ import type { MetadataChanges } from '../metadata/index.ts'
 import type { MetadataPublisher } from '../metadata/publisher.ts'
 import type { JobStoreReport } from '../metrics/report.ts'
 import type { Partition } from '../partition/partition.ts'
-import type { Changes } from '../schedule/core/layered-table.ts'
 import { DueTimes } from '../schedule/due-times.ts'
-import { IndexStore, type IndexTable } from '../schedule/index-store.ts'
+import { type IndexChanges, IndexStore, type IndexTable } from '../schedule/index-store.ts'
 import { PageCache } from './core/page-cache.ts'
 import { Feeders, type FeedServices } from './feeders.ts'
 import type { SenderServices } from './outbox-sender.ts'
@@ -53,7 +52,7 @@ export class JobStores implements MetadataPublisher, AsyncDisposable {
   readonly name = 'job stores'
   readonly feeders: Feeders
   readonly #options: JobStoresOptions
-  readonly #tables: IndexStore
+  readonly #tables: IndexStore<Uint8Array>
   readonly #cache: PageCache
   readonly #scope: TaskScope
   readonly #warnings: LogThrottle
@@ -243,7 +242,7 @@ export class JobStores implements MetadataPublisher, AsyncDisposable {
   }
 
   async #checkpoint(): Promise<void> {
-    const changed = new Map<IndexTable, Changes>()
+    const changed = new Map<IndexTable<Uint8Array>, IndexChanges<Uint8Array>>()
     const replicas: StoreReplica[] = []
     try {
       for (const replica of this.#unstored) {

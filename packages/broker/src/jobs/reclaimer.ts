@@ -5,8 +5,7 @@
 
 import type { PartitionLeader } from '../partition/core/partition-leader.ts'
 import type { Partition } from '../partition/partition.ts'
-import { end, kinds } from './core/keys.ts'
-import { after } from './core/rows.ts'
+import { kinds } from './core/keys.ts'
 import type { Store } from './core/store.ts'
 import { firstNeededOffset } from './intake.ts'
 import type { TableReplica } from './table-replica.ts'
@@ -42,15 +41,11 @@ export class Reclaimer {
     }
     const { relog } = meta
     // A part is at least as large as the other changes, so that it ends under any load.
-    const fullLength = rows.changedLength + Math.max(partLength, rows.changedLength)
-    let isEnded = true
-    rows.tree.scan(relog.key, end, (key, value) => {
-      rows.log(key, value)
-      isEnded = rows.changedLength < fullLength
-      if (!isEnded) relog.key = after(key)
-      return isEnded
-    })
-    if (!isEnded) return true
+    const next = rows.relog(relog.key, Math.max(partLength, rows.changedLength))
+    if (next !== undefined) {
+      relog.key = next
+      return true
+    }
     meta.completeFrom = relog.from
     meta.relog = undefined
     rows.write(kinds.meta, meta)

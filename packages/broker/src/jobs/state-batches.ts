@@ -25,8 +25,7 @@ const announcedSequence = -2
 
 const announcementBatchBytes = 256 * 1024
 
-export function stateBatch(changes: string, wallMs: number): Uint8Array {
-  const value = Buffer.from(changes)
+export function stateBatch(value: Uint8Array, wallMs: number): Uint8Array {
   const builder = new BatchBuilder({ initialBytes: value.length + 100 })
   builder.append({ key: stateKey, value, timestamp: wallMs })
   return builder.build({ isControl: true })
@@ -36,10 +35,9 @@ export function isStateBatch(header: Pick<BatchHeader, 'attributes' | 'producerI
   return isControlBatch(header) && header.producerId < 0
 }
 
-export function changesIn(batch: Uint8Array, header: BatchHeader): string {
+export function changesIn(batch: Uint8Array, header: BatchHeader): Uint8Array {
   const cursor = openRecords(batch, header)
-  const value = cursor.next() ? cursor.value : null
-  return value === null ? '' : Buffer.from(value.buffer, value.byteOffset, value.length).toString()
+  return (cursor.next() ? cursor.value : null) ?? new Uint8Array(0)
 }
 
 export function isAnnouncement(header: Pick<BatchHeader, 'baseSequence' | 'producerId'>): boolean {

@@ -6,32 +6,36 @@ import { Buffer } from 'node:buffer'
 import { StorageError } from '@klamm/base/env'
 import { crc32c, readBatchHeader } from '@klamm/protocol'
 import type { Partition } from '../partition/partition.ts'
-import type { Changes } from '../schedule/core/layered-table.ts'
-import type { IndexFormat, IndexStore, IndexTable } from '../schedule/index-store.ts'
+import type { IndexChanges, IndexFormat, IndexStore, IndexTable } from '../schedule/index-store.ts'
 import { batchesFrom } from '../schedule/log-reads.ts'
 import type { PageCache } from './core/page-cache.ts'
 import { PageTree, type TreeRoot } from './core/page-tree.ts'
 import { applyChanges } from './core/rows.ts'
 import { changesIn, isStateBatch } from './state-batches.ts'
+import { utf8 } from './utf8.ts'
 
-/** Pages as UTF-8, after a checksum of their key and text. */
-export const tableFormat: IndexFormat = {
+/** Pages after a checksum of their key and bytes. */
+export const tableFormat: IndexFormat<Uint8Array> = {
   name: 'jobs-1',
-  encode(key, text) {
-    const bytes = Buffer.allocUnsafeSlow(4 + Buffer.byteLength(text))
-    bytes.write(text, 4)
+  encode(key, page) {
+    const bytes = Buffer.allocUnsafeSlow(4 + page.length)
+    bytes.set(page, 4)
     bytes.writeUInt32BE(checksumOf(key, bytes))
     return new Uint8Array(bytes.buffer, 0, bytes.length)
   },
   decode(key, { buffer, byteOffset, length }) {
     const bytes = Buffer.from(buffer, byteOffset, length)
     const isIntact = length >= 4 && bytes.readUInt32BE() === checksumOf(key, bytes)
-    return isIntact ? bytes.toString('utf8', 4) : undefined
+    return isIntact ? bytes.subarray(4) : undefined
   },
 }
 
 function checksumOf(key: string, bytes: Uint8Array): number {
   return (crc32c(Buffer.from(key, 'latin1')) ^ crc32c(bytes.subarray(4))) >>> 0
+}
+
+function keyOf(page: number): string {
+  return page.toString(36).padStart(9, '0')
 }
 
 const checkpointKey = 'checkpoint'
@@ -50,7 +54,7 @@ interface Checkpoint {
 }
 
 interface Sealed {
-  readonly pages: Map<string, string | null>
+  readonly pages: IndexChanges<Uint8Array>
   readonly checkpoint: Checkpoint
   readonly bytes: number
   isBeingStored: boolean
@@ -59,9 +63,9 @@ interface Sealed {
 /** Methods throw StorageError if the stored table is corrupt. */
 export class TableReplica {
   readonly #partition: Partition
-  readonly #store: IndexStore
+  readonly #store: IndexStore<Uint8Array>
   readonly #cache: PageCache
-  #stored!: IndexTable
+  #stored!: IndexTable<Uint8Array>
   #tree!: PageTree
   #builtFrom = 0
   #nextOffset = 0
@@ -71,7 +75,7 @@ export class TableReplica {
   #storedOffset = 0
   #truncationCount = 0
 
-  constructor(partition: Partition, store: IndexStore, cache: PageCache) {
+  constructor(partition: Partition, store: IndexStore<Uint8Array>, cache: PageCache) {
     this.#partition = partition
     this.#store = store
     this.#cache = cache
@@ -134,7 +138,7 @@ export class TableReplica {
   }
 
   /** The pages of a checkpoint that is ready for the disk. Call `stored` after the write. */
-  takeChanges(): readonly [IndexTable, Changes] | undefined {
+  takeChanges(): readonly [IndexTable<Uint8Array>, IndexChanges<Uint8Array>] | undefined {
     const { highWatermark, log, leader } = this.#partition
     if (leader === undefined) this.#handleTruncation()
     if (!this.hasUnstoredChanges || this.#truncationCount !== log.truncationCount) return undefined
@@ -171,9 +175,13 @@ export class TableReplica {
     this.#peakLength = Math.max(this.#peakLength, root.length)
     const epoch = this.#epochBefore(nextOffset)
     const checkpoint = { builtFrom, nextOffset, epoch, root, peakLength: this.#peakLength }
-    const pages = this.#tree.seal().set(checkpointKey, JSON.stringify(checkpoint))
+    const pages = new Map<string, Uint8Array | null>()
     let bytes = 0
-    for (const text of pages.values()) bytes += text?.length ?? 0
+    for (const [name, page] of this.#tree.seal()) {
+      pages.set(keyOf(name), page)
+      bytes += page?.length ?? 0
+    }
+    pages.set(checkpointKey, Buffer.from(JSON.stringify(checkpoint)))
     this.#cache.unstoredBytes += bytes
     this.#sealedOffset = nextOffset
     return { pages, checkpoint, bytes, isBeingStored: false }
@@ -195,10 +203,11 @@ export class TableReplica {
   /** Continues from the last checkpoint. Returns false if that does not match the log. */
   #resume(fromOffset = 0): boolean {
     const { logStartOffset, logEndOffset, truncationCount } = this.#partition.log
-    const text = this.#read(checkpointKey)
-    const checkpoint = text === undefined ? undefined : (JSON.parse(text) as Checkpoint)
+    const bytes = this.#read(checkpointKey)
+    const checkpoint = bytes && (JSON.parse(utf8.read(bytes, 0, bytes.length)) as Checkpoint)
+    const read = (name: number): Uint8Array => this.#page(name)
     this.#truncationCount = truncationCount
-    this.#tree = new PageTree(name => this.#page(name), this.#cache, checkpoint?.root)
+    this.#tree = new PageTree({ read, cache: this.#cache, utf8 }, checkpoint?.root)
     this.#builtFrom = checkpoint?.builtFrom ?? Math.max(logStartOffset, fromOffset)
     this.#nextOffset = checkpoint?.nextOffset ?? this.#builtFrom
     this.#peakLength = checkpoint?.peakLength ?? 0
@@ -210,13 +219,13 @@ export class TableReplica {
     return isInLog && this.#epochBefore(nextOffset) === epoch
   }
 
-  #read(key: string): string | undefined {
+  #read(key: string): Uint8Array | undefined {
     return this.#sealed?.pages.get(key) ?? this.#stored.get(key)
   }
 
-  #page(name: string): string {
-    const text = this.#read(name)
-    if (text !== undefined) return text
+  #page(name: number): Uint8Array {
+    const page = this.#read(keyOf(name))
+    if (page !== undefined) return page
     throw new StorageError(
       'corrupt',
       `a page of the job table of ${this.#partition.key} is missing`,

@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { openLmdbEngine } from '../storage/engine/lmdb-engine.ts'
 import { pack } from './core/packed.ts'
-import { IndexStore } from './index-store.ts'
+import { IndexStore, scheduleFormat } from './index-store.ts'
 
 test('a table survives a restart, and a truncated file is reported and replaced', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'klamm-schedule-'))
@@ -14,7 +14,7 @@ test('a table survives a restart, and a truncated file is reported and replaced'
   const withStore = async (use: (store: IndexStore) => unknown): Promise<void> => {
     const engine = openLmdbEngine({ directory, durability: 'fsync' })
     try {
-      await use(new IndexStore(engine))
+      await use(new IndexStore(engine, scheduleFormat))
     } finally {
       await engine.close()
     }

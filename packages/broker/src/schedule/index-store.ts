@@ -7,21 +7,20 @@
 
 import { Buffer } from 'node:buffer'
 import { type Environment, type Put, type StorageEngine, StorageError } from '@klamm/base/env'
-import type { Changes, StoredTable } from './core/layered-table.ts'
 
-export interface IndexFormat {
+export interface IndexFormat<Value> {
   /**
    * The name of the LMDB environment (database file). When the stored format changes, use a new
    * name and delete the LMDB environments that have the earlier names.
    */
   readonly name: string
-  encode(key: string, value: string): Uint8Array
+  encode(key: string, value: Value): Uint8Array
   /** Undefined if the checksum is wrong. */
-  decode(key: string, stored: Uint8Array): string | undefined
+  decode(key: string, stored: Uint8Array): Value | undefined
 }
 
-/** For the indexes of schedule topics, whose values are short Latin-1 texts. */
-const scheduleFormat: IndexFormat = {
+/** For short Latin-1 texts: the indexes of schedule topics, and every catalog. */
+export const scheduleFormat: IndexFormat<string> = {
   name: 'schedule-1',
   encode: (key, value) => bytesOf(value + checksum(key, value)),
   decode(key, stored) {
@@ -46,14 +45,20 @@ const catalog = prefixOf(0)
  */
 const maxRemovedKeys = 5_000
 
-export interface IndexTable extends StoredTable {
+/** Null deletes a key. */
+export type IndexChanges<Value> = ReadonlyMap<string, Value | null>
+
+export interface IndexTable<Value = string> {
+  get(key: string): Value | undefined
+  /** Visits the keys in [from, to) in ascending order until `visit` returns false. */
+  visit(from: string, to: string, visit: (key: string, value: Value) => boolean): void
   readonly logId: string
   readonly prefix: string
 }
 
-export class IndexStore implements AsyncDisposable {
+export class IndexStore<Value = string> implements AsyncDisposable {
   readonly #engine: StorageEngine
-  readonly #format: IndexFormat
+  readonly #format: IndexFormat<Value>
   #environment: Environment | undefined
   #isLoaded = false
   /**
@@ -67,7 +72,7 @@ export class IndexStore implements AsyncDisposable {
   readonly #catalogChanges = new Map<string, string | null>()
   #lastNumber = 0
 
-  constructor(engine: StorageEngine, format: IndexFormat = scheduleFormat) {
+  constructor(engine: StorageEngine, format: IndexFormat<Value>) {
     this.#format = format
     this.#engine = engine
   }
@@ -81,7 +86,7 @@ export class IndexStore implements AsyncDisposable {
    * Returns the table that holds the index of delayed jobs for the given log. Creates the table if
    * needed. This method and the table's read methods throw StorageError if the data is corrupt.
    */
-  table(logId: string): IndexTable {
+  table(logId: string): IndexTable<Value> {
     this.#load()
     const prefix = this.#tables.get(logId) ?? this.#create(logId)
     const readable = () => (this.#isDiscarded ? undefined : this.#environment)
@@ -90,11 +95,11 @@ export class IndexStore implements AsyncDisposable {
       prefix,
       get: key => {
         const value = readable()?.get(bytesOf(prefix + key))
-        return value && this.#verified(prefix + key, value)
+        return value && this.#verified(this.#format, prefix + key, value)
       },
       visit: (from, to, visit) =>
         visitRange(readable(), prefix + from, prefix + to, (key, value) =>
-          visit(key.slice(prefixLength), this.#verified(key, value)),
+          visit(key.slice(prefixLength), this.#verified(this.#format, key, value)),
         ),
     }
   }
@@ -128,13 +133,13 @@ export class IndexStore implements AsyncDisposable {
    * Writes each table's changes to disk in one LMDB transaction. Skips any table that has been
    * deleted in the meantime. Calls must not overlap.
    */
-  async commit(changed: ReadonlyMap<IndexTable, Changes>): Promise<void> {
+  async commit(changed: ReadonlyMap<IndexTable<Value>, IndexChanges<Value>>): Promise<void> {
     if (this.#tables.size === 0) this.discard()
     if (this.#isDiscarded) await this.#drop()
     const puts: Put[] = []
     for (const [{ logId, prefix }, changes] of changed) {
       if (this.#tables.get(logId) !== prefix) continue
-      for (const [key, value] of changes) puts.push(this.#putOf(prefix + key, value))
+      for (const [key, value] of changes) puts.push(putOf(this.#format, prefix + key, value))
     }
     if (puts.length === 0 && this.#environment === undefined) {
       // The LMDB environment does not exist yet, so deleted indexes have nothing on disk to remove.
@@ -145,7 +150,7 @@ export class IndexStore implements AsyncDisposable {
     this.#environment ??= this.#engine.open(this.#format.name, environmentOptions)
     this.#removeSomeDeleted(puts)
     for (const [prefix, logId] of this.#catalogChanges)
-      puts.push(this.#putOf(catalog + prefix, logId))
+      puts.push(putOf(scheduleFormat, catalog + prefix, logId))
     this.#catalogChanges.clear()
     await this.#environment.commit(puts)
   }
@@ -154,15 +159,11 @@ export class IndexStore implements AsyncDisposable {
     await this.#environment?.close()
   }
 
-  #putOf(key: string, value: string | null): Put {
-    return { key: bytesOf(key), value: value === null ? null : this.#format.encode(key, value) }
-  }
-
-  #verified(key: string, stored: Uint8Array): string {
-    const { name, decode } = this.#format
+  #verified<T>({ decode }: IndexFormat<T>, key: string, stored: Uint8Array): T {
     const value = decode(key, stored)
     if (value !== undefined) return value
-    throw new StorageError('corrupt', `an entry in database ${name} has a wrong checksum`)
+    const message = `an entry in database ${this.#format.name} has a wrong checksum`
+    throw new StorageError('corrupt', message)
   }
 
   #load(): void {
@@ -171,7 +172,7 @@ export class IndexStore implements AsyncDisposable {
     if (!this.#engine.list().includes(this.#format.name)) return
     this.#environment = this.#engine.open(this.#format.name, environmentOptions)
     visitRange(this.#environment, catalog, prefixOf(1), (key, value) => {
-      const [logId, prefix] = [this.#verified(key, value), key.slice(prefixLength)]
+      const [logId, prefix] = [this.#verified(scheduleFormat, key, value), key.slice(prefixLength)]
       if (logId === '') this.#deleted.add(prefix)
       else this.#tables.set(logId, prefix)
       this.#lastNumber = numberOf(prefix)
@@ -200,12 +201,21 @@ export class IndexStore implements AsyncDisposable {
     const full = puts.length + maxRemovedKeys
     for (const prefix of this.#deleted) {
       const end = prefixOf(numberOf(prefix) + 1)
-      visitRange(this.#environment, prefix, end, key => puts.push(this.#putOf(key, null)) < full)
+      visitRange(
+        this.#environment,
+        prefix,
+        end,
+        key => puts.push(putOf(this.#format, key, null)) < full,
+      )
       if (puts.length >= full) return
       this.#deleted.delete(prefix)
       this.#catalogChanges.set(prefix, null)
     }
   }
+}
+
+function putOf<Value>(format: IndexFormat<Value>, key: string, value: Value | null): Put {
+  return { key: bytesOf(key), value: value === null ? null : format.encode(key, value) }
 }
 
 function visitRange(

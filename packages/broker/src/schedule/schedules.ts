@@ -20,7 +20,7 @@ import type { Changes } from './core/layered-table.ts'
 import { IndexMismatchError } from './core/schedule-index.ts'
 import type { MoveServices } from './due-jobs.ts'
 import { DueTimes } from './due-times.ts'
-import { IndexStore, type IndexTable } from './index-store.ts'
+import { IndexStore, type IndexTable, scheduleFormat } from './index-store.ts'
 import { LogIndexer } from './log-indexer.ts'
 import { recordsPerStep, ScheduleReplica } from './schedule-replica.ts'
 import { type Targets, targetsOf } from './targets.ts'
@@ -77,7 +77,7 @@ export class Schedules implements MetadataPublisher, AsyncDisposable {
     this.#options = options
     const warnings = new LogThrottle(clock, warningIntervalMs)
     this.#services = { ...options, warnings, inFlight: { bytes: 0 } }
-    this.#store = new IndexStore(storage)
+    this.#store = new IndexStore(storage, scheduleFormat)
     this.#scope = new TaskScope((_task, error) => onFailure(error))
     this.#nextTurn = new NextTurn(clock, () => this.#run())
     this.#dueTimes = new DueTimes(clock, replica => this.#wake(replica))

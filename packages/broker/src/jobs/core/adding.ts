@@ -37,10 +37,8 @@ export function newJob(store: Store, given: NewJob): Job {
   meta.totals.added += 1
   const job: Job = {
     number: meta.job,
-    id: given.id,
-    name: given.name,
-    state: at > nowMs ? 'delayed' : 'waiting',
     addedAt: nowMs,
+    state: at > nowMs ? 'delayed' : 'waiting',
     timestamp: at,
     at,
     sequence: 0,
@@ -52,6 +50,8 @@ export function newJob(store: Store, given: NewJob): Job {
     settled: 0,
     suspicion: 0,
     length: payload.length,
+    id: given.id,
+    name: given.name,
     rules: given.rules,
     extras: undefined,
   }

@@ -1,6 +1,7 @@
 // A job's main row. Its payload, result and details have rows of their own, so this one is small.
 
 import { type JobAddress, type JobRules, type JobState, jobStates } from '@klamm/protocol/jobs'
+import { FieldReader, jsonOf } from './fields.ts'
 import { digits, kinds } from './keys.ts'
 import type { Rows } from './rows.ts'
 
@@ -62,59 +63,39 @@ export interface Job {
 /** Later than any due time. */
 export const never = 2 ** 48 - 1
 
-type Stored = [
-  id: string,
-  name: string,
-  state: number,
-  addedAt: number,
-  timestamp: number,
-  at: number,
-  sequence: number,
-  priority: number,
-  isAnnounced: number,
-  attemptsMade: number,
-  start: number,
-  startedAt: number,
-  settled: number,
-  suspicion: number,
-  length: number,
-  rules: JobRules | 0,
-  extras: Extras | 0,
-]
-
+/** The fields are read in the order in which `saveJob` writes them. */
 export function readJob(rows: Rows, number: number): Job | undefined {
-  const row = rows.read<Stored>(kinds.job + digits(number))
-  if (row === undefined) return undefined
-  const addedAt = row[3]
+  const text = rows.get(kinds.job + digits(number))
+  if (text === undefined) return undefined
+  const row = new FieldReader(text)
+  const addedAt = row.integer()
   return {
     number,
-    id: row[0],
-    name: row[1],
-    state: jobStates[row[2]] as JobState,
     addedAt,
-    timestamp: addedAt + row[4],
-    at: addedAt + row[5],
-    sequence: row[6],
-    priority: row[7],
-    isAnnounced: row[8] === 1,
-    attemptsMade: row[9],
-    start: row[10],
-    startedAt: addedAt + row[11],
-    settled: row[12],
-    suspicion: row[13],
-    length: row[14],
-    rules: row[15] || undefined,
-    extras: row[16] || undefined,
+    state: jobStates[row.integer()] as JobState,
+    timestamp: addedAt + row.integer(),
+    at: addedAt + row.integer(),
+    sequence: row.integer(),
+    priority: row.integer(),
+    isAnnounced: row.integer() === 1,
+    attemptsMade: row.integer(),
+    start: row.integer(),
+    startedAt: addedAt + row.integer(),
+    settled: row.integer(),
+    suspicion: row.integer(),
+    length: row.integer(),
+    id: row.text(),
+    name: row.text(),
+    rules: row.json(),
+    extras: row.json(),
   }
 }
 
 export function saveJob(rows: Rows, job: Job): void {
-  const { addedAt } = job
-  const row: Stored = [
-    job.id,
-    job.name,
-    jobStates.indexOf(job.state),
+  const { addedAt, rules, extras } = job
+  const integers = [
     addedAt,
+    jobStates.indexOf(job.state),
     job.timestamp - addedAt,
     job.at - addedAt,
     job.sequence,
@@ -126,10 +107,9 @@ export function saveJob(rows: Rows, job: Job): void {
     job.settled,
     job.suspicion,
     job.length,
-    job.rules ?? 0,
-    job.extras ?? 0,
   ]
-  rows.set(kinds.job + digits(job.number), JSON.stringify(row))
+  const texts = [job.id, job.name, jsonOf(rules), jsonOf(extras)]
+  rows.setFields(kinds.job + digits(job.number), integers, texts)
 }
 
 export function extrasOf(job: Job): Extras {

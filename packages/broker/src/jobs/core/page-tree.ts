@@ -4,63 +4,73 @@
 //
 // Pages are not merged. An empty one is removed, and a sparse one is small on disk.
 
-import type { CachedPage, PageCache } from './page-cache.ts'
+import { type Bytes, ByteWriter, bytesOf, compare, copy, lineFeed, type Utf8 } from './bytes.ts'
+import { Page, type PageOwner } from './page.ts'
+import type { PageCache } from './page-cache.ts'
 
 /** What locates a tree among its pages. */
 export interface TreeRoot {
-  readonly page: string
+  readonly page: number
+  /** The name of the newest page. */
   readonly pageCount: number
-  /** The length of all keys and values. */
+  /** The size of all keys and values. */
   readonly length: number
 }
 
 /** Return false to end a scan. The tree must not change during one. */
 export type Visitor = (key: string, value: string) => boolean
 
-const maxRows = 128
-const maxLength = 16 * 1024
-/** The heap that a row and a page need beyond their text. */
-const overheadBytes = { row: 96, page: 256 }
+export interface TreeOptions {
+  /** Returns a page as `seal` last returned it, in an array like those of `utf8`. */
+  readonly read: (name: number) => Uint8Array
+  readonly cache: PageCache
+  readonly utf8: Utf8
+}
 
-interface Page extends CachedPage {
-  readonly name: string
-  readonly isLeaf: boolean
-  /** In an inner page, the lowest key of each child. The first one is ignored. */
-  keys: string[]
-  /** In an inner page, the names of the children. */
-  values: string[]
-  length: number
-  isChanged: boolean
-  lastInsert: number
+/** A key in an inner page. */
+interface Bound {
+  readonly view: DataView
+  readonly at: number
+  readonly length: number
 }
 
 /** A recently used leaf, which holds the keys in [low, high). */
 interface Finger {
   readonly leaf: Page
-  readonly low: string
-  readonly high: string | undefined
+  readonly low: Bound | undefined
+  readonly high: Bound | undefined
 }
 
-export class PageTree {
-  readonly #read: (name: string) => string
+/** The value of an inner page's row is the name of the child, as a double. */
+const nameBytes = 8
+
+export class PageTree implements PageOwner {
+  readonly utf8: Utf8
+  readonly #read: TreeOptions['read']
   readonly #cache: PageCache
-  readonly #pages = new Map<string, Page>()
+  readonly #pages = new Map<number, Page>()
   /** Null for a removed page. */
-  #changed = new Map<string, Page | null>()
+  #changed = new Map<number, Page | null>()
   /** One for each first letter of a key, since each kind of row is mostly used in key order. */
-  #fingers: (Finger | undefined)[] = []
-  #root: string
+  readonly #fingers = new Array<Finger | undefined>(32).fill(undefined)
+  /** The key of the current search. */
+  readonly #key: ByteWriter
+  #root: number
   #pageCount: number
+  /** Later pages have never been stored. */
+  #sealedCount: number
   #length: number
   #changedBytes = 0
 
-  /** `read` returns the text of a page as `seal` last returned it. */
-  constructor(read: (name: string) => string, cache: PageCache, root?: TreeRoot) {
+  constructor({ read, cache, utf8 }: TreeOptions, root?: TreeRoot) {
+    this.utf8 = utf8
     this.#read = read
     this.#cache = cache
+    this.#key = new ByteWriter(utf8)
     this.#pageCount = root?.pageCount ?? 0
+    this.#sealedCount = this.#pageCount
     this.#length = root?.length ?? 0
-    this.#root = root?.page ?? this.#create(true, [], []).name
+    this.#root = root?.page ?? this.#add(new Page(this, ++this.#pageCount, true)).name
   }
 
   get root(): TreeRoot {
@@ -73,71 +83,87 @@ export class PageTree {
   }
 
   get(key: string): string | undefined {
-    const { keys, values } = this.#leafOf(key)
-    const at = firstAtOrAfter(keys, key)
-    return keys[at] === key ? values[at] : undefined
+    const { bytes, length } = this.#encode(key)
+    const { leaf } = this.#fingerOf(bytes.view, 0, length)
+    const row = leaf.find(bytes.view, 0, length)
+    if (row < 0) return undefined
+    const at = leaf.valueAt(row)
+    return this.utf8.read(leaf.bytes.array, at, at + leaf.valueLength(row))
   }
 
-  set(key: string, value: string): void {
-    const leaf = this.#leafOf(key)
-    const { keys, values } = leaf
-    const at = firstAtOrAfter(keys, key)
-    const isNew = keys[at] !== key
-    const growth = value.length + (isNew ? key.length : -(values[at] as string).length)
-    if (isNew) insert(leaf, at, key, value)
-    else values[at] = value
-    this.#resize(leaf, growth)
-    const isAscending = isNew && at === leaf.lastInsert + 1
-    if (isNew) leaf.lastInsert = at
-    if (isFull(leaf)) this.#split(key, isAscending ? at : undefined)
-  }
-
-  delete(key: string): void {
-    const leaf = this.#leafOf(key)
-    const at = firstAtOrAfter(leaf.keys, key)
-    if (leaf.keys[at] !== key) return
-    this.#resize(leaf, -removeAt(leaf, at))
-    if (at <= leaf.lastInsert) leaf.lastInsert -= 1
-    if (leaf.keys.length === 0) this.#prune(key)
+  /** `source` has the key, a line feed and the value at `at`. An empty value deletes the row. */
+  change(source: Bytes, at: number, keyLength: number, valueLength: number): void {
+    const { view } = source
+    const { leaf } = this.#fingerOf(view, at, keyLength)
+    const row = leaf.find(view, at, keyLength)
+    let ascendingRow: number | undefined
+    if (row < 0) {
+      if (valueLength === 0) return
+      leaf.insert(~row, source, at, keyLength, valueLength)
+      this.#length += keyLength + valueLength
+      if (~row === leaf.lastInsert + 1) ascendingRow = ~row
+      leaf.lastInsert = ~row
+    } else if (valueLength > 0) {
+      this.#length += valueLength - leaf.valueLength(row)
+      leaf.replace(row, source, at, keyLength, valueLength)
+    } else {
+      this.#length -= keyLength + leaf.valueLength(row)
+      leaf.remove(row)
+      if (row <= leaf.lastInsert) leaf.lastInsert -= 1
+    }
+    this.#noteChange(leaf)
+    if (leaf.count === 0) this.#prune({ view, at, length: keyLength })
+    else if (leaf.isFull) this.#split({ view, at, length: keyLength }, ascendingRow)
   }
 
   /** Visits the rows in [from, to) in ascending order. */
   scan(from: string, to: string, visit: Visitor): void {
-    for (let key: string | undefined = from; key !== undefined && key < to; ) {
-      const { leaf, high }: Finger = this.#fingerOf(key)
-      const { keys, values } = leaf
-      for (let i = firstAtOrAfter(keys, key); i < keys.length; i++) {
-        const each = keys[i] as string
-        if (each >= to || !visit(each, values[i] as string)) return
-      }
-      key = high
-    }
+    this.#scan(from, to, (leaf, row) => this.#visit(leaf, row, visit))
+  }
+
+  /**
+   * Copies the rows in [from, to) as lines, until `target` has `fullLength`. Returns the key of the
+   * last one if it stopped for that reason.
+   */
+  copyRows(from: string, to: string, target: ByteWriter, fullLength: number): string | undefined {
+    let last: string | undefined
+    this.#scan(from, to, (leaf, row) => {
+      const at = leaf.keyAt(row)
+      const keyLength = leaf.keyLength(row)
+      target.copy(leaf.bytes, at, keyLength + 1 + leaf.valueLength(row))
+      target.byte(lineFeed)
+      if (target.length < fullLength) return true
+      last = this.utf8.read(leaf.bytes.array, at, at + keyLength)
+      return false
+    })
+    return last
   }
 
   /** Visits the rows in [from, to) in descending order. */
   scanBack(from: string, to: string, visit: Visitor): void {
-    const descend = ({ isLeaf, keys, values }: Page): boolean => {
-      for (let i = Math.max(firstAtOrAfter(keys, to, isLeaf ? 0 : 1) - 1, -1); i >= 0; i--) {
-        const [key, value] = [keys[i] as string, values[i] as string]
-        if (isLeaf ? key < from || !visit(key, value) : !descend(this.#page(value))) return false
+    const visitFrom: Visitor = (key, value) => key >= from && visit(key, value)
+    const descend = (page: Page): boolean => {
+      for (let row = this.#firstAtOrAfter(page, to) - 1; row >= 0; row--) {
+        const goesOn = page.isLeaf
+          ? this.#visit(page, row, visitFrom)
+          : descend(this.#child(page, row))
+        if (!goesOn) return false
       }
       return true
     }
     descend(this.#page(this.#root))
   }
 
-  /**
-   * Returns the text of each changed page, or null for a removed one, and forgets those pages. A
-   * changed row can be a slice of a much larger string, which it would keep alive in the cache.
-   */
-  seal(): Map<string, string | null> {
-    const texts = new Map<string, string | null>()
+  /** Returns each changed page, or null for a removed one. From now on they may be evicted. */
+  seal(): Map<number, Uint8Array | null> {
+    const stored = new Map<number, Uint8Array | null>()
     for (const [name, page] of this.#changed) {
-      texts.set(name, page && [page.isLeaf ? 'L' : 'I'].concat(page.keys, page.values).join('\n'))
-      this.#pages.delete(name)
+      stored.set(name, page?.freeze() ?? null)
+      if (page !== null) this.#addClean(page)
     }
+    this.#sealedCount = this.#pageCount
     this.#forgetChanges()
-    return texts
+    return stored
   }
 
   /** Frees the memory. The tree must not be used afterwards. */
@@ -147,188 +173,192 @@ export class PageTree {
     this.#forgetChanges()
   }
 
+  onEvicted(page: Page): void {
+    this.#pages.delete(page.name)
+    this.#fingers.fill(undefined)
+  }
+
   #forgetChanges(): void {
     this.#changed = new Map()
-    this.#fingers = []
+    this.#fingers.fill(undefined)
     this.#cache.unstoredBytes -= this.#changedBytes
     this.#changedBytes = 0
   }
 
-  #leafOf(key: string): Page {
-    return this.#fingerOf(key).leaf
+  #encode(key: string): ByteWriter {
+    this.#key.length = 0
+    this.#key.text(key)
+    return this.#key
   }
 
-  #fingerOf(key: string): Finger {
-    const slot = key.charCodeAt(0) & 31
+  #firstAtOrAfter(page: Page, key: string): number {
+    const { bytes, length } = this.#encode(key)
+    const row = page.find(bytes.view, 0, length)
+    return row < 0 ? ~row : row
+  }
+
+  #scan(from: string, to: string, visit: (leaf: Page, row: number) => boolean): void {
+    const { bytes, length } = this.#encode(from)
+    let { leaf, high } = this.#fingerOf(bytes.view, 0, length)
+    for (let row = this.#firstAtOrAfter(leaf, from); ; row = 0) {
+      const end = this.#firstAtOrAfter(leaf, to)
+      for (; row < end; row++) if (!visit(leaf, row)) return
+      if (end < leaf.count || high === undefined) return
+      ;({ leaf, high } = this.#descend(high.view, high.at, high.length))
+    }
+  }
+
+  #visit(leaf: Page, row: number, visit: Visitor): boolean {
+    const at = leaf.keyAt(row)
+    const lines = this.utf8.read(leaf.bytes.array, at, leaf.valueAt(row) + leaf.valueLength(row))
+    const keyLength = lines.indexOf('\n')
+    return visit(lines.slice(0, keyLength), lines.slice(keyLength + 1))
+  }
+
+  #fingerOf(key: DataView, at: number, length: number): Finger {
+    const slot = length === 0 ? 0 : key.getUint8(at) & 31
     const last = this.#fingers[slot]
-    if (last !== undefined && key >= last.low && (last.high === undefined || key < last.high)) {
-      return last
+    if (last !== undefined) {
+      const { low, high } = last
+      const isInside =
+        (high === undefined || compare(key, at, length, high.view, high.at, high.length) < 0) &&
+        (low === undefined || compare(key, at, length, low.view, low.at, low.length) >= 0)
+      if (isInside) return last
     }
-    let [low, high]: [string, string | undefined] = ['', undefined]
-    let page = this.#page(this.#root)
-    while (!page.isLeaf) {
-      const at = childOf(page, key)
-      if (at > 0) low = page.keys[at] as string
-      high = page.keys[at + 1] ?? high
-      page = this.#page(page.values[at] as string)
-    }
-    const finger = { leaf: page, low, high }
+    const finger = this.#descend(key, at, length)
     this.#fingers[slot] = finger
     return finger
   }
 
-  /** The pages from the root to the leaf of `key`. */
-  #pathTo(key: string): Page[] {
+  #descend(key: DataView, at: number, length: number): Finger {
+    let low: Bound | undefined
+    let high: Bound | undefined
+    let page = this.#page(this.#root)
+    while (!page.isLeaf) {
+      const row = childRow(page.find(key, at, length))
+      if (row > 0) low = boundOf(page, row)
+      if (row + 1 < page.count) high = boundOf(page, row + 1)
+      page = this.#child(page, row)
+    }
+    return { leaf: page, low, high }
+  }
+
+  /** The pages from the root to the leaf of `key`, which are about to change. */
+  #pathTo(key: Bound): Page[] {
     const path = [this.#page(this.#root)]
     for (let page = path[0] as Page; !page.isLeaf; path.push(page)) {
-      page = this.#page(page.values[childOf(page, key)] as string)
+      page = this.#child(page, rowOf(page, key))
     }
-    this.#fingers = []
+    this.#fingers.fill(undefined)
     return path
   }
 
   /** After an insert in ascending order, splits there, which leaves full pages behind. */
-  #split(key: string, ascendingAt: number | undefined): void {
+  #split(key: Bound, ascendingRow: number | undefined): void {
     const path = this.#pathTo(key)
-    for (let page = path.pop(); page !== undefined && isFull(page); page = path.pop()) {
-      const count = page.keys.length
-      const wanted = page.isLeaf && ascendingAt !== undefined ? ascendingAt + 1 : count >> 1
-      const at = Math.min(wanted, count - 1)
-      const right = this.#create(page.isLeaf, page.keys.splice(at), page.values.splice(at))
-      this.#resize(page, -right.length, false)
-      if (wanted === count) right.lastInsert = 0
+    for (let page = path.pop(); page?.isFull === true; page = path.pop()) {
+      const { count } = page
+      const wanted = page.isLeaf && ascendingRow !== undefined ? ascendingRow + 1 : count >> 1
+      // Names ascend, so the storage engine keeps pages that were created together close.
+      const right = this.#add(page.split(Math.min(wanted, count - 1), ++this.#pageCount))
+      this.#noteChange(page)
       if (path.length === 0) {
-        path.push(this.#create(false, [''], [page.name]))
-        this.#root = (path[0] as Page).name
+        const root = this.#add(new Page(this, ++this.#pageCount, false))
+        this.#link(root, 0, page)
+        this.#root = root.name
+        path.push(root)
       }
-      const [parent, low] = [path.at(-1) as Page, right.keys[0] as string]
-      insert(parent, childOf(parent, key) + 1, low, right.name)
-      this.#resize(parent, low.length + right.name.length, false)
+      const parent = path.at(-1) as Page
+      this.#link(parent, rowOf(parent, key) + 1, right)
     }
   }
 
-  #prune(key: string): void {
+  #link(parent: Page, row: number, child: Page): void {
+    const keyLength = child.keyLength(0)
+    const line = bytesOf(new Uint8Array(keyLength + 1 + nameBytes))
+    copy(child.bytes, child.keyAt(0), keyLength + 1, line, 0)
+    line.view.setFloat64(keyLength + 1, child.name, true)
+    parent.insert(row, line, 0, keyLength, nameBytes)
+    this.#noteChange(parent)
+  }
+
+  #prune(key: Bound): void {
     const path = this.#pathTo(key)
-    for (let page = path.pop() as Page; page.keys.length === 0 && path.length > 0; ) {
+    for (let page = path.pop() as Page; page.count === 0 && path.length > 0; ) {
       this.#drop(page)
       page = path.pop() as Page
-      this.#resize(page, -removeAt(page, childOf(page, key)), false)
+      page.remove(rowOf(page, key))
+      this.#noteChange(page)
     }
-    for (let root = this.#page(this.#root); !root.isLeaf && root.keys.length === 1; ) {
+    for (let root = this.#page(this.#root); !root.isLeaf && root.count === 1; ) {
       this.#drop(root)
-      this.#root = root.values[0] as string
-      root = this.#page(this.#root)
+      root = this.#child(root, 0)
+      this.#root = root.name
     }
   }
 
-  #page(name: string): Page {
+  #child(parent: Page, row: number): Page {
+    return this.#page(parent.bytes.view.getFloat64(parent.valueAt(row), true))
+  }
+
+  #page(name: number): Page {
     let page = this.#pages.get(name)
     if (page === undefined) {
-      const lines = this.#read(name).split('\n')
-      const middle = (lines.length + 1) / 2
-      page = this.#add(name, lines[0] === 'L', lines.slice(1, middle), lines.slice(middle))
-      page.heldBytes = heldBytesOf(page)
-      this.#cache.add(page)
+      page = Page.parse(this, name, this.#read(name))
+      this.#pages.set(name, page)
+      this.#addClean(page)
     }
     page.isUsed = true
     return page
   }
 
-  #create(isLeaf: boolean, keys: string[], values: string[]): Page {
-    this.#pageCount += 1
-    // Names ascend, so the storage engine keeps pages that were created together close.
-    const page = this.#add(this.#pageCount.toString(36).padStart(9, '0'), isLeaf, keys, values)
-    this.#resize(page, 0)
-    return page
+  #addClean(page: Page): void {
+    page.isChanged = false
+    page.heldBytes = page.memoryBytes
+    this.#cache.add(page)
   }
 
-  #add(name: string, isLeaf: boolean, keys: string[], values: string[]): Page {
-    let length = 0
-    for (const [i, key] of keys.entries()) length += key.length + (values[i] as string).length
-    const evict = (): void => {
-      this.#pages.delete(name)
-      this.#fingers = []
-    }
-    const page: Page = {
-      name,
-      isLeaf,
-      keys,
-      values,
-      length,
-      isChanged: false,
-      lastInsert: keys.length - 1,
-      isUsed: true,
-      heldBytes: 0,
-      evict,
-    }
-    this.#pages.set(name, page)
+  #add(page: Page): Page {
+    this.#pages.set(page.name, page)
+    this.#noteChange(page)
     return page
   }
 
   #drop(page: Page): void {
-    this.#resize(page, 0)
+    this.#noteChange(page)
+    this.#charge(page, 0)
     this.#pages.delete(page.name)
-    this.#changed.set(page.name, null)
+    if (page.name > this.#sealedCount) this.#changed.delete(page.name)
+    else this.#changed.set(page.name, null)
   }
 
-  /** Marks the page as changed. */
-  #resize(page: Page, growth: number, isRowChange = true): void {
+  #noteChange(page: Page): void {
     if (!page.isChanged) {
       this.#cache.remove(page)
       page.heldBytes = 0
       page.isChanged = true
       this.#changed.set(page.name, page)
     }
-    page.length += growth
-    if (isRowChange) this.#length += growth
-    const more = heldBytesOf(page) - page.heldBytes
-    page.heldBytes += more
+    this.#charge(page, page.memoryBytes)
+  }
+
+  #charge(page: Page, heldBytes: number): void {
+    const more = heldBytes - page.heldBytes
+    page.heldBytes = heldBytes
     this.#changedBytes += more
     this.#cache.unstoredBytes += more
   }
 }
 
-function heldBytesOf({ length, keys }: Page): number {
-  return length + keys.length * overheadBytes.row + overheadBytes.page
+/** The row of the child that holds a key, from the result of `Page.find`. */
+function childRow(found: number): number {
+  return found < 0 ? ~found - 1 : found
 }
 
-function isFull({ keys, length, isLeaf }: Page): boolean {
-  return keys.length > maxRows || (length > maxLength && keys.length > (isLeaf ? 1 : 7))
+function rowOf(parent: Page, { view, at, length }: Bound): number {
+  return childRow(parent.find(view, at, length))
 }
 
-function insert({ keys, values }: Page, at: number, key: string, value: string): void {
-  for (let i = keys.length; i > at; i--) {
-    keys[i] = keys[i - 1] as string
-    values[i] = values[i - 1] as string
-  }
-  keys[at] = key
-  values[at] = value
-}
-
-/** Returns the length of the removed row. */
-function removeAt({ keys, values }: Page, at: number): number {
-  const length = (keys[at] as string).length + (values[at] as string).length
-  if (at === 0) {
-    keys.shift()
-    values.shift()
-  } else {
-    keys.splice(at, 1)
-    values.splice(at, 1)
-  }
-  return length
-}
-
-function childOf({ keys }: Page, key: string): number {
-  const at = firstAtOrAfter(keys, key, 1)
-  return keys[at] === key ? at : at - 1
-}
-
-function firstAtOrAfter(keys: readonly string[], key: string, from = 0): number {
-  let [low, high] = [from, keys.length]
-  while (low < high) {
-    const middle = (low + high) >> 1
-    if ((keys[middle] as string) < key) low = middle + 1
-    else high = middle
-  }
-  return low
+function boundOf(page: Page, row: number): Bound {
+  return { view: page.bytes.view, at: page.keyAt(row), length: page.keyLength(row) }
 }

@@ -1,5 +1,7 @@
 // The leader's view of a store's table: it records each change, which the next commit logs.
 
+import { ByteWriter, bytesOf, lineFeed } from './bytes.ts'
+import { writeFields } from './fields.ts'
 import { end } from './keys.ts'
 import type { PageTree } from './page-tree.ts'
 
@@ -7,17 +9,18 @@ export type Row = readonly [key: string, value: string]
 
 export class Rows {
   readonly tree: PageTree
-  /** Keys and values in turns. An empty value is a deletion. */
-  #changes: string[] = []
-  #changedLength = 0
+  /** Keys and values in turns, one to a line. An empty value is a deletion. */
+  readonly #changes: ByteWriter
+  #charged = 0
 
   constructor(tree: PageTree) {
     this.tree = tree
+    this.#changes = new ByteWriter(tree.utf8)
   }
 
   /** The size of the changes that are not logged yet. */
   get changedLength(): number {
-    return this.#changedLength
+    return this.#changes.length + this.#charged
   }
 
   get(key: string): string | undefined {
@@ -31,8 +34,18 @@ export class Rows {
   }
 
   set(key: string, value: string): void {
-    this.tree.set(key, value)
-    this.log(key, value)
+    const at = this.#changes.length
+    const valueAt = this.#begin(key)
+    this.#changes.text(value)
+    this.#end(at, valueAt)
+  }
+
+  /** Writes a row that a `FieldReader` reads. */
+  setFields(key: string, integers: readonly number[], texts: readonly string[]): void {
+    const at = this.#changes.length
+    const valueAt = this.#begin(key)
+    writeFields(this.#changes, integers, texts)
+    this.#end(at, valueAt)
   }
 
   /** Writes JSON, and returns its length. */
@@ -43,19 +56,22 @@ export class Rows {
   }
 
   delete(key: string): void {
-    this.tree.delete(key)
-    this.log(key, '')
+    const at = this.#changes.length
+    this.#end(at, this.#begin(key))
   }
 
-  /** Logs a row without changing the table. */
-  log(key: string, value: string): void {
-    this.#changes.push(key, value)
-    this.#changedLength += key.length + value.length + 2
+  /**
+   * Logs about `length` bytes of rows again, from the key `from` on. Returns the key to go on with,
+   * or undefined at the end of the table.
+   */
+  relog(from: string, length: number): string | undefined {
+    const last = this.tree.copyRows(from, end, this.#changes, this.#changes.length + length)
+    return last === undefined ? undefined : after(last)
   }
 
   /** Counts something else that the commit appends, or work that changes no row. */
   charge(length: number): void {
-    this.#changedLength += length
+    this.#charged += length
   }
 
   /** The first `limit` rows with the prefix, from the key `from` on. */
@@ -79,21 +95,39 @@ export class Rows {
   }
 
   /** The changes since the last call, in the form that `applyChanges` takes. */
-  takeChanges(): string {
-    const text = this.#changes.join('\n')
-    this.#changes = []
-    this.#changedLength = 0
-    return text
+  takeChanges(): Uint8Array {
+    this.#charged = 0
+    return this.#changes.take()
+  }
+
+  /** Returns where the value starts. */
+  #begin(key: string): number {
+    this.#changes.text(key)
+    this.#changes.byte(lineFeed)
+    return this.#changes.length
+  }
+
+  #end(at: number, valueAt: number): void {
+    const changes = this.#changes
+    this.tree.change(changes.bytes, at, valueAt - 1 - at, changes.length - valueAt)
+    changes.byte(lineFeed)
   }
 }
 
-export function applyChanges(tree: PageTree, changes: string): void {
-  const lines = changes.split('\n')
-  for (let i = 0; i + 1 < lines.length; i += 2) {
-    const [key, value] = [lines[i] as string, lines[i + 1] as string]
-    if (value === '') tree.delete(key)
-    else tree.set(key, value)
+export function applyChanges(tree: PageTree, changes: Uint8Array): void {
+  const source = bytesOf(changes)
+  for (let at = 0; at < changes.length; ) {
+    const valueAt = lineEnd(changes, at) + 1
+    const valueEnd = lineEnd(changes, valueAt)
+    tree.change(source, at, valueAt - 1 - at, valueEnd - valueAt)
+    at = valueEnd + 1
   }
+}
+
+function lineEnd(bytes: Uint8Array, from: number): number {
+  let at = from
+  while (at < bytes.length && bytes[at] !== lineFeed) at += 1
+  return at
 }
 
 /** The smallest key after `key`. No key has a character below the space. */

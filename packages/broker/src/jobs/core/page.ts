@@ -1,0 +1,215 @@
+// A page of a job table: rows in a buffer, and their positions in the order of their keys.
+//
+// A stored page is `L` for a leaf or `I`, and then its rows in order. A row is the lengths of its
+// key and value (32 bits each, little-endian), the key, a line feed and the value.
+
+import { type Bytes, bytesOf, compare, copy, type Utf8 } from './bytes.ts'
+import type { CachedPage } from './page-cache.ts'
+
+const headerBytes = 8
+const [leafMark, innerMark] = [76, 73]
+const maxRows = 256
+/** With its checksum and LMDB's header, a full page fits four pages of the file. */
+const maxBytes = 16 * 1024 - 32
+/** The heap that a row and a page need beyond the buffer. */
+const overheadBytes = { row: 12, page: 640 }
+
+/** What a row needs in a page beyond its key and value. */
+const rowOverhead = headerBytes + 1
+
+export interface PageOwner {
+  readonly utf8: Utf8
+  onEvicted(page: Page): void
+}
+
+/** In an inner page, the keys are the lowest ones of the children, and the first is ignored. */
+export class Page implements CachedPage {
+  readonly name: number
+  readonly isLeaf: boolean
+  bytes: Bytes
+  isUsed = true
+  isChanged = false
+  heldBytes = 0
+  lastInsert: number
+  readonly #owner: PageOwner
+  #starts: number[] = []
+  /** The end of the buffer's used part, which includes dead rows. */
+  #end = 1
+  /** The size as a stored page. */
+  #size = 1
+  /** Whether the buffer is a stored page, which must not be written to. */
+  #isFrozen: boolean
+  /** The result of the last search. Rows are mostly used in order. */
+  #hint = 0
+
+  /** Without `stored`, the page is empty. */
+  constructor(owner: PageOwner, name: number, isLeaf: boolean, stored?: Uint8Array) {
+    this.#owner = owner
+    this.name = name
+    this.isLeaf = isLeaf
+    this.#isFrozen = stored !== undefined
+    this.bytes = stored === undefined ? noRows : bytesOf(stored)
+    for (; this.#end < this.bytes.array.length; this.#end += this.#sizeAt(this.#end)) {
+      this.#starts.push(this.#end)
+    }
+    this.#size = this.#end
+    this.lastInsert = this.count - 1
+  }
+
+  static parse(owner: PageOwner, name: number, stored: Uint8Array): Page {
+    return new Page(owner, name, stored[0] === leafMark, stored)
+  }
+
+  get count(): number {
+    return this.#starts.length
+  }
+
+  get isFull(): boolean {
+    const { count } = this
+    return count > maxRows || (this.#size > maxBytes && count > (this.isLeaf ? 1 : 7))
+  }
+
+  get memoryBytes(): number {
+    return this.bytes.array.length + this.count * overheadBytes.row + overheadBytes.page
+  }
+
+  keyAt(row: number): number {
+    return (this.#starts[row] as number) + headerBytes
+  }
+
+  keyLength(row: number): number {
+    return this.bytes.view.getInt32(this.#starts[row] as number, true)
+  }
+
+  valueAt(row: number): number {
+    return this.keyAt(row) + this.keyLength(row) + 1
+  }
+
+  valueLength(row: number): number {
+    return this.bytes.view.getInt32((this.#starts[row] as number) + 4, true)
+  }
+
+  /** The index of the key's row; without one, the complement of the index that it would get. */
+  find(key: DataView, at: number, length: number): number {
+    const { view } = this.bytes
+    const starts = this.#starts
+    let low = this.isLeaf ? 0 : 1
+    let high = starts.length
+    let row = Math.max(low, Math.min(this.#hint, high - 1))
+    for (let probes = 0; low < high; probes++) {
+      const start = starts[row] as number
+      const order = compare(key, at, length, view, start + headerBytes, view.getInt32(start, true))
+      if (order === 0) {
+        this.#hint = row
+        return row
+      }
+      if (order > 0) low = row + 1
+      else high = row
+      if (probes > 0) row = (low + high) >> 1
+      else row = order > 0 ? low : high - 1
+    }
+    this.#hint = low
+    return ~low
+  }
+
+  /** `source` has the key, a line feed and the value at `at`. */
+  insert(row: number, source: Bytes, at: number, keyLength: number, valueLength: number): void {
+    const size = rowOverhead + keyLength + valueLength
+    if (this.#end + size > this.bytes.array.length) {
+      const needed = this.#size + size
+      this.#compact(needed + Math.min(needed, maxBytes))
+    }
+    const start = this.#end
+    const starts = this.#starts
+    this.bytes.view.setInt32(start, keyLength, true)
+    this.bytes.view.setInt32(start + 4, valueLength, true)
+    copy(source, at, size - headerBytes, this.bytes, start + headerBytes)
+    this.#end += size
+    this.#size += size
+    starts.push(start)
+    for (let i = starts.length - 1; i > row; i--) starts[i] = starts[i - 1] as number
+    starts[row] = start
+  }
+
+  /** Like `insert`, for the key that the row has. */
+  replace(row: number, source: Bytes, at: number, keyLength: number, valueLength: number): void {
+    const start = this.#starts[row] as number
+    const oldLength = this.valueLength(row)
+    const size = rowOverhead + keyLength + valueLength
+    const fits = valueLength <= oldLength && !this.#isFrozen
+    if (!fits && this.#end + size > this.bytes.array.length) {
+      this.remove(row)
+      this.insert(row, source, at, keyLength, valueLength)
+      return
+    }
+    const target = fits ? start : this.#end
+    if (!fits) this.#end += size
+    this.bytes.view.setInt32(target, keyLength, true)
+    this.bytes.view.setInt32(target + 4, valueLength, true)
+    copy(source, at, size - headerBytes, this.bytes, target + headerBytes)
+    this.#starts[row] = target
+    this.#size += valueLength - oldLength
+  }
+
+  remove(row: number): void {
+    const starts = this.#starts
+    this.#size -= this.#sizeAt(starts[row] as number)
+    if (row === 0) starts.shift()
+    else {
+      for (let i = row + 1; i < starts.length; i++) starts[i - 1] = starts[i] as number
+      starts.pop()
+    }
+  }
+
+  /** Moves the rows from `row` on to a new page. */
+  split(row: number, name: number): Page {
+    const right = new Page(this.#owner, name, this.isLeaf)
+    const expectedSize = Math.min(this.#size, maxBytes) + 512
+    right.bytes = this.bytes
+    right.#starts = this.#starts.splice(row)
+    for (const start of right.#starts) right.#size += this.#sizeAt(start)
+    this.#size -= right.#size - 1
+    right.#compact(Math.max(right.#size, expectedSize))
+    right.lastInsert = right.count - 1
+    return right
+  }
+
+  /** Returns the stored form, which never changes afterwards. */
+  freeze(): Uint8Array {
+    if (!this.#isFrozen || this.#size !== this.#end) this.#compact(this.#size)
+    this.#isFrozen = true
+    return this.bytes.array
+  }
+
+  evict(): void {
+    this.#owner.onEvicted(this)
+  }
+
+  #sizeAt(start: number): number {
+    const { view } = this.bytes
+    return rowOverhead + view.getInt32(start, true) + view.getInt32(start + 4, true)
+  }
+
+  /** Copies the rows to a new buffer, adjacent ones together. */
+  #compact(capacity: number): void {
+    const target = bytesOf(this.#owner.utf8.allocate(capacity))
+    const starts = this.#starts
+    target.array[0] = this.isLeaf ? leafMark : innerMark
+    let end = 1
+    for (let row = 0; row < starts.length; ) {
+      const from = starts[row] as number
+      let length = 0
+      for (; row < starts.length && starts[row] === from + length; row++) {
+        starts[row] = end + length
+        length += this.#sizeAt(from + length)
+      }
+      copy(this.bytes, from, length, target, end)
+      end += length
+    }
+    this.bytes = target
+    this.#end = end
+    this.#isFrozen = false
+  }
+}
+
+const noRows = bytesOf(new Uint8Array(0))
