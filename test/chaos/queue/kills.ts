@@ -22,6 +22,7 @@ export async function kills(scenario: Scenario): Promise<string> {
   const backoff = { type: 'exponential', delay: 50, maxDelay: 400 } as const
   const options = { data: string(), attempts, backoff, partitions: 3 }
   await using queue = await kafka.queue('jobs', options)
+  assert.ok(queue.isStore, 'the queue must be a job store')
   await using workers = new Workers(scenario, cluster.bootstrapServers, 'jobs')
   const programs = [...scenario.others, scenario.own, scenario.own].map((program, i) => {
     return { name: `${program.client}-${i}`, program }

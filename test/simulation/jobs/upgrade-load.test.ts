@@ -1,58 +1,14 @@
-// Upgrades a queue while jobs are added and run, and a broker crashes (invariant JOB-9). Set
-// UPGRADE_SEEDS for more seeds.
+// A few seeds of the upgrade under load. UPGRADE_SEEDS and UPGRADE_FIRST_SEED choose others.
 
-import type { Job } from '@klamm/client'
 import { expect, test } from 'vitest'
-import { StoreCluster } from './store-cluster.ts'
+import { upgradeUnderLoad } from './upgrade-load.ts'
 
-const seeds = Array.from({ length: Number(process.env.UPGRADE_SEEDS ?? 2) }, (_, i) => i + 1)
+const { UPGRADE_SEEDS = 2, UPGRADE_FIRST_SEED = 1 } = process.env
+const seeds = Array.from(
+  { length: Number(UPGRADE_SEEDS) },
+  (_, i) => Number(UPGRADE_FIRST_SEED) + i,
+)
 
 test.each(seeds)('an upgrade under load loses and revives no job (seed %i)', async seed => {
-  const site = await StoreCluster.start({ seed, brokers: 3 })
-  const random = site.world.random('upgrade')
-  const { clock } = site.world.node('load').start()
-  const ordered = seed % 2 === 0
-  const options = { ordered, priorities: !ordered, partitions: 2, replicationFactor: 3 }
-  const queue = await site.settle(site.kafka.queue<number>('mail', { ...options, legacy: true }))
-  const upgrader = await site.settle(site.kafka.queue('mail'))
-  const [added, revived, firstRuns] = [[] as number[], [] as number[], new Set<number>()]
-  const completed = new Set<number>()
-  const handler = async ({ data, attemptsMade }: Job<number>): Promise<void> => {
-    if (completed.has(data)) revived.push(data)
-    firstRuns.add(data)
-    await clock.sleep(random.below(100))
-    if (data % 17 === 0 && attemptsMade === 0) throw new Error('again')
-  }
-  const worker = queue.worker(handler, { concurrency: 8 }).on('error', () => {})
-  worker.on('completed', ({ data }) => completed.add(data))
-
-  const adding = (async () => {
-    for (let n = 0; n < 300; n++) {
-      const priority = random.pick(['high', 'normal', 'low'] as const)
-      const delay = n % 10 === 0 ? 2_000 : undefined
-      await queue.add('job', n, ordered ? { key: `${n % 3}` } : { priority, delay })
-      added.push(n)
-      await clock.sleep(random.below(n < 200 ? 60 : 800))
-    }
-  })()
-  await site.runFor(1_000 + random.below(3_000))
-  const upgraded = upgrader.upgrade()
-  await site.runFor(random.below(1_500))
-  const brokerId = random.pick(site.cluster.brokerIds)
-  site.cluster.crash(brokerId, 'process')
-  await site.runFor(random.below(4_000))
-  site.cluster.start(brokerId)
-  await site.settle(Promise.all([upgraded, adding]))
-  await site.runFor(15_000)
-
-  expect(queue.isStore).toBe(true)
-  expect(added.filter(n => !firstRuns.has(n))).toEqual([])
-  expect(revived).toEqual([])
-  const counts = await site.settle(queue.getJobCounts())
-  expect(counts).toMatchObject({ waiting: 0, active: 0, delayed: 0, dead: 0 })
-  for (const key of ordered ? [0, 1, 2] : []) {
-    const hasKey = (n: number): boolean => n % 3 === key
-    expect([...firstRuns].filter(hasKey)).toEqual(added.filter(hasKey))
-  }
-  expect(site.cluster.failures).toEqual([])
+  await expect(upgradeUnderLoad(seed)).resolves.toBeUndefined()
 })

@@ -10,6 +10,7 @@ import { Reclaimer } from '../../../packages/broker/src/jobs/reclaimer.ts'
 import { StoreLeader } from '../../../packages/broker/src/jobs/store-leader.ts'
 import { scenarioOf } from '../jobs/scenario.ts'
 import { simulateJobs } from '../jobs/simulation.ts'
+import { upgradeUnderLoad } from '../jobs/upgrade-load.ts'
 import { Violation } from '../violation.ts'
 import { type Mutation, method, type Undo } from './mutation.ts'
 
@@ -19,6 +20,15 @@ function bug(invariant: string, name: string, what: string, apply: () => Undo): 
     return failure instanceof Violation && failure.invariant === invariant ? failure : undefined
   }
   return { name: `job-${name}`, what, apply, hunt }
+}
+
+function upgradeBug(name: string, what: string, apply: () => Undo): Mutation {
+  const hunt = (seed: number): Promise<Error | undefined> =>
+    upgradeUnderLoad(seed).then(
+      () => undefined,
+      (error: unknown) => (error instanceof Violation ? error : undefined),
+    )
+  return { name: `job-upgrade-${name}`, what, apply, hunt }
 }
 
 /** The leader does not find the rows whose keys match. */
@@ -125,5 +135,20 @@ export const jobStoreMutations: readonly Mutation[] = [
   ),
   bug('JOB-8', 'log-is-never-deleted', 'the log grows with every job', () =>
     method(Reclaimer.prototype, 'deleteLog', () => () => undefined),
+  ),
+  upgradeBug('revives-jobs', 'the jobs that finished behind an unfinished one run again', () =>
+    method(Rows.prototype, 'write', original => {
+      return function (key, value) {
+        return key[0] === kinds.shared ? 0 : original.call(this, key, value)
+      }
+    }),
+  ),
+  upgradeBug(
+    'skips-the-backlog',
+    'the records from before the upgrade do not become jobs',
+    beforeWork(({ meta }) => {
+      if (meta.upgrade === 'jobs')
+        meta.intakeOffset = Math.max(meta.intakeOffset, meta.completeFrom)
+    }),
   ),
 ]
