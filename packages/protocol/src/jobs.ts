@@ -147,8 +147,20 @@ export interface SchedulerDefinition {
 
 /** The operations of AlterJobs, and their results. */
 export interface JobOperations {
-  /** False for a duplicate. */
-  add: [{ readonly job: NewJob }, boolean]
+  /**
+   * False for a duplicate. `partitions` is the count from which the client has computed this
+   * partition; if the topic has more, the job is refused with INVALID_PARTITIONS.
+   */
+  add: [{ readonly job: NewJob; readonly partitions?: number | undefined }, boolean]
+  /**
+   * Sent to the partition of the id before a job with it is deduplicated and added to the partition
+   * `target`. False while another token holds the id for another target. Without `target`, it ends
+   * the token's hold; otherwise that ends after 5 minutes.
+   */
+  hold: [
+    { readonly id: string; readonly token: string; readonly target?: number | undefined },
+    boolean,
+  ]
   /** Sent to the partition of any of its nodes, which stores all of them in one commit. */
   flow: [{ readonly id: string; readonly nodes: readonly FlowNode[] }, true]
   /**
@@ -161,7 +173,10 @@ export interface JobOperations {
    * not in the state `only`. Refused for an active job.
    */
   remove: [{ readonly id: string; readonly only?: JobState | undefined }, boolean]
-  /** Makes a finished job waiting, with all its attempts. False if it is in another state. */
+  /**
+   * Makes a finished job waiting, with all its attempts. False if it is in another state. Refused if
+   * it would wait for a dependency that was deleted.
+   */
   retry: [{ readonly id: string; readonly only?: JobState | undefined }, boolean]
   /** Makes a delayed job due now. False if it is in another state. */
   promote: [{ readonly id: string }, boolean]
@@ -191,8 +206,15 @@ export interface JobOperations {
     { readonly count: number; readonly until: number; readonly cursor?: string | undefined },
   ]
   pause: [{ readonly isPaused: boolean }, true]
-  /** Replaces the group's rules. */
-  setGroup: [{ readonly group: string; readonly rules: GroupRules }, true]
+  /** Replaces the group's rules, apart from those in `keeps`. */
+  setGroup: [
+    {
+      readonly group: string
+      readonly rules: GroupRules
+      readonly keeps?: readonly (keyof GroupRules)[] | undefined
+    },
+    true,
+  ]
   setScheduler: [{ readonly scheduler: SchedulerDefinition }, true]
   removeScheduler: [{ readonly id: string }, boolean]
   /** False if the job is unknown or finished, or has a signal of that name already. */
@@ -243,7 +265,11 @@ export type JobOperation<N extends keyof JobOperations = keyof JobOperations> = 
 
 /** An operation that was refused has changed nothing. */
 export interface JobRefusal {
-  readonly refused: 'INVALID_REQUEST' | 'MESSAGE_TOO_LARGE' | 'INVALID_RECORD_STATE'
+  readonly refused:
+    | 'INVALID_REQUEST'
+    | 'MESSAGE_TOO_LARGE'
+    | 'INVALID_RECORD_STATE'
+    | 'INVALID_PARTITIONS'
   readonly message: string
 }
 
@@ -326,6 +352,8 @@ export interface ClaimJobsBody {
    * but only if no other request of the worker is outstanding.
    */
   readonly held?: readonly Claim[] | undefined
+  /** Whether the worker wants `skipped`. */
+  readonly wantsSkipped?: boolean | undefined
   /** The worker's last request: all its remaining claims are released. */
   readonly leaves?: boolean | undefined
 }
@@ -364,6 +392,8 @@ export interface ClaimJobsResult {
   readonly jobs: readonly ClaimedJob[]
   /** Claims that the worker has lost. `cancelled` ones count towards `capacity` no longer. */
   readonly revoked: readonly (readonly [...Claim, reason: 'cancelled' | 'lost'])[]
+  /** Jobs that were cancelled after they had been due, while no worker had them. Each comes once. */
+  readonly skipped?: readonly ClaimedJob[] | undefined
   readonly lockMs: number
 }
 
@@ -385,6 +415,8 @@ export interface JobDependency extends FlowLink {
   readonly result?: Base64 | undefined
   /** The result was too large to copy to all dependents; it is with the dependency. */
   readonly isResultOmitted?: boolean | undefined
+  /** The dependency has not completed, and never will. */
+  readonly isDeleted?: boolean | undefined
   readonly error?: string | undefined
 }
 
@@ -504,6 +536,8 @@ export interface JobQueries {
   ]
   /** For each id, whether `add` would drop a job with it. */
   reserved: [{ readonly ids: readonly string[] }, readonly boolean[]]
+  /** The key in `Q.later` of the job's latest retry from before the upgrade. */
+  retryKey: [{ readonly id: string }, string | null]
   /**
    * Waiting jobs are listed by when they became so, delayed jobs by due time, finished jobs by
    * their end, and the others by when they were added. `run` lists waiting jobs by group and then

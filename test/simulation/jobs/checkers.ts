@@ -178,7 +178,8 @@ export class Checkers implements Disposable {
         // A retry waits again for a dependency that has failed.
         return [...job.dependencies].every(([id, { ending, isReopened }]) => {
           const last = endings.get(id)?.at(-1)
-          return ending || last === undefined || (isReopened && last.state !== 'completed')
+          const mayBeRetried = last?.state !== 'completed' && !last?.isDeleted
+          return ending || last === undefined || (isReopened && mayBeRetried)
         })
       default:
         return isFinal(job.state)

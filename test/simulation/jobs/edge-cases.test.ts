@@ -127,3 +127,27 @@ test('a batch that looks like the store’s own is refused, because it would not
   const { responses } = await site.settle(connection.request(Produce, 12, request))
   expect(responses[0]?.partitionResponses[0]?.errorCode).toBe(errorCodes.INVALID_RECORD)
 })
+
+test.each([undefined, 'tenant'])(
+  'a retry at the head of the queue does not hide how long a job of the group %s has waited',
+  async group => {
+    const site = await StoreCluster.start()
+    const backoff = { delayMs: 5_000, maxDelayMs: 5_000, jitter: 0 }
+    await site.alter([add('retried', { rules: { backoff } }), add('old', { rules: { group } })])
+    const addedAt = site.wallMs
+    const [{ claim }] = (await site.claim('w', { capacity: 1 })).jobs as [ClaimedJob]
+    await site.claim('w', { outcomes: [{ claim, is: 'failed', error: 'again' }] })
+    await site.runFor(10_000)
+    const { counts, oldestWaitingAt } = await site.ask({ op: 'summary' })
+    expect(counts.waiting).toBe(2)
+    expect(oldestWaitingAt).toBeLessThanOrEqual(addedAt)
+  },
+)
+
+test('the hold of a client that has died ends by itself', async () => {
+  const site = await StoreCluster.start()
+  const hold = (token: string, target: number) => ({ op: 'hold', id: 'a', token, target }) as const
+  expect(await site.alter([hold('x', 1), hold('y', 2), hold('z', 1)])).toEqual([true, false, true])
+  await site.runFor(301_000)
+  expect(await site.alter([hold('y', 2)])).toEqual([true])
+})

@@ -104,8 +104,11 @@ export function jobChanged(model: Model, evidence: Evidence, job: Job, row: JobR
 export function dependencyChanged(model: Model, job: Job, ref: string, ending: Ending): void {
   const dependency = job.dependencies.get(ref) ?? { taken: 0 }
   const index = (model.mail.endings.get(ref) ?? []).findIndex(
-    ({ state, result }, i) =>
-      i >= dependency.taken && state === ending.state && result === ending.result,
+    ({ state, result, isDeleted }, i) =>
+      i >= dependency.taken &&
+      state === ending.state &&
+      result === ending.result &&
+      isDeleted === ending.isDeleted,
   )
   must('JOB-7', index >= 0, model, job.id, `has got an end of ${ref} twice, or without a cause`)
   Object.assign(dependency, { ending, taken: index + 1, isReopened: false })

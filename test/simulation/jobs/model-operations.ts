@@ -44,6 +44,7 @@ export function predict(model: Model, operation: JobOperation): unknown {
       job.attemptsMade = 0
       return true
     }
+    case 'hold':
     case 'deliver':
     case 'feed':
     case 'importDead':
@@ -122,12 +123,13 @@ function remove(model: Model, job: Job): true {
   return true
 }
 
-function retry(model: Model, job: Job): boolean {
+function retry(model: Model, job: Job): boolean | typeof refused {
   if (!isFinal(job.state)) return false
+  const dependencies = [...job.dependencies.values()]
+  if (!job.runsAfterFailure && dependencies.some(({ ending }) => ending?.isDeleted)) return refused
   for (const [name, { end }] of job.steps) {
     if (job.state === 'completed' || end?.hasFailed) job.steps.delete(name)
   }
-  const dependencies = [...job.dependencies.values()]
   for (const each of dependencies) {
     if (job.runsAfterFailure || (each.ending?.state ?? 'completed') === 'completed') continue
     Object.assign(each, { ending: undefined, isReopened: true })
@@ -155,6 +157,8 @@ function bulk(model: Model, { action, state, group, until = model.nowMs }: JobOp
     .filter(job => job.state === state && (group ?? groupOf(job)) === groupOf(job))
     .filter(job => (isFinal(state) ? job.at : job.addedAt) <= until)
     .sort((a, b) => a.at - b.at)
-  const count = chosen.filter(job => (action === 'remove' ? remove : retry)(model, job)).length
+  const count = chosen.filter(
+    job => (action === 'remove' ? remove : retry)(model, job) === true,
+  ).length
   return { count, until }
 }

@@ -16,6 +16,7 @@ import type { Place, Settings } from './scenario.ts'
 export interface Ending {
   readonly state: JobState
   readonly result?: Base64 | undefined
+  readonly isDeleted?: boolean | undefined
 }
 
 export interface Step {
@@ -164,17 +165,24 @@ export class Model {
     this.groupChanged(groupOf(job))
   }
 
-  finish(job: Job, state: 'completed' | 'dead' | 'cancelled', result?: Base64): void {
+  finish(
+    job: Job,
+    state: 'completed' | 'dead' | 'cancelled',
+    result?: Base64,
+    isDeleted?: true,
+  ): void {
     const { endings, deaths } = this.mail
     job.result = result
     this.move(job, state)
     if (state !== 'cancelled') this.totals[state] += 1
     if (state === 'dead') deaths.set(job.id, (deaths.get(job.id) ?? 0) + 1)
-    endings.set(job.id, [...(endings.get(job.id) ?? []), { state, result }])
+    endings.set(job.id, [...(endings.get(job.id) ?? []), { state, result, isDeleted }])
   }
 
   delete(job: Job): void {
-    if (!isFinal(job.state)) this.finish(job, 'cancelled')
+    const { id, state } = job
+    if (!isFinal(state)) this.finish(job, 'cancelled', undefined, true)
+    else if (state !== 'completed') this.mail.endings.get(id)?.push({ state, isDeleted: true })
     this.counts[job.state] -= 1
     this.jobs.delete(job.number)
     if (this.latest.get(job.id) === job) this.latest.delete(job.id)

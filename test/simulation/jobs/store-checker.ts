@@ -147,9 +147,11 @@ export class StoreChecker implements Evidence {
     else if (this.#request !== undefined) return
     else if (key[0] === 'j') this.#jobChanged(numberIn(key))
     else if (key[0] === 'n' && key[9] === 'd' && value !== '') {
-      const { ref, state, result } = JSON.parse(value) as Partial<Ending> & { ref: string }
+      const { ref, state, result, isDeleted } = JSON.parse(value) as Partial<Ending> & {
+        ref: string
+      }
       const job = model.jobs.get(numberIn(key))
-      if (job && state) dependencyChanged(model, job, ref, { state, result })
+      if (job && state) dependencyChanged(model, job, ref, { state, result, isDeleted })
     } else if (key[0] === 'i' && value === '') {
       const id = JSON.parse(key.slice(1)) as string
       const { window = 'finished', sinceMs = 0 } = model.reservations.get(id) ?? {}

@@ -6,9 +6,9 @@ import { switchToStore } from '../../../packages/client/src/queue/queue.ts'
 import { StoreCluster } from './store-cluster.ts'
 
 /** `old` stays on the share group's path, as a client before 0.3.0 does. */
-async function start(seed: number, brokers: number, partitions: number) {
+async function start(seed: number, brokers: number, partitions: number, delay = 40_000) {
   const site = await StoreCluster.start({ seed, brokers })
-  const backoff = { type: 'fixed', delay: 40_000, jitter: 0 } as const
+  const backoff = { type: 'fixed', delay, jitter: 0 } as const
   const options = { legacy: true, priorities: true, partitions, backoff }
   const old = await site.settle(site.kafka.queue('mail', options))
   old[switchToStore] = () => {}
@@ -120,4 +120,37 @@ test('a queue cannot be made a store without its upgrade', async () => {
   const resource = { type: 'topic', name: 'mail', configs: { 'klamm.queue.store': true } } as const
   const altered = site.admin.alterConfigs({ resources: [resource] })
   await expect(site.settle(altered)).rejects.toThrow('run klamm queue upgrade mail')
+})
+
+test.each([40_000, 600_000])('earlier retries in %i ms can be found and changed', async delay => {
+  const { site, old, queue } = await start(1, 1, 2, delay)
+  const names = ['promoted', 'removed', 'cancelled', 'drained']
+  for (const name of names) await site.settle(old.add(name, {}, { jobId: name }))
+  const worker = work(old, () => Promise.reject(new Error('later')))
+  await site.runFor(3_000)
+  await site.settle(worker.close())
+  await site.settle(queue.upgrade())
+  const retry = { state: 'delayed', attemptsMade: 1 }
+  expect(await site.settle(queue.getJob('promoted'))).toMatchObject(retry)
+  expect(await site.settle(queue.promote('promoted'))).toBe(true)
+  expect(await site.settle(queue.remove('removed'))).toBe(true)
+  expect(await site.settle(queue.cancel('cancelled'))).toBe('removed')
+  expect(await site.settle(queue.drain({ states: ['delayed'] }))).toBe(1)
+  const runs: string[] = []
+  work(queue, ({ name }) => runs.push(name))
+  await site.runFor(1_000)
+  expect(runs).toEqual(['promoted'])
+  expect(await site.settle(queue.getJobCounts())).toMatchObject({ waiting: 0, delayed: 0 })
+})
+
+test('getWaiting of an older client is right or fails, and a newer one switches over', async () => {
+  const { site, old, queue } = await start(1, 1, 1)
+  const unaware = await site.settle(site.kafka.queue('mail'))
+  await site.settle(queue.upgrade())
+  expect(await site.settle(old.getWaiting())).toEqual([])
+  await site.settle(queue.add('job', {}))
+  await expect(site.settle(old.getWaiting())).rejects.toMatchObject({ code: 'UNSUPPORTED_VERSION' })
+  expect(await site.settle(old.getJobCounts())).toMatchObject({ waiting: 1 })
+  expect(unaware.isStore).toBe(false)
+  expect(await site.settle(unaware.getWaiting())).toMatchObject([{ name: 'job' }])
 })

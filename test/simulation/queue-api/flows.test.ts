@@ -106,3 +106,39 @@ test(
     expect((await queue.getSummary()).counts).toMatchObject({ waiting: 1, blocked: 999 })
   }),
 )
+
+test(
+  'a job that takes the id of a blocked job does not take its dependencies',
+  onStore(async kafka => {
+    const queue = await kafka.queue<string, unknown>('mail')
+    const { jobs } = await kafka.addFlow([
+      { ref: 'first', queue },
+      { ref: 'second', queue, dependsOn: ['first'] },
+    ])
+    await queue.add('other', '', { jobId: jobs.second.id, delay: 3_600_000 })
+    const { promise, resolve } = Promise.withResolvers()
+    queue.worker(async job => (job.name === 'first' ? 7 : resolve(await job.dependencies())))
+    expect(await promise).toMatchObject({ first: { result: 7 } })
+  }),
+)
+
+test.each(['before', 'after'])(
+  'a job does not wait for a failed dependency that is removed %s its retry',
+  when =>
+    onStore(async (kafka, world) => {
+      const [parts, sums] = [await kafka.queue('parts'), await kafka.queue('sums')]
+      const { jobs } = await kafka.addFlow([
+        { ref: 'part', queue: parts },
+        { ref: 'sum', queue: sums, dependsOn: ['part'] },
+      ])
+      parts.worker(() => Promise.reject(new UnrecoverableError('broken')))
+      await expect(jobs.sum.waitUntilFinished()).rejects.toThrow('broken')
+      if (when === 'after') expect(await sums.retry(jobs.sum.id)).toBe(true)
+      await parts.remove(jobs.part.id)
+      await world.clock.sleep(1_000)
+      const refusal = 'its dependency "part" has failed and was deleted'
+      await expect(sums.retry(jobs.sum.id)).rejects.toThrow(refusal)
+      expect(await sums.deadLetters.redrive({ all: true })).toBe(0)
+      expect((await sums.getJob(jobs.sum.id))?.state).toBe('dead')
+    })(),
+)

@@ -3,7 +3,7 @@
 import { json, type Queue, UnrecoverableError } from '@klamm/client'
 import { expect, test } from 'vitest'
 import { z } from 'zod'
-import { aborted, eventsOf, expectCounts, inWorld } from './world.ts'
+import { aborted, eventsOf, expectCounts, inWorld, jobs, onStore } from './world.ts'
 
 test(
   'progress and results reach any process, even after the job has finished',
@@ -74,7 +74,7 @@ test(
 
 test(
   'delayed, waiting, running and retrying jobs are cancelled from another process',
-  inWorld(async (kafka, world, isStore) => {
+  inWorld(async (kafka, world) => {
     const queue = await kafka.queue('mail', {
       backoff: { type: 'fixed', delay: 90_000, jitter: 0 },
     })
@@ -106,10 +106,8 @@ test(
     const later = eventsOf(queue.worker(({ name }) => void started.push(name)))
     await expectCounts(world, queue, {})
     expect(started).toEqual(['retrying', 'running'])
-    const seen = ['failed retrying: once', 'cancelled running']
-    // A job store gives no cancelled job to a worker.
-    const skipped = ['cancelled waiting', ...seen, 'cancelled retrying']
-    expect([...events, ...later]).toEqual(isStore ? seen : skipped)
+    const cancelled = ['retrying', 'running', 'waiting'].map(name => `cancelled ${name}`)
+    expect([...events, ...later].sort()).toEqual([...cancelled, 'failed retrying: once'])
     for (const job of [delayed, waiting, retrying, running]) {
       await expect(job.waitUntilFinished()).rejects.toMatchObject({ code: 'ERR_JOB_CANCELLED' })
     }
@@ -214,7 +212,7 @@ test(
 
 test(
   'a redriven job ignores a cancellation from before the redrive, but not a later one',
-  inWorld(async (kafka, world, isStore) => {
+  inWorld(async (kafka, world) => {
     const queue = await kafka.queue<number, string>('mail', { attempts: 1 })
     const generated = await queue.add('a', 1)
     const named = await queue.add('a', 1, { jobId: 'named' })
@@ -230,11 +228,7 @@ test(
     for (const job of [generated, named]) expect(await job.waitUntilFinished()).toBe('sent')
     await expect(late.waitUntilFinished()).rejects.toMatchObject({ code: 'ERR_JOB_CANCELLED' })
     await expectCounts(world, queue, {})
-    expect(events.sort()).toEqual([
-      ...(isStore ? [] : ['cancelled a']),
-      'completed a',
-      'completed a',
-    ])
+    expect(events.sort()).toEqual(['cancelled a', 'completed a', 'completed a'])
   }),
 )
 
@@ -253,5 +247,20 @@ test(
       const job = await queue.add('a', data, { jobId: id, dedupFor: 0, delay: 1_000 })
       expect(await job.waitUntilFinished()).toBe(data)
     }
+  }),
+)
+
+test(
+  'one idle worker hears at once of each cancelled job that it did not get',
+  onStore(async (kafka, world) => {
+    const queue = await kafka.queue<number>('mail', { partitions: 2 })
+    await queue.pause()
+    queue.worker(() => {})
+    const heard = [eventsOf(queue.worker(() => {})), eventsOf(queue.worker(() => {}))]
+    const added = await queue.addBulk(jobs(4))
+    await world.clock.sleep(10_000)
+    for (const { id } of added) await queue.cancel(id)
+    await world.clock.sleep(100)
+    expect(heard.flat().sort()).toEqual([0, 1, 2, 3].map(n => `cancelled ${n}`))
   }),
 )

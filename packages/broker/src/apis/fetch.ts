@@ -24,6 +24,7 @@ import {
   isolationOf,
 } from '../fetch/fetch-reader.ts'
 import { watchIfIdle } from '../fetch/idle-partitions.ts'
+import { isOldJobListing } from '../jobs/old-listing.ts'
 import { diskFullFetchBytes, freeRequestBytesPerConnection } from '../limits.ts'
 import { type Handler, handler, type RequestContext } from '../request/handler.ts'
 import { leaderEndpoints, leaderHint } from './leader-hints.ts'
@@ -108,9 +109,14 @@ function readerOptions(
     lookup: needs.partitions,
     confirmNotFenced: needs.confirmNotFenced,
     refusal: topicName => {
-      return context.access.may('read', 'topic', topicName)
-        ? undefined
-        : 'TOPIC_AUTHORIZATION_FAILED'
+      if (!context.access.may('read', 'topic', topicName)) return 'TOPIC_AUTHORIZATION_FAILED'
+      const isListing = isOldJobListing(
+        needs.metadata.image,
+        topicName,
+        context.apiVersion,
+        request,
+      )
+      return isListing ? 'UNSUPPORTED_VERSION' : undefined
     },
     fetch: session,
     limits: {

@@ -11,7 +11,7 @@ import type {
   JobOutcome,
   JobRefusal,
 } from '@klamm/protocol/jobs'
-import { claimJobs, hasClaimable } from './core/claiming.ts'
+import { claimJobs, hasClaimable, takeSkipped } from './core/claiming.ts'
 import { applyOutcome, dropWorker, reconcile } from './core/outcomes.ts'
 import type { Worker } from './core/workers.ts'
 import type { LeaderPart, StoreLeader } from './store-leader.ts'
@@ -59,11 +59,12 @@ export class ClaimRequests implements LeaderPart {
     const writeError = leader.writeError()
     if (writeError && (request.outcomes.length > 0 || request.leaves === true)) throw writeError
     let mark = leader.mark
-    let { outcomes, jobs } = writeError
+    let { outcomes, jobs, skipped } = writeError
       ? nothing
       : leader.change(() => this.#apply(worker, request))
     const { waitMs = 0, leaves } = request
-    if (outcomes.length + jobs.length + worker.revoked.length === 0 && waitMs > 0 && !leaves) {
+    const hasNews = outcomes.length + jobs.length + worker.revoked.length > 0 || skipped
+    if (!hasNews && waitMs > 0 && !leaves) {
       const waiting = this.#wait(
         worker,
         worker.claims.size > 0 ? Math.min(waitMs, lockMs / 2) : waitMs,
@@ -73,7 +74,7 @@ export class ClaimRequests implements LeaderPart {
     }
     const revoked = worker.revoked.splice(0)
     await leader.settled(mark, outcomes.length > 0 ? 0 : idleConfirmationMs)
-    return { outcomes, jobs, revoked, lockMs }
+    return { outcomes, jobs, revoked, skipped, lockMs }
   }
 
   beforeCommit(): void {
@@ -119,7 +120,7 @@ export class ClaimRequests implements LeaderPart {
     for (const worker of this.#connections.keys()) this.#disconnect(worker)
   }
 
-  #apply(worker: Worker, request: ClaimRequest): Pick<ClaimJobsResult, 'outcomes' | 'jobs'> {
+  #apply(worker: Worker, request: ClaimRequest): Applied {
     const { store } = this.#leader
     const outcomes = request.outcomes.map(outcome => {
       this.#leader.spill()
@@ -134,7 +135,10 @@ export class ClaimRequests implements LeaderPart {
       const kept = request.leaves ? [] : refused.flatMap(({ claim }) => (claim ? [claim] : []))
       reconcile(store, worker, [...held, ...kept], () => this.#leader.spill())
     }
-    if (request.leaves !== true) return { outcomes, jobs: claimJobs(store, worker) }
+    if (request.leaves !== true) {
+      const skipped = worker.wantsSkipped ? takeSkipped(store) : undefined
+      return { outcomes, jobs: claimJobs(store, worker), skipped }
+    }
     // It stays until its lease ends, so that a request which this one has overtaken does nothing.
     worker.capacity = 0
     worker.isDisconnected = true
@@ -149,6 +153,7 @@ export class ClaimRequests implements LeaderPart {
     if (sequence <= worker.sequence) return undefined
     Object.assign(worker, { sequence, capacity, hasCalled: true, isDisconnected: false })
     worker.maxSuspicion = request.maxSuspicion ?? Number.POSITIVE_INFINITY
+    worker.wantsSkipped = request.wantsSkipped === true
     this.#answer(worker)
     this.#extend(worker)
     if (this.#connections.get(worker)?.[0] === signal) return worker
@@ -196,4 +201,6 @@ export class ClaimRequests implements LeaderPart {
   }
 }
 
-const nothing: Pick<ClaimJobsResult, 'outcomes' | 'jobs'> = { outcomes: [], jobs: [] }
+type Applied = Pick<ClaimJobsResult, 'outcomes' | 'jobs' | 'skipped'>
+
+const nothing: Applied = { outcomes: [], jobs: [] }

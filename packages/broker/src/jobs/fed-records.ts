@@ -34,7 +34,9 @@ const storeHeader = 'klamm.store'
 const pageBytes = 256 * 1024
 const pageRecords = 1_000
 /** Their deduplication windows are not for the ids of jobs. */
-const otherKeys = [reservedSchedulePrefix, retryKeyPrefix, 'redrive:', 'scheduler:']
+const otherKeys = [reservedSchedulePrefix, 'redrive:', 'scheduler:']
+/** How long a retry may stay in the schedule topic after its time. */
+const lateRetryMs = 86_400_000
 
 export function eventRecord(message: string, timestamp: number): NewRecord {
   const { type, id, addedAt, value, error } = JSON.parse(message) as JobNotice
@@ -98,7 +100,12 @@ function itemOf(partition: Partition, kind: FeedKind, record: ProducedRecord): F
   const id = Buffer.from(key).toString()
   if (kind === 'later') {
     if (otherKeys.some(prefix => id.startsWith(prefix))) return undefined
-    const { dueMs, dedupEndMs } = indexedRecordOf(id, { ...record, key })
+    const { kind: entry, dueMs, dedupEndMs } = indexedRecordOf(id, { ...record, key })
+    if (id.startsWith(retryKeyPrefix)) {
+      const jobId = headerText(headers, jobHeaders.id)
+      if (entry !== 'job' || jobId === undefined || jobId.length > maxJobIdBytes) return undefined
+      return { is: 'retry', offset, id: jobId, key: id, untilMs: dueMs + lateRetryMs }
+    }
     return { is: 'window', offset, id, untilMs: dedupEndMs && Math.max(dedupEndMs, dueMs) }
   }
   const types = kind === 'job-control' ? (['cancelled'] as const) : reportTypes

@@ -136,22 +136,26 @@ export class ShareBridge implements LeaderPart, StoreShare {
     })
   }
 
-  /** No offset of the log stands for an unfinished job, so all are reported as finished. */
+  /**
+   * No offset of the log stands for an unfinished job. The `getWaiting` of an older client reads the
+   * offsets that are not finished: it gets none if no job is due, and else one, whose fetch fails.
+   */
   describe(store: Store): ShareDescription {
     const { counts, oldestWaitingAt = -1, lastError } = summaryOf(store)
-    const endOffset = this.#leader.partition.highWatermark
+    const { highWatermark: endOffset, lastStableOffset } = this.#leader.partition
+    const hasDueJobs = counts.waiting + counts.active > 0
     const failure = lastError && { lastFailureMs: lastError.at, lastError: lastError.error }
     return {
       ...this.#outcomes,
       ...failure,
-      startOffset: endOffset,
+      startOffset: hasDueJobs ? Math.max(0, lastStableOffset - 1) : endOffset,
       endOffset,
       waiting: counts.waiting,
       active: counts.active,
       backingOff: counts.delayed + counts.blocked + counts.suspended,
       deadLettering: 0,
       oldestWaitingTimestamp: oldestWaitingAt,
-      finished: [],
+      finished: hasDueJobs ? [] : [{ first: endOffset, end: Number.MAX_SAFE_INTEGER }],
     }
   }
 

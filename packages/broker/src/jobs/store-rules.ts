@@ -54,6 +54,7 @@ export function storeRules(
     deadMs: !deadMs ? defaultDeadMs : numberOf(deadMs) < 0 ? never : numberOf(deadMs),
     deadLetterTopic: dead,
     maxRecordBytes: config.maxMessageBytes,
+    partitionCount: count,
   }
 }
 

@@ -140,6 +140,12 @@ export const listenDelayMs = 50
 /** How long a change to a job store is retried: as long as a producer retries a record. */
 export const deliveryMs = 120_000
 
+/**
+ * The size of the unconfirmed changes of one `Queue` at which it refuses further calls, so that an
+ * outage of the brokers does not use up the application's memory.
+ */
+export const maxPendingLength = 256 * 1024 * 1024
+
 /** How long the leader of a queue that was just upgraded may not know that yet. */
 export const upgradeLagMs = 10_000
 

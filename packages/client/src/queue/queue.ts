@@ -6,7 +6,7 @@ import { invalid } from '../errors.ts'
 import { Producer } from '../producer/producer.ts'
 import type { JobReceipt, QueueBackend, QueueParts } from './backend.ts'
 import { DeadLetters } from './dead-letters.ts'
-import { closedError, formatValue, needsStore } from './errors.ts'
+import { closedError, formatValue, hasCode, needsStore } from './errors.ts'
 import { LegacyQueue } from './legacy/legacy-queue.ts'
 import { maxBatchSize, maxTimerMs, minFlushMs } from './limits.ts'
 import type {
@@ -36,6 +36,7 @@ import { Payloads } from './records.ts'
 import { schedulerPrefix } from './schedule.ts'
 import { deleteQueue, type OpenedQueue } from './setup.ts'
 import { type StoreHost, StoreQueue } from './store/store-queue.ts'
+import { isJobStore } from './store/upkeep.ts'
 import { type QueueContext, readSettings } from './stored-queue.ts'
 import type {
   AddedJob,
@@ -282,7 +283,15 @@ export class Queue<Data = unknown, Result = unknown> implements AsyncDisposable 
 
   /** Lists the due jobs that are not finished, including running ones, in the order they run. */
   async getWaiting(options: ListOptions = {}): Promise<WaitingJob<Data>[]> {
-    return await this.#backend.waiting(limitOf('getWaiting', options))
+    const limit = limitOf('getWaiting', options)
+    try {
+      return await this.#backend.waiting(limit)
+    } catch (error) {
+      // A store refuses to be listed from its topic, so the queue has been upgraded.
+      if (!hasCode(error, 'UNSUPPORTED_VERSION') || !this.#context.isKlamm) throw error
+      if (await isJobStore({ ...this.#context, hasStores: true })) this[switchToStore]()
+      return await this.#backend.waiting(limit)
+    }
   }
 
   /** Lists delayed jobs, starting with the one that is due soonest. */

@@ -27,6 +27,7 @@ import {
   givenGroupConfigs,
   isOrdered,
   type StoredConfigs,
+  storeSettings,
   topicConfigs,
 } from './settings.ts'
 import { copyRules, isJobStore, summariesOf } from './store/upkeep.ts'
@@ -154,6 +155,7 @@ async function apply(
     throw invalid(`priorities cannot be turned off for queue ${name}; omit the priorities option`)
   }
   checkPartitions(name, states, options.partitions)
+  checkConcurrency(name, stored, options)
   const isNew = states.normal === 'missing'
   if (isNew) await checkGroupIsFree(context, signal)
   await createMissing(context, states, ['dead'], options)
@@ -248,6 +250,16 @@ async function checkGroupIsFree(context: QueueContext, signal?: AbortSignal): Pr
 function checkPartitions(queue: string, { normal }: TopicStates, wanted: number | undefined): void {
   if (wanted === undefined || !exists(normal) || wanted >= normal.length) return
   throw invalid(`queue ${queue} has ${normal.length} partitions and cannot shrink to ${wanted}`)
+}
+
+/** Each partition runs at least one job at a time. */
+function checkConcurrency(queue: string, { states, configs }: Stored, options: Changes): void {
+  if (options.concurrency === undefined && options.partitions === undefined) return
+  const { concurrency = configs.group && storeSettings(configs.group).concurrency } = options
+  const { partitions = exists(states.normal) ? states.normal.length : 1 } = options
+  if (!concurrency || concurrency >= partitions) return
+  const problem = `its concurrency of ${concurrency} cannot be divided among ${partitions} partitions`
+  throw invalid(`queue ${queue}: ${problem}; it must be at least their number`)
 }
 
 async function createMissing(

@@ -76,6 +76,21 @@ export function claimJobs(
   return claiming.jobs
 }
 
+/** Takes some of the cancelled jobs that no worker has been told of. Undefined if there is none. */
+export function takeSkipped(store: Store): ClaimedJob[] | undefined {
+  const { rows } = store
+  const jobs: ClaimedJob[] = []
+  let length = 0
+  for (const [key] of rows.under(kinds.skipped, jobLimits.items)) {
+    if (length >= maxResponseLength) break
+    const job = present(readJob(rows, numberAt(key)), 'a cancelled job must have a row')
+    rows.delete(key)
+    jobs.push(claimedJobOf(store, job))
+    length += job.length
+  }
+  return jobs.length === 0 ? undefined : jobs
+}
+
 /** Starts up to `count` of the group's jobs. */
 function takeTurn(store: Store, claiming: Claiming, group: Group, count: number): void {
   const { rows, rules, meta } = store

@@ -56,6 +56,9 @@ export function cancelJob(store: Store, job: Job): void {
   if (job.state === 'active') {
     tellShareWorker(store, job)
     store.workers.revoke([job.number, job.start], 'cancelled')
+  } else if (job.isAnnounced) {
+    store.rows.set(kinds.skipped + digits(job.number), '1')
+    store.workers.notifyOfSkipped()
   }
   moveJob(store, job, 'cancelled')
   report(store, job, { state: 'cancelled' })
@@ -68,7 +71,14 @@ export function cancelJob(store: Store, job: Job): void {
 export function deleteJob(store: Store, job: Job, isReplaced = false): void {
   const { rows } = store
   const number = digits(job.number)
-  if (!isFinal(job.state)) report(store, job, { state: 'cancelled' }, !isReplaced)
+  const { state, extras } = job
+  if (!isFinal(state)) report(store, job, { state: 'cancelled', deleted: 'now' }, !isReplaced)
+  else if (state !== 'completed' && extras?.flow !== undefined) {
+    // Its dependents may be waiting for its retry.
+    const links = { flow: extras.flow, dependents: dependentsOf(store, job) }
+    const error = state === 'dead' ? errorOf(store, job)?.error : undefined
+    postEnding(store, job.id, links, { state, error, deleted: 'later' })
+  }
   unlistJob(store, job)
   forgetName(store, job)
   rows.delete(kinds.job + number)
@@ -93,12 +103,16 @@ export function eventOf(store: Store, job: Job): JobEvent {
 function report(store: Store, job: Job, ending: Ending, tellsWatchers = true): void {
   const { id, extras, attemptsMade } = job
   if (tellsWatchers && store.watchers.has(id)) {
-    store.watchers.emit({ id, attemptsMade, ...ending }, true)
+    const { state, result, error } = ending
+    store.watchers.emit({ id, attemptsMade, state, result, error }, true)
   }
   if (tellsWatchers && ending.state !== 'dead' && store.meta.events !== undefined) {
     writeEvent(store, job, { type: ending.state, value: ending.result, error: ending.error })
   }
   if (extras?.flow === undefined && extras?.parent === undefined) return
-  const dependents = store.rows.read<FlowLink[]>(detailKey(job.number, 'dependents'))
-  postEnding(store, id, { ...extras, dependents }, ending)
+  postEnding(store, id, { ...extras, dependents: dependentsOf(store, job) }, ending)
+}
+
+function dependentsOf({ rows }: Store, job: Job): FlowLink[] | undefined {
+  return rows.read<FlowLink[]>(detailKey(job.number, 'dependents'))
 }

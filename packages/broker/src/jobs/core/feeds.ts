@@ -33,6 +33,13 @@ export type FedItem =
       readonly id: string
       readonly untilMs: number
     }
+  | {
+      readonly is: 'retry'
+      readonly offset: number
+      readonly id: string
+      readonly key: string
+      readonly untilMs: number
+    }
 
 /** With `end` 0 and no `state`, it only asks for the position. */
 export interface Feed {
@@ -82,6 +89,7 @@ export function applyFeed(store: Store, source: string, feed: Feed): number | nu
 function applyItem(store: Store, source: string, item: FedItem): void {
   if (item.is === 'job') addProduced(store, source, item)
   else if (item.is === 'window') writeNote(store, 'window', item.id, true, item.untilMs)
+  else if (item.is === 'retry') writeNote(store, 'retry', item.id, item.key, item.untilMs)
   else if (item.is === 'cancelled') cancel(store, item)
   else if (item.is === 'redriven') removeRedriven(store, item)
   else report(store, item)

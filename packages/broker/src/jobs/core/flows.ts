@@ -11,7 +11,7 @@ import {
 } from '@klamm/protocol/jobs'
 import { newJob, sizeRefusal } from './adding.ts'
 import { killJob } from './endings.ts'
-import { findJob } from './ids.ts'
+import { findDependent, findJob, nameDependent } from './ids.ts'
 import { extrasOf, type Job, saveJob, writeOwned } from './job.ts'
 import { detailKey, kinds, quoted } from './keys.ts'
 import { type Ending, isLocal, type Links, post } from './outbox.ts'
@@ -80,6 +80,7 @@ export function addLinkedJob(store: Store, given: NewJob, links: Links): void {
   if (dependencies.length > 0) job.state = 'blocked'
   listJob(store, job)
   if (dependencies.length === 0) return
+  nameDependent(store, job)
   for (const [key, value] of rows.under(kinds.early + quoted(job.id))) {
     const [ref, ending] = JSON.parse(value) as [string, Ending]
     rows.delete(key)
@@ -89,11 +90,13 @@ export function addLinkedJob(store: Store, given: NewJob, links: Links): void {
 
 export function dependencyEnded(store: Store, id: string, ref: string, ending: Ending): void {
   const { rows } = store
-  const job = findJob(store, id)
+  const job = findDependent(store, id)
   if (job === undefined) {
     const key = kinds.early + quoted(id) + quoted(ref)
+    const isRepeated = ending.deleted === 'later'
+    if (isRepeated && rows.get(key) === undefined) return
     rows.write(key, [ref, ending])
-    setTimer(store, store.nowMs + earlyEndingMs, key)
+    if (!isRepeated) setTimer(store, store.nowMs + earlyEndingMs, key)
     return
   }
   const key = dependencyKey(job, ref)
@@ -103,7 +106,9 @@ export function dependencyEnded(store: Store, id: string, ref: string, ending: E
   const { topic, partition } = before
   const { length } = job
   const fits = ending.result === undefined || length + ending.result.length <= maxDependentLength
-  const copy = fits ? ending : { state: ending.state, isResultOmitted: true }
+  const { deleted, ...end } = ending
+  const whole = { ...end, isDeleted: deleted && true }
+  const copy = fits ? whole : { state: ending.state, isResultOmitted: true }
   writeOwned(rows, job, key, { ref, topic, partition, id: before.id, ...copy })
   if (job.state === 'cancelled') store.meta.historyLength += job.length - length
   const extras = extrasOf(job)
@@ -120,6 +125,13 @@ export function dependencyEnded(store: Store, id: string, ref: string, ending: E
     else if (isDelayed) moveJob(store, job, 'delayed', job.timestamp)
     else moveJob(store, job, 'waiting')
   }
+}
+
+/** The ref of a dependency that a retry of the job would wait for in vain. */
+export function deletedDependency({ rows }: Store, { number, extras }: Job): string | undefined {
+  if (extras?.pending === undefined || extras.runsAfterFailure) return undefined
+  return rows.readAll<JobDependency>(detailKey(number, 'dependency')).find(each => each.isDeleted)
+    ?.ref
 }
 
 /**

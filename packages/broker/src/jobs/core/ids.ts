@@ -1,8 +1,9 @@
 // Finds jobs by id, and reserves the ids that users choose.
 
+import type { JobOperations } from '@klamm/protocol/jobs'
 import { isFinal, type Job, never, readJob } from './job.ts'
 import { kinds, quoted } from './keys.ts'
-import { deleteNote, readNote } from './notes.ts'
+import { deleteNote, readNote, writeNote } from './notes.ts'
 import { type Store, setTimer } from './store.ts'
 
 /** The job number is 0 if only the reservation is left. */
@@ -16,6 +17,28 @@ function keyOf(id: string): string {
 export function findJob({ rows }: Store, id: string): Job | undefined {
   const row = rows.read<IdRow>(keyOf(id))
   return row === undefined ? undefined : readJob(rows, row[0])
+}
+
+/** The job with the id that has dependencies, even if it is not the latest one. */
+export function findDependent({ rows }: Store, id: string): Job | undefined {
+  const number = rows.read<number>(kinds.dependent + quoted(id))
+  return number === undefined ? undefined : readJob(rows, number)
+}
+
+export function nameDependent({ rows }: Store, job: Job): void {
+  if (job.extras?.pending !== undefined) rows.write(kinds.dependent + quoted(job.id), job.number)
+}
+
+/** Longer than a client waits for its turn, and then repeats its request. */
+const holdMs = 300_000
+
+/** Keeps two clients from adding one id to different partitions at the same time. */
+export function holdId(store: Store, { id, token, target }: JobOperations['hold'][0]): boolean {
+  const [heldFor = target, holder = token] = readNote(store, 'hold', id) ?? []
+  if (heldFor !== target && holder !== token) return false
+  if (target === undefined) deleteNote(store, 'hold', id)
+  else writeNote(store, 'hold', id, [target, token], store.nowMs + holdMs)
+  return true
 }
 
 export function nameJob(store: Store, job: Job, window: number | 'finished' | undefined): void {
@@ -58,6 +81,7 @@ export function forgetName(store: Store, job: Job): void {
   const key = keyOf(job.id)
   const row = store.rows.read<IdRow>(key)
   if (row?.[0] === job.number) keepIfReserved(store, key, row)
+  if (job.extras?.pending !== undefined) store.rows.delete(kinds.dependent + quoted(job.id))
 }
 
 /** Handles the timer of an id row. */

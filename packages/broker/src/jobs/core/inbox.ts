@@ -32,7 +32,7 @@ export function bounce(store: Store, topic: string, text: string): void {
   const message = JSON.parse(text) as Message
   if (message.kind !== 'job') return
   const error = `the queue with the topic ${topic} does not exist, or is not a job store`
-  postEnding(store, message.job.id, message.links, { state: 'dead', error })
+  postEnding(store, message.job.id, message.links, { state: 'dead', error, deleted: 'now' })
 }
 
 function apply(store: Store, text: string): void {

@@ -12,6 +12,10 @@ export const kinds = {
   detail: 'n',
   /** Job id. */
   id: 'i',
+  /** Job id. The number of a job with dependencies, whose id a later job may have taken. */
+  dependent: 'f',
+  /** Job number. A cancelled job that no worker has been told of. */
+  skipped: 'K',
   /** Group, priority, sequence. */
   waiting: 'w',
   /** Sequence. Only for waiting jobs that have a group or a priority. */

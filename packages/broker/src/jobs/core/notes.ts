@@ -1,5 +1,5 @@
-// Facts about job ids that a store keeps for a while, for clients before 0.3.0. Their requests
-// reach it through several topics, and so in no fixed order.
+// Facts about job ids that a store keeps for a while. Most are for clients before 0.3.0, whose
+// requests reach it through several topics, and so in no fixed order.
 
 import { never } from './job.ts'
 import { kinds, quoted } from './keys.ts'
@@ -12,6 +12,10 @@ interface Notes {
   earlier: number
   /** The schedule topic drops jobs with the id. */
   window: true
+  /** The key under which a retry from before the upgrade waits in the schedule topic. */
+  retry: string
+  /** A client is adding a job with the id to this partition. */
+  hold: readonly [target: number, token: string]
 }
 
 function keyOf(note: keyof Notes, id: string): string {

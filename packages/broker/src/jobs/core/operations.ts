@@ -3,6 +3,7 @@
 
 import {
   type AlterJobsResult,
+  type GroupRules,
   type JobOperation,
   type JobOperations,
   type JobRefusal,
@@ -13,9 +14,9 @@ import { addJob, sizeRefusal } from './adding.ts'
 import { importDead } from './arrivals.ts'
 import { cancelJob, deleteJob } from './endings.ts'
 import { applyFeed, type Feed } from './feeds.ts'
-import { addFlow, reopenDependencies } from './flows.ts'
+import { addFlow, deletedDependency, reopenDependencies } from './flows.ts'
 import { openGroup, settleGroup } from './groups.ts'
-import { endReservation, findJob } from './ids.ts'
+import { endReservation, findJob, holdId } from './ids.ts'
 import { receive } from './inbox.ts'
 import {
   deleteOwned,
@@ -85,7 +86,15 @@ function apply<N extends keyof JobOperations>(store: Store, operation: JobOperat
 const appliers: {
   readonly [N in keyof JobOperations]: (store: Store, given: JobOperations[N][0]) => Result<N>
 } = {
-  add: (store, { job }) => sizeRefusal(store, job) ?? addJob(store, job),
+  add(store, { job, partitions }) {
+    const { partitionCount } = store.rules
+    if (partitions !== undefined && partitions < partitionCount) {
+      const message = `the queue has ${partitionCount} partitions now, not ${partitions}`
+      return { refused: 'INVALID_PARTITIONS', message }
+    }
+    return sizeRefusal(store, job) ?? addJob(store, job)
+  },
+  hold: holdId,
   flow: (store, { id, nodes }) => addFlow(store, id, nodes),
   cancel(store, { id }) {
     const job = findJob(store, id)
@@ -121,8 +130,10 @@ const appliers: {
     store.rows.write(kinds.meta, store.meta)
     return true
   },
-  setGroup(store, { group: name, rules }) {
+  setGroup(store, { group: name, rules: given, keeps = [] }) {
     const group = openGroup(store, name)
+    const kept: GroupRules = Object.fromEntries(keeps.map(rule => [rule, group.rules?.[rule]]))
+    const rules = { ...given, ...kept }
     const isDefault = !rules.isPaused && rules.concurrency === undefined && rules.rate === undefined
     group.rules = isDefault ? undefined : rules
     settleGroup(store, group)
@@ -181,8 +192,12 @@ function wrongState({ id, state }: Job, what: string): JobRefusal {
   return { refused: 'INVALID_RECORD_STATE', message: `job ${id} is ${state} and cannot be ${what}` }
 }
 
-function retryJob(store: Store, job: Job): boolean {
+function retryJob(store: Store, job: Job): Result<'retry'> {
   if (!isFinal(job.state)) return false
+  const ref = deletedDependency(store, job)
+  if (ref !== undefined) {
+    return wrongState(job, `retried: its dependency ${quoted(ref)} has failed and was deleted`)
+  }
   unlistJob(store, job)
   deleteOwned(store.rows, job, kinds.result + digits(job.number))
   reopenSteps(store, job, job.state === 'completed')
@@ -237,7 +252,7 @@ function bulk(store: Store, given: JobOperations['bulk'][0]): Result<'bulk'> {
       if (findJob(store, job.id)?.number === number) endReservation(store, job.id)
       deleteJob(store, job)
       count += 1
-    } else if (isChosen && retryJob(store, job)) count += 1
+    } else if (isChosen && retryJob(store, job) === true) count += 1
     if (i + 1 === bulkJobs || !hasRoom(store)) return { count, until, cursor }
   }
   return { count, until }

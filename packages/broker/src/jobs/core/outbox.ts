@@ -22,6 +22,8 @@ export interface Ending {
   readonly state: 'completed' | 'dead' | 'cancelled'
   readonly result?: string | undefined
   readonly isResultOmitted?: boolean | undefined
+  /** The job is gone: `now`, or `later` than the end that it has reported before. */
+  readonly deleted?: 'now' | 'later' | undefined
   readonly error?: string | undefined
 }
 

@@ -18,10 +18,11 @@ import {
 import { queueHeldBy } from './claiming.ts'
 import { errorOf, eventOf } from './endings.ts'
 import { groupHeldBy } from './groups.ts'
-import { findJob, isReserved } from './ids.ts'
+import { findDependent, findJob, isReserved } from './ids.ts'
 import { groupOf, isFinal, type Job, readJob } from './job.ts'
 import { detailKey, end, kinds, numberAt, quoted } from './keys.ts'
 import { listed } from './listing.ts'
+import { readNote } from './notes.ts'
 import { after } from './rows.ts'
 import { describeScheduler, type Scheduler } from './schedulers.ts'
 import { payloadOf, resultOf } from './states.ts'
@@ -59,9 +60,10 @@ const answerers: {
     return found
   },
   reserved: (store, { ids }) => ids.map(id => isReserved(store, id, false)),
+  retryKey: (store, { id }) => readNote(store, 'retry', id) ?? null,
   list: listJobs,
   dependencies(store, query) {
-    const job = findJob(store, query.id)
+    const job = findDependent(store, query.id)
     return job ? pageOf<JobDependency>(store, detailKey(job.number, 'dependency'), query) : noItems
   },
   groups(store, query) {

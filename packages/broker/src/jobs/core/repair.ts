@@ -4,7 +4,7 @@
 
 import { jobStates } from '@klamm/protocol/jobs'
 import { newGroup, openGroup } from './groups.ts'
-import { nameJob } from './ids.ts'
+import { nameDependent, nameJob } from './ids.ts'
 import { type Job, readJob } from './job.ts'
 import { end, kinds, numberAt, quoted } from './keys.ts'
 import { after, type Row } from './rows.ts'
@@ -17,6 +17,8 @@ const derived: readonly string[] = [
   ...jobStates.map(each => kinds[each]),
   kinds.arrival,
   kinds.turn,
+  kinds.dependent,
+  kinds.skipped,
 ]
 const owned: readonly string[] = [kinds.payload, kinds.result, kinds.detail]
 
@@ -72,6 +74,7 @@ function rebuild(store: Store, [key, value]: Row): void {
     if (job.state === 'active') job.state = 'waiting'
     const isNamed = rows.get(kinds.id + quoted(job.id)) !== undefined
     if (!isNamed) nameJob(store, job, undefined)
+    nameDependent(store, job)
     listJob(store, job)
   }
 }

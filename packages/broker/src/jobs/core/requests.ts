@@ -83,7 +83,8 @@ const groupRules = object({
 })
 
 export const operationShape: Shape = tagged('op', {
-  add: { job },
+  add: { job, partitions: optional(count) },
+  hold: { id, token: name, target: optional(count) },
   flow: { id, nodes: list(flowNode, limits.flowJobs, 1) },
   cancel: { id },
   remove: { id, only: optional(state) },
@@ -103,7 +104,11 @@ export const operationShape: Shape = tagged('op', {
     cursor,
   },
   pause: { isPaused: boolean },
-  setGroup: { group: label, rules: groupRules },
+  setGroup: {
+    group: label,
+    rules: groupRules,
+    keeps: optional(list(oneOf(['concurrency', 'rate', 'isPaused']), 3)),
+  },
   setScheduler: { scheduler },
   removeScheduler: { id: name },
   signal: { id, name, value: payload },
@@ -160,6 +165,7 @@ export const claimShape: Shape = object({
   maxSuspicion: optional(count),
   waitMs: optional(waitMs),
   held: optional(list(claim, limits.capacity)),
+  wantsSkipped: optional(boolean),
   leaves: optional(boolean),
 })
 
@@ -171,6 +177,7 @@ export const queryShape: Shape = tagged('op', {
   summary: {},
   find: { ids, parts },
   reserved: { ids },
+  retryKey: { id },
   list: {
     ...page,
     state: optional(state),

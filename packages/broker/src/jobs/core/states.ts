@@ -3,8 +3,8 @@
 
 import { type JobPayload, type JobState, jobLimits } from '@klamm/protocol/jobs'
 import { isOrderKey, openGroup, settleGroup } from './groups.ts'
-import { groupOf, type Job, never, saveJob } from './job.ts'
-import { digits, kinds, quoted } from './keys.ts'
+import { groupOf, type Job, never, readJob, saveJob } from './job.ts'
+import { digits, kinds, numberAt, quoted } from './keys.ts'
 import { clearTimer, dueAt, type Store, setTimer } from './store.ts'
 
 /** What a job's own rows add to the size of its payload, result and details. */
@@ -81,6 +81,7 @@ function unlist(store: Store, job: Job): boolean {
   rows.delete(listKey(job))
   if (state === 'waiting' && !isPlain(job)) rows.delete(kinds.arrival + digits(job.sequence))
   if (state === 'active') store.workers.ended(number, job.suspicion)
+  if (state === 'cancelled' && job.isAnnounced) rows.delete(kinds.skipped + digits(number))
   if (state === 'suspended' && at !== never) clearTimer(store, at, kinds.job + digits(number))
   meta.counts[state] -= 1
   const isInGroup = count(store, job, -1)
@@ -107,12 +108,24 @@ function enterQueue(store: Store, job: Job): void {
   if (job.sequence === 0) {
     store.meta.sequence += 1
     job.sequence = store.meta.sequence
-  }
+  } else job.at = Math.min(job.at, waitingSince(store, job.sequence))
   if (job.isAnnounced) return
   job.isAnnounced = true
   job.timestamp = job.at
   store.rows.charge(job.length)
   store.announcements.push({ id: job.id, name: job.name, payload: payloadOf(store, job) })
+}
+
+/**
+ * Since when the jobs from this place in the order on have been waiting. A job that returns to a
+ * place before them takes that time, so that the first waiting job tells the longest wait.
+ */
+function waitingSince({ rows }: Store, sequence: number): number {
+  const times = [plainPrefix, kinds.arrival].map(prefix => {
+    const [, value] = rows.first(prefix, prefix + digits(sequence)) ?? []
+    return (value === undefined ? undefined : readJob(rows, numberAt(value))?.at) ?? never
+  })
+  return Math.min(...times)
 }
 
 export function payloadOf({ rows }: Store, { number }: Job): JobPayload {

@@ -35,6 +35,7 @@ export interface StoreRules {
   readonly deadMs: number
   readonly deadLetterTopic: string | undefined
   readonly maxRecordBytes: number
+  readonly partitionCount: number
 }
 
 /** The row that every commit writes. */

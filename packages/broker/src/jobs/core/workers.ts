@@ -26,13 +26,15 @@ export interface Worker {
   readonly claims: Map<number, number>
   suspects: number
   hasAlone: boolean
+  /** Whether it reports the cancellation of jobs that no worker had. */
+  wantsSkipped: boolean
   /** Lost claims that it has not been told of. */
   revoked: ClaimJobsResult['revoked'][number][]
 }
 
 export class Workers {
   readonly byId = new Map<string, Worker>()
-  /** The workers whose `revoked` has grown. The driver clears it. */
+  /** The workers whose requests should stop waiting. The driver clears it. */
   readonly notified = new Set<Worker>()
   /** By job number: what share consumers have reported for jobs that they are about to accept. */
   readonly results = new Map<number, Pick<Ending, 'result' | 'error'>>()
@@ -54,6 +56,7 @@ export class Workers {
         claims: new Map(),
         suspects: 0,
         hasAlone: false,
+        wantsSkipped: false,
         revoked: [],
       }
       this.byId.set(id, worker)
@@ -80,6 +83,14 @@ export class Workers {
     worker.claims.delete(job)
     if (suspicion !== suspicions.none) worker.suspects -= 1
     if (suspicion === suspicions.alone) worker.hasAlone = false
+  }
+
+  notifyOfSkipped(): void {
+    for (const worker of this.byId.values()) {
+      if (!worker.wantsSkipped || worker.isDisconnected) continue
+      this.notified.add(worker)
+      return
+    }
   }
 
   /** Tells the job's worker that it has lost the job. Call it before the claim ends. */

@@ -25,7 +25,7 @@ const asking = (...queries: (Pick<JobQuery, 'op'> & { parts?: string[] })[]): Ch
 const adds = (has: Granted): boolean => has.write || has.writeLater
 
 const table: [string, Check[], (has: Granted) => boolean][] = [
-  ['adding', altering('add', 'cancel', 'signal', 'setScheduler', 'removeScheduler'), adds],
+  ['adding', altering('add', 'hold', 'cancel', 'signal', 'setScheduler', 'removeScheduler'), adds],
   ['a reserved id', asking({ op: 'reserved' }), has => adds(has) || has.read],
   ['a flow', altering('flow'), has => adds(has) && has.writeOther],
   [
@@ -47,7 +47,9 @@ const table: [string, Check[], (has: Granted) => boolean][] = [
   [
     'any other query',
     asking(
-      ...(['list', 'dependencies', 'groups', 'schedulers'] as const).map(op => ({ op })),
+      ...(['list', 'dependencies', 'groups', 'schedulers', 'retryKey'] as const).map(op => ({
+        op,
+      })),
       ...['data', 'attempts', 'log', 'steps'].map(part => ({ op: 'find' as const, parts: [part] })),
     ),
     has => has.read,

@@ -20,6 +20,7 @@ export function mayAlter(
 ): boolean {
   switch (operation.op) {
     case 'add':
+    case 'hold':
     case 'cancel':
     case 'signal':
     case 'setScheduler':

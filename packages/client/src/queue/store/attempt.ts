@@ -46,7 +46,7 @@ export class Attempt<Data, Result> implements Holder {
     } catch (error) {
       // Decoding would fail in the same way on every attempt.
       this.#end = { type: 'threw', error: error as Error }
-      this.#fail(error, true)
+      if (held.revoked === undefined) this.#fail(error, true)
     }
   }
 
@@ -129,7 +129,7 @@ export class Attempt<Data, Result> implements Holder {
   }
 
   async #write(operation: JobOperation<'progress' | 'log'>): Promise<void> {
-    if (this.#end !== undefined) return
+    if (this.#end !== undefined || this.held.revoked !== undefined) return
     const written = this.#context.store.operations.run(this.held.session.partition, operation)
     // Operations finish in order, so the last one stands for all.
     const writes = written.catch(ignore).then(() => {

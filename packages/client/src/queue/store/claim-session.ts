@@ -40,7 +40,10 @@ export interface ClaimOwner {
   readonly id: string
   readonly label: string
   maxSuspicion(): number
+  wantsSkipped(): boolean
   onJobs(jobs: readonly HeldJob[]): void
+  /** The job was cancelled before it started. */
+  onSkipped(held: HeldJob): void
   /** The session may have something to send. */
   onChange(): void
   onFatal(error: unknown): void
@@ -171,6 +174,7 @@ export class ClaimSession implements Disposable {
       capacity: ask === 0 ? 0 : Math.min(kept + ask, jobLimits.capacity),
       held: this.#claimsToList(reported, isWaiting),
       maxSuspicion: maxSuspicion < suspicions.alone ? maxSuspicion : undefined,
+      wantsSkipped: this.#owner.wantsSkipped() || undefined,
     }
     const idleMs = body.maxSuspicion === undefined ? longPollMs : shortPollMs
     const maxWaitMs = renews ? Math.min(idleMs, Math.ceil(this.#lockMs * renewalFraction)) : idleMs
@@ -237,6 +241,9 @@ export class ClaimSession implements Disposable {
       const held = this.#held.get(job)
       if (held?.job.claim[1] === start) this.#revoke(held, reason)
     }
+    for (const job of result.skipped ?? []) {
+      this.#owner.onSkipped({ job, session: this, holder: undefined, revoked: 'cancelled' })
+    }
     reported.forEach(({ held }, i) => {
       const answer = result.outcomes[i] ?? 'stale'
       // The claim of a refused outcome is still valid.
@@ -278,7 +285,8 @@ export class ClaimSession implements Disposable {
   #revoke(held: HeldJob, reason: 'cancelled' | 'lost'): void {
     this.#held.delete(held.job.claim[0])
     held.revoked = reason
-    held.holder?.onRevoked(reason)
+    if (held.holder !== undefined) held.holder.onRevoked(reason)
+    else if (reason === 'cancelled') this.#owner.onSkipped(held)
   }
 
   /** After `lockMs` without a response, the leader may have given the jobs to another worker. */

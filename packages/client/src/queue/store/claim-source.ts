@@ -41,6 +41,8 @@ export class ClaimSource<Data, Result> implements JobSource {
         worker.onReady()
         this.#slots.add(jobs)
       },
+      wantsSkipped: () => worker.events.has('cancelled'),
+      onSkipped: held => this.#slots.skip(held),
       onChange: this.#pumpSoon,
       onFatal: error => {
         this.#failure ??= error

@@ -9,11 +9,11 @@ import type { Leaders } from './leaders.ts'
 import { mergedPage } from './merged-pages.ts'
 import type { Operations } from './operations.ts'
 
+const ruleNames = ['concurrency', 'rate', 'isPaused'] as const
+
 export class Groups {
   readonly #leaders: Leaders
   readonly #operations: Operations
-  /** Each change reads the rules first, so changes take turns. */
-  #changed: Promise<unknown> = Promise.resolve()
 
   constructor(leaders: Leaders, operations: Operations) {
     this.#leaders = leaders
@@ -25,18 +25,15 @@ export class Groups {
     const { concurrency, limiter, paused } = options
     checkLimits('', { concurrency: concurrency ?? undefined, limiter: limiter ?? undefined })
     checkOneOf('paused', paused, [true, false])
-    const changed = this.#changed.then(async () => {
-      const { items } = await this.#leaders.query(0, { op: 'groups', group, limit: 1 })
-      const old = items[0]?.rules ?? {}
-      const rules: GroupRules = {
-        concurrency: merged(old.concurrency, concurrency, Number),
-        rate: merged(old.rate, limiter, rateOf),
-        isPaused: (paused ?? old.isPaused) || undefined,
-      }
-      await this.#operations.everywhere({ op: 'setGroup', group, rules })
-    })
-    this.#changed = changed.catch(() => {})
-    await changed
+    const rules: GroupRules = {
+      concurrency: concurrency === false ? 0 : (concurrency ?? undefined),
+      rate: limiter === undefined || limiter === null ? undefined : rateOf(limiter),
+      isPaused: paused || undefined,
+    }
+    const given = { concurrency, rate: limiter, isPaused: paused }
+    const keeps = ruleNames.filter(name => given[name] === undefined)
+    await this.#operations.run(0, { op: 'setGroup', group, rules, keeps })
+    if (this.#leaders.count > 1) await this.#spread(group)
   }
 
   async page(options: PageOptions & { readonly id?: string }): Promise<GroupPage> {
@@ -77,21 +74,28 @@ export class Groups {
       cursor = page.cursor
     } while (cursor !== undefined)
   }
+
+  /**
+   * Copies a group's rules from partition 0. A copy may overwrite the newer one of another client,
+   * so it is repeated until the rules have stayed the same.
+   */
+  async #spread(group: string): Promise<void> {
+    for (let copied: string | undefined; ; ) {
+      const { items } = await this.#leaders.query(0, { op: 'groups', group, limit: 1 })
+      const rules = items[0]?.rules ?? {}
+      if (JSON.stringify(rules) === copied) return
+      copied = JSON.stringify(rules)
+      await this.#leaders.each(
+        async at => at > 0 && this.#operations.run(at, { op: 'setGroup', group, rules }),
+      )
+    }
+  }
 }
 
 /** The order in which a partition lists its groups. */
 function compareIds(a: string, b: string): number {
   const [first, second] = [JSON.stringify(a), JSON.stringify(b)]
   return first < second ? -1 : Number(first > second)
-}
-
-function merged<Given, Rule>(
-  old: Rule | undefined,
-  given: Given | null | undefined,
-  convert: (given: Given) => Rule,
-): Rule | undefined {
-  if (given === undefined) return old
-  return given === null ? undefined : convert(given)
 }
 
 function rateOf(limiter: RateLimit | false): GroupRules['rate'] {

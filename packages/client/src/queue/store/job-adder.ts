@@ -2,18 +2,16 @@
 
 import { Buffer } from 'node:buffer'
 import { jobHeaders } from '@klamm/protocol'
-import { type JobHeader, jobLimits, type NewJob } from '@klamm/protocol/jobs'
+import type { JobHeader, NewJob } from '@klamm/protocol/jobs'
 import type { SendEvent } from '../../diagnostics.ts'
 import { abortedError, invalid, KafkaError } from '../../errors.ts'
-import { Batcher } from '../../metadata/batcher.ts'
 import { isSerialized, type ProducerMessage } from '../../producer/messages.ts'
 import type { JobReceipt } from '../backend.ts'
-import { isDenied } from '../errors.ts'
 import { defaultDedupMs } from '../limits.ts'
 import { JobIds } from '../records.ts'
 import type { AddOptions, BulkJob, JobOptions } from '../types.ts'
 import { base64Of, bytesOf, rulesOf, runAtOf } from './job-format.ts'
-import type { Outcomes } from './operations.ts'
+import { JobRouter } from './job-router.ts'
 import type { Store } from './store.ts'
 
 export interface StoreReceipt extends JobReceipt {
@@ -30,19 +28,18 @@ export class JobAdder<Data> {
   /** Undefined if the user may not read the queue's settings. */
   readonly #isOrdered: boolean | undefined
   readonly #ids: JobIds
-  readonly #reservations = new Batcher(ids => this.#reservedIn(ids))
-  /** Resolves when the last call that had to wait has sent its jobs, which keeps calls in order. */
-  #gate: Promise<void> | undefined
+  readonly #router: JobRouter
 
   constructor(store: Store<Data, unknown>, isOrdered: boolean | undefined) {
     this.#store = store
     this.#isOrdered = isOrdered
     this.#ids = new JobIds(store.context.core.env.random)
+    this.#router = new JobRouter(store)
   }
 
-  /** Resolves when no call is waiting to send its jobs. */
+  /** Resolves when the calls so far have sent their jobs. */
   get sent(): Promise<void> | undefined {
-    return this.#gate
+    return this.#router.sent
   }
 
   /** Builds a job from validated options. Throws if the queue cannot take it. */
@@ -109,66 +106,7 @@ export class JobAdder<Data> {
 
   /** Like `add`, but leaves the headers of the jobs as they are. */
   send(jobs: readonly NewJob[]): Promise<StoreReceipt[]> {
-    const ids = this.#store.leaders.count === 1 ? [] : jobs.filter(job => job.dedup).map(j => j.id)
-    if (ids.length === 0 && this.#gate === undefined) return this.#enqueue(jobs, undefined)
-    const reserved = ids.length === 0 ? undefined : this.#reservations.ask(ids)
-    const turn = Promise.allSettled([this.#gate, reserved]).then(async () => ({
-      added: this.#enqueue(jobs, await reserved),
-    }))
-    const open = (): void => {
-      if (this.#gate === gate) this.#gate = undefined
-    }
-    const gate = turn.then(open, open)
-    this.#gate = gate
-    return turn.then(({ added }) => added)
-  }
-
-  /** A job whose id is reserved in another partition is dropped here. */
-  #enqueue(
-    jobs: readonly NewJob[],
-    reserved: Map<string, number> | undefined,
-  ): Promise<StoreReceipt[]> {
-    return new Promise((resolve, reject) => {
-      const receipts: { id: string; duplicate: boolean; partition: number }[] = []
-      let left = jobs.length
-      let failure: unknown
-      const outcomes: Outcomes = {
-        settle(index, isAdded, error) {
-          const receipt = receipts[index]
-          if (receipt !== undefined) receipt.duplicate = isAdded === false
-          failure ??= error
-          if (--left > 0) return
-          if (failure === undefined) resolve(receipts)
-          else reject(failure)
-        },
-      }
-      jobs.forEach((job, index) => {
-        const own = this.partitionOf(job)
-        const partition = job.dedup ? (reserved?.get(job.id) ?? own) : own
-        if (job.dedup) reserved?.set(job.id, partition)
-        receipts.push({ id: job.id, duplicate: partition !== own, partition })
-        if (partition !== own) outcomes.settle(index, false, undefined)
-        else this.#store.operations.enqueue(partition, { op: 'add', job }, outcomes, index)
-      })
-    })
-  }
-
-  /** Finds the partitions in which ids are reserved. A user who may not ask finds none. */
-  async #reservedIn(all: readonly string[]): Promise<Map<string, number>> {
-    const { leaders } = this.#store
-    const found = new Map<string, number>()
-    await leaders
-      .each(async partition => {
-        for (let start = 0; start < all.length; start += jobLimits.items) {
-          const ids = all.slice(start, start + jobLimits.items)
-          const reserved = await leaders.query(partition, { op: 'reserved', ids })
-          for (const [i, id] of ids.entries()) if (reserved[i]) found.set(id, partition)
-        }
-      })
-      .catch((error: unknown) => {
-        if (!isDenied(error)) throw error
-      })
-    return found
+    return this.#router.send(jobs)
   }
 
   /** A job that is not due waits in the schedule topic, so that consumers do not see it yet. */

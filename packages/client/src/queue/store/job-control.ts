@@ -32,13 +32,13 @@ export class JobControl<Data> {
   }
 
   async cancel(id: string): Promise<'removed' | 'requested'> {
-    const { operations, context } = this.#store
+    const { operations } = this.#store
     await this.#adder.sent
     const states = await operations.everywhere({ op: 'cancel', id })
     if (states.includes('delayed') || states.includes('blocked')) return 'removed'
     if (states.some(state => state !== null && !isFinished(state))) return 'requested'
-    const scheduled = await findScheduled(context, id)
-    if (!(await this.#unschedule(id))) {
+    const scheduled = await findScheduled(this.#store, id)
+    if (!(await this.#unschedule(scheduled?.scheduleKey ?? id))) {
       // The job may have moved from the schedule topic to the store in between.
       if (scheduled !== undefined) await operations.everywhere({ op: 'cancel', id })
       return 'requested'
@@ -84,8 +84,8 @@ export class JobControl<Data> {
   async remove(id: string): Promise<boolean> {
     await this.#adder.sent
     const removed = await this.#store.operations.everywhere({ op: 'remove', id })
-    const isScheduled = (await findScheduled(this.#store.context, id)) !== undefined
-    return (isScheduled && (await this.#unschedule(id))) || removed.includes(true)
+    const key = (await findScheduled(this.#store, id))?.scheduleKey
+    return (key !== undefined && (await this.#unschedule(key))) || removed.includes(true)
   }
 
   async drain(options: DrainOptions): Promise<number> {
@@ -142,14 +142,14 @@ export class JobControl<Data> {
     let cursor: string | undefined
     do {
       const page = await listScheduled(this.#store.context, { group }, cursor, jobLimits.items)
-      const removed = await Promise.all(page.items.map(({ id }) => this.#unschedule(id)))
+      const removed = await Promise.all(page.items.map(job => this.#unschedule(job.scheduleKey)))
       count += removed.filter(Boolean).length
       cursor = page.cursor
     } while (cursor !== undefined)
     return count
   }
 
-  #unschedule(id: string): Promise<boolean> {
-    return removeScheduled(this.#store.context, this.#store.producer(), id)
+  #unschedule(key: string): Promise<boolean> {
+    return removeScheduled(this.#store.context, this.#store.producer(), key)
   }
 }

@@ -43,7 +43,7 @@ export class JobReader<Data, Result> {
 
   /** Finds the latest job with an id; one that is not finished comes first. */
   async find(id: string, parts: readonly JobPart[] = []): Promise<FoundJob | undefined> {
-    const { leaders, context } = this.#store
+    const { leaders } = this.#store
     const stored = async (): Promise<FoundJob | undefined> => {
       const found = await leaders.each(async partition => {
         const [job] = await leaders.query(partition, { op: 'find', ids: [id], parts })
@@ -54,7 +54,7 @@ export class JobReader<Data, Result> {
     }
     const found = await stored()
     if (found !== undefined && !isFinished(found.job.state)) return found
-    const job = await findScheduled(context, id)
+    const job = await findScheduled(this.#store, id)
     if (job !== undefined) return { job, partition: undefined }
     // The job may have moved from the schedule topic to the store in between.
     return found ?? (await stored())
@@ -210,7 +210,9 @@ export async function summarize({
     oldestWaitingAt: earliest(all.map(each => each.oldestWaitingAt)),
     nextDueAt: earliest(dueTimes),
     paused: all.some(({ isPaused }) => isPaused),
-    heldBy: withWaiting.find(({ heldBy }) => heldBy !== undefined)?.heldBy,
+    heldBy: withWaiting.every(({ heldBy }) => heldBy !== undefined)
+      ? withWaiting[0]?.heldBy
+      : undefined,
     totals: sums(all.map(({ totals }) => totals)),
     lastError: errors.sort((a, b) => b.at - a.at)[0],
     workers: workersIn(all),

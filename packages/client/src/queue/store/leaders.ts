@@ -12,7 +12,7 @@ import type { Watch } from '../../metadata/metadata.ts'
 import type { Lane } from '../../network/brokers.ts'
 import { retrying } from '../../network/retry.ts'
 import { closedError } from '../errors.ts'
-import { shortPollMs, upgradeLagMs } from '../limits.ts'
+import { deliveryMs, shortPollMs, upgradeLagMs } from '../limits.ts'
 import { textOf } from '../records.ts'
 import type { QueueContext } from '../stored-queue.ts'
 import type { Polls } from './polls.ts'
@@ -63,8 +63,20 @@ export class Leaders implements Disposable {
   }
 
   /** The partition that Kafka's producers choose for this key. */
-  partitionOf(key: string): number {
-    return this.#count === 1 ? 0 : partitionOfHash(murmur2(Buffer.from(key)), this.#count)
+  partitionOf(key: string, count: number = this.#count): number {
+    return count === 1 ? 0 : partitionOfHash(murmur2(Buffer.from(key)), count)
+  }
+
+  /** Call when a broker has refused this number of partitions. */
+  async waitForOtherCount(count: number): Promise<void> {
+    const { env, options, scope, metadata } = this.core
+    const deadlineMs = env.clock.monotonicMs() + deliveryMs
+    await retrying(env, { retry: options.retry, deadlineMs, closed: scope.signal }, async () => {
+      if (this.#count === count) await metadata.topics([this.topic])
+      if (this.#count !== count) return
+      const message = `the new partitions of queue ${this.name} are not known yet`
+      throw new KafkaError('LEADER_NOT_AVAILABLE', message, { topic: this.topic })
+    })
   }
 
   /** Calls `work` for all partitions at once. */

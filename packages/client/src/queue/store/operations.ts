@@ -14,7 +14,7 @@ import { KafkaError } from '../../errors.ts'
 import { pause } from '../../network/retry.ts'
 import { within } from '../../network/with-timeout.ts'
 import { closedError } from '../errors.ts'
-import { deliveryMs } from '../limits.ts'
+import { deliveryMs, maxPendingLength } from '../limits.ts'
 import { randomId } from '../records.ts'
 import { type Leaders, mayRetry } from './leaders.ts'
 
@@ -23,6 +23,9 @@ export const maxOperationsLength = jobLimits.requestLength - 4_096
 
 /** A request takes no further operation beyond this length, so that others need not wait long. */
 const fullLength = 1024 * 1024
+
+/** What a waiting operation counts beyond its text. */
+const entryLength = 64
 
 /** How many of the first items go into one request; at least one, if there is any. */
 export function countThatFits<T>(items: readonly T[], lengthOf: (item: T) => number): number {
@@ -56,6 +59,8 @@ export function refusalError(queue: string, { refused, message }: JobRefusal): K
 }
 
 export class Operations {
+  /** The length of the operations that are not confirmed yet, and of those being prepared. */
+  pendingLength = 0
   readonly #leaders: Leaders
   readonly #sessions = new Map<number, AlterSession>()
   #isClosed = false
@@ -64,7 +69,24 @@ export class Operations {
     this.#leaders = leaders
   }
 
-  run<N extends keyof JobOperations>(
+  /** Call once before the operations of a call, so that all are refused or none. */
+  requireRoom(): void {
+    if (this.pendingLength < maxPendingLength) return
+    const problem = `${maxPendingLength} bytes of jobs and changes are waiting for the brokers`
+    const message = `queue ${this.#leaders.name}: ${problem}; await earlier calls before making more`
+    throw new KafkaError('ERR_BUFFER_FULL', message, { retriable: true })
+  }
+
+  async run<N extends keyof JobOperations>(
+    partition: number,
+    operation: JobOperation<N> & { readonly op: N },
+  ): Promise<JobOperations[N][1]> {
+    this.requireRoom()
+    return await this.runPastLimit<N>(partition, operation)
+  }
+
+  /** For an operation of a call that has found room. */
+  runPastLimit<N extends keyof JobOperations>(
     partition: number,
     operation: JobOperation<N> & { readonly op: N },
   ): Promise<JobOperations[N][1]> {
@@ -76,10 +98,11 @@ export class Operations {
   }
 
   /** Runs the operation in all partitions. */
-  everywhere<N extends keyof JobOperations>(
+  async everywhere<N extends keyof JobOperations>(
     operation: JobOperation<N> & { readonly op: N },
   ): Promise<JobOperations[N][1][]> {
-    return this.#leaders.each(partition => this.run<N>(partition, operation))
+    this.requireRoom()
+    return await this.#leaders.each(partition => this.runPastLimit<N>(partition, operation))
   }
 
   enqueue<N extends keyof JobOperations>(
@@ -100,7 +123,8 @@ export class Operations {
         refusalError(name, { refused: 'MESSAGE_TOO_LARGE', message }),
       )
     } else {
-      const session = this.#sessions.get(partition) ?? new AlterSession(this.#leaders, partition)
+      const session =
+        this.#sessions.get(partition) ?? new AlterSession(this, this.#leaders, partition)
       this.#sessions.set(partition, session)
       session.add({ text, outcomes, index })
     }
@@ -124,6 +148,7 @@ export class Operations {
 class AlterSession {
   /** Resolves when no operation is left. */
   sending: Promise<void> | undefined
+  readonly #owner: Pick<Operations, 'pendingLength'>
   readonly #leaders: Leaders
   readonly #partition: number
   readonly #id: string
@@ -131,13 +156,15 @@ class AlterSession {
   #waiting: Waiting[] = []
   #next = 0
 
-  constructor(leaders: Leaders, partition: number) {
+  constructor(owner: Pick<Operations, 'pendingLength'>, leaders: Leaders, partition: number) {
+    this.#owner = owner
     this.#leaders = leaders
     this.#partition = partition
     this.#id = randomId(leaders.core.env.random, 16)
   }
 
   add(operation: Waiting): void {
+    this.#owner.pendingLength += operation.text.length + entryLength
     this.#waiting.push(operation)
     this.sending ??= this.#sendAll()
   }
@@ -200,9 +227,14 @@ class AlterSession {
     }
     this.#next += results.length
     results.forEach((result, i) => {
-      const { outcomes, index } = batch[i] as Waiting
-      outcomes.settle(index, result, isRefusal(result) ? refusalError(name, result) : undefined)
+      const error = isRefusal(result) ? refusalError(name, result) : undefined
+      this.#end(batch[i] as Waiting, result, error)
     })
+  }
+
+  #end({ text, outcomes, index }: Waiting, result: unknown, error: unknown): void {
+    this.#owner.pendingLength -= text.length + entryLength
+    outcomes.settle(index, result, error)
   }
 
   /** The operations behind a request that timed out have waited too, and must not overtake it. */
@@ -215,6 +247,6 @@ class AlterSession {
       ? new KafkaError('ERR_CLOSED', message, { fatal: true, mayBeStored: true })
       : error
     this.#next += failed.length
-    for (const { outcomes, index } of failed) outcomes.settle(index, undefined, reported)
+    for (const operation of failed) this.#end(operation, undefined, reported)
   }
 }

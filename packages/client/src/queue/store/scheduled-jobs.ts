@@ -1,5 +1,6 @@
 // The delayed jobs of a job store that wait in its schedule topic: those that were added in a
-// transaction, or by a client before 0.3.0. They reach the store when they are due.
+// transaction or by a client before 0.3.0, and the retries from before an upgrade. They reach the
+// store when they are due.
 
 import { Buffer } from 'node:buffer'
 import { headerBytes, headerText, jobHeaders } from '@klamm/protocol'
@@ -23,13 +24,23 @@ export interface ListFilter {
   readonly search?: string | undefined
 }
 
+interface ScheduledJob extends DescribedJob {
+  /** The key of its record: its id, unless it is a retry from before the upgrade. */
+  readonly scheduleKey: string
+}
+
 /** Finds nothing for a user who may not read the schedule topic. */
 export async function findScheduled(
-  context: QueueContext,
+  { context, leaders }: Pick<Store, 'context' | 'leaders'>,
   id: string,
-): Promise<DescribedJob | undefined> {
+): Promise<ScheduledJob | undefined> {
+  const lookUp = (key: string) => describeSchedule(context, 'waiting', { ids: [Buffer.from(key)] })
   try {
-    const { entries } = await describeSchedule(context, 'waiting', { ids: [Buffer.from(id)] })
+    let { entries, count, cronCount } = await lookUp(id)
+    if (entries.length === 0 && count > cronCount) {
+      const key = await leaders.query(0, { op: 'retryKey', id })
+      if (key !== null) entries = (await lookUp(key)).entries
+    }
     return entries.filter(isJob).map(described)[0]
   } catch (error) {
     if (isDenied(error)) return undefined
@@ -43,7 +54,7 @@ export async function listScheduled(
   { name, group, search }: ListFilter,
   cursor: string | undefined,
   limit: number,
-): Promise<Page<DescribedJob & { readonly cursor: string }>> {
+): Promise<Page<ScheduledJob & { readonly cursor: string }>> {
   const [kind, dueMs = -1, offset = -1] = cursor?.split(' ') ?? ['blocked']
   const list = kind === 'blocked' ? 'blocked' : 'waiting'
   const from = { dueMs: Math.trunc(Number(dueMs)) || 0, offset: Math.trunc(Number(offset)) || 0 }
@@ -66,11 +77,11 @@ export async function listScheduled(
  * schedule topic. It is added before it is deleted, so a crash can repeat it but not lose it.
  */
 export async function adoptScheduled(store: Store, id: string): Promise<boolean> {
-  const job = await findScheduled(store.context, id)
+  const job = await findScheduled(store, id)
   if (job === undefined) return false
   const partition = store.leaders.partitionOf(job.rules?.group ?? id)
   await store.operations.run(partition, { op: 'add', job: newJobOf(job) })
-  await removeScheduled(store.context, store.producer(), id)
+  await removeScheduled(store.context, store.producer(), job.scheduleKey)
   return true
 }
 
@@ -82,7 +93,7 @@ function isJob({ headers }: ScheduleEntry): boolean {
   return headerText(headers, jobHeaders.cron) === undefined
 }
 
-function described({ id: entryId, dueMs, value, headers }: ScheduleEntry): DescribedJob {
+function described({ id: entryId, dueMs, value, headers }: ScheduleEntry): ScheduledJob {
   const id = headerText(headers, jobHeaders.id) ?? textOf(entryId)
   const key = headerBytes(headers, jobHeaders.key)
   const addedAt = numberHeader(headers, addedHeader) ?? timeOfId(id) ?? dueMs
@@ -90,6 +101,7 @@ function described({ id: entryId, dueMs, value, headers }: ScheduleEntry): Descr
   return {
     id,
     name: headerText(headers, jobHeaders.name) ?? '',
+    scheduleKey: textOf(entryId),
     state: 'delayed',
     rules: rulesIn(headers),
     addedAt,

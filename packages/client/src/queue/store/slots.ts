@@ -93,6 +93,12 @@ export class Slots<Data, Result> {
     } else if (this.#waiting.length === 0) this.#stopTimers()
   }
 
+  /** Emits the cancellation of a job that has not started. */
+  skip(held: HeldJob): void {
+    const { job } = new Attempt(this.#context, held)
+    if (job !== undefined) this.#context.worker.events.emit('cancelled', [job])
+  }
+
   abortAll(): void {
     for (const run of [...this.#runs]) run.abort('closing', workerClosedError())
   }

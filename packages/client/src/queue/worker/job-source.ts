@@ -10,7 +10,7 @@ export interface WorkerEvents<Data = unknown, Result = unknown> {
   completed: [job: Job<Data>, result: Result]
   /** An attempt has failed, timed out (ERR_JOB_TIMEOUT) or lost its lock (ERR_LOCK_LOST). */
   failed: [job: Job<Data>, error: Error]
-  /** A job was cancelled after this worker had received it. */
+  /** A cancelled job was aborted, or was skipped after it had been due. */
   cancelled: [job: Job<Data>]
   /** An error occurred outside a job handler. If the error is `fatal`, the worker has stopped. */
   error: [error: Error]
