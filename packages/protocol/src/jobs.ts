@@ -174,8 +174,8 @@ export interface JobOperations {
    */
   remove: [{ readonly id: string; readonly only?: JobState | undefined }, boolean]
   /**
-   * Makes a finished job waiting, with all its attempts. False if it is in another state. Refused if
-   * it would wait for a dependency that was deleted.
+   * Makes a finished job waiting, with all its attempts. False if it is in another state. Refused
+   * if it would wait for a dependency that was deleted.
    */
   retry: [{ readonly id: string; readonly only?: JobState | undefined }, boolean]
   /** Makes a delayed job due now. False if it is in another state. */
@@ -392,7 +392,7 @@ export interface ClaimJobsResult {
   readonly jobs: readonly ClaimedJob[]
   /** Claims that the worker has lost. `cancelled` ones count towards `capacity` no longer. */
   readonly revoked: readonly (readonly [...Claim, reason: 'cancelled' | 'lost'])[]
-  /** Jobs that were cancelled after they had been due, while no worker had them. Each comes once. */
+  /** Jobs that had been due, and were cancelled while no worker had them. Each comes once. */
   readonly skipped?: readonly ClaimedJob[] | undefined
   readonly lockMs: number
 }

@@ -137,8 +137,8 @@ export class ShareBridge implements LeaderPart, StoreShare {
   }
 
   /**
-   * No offset of the log stands for an unfinished job. The `getWaiting` of an older client reads the
-   * offsets that are not finished: it gets none if no job is due, and else one, whose fetch fails.
+   * No offset of the log stands for an unfinished job. The `getWaiting` of an older client reads
+   * the unfinished offsets: it gets none if no job is due, and else one, whose fetch fails.
    */
   describe(store: Store): ShareDescription {
     const { counts, oldestWaitingAt = -1, lastError } = summaryOf(store)

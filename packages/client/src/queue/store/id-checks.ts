@@ -1,5 +1,5 @@
 // Deduplicates job ids across the partitions of a job store. A job goes to the partition of its
-// group or key, so the id's own partition lets one client at a time look it up everywhere and add it.
+// group or key, so the id's own partition lets one client at a time look it up and add it.
 
 import { Backoff } from '@klamm/base'
 import { jobLimits } from '@klamm/protocol/jobs'
