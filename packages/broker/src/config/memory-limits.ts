@@ -74,7 +74,7 @@ export const bufferShares = {
   detachedBatches: { share: 0.15, mostMiB: 64 },
   /** Unsent responses. Fetches shrink to one batch at half of this. */
   responses: { share: 0.2, mostMiB: 512 },
-  tailCache: { share: 0.15, mostMiB: 16 },
+  tailCache: { share: 0.1, mostMiB: 16 },
   indexCache: { share: 0.05, mostMiB: 16 },
   /** Decompressed batches that consecutive share fetches read from. */
   parsedBatches: { share: 0.05, mostMiB: 32 },
@@ -84,6 +84,8 @@ export const bufferShares = {
   compactionKeys: { share: 0.05, mostMiB: 128 },
   /** Due jobs on their way from a schedule topic to their target. */
   dueJobs: { share: 0.05, mostMiB: 32 },
+  /** The pages of all job stores' tables. */
+  jobPages: { share: 0.05, mostMiB: 96 },
 } as const satisfies Record<string, { share: number; mostMiB: number }>
 
 /** The limits at which a broker refuses to store more. */

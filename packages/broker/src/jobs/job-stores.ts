@@ -31,7 +31,7 @@ export interface JobStoresOptions extends Omit<SenderServices, 'warnings' | 'rel
   readonly storage: StorageEngine
   readonly handOver: FeedServices['handOver']
   readonly layers: () => BrokerLayers
-  /** For the clean pages of all tables, and again for the changed ones. */
+  /** For the pages of all tables. */
   readonly cacheBytes: number
   /** Whether the broker has opened the replicas that the metadata assigns to it. */
   readonly hasReplicas: () => boolean
@@ -39,7 +39,7 @@ export interface JobStoresOptions extends Omit<SenderServices, 'warnings' | 'rel
   readonly confirmNotFenced: (signal: AbortSignal) => Promise<boolean>
 }
 
-/** Checkpoints are written this often, or once changed pages fill a third of their limit. */
+/** Checkpoints are written this often, or once changed pages fill a third of the cache. */
 const checkpointMs = 2_000
 const urgentCheckpointMs = 5
 /**
@@ -221,7 +221,7 @@ export class JobStores implements MetadataPublisher, AsyncDisposable {
   }
 
   get #isUrgent(): boolean {
-    return this.#tables.needsCommit || this.#cache.unstoredBytes >= this.#cache.maxBytes / 3
+    return this.#tables.needsCommit || this.#cache.needsCheckpoint
   }
 
   #storeLater(): void {

@@ -202,6 +202,8 @@ export class StoreLeader {
       this.#options.onChanged(undefined)
       this.#options.wake()
     }
+    // The last change is followed by a checkpoint, and that by a step.
+    if (!this.#options.table.hasUnstoredChanges) this.store.rows.shrink()
   }
 
   /** Requests a call of `step` at a monotonic time, or earlier. */

@@ -111,9 +111,8 @@ export class TableReplica {
 
   /** Whether the table must not change until a checkpoint is written. */
   get isFull(): boolean {
-    const { unstoredBytes, maxBytes } = this.#cache
     const ownBytes = this.#tree.changedBytes + (this.#sealed?.bytes ?? 0)
-    return unstoredBytes >= maxBytes && ownBytes >= reservedBytes && this.hasUnstoredChanges
+    return this.#cache.isFull && ownBytes >= reservedBytes && this.hasUnstoredChanges
   }
 
   /** Applies about `maxBytes` more of the log. Returns how many bytes that were. */

@@ -64,26 +64,26 @@ export class ByteWriter {
   bytes: Bytes = empty
   length = 0
   readonly #utf8: Utf8
-  #firstCapacity = 64
+  #capacity = 0
 
   constructor(utf8: Utf8) {
     this.#utf8 = utf8
   }
 
   byte(value: number): void {
-    this.#reserve(1)[this.length++] = value
+    this.reserve(1)[this.length++] = value
   }
 
   text(text: string): void {
     if (text.length <= short.text && this.ascii(text)) return
-    const array = this.#reserve(3 * text.length)
+    const array = this.reserve(3 * text.length)
     this.length += this.#utf8.write(text, array, this.length)
   }
 
   /** Writes nothing and returns false unless the text is printable ASCII. */
   ascii(text: string): boolean {
     const count = text.length
-    const array = this.#reserve(count)
+    const array = this.reserve(count)
     const at = this.length
     for (let i = 0; i < count; i++) {
       const code = text.charCodeAt(i)
@@ -95,28 +95,35 @@ export class ByteWriter {
   }
 
   copy(source: Bytes, from: number, length: number): void {
-    this.#reserve(length)
+    this.reserve(length)
     copy(source, from, length, this.bytes, this.length)
     this.length += length
   }
 
-  /** Returns the contents and keeps no memory. */
+  /** Returns the contents, which the next write overwrites. */
   take(): Uint8Array {
     const taken = this.bytes.array.subarray(0, this.length)
-    this.#firstCapacity = Math.min(2 * this.length, 256 * 1024)
-    this.bytes = empty
     this.length = 0
     return taken
   }
 
-  #reserve(count: number): Uint8Array {
-    if (this.length + count > this.bytes.array.length) this.#grow(count)
+  /** Frees the buffer, if it is empty. */
+  shrink(): void {
+    if (this.length > 0) return
+    this.bytes = empty
+    this.#capacity = 0
+  }
+
+  /** Returns the array, with room for `count` more bytes. */
+  reserve(count: number): Uint8Array {
+    if (this.length + count > this.#capacity) this.#grow(count)
     return this.bytes.array
   }
 
   #grow(count: number): void {
-    const array = this.#utf8.allocate(Math.max(2 * this.length + count, this.#firstCapacity))
+    const array = this.#utf8.allocate(2 * this.length + count + 256)
     array.set(this.bytes.array.subarray(0, this.length))
     this.bytes = bytesOf(array)
+    this.#capacity = array.length
   }
 }

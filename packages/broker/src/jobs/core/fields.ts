@@ -5,25 +5,32 @@
 
 import type { ByteWriter } from './bytes.ts'
 
-const [lastZero, zero, tab, quote] = [48, 80, 9, 34]
+const lastZero = 48
+const zero = 80
+const tab = 9
+const quote = 34
+/** Of a safe integer. */
+const maxDigits = 11
 
 export function writeFields(
   target: ByteWriter,
   integers: readonly number[],
   texts: readonly string[],
 ): void {
-  for (const integer of integers) {
-    let rest = Math.floor(integer)
-    rest = rest < 0 ? -2 * rest - 1 : 2 * rest
-    while (rest >= 32) {
-      const higher = Math.floor(rest / 32)
-      target.byte(zero + rest - 32 * higher)
-      rest = higher
-    }
-    target.byte(lastZero + rest)
+  const array = target.reserve(integers.length * maxDigits)
+  let at = target.length
+  for (let i = 0; i < integers.length; i++) {
+    const integer = Math.floor(integers[i] as number)
+    let rest = integer < 0 ? -2 * integer - 1 : 2 * integer
+    for (; rest >= 2 ** 30; rest = Math.floor(rest / 32)) array[at++] = zero + (rest & 31)
+    let small = rest | 0
+    for (; small >= 32; small >>= 5) array[at++] = zero + (small & 31)
+    array[at++] = lastZero + small
   }
+  target.length = at
   for (const text of texts) {
-    if (text.charCodeAt(0) === quote || !target.ascii(text)) target.text(JSON.stringify(text))
+    const isPlain = text === '' || (text.charCodeAt(0) !== quote && target.ascii(text))
+    if (!isPlain) target.text(JSON.stringify(text))
     target.byte(tab)
   }
 }
@@ -43,9 +50,10 @@ export class FieldReader {
   }
 
   integer(): number {
+    let code = this.#row.charCodeAt(this.#at++)
+    if (code < zero) return ((code - lastZero) >> 1) ^ -(code & 1)
     let sum = 0
     let weight = 1
-    let code = this.#row.charCodeAt(this.#at++)
     for (; code >= zero; code = this.#row.charCodeAt(this.#at++)) {
       sum += (code - zero) * weight
       weight *= 32
@@ -57,6 +65,10 @@ export class FieldReader {
 
   text(): string {
     const from = this.#at
+    if (this.#row.charCodeAt(from) === tab) {
+      this.#at += 1
+      return ''
+    }
     this.#at = this.#row.indexOf('\t', from) + 1
     const text = this.#row.slice(from, this.#at - 1)
     return this.#row.charCodeAt(from) === quote ? (JSON.parse(text) as string) : text

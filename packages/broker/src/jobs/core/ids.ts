@@ -2,11 +2,11 @@
 
 import type { JobOperations } from '@klamm/protocol/jobs'
 import { isFinal, type Job, never, readJob } from './job.ts'
-import { kinds, quoted } from './keys.ts'
+import { digits, kinds, quoted } from './keys.ts'
 import { deleteNote, readNote, writeNote } from './notes.ts'
 import { type Store, setTimer } from './store.ts'
 
-/** The job number is 0 if only the reservation is left. */
+/** A reservation outlasts its job. The job number of a token is 0. */
 type IdRow = [job: number, window?: number | 'finished', sinceMs?: number]
 
 function keyOf(id: string): string {
@@ -64,38 +64,43 @@ export function endReservation(store: Store, id: string): void {
   deleteNote(store, 'window', id)
   const row = rows.read<IdRow>(keyOf(id))
   if (row?.[1] === undefined) return
-  if (row[0] === 0) rows.delete(keyOf(id))
-  else rows.write(keyOf(id), [row[0]])
+  if (hasJob(store, row)) rows.write(keyOf(id), [row[0]])
+  else rows.delete(keyOf(id))
 }
 
 /** Reserves the token of an `add` like an id that no job can have. False if it is reserved. */
 export function takeToken(store: Store, token: string, windowMs: number): boolean {
   const key = `${kinds.id}!${quoted(token)}`
   if (store.rows.get(key) !== undefined) return false
-  keepIfReserved(store, key, [0, windowMs, store.nowMs])
+  const row: IdRow = [0, windowMs, store.nowMs]
+  store.rows.write(key, row)
+  keepIfReserved(store, key, row)
   return true
 }
 
 /** Call when a job is deleted. A reservation outlasts the job. */
 export function forgetName(store: Store, job: Job): void {
   const key = keyOf(job.id)
-  const row = store.rows.read<IdRow>(key)
-  if (row?.[0] === job.number) keepIfReserved(store, key, row)
   if (job.extras?.pending !== undefined) store.rows.delete(kinds.dependent + quoted(job.id))
+  const text = store.rows.get(key)
+  if (text === undefined) return
+  // Most ids are not reserved, and parsing is slow.
+  const row: IdRow = text.includes(',') ? JSON.parse(text) : [Number(text.slice(1, -1))]
+  if (row[0] === job.number) keepIfReserved(store, key, row)
 }
 
 /** Handles the timer of an id row. */
 export function expireReservation(store: Store, key: string): void {
   const row = store.rows.read<IdRow>(key)
-  if (row?.[0] === 0) keepIfReserved(store, key, row)
+  if (row !== undefined && !hasJob(store, row)) keepIfReserved(store, key, row)
+}
+
+function hasJob({ rows }: Store, [number]: IdRow): boolean {
+  return rows.get(kinds.job + digits(number)) !== undefined
 }
 
 function keepIfReserved(store: Store, key: string, [, window, sinceMs = 0]: IdRow): void {
   const endMs = typeof window === 'number' ? Math.min(sinceMs + window, never) : 0
-  if (endMs <= store.nowMs) {
-    store.rows.delete(key)
-    return
-  }
-  store.rows.write(key, [0, window, sinceMs])
-  setTimer(store, endMs, key)
+  if (endMs <= store.nowMs) store.rows.delete(key)
+  else setTimer(store, endMs, key)
 }

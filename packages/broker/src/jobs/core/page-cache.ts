@@ -11,13 +11,22 @@ export interface CachedPage {
 export class PageCache {
   /** Changed pages, which cannot be evicted until they are on disk. */
   unstoredBytes = 0
-  readonly maxBytes: number
+  readonly #maxBytes: number
   #cleanBytes = 0
   readonly #clean = new Set<CachedPage>()
 
-  /** `maxBytes` applies to the clean pages, and again to the changed ones. */
   constructor(maxBytes: number) {
-    this.maxBytes = maxBytes
+    this.#maxBytes = maxBytes
+  }
+
+  /** Whether a checkpoint should be written now. */
+  get needsCheckpoint(): boolean {
+    return this.unstoredBytes >= this.#maxBytes / 3
+  }
+
+  /** Whether tables should wait for a checkpoint. */
+  get isFull(): boolean {
+    return this.unstoredBytes >= (2 * this.#maxBytes) / 3
   }
 
   add(page: CachedPage): void {
@@ -31,10 +40,11 @@ export class PageCache {
 
   /** Evicts clean pages. Must not be called during an operation on a tree. */
   trim(): void {
-    if (this.#cleanBytes <= this.maxBytes) return
+    const limit = Math.max(this.#maxBytes - this.unstoredBytes, this.#maxBytes / 4)
+    if (this.#cleanBytes <= limit) return
     // Evict a little more than needed: each iteration starts by skipping the set's deleted entries.
     for (const page of this.#clean) {
-      if (this.#cleanBytes <= this.maxBytes * 0.9) return
+      if (this.#cleanBytes <= limit * 0.9) return
       this.remove(page)
       if (page.isUsed) this.add(page)
       else page.evict()

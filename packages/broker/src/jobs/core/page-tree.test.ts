@@ -19,7 +19,7 @@ function stored(cacheBytes: number) {
       const rows = new Rows(site.tree)
       if (value === '') rows.delete(key)
       else rows.set(key, value)
-      return rows.takeChanges()
+      return Buffer.from(rows.takeChanges())
     },
     store() {
       for (const [name, page] of site.tree.seal()) {

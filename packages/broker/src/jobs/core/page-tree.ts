@@ -5,7 +5,7 @@
 // Pages are not merged. An empty one is removed, and a sparse one is small on disk.
 
 import { type Bytes, ByteWriter, bytesOf, compare, copy, lineFeed, type Utf8 } from './bytes.ts'
-import { Page, type PageOwner } from './page.ts'
+import { maxBytes, Page, type PageOwner } from './page.ts'
 import type { PageCache } from './page-cache.ts'
 
 /** What locates a tree among its pages. */
@@ -39,6 +39,8 @@ interface Finger {
   readonly leaf: Page
   readonly low: Bound | undefined
   readonly high: Bound | undefined
+  /** What `Page.find` has returned for the last key. */
+  found: number
 }
 
 /** The value of an inner page's row is the name of the child, as a double. */
@@ -84,8 +86,7 @@ export class PageTree implements PageOwner {
 
   get(key: string): string | undefined {
     const { bytes, length } = this.#encode(key)
-    const { leaf } = this.#fingerOf(bytes.view, 0, length)
-    const row = leaf.find(bytes.view, 0, length)
+    const { leaf, found: row } = this.#fingerOf(bytes.view, 0, length)
     if (row < 0) return undefined
     const at = leaf.valueAt(row)
     return this.utf8.read(leaf.bytes.array, at, at + leaf.valueLength(row))
@@ -94,15 +95,16 @@ export class PageTree implements PageOwner {
   /** `source` has the key, a line feed and the value at `at`. An empty value deletes the row. */
   change(source: Bytes, at: number, keyLength: number, valueLength: number): void {
     const { view } = source
-    const { leaf } = this.#fingerOf(view, at, keyLength)
-    const row = leaf.find(view, at, keyLength)
+    const { leaf, found: row } = this.#fingerOf(view, at, keyLength)
     let ascendingRow: number | undefined
+    let limitBytes = maxBytes.replaced
     if (row < 0) {
       if (valueLength === 0) return
       leaf.insert(~row, source, at, keyLength, valueLength)
       this.#length += keyLength + valueLength
       if (~row === leaf.lastInsert + 1) ascendingRow = ~row
       leaf.lastInsert = ~row
+      limitBytes = ascendingRow === undefined ? maxBytes.random : maxBytes.ascending
     } else if (valueLength > 0) {
       this.#length += valueLength - leaf.valueLength(row)
       leaf.replace(row, source, at, keyLength, valueLength)
@@ -113,7 +115,7 @@ export class PageTree implements PageOwner {
     }
     this.#noteChange(leaf)
     if (leaf.count === 0) this.#prune({ view, at, length: keyLength })
-    else if (leaf.isFull) this.#split({ view, at, length: keyLength }, ascendingRow)
+    else if (leaf.isFull(limitBytes)) this.#split({ view, at, length: keyLength }, ascendingRow)
   }
 
   /** Visits the rows in [from, to) in ascending order. */
@@ -199,8 +201,8 @@ export class PageTree implements PageOwner {
 
   #scan(from: string, to: string, visit: (leaf: Page, row: number) => boolean): void {
     const { bytes, length } = this.#encode(from)
-    let { leaf, high } = this.#fingerOf(bytes.view, 0, length)
-    for (let row = this.#firstAtOrAfter(leaf, from); ; row = 0) {
+    let { leaf, high, found } = this.#fingerOf(bytes.view, 0, length)
+    for (let row = found < 0 ? ~found : found; ; row = 0) {
       const end = this.#firstAtOrAfter(leaf, to)
       for (; row < end; row++) if (!visit(leaf, row)) return
       if (end < leaf.count || high === undefined) return
@@ -218,13 +220,7 @@ export class PageTree implements PageOwner {
   #fingerOf(key: DataView, at: number, length: number): Finger {
     const slot = length === 0 ? 0 : key.getUint8(at) & 31
     const last = this.#fingers[slot]
-    if (last !== undefined) {
-      const { low, high } = last
-      const isInside =
-        (high === undefined || compare(key, at, length, high.view, high.at, high.length) < 0) &&
-        (low === undefined || compare(key, at, length, low.view, low.at, low.length) >= 0)
-      if (isInside) return last
-    }
+    if (last !== undefined && moves(last, key, at, length)) return last
     const finger = this.#descend(key, at, length)
     this.#fingers[slot] = finger
     return finger
@@ -240,7 +236,7 @@ export class PageTree implements PageOwner {
       if (row + 1 < page.count) high = boundOf(page, row + 1)
       page = this.#child(page, row)
     }
-    return { leaf: page, low, high }
+    return { leaf: page, low, high, found: page.find(key, at, length) }
   }
 
   /** The pages from the root to the leaf of `key`, which are about to change. */
@@ -256,7 +252,8 @@ export class PageTree implements PageOwner {
   /** After an insert in ascending order, splits there, which leaves full pages behind. */
   #split(key: Bound, ascendingRow: number | undefined): void {
     const path = this.#pathTo(key)
-    for (let page = path.pop(); page?.isFull === true; page = path.pop()) {
+    for (let page = path.pop(); page !== undefined; page = path.pop()) {
+      if (!page.isLeaf && !page.isFull(maxBytes.ascending)) return
       const { count } = page
       const wanted = page.isLeaf && ascendingRow !== undefined ? ascendingRow + 1 : count >> 1
       // Names ascend, so the storage engine keeps pages that were created together close.
@@ -348,6 +345,17 @@ export class PageTree implements PageOwner {
     this.#changedBytes += more
     this.#cache.unstoredBytes += more
   }
+}
+
+/** Points the finger at the key. False if that belongs to another leaf. */
+function moves(finger: Finger, key: DataView, at: number, length: number): boolean {
+  const { leaf, low, high } = finger
+  const found = leaf.find(key, at, length)
+  finger.found = found
+  if (~found === 0 && low && compare(key, at, length, low.view, low.at, low.length) < 0)
+    return false
+  if (~found !== leaf.count || high === undefined) return true
+  return compare(key, at, length, high.view, high.at, high.length) < 0
 }
 
 /** The row of the child that holds a key, from the result of `Page.find`. */

@@ -9,8 +9,15 @@ import type { CachedPage } from './page-cache.ts'
 const headerBytes = 8
 const [leafMark, innerMark] = [76, 73]
 const maxRows = 256
-/** With its checksum and LMDB's header, a full page fits four pages of the file. */
-const maxBytes = 16 * 1024 - 32
+/**
+ * The sizes at which a page is split. With a checksum and LMDB's header they fit pages of the file.
+ * A page that gets rows in random order is written for few changes, so it is small.
+ */
+export const maxBytes = {
+  random: 4 * 1024 - 32,
+  ascending: 16 * 1024 - 32,
+  replaced: 20 * 1024 - 32,
+}
 /** The heap that a row and a page need beyond the buffer. */
 const overheadBytes = { row: 12, page: 640 }
 
@@ -32,7 +39,9 @@ export class Page implements CachedPage {
   heldBytes = 0
   lastInsert: number
   readonly #owner: PageOwner
+  /** The positions of the rows, from `#first` on. Lists mostly lose their first row. */
   #starts: number[] = []
+  #first = 0
   /** The end of the buffer's used part, which includes dead rows. */
   #end = 1
   /** The size as a stored page. */
@@ -61,24 +70,24 @@ export class Page implements CachedPage {
   }
 
   get count(): number {
-    return this.#starts.length
-  }
-
-  get isFull(): boolean {
-    const { count } = this
-    return count > maxRows || (this.#size > maxBytes && count > (this.isLeaf ? 1 : 7))
+    return this.#starts.length - this.#first
   }
 
   get memoryBytes(): number {
-    return this.bytes.array.length + this.count * overheadBytes.row + overheadBytes.page
+    return this.bytes.array.length + this.#starts.length * overheadBytes.row + overheadBytes.page
+  }
+
+  isFull(limitBytes: number): boolean {
+    const { count } = this
+    return count > maxRows || (this.#size > limitBytes && count > (this.isLeaf ? 1 : 7))
   }
 
   keyAt(row: number): number {
-    return (this.#starts[row] as number) + headerBytes
+    return (this.#starts[this.#first + row] as number) + headerBytes
   }
 
   keyLength(row: number): number {
-    return this.bytes.view.getInt32(this.#starts[row] as number, true)
+    return this.bytes.view.getInt32(this.#starts[this.#first + row] as number, true)
   }
 
   valueAt(row: number): number {
@@ -86,7 +95,7 @@ export class Page implements CachedPage {
   }
 
   valueLength(row: number): number {
-    return this.bytes.view.getInt32((this.#starts[row] as number) + 4, true)
+    return this.bytes.view.getInt32((this.#starts[this.#first + row] as number) + 4, true)
   }
 
   /** The index of the key's row; without one, the complement of the index that it would get. */
@@ -94,10 +103,11 @@ export class Page implements CachedPage {
     const { view } = this.bytes
     const starts = this.#starts
     let low = this.isLeaf ? 0 : 1
-    let high = starts.length
+    let high = this.count
+    const first = this.#first
     let row = Math.max(low, Math.min(this.#hint, high - 1))
     for (let probes = 0; low < high; probes++) {
-      const start = starts[row] as number
+      const start = starts[first + row] as number
       const order = compare(key, at, length, view, start + headerBytes, view.getInt32(start, true))
       if (order === 0) {
         this.#hint = row
@@ -117,7 +127,8 @@ export class Page implements CachedPage {
     const size = rowOverhead + keyLength + valueLength
     if (this.#end + size > this.bytes.array.length) {
       const needed = this.#size + size
-      this.#compact(needed + Math.min(needed, maxBytes))
+      // After a checkpoint, most pages get few changes.
+      this.#compact(needed + (Math.min(needed, maxBytes.ascending) >> (this.#isFrozen ? 3 : 1)))
     }
     const start = this.#end
     const starts = this.#starts
@@ -126,14 +137,13 @@ export class Page implements CachedPage {
     copy(source, at, size - headerBytes, this.bytes, start + headerBytes)
     this.#end += size
     this.#size += size
-    starts.push(start)
-    for (let i = starts.length - 1; i > row; i--) starts[i] = starts[i - 1] as number
-    starts[row] = start
+    if (row === this.count) starts.push(start)
+    else starts.splice(this.#first + row, 0, start)
   }
 
   /** Like `insert`, for the key that the row has. */
   replace(row: number, source: Bytes, at: number, keyLength: number, valueLength: number): void {
-    const start = this.#starts[row] as number
+    const start = this.#starts[this.#first + row] as number
     const oldLength = this.valueLength(row)
     const size = rowOverhead + keyLength + valueLength
     const fits = valueLength <= oldLength && !this.#isFrozen
@@ -147,29 +157,26 @@ export class Page implements CachedPage {
     this.bytes.view.setInt32(target, keyLength, true)
     this.bytes.view.setInt32(target + 4, valueLength, true)
     copy(source, at, size - headerBytes, this.bytes, target + headerBytes)
-    this.#starts[row] = target
+    this.#starts[this.#first + row] = target
     this.#size += valueLength - oldLength
   }
 
   remove(row: number): void {
     const starts = this.#starts
-    this.#size -= this.#sizeAt(starts[row] as number)
-    if (row === 0) starts.shift()
-    else {
-      for (let i = row + 1; i < starts.length; i++) starts[i - 1] = starts[i] as number
-      starts.pop()
-    }
+    this.#size -= this.#sizeAt(starts[this.#first + row] as number)
+    if (row === 0) this.#first += 1
+    else starts.splice(this.#first + row, 1)
   }
 
   /** Moves the rows from `row` on to a new page. */
   split(row: number, name: number): Page {
     const right = new Page(this.#owner, name, this.isLeaf)
-    const expectedSize = Math.min(this.#size, maxBytes) + 512
+    const expectedSize = row === this.count - 1 ? Math.min(this.#size, maxBytes.ascending) + 512 : 0
     right.bytes = this.bytes
-    right.#starts = this.#starts.splice(row)
+    right.#starts = this.#starts.splice(this.#first + row)
     for (const start of right.#starts) right.#size += this.#sizeAt(start)
     this.#size -= right.#size - 1
-    right.#compact(Math.max(right.#size, expectedSize))
+    right.#compact(Math.max(right.#size + 512, expectedSize))
     right.lastInsert = right.count - 1
     return right
   }
@@ -193,7 +200,9 @@ export class Page implements CachedPage {
   /** Copies the rows to a new buffer, adjacent ones together. */
   #compact(capacity: number): void {
     const target = bytesOf(this.#owner.utf8.allocate(capacity))
-    const starts = this.#starts
+    const starts = this.#starts.slice(this.#first)
+    this.#starts = starts
+    this.#first = 0
     target.array[0] = this.isLeaf ? leafMark : innerMark
     let end = 1
     for (let row = 0; row < starts.length; ) {

@@ -12,7 +12,7 @@ const maxBuckets = 32
 /** How many more starts the window allows now. Forgets the starts that have left it. */
 export function allowedStarts(starts: Starts, rate: JobRate | undefined, nowMs: number): number {
   if (rate === undefined) {
-    starts.length = 0
+    if (starts.length > 0) starts.length = 0
     return Number.POSITIVE_INFINITY
   }
   while (starts[0] !== undefined && starts[0][0] + rate.windowMs <= nowMs) starts.shift()

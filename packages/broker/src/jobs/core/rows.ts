@@ -94,10 +94,15 @@ export class Rows {
     for (const [key] of this.under(prefix)) this.delete(key)
   }
 
-  /** The changes since the last call, in the form that `applyChanges` takes. */
+  /** The changes since the last call, for `applyChanges`. The next change overwrites them. */
   takeChanges(): Uint8Array {
     this.#charged = 0
     return this.#changes.take()
+  }
+
+  /** Frees the memory that an idle store does not need. */
+  shrink(): void {
+    this.#changes.shrink()
   }
 
   /** Returns where the value starts. */

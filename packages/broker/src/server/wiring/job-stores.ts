@@ -7,7 +7,7 @@ import type { DiskMonitor } from '../../storage/disk/disk-monitor.ts'
 import type { WiringContext } from './context.ts'
 
 /** A smaller cache would write a checkpoint for nearly every large request. */
-const minCacheBytes = 4 * 1024 * 1024
+const minCacheBytes = 6 * 1024 * 1024
 
 export function createJobStores(
   { env, image, layers, memory, later, onFailure, confirmNotFenced }: WiringContext,
@@ -26,7 +26,7 @@ export function createJobStores(
     producer,
     send,
     handOver,
-    cacheBytes: Math.max(minCacheBytes, memory.limits.dueJobs),
+    cacheBytes: Math.max(minCacheBytes, memory.limits.jobPages),
     hasReplicas: () => later.partitions.brokerEpoch >= 0,
     hasDiskSpace: () => disk.rejection('coordinator') === undefined,
     confirmNotFenced,
