@@ -154,3 +154,17 @@ test('getWaiting of an older client is right or fails, and a newer one switches 
   expect(unaware.isStore).toBe(false)
   expect(await site.settle(unaware.getWaiting())).toMatchObject([{ name: 'job' }])
 })
+
+test('jobs that are added while their queue switches over keep their order', async () => {
+  const site = await StoreCluster.start({ brokers: 3 })
+  const queue = await site.settle(site.kafka.queue<number>('mail', { legacy: true, ordered: true }))
+  const elsewhere = await site.settle(site.kafka.queue<number>('mail'))
+  await site.settle(elsewhere.upgrade())
+  await site.settle(elsewhere.getJobCounts())
+  const added = [queue.add('job', 1, { key: 'k' })]
+  queue[switchToStore]()
+  added.push(queue.add('job', 2, { key: 'k' }))
+  const cancelled = queue.add('job', 3, { key: 'k', jobId: 'third' })
+  await site.settle(Promise.all([...added, cancelled, queue.cancel('third')]))
+  expect((await site.settle(queue.getWaiting())).map(({ data }) => data)).toEqual([1, 2])
+})

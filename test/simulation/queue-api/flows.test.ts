@@ -142,3 +142,18 @@ test.each(['before', 'after'])(
       expect((await sums.getJob(jobs.sum.id))?.state).toBe('dead')
     })(),
 )
+
+test(
+  'a flow into a deleted queue does not fail the jobs that are sent with it',
+  onStore(async (kafka, world) => {
+    const [mail, gone] = [await kafka.queue('mail'), await kafka.queue('gone')]
+    await (await world.client().queue('gone')).delete()
+    const flow = kafka.addFlow([
+      { ref: 'first', queue: mail },
+      { ref: 'second', queue: gone },
+    ])
+    const ends = await Promise.allSettled([mail.add('other', {}), flow])
+    expect(ends.map(({ status }) => status)).toEqual(['fulfilled', 'rejected'])
+    expect(await mail.getJobCounts()).toMatchObject({ waiting: 1 })
+  }),
+)

@@ -59,7 +59,7 @@ import type {
   WaitOptions,
   WorkerOptions,
 } from './types.ts'
-import { importDeadLetters, makeStore, watchForUpgrade } from './upgrade.ts'
+import { earlierJobsArrived, importDeadLetters, makeStore, watchForUpgrade } from './upgrade.ts'
 import {
   closeOverrunMs,
   defaultCloseMs,
@@ -449,6 +449,7 @@ export class Queue<Data = unknown, Result = unknown> implements AsyncDisposable 
     const legacy = this.#backend
     if (this.isStore || this.#isClosing || this.#context.core.scope.signal.aborted) return
     const store = new StoreQueue(this.#parts, this.#opened, this.#host)
+    store.adder.follow(earlierJobsArrived(this.#context, this.#parts.producer(), this.#opened))
     this.#backend = store
     for (const worker of this.#workers) worker[moveTo](store)
     this.#former = legacy

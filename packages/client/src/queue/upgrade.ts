@@ -11,10 +11,12 @@ import {
 import { type JobOperation, jobLimits, namedPriorities } from '@klamm/protocol/jobs'
 import { alterConfigs } from '../admin/configs.ts'
 import { KafkaError } from '../errors.ts'
+import type { Producer } from '../producer/producer.ts'
 import { hasCode, needsKlamm } from './errors.ts'
 import { deadLetterFields } from './legacy/dead-letter-record.ts'
 import { pendingDeadLetters } from './legacy/dead-letters.ts'
 import { numberHeader, textOf } from './records.ts'
+import { describeSchedule } from './schedule.ts'
 import { isOrdered } from './settings.ts'
 import { base64Of } from './store/job-format.ts'
 import type { Operations } from './store/operations.ts'
@@ -26,6 +28,8 @@ import { priorityOf } from './topics.ts'
 const checkMs = 30_000
 /** How long `upgrade` waits for the brokers. */
 const upgradeMs = 600_000
+/** The time allowed for jobs that have left the schedule topic, which no request shows. */
+const moveMs = 1_000
 
 /** Resolves when every partition serves as a store. */
 export async function makeStore(context: QueueContext, isStore: boolean): Promise<void> {
@@ -53,6 +57,31 @@ export async function makeStore(context: QueueContext, isStore: boolean): Promis
       const message = `the upgrade of queue ${name} has not finished yet: ${needs}; repeat it later`
       throw new KafkaError('ERR_REQUEST_TIMEOUT', message, { cause })
     }
+  }
+}
+
+/**
+ * Resolves when a job that is added to the store does not overtake those that this client has sent
+ * before. In an ordered queue they pass through the schedule topic. Never rejects.
+ */
+export async function earlierJobsArrived(
+  context: QueueContext,
+  producer: Producer,
+  { ordered }: { readonly ordered: boolean },
+): Promise<void> {
+  const { env, scope } = context.core
+  try {
+    await producer.flush()
+    if (!ordered) return
+    const [sentAt, endMs] = [env.clock.wallMs(), env.clock.monotonicMs() + checkMs]
+    for (let isMoved = false; !isMoved && env.clock.monotonicMs() < endMs; ) {
+      const { nextDueMs } = await describeSchedule(context, 'waiting', {})
+      isMoved = nextDueMs < 0 || nextDueMs > sentAt
+      await env.clock.sleep(moveMs, scope.signal)
+    }
+  } catch (error) {
+    const message = 'new jobs may overtake those from before the upgrade of their queue'
+    if (!scope.signal.aborted) env.log.warn(message, { queue: context.name, error })
   }
 }
 

@@ -42,6 +42,11 @@ export class JobAdder<Data> {
     return this.#router.sent
   }
 
+  /** Call before the first job is added. `earlier` must not reject. */
+  follow(earlier: Promise<unknown>): void {
+    this.#router.follow(earlier)
+  }
+
   /** Builds a job from validated options. Throws if the queue cannot take it. */
   prepare({ name, data, opts = noOptions }: BulkJob<Data>): NewJob {
     const nowMs = this.#store.context.core.env.clock.wallMs()

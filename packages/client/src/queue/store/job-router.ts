@@ -52,6 +52,11 @@ export class JobRouter {
     return this.#round.promise
   }
 
+  /** Later calls wait for jobs that are on another way to the store. */
+  follow(earlier: Promise<unknown>): void {
+    void this.#sendWaiting(earlier)
+  }
+
   send(jobs: readonly NewJob[]): Promise<RoutedJob[]> {
     return new Promise((resolve, reject) => {
       this.#store.operations.requireRoom()
@@ -78,13 +83,13 @@ export class JobRouter {
     void this.#sendWaiting()
   }
 
-  async #sendWaiting(): Promise<void> {
+  async #sendWaiting(earlier?: Promise<unknown>): Promise<void> {
     if (this.#isSending) return
     const { leaders, operations } = this.#store
     this.#isSending = true
     do {
       // The calls of one tick share their requests.
-      await Promise.resolve()
+      await earlier
       let failure: unknown
       if (this.#isStale || this.#count !== leaders.count) {
         failure = await this.#adoptCount().catch((error: unknown) => error)

@@ -13,7 +13,7 @@ import {
 import { KafkaError } from '../../errors.ts'
 import { pause } from '../../network/retry.ts'
 import { within } from '../../network/with-timeout.ts'
-import { closedError } from '../errors.ts'
+import { closedError, hasCode, isDenied } from '../errors.ts'
 import { deliveryMs, maxPendingLength } from '../limits.ts'
 import { randomId } from '../records.ts'
 import { type Leaders, mayRetry } from './leaders.ts'
@@ -44,6 +44,7 @@ export interface Outcomes {
 }
 
 interface Waiting {
+  readonly op: keyof JobOperations
   readonly text: string
   readonly outcomes: Outcomes
   readonly index: number
@@ -126,7 +127,7 @@ export class Operations {
       const session =
         this.#sessions.get(partition) ?? new AlterSession(this, this.#leaders, partition)
       this.#sessions.set(partition, session)
-      session.add({ text, outcomes, index })
+      session.add({ op: operation.op, text, outcomes, index })
     }
   }
 
@@ -145,6 +146,15 @@ export class Operations {
   }
 }
 
+const missingQueue = ['UNKNOWN_TOPIC_OR_PARTITION', 'INVALID_TOPIC_EXCEPTION'] as const
+
+/** How many of the first operations need the same permissions and queues. */
+function countAlike(operations: readonly Waiting[]): number {
+  const first = operations[0]?.op
+  const other = first === 'flow' ? 1 : operations.findIndex(({ op }) => op !== first)
+  return other === -1 ? operations.length : other
+}
+
 class AlterSession {
   /** Resolves when no operation is left. */
   sending: Promise<void> | undefined
@@ -155,6 +165,10 @@ class AlterSession {
   #sequence = 0
   #waiting: Waiting[] = []
   #next = 0
+  /** How many of the next operations go only with others of their kind. */
+  #apart = 0
+  /** Whether the broker has refused every attempt of the last request as a whole. */
+  #wasRefused = false
 
   constructor(owner: Pick<Operations, 'pendingLength'>, leaders: Leaders, partition: number) {
     this.#owner = owner
@@ -178,7 +192,9 @@ class AlterSession {
       try {
         this.#settle(batch, await this.#send(batch))
       } catch (error) {
-        this.#fail(batch, error)
+        // One operation that may not be done must not fail the others.
+        if (this.#wasRefused && countAlike(batch) < batch.length) this.#apart = batch.length
+        else this.#fail(batch, error)
       }
       if (2 * this.#next >= this.#waiting.length) {
         this.#waiting = this.#waiting.slice(this.#next)
@@ -190,10 +206,8 @@ class AlterSession {
 
   #batch(): Waiting[] {
     const batch = this.#waiting.slice(this.#next, this.#next + jobLimits.items)
-    return batch.slice(
-      0,
-      countThatFits(batch, ({ text }) => text.length + 1),
-    )
+    const count = countThatFits(batch, ({ text }) => text.length + 1)
+    return batch.slice(0, this.#apart > 0 ? Math.min(count, countAlike(batch)) : count)
   }
 
   async #send(batch: readonly Waiting[]): Promise<AlterJobsResult> {
@@ -202,10 +216,13 @@ class AlterSession {
     const body = `{"session":"${this.#id}","sequence":${++this.#sequence},"operations":[${operations}]}`
     const startMs = env.clock.monotonicMs()
     let backoff: Backoff | undefined
-    for (;;) {
+    for (let isRefused = true; ; ) {
+      this.#wasRefused = false
       try {
         return await this.#leaders.send(AlterJobs, this.#partition, () => body)
       } catch (cause) {
+        isRefused &&= isDenied(cause) || hasCode(cause, ...missingQueue)
+        this.#wasRefused = isRefused
         const elapsedMs = env.clock.monotonicMs() - startMs
         if (!mayRetry(cause, elapsedMs)) throw cause
         if (elapsedMs >= deliveryMs) {
@@ -234,6 +251,7 @@ class AlterSession {
 
   #end({ text, outcomes, index }: Waiting, result: unknown, error: unknown): void {
     this.#owner.pendingLength -= text.length + entryLength
+    if (this.#apart > 0) this.#apart -= 1
     outcomes.settle(index, result, error)
   }
 
