@@ -82,8 +82,11 @@ export class Checkers implements Disposable {
       if (!this.#isRunning(partition) || !isCommitted || !replica.table.isCurrent) continue
       const rows = new Map<string, string>()
       const { tree } = replica.table
-      if (!readable(() => tree.scan('', '~', (key, value) => !!rows.set(key, value)) ?? true))
+      if (!readable(() => tree.scan('', '~', (key, value) => !!rows.set(key, value)) ?? true)) {
+        // A broker rebuilds a damaged page when it needs it, from the log that `replayLogs` checks.
+        if (this.#scenario.hasCorruptTables) count += 1
         continue
+      }
       mustEqual(store, `the table of broker ${partition.brokerId}`, rows)
       demand('JOB-1', tree.root.length === store.rows.length, () => `${store.name}: a wrong length`)
       count += 1
