@@ -70,6 +70,8 @@ export const maxSlowLinesPerSecond = 10
 const waitingByDesign: ReadonlySet<string> = new Set([
   'Fetch',
   'ShareFetch',
+  'ClaimJobs',
+  'DescribeJobs',
   'JoinGroup',
   'SyncGroup',
 ])
