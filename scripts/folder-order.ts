@@ -14,7 +14,7 @@ export const folderOrder: Readonly<Record<string, string>> = {
     network request quorum log partition produce fetch retention compaction replication coordinator
     schedule share jobs inspect disaster apis server`,
   'client/src': `network metadata options.ts default-env.ts core.ts client-owner.ts serde admin
-    consumer producer pipeline share queue kafka.ts kafkajs opentelemetry internal.ts`,
+    consumer producer pipeline share queue kafka.ts kafkajs bullmq opentelemetry internal.ts`,
   'inspect/src': 'state health explain',
   'node/src': 'config directory security metrics run settings peers join host',
   'cluster/src': `directory members.ts reassignment faults clients auto-restart launch service

@@ -54,6 +54,7 @@ const pureModules = [
   '@klamm/protocol/errors',
   '@klamm/protocol/autopilot-status',
   '@klamm/protocol/batch-header',
+  '@klamm/protocol/bullmq',
   '@klamm/protocol/jobs',
   '@klamm/protocol/suspicion',
   '@klamm/protocol/replica-health',
@@ -137,6 +138,10 @@ const nodeImporters: readonly Permission[] = [
     why: 'the MSK server, its files and its ports',
   },
   { files: ['packages/cluster/src/clients/process-socket.ts'], why: 'KafkaJS needs Node streams' },
+  {
+    files: ['packages/client/src/bullmq/{connection,version}.ts'],
+    why: "BullMQ's events and version",
+  },
   {
     files: ['packages/cli/src/**', 'scripts/**', 'bench/**', 'test/**', 'examples/**'],
     why: 'programs and tools',

@@ -46,6 +46,7 @@ const compilerOptions = {
   typeRoots: [join(repositoryRoot, 'node_modules/@types')],
   paths: {
     '@opentelemetry/*': [join(repositoryRoot, 'packages/client/node_modules/@opentelemetry/*')],
+    bullmq: [join(repositoryRoot, 'packages/client/node_modules/bullmq')],
   },
 }
 

@@ -11,7 +11,7 @@ import { repositoryRoot } from '../repository.ts'
 import type { Package } from './entries.ts'
 
 /** The modules that users have. Any other import would fail in their projects. */
-const allowedImport = /^(?:node:|\.\/|@opentelemetry\/api$)/
+const allowedImport = /^(?:node:|\.\/|@opentelemetry\/api$|bullmq$)/
 
 /** Libraries whose declarations are bundled. */
 const bundledLibraries = ['@standard-schema/spec', 'zod']

@@ -5,8 +5,11 @@ import { repositoryRoot } from '../repository.ts'
 import { manifestIn, type Package } from './entries.ts'
 import { supportedNodes } from './node-guard.ts'
 
-/** The types of a package use Node's, and its `opentelemetry` entry uses the application's API. */
-const optionalPeers = { '@opentelemetry/api': '^1.9.0', '@types/node': '>=20' }
+/**
+ * The types of a package use Node's, and two entries use the application's own libraries. BullMQ
+ * has no range, because npm would refuse to install beside an older one that does not use Klamm.
+ */
+const optionalPeers = { '@opentelemetry/api': '^1.9.0', '@types/node': '>=20', bullmq: '*' }
 
 export function manifestOf(built: Package): object {
   const versions = new Map<string, string>()

@@ -9,6 +9,7 @@ import {
   type OpenSocket,
   SocketNetwork,
   standardError,
+  steadyClock,
   systemRandom,
   systemSecrets,
   type TrackedTask,
@@ -18,7 +19,7 @@ import {
 import type { ClientEnv } from './env.ts'
 import type { KafkaOptions } from './options.ts'
 
-export { nodeClock, systemRandom, type TrackedTask, trackedTask }
+export { nodeClock, steadyClock, systemRandom, type TrackedTask, trackedTask }
 
 /** Returns a `ClientEnv` with Node's implementations, except where `options.env` overrides them. */
 export function environmentOf(options: KafkaOptions, connectionTimeoutMs: number): ClientEnv {

@@ -143,6 +143,11 @@ export class Kafka {
     return core
   }
 
+  /** @private For the clients of other entry points, which open their own cores. */
+  origin(): { readonly options: KafkaOptions; readonly owner: ClientOwner | undefined } {
+    return { options: this.#options, owner: this.#owner }
+  }
+
   get #queues(): Queues {
     this.#queuesOnceUsed ??= this.#newQueues()
     return this.#queuesOnceUsed

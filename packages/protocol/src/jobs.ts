@@ -2,6 +2,8 @@
 // docs/reference/job-store.md. Times are in ms since the epoch, and durations in ms. Optional
 // fields are left out, never null.
 
+import type { BullmqCommand, BullmqQuery, BullmqWait } from './bullmq.ts'
+
 /** Bytes as base64 text. */
 export type Base64 = string
 
@@ -248,6 +250,8 @@ export interface JobOperations {
     },
     boolean,
   ]
+  /** Only in a BullMQ queue. The result is a `BullmqResult` or a `BullmqDenial`. */
+  bullmq: [{ readonly command: BullmqCommand }, object]
   /** Between brokers: records of one of the queue's other topics. Returns the next offset. */
   feed: [{ readonly source: string; readonly message: string }, number | null]
   /** Between brokers: an entry of another partition's outbox. */
@@ -486,6 +490,8 @@ export interface StoreSummary {
   readonly oldestWaitingAt?: number | undefined
   readonly nextDueAt?: number | undefined
   readonly isPaused: boolean
+  /** Set if BullMQ runs the queue. Its delayed jobs become waiting when a worker asks for one. */
+  readonly isBullmq?: boolean | undefined
   /** Why no waiting job may start now. `groups`: each group with one is at its limit or paused. */
   readonly heldBy?: 'pause' | 'concurrency' | 'rate' | 'groups' | undefined
   readonly schedulers: number
@@ -562,6 +568,9 @@ export interface JobQueries {
     Page<DescribedGroup & { readonly cursor: string }>,
   ]
   schedulers: [PageQuery, Page<DescribedScheduler>]
+  /** This one and the next only in a BullMQ queue. There may be fewer answers, but at least one. */
+  bullmq: [{ readonly queries: readonly BullmqQuery[] }, readonly unknown[]]
+  bullmqWait: [{ readonly wait: BullmqWait }, unknown]
   /**
    * Changes the ids that a watcher follows, and waits for their events: one for the current state
    * of each added id, and one for each progress and end. A request ends the wait of the previous

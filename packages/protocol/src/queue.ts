@@ -44,6 +44,7 @@ export const queueTopicConfigs = {
   store: 'klamm.queue.store',
   name: 'klamm.queue.name',
   upgraded: 'klamm.queue.upgraded',
+  bullmq: 'klamm.queue.bullmq',
 } as const
 
 export const queueGroupConfigs = {

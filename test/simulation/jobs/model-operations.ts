@@ -45,6 +45,7 @@ export function predict(model: Model, operation: JobOperation): unknown {
       return true
     }
     case 'hold':
+    case 'bullmq':
     case 'deliver':
     case 'feed':
     case 'importDead':

@@ -21,6 +21,8 @@ const maxKeptDelayMs = 60_000
  */
 const paddedFromMs = 100
 
+type Timeouts = Pick<typeof globalThis, 'setTimeout' | 'clearTimeout'>
+
 class ImmediateTimer implements Timer {
   readonly #immediate: NodeJS.Immediate
 
@@ -36,17 +38,19 @@ class ImmediateTimer implements Timer {
 class TimeoutTimer implements Timer {
   readonly #timeout: NodeJS.Timeout
   readonly #keepsList: boolean
+  readonly #timers: Timeouts
 
-  constructor(delayMs: number, run: () => void) {
+  constructor(delayMs: number, run: () => void, timers: Timeouts) {
     const paddedMs = delayMs < paddedFromMs ? delayMs : Math.ceil(delayMs) + 1
-    this.#timeout = setTimeout(run, Math.min(paddedMs, maxDelayMs))
+    this.#timers = timers
+    this.#timeout = timers.setTimeout(run, Math.min(paddedMs, maxDelayMs))
     this.#keepsList = delayMs <= maxKeptDelayMs
   }
 
   cancel(): void {
     // The DOM's `setTimeout`, as under jsdom, returns a number, which has no `unref`.
     if (this.#keepsList) this.#timeout.unref?.()
-    clearTimeout(this.#timeout)
+    this.#timers.clearTimeout(this.#timeout)
   }
 }
 
@@ -56,6 +60,18 @@ export const nodeClock: Clock = {
   wallMs: () => Date.now(),
   // Zero delay means the next event loop iteration; `setTimeout` would wait a millisecond.
   setTimer: (delayMs, run) =>
-    delayMs > 0 ? new TimeoutTimer(delayMs, run) : new ImmediateTimer(run),
+    delayMs > 0 ? new TimeoutTimer(delayMs, run, globalThis) : new ImmediateTimer(run),
   sleep: (delayMs, signal) => sleepOn(nodeClock, delayMs, signal),
+}
+
+/** Like `nodeClock`, but it keeps today's timeouts when a test replaces the global ones later. */
+export function steadyClock(): Clock {
+  const timers = { setTimeout, clearTimeout }
+  const clock: Clock = {
+    ...nodeClock,
+    setTimer: (delayMs, run) =>
+      delayMs > 0 ? new TimeoutTimer(delayMs, run, timers) : new ImmediateTimer(run),
+    sleep: (delayMs, signal) => sleepOn(clock, delayMs, signal),
+  }
+  return clock
 }

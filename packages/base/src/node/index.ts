@@ -2,7 +2,7 @@
 
 export { type ApplicationLogger, linesTo, takesMessageFirst } from './application-logger.ts'
 export { BlockingThreads, type TaskOptions, type TaskReply } from './blocking-threads.ts'
-export { nodeClock } from './clock.ts'
+export { nodeClock, steadyClock } from './clock.ts'
 export { tryLockExclusive, tryLockShared } from './file-lock.ts'
 export { lookupHost } from './host-lookup.ts'
 export { isBun } from './is-bun.ts'

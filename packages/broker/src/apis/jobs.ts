@@ -21,6 +21,7 @@ import {
   jobLimits,
 } from '@klamm/protocol/jobs'
 import { isTrue } from '../config/topic-config.ts'
+import { withClaimedJob } from '../jobs/core/bullmq/queries.ts'
 import { alterJobs as alter } from '../jobs/core/operations.ts'
 import { answer, summaryOf } from '../jobs/core/queries.ts'
 import {
@@ -92,11 +93,14 @@ export const alterJobs = handler({
     const replica = replicaOf(needs, request)
     const isFeed = valid[0]?.op === 'feed'
     const { leader } = readyIn(replica) ?? (await replica.whenLeading(isFeed))
-    const adds = valid.some(({ op }) => op === 'add' || op === 'flow')
+    const adds = valid.some(isAdd)
     const error = leader.writeError(adds ? 'client' : 'coordinator')
     if (error !== undefined) throw error
     const { mark } = leader
-    const results = leader.change(store => alter(store, { ...body, operations }))
+    const results = leader.change(store => {
+      const stored = alter(store, { ...body, operations })
+      return store.bullmq ? stored?.map(each => withClaimedJob(store, each)) : stored
+    })
     if (results === undefined)
       throw new KafkaError('REQUEST_TIMED_OUT', 'the request was overtaken')
     await leader.settled(mark)
@@ -131,6 +135,10 @@ export const claimJobs = handler({
       return { ...refusal, claim: claimNameShape(claim) === undefined ? claim : undefined }
     })
     const replica = replicaOf(needs, request)
+    if (replica.partition.config.isBullmqQueue) {
+      const message = `BullMQ has created the queue ${request.topic}; use its Worker`
+      throw new KafkaError('INVALID_REQUEST', message)
+    }
     const { claims } = readyIn(replica) ?? (await replica.whenLeading())
     const result = await claims.handle({ ...body, outcomes }, signal)
     checkAccess()
@@ -142,16 +150,21 @@ export const describeJobs = handler({
   schema: DescribeJobs,
   versions: [0, 0],
   refuse,
-  handle: handlerOf(async (needs, { access }, request) => {
+  handle: handlerOf(async (needs, { access, signal }, request) => {
     const query = parse<JobQuery>(request, queryShape)
     if (!mayQuery(access, request.topic, query)) throw denied(request)
     const replica = replicaOf(needs, request)
-    const { leader, watches } = readyIn(replica) ?? (await replica.whenLeading())
+    const { leader, watches, bullmq } = readyIn(replica) ?? (await replica.whenLeading())
+    if (bullmq === undefined && (query.op === 'bullmq' || query.op === 'bullmqWait')) {
+      const problem = `the queue ${request.topic} exists, but was not created for BullMQ`
+      throw new KafkaError('INVALID_REQUEST', `${problem}; choose another name or prefix`)
+    }
     const { mark } = leader
     // Produced records and due jobs must be in the answer.
     if (leader.writeError() === undefined) leader.change(() => undefined)
     let result: unknown
     if (query.op === 'watch') result = await watches.handle(query)
+    else if (query.op === 'bullmqWait') result = await bullmq?.handle(query.wait, signal)
     else {
       const isBrief = !access.may('read', 'topic', request.topic) && query.op === 'summary'
       result = leader.view(store =>
@@ -164,6 +177,11 @@ export const describeJobs = handler({
     return result
   }),
 })
+
+function isAdd(operation: JobOperation): boolean {
+  const name = operation.op === 'bullmq' ? operation.command.do : operation.op
+  return name === 'add' || name === 'flow'
+}
 
 function parse<T>({ body }: JobsRequest, shape: Shape, isUnlimited = false): T {
   const { requestLength } = jobLimits

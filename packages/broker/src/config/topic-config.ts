@@ -49,6 +49,7 @@ export interface TopicConfig {
   readonly isJobStore: boolean
   /** Whether the store's jobs were those of a share group before. */
   readonly isUpgradedQueue: boolean
+  readonly isBullmqQueue: boolean
 }
 
 /**
@@ -95,6 +96,7 @@ export function topicConfig(
     queueGroup: nameOf(text('klamm.queue.group')),
     isJobStore: isTrue(text('klamm.queue.store')),
     isUpgradedQueue: isTrue(text('klamm.queue.upgraded')),
+    isBullmqQueue: isTrue(text('klamm.queue.bullmq')),
     scheduleTarget: nameOf(text('klamm.schedule.target')),
   }
 }

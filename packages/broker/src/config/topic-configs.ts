@@ -127,6 +127,11 @@ export const topicConfigs = {
       'The partitions that lost their last complete replica. The controller sets it, and health ' +
       'checks report it until it is deleted.',
   },
+  'klamm.queue.bullmq': {
+    type: 'boolean',
+    default: 'false',
+    doc: "Makes a job store follow BullMQ's rules. It can be set only when the topic is created.",
+  },
   'klamm.queue.group': {
     type: 'string',
     default: '',

@@ -3,6 +3,7 @@
 import { Notifier } from '@klamm/base/env'
 import { KafkaError } from '@klamm/protocol'
 import type { Partition } from '../partition/partition.ts'
+import { BullmqWaits } from './bullmq-waits.ts'
 import { ClaimRequests } from './claim-requests.ts'
 import { kinds } from './core/keys.ts'
 import { Rows } from './core/rows.ts'
@@ -24,6 +25,7 @@ export interface Leading {
   readonly claims: ClaimRequests
   readonly watches: WatchRequests
   readonly shares: ShareBridge
+  readonly bullmq: BullmqWaits | undefined
 }
 
 /** The part of the log that one step applies. */
@@ -119,7 +121,9 @@ export class StoreReplica {
     const feeds = new FeedProgress(leader, this.#options)
     const shares = new ShareBridge(leader, feeds)
     leader.parts.push(claims, watches, shares, feeds, new OutboxSender(leader, this.#options))
-    this.#leading = { leader, claims, watches, shares }
+    const bullmq = leader.store.bullmq && new BullmqWaits(leader)
+    if (bullmq !== undefined) leader.parts.push(bullmq)
+    this.#leading = { leader, claims, watches, shares, bullmq }
   }
 
   #stopLeading(): void {

@@ -32,7 +32,7 @@ export function storeRules(
   const [concurrency, groupMax] = [number('klamm.concurrency'), number('klamm.groups.rate.max')]
   const dead = image.topics.byName(group.deadLetterTopic ?? '')?.name
   const deadMs = dead && topicValue('retention.ms', image.configs.of('topic', dead), layers)
-  return {
+  const rules: StoreRules = {
     attempts: group.deliveryLimit,
     backoff: group.backoff,
     lockMs: group.lockDurationMs,
@@ -56,6 +56,16 @@ export function storeRules(
     maxRecordBytes: config.maxMessageBytes,
     partitionCount: count,
   }
+  if (!config.isBullmqQueue) return rules
+  // BullMQ keeps finished jobs until their options say otherwise, or an operator sets a limit.
+  const limit = (name: keyof typeof groupConfigs): number =>
+    values.has(name) ? number(name) : never
+  const history = {
+    ms: limit('klamm.history.ms'),
+    jobs: limit('klamm.history.jobs'),
+    bytes: limit('klamm.history.bytes'),
+  }
+  return { ...rules, isBullmq: true, history, deadMs: never, deadLetterTopic: undefined }
 }
 
 export function schedulerTicks(scheduler: SchedulerDefinition): TickAfter | string {

@@ -52,7 +52,8 @@ import {
 } from './topics.ts'
 import type { QueueOptions, SettingOptions } from './types.ts'
 
-type SetupOptions = SettingOptions & Pick<QueueOptions, 'create' | 'signal' | 'legacy'>
+type SetupOptions = SettingOptions &
+  Pick<QueueOptions, 'create' | 'signal' | 'legacy'> & { readonly isBullmq?: boolean }
 
 interface Stored {
   readonly states: TopicStates
@@ -266,7 +267,7 @@ async function createMissing(
   context: QueueContext,
   states: TopicStates,
   roles: readonly TopicRole[],
-  { partitions = 1, replicationFactor, signal, isStore }: Changes,
+  { partitions = 1, replicationFactor, signal, isStore, isBullmq }: Changes,
 ): Promise<void> {
   const { core, name, topics, isKlamm } = context
   const isNew = states.normal === 'missing'
@@ -277,7 +278,8 @@ async function createMissing(
   const configs = topicConfigs(topics, isKlamm)
   if (isStore) {
     const named = name === topics.normal ? {} : { [queueTopicConfigs.name]: name }
-    configs.normal = { ...configs.normal, [queueTopicConfigs.store]: true, ...named }
+    const kind = isBullmq ? { [queueTopicConfigs.bullmq]: true } : {}
+    configs.normal = { ...configs.normal, [queueTopicConfigs.store]: true, ...named, ...kind }
   }
   const newTopic = async (role: TopicRole): Promise<NewTopic> => {
     const topic = { topic: topics[role], configs: configs[role] }

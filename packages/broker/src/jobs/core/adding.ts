@@ -52,7 +52,8 @@ export function newJob(store: Store, given: NewJob): Job {
     length: payload.length,
     id: given.id,
     name: given.name,
-    rules: given.rules,
+    // BullMQ has no groups.
+    rules: store.bullmq && given.rules ? { ...given.rules, group: undefined } : given.rules,
     extras: undefined,
   }
   store.rows.set(kinds.payload + digits(job.number), payload)

@@ -51,6 +51,8 @@ export function claimJobs(
   maxLength: number = maxResponseLength,
 ): ClaimedJob[] {
   const { meta, rules, rows } = store
+  // Only BullMQ's workers follow the rules of its queues.
+  if (store.bullmq !== undefined) return []
   if (worker.claims.size >= worker.capacity || !hasClaimable(store)) return []
   const room = Math.min(
     jobLimits.items,

@@ -1,5 +1,6 @@
 // Applies the messages of outboxes, this partition's own included.
 
+import { bounceMessage, receiveMessage } from './bullmq/messages.ts'
 import { addLinkedJob, dependencyEnded } from './flows.ts'
 import { kinds, quoted } from './keys.ts'
 import { delivered, type Message, messagesFor, type Outgoing, postEnding } from './outbox.ts'
@@ -30,6 +31,7 @@ export function receiveOwn(store: Store): boolean {
 /** Handles a message whose target does not exist: a job in it counts as dead for the others. */
 export function bounce(store: Store, topic: string, text: string): void {
   const message = JSON.parse(text) as Message
+  if (message.kind === 'bullmq') bounceMessage(store, message.message)
   if (message.kind !== 'job') return
   const error = `the queue with the topic ${topic} does not exist, or is not a job store`
   postEnding(store, message.job.id, message.links, { state: 'dead', error, deleted: 'now' })
@@ -38,6 +40,7 @@ export function bounce(store: Store, topic: string, text: string): void {
 function apply(store: Store, text: string): void {
   const message = JSON.parse(text) as Message
   if (message.kind === 'job') addLinkedJob(store, message.job, message.links)
+  else if (message.kind === 'bullmq') receiveMessage(store, message.message)
   else if (message.kind === 'child') childEnded(store, message)
   else dependencyEnded(store, message.id, message.ref, message.end)
 }

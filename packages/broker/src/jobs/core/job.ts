@@ -1,6 +1,7 @@
 // A job's main row. Its payload, result and details have rows of their own, so this one is small.
 
 import { type JobAddress, type JobRules, type JobState, jobStates } from '@klamm/protocol/jobs'
+import type { BullmqFields } from './bullmq/fields.ts'
 import { FieldReader, jsonOf } from './fields.ts'
 import { digits, kinds } from './keys.ts'
 import type { Rows } from './rows.ts'
@@ -26,6 +27,7 @@ export interface Extras {
   backoffMs?: number | undefined
   /** Set while a delayed or suspended job of an ordered queue holds up its key. */
   holdsKey?: boolean | undefined
+  bullmq?: BullmqFields | undefined
 }
 
 export interface Job {

@@ -55,12 +55,20 @@ export const kinds = {
   early: 'y',
   /** Producer id, offset. A batch of a transaction whose records are not jobs yet. */
   transaction: 'z',
+  /** In a BullMQ queue: its schedulers, deduplication keys and metrics; see `bullmq/lists.ts`. */
+  bullmq: 'B',
+  /** Time, the number of the last event, count. A run of BullMQ's events. */
+  event: 'E',
+  /** Priority. In a BullMQ queue, the number of jobs that wait with it. */
+  priority: 'P',
 } as const
 
 export const details = {
   attempt: 'a',
+  child: 'c',
   dependency: 'd',
   error: 'e',
+  failure: 'f',
   signal: 'g',
   log: 'l',
   progress: 'p',

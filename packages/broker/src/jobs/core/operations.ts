@@ -12,6 +12,8 @@ import {
 } from '@klamm/protocol/jobs'
 import { addJob, sizeRefusal } from './adding.ts'
 import { importDead } from './arrivals.ts'
+import { runCommand } from './bullmq/commands.ts'
+import { applyAsBullmq, removeAsBullmq, retryAsBullmq } from './bullmq/operators.ts'
 import { cancelJob, deleteJob } from './endings.ts'
 import { applyFeed, type Feed } from './feeds.ts'
 import { addFlow, deletedDependency, reopenDependencies } from './flows.ts'
@@ -80,7 +82,8 @@ export function expireSession(store: Store, key: string): void {
 }
 
 function apply<N extends keyof JobOperations>(store: Store, operation: JobOperation<N>): Result<N> {
-  return appliers[operation.op](store, operation)
+  const result = store.bullmq && applyAsBullmq(store, operation as JobOperation)
+  return result === undefined ? appliers[operation.op](store, operation) : result
 }
 
 const appliers: {
@@ -111,8 +114,7 @@ const appliers: {
     if (job?.state === 'active') return wrongState(job, 'removed; cancel it first')
     if (job === undefined) return false
     endReservation(store, id)
-    deleteJob(store, job)
-    return true
+    return removeJob(store, job)
   },
   retry(store, { id, only }) {
     const job = findIn(store, id, only)
@@ -176,6 +178,7 @@ const appliers: {
     return job !== undefined && saveStep(store, job, step)
   },
   importDead,
+  bullmq: (store, { command }) => runCommand(store, command),
   feed: (store, { source, message }) => applyFeed(store, source, JSON.parse(message) as Feed),
   deliver(store, outgoing) {
     receive(store, outgoing.source, outgoing)
@@ -192,8 +195,18 @@ function wrongState({ id, state }: Job, what: string): JobRefusal {
   return { refused: 'INVALID_RECORD_STATE', message: `job ${id} is ${state} and cannot be ${what}` }
 }
 
+function removeJob(store: Store, job: Job): boolean {
+  if (store.bullmq !== undefined) return removeAsBullmq(store, job)
+  deleteJob(store, job)
+  return true
+}
+
 function retryJob(store: Store, job: Job): Result<'retry'> {
   if (!isFinal(job.state)) return false
+  if (store.bullmq !== undefined && job.extras?.pending === undefined) {
+    retryAsBullmq(store, job)
+    return true
+  }
   const ref = deletedDependency(store, job)
   if (ref !== undefined) {
     return wrongState(job, `retried: its dependency ${quoted(ref)} has failed and was deleted`)
@@ -250,8 +263,7 @@ function bulk(store: Store, given: JobOperations['bulk'][0]): Result<'bulk'> {
       (group === undefined || groupOf(job) === group)
     if (isChosen && action === 'remove') {
       if (findJob(store, job.id)?.number === number) endReservation(store, job.id)
-      deleteJob(store, job)
-      count += 1
+      if (removeJob(store, job)) count += 1
     } else if (isChosen && retryJob(store, job) === true) count += 1
     if (i + 1 === bulkJobs || !hasRoom(store)) return { count, until, cursor }
   }

@@ -3,6 +3,7 @@
 // sequence (invariant JOB-7).
 
 import type { FlowLink, JobAddress, NewJob } from '@klamm/protocol/jobs'
+import type { BullmqMessage } from './bullmq/fields.ts'
 import type { Parent } from './job.ts'
 import { digitCount, digits, end, kinds, numberAt, quoted } from './keys.ts'
 import type { Failure, Store } from './store.ts'
@@ -28,6 +29,7 @@ export interface Ending {
 }
 
 export type Message =
+  | { readonly kind: 'bullmq'; readonly message: BullmqMessage }
   | { readonly kind: 'job'; readonly job: NewJob; readonly links: Links }
   | { readonly kind: 'dependency'; readonly id: string; readonly ref: string; readonly end: Ending }
   | { readonly kind: 'child'; readonly parent: Parent; readonly id: string; readonly end: Ending }

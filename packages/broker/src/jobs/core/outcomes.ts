@@ -101,6 +101,12 @@ export function loadClaims(store: Store): void {
 
 /** Ends the attempts of a worker whose lease has ended. Returns false if some are left. */
 export function dropWorker(store: Store, worker: Worker): boolean {
+  if (store.bullmq !== undefined && worker.claims.size > 0) {
+    // Each of its jobs has a lock of its own, and BullMQ's workers look for those that have ended.
+    worker.isDisconnected = true
+    worker.expiresMs = store.monotonicMs + store.rules.lockMs
+    return false
+  }
   const isOnlyOne = worker.claims.size === 1
   for (const claim of worker.claims) {
     if (!hasRoom(store)) return false
@@ -153,7 +159,7 @@ function backOff(store: Store, job: Job): void {
   else moveJob(store, job, 'waiting')
 }
 
-function recordFailure(store: Store, job: Job, { error, stack }: JobError): void {
+export function recordFailure(store: Store, job: Job, { error, stack }: JobError): void {
   const { rows, meta, nowMs } = store
   const { number, start, startedAt } = job
   const worker = store.workers.of(number)?.label ?? ''

@@ -1,5 +1,6 @@
 // The queries of DescribeJobs. They change no row.
 
+import type { StoredScheduler } from '@klamm/protocol/bullmq'
 import {
   type DescribedGroup,
   type DescribedJob,
@@ -15,6 +16,13 @@ import {
   type PageQuery,
   type StoreSummary,
 } from '@klamm/protocol/jobs'
+import { own } from './bullmq/lists.ts'
+import {
+  answerAll,
+  asKlammScheduler,
+  bullmqHeldBy,
+  childrenAsDependencies,
+} from './bullmq/queries.ts'
 import { queueHeldBy } from './claiming.ts'
 import { errorOf, eventOf } from './endings.ts'
 import { groupHeldBy } from './groups.ts'
@@ -35,7 +43,7 @@ const maxRead = { jobs: 4_000, length: 2 * 1024 * 1024 }
 /** An error, and what else a description has without its parts. */
 const briefLength = jobLimits.errorLength + jobLimits.stackLength
 
-export type ImmediateQuery = Exclude<keyof JobQueries, 'watch'>
+export type ImmediateQuery = Exclude<keyof JobQueries, 'watch' | 'bullmqWait'>
 
 export function answer<N extends ImmediateQuery>(
   store: Store,
@@ -77,7 +85,12 @@ const answerers: {
     })
     return { items: items.filter(isShown).map(described), cursor }
   },
+  bullmq: (store, { queries }) => answerAll(store, queries),
   schedulers(store, query) {
+    if (store.bullmq !== undefined) {
+      const { items, cursor } = pageOf<StoredScheduler>(store, own.scheduler, query)
+      return { items: items.map(asKlammScheduler), cursor }
+    }
     const { items, cursor } = pageOf<Scheduler>(store, kinds.scheduler, query)
     return { items: items.map(describeScheduler), cursor }
   },
@@ -89,6 +102,7 @@ export function summaryOf(store: Store): StoreSummary {
   const { meta, rows } = store
   const [oldest] = listed(store, { state: 'waiting' }, 1)
   const nextDue = rows.first(kinds.delayed)?.[0]
+  const heldBy = queueHeldBy(store) ?? (store.bullmq && bullmqHeldBy(store))
   const isHeldByGroups = meta.counts.waiting > 0 && rows.first(kinds.turn) === undefined
   const workers = [...store.workers.byId.values()].filter(
     ({ hasCalled, isDisconnected, claims }) => (hasCalled && !isDisconnected) || claims.size > 0,
@@ -99,7 +113,8 @@ export function summaryOf(store: Store): StoreSummary {
     oldestWaitingAt: oldest && readJob(rows, oldest.number)?.at,
     nextDueAt: nextDue === undefined ? undefined : numberAt(nextDue, 1),
     isPaused: meta.isPaused,
-    heldBy: queueHeldBy(store) ?? (isHeldByGroups ? 'groups' : undefined),
+    isBullmq: store.bullmq && true,
+    heldBy: heldBy ?? (isHeldByGroups ? 'groups' : undefined),
     schedulers: meta.schedulers,
     outbox: meta.outbox,
     totals: { ...meta.totals },
@@ -164,7 +179,8 @@ function describe(store: Store, job: Job, parts: readonly JobPart[]): DescribedJ
     const values = has(part) ? rows.readAll<T>(detailKey(number, detail)) : []
     return values.length > 0 ? values : undefined
   }
-  const parent = extras?.parent
+  const parent =
+    extras?.parent ?? (extras?.bullmq?.parent && { ...extras.bullmq.parent, partition: 0 })
   return {
     id,
     name,
@@ -193,7 +209,9 @@ function describe(store: Store, job: Job, parts: readonly JobPart[]): DescribedJ
   }
 }
 
-function briefDependencies({ rows }: Store, job: Job): JobDependency[] | undefined {
+function briefDependencies(store: Store, job: Job): JobDependency[] | undefined {
+  if (job.extras?.bullmq?.children !== undefined) return childrenAsDependencies(store, job)
+  const { rows } = store
   const prefix = detailKey(job.number, 'dependency')
   const dependencies: JobDependency[] = []
   rows.tree.scan(prefix, prefix + end, (_, value) => {

@@ -3,6 +3,7 @@
 // were logged again. The jobs that have their rows and payloads are kept, and listed anew.
 
 import { jobStates } from '@klamm/protocol/jobs'
+import { own } from './bullmq/lists.ts'
 import { newGroup, openGroup } from './groups.ts'
 import { nameDependent, nameJob } from './ids.ts'
 import { type Job, readJob } from './job.ts'
@@ -19,6 +20,7 @@ const derived: readonly string[] = [
   kinds.turn,
   kinds.dependent,
   kinds.skipped,
+  kinds.priority,
 ]
 const owned: readonly string[] = [kinds.payload, kinds.result, kinds.detail]
 
@@ -28,6 +30,7 @@ const passes = { clear: '1', rebuild: '2' }
 export function startRepair({ meta }: Store, builtFrom: number): void {
   Object.assign(meta, { counts: noCounts(), retrying: 0, schedulers: 0, outbox: 0 })
   Object.assign(meta, { historyLength: 0, relog: undefined, repair: passes.clear })
+  if (meta.bullmq !== undefined) meta.bullmq.prioritized = 0
   meta.completeFrom = builtFrom
   meta.repairedFrom = builtFrom
 }
@@ -65,6 +68,7 @@ function clear(store: Store, [key, value]: Row): void {
 function rebuild(store: Store, [key, value]: Row): void {
   const { rows, meta } = store
   if (key[0] === kinds.outbox) meta.outbox += 1
+  else if (key.startsWith(own.scheduler)) meta.schedulers += 1
   else if (key[0] === kinds.session) setTimer(store, store.nowMs, key)
   else if (key[0] === kinds.scheduler) {
     meta.schedulers += 1

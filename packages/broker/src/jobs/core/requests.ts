@@ -1,6 +1,7 @@
 // The shapes and limits of the requests in protocol/jobs.ts.
 
 import { jobParts, jobStates, jobLimits as limits } from '@klamm/protocol/jobs'
+import { bullmqQueryShape, bullmqWaitShape, commandShape } from './bullmq/requests.ts'
 import {
   base64,
   boolean,
@@ -124,6 +125,7 @@ export const operationShape: Shape = tagged('op', {
     error: text(limits.errorLength),
     stack: optional(text(limits.stackLength)),
   },
+  bullmq: { command: commandShape },
   feed: { source: name, message: text(Number.POSITIVE_INFINITY) },
   deliver: { source: name, sequence: counter, message: text(Number.POSITIVE_INFINITY) },
 })
@@ -190,5 +192,7 @@ export const queryShape: Shape = tagged('op', {
   dependencies: { ...page, id },
   groups: { ...page, group: optional(label) },
   schedulers: page,
+  bullmq: { queries: list(bullmqQueryShape, limits.items, 1) },
+  bullmqWait: { wait: bullmqWaitShape },
   watch: { watcher: name, add: optional(ids), remove: optional(ids), waitMs },
 })

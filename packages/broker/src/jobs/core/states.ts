@@ -96,6 +96,13 @@ function count(store: Store, job: Job, step: 1 | -1): boolean {
     meta.historyLength += step * (job.length + rowsLength)
   }
   if (state === 'delayed' && job.attemptsMade > 0) meta.retrying += step
+  if (meta.bullmq !== undefined && state === 'waiting' && job.priority !== 0) {
+    const key = kinds.priority + digits(job.priority)
+    const total = (store.rows.read<number>(key) ?? 0) + step
+    meta.bullmq.prioritized += step
+    if (total === 0) store.rows.delete(key)
+    else store.rows.write(key, total)
+  }
   if (state === 'waiting' || state === 'active') openGroup(store, groupOf(job))[state] += step
   else if (job.extras?.holdsKey === true) openGroup(store, groupOf(job)).holding += step
   else return false
@@ -103,6 +110,10 @@ function count(store: Store, job: Job, step: 1 | -1): boolean {
 }
 
 function enterQueue(store: Store, job: Job): void {
+  if (store.bullmq !== undefined && (job.rules?.priority ?? 0) < 0) {
+    // BullMQ has no priority before 0.
+    job.rules = { ...job.rules, priority: 0 }
+  }
   // A priority would let a job overtake an earlier one with its key.
   job.priority = isOrderKey(store, groupOf(job)) ? 0 : (job.rules?.priority ?? 0)
   if (job.sequence === 0) {

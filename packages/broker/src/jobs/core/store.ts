@@ -11,6 +11,12 @@ import type {
   SchedulerDefinition,
 } from '@klamm/protocol/jobs'
 import type { BackoffConfig } from '../../config/share-group-config.ts'
+import {
+  type BullmqMeta,
+  type BullmqPending,
+  firstBullmqMeta,
+  middleSequence,
+} from './bullmq/fields.ts'
 import { digits, kinds } from './keys.ts'
 import type { Starts } from './rate-window.ts'
 import type { Rows } from './rows.ts'
@@ -36,6 +42,7 @@ export interface StoreRules {
   readonly deadLetterTopic: string | undefined
   readonly maxRecordBytes: number
   readonly partitionCount: number
+  readonly isBullmq?: boolean | undefined
 }
 
 /** The row that every commit writes. */
@@ -75,6 +82,7 @@ export interface Meta {
   /** Until when events are written for older clients, and the earlier ones that are still to be. */
   events?: { readonly untilMs: number; missed?: MissedEvents | undefined } | undefined
   hasNotes?: boolean | undefined
+  bullmq?: BullmqMeta | undefined
 }
 
 interface MissedEvents {
@@ -135,14 +143,21 @@ export interface Store extends Omit<StoreOptions, 'rules'> {
   readonly announcements: Announcement[]
   readonly workers: Workers
   readonly watchers: Watchers
+  /** Only in a BullMQ queue. */
+  readonly bullmq: BullmqPending | undefined
 }
 
 /** Work stops, and goes on after a commit, once its changes have this length. */
 export const commitLength = 512 * 1024
 
 export function newStore(options: StoreOptions): Store {
+  const { meta, rules } = options
+  if (rules.isBullmq && meta.bullmq === undefined) {
+    Object.assign(meta, { bullmq: firstBullmqMeta(), sequence: middleSequence })
+  }
   return {
     ...options,
+    bullmq: meta.bullmq && { sinceMs: 0, events: [], messages: [], topics: new Set() },
     nowMs: 0,
     monotonicMs: 0,
     jumpedMs: Number.NEGATIVE_INFINITY,

@@ -2,6 +2,7 @@
 // after a change of the rules or a jump of the clock. Each call does a bounded part of it.
 
 import { clockToleranceMs } from '../../schedule/core/cron-ticks.ts'
+import { expireKey } from './bullmq/deduplication.ts'
 import { deleteJob } from './endings.ts'
 import { openGroup, settleGroup } from './groups.ts'
 import { expireReservation } from './ids.ts'
@@ -56,7 +57,8 @@ function runDue(store: Store): void {
     if (job !== undefined) run(store, job)
   }
   const promote = onJob((_, job) => moveJob(store, job, 'waiting', job.at))
-  takeDue(store, kinds.delayed, 0, 2_000, promote)
+  // In a BullMQ queue, the clock of the worker that asks for a job decides.
+  if (store.bullmq === undefined) takeDue(store, kinds.delayed, 0, 2_000, promote)
   takeDue(store, kinds.timer, 0, timersPerStep, key => runTimer(store, key))
   takeDue(store, kinds.completed, history.ms, 2_000, onJob(deleteJob))
   takeDue(store, kinds.cancelled, history.ms, 2_000, onJob(deleteJob))
@@ -88,6 +90,7 @@ function runTimer(store: Store, timer: string): void {
   const key = timer.slice(1 + digitCount)
   store.rows.delete(timer)
   if (key[0] === kinds.id) expireReservation(store, key)
+  else if (key[0] === kinds.bullmq) expireKey(store, key)
   else if (key[0] === kinds.session) expireSession(store, key)
   else if (key[0] === kinds.scheduler) runScheduler(store, key)
   else if (key[0] === kinds.early || key[0] === kinds.note) store.rows.delete(key)

@@ -115,6 +115,11 @@ function upgradeConflict(
     'klamm.queue.group',
   ]
   const exists = state.image.topics.byName(topic) !== undefined
+  const bullmq = 'klamm.queue.bullmq'
+  if (isTrue(values.get(bullmq)) && !isTrue(values.get(store))) return `${bullmq} needs ${store}`
+  if (exists && isTrue(values.get(bullmq)) !== isTrue(before.get(bullmq))) {
+    return `${bullmq} can be set only when the topic is created`
+  }
   const isUpgrade = exists && isTrue(values.get(store)) && !isTrue(before.get(store))
   if (isUpgrade && !isTrue(values.get(upgraded))) {
     return `${store} cannot be turned on for an existing topic; run klamm queue upgrade ${topic}`

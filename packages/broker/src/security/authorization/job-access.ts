@@ -1,6 +1,7 @@
 // What a client may do with a job store. The rules are those of a queue's topics and share group,
 // so that a queue's ACLs stay valid when it becomes a store.
 
+import type { BullmqCommand, NewBullmqJob } from '@klamm/protocol/bullmq'
 import type { JobOperation, JobPart, JobQuery } from '@klamm/protocol/jobs'
 import type { Access } from './access.ts'
 
@@ -32,6 +33,8 @@ export function mayAlter(
     case 'log':
     case 'step':
       return mayWork(access, topic, group)
+    case 'bullmq':
+      return mayCommand(access, topic, group, operation.command)
     case 'deliver':
     case 'feed':
       return access.may('clusterAction', 'cluster', 'kafka-cluster')
@@ -40,11 +43,51 @@ export function mayAlter(
   }
 }
 
+function mayCommand(access: Access, topic: string, group: string, command: BullmqCommand): boolean {
+  const mayAdd = (to: string, { parent }: NewBullmqJob): boolean =>
+    mayAddJobs(access, to) && (parent === undefined || mayAddJobs(access, parent.topic))
+  switch (command.do) {
+    case 'add':
+      return mayAdd(topic, command.job)
+    case 'flow':
+      return mayAddJobs(access, topic) && command.nodes.every(each => mayAdd(each.topic, each.job))
+    case 'setMeta':
+    case 'setScheduler':
+    case 'removeScheduler':
+    case 'removeDeduplication':
+    case 'publish':
+      return mayAddJobs(access, topic)
+    case 'listen':
+      return access.may('read', 'topic', topic)
+    case 'claim':
+    case 'finish':
+    case 'delay':
+    case 'retry':
+    case 'release':
+    case 'waitForChildren':
+    case 'extend':
+    case 'sweep':
+    case 'advanceScheduler':
+      return mayWork(access, topic, group)
+    case 'progress':
+    case 'log':
+    case 'updateData':
+    case 'holdLimiter':
+      if (mayWork(access, topic, group)) return true
+  }
+  return mayAddJobs(access, topic) && access.may('read', 'topic', topic)
+}
+
 const resultParts: readonly JobPart[] = ['result', 'progress']
 
 export function mayQuery(access: Access, topic: string, query: JobQuery): boolean {
   if (access.may('read', 'topic', topic)) return true
   if (query.op === 'summary') return access.may('describe', 'topic', topic)
+  if (query.op === 'bullmq') {
+    const isBrief = query.queries.every(each => each.get === 'overview')
+    return isBrief && access.may('describe', 'topic', topic)
+  }
+  if (query.op === 'bullmqWait') return query.wait.for === 'delivery' && mayAddJobs(access, topic)
   if (query.op === 'reserved') return mayAddJobs(access, topic)
   const isForResults =
     query.op === 'watch' ||

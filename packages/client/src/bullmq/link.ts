@@ -1,0 +1,246 @@
+// A process's connection to the job store of one BullMQ queue, which all its `Queue`, `Worker` and
+// `QueueEvents` objects share. Commands keep their order, and a query sees the earlier commands.
+
+import { DescribeJobs } from '@klamm/protocol'
+import type {
+  BullmqCommand,
+  BullmqDenial,
+  BullmqQueries,
+  BullmqQuery,
+  BullmqResult,
+  BullmqWait,
+  BullmqWaits,
+} from '@klamm/protocol/bullmq'
+import { jobLimits } from '@klamm/protocol/jobs'
+import type { ClientCore } from '../core.ts'
+import { KafkaError } from '../errors.ts'
+import { retrying } from '../network/retry.ts'
+import { hasCode, isDenied } from '../queue/errors.ts'
+import { deleteQueue, locate, setUp } from '../queue/setup.ts'
+import { Leaders, mayRetry } from '../queue/store/leaders.ts'
+import { Operations } from '../queue/store/operations.ts'
+import type { Polls } from '../queue/store/polls.ts'
+import type { QueueContext } from '../queue/stored-queue.ts'
+import { klammNameOf } from './names.ts'
+import { Presence } from './presence.ts'
+
+export interface LinkOptions {
+  readonly qualifiedName: string
+  readonly core: ClientCore
+  readonly openCore: () => ClientCore
+  readonly polls: Polls
+}
+
+export interface OpenStore {
+  readonly context: QueueContext
+  readonly leaders: Leaders
+  readonly operations: Operations
+  /** Tells a queue that was deleted and created again from the earlier one. */
+  readonly topicId: string | undefined
+}
+
+interface Read {
+  readonly query: BullmqQuery
+  readonly resolve: (answer: unknown) => void
+  readonly reject: (error: unknown) => void
+}
+
+const nothing = (): void => {}
+
+export class Link {
+  readonly qualifiedName: string
+  readonly core: ClientCore
+  readonly presence: Presence
+  /** How many adds have been answered. */
+  addCount = 0
+  readonly #options: LinkOptions
+  #store: OpenStore | undefined
+  /** Set while the queue is being opened or deleted. Calls wait for it in their order. */
+  #waiting: ((store: Promise<OpenStore>) => void)[] | undefined
+  #lastCommand: Promise<unknown> = Promise.resolve()
+  readonly #reads: Read[] = []
+  #isReading = false
+
+  constructor(options: LinkOptions) {
+    this.qualifiedName = options.qualifiedName
+    this.core = options.core
+    this.#options = options
+    this.presence = new Presence(options.core)
+  }
+
+  /** Creates the queue if it is missing, and returns its topic. */
+  topic(): Promise<string> {
+    return this.#onStore(async ({ leaders }) => leaders.topic)
+  }
+
+  /** Resolves when the commands so far have been answered. */
+  async idle(): Promise<void> {
+    await this.#lastCommand.catch(nothing)
+  }
+
+  command(command: BullmqCommand): Promise<BullmqResult | BullmqDenial> {
+    // A full buffer refuses only what would fill it further, so that running jobs can end.
+    const isLimited = command.do === 'add' || command.do === 'flow' || command.do === 'log'
+    const result = this.#onStore(({ operations }) =>
+      operations[isLimited ? 'run' : 'runPastLimit'](0, { op: 'bullmq', command }),
+    )
+    this.#lastCommand = result
+    return result as Promise<BullmqResult | BullmqDenial>
+  }
+
+  query<N extends keyof BullmqQueries>(
+    query: BullmqQuery<N> & { readonly get: N },
+  ): Promise<BullmqQueries[N][1]> {
+    return new Promise((resolve, reject) => {
+      this.#reads.push({ query: query as BullmqQuery, resolve: resolve as Read['resolve'], reject })
+      if (!this.#isReading) void this.#readAll()
+    })
+  }
+
+  /** `wait` gets the time that the request may wait, which can be less than `waitMs`. */
+  wait<N extends keyof BullmqWaits>(
+    wait: (waitMs: number) => BullmqWait<N> & { readonly for: N },
+    waitMs: number,
+    signal: AbortSignal,
+  ): Promise<BullmqWaits[N][1]> {
+    const { env, options } = this.core
+    const body = (ms: number): string => JSON.stringify({ op: 'bullmqWait', wait: wait(ms) })
+    return this.#onStore(async ({ leaders }) => {
+      using slot = this.#options.polls.take()
+      const startMs = env.clock.monotonicMs()
+      const retries = {
+        retry: options.retry,
+        deadlineMs: startMs + options.requestTimeoutMs + waitMs,
+        closed: this.core.scope.signal,
+        isRetriable: (error: unknown) =>
+          !signal.aborted && mayRetry(error, env.clock.monotonicMs() - startMs),
+      }
+      const sent = { lane: slot.lane, waitMs: Math.min(waitMs, jobLimits.waitMs) }
+      return await retrying(env, retries, () => leaders.send(DescribeJobs, 0, body, sent))
+    })
+  }
+
+  /** Deletes the topics of an empty queue, unless it is in use. The next call creates them. */
+  async deleteIfUnused(): Promise<void> {
+    const store = await this.#onStore(async each => each)
+    const clients = await store.leaders.query(0, { op: 'bullmqWait', wait: { for: 'clients' } })
+    if ((clients as BullmqWaits['clients'][1]).length > 0 || this.#store !== store) return
+    const waiting: ((store: Promise<OpenStore>) => void)[] = []
+    this.#waiting = waiting
+    this.#leave(store)
+    try {
+      await this.idle()
+      await deleteQueue(store.context, true)
+    } catch (error) {
+      if (!isDenied(error) && !hasCode(error, 'NON_EMPTY_GROUP', 'TOPIC_DELETION_DISABLED'))
+        throw error
+    } finally {
+      this.#waiting = undefined
+      if (waiting.length > 0) this.#startOpening(waiting)
+    }
+  }
+
+  async close(timeoutMs: number): Promise<void> {
+    const store = this.#store
+    await store?.operations.close(timeoutMs, undefined)
+    if (store !== undefined) this.#leave(store)
+    await this.core[Symbol.asyncDispose]()
+  }
+
+  /** Runs `work` once more if another process has deleted the queue. */
+  #onStore<T>(work: (store: OpenStore) => Promise<T>): Promise<T> {
+    const store = this.#store
+    if (store === undefined) return this.#whenOpen(work)
+    return work(store).catch((error: unknown) => {
+      if (!hasCode(error, 'UNKNOWN_TOPIC_OR_PARTITION')) throw error
+      this.#leave(store)
+      return this.#whenOpen(next =>
+        next.topicId === store.topicId ? Promise.reject(error) : work(next),
+      )
+    })
+  }
+
+  #whenOpen<T>(work: (store: OpenStore) => Promise<T>): Promise<T> {
+    if (this.#store !== undefined) return work(this.#store)
+    return new Promise((resolve, reject) => {
+      const run = (failed: Promise<OpenStore>): void => {
+        const result = this.#store === undefined ? failed.then(work) : work(this.#store)
+        result.then(resolve, reject)
+      }
+      if (this.#waiting === undefined) this.#startOpening([run])
+      else this.#waiting.push(run)
+    })
+  }
+
+  #startOpening(waiting: ((store: Promise<OpenStore>) => void)[]): void {
+    this.#waiting = waiting
+    const opening = this.#open()
+    const resume = (store?: OpenStore): void => {
+      this.#waiting = undefined
+      this.#store = store
+      this.presence.use(store?.leaders)
+      for (const run of waiting) run(opening)
+    }
+    opening.then(resume, () => resume())
+  }
+
+  async #open(): Promise<OpenStore> {
+    const { core, openCore, polls, qualifiedName } = this.#options
+    const options = { isBullmq: true }
+    const found = await locate(core, klammNameOf(qualifiedName), options).catch(
+      (error: unknown) => {
+        throw hasCode(error, 'ERR_UNSUPPORTED_VERSION') ? noStores(error) : error
+      },
+    )
+    if (!found.hasStores) throw noStores()
+    const context = { ...found, openCore }
+    core.metadata.invalidate(context.topics.normal)
+    if (!(await setUp(context, options)).isStore) {
+      const problem = `the queue ${found.name} exists, but was not created for BullMQ`
+      throw new KafkaError('INVALID_REQUEST', `${problem}; choose another name or prefix`)
+    }
+    const leaders = new Leaders(context, polls)
+    try {
+      await leaders.query(0, { op: 'bullmq', queries: [{ get: 'overview' }] })
+    } catch (error) {
+      leaders[Symbol.dispose]()
+      throw error
+    }
+    const topicId = core.metadata.cached(leaders.topic)?.topicId
+    return { context, leaders, operations: new Operations(leaders), topicId }
+  }
+
+  #leave(store: OpenStore): void {
+    if (this.#store !== store) return
+    this.#store = undefined
+    this.presence.use(undefined)
+    store.leaders[Symbol.dispose]()
+  }
+
+  async #readAll(): Promise<void> {
+    this.#isReading = true
+    while (this.#reads.length > 0) {
+      await new Promise<void>(resolve => this.core.env.clock.setTimer(0, resolve))
+      const batch = this.#reads.slice(0, jobLimits.items)
+      await this.idle()
+      try {
+        const queries = batch.map(({ query }) => query)
+        const answers = await this.#onStore(({ leaders }) =>
+          leaders.query(0, { op: 'bullmq', queries }),
+        )
+        for (const [i, read] of this.#reads.splice(0, answers.length).entries())
+          read.resolve(answers[i])
+      } catch (error) {
+        for (const { reject } of this.#reads.splice(0, batch.length)) reject(error)
+      }
+    }
+    this.#isReading = false
+  }
+}
+
+function noStores(cause?: unknown): KafkaError {
+  const message =
+    'BullMQ needs a Klamm cluster with job stores (klamm.version 4); ' +
+    'on Klamm, update all brokers to 0.3.0 or newer, then run klamm cluster upgrade'
+  return new KafkaError('ERR_UNSUPPORTED_VERSION', message, { cause })
+}

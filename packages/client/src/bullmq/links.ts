@@ -1,0 +1,52 @@
+// The open queues of one backend factory. They share their connections, and each is closed when the
+// last BullMQ object that has used it is.
+
+import type { Clock } from '@klamm/base/env'
+import { type ClientOwner, ownedClient, requireOpenOwner } from '../client-owner.ts'
+import { type ClientCore, openCore } from '../core.ts'
+import { nodeClock, steadyClock } from '../default-env.ts'
+import type { Kafka } from '../kafka.ts'
+import { SharedBrokers } from '../network/shared-brokers.ts'
+import { Polls } from '../queue/store/polls.ts'
+import { Link } from './link.ts'
+
+export class Links {
+  readonly owner: ClientOwner | undefined
+  /** The application's clock, which BullMQ uses too. A test may have replaced its timers. */
+  readonly clock: Clock
+  readonly #openCore: () => ClientCore
+  readonly #polls = new Polls()
+  readonly #open = new Map<string, { readonly link: Link; users: number }>()
+
+  constructor(kafka: Kafka) {
+    const { options, owner } = kafka.origin()
+    const given = options.env?.clock
+    const steady = { ...options, env: { ...options.env, clock: given ?? steadyClock() } }
+    const brokers = new SharedBrokers()
+    this.owner = owner
+    this.clock = given ?? nodeClock
+    this.#openCore = () => openCore(steady, undefined, brokers)
+  }
+
+  acquire(qualifiedName: string): Link {
+    let entry = this.#open.get(qualifiedName)
+    if (entry === undefined) {
+      requireOpenOwner(this.owner)
+      const core = this.#openCore()
+      const link = new Link({ qualifiedName, core, openCore: this.#openCore, polls: this.#polls })
+      this.owner?.adopt(ownedClient(core, { close: timeoutMs => link.close(timeoutMs) }))
+      entry = { link, users: 0 }
+      this.#open.set(qualifiedName, entry)
+    }
+    entry.users += 1
+    return entry.link
+  }
+
+  /** The commands of the link's user must have been answered, or given up. */
+  async release(link: Link): Promise<void> {
+    const entry = this.#open.get(link.qualifiedName)
+    if (entry?.link !== link || --entry.users > 0) return
+    this.#open.delete(link.qualifiedName)
+    await link.close(0)
+  }
+}

@@ -1,0 +1,115 @@
+// What one BullMQ object uses of the cluster, from its creation to its close: its own queue, and
+// those of the parents and children that it touches.
+
+import type { BullmqCommand, BullmqCommands, BullmqResult } from '@klamm/protocol/bullmq'
+import { KafkaError } from '../errors.ts'
+import { within } from '../network/with-timeout.ts'
+import { hasCode } from '../queue/errors.ts'
+import { deliveryMs } from '../queue/limits.ts'
+import { randomId } from '../queue/records.ts'
+import { closedConnection, deniedError, isDenial, type Subject } from './errors.ts'
+import type { Link } from './link.ts'
+import type { Links } from './links.ts'
+
+type Sent = NonNullable<BullmqResult['sent']>
+export type Result<N extends keyof BullmqCommands> = BullmqResult<BullmqCommands[N][1]>
+
+/** How long a call waits for effects in other queues that will happen in any case. */
+const courtesyMs = 5_000
+/** After this long, a wait checks whether the other queues still exist. */
+const firstWaitMs = 200
+const closeMs = 10_000
+
+export class Session {
+  readonly links: Links
+  readonly #used = new Map<string, Link>()
+  readonly #closed = new AbortController()
+
+  constructor(links: Links) {
+    this.links = links
+  }
+
+  get isClosed(): boolean {
+    return this.#closed.signal.aborted
+  }
+
+  link(qualifiedName: string): Link {
+    if (this.isClosed) throw closedConnection()
+    let link = this.#used.get(qualifiedName)
+    if (link === undefined) {
+      link = this.links.acquire(qualifiedName)
+      this.#used.set(qualifiedName, link)
+    }
+    return link
+  }
+
+  /**
+   * Resolves when other queues show the command's effects too. A new child must be known to its
+   * parent by then; for other effects, a queue that is unavailable delays the call only briefly.
+   */
+  async run<N extends keyof BullmqCommands>(
+    qualifiedName: string,
+    command: BullmqCommand<N> & { readonly do: N },
+    subject?: Subject,
+  ): Promise<Result<N>> {
+    const link = this.link(qualifiedName)
+    const { addCount } = link
+    const isAdd = command.do === 'add' || command.do === 'flow'
+    const result = await link.command(command as BullmqCommand)
+    if (isAdd) link.addCount += 1
+    else if (link.addCount !== addCount && !isDenial(result) && result.claimed?.job !== undefined) {
+      // One response can answer an add and start its job. The code after the add must run first.
+      await new Promise<void>(resolve => link.core.env.clock.setTimer(0, resolve))
+    }
+    if (isDenial(result)) throw deniedError(result, subject ?? { command: command.do })
+    if (result.sent !== undefined) {
+      await this.delivered(link, result.sent, isAdd)
+    }
+    return result as Result<N>
+  }
+
+  /** Waits until the queue has delivered these messages. */
+  async delivered(link: Link, { sequence, topics }: Sent, isRequired: boolean): Promise<void> {
+    const { env, metadata } = link.core
+    const client = randomId(env.random, 12)
+    const endMs = env.clock.monotonicMs() + (isRequired ? deliveryMs : courtesyMs)
+    const wait = async (waitMs: number): Promise<boolean> => {
+      const body = (ms: number) =>
+        ({ for: 'delivery', client, sequence, topics, waitMs: ms }) as const
+      return await link.wait(body, waitMs, this.#closed.signal)
+    }
+    const all = async (): Promise<void> => {
+      if (await wait(firstWaitMs)) return
+      const found = await Promise.all(topics.map(exists))
+      topics = topics.filter((_, i) => isRequired || found[i])
+      while (env.clock.monotonicMs() < endMs && !this.isClosed) if (await wait(1_000)) return
+      throw closedConnection()
+    }
+    const exists = (topic: string): Promise<boolean> => {
+      metadata.invalidate(topic)
+      return metadata.topic(topic).then(
+        () => true,
+        error => !hasCode(error, 'UNKNOWN_TOPIC_OR_PARTITION'),
+      )
+    }
+    try {
+      await within(all(), env.clock, endMs - env.clock.monotonicMs(), 'waiting for queues', {})
+    } catch (cause) {
+      if (!isRequired) return
+      const message = `the jobs are stored, but have not reached ${topics.join(', ')} yet`
+      throw new KafkaError('ERR_DELIVERY_TIMEOUT', message, { cause, mayBeStored: true })
+    }
+  }
+
+  /** `last` is what else the owner must wait for. */
+  async close(force: boolean, last?: Promise<void>): Promise<void> {
+    const links = [...this.#used.values()]
+    const clock = links[0]?.core.env.clock
+    this.#closed.abort()
+    if (clock !== undefined) {
+      const pending = Promise.all([last, ...(force ? [] : links.map(link => link.idle()))])
+      await within(pending, clock, force ? firstWaitMs : closeMs, 'closing', {}).catch(() => {})
+    }
+    await Promise.all(links.map(link => this.links.release(link)))
+  }
+}

@@ -1,0 +1,219 @@
+// The layer of the backend for workers: claiming jobs, their locks, and the ends of attempts.
+
+import {
+  type BullmqCommand,
+  type BullmqCommands,
+  bullmqLimits,
+  type Claimer,
+  noToken,
+} from '@klamm/protocol/bullmq'
+import { jobLimits } from '@klamm/protocol/jobs'
+import type { IQueueBackend, KeepJobs, MinimalJob } from 'bullmq'
+import { KafkaError } from '../errors.ts'
+import { within } from '../network/with-timeout.ts'
+import type { BackendOptions } from './connection.ts'
+import { asOutage } from './errors.ts'
+import { encoded, failureOf, nextJobOf, positive } from './job-json.ts'
+import { BackendReading } from './reading.ts'
+import type { Result } from './session.ts'
+
+type Keep = boolean | number | KeepJobs | undefined
+type Finished = Promise<{ result: unknown[]; finishedOn: number }>
+type Argument<N extends 'moveToDelayed' | 'moveToWaitingChildren' | 'retryJob'> = Parameters<
+  IQueueBackend[N]
+>
+type Ending = 'finish' | 'delay' | 'retry' | 'release' | 'waitForChildren'
+
+const defaultLockMs = 30_000
+
+export class BackendWorking extends BackendReading {
+  /** The ids of the jobs that this worker has claimed and not yet reported on. */
+  readonly #held = new Set<string>()
+  /** Set once the client's embedded broker is closing. It is called when no job is held. */
+  #onIdle: (() => void) | undefined
+
+  constructor(given: BackendOptions) {
+    super(given)
+    const { owner } = given.session.links
+    if (given.role !== 'worker' || owner === undefined || owner.isClosed) return
+    const closed = new AbortController()
+    const destroy = (): Promise<void> => this.close(true)
+    this.once('close', () => closed.abort())
+    owner.adopt({ isConsumer: true, closed: closed.signal, close: ms => this.#drain(ms), destroy })
+  }
+
+  /** Takes no more jobs, and lets the running ones finish. */
+  async #drain(timeoutMs: number): Promise<void> {
+    const { promise, resolve } = Promise.withResolvers<void>()
+    this.#onIdle = resolve
+    if (this.closing === undefined) {
+      const { link } = this
+      const idle = link.idle().then(() => (this.#held.size > 0 ? promise : undefined))
+      await within(idle, link.core.env.clock, timeoutMs, 'finishing jobs', {}).catch(() => {})
+    }
+    await this.close()
+  }
+
+  #claimer(token: string | undefined, name = this.given.options.name): Claimer | undefined {
+    if (this.#onIdle !== undefined || this.closing !== undefined) return undefined
+    const { lockDuration: lockMs = defaultLockMs, limiter } = this.given.options
+    const limit = limiter && { max: limiter.max, duration: limiter.duration }
+    return { worker: this.id, name, token: token ?? '', lockMs, limiter: limit }
+  }
+
+  #next({ claimed }: Result<'claim'>): unknown[] {
+    if (claimed?.job !== undefined) this.#held.add(claimed.job.id)
+    return nextJobOf(claimed)
+  }
+
+  moveToActive(token: string, name?: string): Promise<unknown[]> {
+    return this.looping(async () => {
+      const claimer = this.#claimer(token, name)
+      // A rate limit makes the worker wait quietly.
+      if (claimer === undefined) return nextJobOf({ limitedMs: 1_000 })
+      return this.#next(await this.run({ do: 'claim', now: this.now(), claimer }))
+    })
+  }
+
+  /** An outage must not become the job's error: BullMQ repeats the call instead. */
+  async #end<N extends Ending>(given: BullmqCommand<N> & { readonly do: N }, command: string) {
+    const { id } = given as BullmqCommand<Ending>
+    try {
+      const result = await this.run<N>(given, { command, id, state: 'active' })
+      if (result.value !== false) this.#held.delete(id)
+      const next = this.#next(result as Result<'claim'>)
+      const hasNews = given.do === 'finish' ? next.some(Boolean) : next[0] !== null
+      return { value: result.value, next: hasNews ? next : [] }
+    } catch (error) {
+      const isOutage = KafkaError.is(error) && (error.retriable || error.mayBeStored)
+      if (!isOutage) this.#held.delete(id)
+      throw isOutage ? asOutage(error) : error
+    } finally {
+      if (this.#held.size === 0) this.#onIdle?.()
+    }
+  }
+
+  async moveToCompleted(
+    job: MinimalJob,
+    value: unknown,
+    keep: Keep,
+    token: string,
+    fetchNext: boolean,
+  ): Finished {
+    const result = encoded(JSON.stringify(value) ?? 'null')
+    const kept = keepOf(keep ?? this.given.options.removeOnComplete)
+    return await this.#finish(job, token, fetchNext, result, undefined, kept)
+  }
+
+  async moveToFailed(
+    job: MinimalJob,
+    failedReason: string,
+    keep: Keep,
+    token: string,
+    fetchNext: boolean,
+    fields?: Record<string, unknown>,
+  ): Finished {
+    const failure = failureOf({ ...fields, failedReason })
+    const kept = keepOf(keep ?? this.given.options.removeOnFail)
+    return await this.#finish(job, token, fetchNext, undefined, failure, kept)
+  }
+
+  async #finish(
+    job: MinimalJob,
+    token: string | undefined,
+    fetchNext: boolean,
+    result: string | undefined,
+    failure: BullmqCommands['finish'][0]['failure'],
+    keep: BullmqCommands['finish'][0]['keep'],
+  ): Finished {
+    const now = this.now()
+    const points = positive(this.given.options.metrics?.maxDataPoints)
+    const command = {
+      do: 'finish',
+      id: `${job.id}`,
+      token: token ?? '',
+      now,
+      result,
+      failure,
+      keep,
+      attempts: positive(job.opts.attempts) ?? 0,
+      dataPoints: points && Math.min(Math.ceil(points), bullmqLimits.dataPoints),
+      claimer: fetchNext ? this.#claimer(token) : undefined,
+    } as const
+    return { result: (await this.#end(command, 'moveToFinished')).next, finishedOn: now }
+  }
+
+  async moveToDelayed(...given: Argument<'moveToDelayed'>): Promise<unknown[]> {
+    const [id, now, delay, token = noToken, { skipAttempt, fieldsToUpdate, fetchNext } = {}] = given
+    const failure = skipAttempt ? undefined : failureOf(fieldsToUpdate)
+    const claimer = fetchNext ? this.#claimer(token) : undefined
+    const command = {
+      do: 'delay',
+      id,
+      token,
+      now,
+      delay: positive(delay) ?? 0,
+      failure,
+      claimer,
+    } as const
+    return (await this.#end(command, 'moveToDelayed')).next
+  }
+
+  async retryJob(...[id, lifo, token = noToken, options]: Argument<'retryJob'>): Promise<void> {
+    const failure = failureOf(options?.fieldsToUpdate)
+    await this.#end(
+      { do: 'retry', id, token, now: this.now(), lifo: Boolean(lifo), failure },
+      'retryJob',
+    )
+  }
+
+  async moveJobFromActiveToWait(id: string, token: string = noToken): Promise<number> {
+    return (await this.#end({ do: 'release', id, token }, 'moveJobFromActiveToWait')).value
+  }
+
+  async moveToWaitingChildren(
+    ...[id, token, options]: Argument<'moveToWaitingChildren'>
+  ): Promise<boolean> {
+    const child = options?.child && `${options.child.queue}:${options.child.id}`
+    const command = { do: 'waitForChildren', id, token: token ?? '', child } as const
+    return (await this.#end(command, 'moveToWaitingChildren')).value
+  }
+
+  async extendLock(id: string, token: string, duration: number): Promise<number> {
+    return 1 - (await this.extendLocks([id], [token], duration)).length
+  }
+
+  async extendLocks(ids: string[], tokens: string[], ms: number): Promise<string[]> {
+    const locks = ids.map((id, i) => ({ id, token: tokens[i] ?? '' }))
+    const parts: Promise<readonly string[]>[] = []
+    for (let i = 0; i < locks.length; i += jobLimits.items) {
+      parts.push(this.ask({ do: 'extend', locks: locks.slice(i, i + jobLimits.items), ms }))
+    }
+    return (await Promise.all(parts)).flat()
+  }
+
+  moveStalledJobsToWait(): Promise<string[]> {
+    const { maxStalledCount: maxStalls = 1, stalledInterval: intervalMs = 30_000 } =
+      this.given.options
+    return this.looping(async () => {
+      const stalled: string[] = []
+      let cursor: string | undefined
+      do {
+        const batch = await this.ask({ do: 'sweep', maxStalls, intervalMs, cursor })
+        stalled.push(...batch.ids)
+        cursor = batch.cursor
+      } while (cursor !== undefined)
+      return stalled
+    })
+  }
+}
+
+/** Undefined keeps all jobs. */
+function keepOf(keep: Keep): BullmqCommands['finish'][0]['keep'] {
+  if (keep === undefined || keep === false) return undefined
+  const given: { count?: number; age?: number; limit?: number } =
+    typeof keep === 'object' ? keep : { count: keep === true ? 0 : keep }
+  const valid = (value: number | undefined): number | undefined =>
+    typeof value === 'number' && value >= 0 && Number.isFinite(value) ? value : undefined
+  return { count: valid(given.count), age: valid(given.age), limit: valid(given.limit) }
+}
