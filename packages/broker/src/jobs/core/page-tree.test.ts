@@ -120,6 +120,14 @@ test('fields keep any integer and any text', () => {
   expect(texts.map(() => reader.text())).toEqual(texts)
 })
 
+test('keys that ascend before a large row leave full pages', () => {
+  const site = stored(1e6)
+  site.set('z', 'v'.repeat(5_000))
+  for (let i = 0; i < 2_560; i++) site.set(`${i}`.padStart(6, '0'), '1')
+  site.store()
+  expect(site.pages.size).toBeLessThan(15)
+})
+
 test('keys that ascend under several prefixes leave full pages', () => {
   const site = stored(1e6)
   for (let i = 0; i < 12_800; i++) {

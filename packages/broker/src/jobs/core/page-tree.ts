@@ -255,7 +255,8 @@ export class PageTree implements PageOwner {
     for (let page = path.pop(); page !== undefined; page = path.pop()) {
       if (!page.isLeaf && !page.isFull(maxBytes.ascending)) return
       const { count } = page
-      const wanted = page.isLeaf && ascendingRow !== undefined ? ascendingRow + 1 : count >> 1
+      let wanted = count >> 1
+      if (page.isLeaf) wanted = ascendingRow === undefined ? page.middle : ascendingRow + 1
       // Names ascend, so the storage engine keeps pages that were created together close.
       const right = this.#add(page.split(Math.min(wanted, count - 1), ++this.#pageCount))
       this.#noteChange(page)

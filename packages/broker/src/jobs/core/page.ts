@@ -73,6 +73,17 @@ export class Page implements CachedPage {
     return this.#starts.length - this.#first
   }
 
+  /** The row at which a split gives two pages of about one size. A large row is soon alone. */
+  get middle(): number {
+    let row = 0
+    for (let size = 0; row < this.count - 1; row++) {
+      const rowSize = this.#sizeAt(this.#starts[this.#first + row] as number)
+      if (row > 0 && 2 * size + rowSize > this.#size) break
+      size += rowSize
+    }
+    return row
+  }
+
   get memoryBytes(): number {
     return this.bytes.array.length + this.#starts.length * overheadBytes.row + overheadBytes.page
   }
@@ -177,7 +188,7 @@ export class Page implements CachedPage {
     for (const start of right.#starts) right.#size += this.#sizeAt(start)
     this.#size -= right.#size - 1
     right.#compact(Math.max(right.#size + 512, expectedSize))
-    right.lastInsert = right.count - 1
+    right.lastInsert = this.lastInsert - row
     return right
   }
 
