@@ -87,7 +87,7 @@ export class StoredRows {
   job(number: number): JobRow | undefined {
     const row = this.all.get(keyOf('j', number))
     if (row === undefined) return undefined
-    const [, integers = '', id = ''] = /^((?:[P-o]*[0-O]){13})([^\t]*)/.exec(row) ?? []
+    const [, integers = '', id = ''] = /^((?:[P-o]*[0-O]){14})([^\t]*)/.exec(row) ?? []
     const fields = (integers.match(/[P-o]*[0-O]/g) ?? []).map(integerOf)
     const field = (index: number): number => fields[index] as number
     return {

@@ -50,6 +50,7 @@ export function newJob(store: Store, given: NewJob): Job {
     settled: 0,
     suspicion: 0,
     length: payload.length,
+    reservedMs: typeof given.dedup === 'number' ? given.dedup : 0,
     id: given.id,
     name: given.name,
     // BullMQ has no groups.

@@ -82,6 +82,12 @@ export function takeToken(store: Store, token: string, windowMs: number): boolea
 export function forgetName(store: Store, job: Job): void {
   const key = keyOf(job.id)
   if (job.extras?.pending !== undefined) store.rows.delete(kinds.dependent + quoted(job.id))
+  const endMs = Math.min(job.addedAt + job.reservedMs, never)
+  if (job.state === 'completed' && job.reservedMs > 0 && endMs > store.nowMs) {
+    // Ids are in random order, so this touches neither the id's row nor a timer named after it.
+    setTimer(store, endMs, kinds.id + digits(job.number), key)
+    return
+  }
   const text = store.rows.get(key)
   if (text === undefined) return
   // Most ids are not reserved, and parsing is slow.
@@ -89,7 +95,7 @@ export function forgetName(store: Store, job: Job): void {
   if (row[0] === job.number) keepIfReserved(store, key, row)
 }
 
-/** Handles the timer of an id row. */
+/** Handles a timer whose value is the key of an id row. */
 export function expireReservation(store: Store, key: string): void {
   const row = store.rows.read<IdRow>(key)
   if (row !== undefined && !hasJob(store, row)) keepIfReserved(store, key, row)
@@ -102,5 +108,5 @@ function hasJob({ rows }: Store, [number]: IdRow): boolean {
 function keepIfReserved(store: Store, key: string, [, window, sinceMs = 0]: IdRow): void {
   const endMs = typeof window === 'number' ? Math.min(sinceMs + window, never) : 0
   if (endMs <= store.nowMs) store.rows.delete(key)
-  else setTimer(store, endMs, key)
+  else setTimer(store, endMs, key, key)
 }

@@ -58,6 +58,8 @@ export interface Job {
   suspicion: number
   /** The length of its payload, result and details. */
   length: number
+  /** For how long from `addedAt` it has reserved its id at most; 0 without such a limit. */
+  readonly reservedMs: number
   rules: JobRules | undefined
   extras: Extras | undefined
 }
@@ -86,6 +88,7 @@ export function readJob(rows: Rows, number: number): Job | undefined {
     settled: row.integer(),
     suspicion: row.integer(),
     length: row.integer(),
+    reservedMs: row.integer(),
     id: row.text(),
     name: row.text(),
     rules: row.json(),
@@ -109,6 +112,7 @@ export function saveJob(rows: Rows, job: Job): void {
     job.settled,
     job.suspicion,
     job.length,
+    job.reservedMs,
   ]
   const texts = [job.id, job.name, jsonOf(rules), jsonOf(extras)]
   rows.setFields(kinds.job + digits(job.number), integers, texts)

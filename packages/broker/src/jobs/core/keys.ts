@@ -33,7 +33,7 @@ export const kinds = {
   group: 'g',
   /** Turn. The groups that may start a job, in the order in which they do. */
   turn: 't',
-  /** Time, and the key of the row that needs attention then. */
+  /** Time, and the key of the row that needs attention then. An id's key is the value. */
   timer: 'e',
   /** Scheduler id. */
   scheduler: 'h',

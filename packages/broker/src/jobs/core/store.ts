@@ -216,8 +216,8 @@ export function dueAt(store: Store, ms: number): void {
 }
 
 /** Has `upkeep` look at the row `key` at the given time. */
-export function setTimer(store: Store, ms: number, key: string): void {
-  store.rows.set(kinds.timer + digits(ms) + key, '1')
+export function setTimer(store: Store, ms: number, key: string, value = '1'): void {
+  store.rows.set(kinds.timer + digits(ms) + key, value)
   dueAt(store, ms)
 }
 

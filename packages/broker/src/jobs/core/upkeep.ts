@@ -59,7 +59,7 @@ function runDue(store: Store): void {
   const promote = onJob((_, job) => moveJob(store, job, 'waiting', job.at))
   // In a BullMQ queue, the clock of the worker that asks for a job decides.
   if (store.bullmq === undefined) takeDue(store, kinds.delayed, 0, 2_000, promote)
-  takeDue(store, kinds.timer, 0, timersPerStep, key => runTimer(store, key))
+  takeDue(store, kinds.timer, 0, timersPerStep, (key, value) => runTimer(store, key, value))
   takeDue(store, kinds.completed, history.ms, 2_000, onJob(deleteJob))
   takeDue(store, kinds.cancelled, history.ms, 2_000, onJob(deleteJob))
   takeDue(store, kinds.dead, deadMs, 2_000, onJob(deleteJob))
@@ -71,10 +71,10 @@ function takeDue(
   kind: string,
   afterMs: number,
   limit: number,
-  take: (key: string) => void,
+  take: (key: string, value: string) => void,
 ): void {
   for (let count = 0; ; count++) {
-    const key = store.rows.first(kind)?.[0]
+    const [key, value = ''] = store.rows.first(kind) ?? []
     if (key === undefined) return
     const dueMs = numberAt(key, 1) + afterMs
     // Each list gets at least one row, so that none starves.
@@ -82,14 +82,14 @@ function takeDue(
       dueAt(store, dueMs)
       return
     }
-    take(key)
+    take(key, value)
   }
 }
 
-function runTimer(store: Store, timer: string): void {
+function runTimer(store: Store, timer: string, value: string): void {
   const key = timer.slice(1 + digitCount)
   store.rows.delete(timer)
-  if (key[0] === kinds.id) expireReservation(store, key)
+  if (key[0] === kinds.id) expireReservation(store, value)
   else if (key[0] === kinds.bullmq) expireKey(store, key)
   else if (key[0] === kinds.session) expireSession(store, key)
   else if (key[0] === kinds.scheduler) runScheduler(store, key)
