@@ -2,7 +2,8 @@
 
 import { Completions, type Contestant, loadPeer, type Payload } from './contestant.ts'
 
-interface BullMq {
+export interface BullMq {
+  readonly setDefaultBackendFactory: (factory: unknown) => void
   readonly Queue: new (
     name: string,
     options: object,

@@ -13,6 +13,7 @@ import { reportOf } from './tables.ts'
 const entrants: readonly Entrant[] = [
   { name: 'klamm', client: 'klamm', server: klamm, brokers: 1 },
   { name: 'bullmq', client: 'bullmq', server: redis, brokers: 1 },
+  { name: 'bullmq-on-klamm', client: 'bullmq-on-klamm', server: klamm, brokers: 1 },
   { name: 'pg-boss', client: 'pg-boss', server: postgres, brokers: 1 },
   { name: 'klamm-3', client: 'klamm', server: klamm, brokers: 3 },
 ]
@@ -38,7 +39,7 @@ for (const server of new Set(chosen.map(each => each.server))) {
   const missing = (error: Error) => fail(`cannot set up ${server.name}: ${error.message}`)
   versions.push(await server.install().catch(missing))
 }
-if (chosen.some(({ server }) => server !== klamm)) {
+if (chosen.some(({ client }) => client !== 'klamm')) {
   installPeers()
   versions.push(...Object.entries(peerVersions).map(([name, version]) => `${name} ${version}`))
 }
