@@ -37,20 +37,21 @@ function linesOf(row: string): Line[] {
 
 export function reportOf(samples: readonly Sample[]): string {
   const systems = [...new Set(samples.map(({ system }) => system))]
-  const peers = systems.filter(name => !name.startsWith('klamm'))
-  const compared = systems.includes('klamm') ? peers : []
+  const peers = systems.filter(name => !name.includes('klamm'))
+  const compared = [
+    ...peers.map(peer => ['klamm', peer] as const),
+    ['bullmq-on-klamm', 'bullmq'] as const,
+  ].filter(pair => pair.every(name => systems.includes(name)))
   const [results, costs, lost]: [string[][], string[][], string[]] = [[], [], []]
   for (const group of Map.groupBy(samples, s => `${s.durability} ${s.row}`).values()) {
     const { durability = '', row = '' } = group[0] ?? {}
     const of = (name: string, all: readonly Sample[] = group) => all.filter(s => s.system === name)
     const rounds = [...Map.groupBy(group, ({ round }) => round).values()]
     for (const line of linesOf(row)) {
-      const ratios = compared.map(peer => {
-        const ratio = spreadOf(
-          rounds.map(all => line.of(of('klamm', all)) / line.of(of(peer, all))),
-        )
+      const ratios = compared.map(([ours, peer]) => {
+        const ratio = spreadOf(rounds.map(all => line.of(of(ours, all)) / line.of(of(peer, all))))
         const isLost = line.isMoreBetter ? ratio.median < 1 : ratio.median > 1
-        if (isLost) lost.push(`${line.title} (${durability}, ${peer})`)
+        if (isLost) lost.push(`${line.title} (${durability}, ${ours === 'klamm' ? peer : ours})`)
         return spreadText(ratio)
       })
       const values = systems.map(name => numberText(line.of(of(name))))
@@ -58,7 +59,7 @@ export function reportOf(samples: readonly Sample[]): string {
     }
     costs.push([durability, row, ...systems.map(name => costOf(of(name)))])
   }
-  const ratioTitles = compared.map(peer => `klamm ÷ ${peer}`)
+  const ratioTitles = compared.map(pair => pair.join(' ÷ '))
   const verdict = `Klamm on one node was worse in: ${lost.join('; ') || 'no row'}.`
   return [
     markdownTable(['durability', 'row', ...systems, ...ratioTitles, 'rounds'], results),

@@ -18,9 +18,9 @@ import { retrying } from '../network/retry.ts'
 import { hasCode, isDenied } from '../queue/errors.ts'
 import { deleteQueue, locate, setUp } from '../queue/setup.ts'
 import { Leaders, mayRetry } from '../queue/store/leaders.ts'
-import { Operations } from '../queue/store/operations.ts'
 import type { Polls } from '../queue/store/polls.ts'
 import type { QueueContext } from '../queue/stored-queue.ts'
+import { Lanes } from './lanes.ts'
 import { klammNameOf } from './names.ts'
 import { Presence } from './presence.ts'
 
@@ -34,7 +34,7 @@ export interface LinkOptions {
 export interface OpenStore {
   readonly context: QueueContext
   readonly leaders: Leaders
-  readonly operations: Operations
+  readonly lanes: Lanes
   /** Tells a queue that was deleted and created again from the earlier one. */
   readonly topicId: string | undefined
 }
@@ -44,8 +44,6 @@ interface Read {
   readonly resolve: (answer: unknown) => void
   readonly reject: (error: unknown) => void
 }
-
-const nothing = (): void => {}
 
 export class Link {
   readonly qualifiedName: string
@@ -75,17 +73,13 @@ export class Link {
 
   /** Resolves when the commands so far have been answered. */
   async idle(): Promise<void> {
-    await this.#lastCommand.catch(nothing)
+    await Promise.allSettled([this.#lastCommand, this.#store?.lanes.idle()])
   }
 
   command(command: BullmqCommand): Promise<BullmqResult | BullmqDenial> {
-    // A full buffer refuses only what would fill it further, so that running jobs can end.
-    const isLimited = command.do === 'add' || command.do === 'flow' || command.do === 'log'
-    const result = this.#onStore(({ operations }) =>
-      operations[isLimited ? 'run' : 'runPastLimit'](0, { op: 'bullmq', command }),
-    )
+    const result = this.#onStore(({ lanes }) => lanes.run(command))
     this.#lastCommand = result
-    return result as Promise<BullmqResult | BullmqDenial>
+    return result
   }
 
   query<N extends keyof BullmqQueries>(
@@ -142,7 +136,7 @@ export class Link {
 
   async close(timeoutMs: number): Promise<void> {
     const store = this.#store
-    await store?.operations.close(timeoutMs, undefined)
+    await store?.lanes.close(timeoutMs)
     if (store !== undefined) this.#leave(store)
     await this.core[Symbol.asyncDispose]()
   }
@@ -207,7 +201,7 @@ export class Link {
       throw error
     }
     const topicId = core.metadata.cached(leaders.topic)?.topicId
-    return { context, leaders, operations: new Operations(leaders), topicId }
+    return { context, leaders, lanes: new Lanes(leaders), topicId }
   }
 
   #leave(store: OpenStore): void {

@@ -12,6 +12,11 @@ const quote = 34
 /** Of a safe integer. */
 const maxDigits = 11
 
+export interface Fields {
+  readonly integers: readonly number[]
+  readonly texts: readonly string[]
+}
+
 export function writeFields(
   target: ByteWriter,
   integers: readonly number[],
@@ -47,6 +52,10 @@ export class FieldReader {
 
   constructor(row: string) {
     this.#row = row
+  }
+
+  get hasMore(): boolean {
+    return this.#at < this.#row.length
   }
 
   integer(): number {

@@ -1,6 +1,7 @@
 // A job's main row. Its payload, result and details have rows of their own, so this one is small.
 
 import { type JobAddress, type JobRules, type JobState, jobStates } from '@klamm/protocol/jobs'
+import { compactOf, readCompact } from './bullmq/compact.ts'
 import type { BullmqFields } from './bullmq/fields.ts'
 import { FieldReader, jsonOf } from './fields.ts'
 import { digits, kinds } from './keys.ts'
@@ -92,7 +93,7 @@ export function readJob(rows: Rows, number: number): Job | undefined {
     id: row.text(),
     name: row.text(),
     rules: row.json(),
-    extras: row.json(),
+    extras: row.json() ?? (row.hasMore ? { bullmq: readCompact(row, addedAt) } : undefined),
   }
 }
 
@@ -114,8 +115,9 @@ export function saveJob(rows: Rows, job: Job): void {
     job.length,
     job.reservedMs,
   ]
-  const texts = [job.id, job.name, jsonOf(rules), jsonOf(extras)]
-  rows.setFields(kinds.job + digits(job.number), integers, texts)
+  const compact = extras && compactOf(extras, addedAt)
+  const texts = [job.id, job.name, jsonOf(rules), compact ? '' : jsonOf(extras)]
+  rows.setFields(kinds.job + digits(job.number), integers, texts, compact)
 }
 
 export function extrasOf(job: Job): Extras {

@@ -1,7 +1,7 @@
 // The leader's view of a store's table: it records each change, which the next commit logs.
 
 import { ByteWriter, bytesOf, lineFeed } from './bytes.ts'
-import { writeFields } from './fields.ts'
+import { type Fields, writeFields } from './fields.ts'
 import { end } from './keys.ts'
 import type { PageTree } from './page-tree.ts'
 
@@ -41,10 +41,16 @@ export class Rows {
   }
 
   /** Writes a row that a `FieldReader` reads. */
-  setFields(key: string, integers: readonly number[], texts: readonly string[]): void {
+  setFields(
+    key: string,
+    integers: readonly number[],
+    texts: readonly string[],
+    more?: Fields,
+  ): void {
     const at = this.#changes.length
     const valueAt = this.#begin(key)
     writeFields(this.#changes, integers, texts)
+    if (more !== undefined) writeFields(this.#changes, more.integers, more.texts)
     this.#end(at, valueAt)
   }
 

@@ -17,6 +17,7 @@ import {
   firstBullmqMeta,
   middleSequence,
 } from './bullmq/fields.ts'
+import type { Job } from './job.ts'
 import { digits, kinds } from './keys.ts'
 import type { Starts } from './rate-window.ts'
 import type { Rows } from './rows.ts'
@@ -144,7 +145,7 @@ export interface Store extends Omit<StoreOptions, 'rules'> {
   readonly workers: Workers
   readonly watchers: Watchers
   /** Only in a BullMQ queue. */
-  readonly bullmq: BullmqPending | undefined
+  readonly bullmq: BullmqPending<Job> | undefined
 }
 
 /** Work stops, and goes on after a commit, once its changes have this length. */
@@ -157,7 +158,13 @@ export function newStore(options: StoreOptions): Store {
   }
   return {
     ...options,
-    bullmq: meta.bullmq && { sinceMs: 0, events: [], messages: [], topics: new Set() },
+    bullmq: meta.bullmq && {
+      sinceMs: 0,
+      events: [],
+      messages: [],
+      topics: new Set(),
+      claimed: new Map(),
+    },
     nowMs: 0,
     monotonicMs: 0,
     jumpedMs: Number.NEGATIVE_INFINITY,

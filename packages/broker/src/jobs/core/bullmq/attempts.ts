@@ -8,7 +8,7 @@ import {
   noToken,
 } from '@klamm/protocol/bullmq'
 import { jobLimits } from '@klamm/protocol/jobs'
-import { completeJob, type JobError, killJob } from '../endings.ts'
+import { completeJob, deleteJob, type JobError, killJob } from '../endings.ts'
 import { findJob } from '../ids.ts'
 import { deleteOwned, type Job, readJob, writeOwned } from '../job.ts'
 import { detailKey, digits, kinds } from '../keys.ts'
@@ -76,6 +76,10 @@ export function endJob(store: Store, job: Job, given: Finish): void {
   const { now, result, failure = {}, keep, dataPoints } = given
   const fields = fieldsOf(job)
   const next = finishDeduplication(store, job)
+  // A job that is not kept need not be stored as completed, unless Klamm's own client waits for it.
+  const isLinked = (job.extras?.flow ?? job.extras?.parent) !== undefined
+  const isDropped =
+    result !== undefined && keep?.count === 0 && !isLinked && !store.watchers.has(job.id)
   fields.finishedOn = now
   if (result === undefined) {
     const value = failure.reason ?? ''
@@ -91,12 +95,13 @@ export function endJob(store: Store, job: Job, given: Finish): void {
     if (onFailure !== undefined) tellParent(store, asChild(job), onFailure, { value, now })
   } else {
     job.attemptsMade += 1
-    const isRead = keep?.count !== 0 || store.watchers.has(job.id)
-    completeJob(store, job, { result: isRead ? result : undefined })
+    if (isDropped) store.meta.totals.completed += 1
+    else completeJob(store, job, { result })
     emit(store, 'completed', job.id, 'returnvalue', store.textOf(result), 'prev', 'active')
     tellParent(store, asChild(job), 'completed', { value: result, now })
   }
-  if (keep?.count === 0) discard(store, job, 'trimmed')
+  if (isDropped) deleteJob(store, job, true)
+  else if (keep?.count === 0) discard(store, job, 'trimmed')
   else if (keep !== undefined) trimFinished(store, given)
   if (dataPoints) countInMetrics(store, result === undefined ? 'failed' : 'completed', given)
   if (next === undefined || findJob(store, next.id) !== undefined) return

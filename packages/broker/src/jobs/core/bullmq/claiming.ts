@@ -15,7 +15,7 @@ import { kinds, numberAt } from '../keys.ts'
 import { countStart, nextFreeMs } from '../rate-window.ts'
 import { moveJob, unlistJob } from '../states.ts'
 import { dueAt, hasRoom, type Store } from '../store.ts'
-import { emit, metaOf, setting } from './events.ts'
+import { emit, metaOf, pendingOf, setting } from './events.ts'
 import { jobsIn } from './lists.ts'
 import { fieldsOf, putWaiting, tokenOf } from './moves.ts'
 import { readScheduler } from './ties.ts'
@@ -96,6 +96,7 @@ function start(
   moveJob(store, job, 'active')
   // The response carries the job.
   store.rows.charge(job.length)
+  pendingOf(store).claimed.set(job.number, job)
   emit(store, 'active', job.id, 'prev', 'waiting')
 }
 

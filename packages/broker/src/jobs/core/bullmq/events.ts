@@ -3,6 +3,7 @@
 
 import { present } from '@klamm/base'
 import type { BullmqWaits } from '@klamm/protocol/bullmq'
+import type { Job } from '../job.ts'
 import { digits, end, kinds, numberAt } from '../keys.ts'
 import type { Store } from '../store.ts'
 import type { BullmqMeta, BullmqPending } from './fields.ts'
@@ -17,7 +18,7 @@ export function metaOf({ meta }: Store): BullmqMeta {
   return present(meta.bullmq, 'the store must be a BullMQ queue')
 }
 
-export function pendingOf({ bullmq }: Store): BullmqPending {
+export function pendingOf({ bullmq }: Store): BullmqPending<Job> {
   return present(bullmq, 'the store must be a BullMQ queue')
 }
 

@@ -91,13 +91,15 @@ export type BullmqMessage =
   | { readonly is: 'flow'; readonly nodes: readonly BullmqNode[] }
 
 /** What a leader keeps in memory. */
-export interface BullmqPending {
+export interface BullmqPending<Job> {
   /** When this broker became the leader, on the wall clock. */
   sinceMs: number
   /** The events of this commit, each with its names and values in turns. */
   readonly events: (readonly string[])[]
   /** For this queue, from the command that is running. */
   readonly messages: BullmqMessage[]
+  /** By number, the jobs that the running request has claimed. */
+  readonly claimed: Map<number, Job>
   /** The topics for which that command has put messages in the outbox. */
   readonly topics: Set<string>
 }

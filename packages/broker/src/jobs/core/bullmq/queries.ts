@@ -25,7 +25,7 @@ import { payloadOf, resultOf } from '../states.ts'
 import type { Store } from '../store.ts'
 import { isMaxed, limiterOf } from './claiming.ts'
 import { readKey } from './deduplication.ts'
-import { metaOf, setting } from './events.ts'
+import { metaOf, pendingOf, setting } from './events.ts'
 import { idsIn, own } from './lists.ts'
 import { fieldsOf, stateOf, tokenOf } from './moves.ts'
 import { childCount, childrenPrefix, readScheduler } from './ties.ts'
@@ -156,9 +156,13 @@ function describe(store: Store, job: Job): BullmqJob {
 export function withClaimedJob<T>(store: Store, result: T): T | BullmqResult {
   const { claimed } = (result ?? {}) as Partial<BullmqResult<unknown, number>>
   if (claimed?.job === undefined) return result
-  const job = readJob(store.rows, claimed.job)
+  // The request may be a repeat, or a later command of it may have ended the attempt.
+  const fresh = store.workers.of(claimed.job) && pendingOf(store).claimed.get(claimed.job)
+  const job = fresh ?? readJob(store.rows, claimed.job)
   const described = job?.state === 'active' ? describe(store, job) : undefined
-  return { ...(result as BullmqResult), claimed: { job: described } }
+  pendingOf(store).claimed.delete(claimed.job)
+  const { value, sent } = result as BullmqResult
+  return { value, claimed: { job: described }, sent }
 }
 
 /** Why BullMQ's own limits let no job start. */

@@ -1,0 +1,82 @@
+// Sends a queue's commands in order, through one session. Busy workers get a second one for half of
+// their results, so that they run one half of their jobs while the leader commits the other.
+
+import type { BullmqCommand, BullmqDenial, BullmqResult } from '@klamm/protocol/bullmq'
+import type { Leaders } from '../queue/store/leaders.ts'
+import { Operations } from '../queue/store/operations.ts'
+
+/** Fewer results than this are not worth a request of their own. */
+const minShare = 20
+const endings: ReadonlySet<string> = new Set([
+  'finish',
+  'delay',
+  'retry',
+  'release',
+  'waitForChildren',
+])
+
+interface Lane {
+  readonly operations: Operations
+  /** The commands that are not answered yet. */
+  count: number
+  last: Promise<unknown> | undefined
+}
+
+export class Lanes {
+  readonly #main: Lane
+  readonly #side: Lane
+  #current: Lane
+  /** An estimate of the jobs that this process runs. */
+  #running = 0
+  /** The unanswered commands that a result must not overtake, such as the job's last log line. */
+  #earlier = 0
+
+  constructor(leaders: Leaders) {
+    this.#main = { operations: new Operations(leaders), count: 0, last: undefined }
+    this.#side = { operations: new Operations(leaders), count: 0, last: undefined }
+    this.#current = this.#main
+  }
+
+  run(command: BullmqCommand): Promise<BullmqResult | BullmqDenial> {
+    const isEnding = endings.has(command.do)
+    const isFree = isEnding || command.do === 'claim' || command.do === 'add'
+    const lane = command.do === 'finish' && this.#earlier === 0 ? this.#laneForResult() : this.#main
+    const result = new Promise<BullmqResult>((resolve, reject) => {
+      // A full buffer refuses only what would fill it further, so that running jobs can end.
+      if (command.do === 'add' || command.do === 'flow' || command.do === 'log') {
+        lane.operations.requireRoom()
+      }
+      const settle = (_: number, result: unknown, error: unknown): void => {
+        lane.count -= 1
+        if (!isFree) this.#earlier -= 1
+        if (isEnding && this.#running > 0) this.#running -= 1
+        if ((result as BullmqResult | undefined)?.claimed?.job !== undefined) this.#running += 1
+        if (error === undefined) resolve(result as BullmqResult)
+        else reject(error)
+      }
+      lane.count += 1
+      if (!isFree) this.#earlier += 1
+      lane.operations.enqueue(0, { op: 'bullmq', command }, { settle }, 0)
+    })
+    lane.last = result
+    return result
+  }
+
+  /** Resolves when the commands so far have been answered. */
+  idle(): Promise<unknown> {
+    return Promise.allSettled([this.#main.last, this.#side.last])
+  }
+
+  async close(timeoutMs: number): Promise<void> {
+    const lanes = [this.#main, this.#side]
+    await Promise.all(lanes.map(({ operations }) => operations.close(timeoutMs, undefined)))
+  }
+
+  #laneForResult(): Lane {
+    if (this.#running < 2 * minShare) return this.#main
+    const other = this.#current === this.#main ? this.#side : this.#main
+    const { count } = this.#current
+    if (2 * count >= this.#running && other.count < count) this.#current = other
+    return this.#current
+  }
+}
