@@ -684,6 +684,9 @@ importers:
       '@types/pg':
         specifier: 8.23.1
         version: 8.23.1
+      bullmq:
+        specifier: 6.9.0
+        version: 6.9.0(pg@8.23.1)
       pg:
         specifier: 8.23.1
         version: 8.23.1

@@ -85,6 +85,8 @@ export interface NewBullmqJob {
   readonly schedulerId?: string | undefined
   /** The caller must have checked that a parent in another queue exists. */
   readonly parent?: BullmqParent | undefined
+  /** A job that has this id already gets the parent, which can then read its result. */
+  readonly mayAdopt?: boolean | undefined
   /** If a job has this id already, its parent has this key and does not exist any more. */
   readonly lostParent?: string | undefined
 }
@@ -194,8 +196,11 @@ export interface BullmqCommands {
   release: [Held, number]
   /** False if the job has no unprocessed child, or `child` is not one. */
   waitForChildren: [Held & { readonly child?: string | undefined }, boolean]
-  /** The ids of the locks that are lost. */
-  extend: [{ readonly locks: readonly Held[]; readonly ms: number }, readonly string[]]
+  /** Handles the first `count` locks. `lost` has the ids of those that the caller no longer has. */
+  extend: [
+    { readonly locks: readonly Held[]; readonly ms: number },
+    { readonly lost: readonly string[]; readonly count: number },
+  ]
   /** Makes stalled jobs waiting, at most once per interval. */
   sweep: [
     {
@@ -363,6 +368,8 @@ export interface BullmqOverview {
   readonly isPaused: boolean
   /** The sequence of the last message for another queue. */
   readonly lastMessage: number
+  /** Whether some of those have not been delivered. */
+  readonly hasMessages: boolean
   readonly limiter?: { readonly count: number; readonly leftMs: number } | undefined
 }
 

@@ -99,7 +99,8 @@ export const alterJobs = handler({
     const { mark } = leader
     const results = leader.change(store => {
       const stored = alter(store, { ...body, operations })
-      return store.bullmq ? stored?.map(each => withClaimedJob(store, each)) : stored
+      if (store.bullmq === undefined) return stored
+      return stored?.map((each, i) => withClaimedJob(store, each, operations[i]))
     })
     if (results === undefined)
       throw new KafkaError('REQUEST_TIMED_OUT', 'the request was overtaken')

@@ -26,6 +26,8 @@ interface Process {
 
 /** A response without news may rest on a confirmation of the leader that is this old. */
 const confirmationMs = 2_000
+/** A worker that was woken may be closed, paused or dead. The next one is woken this much later. */
+const nextWakeMs = 100
 
 export class BullmqWaits implements LeaderPart {
   readonly #leader: StoreLeader
@@ -37,7 +39,7 @@ export class BullmqWaits implements LeaderPart {
 
   constructor(leader: StoreLeader) {
     this.#leader = leader
-    pendingOf(leader.store).sinceMs = leader.store.nowMs
+    pendingOf(leader.store).sinceMs = leader.store.monotonicMs
     this.#lastEvent = metaOf(leader.store).events.last
   }
 
@@ -71,6 +73,7 @@ export class BullmqWaits implements LeaderPart {
     if (this.#parked.size === 0) return
     // Each job wakes one worker.
     let jobs = isClaimable(store) ? store.meta.counts.waiting : 0
+    const hasJobs = jobs > 0
     const dueAt = nextDueAt(store) ?? Number.POSITIVE_INFINITY
     for (const [client, { wait }] of this.#parked) {
       const wakes =
@@ -80,6 +83,7 @@ export class BullmqWaits implements LeaderPart {
             ? hasEvents
             : answerOf(store, wait)
       if (wakes) this.#answer(client)
+      else if (wait.for === 'job' && hasJobs) this.#leader.callAt(store.monotonicMs + nextWakeMs)
     }
   }
 

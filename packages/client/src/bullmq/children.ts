@@ -66,9 +66,11 @@ export async function withParent(
       throw new KafkaError('MESSAGE_TOO_LARGE', message)
     }
   }
-  const old = json.opts.jobId ? (await stateOf(queue, `${json.opts.jobId}`))?.parent : undefined
+  if (!json.opts.jobId) return { ...job, parent }
+  const old = (await stateOf(queue, `${json.opts.jobId}`))?.parent
   const isLost = old !== undefined && (await stateOf(old.queue, old.id)) === null
-  return { ...job, parent, lostParent: isLost ? `${old.queue}:${old.id}` : undefined }
+  const lostParent = isLost ? `${old.queue}:${old.id}` : undefined
+  return { ...job, parent, mayAdopt: true, lostParent }
 }
 
 /** Returns the id of each job, or the negative code of its error. */

@@ -16,6 +16,7 @@ import type { ClientCore } from '../core.ts'
 import { KafkaError } from '../errors.ts'
 import { retrying } from '../network/retry.ts'
 import { hasCode, isDenied } from '../queue/errors.ts'
+import { deliveryMs } from '../queue/limits.ts'
 import { deleteQueue, locate, setUp } from '../queue/setup.ts'
 import { Leaders, mayRetry } from '../queue/store/leaders.ts'
 import type { Polls } from '../queue/store/polls.ts'
@@ -51,6 +52,8 @@ export class Link {
   readonly presence: Presence
   /** How many adds have been answered. */
   addCount = 0
+  /** Set once the queue has been opened. */
+  lastTopic: string | undefined
   readonly #options: LinkOptions
   #store: OpenStore | undefined
   /** Set while the queue is being opened or deleted. Calls wait for it in their order. */
@@ -114,8 +117,12 @@ export class Link {
     })
   }
 
-  /** Deletes the topics of an empty queue, unless it is in use. The next call creates them. */
+  /**
+   * Deletes the topics of an empty queue, unless it is in use, or other queues have yet to get its
+   * messages. The next call creates them.
+   */
   async deleteIfUnused(): Promise<void> {
+    if ((await this.query({ get: 'overview' })).hasMessages) return
     const store = await this.#onStore(async each => each)
     const clients = await store.leaders.query(0, { op: 'bullmqWait', wait: { for: 'clients' } })
     if ((clients as BullmqWaits['clients'][1]).length > 0 || this.#store !== store) return
@@ -123,7 +130,7 @@ export class Link {
     this.#waiting = waiting
     this.#leave(store)
     try {
-      await this.idle()
+      await store.operations.close(deliveryMs, undefined)
       await deleteQueue(store.context, true)
     } catch (error) {
       if (!isDenied(error) && !hasCode(error, 'NON_EMPTY_GROUP', 'TOPIC_DELETION_DISABLED'))
@@ -200,6 +207,7 @@ export class Link {
       leaders[Symbol.dispose]()
       throw error
     }
+    this.lastTopic = leaders.topic
     const topicId = core.metadata.cached(leaders.topic)?.topicId
     return { context, leaders, lanes: new Lanes(leaders), topicId }
   }
@@ -213,9 +221,11 @@ export class Link {
 
   async #readAll(): Promise<void> {
     this.#isReading = true
+    /** How many of the next queries go alone, so that a refused one fails no others. */
+    let apart = 0
     while (this.#reads.length > 0) {
       await new Promise<void>(resolve => this.core.env.clock.setTimer(0, resolve))
-      const batch = this.#reads.slice(0, jobLimits.items)
+      const batch = this.#reads.slice(0, apart-- > 0 ? 1 : jobLimits.items)
       await this.idle()
       try {
         const queries = batch.map(({ query }) => query)
@@ -225,7 +235,9 @@ export class Link {
         for (const [i, read] of this.#reads.splice(0, answers.length).entries())
           read.resolve(answers[i])
       } catch (error) {
-        for (const { reject } of this.#reads.splice(0, batch.length)) reject(error)
+        const isRefused = isDenied(error) || hasCode(error, 'INVALID_REQUEST', 'MESSAGE_TOO_LARGE')
+        if (isRefused && batch.length > 1) apart = batch.length
+        else for (const { reject } of this.#reads.splice(0, batch.length)) reject(error)
       }
     }
     this.#isReading = false

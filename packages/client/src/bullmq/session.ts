@@ -81,9 +81,15 @@ export class Session {
     const all = async (): Promise<void> => {
       if (await wait(firstWaitMs)) return
       const found = await Promise.all(topics.map(exists))
-      topics = topics.filter((_, i) => isRequired || found[i])
+      if (isRequired) await Promise.all(topics.filter((_, i) => !found[i]).map(recreate))
+      else topics = topics.filter((_, i) => found[i])
       while (env.clock.monotonicMs() < endMs && !this.isClosed) if (await wait(1_000)) return
       throw closedConnection()
+    }
+    // Another process has obliterated the queue. Without it, the jobs would be dropped.
+    const recreate = async (topic: string): Promise<void> => {
+      const links = [...this.#used.values()].filter(each => each.lastTopic === topic)
+      await Promise.all(links.map(each => each.query({ get: 'overview' })))
     }
     const exists = (topic: string): Promise<boolean> => {
       metadata.invalidate(topic)

@@ -29,6 +29,8 @@ const defaultLockMs = 30_000
 export class BackendWorking extends BackendReading {
   /** The ids of the jobs that this worker has claimed and not yet reported on. */
   readonly #held = new Set<string>()
+  /** The claims under way. */
+  #claiming = 0
   /** Set once the client's embedded broker is closing. It is called when no job is held. */
   #onIdle: (() => void) | undefined
 
@@ -46,12 +48,16 @@ export class BackendWorking extends BackendReading {
   async #drain(timeoutMs: number): Promise<void> {
     const { promise, resolve } = Promise.withResolvers<void>()
     this.#onIdle = resolve
+    this.#noteIfIdle()
     if (this.closing === undefined) {
-      const { link } = this
-      const idle = link.idle().then(() => (this.#held.size > 0 ? promise : undefined))
-      await within(idle, link.core.env.clock, timeoutMs, 'finishing jobs', {}).catch(() => {})
+      const { clock } = this.link.core.env
+      await within(promise, clock, timeoutMs, 'finishing jobs', {}).catch(() => {})
     }
     await this.close()
+  }
+
+  #noteIfIdle(): void {
+    if (this.#held.size + this.#claiming === 0) this.#onIdle?.()
   }
 
   #claimer(token: string | undefined, name = this.given.options.name): Claimer | undefined {
@@ -71,7 +77,13 @@ export class BackendWorking extends BackendReading {
       const claimer = this.#claimer(token, name)
       // A rate limit makes the worker wait quietly.
       if (claimer === undefined) return nextJobOf({ limitedMs: 1_000 })
-      return this.#next(await this.run({ do: 'claim', now: this.now(), claimer }))
+      this.#claiming += 1
+      try {
+        return this.#next(await this.run({ do: 'claim', now: this.now(), claimer }))
+      } finally {
+        this.#claiming -= 1
+        this.#noteIfIdle()
+      }
     })
   }
 
@@ -89,7 +101,7 @@ export class BackendWorking extends BackendReading {
       if (!isOutage) this.#held.delete(id)
       throw isOutage ? asOutage(error) : error
     } finally {
-      if (this.#held.size === 0) this.#onIdle?.()
+      this.#noteIfIdle()
     }
   }
 
@@ -185,11 +197,13 @@ export class BackendWorking extends BackendReading {
 
   async extendLocks(ids: string[], tokens: string[], ms: number): Promise<string[]> {
     const locks = ids.map((id, i) => ({ id, token: tokens[i] ?? '' }))
-    const parts: Promise<readonly string[]>[] = []
-    for (let i = 0; i < locks.length; i += jobLimits.items) {
-      parts.push(this.ask({ do: 'extend', locks: locks.slice(i, i + jobLimits.items), ms }))
+    const lost: string[] = []
+    for (let i = 0; i < locks.length; ) {
+      const part = await this.ask({ do: 'extend', locks: locks.slice(i, i + jobLimits.items), ms })
+      lost.push(...part.lost)
+      i += part.count
     }
-    return (await Promise.all(parts)).flat()
+    return lost
   }
 
   moveStalledJobsToWait(): Promise<string[]> {

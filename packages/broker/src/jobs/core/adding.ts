@@ -14,6 +14,7 @@ export function addJob(store: Store, given: NewJob): boolean {
   const { id, dedup, once } = given
   if (once !== undefined && !takeToken(store, ...once)) return false
   if (dedup && isReserved(store, id, true)) return false
+  if (isTakenInBullmq(store, id)) return false
   if (dedup === 0) {
     deleteNote(store, 'window', id)
     const earlier = findJob(store, id)
@@ -26,6 +27,11 @@ export function addJob(store: Store, given: NewJob): boolean {
   }
   listJob(store, job)
   return true
+}
+
+/** BullMQ's workers name a job by its id, so of two with one id they could end only one. */
+export function isTakenInBullmq(store: Store, id: string): boolean {
+  return store.bullmq !== undefined && findJob(store, id) !== undefined
 }
 
 /** Stores the payload and the id of a waiting or delayed job. `listJob` must follow. */

@@ -4,7 +4,7 @@
 
 import type { JobOperations, NewJob } from '@klamm/protocol/jobs'
 import type { ShareState, StateRange } from '../../coordinator/share/core/share-state.ts'
-import { newJob } from './adding.ts'
+import { isTakenInBullmq, newJob } from './adding.ts'
 import { cancelJob, killJob, setError } from './endings.ts'
 import { isOrderKey } from './groups.ts'
 import { findJob } from './ids.ts'
@@ -50,6 +50,7 @@ export function addProduced(store: Store, source: string, produced: ProducedJob)
   const { timestamp, isFromOldClient } = produced
   const range = rangeAt(store, source, produced.offset)
   if (range?.state === 'acknowledged' || range?.state === 'archived') return
+  if (isTakenInBullmq(store, produced.job.id)) return
   if (isFromOldClient) expectOldClients(store)
   const earlier = isFromOldClient ? findJob(store, produced.job.id) : undefined
   if (earlier !== undefined && earlier.state !== 'completed' && earlier.state !== 'cancelled') {

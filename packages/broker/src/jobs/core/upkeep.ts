@@ -25,6 +25,8 @@ const timersPerStep = 100
 export function upkeep(store: Store): boolean {
   const { meta, nowMs } = store
   if (meta.clockMs > nowMs + clockToleranceMs) {
+    // A window of BullMQ's rate limit keeps what was left of it.
+    if (meta.bullmq?.limiter !== undefined) meta.bullmq.limiter[1] -= meta.clockMs - nowMs
     meta.clockMs = nowMs
     meta.sweeps.clock = kinds.delayed
     meta.sweeps.groups = kinds.group

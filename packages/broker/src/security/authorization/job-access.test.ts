@@ -1,5 +1,6 @@
 // The table of permissions in docs/reference/job-store.md, for every combination of the ACLs.
 
+import type { BullmqCommands } from '@klamm/protocol/bullmq'
 import type { JobOperation, JobQuery } from '@klamm/protocol/jobs'
 import { expect, test } from 'vitest'
 import type { Access } from './access.ts'
@@ -22,6 +23,17 @@ const altering = (...ops: JobOperation['op'][]): Check[] =>
   ops.map(op => access => mayAlter(access, 'q', 'g', { op, nodes: [{ topic: 'r' }] } as never))
 const asking = (...queries: (Pick<JobQuery, 'op'> & { parts?: string[] })[]): Check[] =>
   queries.map(query => access => mayQuery(access, 'q', query as JobQuery))
+const commanding = (names: (keyof BullmqCommands)[], given: object = {}): Check[] =>
+  names.map(name => access => {
+    return mayAlter(access, 'q', 'g', { op: 'bullmq', command: { do: name, ...given } } as never)
+  })
+const addingToBullmq = (job: object): Check[] =>
+  commanding(['add', 'flow'], { job, nodes: [{ topic: 'q', job }] })
+const querying = (...names: string[]): Check[] =>
+  asking({ op: 'bullmq', queries: names.map(get => ({ get })) } as never)
+const waiting = (...names: string[]): Check[] =>
+  asking(...names.map(name => ({ op: 'bullmqWait', wait: { for: name } }) as never))
+const works = (has: Granted): boolean => has.read && has.readGroup
 const adds = (has: Granted): boolean => has.write || has.writeLater
 
 const table: [string, Check[], (has: Granted) => boolean][] = [
@@ -33,11 +45,7 @@ const table: [string, Check[], (has: Granted) => boolean][] = [
     altering('remove', 'retry', 'promote', 'update', 'bulk', 'pause', 'setGroup'),
     has => adds(has) && has.read,
   ],
-  [
-    'working',
-    [...altering('progress', 'log', 'step'), access => mayWork(access, 'q', 'g')],
-    has => has.read && has.readGroup,
-  ],
+  ['working', [...altering('progress', 'log', 'step'), access => mayWork(access, 'q', 'g')], works],
   ['counting', asking({ op: 'summary' }), has => has.describe || has.read],
   [
     'a result',
@@ -55,6 +63,57 @@ const table: [string, Check[], (has: Granted) => boolean][] = [
     has => has.read,
   ],
   ['a message between brokers', altering('deliver'), has => has.cluster],
+  [
+    "BullMQ's producer",
+    [
+      ...addingToBullmq({}),
+      ...commanding(['setScheduler', 'removeScheduler', 'removeDeduplication', 'publish']),
+      ...commanding(['setMeta'], { fields: [['version'], ['opts.maxLenEvents']] }),
+    ],
+    adds,
+  ],
+  [
+    'a parent or a child in another queue',
+    [
+      ...addingToBullmq({ parent: { topic: 'r' } }),
+      ...commanding(['flow'], { nodes: [{ topic: 'r', job: {} }] }),
+    ],
+    has => adds(has) && has.writeOther,
+  ],
+  [
+    "BullMQ's operator",
+    [
+      ...addingToBullmq({ parent: { topic: 'q' }, mayAdopt: true }),
+      ...commanding(['revive', 'reviveAll', 'promote', 'changeDelay', 'changePriority', 'pause']),
+      ...commanding(['remove', 'removeUnprocessedChildren', 'detach', 'clean', 'obliterate']),
+      ...commanding(['setMeta', 'trimEvents'], { fields: [['version'], ['concurrency']] }),
+    ],
+    has => adds(has) && has.read,
+  ],
+  [
+    "BullMQ's worker",
+    [
+      ...commanding(['claim', 'finish', 'delay', 'retry', 'release', 'waitForChildren']),
+      ...commanding(['extend', 'sweep', 'advanceScheduler']),
+    ],
+    works,
+  ],
+  [
+    "what BullMQ's workers and operators do",
+    commanding(['progress', 'log', 'updateData', 'holdLimiter']),
+    has => works(has) || (adds(has) && has.read),
+  ],
+  [
+    "reading BullMQ's jobs and events",
+    [
+      ...commanding(['listen']),
+      ...querying('overview', 'job'),
+      ...waiting('job', 'events', 'present', 'clients'),
+    ],
+    has => has.read,
+  ],
+  ["BullMQ's counts", querying('overview'), has => has.describe || has.read],
+  ['the delivery of a flow', waiting('delivery'), has => adds(has) || has.read],
 ]
 
 test.each(table)('%s needs exactly the documented ACLs', (_, checks, isAllowed) => {

@@ -43,15 +43,23 @@ export function mayAlter(
   }
 }
 
+/** The metadata that every BullMQ `Queue` writes when it is created. */
+const producerFields: readonly string[] = ['version', 'opts.maxLenEvents']
+
 function mayCommand(access: Access, topic: string, group: string, command: BullmqCommand): boolean {
-  const mayAdd = (to: string, { parent }: NewBullmqJob): boolean =>
-    mayAddJobs(access, to) && (parent === undefined || mayAddJobs(access, parent.topic))
+  const mayAdd = (to: string, { parent, mayAdopt }: NewBullmqJob): boolean =>
+    mayAddJobs(access, to) &&
+    (parent === undefined || mayAddJobs(access, parent.topic)) &&
+    (!mayAdopt || access.may('read', 'topic', to))
   switch (command.do) {
     case 'add':
       return mayAdd(topic, command.job)
     case 'flow':
       return mayAddJobs(access, topic) && command.nodes.every(each => mayAdd(each.topic, each.job))
     case 'setMeta':
+      // The other fields are the queue's limits, which can stop it as a pause does.
+      if (command.fields.some(([name]) => !producerFields.includes(name))) break
+      return mayAddJobs(access, topic)
     case 'setScheduler':
     case 'removeScheduler':
     case 'removeDeduplication':

@@ -104,7 +104,8 @@ function adopt(store: Store, job: Job, given: NewBullmqJob, place: Place): strin
   const child = { id: job.id, parent }
   const old = fields.parent && `${fields.parent.queue}:${fields.parent.id}`
   if (parent !== undefined) {
-    if (old !== undefined && old !== lostParent && old !== `${parent.queue}:${parent.id}`) {
+    const isFree = old === undefined || old === lostParent || old === `${parent.queue}:${parent.id}`
+    if (!isFree || !given.mayAdopt) {
       if (place.isAttached) tellParent(store, child, 'refused')
       return { denied: 'otherParent' }
     }

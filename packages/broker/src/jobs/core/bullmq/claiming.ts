@@ -100,9 +100,13 @@ function start(
   emit(store, 'active', job.id, 'prev', 'waiting')
 }
 
-export function extendLocks(store: Store, { locks, ms }: BullmqCommands['extend'][0]): string[] {
+export function extendLocks(
+  store: Store,
+  { locks, ms }: BullmqCommands['extend'][0],
+): BullmqCommands['extend'][1] {
   const lost: string[] = []
-  for (const { id, token } of locks) {
+  for (const [count, { id, token }] of locks.entries()) {
+    if (count > 0 && !hasRoom(store)) return { lost, count }
     const job = findJob(store, id)
     if (job === undefined || tokenOf(store, job) !== token) lost.push(id)
     else {
@@ -110,7 +114,7 @@ export function extendLocks(store: Store, { locks, ms }: BullmqCommands['extend'
       saveJob(store.rows, job)
     }
   }
-  return lost
+  return { lost, count: locks.length }
 }
 
 /** A job stalls if it has no lock, and was neither claimed nor renewed since the last search. */
@@ -128,7 +132,9 @@ export function sweep(store: Store, given: BullmqCommands['sweep'][0]): BullmqCo
   const earlierMs = meta.sweep?.[0] ?? 0
   const active = jobsIn(store, { state: 'active', cursor }, jobsPerCommand)
   const ids: string[] = []
-  for (const { number } of active) {
+  store.rows.charge(active.length * 100)
+  for (const [i, { number }] of active.entries()) {
+    if (i > 0 && !hasRoom(store)) return { ids, cursor: active[i - 1]?.cursor }
     const job = readJob(store.rows, number) as Job
     const fields = fieldsOf(job)
     const [token = '', sinceMs = 0, ms = 0] = fields.lock ?? []

@@ -52,8 +52,8 @@ export function tokenOf(store: Store, job: Job): string | undefined {
   const lock = job.state === 'active' ? job.extras?.bullmq?.lock : undefined
   if (lock === undefined || lock[0] === noToken) return undefined
   // A clock that has jumped ahead must not end the locks of workers that are alive.
-  const jumpMs = store.nowMs - (store.monotonicMs - store.jumpedMs)
-  const sinceMs = Math.max(lock[1], pendingOf(store).sinceMs, jumpMs)
+  const steadyMs = store.monotonicMs - Math.max(store.jumpedMs, pendingOf(store).sinceMs)
+  const sinceMs = Math.max(lock[1], store.nowMs - steadyMs)
   return store.nowMs < sinceMs + lock[2] ? lock[0] : undefined
 }
 

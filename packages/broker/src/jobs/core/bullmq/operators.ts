@@ -5,6 +5,7 @@ import { noToken } from '@klamm/protocol/bullmq'
 import type { JobOperation, JobOperations, JobRefusal } from '@klamm/protocol/jobs'
 import { findJob } from '../ids.ts'
 import { isFinal, type Job } from '../job.ts'
+import { moveJob } from '../states.ts'
 import type { Store } from '../store.ts'
 import { endJob, revive } from './attempts.ts'
 import { promote } from './claiming.ts'
@@ -46,6 +47,8 @@ export function applyAsBullmq(store: Store, operation: JobOperation): Result | u
   if (!isFinal(state)) {
     const failure = { reason: 'the job was cancelled' }
     fieldsOf(job).lock = undefined
+    // With the attempt that this uses, a delayed job would leave its list as a retry.
+    if (state === 'delayed') moveJob(store, job, 'blocked')
     endJob(store, job, { id, token: noToken, now: store.nowMs, failure, attempts: 0 })
     applyMessages(store)
   }

@@ -8,6 +8,7 @@ import {
   type BullmqQueries,
   type BullmqQuery,
   type BullmqResult,
+  type Claimer,
   childSets,
   type StoredScheduler,
 } from '@klamm/protocol/bullmq'
@@ -74,6 +75,7 @@ const answerers: {
     return {
       counts: { ...unfinished, 'waiting-children': blocked, completed, failed, schedulers },
       ...{ fields, isPaused, lastMessage: store.meta.message, limiter: limiterOf(store) },
+      hasMessages: store.meta.outbox > 0,
     }
   },
   priority: (store, { priority }) =>
@@ -152,10 +154,14 @@ function describe(store: Store, job: Job): BullmqJob {
   }
 }
 
-/** Replaces the number of a claimed job in a result with the job, if that is still running. */
-export function withClaimedJob<T>(store: Store, result: T): T | BullmqResult {
+/**
+ * Replaces the number of a claimed job in a result with the job. By the time of a repeated request,
+ * that may have stalled, and another worker may have it.
+ */
+export function withClaimedJob<T>(store: Store, result: T, operation: unknown): T | BullmqResult {
   const { claimed } = (result ?? {}) as Partial<BullmqResult<unknown, number>>
   if (claimed?.job === undefined) return result
+<<<<<<< Updated upstream
   // The request may be a repeat, or a later command of it may have ended the attempt.
   const fresh = store.workers.of(claimed.job) && pendingOf(store).claimed.get(claimed.job)
   const job = fresh ?? readJob(store.rows, claimed.job)
@@ -163,6 +169,13 @@ export function withClaimedJob<T>(store: Store, result: T): T | BullmqResult {
   pendingOf(store).claimed.delete(claimed.job)
   const { value, sent } = result as BullmqResult
   return { value, claimed: { job: described }, sent }
+=======
+  const job = readJob(store.rows, claimed.job)
+  const token = (operation as { command?: { claimer?: Claimer } })?.command?.claimer?.token
+  const isHeld = job?.state === 'active' && fieldsOf(job).lock?.[0] === token
+  const described = isHeld ? describe(store, job) : undefined
+  return { ...(result as BullmqResult), claimed: { job: described } }
+>>>>>>> Stashed changes
 }
 
 /** Why BullMQ's own limits let no job start. */

@@ -127,9 +127,9 @@ export function obliterate(store: Store, force: boolean): boolean | BullmqDenial
     const jobs = jobsIn(store, { state }, jobsPerCommand)
     for (const { number } of jobs) {
       discard(store, readJob(rows, number) as Job, 'cleaned')
-      if (!hasRoom(store)) break
+      if (!hasRoom(store)) return true
     }
-    if (jobs.length > 0) return true
+    if (jobs.length === jobsPerCommand) return true
   }
   for (const kind of [kinds.bullmq, kinds.event]) {
     const keys: string[] = []

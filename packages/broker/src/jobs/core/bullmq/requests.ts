@@ -63,6 +63,7 @@ const jobFields = {
       onFailure: optional(oneOf(['fail', 'continue', 'ignore', 'remove'])),
     }),
   ),
+  mayAdopt: flag,
   lostParent: optional(key),
 }
 
