@@ -73,13 +73,13 @@ async function measureBacklog(sizes: readonly number[]): Promise<void> {
   await site.start()
   let queue: Queue = await site.kafka.queue('q')
   const ids: string[] = []
-  console.log('| waiting jobs | heap | disk | `getJob` | counts | restart after SIGKILL |')
-  console.log('| --- | --- | --- | --- | --- | --- |')
+  console.log('| waiting jobs | heap | buffers | disk | `getJob` | counts | restart after SIGKILL |')
+  console.log('| --- | --- | --- | --- | --- | --- | --- |')
   for (const [i, size] of sizes.entries()) {
     await fill(queue, sizes[i - 1] ?? 0, size, ids)
     const find = await medianMs(n => queue.getJob(ids[(n * 7_919) % ids.length] ?? ''))
     const count = await medianMs(() => queue.getJobCounts())
-    const { heapBytes } = await site.use('memory')
+    const { heapBytes, bufferBytes } = await site.use('memory')
     const files = globSync(join(site.directory, '**/data.mdb'))
     const disk = files.reduce((sum, file) => sum + statSync(file).blocks * 512, 0)
     await queue.close()
@@ -90,7 +90,8 @@ async function measureBacklog(sizes: readonly number[]): Promise<void> {
     const { waiting } = await queue.getJobCounts()
     if (waiting !== size) throw new Error(`${size} jobs were added, but ${waiting} are waiting`)
     const restart = `${((performance.now() - startMs) / 1_000).toFixed(1)} s`
-    console.log(`| ${[size, mb(heapBytes), mb(disk), find, count, restart].join(' | ')} |`)
+    const bytes = [heapBytes, bufferBytes, disk].map(mb)
+    console.log(`| ${[size, ...bytes, find, count, restart].join(' | ')} |`)
   }
   await queue.close()
 }
@@ -104,7 +105,9 @@ async function measureIdle(count: number): Promise<void> {
   }
   const heaps = async (): Promise<number[]> => {
     globalThis.gc?.()
-    return [(await site.use('memory')).heapBytes, process.memoryUsage().heapUsed]
+    const { heapBytes, bufferBytes } = await site.use('memory')
+    const { heapUsed, arrayBuffers } = process.memoryUsage()
+    return [heapBytes + bufferBytes, heapUsed + arrayBuffers]
   }
   await open('first')
   const before = await heaps()
@@ -123,7 +126,7 @@ async function measureIdle(count: number): Promise<void> {
   console.log(
     `\n${count} idle queues with a worker each: ${percent(cpuSeconds - start.cpuSeconds)} of a ` +
       `core in the broker and ${percent((user + system) / 1e6)} in the client; ${kb(broker)} and ` +
-      `${kb(client)} of heap for each; ${descriptors} descriptors in the broker`,
+      `${kb(client)} of heap and buffers each; ${descriptors} descriptors in the broker`,
   )
 }
 

@@ -10,6 +10,8 @@ export type Question = 'memory' | 'metrics' | 'cpu'
 export interface BrokerUse {
   /** After a full garbage collection. */
   readonly heapBytes: number
+  /** Array buffers, which hold the caches. */
+  readonly bufferBytes: number
   /** The largest heap that a sample has seen, including garbage. */
   readonly peakHeapBytes: number
   readonly residentBytes: number
@@ -36,12 +38,14 @@ setInterval(() => {
 process.on('disconnect', () => process.exit())
 process.on('message', async (message: Question) => {
   const metrics = message === 'metrics' ? await cluster.metrics() : ''
-  if (message === 'memory') globalThis.gc?.()
-  const { heapUsed: heapBytes, rss: residentBytes } = process.memoryUsage()
+  // The second collection frees the buffers that the first has found.
+  if (message === 'memory') for (let i = 0; i < 2; i++) globalThis.gc?.()
+  const { heapUsed: heapBytes, arrayBuffers: bufferBytes, rss: residentBytes } = process.memoryUsage()
   const [, anonymousKiB] = /RssAnon:\s+(\d+)/.exec(readFileSync('/proc/self/status', 'utf8')) ?? []
   const { user, system } = process.cpuUsage()
   const use: BrokerUse = {
     heapBytes,
+    bufferBytes,
     peakHeapBytes,
     residentBytes,
     anonymousBytes: Number(anonymousKiB) * 1_024,
