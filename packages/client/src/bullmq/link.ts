@@ -130,7 +130,7 @@ export class Link {
     this.#waiting = waiting
     this.#leave(store)
     try {
-      await store.operations.close(deliveryMs, undefined)
+      await store.lanes.close(deliveryMs)
       await deleteQueue(store.context, true)
     } catch (error) {
       if (!isDenied(error) && !hasCode(error, 'NON_EMPTY_GROUP', 'TOPIC_DELETION_DISABLED'))

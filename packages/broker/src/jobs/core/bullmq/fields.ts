@@ -91,13 +91,8 @@ export type BullmqMessage =
   | { readonly is: 'flow'; readonly nodes: readonly BullmqNode[] }
 
 /** What a leader keeps in memory. */
-<<<<<<< Updated upstream
 export interface BullmqPending<Job> {
-  /** When this broker became the leader, on the wall clock. */
-=======
-export interface BullmqPending {
   /** When this broker became the leader, on the monotonic clock. */
->>>>>>> Stashed changes
   sinceMs: number
   /** The events of this commit, each with its names and values in turns. */
   readonly events: (readonly string[])[]

@@ -161,21 +161,15 @@ function describe(store: Store, job: Job): BullmqJob {
 export function withClaimedJob<T>(store: Store, result: T, operation: unknown): T | BullmqResult {
   const { claimed } = (result ?? {}) as Partial<BullmqResult<unknown, number>>
   if (claimed?.job === undefined) return result
-<<<<<<< Updated upstream
   // The request may be a repeat, or a later command of it may have ended the attempt.
   const fresh = store.workers.of(claimed.job) && pendingOf(store).claimed.get(claimed.job)
   const job = fresh ?? readJob(store.rows, claimed.job)
-  const described = job?.state === 'active' ? describe(store, job) : undefined
-  pendingOf(store).claimed.delete(claimed.job)
-  const { value, sent } = result as BullmqResult
-  return { value, claimed: { job: described }, sent }
-=======
-  const job = readJob(store.rows, claimed.job)
   const token = (operation as { command?: { claimer?: Claimer } })?.command?.claimer?.token
   const isHeld = job?.state === 'active' && fieldsOf(job).lock?.[0] === token
   const described = isHeld ? describe(store, job) : undefined
-  return { ...(result as BullmqResult), claimed: { job: described } }
->>>>>>> Stashed changes
+  pendingOf(store).claimed.delete(claimed.job)
+  const { value, sent } = result as BullmqResult
+  return { value, claimed: { job: described }, sent }
 }
 
 /** Why BullMQ's own limits let no job start. */
