@@ -40,12 +40,12 @@ process.on('message', async (message: Question) => {
   const metrics = message === 'metrics' ? await cluster.metrics() : ''
   // The second collection frees the buffers that the first has found.
   if (message === 'memory') for (let i = 0; i < 2; i++) globalThis.gc?.()
-  const { heapUsed: heapBytes, arrayBuffers: bufferBytes, rss: residentBytes } = process.memoryUsage()
+  const { heapUsed: heapBytes, arrayBuffers, rss: residentBytes } = process.memoryUsage()
   const [, anonymousKiB] = /RssAnon:\s+(\d+)/.exec(readFileSync('/proc/self/status', 'utf8')) ?? []
   const { user, system } = process.cpuUsage()
   const use: BrokerUse = {
     heapBytes,
-    bufferBytes,
+    bufferBytes: arrayBuffers,
     peakHeapBytes,
     residentBytes,
     anonymousBytes: Number(anonymousKiB) * 1_024,

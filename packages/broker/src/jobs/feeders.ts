@@ -17,11 +17,17 @@ import { AlterJobs, KafkaError, queueTopicConfigs } from '@klamm/protocol'
 import { isTrue, nameOf } from '../config/topic-config.ts'
 import type { ShareState } from '../coordinator/share/core/share-state.ts'
 import type { PartitionId } from '../coordinator/share/core/types.ts'
-import { type MetadataImage, noLeader, type TopicImage } from '../metadata/index.ts'
+import {
+  type MetadataChanges,
+  type MetadataImage,
+  noLeader,
+  type TopicImage,
+} from '../metadata/index.ts'
 import type { PartitionLeader } from '../partition/core/partition-leader.ts'
 import type { Partition } from '../partition/partition.ts'
 import type { Feed } from './core/feeds.ts'
 import { type FeedKind, feedKinds, readFeed } from './fed-records.ts'
+import { MetadataReaders } from './metadata-readers.ts'
 import type { SenderServices } from './outbox-sender.ts'
 
 export interface FeedServices
@@ -69,6 +75,7 @@ export class Feeders implements AsyncDisposable {
   /** The local replicas whose names fit. */
   readonly #candidates = new Set<Partition>()
   readonly #feeders = new Map<Partition, Feeder>()
+  readonly #readers = new MetadataReaders<Partition>()
   readonly #changed = new Set<Partition>()
   #isClosed = false
 
@@ -83,7 +90,9 @@ export class Feeders implements AsyncDisposable {
 
   /** Call when a replica is opened or removed, and when its role changes. */
   onReplica(partition: Partition, exists = this.#candidates.has(partition)): void {
-    if (!feedName.test(partition.topicName)) return
+    const store = feedName.exec(partition.topicName)?.[1]
+    if (store === undefined) return
+    this.#readers.set(partition, exists ? [store, partition.topicName] : [])
     if (exists) this.#candidates.add(partition)
     else this.#candidates.delete(partition)
     // New metadata becomes current only after all publishers have returned.
@@ -91,8 +100,9 @@ export class Feeders implements AsyncDisposable {
     this.#changed.add(partition)
   }
 
-  metadataChanged(): void {
-    for (const partition of this.#candidates) this.onReplica(partition)
+  metadataChanged(changes: MetadataChanges): void {
+    this.#readers.changed(changes)
+    for (const partition of this.#readers.takeOutdated()) this.onReplica(partition)
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

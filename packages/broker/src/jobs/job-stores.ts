@@ -1,47 +1,33 @@
-// Manages this broker's replicas of job stores. They share one storage environment for their
-// tables, one page cache, one timer and one queue of work.
+// Manages this broker's replicas of job stores, whose tables share one page cache.
 
-import {
-  type Clock,
-  LogThrottle,
-  NextTurn,
-  Notifier,
-  type StorageEngine,
-  StorageError,
-  TaskScope,
-} from '@klamm/base/env'
+import { LogThrottle, NextTurn } from '@klamm/base/env'
 import { KafkaError } from '@klamm/protocol'
 import type { BrokerLayers } from '../config/effective.ts'
 import type { MetadataChanges } from '../metadata/index.ts'
 import type { MetadataPublisher } from '../metadata/publisher.ts'
 import type { JobStoreReport } from '../metrics/report.ts'
 import type { Partition } from '../partition/partition.ts'
-import { DueTimes } from '../schedule/due-times.ts'
-import { type IndexChanges, IndexStore, type IndexTable } from '../schedule/index-store.ts'
+import type { IndexStore } from '../schedule/index-store.ts'
+import { IndexedReplicas, type IndexServices } from '../schedule/indexed-replicas.ts'
 import { PageCache } from './core/page-cache.ts'
 import { Feeders, type FeedServices } from './feeders.ts'
+import { MetadataReaders } from './metadata-readers.ts'
 import type { SenderServices } from './outbox-sender.ts'
 import { reportOf } from './report.ts'
 import { bytesPerStep, StoreReplica } from './store-replica.ts'
-import { storeRules } from './store-rules.ts'
+import { ruleSources, storeRules } from './store-rules.ts'
 import { TableReplica, tableFormat } from './table-replica.ts'
 
-export interface JobStoresOptions extends Omit<SenderServices, 'warnings' | 'release'> {
-  readonly clock: Clock
-  readonly storage: StorageEngine
+export interface JobStoresOptions
+  extends IndexServices,
+    Omit<SenderServices, 'warnings' | 'release' | keyof IndexServices> {
   readonly handOver: FeedServices['handOver']
   readonly layers: () => BrokerLayers
   /** For the pages of all tables. */
   readonly cacheBytes: number
-  /** Whether the broker has opened the replicas that the metadata assigns to it. */
-  readonly hasReplicas: () => boolean
-  readonly hasDiskSpace: () => boolean
   readonly confirmNotFenced: (signal: AbortSignal) => Promise<boolean>
 }
 
-/** Checkpoints are written this often, or once changed pages fill a third of the cache. */
-const checkpointMs = 2_000
-const urgentCheckpointMs = 5
 /**
  * LMDB never shrinks a file. So the tables are built again in a new one when they have been this
  * large, and their logs are now small enough to be read in a moment.
@@ -52,84 +38,84 @@ export class JobStores implements MetadataPublisher, AsyncDisposable {
   readonly name = 'job stores'
   readonly feeders: Feeders
   readonly #options: JobStoresOptions
-  readonly #tables: IndexStore<Uint8Array>
+  readonly #replicas: IndexedReplicas<StoreReplica, Uint8Array>
   readonly #cache: PageCache
-  readonly #scope: TaskScope
   readonly #warnings: LogThrottle
-  /** By log id. */
-  readonly #replicas = new Map<string, StoreReplica>()
-  readonly #runnable = new Set<StoreReplica>()
-  readonly #nextTurn: NextTurn
-  readonly #dueTimes: DueTimes<StoreReplica>
-  readonly #unstored = new Set<StoreReplica>()
-  readonly #storeNow: Notifier
-  #isStoring = false
-  #hasDeletedStrays = false
-  #hasNewRules = false
+  readonly #readers = new MetadataReaders<StoreReplica>()
+  readonly #rereadRules: NextTurn
+  /** What all tables since the start, also deleted ones, have added to the file. */
+  readonly #file = { peakLength: 0 }
+  /** The replica with the largest log, when all were last compared. */
+  #largest: StoreReplica | undefined
   #confirmedMs = Number.NEGATIVE_INFINITY
-  /** What the tables that were deleted since the start have added to the file. */
-  #deletedLength = 0
 
   constructor(options: JobStoresOptions) {
-    const { clock, storage, onFailure } = options
+    const { clock } = options
     this.#options = options
-    this.#tables = new IndexStore(storage, tableFormat)
     this.#cache = new PageCache(options.cacheBytes)
-    this.#scope = new TaskScope((_task, error) => onFailure(error))
     this.#warnings = new LogThrottle(clock, 60_000)
-    this.#nextTurn = new NextTurn(clock, () => this.#run())
-    this.#dueTimes = new DueTimes(clock, replica => this.#wake(replica))
-    this.#storeNow = new Notifier(clock)
-    this.feeders = new Feeders({ ...options, release: owned => this.#release(owned) })
+    this.#rereadRules = new NextTurn(clock, () => {
+      for (const replica of this.#readers.takeOutdated()) replica.rulesChanged()
+    })
+    this.#replicas = new IndexedReplicas(options, {
+      name: 'the file of the job tables',
+      format: tableFormat,
+      workPerTurn: bytesPerStep,
+      open: (partition, tables) => this.#open(partition, tables),
+      close: replica => {
+        this.#readers.set(replica, [])
+        if (this.#largest === replica) this.#largest = undefined
+        replica.close()
+      },
+      indexOf: replica => replica.table,
+      step: replica => 1_000 + this.#step(replica),
+      isUrgent: () => this.#cache.needsCheckpoint,
+      onStored: (stored, unstored) => {
+        // All of them may have been waiting for room in the cache.
+        if (stored.length > 0)
+          for (const each of [...unstored, ...stored]) this.#replicas.wake(each)
+        if (this.#isMostlyEmpty()) this.#replicas.rebuildAll()
+      },
+      onDiscarded: () => {
+        this.#file.peakLength = 0
+      },
+    })
+    this.feeders = new Feeders({ ...options, release: owned => this.#replicas.release(owned) })
   }
 
   /** Undefined unless the partition is a job store. */
   replicaOf(partition: Partition): StoreReplica | undefined {
-    return this.#replicas.get(partition.key)
+    return this.#replicas.of(partition)
   }
 
   replicas(): Iterable<StoreReplica> {
-    return this.#replicas.values()
+    return this.#replicas.all()
   }
 
   report(): JobStoreReport[] {
-    const reports = [...this.#replicas.values()].map(reportOf)
+    const reports = [...this.replicas()].map(reportOf)
     this.#cache.trim()
     return reports
   }
 
   /** Call when a replica is opened or removed, and when its config changes. */
   onReplica(partition: Partition, exists: boolean): void {
-    if (this.#scope.signal.aborted) return
+    if (this.#replicas.scope.signal.aborted) return
     this.feeders.onReplica(partition, exists)
-    const replica = this.replicaOf(partition)
-    const isStore = exists && partition.config.isJobStore
-    if (isStore && replica === undefined) this.#guarded(() => this.#open(partition), partition)
-    if (isStore || replica === undefined) return
-    this.#deletedLength += replica.table.peakLength
-    this.#close(replica)
-    this.#tables.delete(partition.key)
-    this.#storeLater()
+    this.#replicas.set(partition, exists && partition.config.isJobStore)
   }
 
   leadershipChanged(partition: Partition): void {
     this.feeders.onReplica(partition)
-    const replica = this.replicaOf(partition)
-    if (replica !== undefined) this.#wake(replica)
+    this.#replicas.wake(this.replicaOf(partition))
   }
 
   /** Must be called after the partition manager has received the same changes. */
-  publish({ topics, configs }: MetadataChanges): void {
-    if (!this.#hasDeletedStrays && this.#options.hasReplicas()) {
-      this.#hasDeletedStrays = true
-      this.#guarded(() => this.#tables.deleteOthers(logId => this.#replicas.has(logId)))
-      this.#storeLater()
-    }
-    if (topics.length + configs.length > 0) this.feeders.metadataChanged()
-    if (this.#replicas.size === 0 || (topics.length === 0 && configs.length === 0)) return
+  publish(changes: MetadataChanges): void {
+    this.#replicas.deleteStrays()
+    this.feeders.metadataChanged(changes)
     // The new metadata becomes current only after all publishers have returned.
-    this.#hasNewRules = true
-    this.#nextTurn.schedule()
+    if (this.#readers.changed(changes)) this.#rereadRules.schedule()
   }
 
   /** Call after reading a table outside of a change. */
@@ -137,170 +123,74 @@ export class JobStores implements MetadataPublisher, AsyncDisposable {
     this.#cache.trim()
   }
 
-  /** Stops without a checkpoint. The next start reads the end of each log again. */
   async [Symbol.asyncDispose](): Promise<void> {
-    for (const replica of [...this.#replicas.values()]) this.#close(replica)
-    this.#dueTimes.stop()
+    this.#replicas.closeAll()
     await this.feeders[Symbol.asyncDispose]()
-    await this.#scope[Symbol.asyncDispose]()
-    await this.#tables[Symbol.asyncDispose]()
+    await this.#replicas[Symbol.asyncDispose]()
   }
 
-  #open(partition: Partition): void {
+  #open(partition: Partition, tables: IndexStore<Uint8Array>): StoreReplica {
     const { image, layers } = this.#options
+    const replicas = this.#replicas
     const replica: StoreReplica = new StoreReplica({
       ...this.#options,
       partition,
-      table: new TableReplica(partition, this.#tables, this.#cache),
+      table: new TableReplica(partition, tables, this.#cache, this.#file),
       warnings: this.#warnings,
-      rules: () => storeRules(partition, image(), layers()),
+      rules: () => {
+        this.#readers.set(replica, ruleSources(partition, image(), layers()))
+        return storeRules(partition, image(), layers())
+      },
       confirm: maxAgeMs => this.#confirm(maxAgeMs),
-      wake: () => this.#wake(replica),
+      wake: () => replicas.wake(replica),
       onChanged: dueMs => {
-        this.#dueTimes.noteTime()
-        this.#dueTimes.set(replica, dueMs)
+        replicas.dueTimes.noteTime()
+        replicas.dueTimes.set(replica, dueMs)
         this.#afterWork(replica)
       },
-      onError: error => this.#handleError(error),
-      release: owned => this.#release(owned),
+      onError: error => replicas.handleError(error),
+      release: owned => replicas.release(owned),
     })
-    this.#replicas.set(partition.key, replica)
-    this.#wake(replica)
-  }
-
-  #release(owned: AsyncDisposable): void {
-    this.#scope.spawn('stop sending', async () => owned[Symbol.asyncDispose]())
-  }
-
-  #close(replica: StoreReplica): void {
-    this.#replicas.delete(replica.partition.key)
-    replica.close()
-    for (const each of [this.#runnable, this.#unstored]) each.delete(replica)
-  }
-
-  #isOpen(replica: StoreReplica): boolean {
-    return this.replicaOf(replica.partition) === replica
+    return replica
   }
 
   async #confirm(maxAgeMs: number): Promise<boolean> {
-    const nowMs = this.#options.clock.monotonicMs()
+    const { clock, confirmNotFenced } = this.#options
+    const nowMs = clock.monotonicMs()
     if (nowMs - this.#confirmedMs < maxAgeMs) return true
-    const isConfirmed = await this.#options.confirmNotFenced(this.#scope.signal).catch(() => false)
+    const isConfirmed = await confirmNotFenced(this.#replicas.scope.signal).catch(() => false)
     if (isConfirmed) this.#confirmedMs = Math.max(this.#confirmedMs, nowMs)
     return isConfirmed
   }
 
-  #wake(replica: StoreReplica): void {
-    if (!this.#isOpen(replica)) return
-    this.#runnable.add(replica)
-    this.#nextTurn.schedule()
-  }
-
-  #run(): void {
-    if (this.#hasNewRules) for (const replica of this.#replicas.values()) replica.rulesChanged()
-    this.#hasNewRules = false
-    let bytes = 0
-    for (const replica of [...this.#runnable]) {
-      if (bytes >= bytesPerStep) break
-      if (!this.#runnable.delete(replica)) continue
-      try {
-        bytes += 1_000 + replica.step()
-        this.#afterWork(replica)
-      } catch (error) {
-        // A leader has reported its error already, and a corrupt log has closed its replica.
-        if (this.#isOpen(replica) && !(error instanceof KafkaError)) this.#handleError(error)
-      }
+  #step(replica: StoreReplica): number {
+    try {
+      const bytes = replica.step()
+      this.#afterWork(replica)
+      return bytes
+    } catch (error) {
+      // A leader has reported its error already.
+      if (error instanceof KafkaError) return 0
+      throw error
     }
-    if (this.#runnable.size > 0) this.#nextTurn.schedule()
   }
 
   #afterWork(replica: StoreReplica): void {
     this.#cache.trim()
-    if (this.#isOpen(replica) && replica.table.hasUnstoredChanges) this.#unstored.add(replica)
-    this.#storeLater()
+    this.#replicas.changed(replica)
   }
 
-  get #isUrgent(): boolean {
-    return this.#tables.needsCommit || this.#cache.needsCheckpoint
-  }
-
-  #storeLater(): void {
-    if (this.#isUrgent) this.#storeNow.notify()
-    if (this.#isStoring || (this.#unstored.size === 0 && !this.#tables.needsCommit)) return
-    this.#isStoring = true
-    this.#scope.spawn('store the job tables', async signal => {
-      const { clock, hasDiskSpace } = this.#options
-      while (this.#unstored.size > 0 || this.#tables.needsCommit) {
-        if (this.#isUrgent) await clock.sleep(urgentCheckpointMs, signal)
-        else await this.#storeNow.wait(checkpointMs, signal)
-        // A storage commit that fails on a full disk stops the broker.
-        if (hasDiskSpace() || this.#replicas.size === 0) await this.#checkpoint()
-        else await clock.sleep(checkpointMs, signal)
-      }
-      this.#isStoring = false
-    })
-  }
-
-  async #checkpoint(): Promise<void> {
-    const changed = new Map<IndexTable<Uint8Array>, IndexChanges<Uint8Array>>()
-    const replicas: StoreReplica[] = []
-    try {
-      for (const replica of this.#unstored) {
-        const taken = replica.table.takeChanges()
-        if (taken === undefined) continue
-        changed.set(...taken)
-        replicas.push(replica)
-      }
-      if (changed.size > 0 || this.#tables.needsCommit) await this.#tables.commit(changed)
-    } catch (error) {
-      this.#handleError(error)
-      return
-    }
-    for (const { table } of replicas) table.stored()
-    for (const replica of this.#unstored) {
-      if (!replica.table.hasUnstoredChanges) this.#unstored.delete(replica)
-      if (replicas.length > 0) this.#wake(replica)
-    }
-    for (const replica of replicas) this.#wake(replica)
-    if (this.#isMostlyEmpty()) this.#rebuildAll()
-  }
-
+  /** Visits all replicas only if the file is large, and the log that was largest no longer is. */
   #isMostlyEmpty(): boolean {
-    let [peakLength, logBytes] = [this.#deletedLength, 0]
-    for (const { table, partition } of this.#replicas.values()) {
-      peakLength += table.peakLength
-      logBytes += partition.log.sizeBytes
-    }
+    const { peakLength } = this.#file
     const maxLogBytes = Math.min(shrinking.logBytes, peakLength / shrinking.factor)
-    return peakLength >= shrinking.peakLength && logBytes <= maxLogBytes
-  }
-
-  #guarded(work: () => void, opening?: Partition): void {
-    try {
-      work()
-    } catch (error) {
-      this.#handleError(error, opening)
+    const sizeOf = (replica?: StoreReplica): number => replica?.partition.log.sizeBytes ?? 0
+    if (peakLength < shrinking.peakLength || sizeOf(this.#largest) > maxLogBytes) return false
+    let logBytes = 0
+    for (const replica of this.replicas()) {
+      logBytes += sizeOf(replica)
+      if (sizeOf(replica) > sizeOf(this.#largest)) this.#largest = replica
     }
-  }
-
-  /** Any error but corruption is fatal. */
-  #handleError(error: unknown, opening?: Partition): void {
-    if (!(error instanceof StorageError && error.code === 'corrupt')) {
-      for (const replica of [...this.#replicas.values()]) this.#close(replica)
-      this.#options.onFailure(error)
-      return
-    }
-    this.#options.log.warn('the job tables are corrupt; rebuilding them from the logs', { error })
-    this.#rebuildAll(opening)
-  }
-
-  #rebuildAll(opening?: Partition): void {
-    const replicas = [...this.#replicas.values()]
-    for (const replica of replicas) this.#close(replica)
-    this.#tables.discard()
-    this.#deletedLength = 0
-    for (const { partition } of replicas) this.#open(partition)
-    if (opening !== undefined) this.#open(opening)
-    this.#storeLater()
+    return logBytes <= maxLogBytes
   }
 }

@@ -68,6 +68,17 @@ export function storeRules(
   return { ...rules, isBullmq: true, history, deadMs: never, deadLetterTopic: undefined }
 }
 
+/** The topics and the group that `storeRules` reads. */
+export function ruleSources(
+  { config, topicName }: Partition,
+  image: MetadataImage,
+  layers: BrokerLayers,
+): string[] {
+  const group = config.queueGroup ?? ''
+  const { deadLetterTopic = '' } = shareGroupConfig(image.configs.of('group', group), layers)
+  return [topicName, group, deadLetterTopic]
+}
+
 export function schedulerTicks(scheduler: SchedulerDefinition): TickAfter | string {
   const { pattern = '', timeZone = 'UTC', everyMs, missed } = scheduler
   if (everyMs !== undefined) return ms => (Math.floor(ms / everyMs) + 1) * everyMs

@@ -65,6 +65,7 @@ export class TableReplica {
   readonly #partition: Partition
   readonly #store: IndexStore<Uint8Array>
   readonly #cache: PageCache
+  readonly #file: { peakLength: number }
   #stored!: IndexTable<Uint8Array>
   #tree!: PageTree
   #builtFrom = 0
@@ -75,7 +76,14 @@ export class TableReplica {
   #storedOffset = 0
   #truncationCount = 0
 
-  constructor(partition: Partition, store: IndexStore<Uint8Array>, cache: PageCache) {
+  /** `file` adds up the greatest lengths that the tables have had. */
+  constructor(
+    partition: Partition,
+    store: IndexStore<Uint8Array>,
+    cache: PageCache,
+    file: { peakLength: number },
+  ) {
+    this.#file = file
     this.#partition = partition
     this.#store = store
     this.#cache = cache
@@ -94,10 +102,6 @@ export class TableReplica {
 
   get storedOffset(): number {
     return this.#storedOffset
-  }
-
-  get peakLength(): number {
-    return this.#peakLength
   }
 
   get isCurrent(): boolean {
@@ -171,7 +175,7 @@ export class TableReplica {
   #seal(): Sealed {
     const { root } = this.#tree
     const [builtFrom, nextOffset] = [this.#builtFrom, this.#nextOffset]
-    this.#peakLength = Math.max(this.#peakLength, root.length)
+    this.#setPeakLength(Math.max(this.#peakLength, root.length))
     const epoch = this.#epochBefore(nextOffset)
     const checkpoint = { builtFrom, nextOffset, epoch, root, peakLength: this.#peakLength }
     const pages = new Map<string, Uint8Array | null>()
@@ -184,6 +188,11 @@ export class TableReplica {
     this.#cache.unstoredBytes += bytes
     this.#sealedOffset = nextOffset
     return { pages, checkpoint, bytes, isBeingStored: false }
+  }
+
+  #setPeakLength(length: number): void {
+    this.#file.peakLength += length - this.#peakLength
+    this.#peakLength = length
   }
 
   #unseal(): void {
@@ -209,7 +218,7 @@ export class TableReplica {
     this.#tree = new PageTree({ read, cache: this.#cache, utf8 }, checkpoint?.root)
     this.#builtFrom = checkpoint?.builtFrom ?? Math.max(logStartOffset, fromOffset)
     this.#nextOffset = checkpoint?.nextOffset ?? this.#builtFrom
-    this.#peakLength = checkpoint?.peakLength ?? 0
+    this.#setPeakLength(checkpoint?.peakLength ?? 0)
     this.#sealedOffset = this.#nextOffset
     if (this.#sealed === undefined) this.#storedOffset = this.#nextOffset
     if (checkpoint === undefined) return true
