@@ -49,7 +49,8 @@ beforeAll(async () => void (await installedApplication()), buildTimeoutMs)
 test('TypeScript 5 checks all declarations, and compiles a service for Node 20', async () => {
   const directory = await applicationDirectory()
   const tsc = join(await tool('typescript', '5.9.3'), 'bin', 'tsc')
-  const subpaths = Object.keys(klamm.entries).filter(name => name !== 'index')
+  // The declarations of `klamm/bullmq` need BullMQ; see bullmq.test.ts.
+  const subpaths = Object.keys(klamm.entries).filter(name => name !== 'index' && name !== 'bullmq')
   const imports = subpaths.map(name => `export * as ${name} from 'klamm/${name}'\n`)
   writeFileSync(join(directory, 'entries.mts'), imports.join(''))
   const compile = (options: object) => {

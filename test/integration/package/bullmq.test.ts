@@ -1,0 +1,66 @@
+// Tests `klamm/bullmq` of the tarball with an installed BullMQ, and without a Redis client.
+
+import { cpSync, existsSync, globSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import { beforeAll, expect, test } from 'vitest'
+import { buildTimeoutMs, installedApplication, installedCommand, tool } from './installed.ts'
+import { applicationDirectory, nodeOf, oldestNode, run } from './workplace.ts'
+
+beforeAll(async () => void (await installedApplication()), buildTimeoutMs)
+
+/** Klamm is copied, so that it finds this BullMQ, and the shared application keeps having none. */
+async function applicationWith(version: string): Promise<string> {
+  const directory = await applicationDirectory()
+  const modules = join(directory, 'node_modules')
+  cpSync(dirname(await installedCommand()), join(modules, 'klamm'), { recursive: true })
+  symlinkSync(await tool('bullmq', version), join(modules, 'bullmq'))
+  return directory
+}
+
+test.each([
+  { version: '6.2.0', format: 'c', node: oldestNode },
+  { version: '6.9.0', format: 'm', node: process.versions.node },
+])(
+  'a typed program with BullMQ $version on Node $node runs a sandboxed processor',
+  async ({ version, format, node }) => {
+    const directory = await applicationWith(version)
+    cpSync(join(directory, 'bullmq-service.ts'), join(directory, `main.${format}ts`))
+    const tsc = join(await tool('typescript', '5.9.3'), 'bin', 'tsc')
+    // BullMQ's declarations import those of the Redis clients.
+    const flags = ['--strict', '--skipLibCheck', '--module', 'node16', '--target', 'es2022']
+    const compiled = await run(directory, process.execPath, tsc, ...flags, `main.${format}ts`)
+    expect(compiled).toEqual({ status: 0, stdout: '', stderr: '' })
+    const outcome = await run(directory, await nodeOf(node), `main.${format}js`)
+    expect(outcome).toEqual({ status: 0, stdout: '6 35 true\n', stderr: '' })
+  },
+)
+
+test('BullMQ 5 gets one error, which names both versions', async () => {
+  const directory = await applicationWith('5.58.0')
+  const program = `
+    const { setDefaultBackendFactory } = require('bullmq')
+    const { Kafka } = require('klamm')
+    const { klammBackend } = require('klamm/bullmq')
+    try {
+      setDefaultBackendFactory(klammBackend(new Kafka({ brokers: ['127.0.0.1:1'] })))
+    } catch (error) {
+      console.log(error.code, error.message)
+    }`
+  writeFileSync(join(directory, 'old.cjs'), program)
+  expect(await run(directory, process.execPath, 'old.cjs')).toEqual({
+    status: 0,
+    stdout:
+      'ERR_UNSUPPORTED_VERSION klamm/bullmq works with BullMQ 6.2 or a later 6.x, but found 5.58.0\n',
+    stderr: '',
+  })
+})
+
+test('BullMQ is not installed, bundled or loaded, and only its own entry has its types', async () => {
+  const root = dirname(await installedCommand())
+  expect(['bullmq', 'ioredis'].filter(name => existsSync(join(root, '..', name)))).toEqual([])
+  const matching = (files: string, text: RegExp): string[] =>
+    globSync(files, { cwd: root }).filter(name => text.test(readFileSync(join(root, name), 'utf8')))
+  expect(matching('*.js', /\brequire\("(?:bullmq|ioredis)["/]/)).toEqual([])
+  expect(matching('*.js.map', /node_modules\/(?:bullmq|ioredis)\//)).toEqual([])
+  expect(matching('*.d.ts', /"bullmq"/)).toEqual(['bullmq.d.ts'])
+})
