@@ -72,10 +72,10 @@ export function manifestIn(path: string): Manifest {
   return JSON.parse(readFile(join(path, 'package.json'))) as Manifest
 }
 
-/** `.` becomes `index`, and `./kafkajs` becomes `kafkajs`. `./internal` is left out. */
+/** `.` becomes `index`, and `./kafkajs` becomes `kafkajs`. `./internal…` is left out. */
 export function entriesOf(path: string): Inputs {
-  const { './internal': _internal, ...exports } = manifestIn(path).exports ?? {}
-  const entries = Object.entries(exports)
+  const all = Object.entries(manifestIn(path).exports ?? {})
+  const entries = all.filter(([subpath]) => !subpath.startsWith('./internal'))
   return Object.fromEntries(
     entries.map(([subpath, file]) => [subpath.slice(2) || 'index', join(path, file)]),
   )

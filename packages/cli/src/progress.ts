@@ -5,6 +5,8 @@ import { printStatus } from './output.ts'
 export interface Progress extends Disposable {
   /** Reports that `done` of `total` items are complete. */
   readonly moved: (done: number, total: number) => void
+  /** Prints a line in the place of the bar. */
+  readonly note: (line: string) => void
 }
 
 const barWidth = 30
@@ -43,6 +45,10 @@ export function progressOf(what: string, afterwards?: string): Progress {
       clear()
       const full = Math.round((barWidth * done) / total)
       stderr.write(`${'━'.repeat(full).padEnd(barWidth, '╌')} ${what}: ${done} of ${total}`)
+    },
+    note(line) {
+      clear()
+      printStatus(line)
     },
     [Symbol.dispose]() {
       clear()

@@ -104,6 +104,14 @@ export interface BullmqPast {
   readonly failedOn?: number | undefined
   /** For a delayed job. */
   readonly dueAt?: number | undefined
+  readonly stalls?: number | undefined
+  readonly deferredFailure?: string | undefined
+  readonly logs?: readonly string[] | undefined
+  /** Copy a parent before its children: they do not tell it that they exist. */
+  readonly children?: readonly (BullmqChild & { readonly set: ChildSet })[] | undefined
+  readonly waitsForChildren?: boolean | undefined
+  /** It is its scheduler's next job, and is left out if that has another one here. */
+  readonly isPending?: boolean | undefined
 }
 
 export interface BullmqNode {
@@ -267,6 +275,11 @@ export interface BullmqCommands {
   advanceScheduler: [
     { readonly now: number; readonly id: string; readonly after: string; readonly next: Iteration },
     string | null,
+  ]
+  /** Stores a scheduler without its job. False for a repeat, or if its id is in use. */
+  importScheduler: [
+    Pick<BullmqPast, 'token' | 'keepMs'> & { readonly scheduler: StoredScheduler },
+    boolean,
   ]
   removeScheduler: [{ readonly id: string }, boolean]
   /** `fields` has names and values in turns. The value is the event's id. */

@@ -30,6 +30,7 @@ export function queueCommand(nowMs: () => number): Command {
     .addCommand(cancel())
     .addCommand(alter())
     .addCommand(remove())
+    .addCommand(importFromRedis())
   for (const command of storeCommands()) queue.addCommand(command)
   return queue
 }
@@ -247,4 +248,20 @@ function remove(): Command {
         printStatus(`queue ${name} is deleted`)
       }),
     )
+}
+
+function importFromRedis(): Command {
+  return new Command('import')
+    .description('copy the unfinished and failed jobs and the schedulers of paused BullMQ queues')
+    .argument('[queues...]', "BullMQ's names of the queues; default: all with the prefix")
+    .requiredOption(
+      '--from <url>',
+      'redis://[user:password@]host:port[/db], or rediss://… for TLS; the password can also be ' +
+        'in the variable REDISCLI_AUTH',
+    )
+    .option('--prefix <prefix>', "BullMQ's prefix of the queues", 'bull')
+    .action(async (names: string[], options: { from: string; prefix: string }, command) => {
+      const { importQueues } = await import('../queue/import/import-queues.ts')
+      await importQueues(command, { ...options, names })
+    })
 }

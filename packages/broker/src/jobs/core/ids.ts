@@ -68,9 +68,17 @@ export function endReservation(store: Store, id: string): void {
   else rows.delete(keyOf(id))
 }
 
+function tokenKey(token: string): string {
+  return `${kinds.id}!${quoted(token)}`
+}
+
+export function hasToken({ rows }: Store, token: string): boolean {
+  return rows.get(tokenKey(token)) !== undefined
+}
+
 /** Reserves the token of an `add` like an id that no job can have. False if it is reserved. */
 export function takeToken(store: Store, token: string, windowMs: number): boolean {
-  const key = `${kinds.id}!${quoted(token)}`
+  const key = tokenKey(token)
   if (store.rows.get(key) !== undefined) return false
   const row: IdRow = [0, windowMs, store.nowMs]
   store.rows.write(key, row)

@@ -61,6 +61,7 @@ function mayCommand(access: Access, topic: string, group: string, command: Bullm
       if (command.fields.some(([name]) => !producerFields.includes(name))) break
       return mayAddJobs(access, topic)
     case 'setScheduler':
+    case 'importScheduler':
     case 'removeScheduler':
     case 'removeDeduplication':
     case 'publish':

@@ -4,17 +4,15 @@
 import {
   type BullmqDenial,
   type BullmqNode,
-  type BullmqPast,
   bullmqLimits,
   type NewBullmqJob,
 } from '@klamm/protocol/bullmq'
 import type { JobRefusal } from '@klamm/protocol/jobs'
 import { newJob, sizeRefusal } from '../adding.ts'
-import { setError } from '../endings.ts'
-import { findJob, takeToken } from '../ids.ts'
-import { type Job, writeOwned } from '../job.ts'
-import { detailKey, kinds } from '../keys.ts'
-import { listJob, resultOf } from '../states.ts'
+import { findJob } from '../ids.ts'
+import type { Job } from '../job.ts'
+import { kinds } from '../keys.ts'
+import { resultOf } from '../states.ts'
 import type { Store } from '../store.ts'
 import { addChild } from './children.ts'
 import { deduplicate } from './deduplication.ts'
@@ -157,33 +155,4 @@ export function addFlow(
   })
   for (const [topic, nodes] of forwarded) postMessage(store, topic, { is: 'flow', nodes })
   return results
-}
-
-/** Adds the copy of a job. It gets another number if this queue has used its own. */
-export function importJob(store: Store, given: NewBullmqJob, past: BullmqPast): string | null {
-  const { attemptsMade, attemptsStarted, progress, failure, processedOn, failedOn, dueAt } = past
-  if (!takeToken(store, past.token, past.keepMs)) return null
-  const isNumber = /^[1-9]\d{0,13}$/.test(given.id ?? '1')
-  const isTaken = given.id === undefined || findJob(store, given.id) !== undefined
-  if (isTaken && !isNumber) return null
-  const named = { ...given, id: isTaken ? nextId(store) : (given.id as string), parent: undefined }
-  const meta = metaOf(store)
-  if (isNumber) meta.lastId = Math.max(meta.lastId, Number(named.id))
-  const rule = failedOn === undefined ? given.deduplication : undefined
-  if (rule !== undefined && deduplicate(store, named, rule) !== undefined) return null
-  const job = createJob(store, named)
-  const fields = Object.assign(fieldsOf(job), { started: attemptsStarted, processedOn })
-  job.attemptsMade = attemptsMade
-  fields.hasDetails = (progress ?? failure) !== undefined || undefined
-  if (progress !== undefined)
-    writeOwned(store.rows, job, detailKey(job.number, 'progress'), progress)
-  if (failure !== undefined) writeOwned(store.rows, job, detailKey(job.number, 'failure'), failure)
-  if (failedOn !== undefined) {
-    setError(store, job, { error: failure?.reason?.slice(0, 1_000) ?? '' })
-    Object.assign(job, { state: 'dead', at: store.nowMs })
-    fields.finishedOn = failedOn
-    listJob(store, job)
-  } else if (dueAt === undefined) putWaiting(store, job, false)
-  else putDelayed(store, job, Math.max(0, dueAt - fields.delay), fields.delay)
-  return job.id
 }

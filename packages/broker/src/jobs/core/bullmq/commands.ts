@@ -16,11 +16,12 @@ import { deleteOwned, extrasOf, type Job, never, writeOwned } from '../job.ts'
 import { detailKey, digits, kinds } from '../keys.ts'
 import { listJob, payloadOf, payloadText, unlistJob } from '../states.ts'
 import type { Store } from '../store.ts'
-import { addFlow, addJob, importJob, refusalFor } from './adding.ts'
+import { addFlow, addJob, refusalFor } from './adding.ts'
 import { finish, noteFailure, revive, reviveAll, unlock, waitForChildren } from './attempts.ts'
 import { claimNext, extendLocks, limiterOf, promote, promoteDue, sweep } from './claiming.ts'
 import { readKey, writeKey } from './deduplication.ts'
 import { emit, emitFields, metaOf, saveEvents, trimEvents } from './events.ts'
+import { importJob, importScheduler } from './importing.ts'
 import { applyMessages } from './messages.ts'
 import { amend, asChild, fieldsOf, putDelayed, putWaiting, stateOf, tellParent } from './moves.ts'
 import { clean, obliterate, removeChildren, removeJob } from './removal.ts'
@@ -191,6 +192,8 @@ const runners: { readonly [N in Name]: (store: Store, given: Given<N>) => Outcom
   },
   setScheduler: (store, given) => sizeRefusal(store, given.scheduler) ?? setScheduler(store, given),
   advanceScheduler,
+  importScheduler: (store, given) =>
+    sizeRefusal(store, given.scheduler) ?? importScheduler(store, given),
   removeScheduler: (store, { id }) => removeScheduler(store, id),
   publish(store, { fields, keep }) {
     const length = fields.reduce((sum, each) => sum + each.length, 0)

@@ -67,9 +67,14 @@ const jobFields = {
   lostParent: optional(key),
 }
 
+const once = { token: key, keepMs: integer(1, 3_155_760_000_000) }
+const child = object({
+  ...{ set: oneOf(childSets), topic, queue: id, id },
+  value: optional(text(2 * jobLimits.payloadBytes)),
+})
+
 const past = object({
-  token: key,
-  keepMs: integer(1, 3_155_760_000_000),
+  ...once,
   attemptsMade: count,
   attemptsStarted: count,
   progress: optional(payload),
@@ -77,6 +82,12 @@ const past = object({
   processedOn: optional(time),
   failedOn: optional(time),
   dueAt: optional(time),
+  stalls: optional(count),
+  deferredFailure: optional(text(limits.reasonLength)),
+  logs: optional(list(text(limits.logLineLength), limits.logLines)),
+  children: optional(list(child, limits.flowJobs)),
+  waitsForChildren: flag,
+  isPending: flag,
 })
 
 const claimer = object({
@@ -87,7 +98,7 @@ const claimer = object({
   limiter: optional(object({ max: ms, duration: number(-(2 ** 40), 2 ** 40) })),
 })
 
-const scheduler = object({
+const schedulerFields = {
   id: text(3 * jobLimits.labelLength, 1),
   name: label,
   data: payload,
@@ -99,7 +110,7 @@ const scheduler = object({
   limit: optional(ms),
   startDate: optional(integer(0, 253_402_300_799_999)),
   endDate: optional(ms),
-})
+}
 
 const wholeTime = integer(0, 253_402_300_799_999)
 const next = object({ options, priority: optional(priority), lifo: flag, at: optional(wholeTime) })
@@ -145,8 +156,12 @@ export const commandShape: Shape = tagged('do', {
   setMeta: { fields: list(pair(label, or(null, label)), 100) },
   holdLimiter: { ms },
   removeDeduplication: { id, jobId: optional(id) },
-  setScheduler: { now: wholeTime, scheduler, next },
+  setScheduler: { now: wholeTime, scheduler: object(schedulerFields), next },
   advanceScheduler: { now: wholeTime, id, after: id, next },
+  importScheduler: {
+    ...once,
+    scheduler: object({ ...schedulerFields, next: wholeTime, jobId: id, iterations: count }),
+  },
   removeScheduler: { id },
   publish: { fields: list(text(limits.eventLength), jobLimits.items), keep: optional(ms) },
   trimEvents: { keep: ms },

@@ -69,7 +69,7 @@ export function setScheduler(
     offset = scheduler.offset ?? before?.offset ?? 0
   }
   const stored = { ...scheduler, offset, next: at, jobId, iterations: before?.iterations ?? 1 }
-  save(store, before, stored)
+  saveScheduler(store, before, stored)
   return addIteration(store, stored, next, now)
 }
 
@@ -86,7 +86,7 @@ export function advanceScheduler(
     return null
   }
   const stored = { ...before, next: at, jobId: jobIdOf(id, at), iterations: before.iterations + 1 }
-  save(store, before, stored)
+  saveScheduler(store, before, stored)
   return addIteration(store, stored, next, now)[0]
 }
 
@@ -95,7 +95,7 @@ export function removeScheduler(store: Store, id: string): boolean {
   if (before === undefined) return false
   const pending = findJob(store, before.jobId)
   if (pending?.state === 'delayed') discard(store, pending, 'removed')
-  save(store, before, undefined)
+  saveScheduler(store, before, undefined)
   return true
 }
 
@@ -114,7 +114,11 @@ function addIteration(
   return [job.id, delay]
 }
 
-function save(store: Store, before: StoredScheduler | undefined, now?: StoredScheduler): void {
+export function saveScheduler(
+  store: Store,
+  before: StoredScheduler | undefined,
+  now?: StoredScheduler,
+): void {
   const { rows, meta } = store
   const nextKey = ({ id, next }: StoredScheduler): string =>
     own.next + digits(Math.min(next, never)) + quoted(id)

@@ -1,0 +1,137 @@
+// Connects to Redis with the `bullmq` and `ioredis` of the user's project. No message shows the URL,
+// because it can hold a password.
+
+import { createRequire } from 'node:module'
+import { isIP } from 'node:net'
+import { join } from 'node:path'
+import { ConfigError } from '@klamm/base/env'
+import { checkVersion } from '@klamm/client/internal/bullmq'
+import type { Queue } from 'bullmq'
+import { InvalidArgumentError } from 'commander'
+import type { Redis } from 'ioredis'
+
+export interface RedisAddress {
+  readonly host: string
+  readonly port: number
+  readonly db: number
+  readonly username: string
+  readonly password: string
+  readonly isTls: boolean
+}
+
+export function addressOf(text: string, otherPassword = ''): RedisAddress {
+  try {
+    const url = new URL(text)
+    const db = /^(?:\/(\d{0,9}))?$/.exec(url.pathname)
+    const isPlain = url.hostname !== '' && url.search + url.hash === ''
+    if (/^rediss?:$/.test(url.protocol) && db !== null && isPlain) {
+      return {
+        host: url.hostname.replace(/^\[|\]$/g, ''),
+        port: Number(url.port || 6379),
+        db: Number(db[1] ?? 0),
+        username: decodeURIComponent(url.username),
+        password: decodeURIComponent(url.password) || otherPassword,
+        isTls: url.protocol === 'rediss:',
+      }
+    }
+  } catch {
+    // The error would show the URL.
+  }
+  throw new InvalidArgumentError(
+    '--from must be redis://[user:password@]host:port[/db], or rediss://… for TLS; ' +
+      'percent-encode the password, or put it in the variable REDISCLI_AUTH',
+  )
+}
+
+/** Loads the packages that a program in the current directory would get. */
+function libraries(): { Queue: typeof Queue; Redis: typeof Redis } {
+  const load = createRequire(join(process.cwd(), 'index.js'))
+  const missing = ['bullmq', 'ioredis'].filter(name => {
+    try {
+      return !load.resolve(name)
+    } catch {
+      return true
+    }
+  })
+  if (missing.length > 0) {
+    throw new ConfigError(
+      `the import reads Redis with your project's packages, but ${process.cwd()} has no ` +
+        `${missing.join(' and no ')}; run it in the project, or run npm install ${missing.join(' ')}`,
+    )
+  }
+  checkVersion(load('bullmq/package.json').version)
+  return { Queue: load('bullmq').Queue, Redis: load('ioredis').default }
+}
+
+export class RedisServer implements Disposable {
+  readonly client: Redis
+  readonly #address: RedisAddress
+  readonly #Queue: typeof Queue
+  /** Commands only say that the connection is closed; this has the reason. */
+  #lastError: Error | undefined
+
+  constructor(address: RedisAddress, timeoutMs: number) {
+    const { Queue, Redis } = libraries()
+    const { host, port, username, password, isTls } = address
+    this.#address = address
+    this.#Queue = Queue
+    this.client = new Redis({
+      ...{ host, port, ...(username && { username }), ...(password && { password }) },
+      ...(isTls && { tls: isIP(host) ? {} : { servername: host } }),
+      lazyConnect: true,
+      connectTimeout: timeoutMs,
+      commandTimeout: timeoutMs,
+      // The user can repeat the whole import, so an outage ends it.
+      retryStrategy: () => null,
+      maxRetriesPerRequest: 0,
+    })
+    this.client.on('error', error => {
+      this.#lastError ??= error
+    })
+  }
+
+  async connect(): Promise<void> {
+    await this.read(async () => {
+      await this.client.connect()
+      // As an option, a database that does not exist would leave the client in database 0.
+      if (this.#address.db !== 0) await this.client.select(this.#address.db)
+    })
+  }
+
+  /** Runs calls to Redis, and gives their error its address and reason. */
+  async read<T>(calls: () => Promise<T>): Promise<T> {
+    try {
+      return await calls()
+    } catch (error) {
+      const { host, port } = this.#address
+      const { message, code } = (this.#lastError ?? error) as NodeJS.ErrnoException
+      throw new ConfigError(`cannot read Redis at ${host}:${port}: ${message || code}`)
+    }
+  }
+
+  queue(prefix: string, name: string): Queue {
+    const options = { connection: this.client, prefix, skipMetasUpdate: true }
+    // The calls that fail report the errors.
+    return new this.#Queue(name, { ...options, skipVersionCheck: true }).on('error', () => {})
+  }
+
+  /** BullMQ has no list of queues, but each has a key with its metadata. */
+  async queueNames(prefix: string): Promise<string[]> {
+    const pattern = `${prefix.replace(/[*?[\]\\]/g, '\\$&')}:*:meta`
+    const names = new Set<string>()
+    let cursor = '0'
+    do {
+      const [next, keys] = await this.read(() =>
+        this.client.scan(cursor, 'MATCH', pattern, 'COUNT', 10_000),
+      )
+      for (const key of keys) names.add(key.slice(prefix.length + 1, -':meta'.length))
+      cursor = next
+    } while (cursor !== '0')
+    return [...names].filter(name => /^[^:]+$/.test(name)).sort()
+  }
+
+  [Symbol.dispose](): void {
+    // Closing a connection that has ended would start a timer, which delays the exit.
+    if (this.client.status !== 'end') this.client.disconnect()
+  }
+}
