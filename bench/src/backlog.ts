@@ -73,7 +73,9 @@ async function measureBacklog(sizes: readonly number[]): Promise<void> {
   await site.start()
   let queue: Queue = await site.kafka.queue('q')
   const ids: string[] = []
-  console.log('| waiting jobs | heap | buffers | disk | `getJob` | counts | restart after SIGKILL |')
+  console.log(
+    '| waiting jobs | heap | buffers | disk | `getJob` | counts | restart after SIGKILL |',
+  )
   console.log('| --- | --- | --- | --- | --- | --- | --- |')
   for (const [i, size] of sizes.entries()) {
     await fill(queue, sizes[i - 1] ?? 0, size, ids)
