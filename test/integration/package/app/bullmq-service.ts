@@ -23,10 +23,7 @@ async function main(): Promise<void> {
   for (const each of [worker, flows, events, queue, broker]) await each.close()
 }
 
-/** Never called: the compiler must refuse it. */
-export function misuse(): void {
-  // @ts-expect-error: it needs a client, not an address.
-  klammBackend('localhost:9092')
-}
+/** This would not compile if the declarations had lost the types. */
+export const refusesText: string extends Parameters<typeof klammBackend>[0] ? never : true = true
 
 void main()

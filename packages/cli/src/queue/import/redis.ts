@@ -1,9 +1,10 @@
-// Connects to Redis with the `bullmq` and `ioredis` of the user's project. No message shows the URL,
-// because it can hold a password.
+// Connects to Redis with the `bullmq` and `ioredis` of the user's project. No message shows the
+// URL, because it can hold a password.
 
 import { createRequire } from 'node:module'
 import { isIP } from 'node:net'
 import { join } from 'node:path'
+import { unescape as decoded } from 'node:querystring'
 import { ConfigError } from '@klamm/base/env'
 import { checkVersion } from '@klamm/client/internal/bullmq'
 import type { Queue } from 'bullmq'
@@ -20,27 +21,23 @@ export interface RedisAddress {
 }
 
 export function addressOf(text: string, otherPassword = ''): RedisAddress {
-  try {
-    const url = new URL(text)
-    const db = /^(?:\/(\d{0,9}))?$/.exec(url.pathname)
-    const isPlain = url.hostname !== '' && url.search + url.hash === ''
-    if (/^rediss?:$/.test(url.protocol) && db !== null && isPlain) {
-      return {
-        host: url.hostname.replace(/^\[|\]$/g, ''),
-        port: Number(url.port || 6379),
-        db: Number(db[1] ?? 0),
-        username: decodeURIComponent(url.username),
-        password: decodeURIComponent(url.password) || otherPassword,
-        isTls: url.protocol === 'rediss:',
-      }
-    }
-  } catch {
-    // The error would show the URL.
-  }
-  throw new InvalidArgumentError(
+  const invalid = new InvalidArgumentError(
     '--from must be redis://[user:password@]host:port[/db], or rediss://… for TLS; ' +
       'percent-encode the password, or put it in the variable REDISCLI_AUTH',
   )
+  if (!URL.canParse(text)) throw invalid
+  const url = new URL(text)
+  const db = /^(?:\/(\d{0,9}))?$/.exec(url.pathname)
+  const isPlain = url.hostname !== '' && url.search + url.hash === ''
+  if (!/^rediss?:$/.test(url.protocol) || db === null || !isPlain) throw invalid
+  return {
+    host: url.hostname.replace(/^\[|\]$/g, ''),
+    port: Number(url.port || 6379),
+    db: Number(db[1] ?? 0),
+    username: decoded(url.username),
+    password: decoded(url.password) || otherPassword,
+    isTls: url.protocol === 'rediss:',
+  }
 }
 
 /** Loads the packages that a program in the current directory would get. */
