@@ -63,6 +63,12 @@ function simulations(scaled: Scaled): Part[] {
       '--seeds',
       `${scaled(150)}`,
     ]),
+    computing('bullmq', 'test/simulation/bullmq/main.ts', [
+      '--first',
+      '5',
+      '--seeds',
+      `${scaled(60)}`,
+    ]),
     // Whole seeds only: a shorter warm-up leaves code to be compiled, which looks like a leak.
     { name: 'fuzz', args: ['test/fuzz/main.ts', '--frames', `${scaled(5) * 20_000}`] },
   ]

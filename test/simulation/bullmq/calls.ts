@@ -54,6 +54,7 @@ export class Application {
     return this.#listened(this.#factory(name, given, { withBlockingConnection: true }))
   }
 
+  /** Data that is a string is also the job's name. */
   add(queue: KlammBackend, data: unknown, opts: JobsOptions = {}): Promise<string> {
     return queue.addJob(this.#jsonOf(data, opts), opts.jobId as string)
   }
@@ -72,7 +73,8 @@ export class Application {
   }
 
   #jsonOf(data: unknown, opts: JobsOptions): JobJson {
-    const json = { name: 'job', data: JSON.stringify(data ?? {}), opts, timestamp: this.now }
+    const name = typeof data === 'string' ? data : 'job'
+    const json = { name, data: JSON.stringify(data ?? {}), opts, timestamp: this.now }
     if (opts.parent === undefined) return json as JobJson
     const [{ id, queue: queueKey }, rule] = [opts.parent, ruleOf(opts)]
     const parent = { id, queueKey, ...(rule && { [failureRules[rule]]: true }) }

@@ -41,12 +41,16 @@ export interface Settings {
   readonly historyMs: number
 }
 
-export interface Scenario {
+export interface Faults {
   readonly seed: number
   /** Simulated time with faults. */
   readonly durationMs: number
   readonly swarm: SwarmOptions
   readonly schedule: FaultSchedule
+  readonly hasClockJumps: boolean
+}
+
+export interface Scenario extends Faults {
   /** The versions of each queue's settings, which take effect one after another. */
   readonly settings: Readonly<Record<string, readonly Settings[]>>
   /** Large jobs make the leaders reclaim their logs. */
@@ -55,33 +59,33 @@ export interface Scenario {
   readonly workersPerStore: number
   /** How often a worker dies, hangs or loses a response, per request. */
   readonly mishapProbability: number
-  readonly hasClockJumps: boolean
   /** Whether restarts find flipped bits and missing pages in the file of the tables. */
   readonly hasCorruptTables: boolean
 }
 
 export const defaultFaultsMs = 6_000
 
-export function scenarioOf(seed: number, durationMs: number = defaultFaultsMs): Scenario {
-  const random = seededRandom(`jobs ${seed}`)
+export function faultsOf(random: Random, seed: number, durationMs: number): Faults {
   const drawn = swarmOptions(random.fork('swarm'), brokerIds.length)
   // Short faults leave more of a short run to the load.
   const swarm = { ...drawn, maxFaultMs: Math.min(drawn.maxFaultMs, 6_000) }
   const options = { settings: swarm, brokerIds, clients: machines, durationMs }
   const schedule = randomFaultSchedule(random.fork('faults'), options)
+  const hasClockJumps = schedule.faults.some(({ kind }) => kind === 'skewClock')
+  return { seed, durationMs, swarm, schedule, hasClockJumps }
+}
+
+export function scenarioOf(seed: number, durationMs: number = defaultFaultsMs): Scenario {
+  const random = seededRandom(`jobs ${seed}`)
   const versions = (): Settings[] =>
     Array.from({ length: 1 + random.below(3) }, (_, i) => settingsOf(random, i))
   return {
-    seed,
-    durationMs,
-    swarm,
-    schedule,
+    ...faultsOf(random, seed, durationMs),
     settings: { q: versions(), r: versions() },
     dataLength: random.chance(0.2) ? 24_000 : 0,
     producer: random.pick(['none', 'none', 'plain', 'plain', 'transactional']),
     workersPerStore: 1 + random.below(2),
     mishapProbability: random.pick([0, 0.05, 0.2]),
-    hasClockJumps: schedule.faults.some(({ kind }) => kind === 'skewClock'),
     hasCorruptTables: random.chance(0.2),
   }
 }

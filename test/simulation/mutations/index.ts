@@ -2,6 +2,7 @@
 
 import { accessMutations } from './access.ts'
 import { autopilotMutations } from './autopilot.ts'
+import { bullmqMutations } from './bullmq.ts'
 import { cleanupMutations } from './cleanup.ts'
 import { clientMutations } from './clients.ts'
 import { consensusMutations } from './consensus.ts'
@@ -39,6 +40,7 @@ export const mutations: readonly Mutation[] = [
   ...shareGroupMutations,
   ...queueMutations,
   ...jobStoreMutations,
+  ...bullmqMutations,
   ...clientMutations,
   ...accessMutations,
   ...iamMutations,

@@ -32,7 +32,7 @@ function upgradeBug(name: string, what: string, apply: () => Undo): Mutation {
 }
 
 /** The leader does not find the rows whose keys match. */
-function overlooking(pattern: RegExp): () => Undo {
+export function overlooking(pattern: RegExp): () => Undo {
   return () =>
     method(Rows.prototype, 'read', original => {
       return function <T>(this: Rows, key: string) {
@@ -42,7 +42,7 @@ function overlooking(pattern: RegExp): () => Undo {
 }
 
 /** Calls `change` on the store before the leader's work for each request. */
-function beforeWork(change: (store: Store) => void): () => Undo {
+export function beforeWork(change: (store: Store) => void): () => Undo {
   return () =>
     method(StoreLeader.prototype, 'change', original => {
       return function <T>(this: StoreLeader, work: (store: Store) => T) {
