@@ -67,11 +67,6 @@ interface Request {
  * How often waiting requests list the claims, so that the leader can name those that it has lost.
  */
 const listClaimsMs = 1_000
-/**
- * A busy worker keeps two requests in flight, so that it runs one half of its jobs while the leader
- * commits the other. That is worth a request of its own for this many outcomes.
- */
-const minOverlapOutcomes = 20
 
 export class ClaimSession implements Disposable {
   readonly partition: number
@@ -88,8 +83,6 @@ export class ClaimSession implements Disposable {
   #sequence = 0
   /** The latest request, until its response. A new one may replace it if it is waiting. */
   #current: Request | undefined
-  /** An earlier request that is not waiting and has had no response. */
-  #earlier: Request | undefined
   #outstanding = 0
   /** Whether the last request got fewer jobs than it asked for. */
   #isDry = false
@@ -117,19 +110,7 @@ export class ClaimSession implements Disposable {
   }
 
   get hasOutcomes(): boolean {
-    return this.#reported.length + this.#sent.length > 0
-  }
-
-  /** The outcomes in flight. */
-  get #sent(): readonly Reported[] {
-    const current = this.#current?.reported ?? []
-    return this.#earlier === undefined ? current : [...this.#earlier.reported, ...current]
-  }
-
-  /** Several partitions overlap anyway. Claims can be listed only with no request in flight. */
-  get #mayOverlap(): boolean {
-    if (this.#reported.length < minOverlapOutcomes || this.#leaders.count > 1) return false
-    return !this.#isClosed && this.#timers.retry === undefined && !this.#isListDue(false)
+    return this.#reported.length > 0 || (this.#current?.reported.length ?? 0) > 0
   }
 
   get #canSend(): boolean {
@@ -145,18 +126,9 @@ export class ClaimSession implements Disposable {
 
   /** Sends a request if one is needed for the worker to get `ask` more jobs. */
   update(ask: number): void {
+    if (!this.#canSend) return
     const current = this.#current
-    if (!this.#canSend) {
-      const isSecond = this.#outstanding === 1 && this.#mayOverlap
-      if (isSecond) this.#send(Math.max(0, ask - (current?.ask ?? 0)), false)
-    } else if (this.#outstanding === 0 && this.#mayOverlap) {
-      const rest = this.#reported.length - Math.ceil(this.#held.size / 2)
-      if (rest < minOverlapOutcomes || ask <= rest) this.#send(ask, false)
-      else {
-        this.#send(ask - rest, false, this.#reported.length - rest)
-        this.#send(rest, false)
-      }
-    } else if (this.#reported.length > 0 || (ask > 0 && !this.#isDry)) this.#send(ask, false)
+    if (this.#reported.length > 0 || (ask > 0 && !this.#isDry)) this.#send(ask, false)
     else if (current !== undefined) {
       const isSame = this.#leaders.count === 1 ? ask === current.ask : ask > 0 === current.ask > 0
       if (!isSame || (this.#held.size > 0 && !current.renews)) this.#send(ask, true)
@@ -182,20 +154,17 @@ export class ClaimSession implements Disposable {
     this.#isClosed = true
     for (const timer of Object.values(this.#timers)) timer?.cancel()
     this.#slot[Symbol.dispose]()
-    const unanswered = [...this.#sent, ...this.#reported]
-    this.#earlier = undefined
+    const unanswered = [...(this.#current?.reported ?? []), ...this.#reported]
     this.#current = undefined
     this.#reported = []
     for (const { held } of unanswered) held.holder?.onAnswer('unknown')
   }
 
-  #send(ask: number, isWaiting: boolean, maxOutcomes = this.#reported.length): void {
-    const earlier = this.#current?.isWaiting === false ? this.#current : undefined
-    const reported = this.#takeReported(maxOutcomes)
+  #send(ask: number, isWaiting: boolean): void {
+    const reported = this.#takeReported()
     const maxSuspicion = this.#owner.maxSuspicion()
     const renews = this.#held.size > 0
-    let kept = this.#held.size + (earlier?.ask ?? 0)
-    for (const { held } of earlier?.reported ?? []) if (this.#holds(held)) kept -= 1
+    let kept = this.#held.size
     for (const { held } of reported) if (this.#holds(held)) kept -= 1
     const body: ClaimJobsBody = {
       worker: this.#owner.id,
@@ -210,7 +179,6 @@ export class ClaimSession implements Disposable {
     const idleMs = body.maxSuspicion === undefined ? longPollMs : shortPollMs
     const maxWaitMs = renews ? Math.min(idleMs, Math.ceil(this.#lockMs * renewalFraction)) : idleMs
     const request = { ask, isWaiting, renews, reported }
-    this.#earlier = earlier
     this.#current = request
     this.#outstanding += 1
     this.#isListenDue = false
@@ -224,25 +192,17 @@ export class ClaimSession implements Disposable {
     )
   }
 
-  #takeReported(maxCount: number): Reported[] {
+  #takeReported(): Reported[] {
     const all = this.#reported
-    this.#reported = all.splice(
-      Math.min(
-        maxCount,
-        countThatFits(all, ({ length }) => length),
-      ),
-    )
+    this.#reported = all.splice(countThatFits(all, ({ length }) => length))
     return all
   }
 
-  #isListDue(isWaiting: boolean): boolean {
-    const ageMs = this.#clock.monotonicMs() - this.#listedAtMs
-    return ageMs >= (isWaiting ? listClaimsMs : 10 * listClaimsMs)
-  }
-
   #claimsToList(reported: readonly Reported[], isWaiting: boolean): Claim[] | undefined {
-    if (this.#outstanding > 0 || !this.#isListDue(isWaiting)) return undefined
-    this.#listedAtMs = this.#clock.monotonicMs()
+    const nowMs = this.#clock.monotonicMs()
+    const isDue = nowMs - this.#listedAtMs >= (isWaiting ? listClaimsMs : 10 * listClaimsMs)
+    if (!isDue || this.#outstanding > 0) return undefined
+    this.#listedAtMs = nowMs
     const ending = new Set(reported.map(({ held }) => held))
     return [...this.#held.values()].filter(held => !ending.has(held)).map(({ job }) => job.claim)
   }
@@ -263,10 +223,9 @@ export class ClaimSession implements Disposable {
     if (this.#isClosed) return false
     this.#outstanding -= 1
     if (this.#current === request) {
-      this.#current = this.#earlier
-      this.#earlier = undefined
+      this.#current = undefined
       this.#reserve(0)
-    } else if (this.#earlier === request) this.#earlier = undefined
+    }
     this.#owner.onChange()
     return true
   }
