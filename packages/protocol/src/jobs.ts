@@ -456,8 +456,10 @@ export interface DescribedJob {
   readonly error?: string | undefined
   readonly stack?: string | undefined
   readonly flow?: { readonly id: string; readonly ref: string } | undefined
-  /** The job that invoked this one. */
+  /** The job that invoked this one or, in a BullMQ queue, its parent. */
   readonly parent?: JobAddress | undefined
+  /** With the part `dependencies`, in a BullMQ queue: the job's options there, as JSON. */
+  readonly bullmqOptions?: string | undefined
   readonly payload?: JobPayload | undefined
   readonly result?: Base64 | undefined
   readonly progress?: Base64 | undefined
@@ -492,6 +494,10 @@ export interface StoreSummary {
   readonly isPaused: boolean
   /** Set if BullMQ runs the queue. Its delayed jobs become waiting when a worker asks for one. */
   readonly isBullmq?: boolean | undefined
+  /** For such a queue: the lower of BullMQ's global limits and Klamm's. */
+  readonly limits?:
+    | { readonly concurrency?: number | undefined; readonly rate?: JobRate | undefined }
+    | undefined
   /** Why no waiting job may start now. `groups`: each group with one is at its limit or paused. */
   readonly heldBy?: 'pause' | 'concurrency' | 'rate' | 'groups' | undefined
   readonly schedulers: number

@@ -93,7 +93,7 @@ beforeEach(({ skip }) => skip(redisProgram === undefined, 'install redis-server'
 afterAll(() => resources.disposeAsync())
 
 test('jobs keep their ids, order, due times and past, and Redis stays as it is', async () => {
-  const { old, now, copy } = setUp()
+  const { old, now, copy, prefix } = setUp()
   const source = old.queue('mail')
   const options = { attempts: 2, backoff: hour, timestamp: 1_700_000_000_000 }
   await source.add('done', {})
@@ -126,6 +126,9 @@ test('jobs keep their ids, order, due times and past, and Redis stays as it is',
     expect(await jobsOf(target)).toEqual(await jobsOf(source))
   }
   expect(await target.getJobLogs('own-id')).toEqual({ logs: ['first', 'second'], count: 2 })
+  await using own = await cluster.client().queue(`${prefix}:mail`)
+  const error = { error: 'no route', stack: expect.stringContaining('import.test.ts') }
+  expect(await own.getJob('own-id')).toMatchObject({ state: 'dead', ...error })
   const dueAt = Math.floor(
     Number(await redis.zscore(source.toKey('delayed'), `${retried.id}`)) / 4096,
   )
@@ -148,6 +151,17 @@ test('a repeat copies only new jobs, even after the copies have run', async () =
   expect((await copy()).rows).toMatchObject([{ jobs: 1, skipped: 1, renumbered: 1 }])
   expect((await copy()).rows).toMatchObject([{ jobs: 0, skipped: 2, renumbered: 0 }])
   expect((await target.getWaiting()).map(({ name }) => name)).toEqual(['native', 'b'])
+})
+
+test('a terminal gets a progress line', async () => {
+  const { old, copy } = setUp()
+  await old.queue('mail').pause()
+  await old.queue('mail').addBulk(Array.from({ length: 20 }, () => ({ name: 'a', data: 1 })))
+  const terminal = { isTTY: true, cursorTo() {}, clearLine() {} }
+  const before = Object.keys(terminal).map(name => [name, Reflect.get(process.stderr, name)])
+  onTestFinished(() => void Object.assign(process.stderr, Object.fromEntries(before)))
+  Object.assign(process.stderr, terminal)
+  expect((await copy()).err).toMatch(/schedulers: 16 of 20━+ jobs and schedulers: 20 of 20$/)
 })
 
 test('jobs whose deduplication key has expired are all copied', async () => {

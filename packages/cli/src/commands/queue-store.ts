@@ -3,7 +3,7 @@
 import { Buffer } from 'node:buffer'
 import type { JobChanges, JobFilter, JobState, Kafka } from '@klamm/client'
 import { readFlow, refusalText, searchJobs } from '@klamm/inspect'
-import { jobStates } from '@klamm/protocol/jobs'
+import { jobLimits, jobStates } from '@klamm/protocol/jobs'
 import { Command, InvalidArgumentError, Option } from 'commander'
 import { duration, positive } from '../arguments.ts'
 import { Exit } from '../exit-codes.ts'
@@ -99,12 +99,14 @@ function flow(): Command {
       withQueue(command, async (queue, globals, kafka) => {
         const found = await queue.getJob(id)
         if (found === undefined) throw await refused(queue, id, 'show')
-        if (found.flow === undefined) {
+        await using core = kafka.core()
+        const jobs = (await readFlow(core, queue.topic, id)) ?? []
+        if (jobs.length === 0) {
           printStatus(`klamm: job ${id} is not part of a flow`)
           throw new Exit('notFound')
         }
-        await using core = kafka.core()
-        printFlow(globals, (await readFlow(core, queue.topic, id)) ?? [])
+        printFlow(globals, jobs)
+        if (jobs.length >= jobLimits.flowJobs) printStatus(`at most ${jobs.length} jobs are shown`)
       }),
     )
 }

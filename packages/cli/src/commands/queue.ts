@@ -8,7 +8,7 @@ import { withAdmin } from '../options.ts'
 import { counted, isHumanReadable, printJson, printStatus } from '../output.ts'
 import { type AddOptions, addJobs, futureTime } from '../queue/add-jobs.ts'
 import { concurrency, limitOf, priority } from '../queue/job-arguments.ts'
-import { openQueue } from '../queue/open-queue.ts'
+import { isBullmq, openQueue } from '../queue/open-queue.ts'
 import {
   type JobState,
   printJobs,
@@ -186,6 +186,11 @@ const cancelTexts = {
   requested: 'is marked as cancelled: if it is waiting or running, a worker drops or aborts it',
 }
 
+const bullmqCancelTexts = {
+  removed: 'has failed as cancelled, and will not run',
+  requested: 'has failed as cancelled, unless it had finished; a running processor is not stopped',
+}
+
 function cancel(): Command {
   return new Command('cancel')
     .description('cancel delayed, waiting or running jobs')
@@ -195,11 +200,12 @@ function cancel(): Command {
       withAdmin(command, async (_admin, globals, kafka) => {
         await using queue = await openQueue(kafka, name)
         const results: { id: string; result: keyof typeof cancelTexts }[] = []
+        const texts = (await isBullmq(queue)) ? bullmqCancelTexts : cancelTexts
         try {
           for (const id of new Set(ids)) results.push({ id, result: await queue.cancel(id) })
         } finally {
           if (!isHumanReadable(globals)) printJson(results)
-          else for (const { id, result } of results) printStatus(`${id} ${cancelTexts[result]}`)
+          else for (const { id, result } of results) printStatus(`${id} ${texts[result]}`)
         }
       }),
     )
@@ -226,7 +232,10 @@ function alter(): Command {
       }
       return withAdmin(command, async (_admin, _globals, kafka) => {
         // Open it without options first, so that a misspelled name does not create a queue.
-        await using _existing = await openQueue(kafka, name)
+        await using existing = await openQueue(kafka, name)
+        if (options.deadLetterRetention !== undefined && (await isBullmq(existing))) {
+          throw new InvalidArgumentError('a BullMQ queue keeps failed jobs as removeOnFail says')
+        }
         await using _altered = await kafka.queue(name, settings)
         printStatus(`updated queue ${name}`)
       })

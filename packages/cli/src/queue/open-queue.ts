@@ -21,3 +21,7 @@ export async function openQueue(kafka: Kafka, name: string, create = false): Pro
     })
   }
 }
+
+export async function isBullmq(queue: RawQueue): Promise<boolean> {
+  return queue.isStore && (await queue.getSummary()).bullmq !== undefined
+}

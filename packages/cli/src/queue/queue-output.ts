@@ -23,7 +23,7 @@ import {
   printStatus,
   write,
 } from '../output.ts'
-import { openQueue, type RawQueue } from './open-queue.ts'
+import { isBullmq, openQueue, type RawQueue } from './open-queue.ts'
 
 export type JobState = 'waiting' | 'delayed' | 'dead' | 'schedulers'
 
@@ -86,6 +86,14 @@ export async function printQueue(
     return undefined
   })
   const ofStore = summary && { ...summary.counts, paused: summary.paused, heldBy: summary.heldBy }
+  const { partitions, replicationFactor, history } = settings
+  // Its jobs have their own attempts, back-off and retention.
+  const ofBullmq = summary?.bullmq && {
+    isBullmq: true,
+    partitions,
+    replicationFactor,
+    ...summary.bullmq,
+  }
   if (!isHumanReadable(globals)) {
     const more = summary && { totals: summary.totals, bytes: summary.bytes }
     return printJson({
@@ -96,11 +104,10 @@ export async function printQueue(
       ...more,
       workers,
       lastFailure,
-      ...settings,
+      ...(ofBullmq ?? settings),
     })
   }
   const { oldestWaitingAt, ...numbers } = counts
-  const { backoff, limiter, concurrency, groups, history, ...plain } = settings
   printFields(globals, {
     name,
     isStore,
@@ -113,6 +120,20 @@ export async function printQueue(
       lastErrorAge: ageText(lastFailure.time ?? undefined, nowMs()),
       failuresInARow: lastFailure.inARow || undefined,
     }),
+    ...(ofBullmq
+      ? {
+          ...ofBullmq,
+          history: `as removeOnComplete and removeOnFail say${history ? ', within klamm.history.*' : ''}`,
+          concurrency: ofBullmq.concurrency || 'none',
+          limiter: limiterText(ofBullmq.limiter),
+        }
+      : settingsFields(settings, isStore)),
+  })
+}
+
+function settingsFields(settings: QueueSettings, isStore: boolean) {
+  const { backoff, limiter, concurrency, groups, history, ...plain } = settings
+  return {
     ...plain,
     deadLetterRetention: `${settings.deadLetterRetention} ms`,
     backoff: backoffText(backoff),
@@ -125,7 +146,7 @@ export async function printQueue(
         ? `${history.age} ms, ${history.count} jobs, ${history.bytes} bytes`
         : 'default',
     }),
-  })
+  }
 }
 
 export function limiterText(limiter: QueueSettings['limiter'] | undefined): string {
@@ -172,14 +193,16 @@ export async function printJobs(
         { title: 'FAILED', cell: job => timeText(job.failedAt) },
         { title: 'ERROR', cell: job => shortened(job.error.split('\n')[0] ?? '') },
       ])
-    case 'schedulers':
+    case 'schedulers': {
+      const defaultZone = (await isBullmq(queue)) ? "the workers'" : 'UTC'
       return printRows(globals, await queue.getJobSchedulers({ limit }), [
         { title: 'ID', cell: each => each.id },
         { title: 'NAME', cell: each => shortened(each.name) },
         { title: 'PATTERN', cell: each => (each.every ? `every ${each.every} ms` : each.pattern) },
-        { title: 'ZONE', cell: each => each.tz ?? 'UTC' },
+        { title: 'ZONE', cell: each => each.tz ?? defaultZone },
         { title: 'NEXT', cell: each => timeText(each.next) },
       ])
+    }
   }
 }
 

@@ -2,7 +2,14 @@
 // ms since the epoch.
 
 import type { JobDependency, JobReference } from './flow-types.ts'
-import type { JobOptions, JobRunOptions, ListOptions, RateLimit, StoredJob } from './types.ts'
+import type {
+  JobOptions,
+  JobRunOptions,
+  ListOptions,
+  QueueSettings,
+  RateLimit,
+  StoredJob,
+} from './types.ts'
 
 /**
  * A `delayed` job waits for its time or for a retry, a `blocked` one for its dependencies, and a
@@ -78,6 +85,8 @@ export interface JobDetails<Data = unknown, Result = unknown> extends JobInfo<Da
   readonly dependencies: readonly JobDependency[]
   /** The jobs of its flow that wait for this job. */
   readonly dependents: readonly (JobReference & { readonly ref: string })[]
+  /** @private In a BullMQ queue: the job's options there, as JSON. */
+  readonly bullmqOptions?: string | undefined
 }
 
 /** Options of a listing that has pages. */
@@ -175,4 +184,6 @@ export interface QueueSummary {
   readonly bytes: number
   /** The connected workers, each with the number of its running jobs. */
   readonly workers: readonly { readonly name: string; readonly active: number }[]
+  /** @private Set if BullMQ runs the queue. It has the limits that are in effect. */
+  readonly bullmq?: Pick<QueueSettings, 'concurrency' | 'limiter'> | undefined
 }

@@ -54,6 +54,8 @@ export interface JobDetail extends ListedJob {
   readonly steps: readonly Step[]
   readonly flow: { readonly id: string; readonly ref: string } | null
   readonly parent: JobLink | null
+  /** Set in a BullMQ queue, where `parent` waits for this job. */
+  readonly bullmq?: { readonly options: JobData; readonly isInFlow: boolean } | undefined
 }
 
 /** An attempt that failed. */

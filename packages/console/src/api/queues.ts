@@ -38,6 +38,8 @@ export interface StoreState {
   readonly counts: Readonly<Record<StoredJobState, number>>
   readonly heldBy?: 'pause' | 'concurrency' | 'rate' | 'groups' | undefined
   readonly bytes: number
+  /** Set if BullMQ runs the queue: the limits in effect. Most other settings do not apply then. */
+  readonly bullmq?: Limits | undefined
   readonly workers: readonly { readonly name: string; readonly active: number }[]
 }
 

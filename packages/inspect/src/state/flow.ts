@@ -6,6 +6,7 @@ import { type ClientCore, queueNameOf } from '@klamm/client/internal'
 import {
   type DescribedJob,
   type FlowLink,
+  type JobAddress,
   type JobDependency,
   jobLimits,
 } from '@klamm/protocol/jobs'
@@ -26,7 +27,7 @@ interface Node {
 
 /**
  * The jobs that are connected to the job `id`, sorted by depth. Empty if it is not part of a flow,
- * and undefined if it is unknown.
+ * and undefined if it is unknown. Of a larger BullMQ flow, it has the nearest 1,000 jobs.
  */
 export async function readFlow(
   core: ClientCore,
@@ -34,7 +35,7 @@ export async function readFlow(
   id: string,
 ): Promise<FlowJob[] | undefined> {
   const found = await findStoredJob(core, topic, id, parts)
-  const flow = found?.job.flow
+  const flow = found && flowOf(topic, found.job)
   if (found === undefined || flow === undefined) return found && []
   const nodes = new Map<string, Node>()
   const unread: Node[] = []
@@ -61,7 +62,42 @@ export async function readFlow(
       for (const link of node.job?.dependents ?? []) nodeOf(link).dependsOn.add(node.link.ref)
     }
   }
-  return sorted(nodes)
+  return flow.id === bullmqFlow ? withNamesAsRefs(sorted(nodes)) : sorted(nodes)
+}
+
+/** BullMQ's flows have no ids. Their jobs know their parents and children by queue and id. */
+const bullmqFlow = 'bullmq'
+
+function flowOf(topic: string, job: DescribedJob): DescribedJob['flow'] {
+  const isTied = job.bullmqOptions !== undefined && (job.parent ?? job.dependencies) !== undefined
+  return job.flow ?? (isTied ? { id: bullmqFlow, ref: `${topic} ${job.id}` } : undefined)
+}
+
+function asFlowJob(topic: string, job: DescribedJob): DescribedJob {
+  if (job.flow !== undefined) return job
+  const linked = <T extends JobAddress>(to: T) => ({ ...to, ref: `${to.topic} ${to.id}` })
+  const [dependencies, dependents] = [
+    job.dependencies?.map(linked),
+    job.parent && [linked(job.parent)],
+  ]
+  return { ...job, flow: flowOf(topic, job), dependencies, dependents }
+}
+
+/** The ids of BullMQ's flow jobs are random, and their names need not be unique. */
+function withNamesAsRefs(jobs: readonly FlowJob[]): FlowJob[] {
+  const refs = new Map<string, string>()
+  const taken = new Set<string>()
+  for (const { ref, name, id } of jobs) {
+    let unique = name || id
+    for (let n = 2; taken.has(unique); n++) unique = `${name || id} (${n})`
+    taken.add(unique)
+    refs.set(ref, unique)
+  }
+  return jobs.map(job => ({
+    ...job,
+    ref: refs.get(job.ref) ?? job.ref,
+    dependsOn: job.dependsOn.flatMap(ref => refs.get(ref) ?? []),
+  }))
 }
 
 /** The nodes are in one partition. */
@@ -71,7 +107,8 @@ async function read(core: ClientCore, flowId: string, nodes: readonly Node[]): P
     const jobs = await orError(describeJobs(core, left[0].link, { op: 'find', ids, parts }))
     const count = KafkaError.is(jobs) ? left.length : Math.max(1, jobs.length)
     for (const [i, node] of left.slice(0, count).entries()) {
-      const job = KafkaError.is(jobs) ? undefined : jobs[i]
+      const found = KafkaError.is(jobs) ? undefined : jobs[i]
+      const job = found && asFlowJob(node.link.topic, found)
       if (job?.flow?.id === flowId) node.job = job
       else if (KafkaError.is(jobs)) node.note = jobs.message
       else node.note = 'the job was removed, has expired, or has not reached its queue yet'

@@ -21,6 +21,7 @@ import {
   answerAll,
   asKlammScheduler,
   bullmqHeldBy,
+  bullmqLimitsOf,
   childrenAsDependencies,
 } from './bullmq/queries.ts'
 import { queueHeldBy } from './claiming.ts'
@@ -102,6 +103,12 @@ export function summaryOf(store: Store): StoreSummary {
   const { meta, rows } = store
   const [oldest] = listed(store, { state: 'waiting' }, 1)
   const nextDue = rows.first(kinds.delayed)?.[0]
+  const nextDueAt = nextDue === undefined ? undefined : numberAt(nextDue, 1)
+  let oldestWaitingAt = oldest && readJob(rows, oldest.number)?.at
+  // A BullMQ job that is due waits for a worker like any other, although it is still delayed.
+  if (store.bullmq && nextDueAt !== undefined && nextDueAt < (oldestWaitingAt ?? store.nowMs)) {
+    oldestWaitingAt = nextDueAt
+  }
   const heldBy = queueHeldBy(store) ?? (store.bullmq && bullmqHeldBy(store))
   const isHeldByGroups = meta.counts.waiting > 0 && rows.first(kinds.turn) === undefined
   const workers = [...store.workers.byId.values()].filter(
@@ -110,10 +117,11 @@ export function summaryOf(store: Store): StoreSummary {
   return {
     counts: { ...meta.counts },
     retrying: meta.retrying,
-    oldestWaitingAt: oldest && readJob(rows, oldest.number)?.at,
-    nextDueAt: nextDue === undefined ? undefined : numberAt(nextDue, 1),
+    oldestWaitingAt,
+    nextDueAt,
     isPaused: meta.isPaused,
     isBullmq: store.bullmq && true,
+    limits: store.bullmq && bullmqLimitsOf(store),
     heldBy: heldBy ?? (isHeldByGroups ? 'groups' : undefined),
     schedulers: meta.schedulers,
     outbox: meta.outbox,
@@ -196,6 +204,10 @@ function describe(store: Store, job: Job, parts: readonly JobPart[]): DescribedJ
     ...errorOf(store, job),
     flow: extras?.flow,
     parent: parent && { topic: parent.topic, partition: parent.partition, id: parent.id },
+    bullmqOptions:
+      store.bullmq && parts.includes('dependencies')
+        ? (extras?.bullmq?.options ?? '{}')
+        : undefined,
     payload: parts.includes('data') ? payloadOf(store, job) : undefined,
     result: parts.includes('result') ? resultOf(store, job) : undefined,
     progress: has('progress') ? rows.read<string>(detailKey(number, 'progress')) : undefined,

@@ -107,6 +107,10 @@ function addPartitions(
   const added = more.partitionCount - first
   const problem = problemWithCount(state, topic, more.partitionCount)
   if (problem !== undefined) return problem
+  if (isTrue(state.image.configs.of('topic', topic.name).get('klamm.queue.bullmq'))) {
+    const message = 'A BullMQ queue has one partition, because its workers read no other.'
+    return refused('POLICY_VIOLATION', message)
+  }
   if (more.assignments !== undefined && more.assignments.length !== added) {
     const message =
       `The number of replica assignments must equal the number of added partitions (${added}), ` +

@@ -22,6 +22,9 @@ type Surveys = ReadonlyMap<SourceQueue, Survey>
 
 const repeat = 'run the import again: it copies only what is missing'
 
+/** Without a terminal, a line of progress is printed after this many jobs. */
+const linesEvery = 50_000
+
 export async function importQueues(command: Command, options: ImportOptions): Promise<void> {
   const address = addressOf(options.from, process.env.REDISCLI_AUTH)
   // A URL in the wrong place must not be shown.
@@ -38,7 +41,7 @@ export async function importQueues(command: Command, options: ImportOptions): Pr
   printRows(
     globals,
     rows,
-    fields.map(title => ({ title, cell: row => row[title] })),
+    fields.map(title => ({ title: title.toUpperCase(), cell: row => row[title] })),
   )
   const refused = rows.reduce((sum, row) => sum + row.refused, 0)
   const problems = refused === 0 ? [] : [`${counted(refused, 'item')} could not be copied`]
@@ -95,6 +98,8 @@ async function copyAll(kafka: Kafka, surveys: Surveys): Promise<ReadonlyMap<Sour
     progressed(count) {
       done += count
       progress.moved(done, total)
+      const isLogged = !process.stderr.isTTY && done % linesEvery < count
+      if (isLogged) printStatus(`jobs and schedulers: ${done} of ${total}`)
     },
     refused(queue, what, reason) {
       progress.note(`klamm: ${what} of the queue ${queue.name} is not copied: ${reason}`)

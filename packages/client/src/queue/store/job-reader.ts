@@ -78,6 +78,7 @@ export class JobReader<Data, Result> {
         return { ...referenceTo(each), ref: each.ref, state: each.state, error: each.error }
       }),
       dependents: dependents.map(each => ({ ...referenceTo(each), ref: each.ref })),
+      bullmqOptions: job.bullmqOptions,
     }
   }
 
@@ -203,6 +204,7 @@ export async function summarize({
   const counts = sums(all.map(each => each.counts))
   const dueTimes = [...all.map(each => each.nextDueAt), cronCount < count ? nextDueMs : undefined]
   const errors = all.flatMap(({ lastError }) => lastError ?? [])
+  const limits = all[0]?.limits
   const withWaiting = all.filter(each => each.counts.waiting > 0)
   return {
     counts: { ...counts, delayed: counts.delayed + count - cronCount },
@@ -216,6 +218,10 @@ export async function summarize({
     totals: sums(all.map(({ totals }) => totals)),
     lastError: errors.sort((a, b) => b.at - a.at)[0],
     workers: workersIn(all),
+    bullmq: limits && {
+      concurrency: limits.concurrency ?? false,
+      limiter: limits.rate ? { max: limits.rate.max, duration: limits.rate.windowMs } : false,
+    },
   }
 }
 

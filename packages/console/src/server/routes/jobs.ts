@@ -164,6 +164,13 @@ function detailOf(job: JobDetails<JobData, JobData>): JobDetail {
     ...{ attempts, log, startedAt, result, flow, parent },
     error: job.error ?? job.resultError ?? null,
     options: job.opts ?? {},
+    bullmq:
+      job.bullmqOptions === undefined
+        ? undefined
+        : {
+            options: dataOfText(job.bullmqOptions),
+            isInFlow: parent !== null || job.dependencies.length > 0,
+          },
     progress: dataOfValue(job.progress),
     steps: job.steps.map(step => ({ ...step, value: dataOfValue(step.value) })),
   }

@@ -125,8 +125,8 @@ function summaryOf(name: string, { counts, workers, summary }: QueueState): Queu
 
 function storeStateOf({ summary }: QueueState): StoreState | null {
   if (summary === undefined) return null
-  const { counts, heldBy, bytes, workers } = summary
-  return { counts, heldBy, bytes, workers }
+  const { counts, heldBy, bytes, workers, bullmq } = summary
+  return { counts, heldBy, bytes, workers, bullmq }
 }
 
 async function listJobs(

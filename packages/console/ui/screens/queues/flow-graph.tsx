@@ -11,9 +11,18 @@ import { useApi } from '../../lib/use-api.ts'
 import { visible } from '../../lib/visible.ts'
 import { isJobState, jobHref, jobStates } from './job-parts.tsx'
 
+/** Only BullMQ's flows can have more jobs than the server reads. */
+const maxJobs = 1_000
+
 export function FlowGraph({ queue, id }: { queue: string; id: string }) {
   const flow = useApi<Flow>(queueUrl(queue, '/flow', { id }))
-  const size = flow.data && <span class="muted small">{plural(flow.data.jobs.length, 'job')}</span>
+  const count = flow.data?.jobs.length
+  const size = count !== undefined && (
+    <span class="muted small">
+      {count >= maxJobs && 'The nearest '}
+      {plural(count, 'job')}
+    </span>
+  )
   return (
     <Card title="Flow" aside={size}>
       <Loaded from={flow}>

@@ -57,7 +57,8 @@ export function RedriveDialog({ queue, job }: { queue: string; job?: Named }) {
   )
 }
 
-export function CancelDialog({ queue, job, isStore }: JobProps & { isStore?: boolean }) {
+export function CancelDialog(props: JobProps & { isStore?: boolean; isBullmq?: boolean }) {
+  const { queue, job, isStore, isBullmq } = props
   const cancel = async (): Promise<string> => {
     const body: CancelRequest = { ids: [job.id] }
     const { results } = await change<CancelResponse>('POST', queueUrl(queue, '/cancel'), body)
@@ -74,7 +75,10 @@ export function CancelDialog({ queue, job, isStore }: JobProps & { isStore?: boo
       onSubmit={cancel}
     >
       <p>
-        <JobName job={job} /> will not run. If it has already started, the worker is asked to stop.
+        <JobName job={job} />{' '}
+        {isBullmq
+          ? 'fails at once. If it has already started, its processor is not stopped.'
+          : 'will not run. If it has already started, the worker is asked to stop.'}
       </p>
     </Dialog>
   )
@@ -157,8 +161,12 @@ export function UpdateDialog({ queue, job }: JobProps<JobDetail>) {
         <p class="muted">The payload is not text, or too long to edit here.</p>
       )}
       <Input label="Priority" hint="A lower number runs first." {...number('priority')} />
-      <Input label="Attempts" placeholder="As the queue" min={1} {...number('attempts')} />
-      <Input label="Timeout in ms" placeholder="As the worker" min={1} {...number('timeout')} />
+      {job.bullmq === undefined && (
+        <>
+          <Input label="Attempts" placeholder="As the queue" min={1} {...number('attempts')} />
+          <Input label="Timeout in ms" placeholder="As the worker" min={1} {...number('timeout')} />
+        </>
+      )}
       {(state === 'waiting' || state === 'delayed') && (
         <Input
           label="Due at"

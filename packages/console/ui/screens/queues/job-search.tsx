@@ -40,7 +40,7 @@ export function JobSearch({ queue }: { queue: QueueDetail }) {
   const groupTitle = queue.settings?.ordered ? 'Key' : 'Group'
   return (
     <Card>
-      <States counts={queue.store?.counts} current={state} />
+      <States store={queue.store} current={state} />
       <div class="toolbar">
         <SearchBox label="Search ids, names, errors, data" />
         {group !== undefined && (
@@ -69,7 +69,7 @@ export function JobSearch({ queue }: { queue: QueueDetail }) {
             ) : (
               <Table
                 label="Jobs"
-                columns={columnsOf(queue.name, state, items, groupTitle)}
+                columns={columnsOf(queue, state, items, groupTitle)}
                 rows={items}
                 rowKey={({ id, addedAt }) => `${id}@${addedAt}`}
                 isBusy={jobs.isLoading}
@@ -97,11 +97,15 @@ function orderText(state: StoredJobState | undefined, isOldest: boolean): string
 }
 
 interface StatesProps {
-  counts: Readonly<Record<StoredJobState, number>> | undefined
+  store: QueueDetail['store']
   current: StoredJobState | undefined
 }
 
-function States({ counts, current }: StatesProps) {
+function States({ store, current }: StatesProps) {
+  const counts = store?.counts
+  const states = Object.keys(jobStates)
+    .filter(isJobState)
+    .filter(state => !store?.bullmq || (state !== 'suspended' && state !== 'cancelled'))
   const route = useRoute()
   const total = counts && Object.values(counts).reduce((sum, each) => sum + each, 0)
   const link = (state: StoredJobState | undefined) => (
@@ -116,7 +120,7 @@ function States({ counts, current }: StatesProps) {
   )
   return (
     <nav class="states row" aria-label="States">
-      {[undefined, ...Object.keys(jobStates).filter(isJobState)].map(link)}
+      {[undefined, ...states].map(link)}
     </nav>
   )
 }
@@ -131,7 +135,7 @@ function NoJobs(props: { state: string | undefined; isFiltered: boolean; hasMore
 }
 
 function columnsOf(
-  queue: string,
+  { name: queue, store }: QueueDetail,
   state: StoredJobState | undefined,
   jobs: readonly ListedJob[],
   groupTitle: string,
@@ -141,7 +145,8 @@ function columnsOf(
   const columns: (Column<ListedJob> | false)[] = [
     {
       title: 'Id',
-      look: 'clip',
+      // BullMQ's flows and schedulers have long ids, which would push the buttons out of sight.
+      look: store?.bullmq ? 'clip tight' : 'clip',
       cell: ({ id }) => <a href={jobHref({ queue, id })}>{codeLine(id)}</a>,
     },
     {
@@ -170,7 +175,11 @@ function columnsOf(
           cell: ({ error }) => codeLine(error && firstLine(error)),
         }
       : { title: 'Payload', look: 'fill tight', cell: ({ data }) => codeLine(data?.text) },
-    { title: 'Actions', look: 'actions', cell: job => <MainAction queue={queue} job={job} /> },
+    {
+      title: 'Actions',
+      look: 'actions',
+      cell: job => <MainAction queue={queue} job={job} isBullmq={Boolean(store?.bullmq)} />,
+    },
   ]
   return columns.filter(column => column !== false)
 }
@@ -179,10 +188,11 @@ export function isFinished({ state }: ListedJob): boolean {
   return state === 'completed' || state === 'dead' || state === 'cancelled'
 }
 
-function MainAction({ queue, job }: { queue: string; job: ListedJob }) {
+function MainAction(props: { queue: string; job: ListedJob; isBullmq: boolean }) {
+  const { queue, job } = props
   const [verb, dialog] = isFinished(job)
     ? [jobActions.retry.verb, <ActionDialog key="retry" queue={queue} job={job} action="retry" />]
-    : ['Cancel', <CancelDialog key="cancel" queue={queue} job={job} isStore />]
+    : ['Cancel', <CancelDialog key="cancel" {...props} isStore />]
   const label = `${verb} ${visible(job.id)}`
   return (
     <ChangeButton look="compact" label={label} onClick={() => openDialog(dialog)}>

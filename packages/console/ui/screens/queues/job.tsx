@@ -40,6 +40,7 @@ export function JobScreen({ queue, id }: { queue: string; id: string }) {
                   <DataBlock title="Payload" data={job.data} problem={job.dataError} />
                   <DataBlock title="Progress" data={job.progress} />
                   <DataBlock title="Result" data={job.result} />
+                  <DataBlock title="BullMQ options" data={job.bullmq?.options ?? null} />
                 </div>
               </Card>
             </div>
@@ -50,7 +51,7 @@ export function JobScreen({ queue, id }: { queue: string; id: string }) {
                 </div>
               </Card>
             )}
-            {job.flow !== null && <FlowGraph queue={queue} id={id} />}
+            {(job.flow !== null || job.bullmq?.isInFlow) && <FlowGraph queue={queue} id={id} />}
             {job.steps.length > 0 && <StepTimeline job={job} />}
             {job.attempts.length > 0 && <Attempts attempts={job.attempts} />}
             {job.log.length > 0 && <Log log={job.log} />}
@@ -63,6 +64,7 @@ export function JobScreen({ queue, id }: { queue: string; id: string }) {
 
 function Actions(props: { queue: string; job: JobDetail }) {
   const { job } = props
+  const isBullmq = job.bullmq !== undefined
   const button = (label: string, dialog: VNode, look = '') => (
     <ChangeButton look={look} onClick={() => openDialog(dialog)}>
       {label}
@@ -72,9 +74,10 @@ function Actions(props: { queue: string; job: JobDetail }) {
     <>
       {isFinished(job) && button('Retry', <ActionDialog {...props} action="retry" />)}
       {job.state === 'delayed' && button('Promote', <ActionDialog {...props} action="promote" />)}
-      {!isFinished(job) && button('Signal', <SignalDialog {...props} />)}
+      {!isFinished(job) && !isBullmq && button('Signal', <SignalDialog {...props} />)}
       {button('Update', <UpdateDialog {...props} />)}
-      {!isFinished(job) && button('Cancel job', <CancelDialog {...props} isStore />, 'danger')}
+      {!isFinished(job) &&
+        button('Cancel job', <CancelDialog {...props} isStore isBullmq={isBullmq} />, 'danger')}
       {job.state !== 'active' &&
         button('Remove', <ActionDialog {...props} action="remove" />, 'danger')}
     </>
@@ -101,7 +104,7 @@ function factsOf(queue: string, job: JobDetail): (readonly [string, ComponentChi
     Priority: count(job.priority),
     'Back-off': options.backoff !== undefined && backoffText(options.backoff),
     Timeout: options.timeout !== undefined && duration(options.timeout),
-    'Invoked by': parent !== null && (
+    [job.bullmq ? 'Parent' : 'Invoked by']: parent !== null && (
       <a href={jobHref(parent)}>
         <Plain text={parent.id} /> in <Plain text={parent.queue} />
       </a>

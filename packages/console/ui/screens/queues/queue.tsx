@@ -10,7 +10,7 @@ import type {
 import { ChangeButton } from '../../components/button.tsx'
 import { openDialog } from '../../components/dialog.tsx'
 import { ExplainButton, ExplainPanel } from '../../components/explain.tsx'
-import { Card, PageHeader, Stat, Stats, Tabs, tabOf } from '../../components/layout.tsx'
+import { Badge, Card, PageHeader, Stat, Stats, Tabs, tabOf } from '../../components/layout.tsx'
 import { Empty, Loaded, Notice } from '../../components/states.tsx'
 import { type Column, Table } from '../../components/table.tsx'
 import { Plain } from '../../components/text.tsx'
@@ -28,6 +28,7 @@ import { Settings } from './settings.tsx'
 
 const commonTabs = { schedulers: 'Schedulers', workers: 'Workers', settings: 'Settings' }
 const shareTabs = { waiting: 'Waiting and active', delayed: 'Delayed', dead: 'Dead', ...commonTabs }
+const bullmqTabs = { jobs: 'Jobs', ...commonTabs }
 const storeTabs = { jobs: 'Jobs', groups: 'Groups', ...commonTabs }
 
 const noWorkersHint = 'Jobs wait until a program calls worker() on this queue.'
@@ -38,6 +39,7 @@ export function QueueScreen({ name }: { name: string }) {
   return (
     <>
       <PageHeader title={name} parent="Queues">
+        {store?.bullmq && <Badge tone="info">BullMQ</Badge>}
         {detail.data && <ExplainButton kind="queue" />}
         {store && (
           <>
@@ -68,14 +70,20 @@ export function QueueScreen({ name }: { name: string }) {
 
 function StoreTabs({ queue }: { queue: QueueDetail }) {
   const { name, store, settings } = queue
-  const tab = tabOf(useRoute(), storeTabs)
+  const isBullmq = store?.bullmq !== undefined
+  const tabs = isBullmq
+    ? bullmqTabs
+    : settings?.ordered
+      ? { ...storeTabs, groups: 'Keys' }
+      : storeTabs
+  const tab: string = tabOf(useRoute(), tabs)
   return (
     <>
-      <Tabs tabs={settings?.ordered ? { ...storeTabs, groups: 'Keys' } : storeTabs} />
+      <Tabs tabs={tabs} />
       {tab === 'jobs' && <JobSearch queue={queue} />}
       {tab === 'groups' && <JobGroups queue={name} settings={settings} />}
-      {tab === 'schedulers' && <Schedulers queue={name} />}
-      {tab === 'workers' && <Workers workers={store?.workers} />}
+      {tab === 'schedulers' && <Schedulers queue={name} isBullmq={isBullmq} />}
+      {tab === 'workers' && <Workers store={store} />}
       {tab === 'settings' && <Settings queue={queue} />}
     </>
   )
@@ -148,14 +156,15 @@ const workerColumns: readonly Column<StoreState['workers'][number] & { key: stri
   { title: 'Running jobs', look: 'number', cell: ({ active }) => count(active) },
 ]
 
-function Workers({ workers }: { workers: StoreState['workers'] | undefined }) {
-  const rows = workers?.map((worker, index) => ({ ...worker, key: `${index}` }))
+function Workers({ store }: { store: QueueDetail['store'] }) {
+  const hint = store?.bullmq ? "Jobs wait until a program starts BullMQ's Worker." : noWorkersHint
+  const rows = store?.workers.map((worker, index) => ({ ...worker, key: `${index}` }))
   return (
     <Card>
       {rows === undefined && (
         <Empty title="The workers could not be read">See the notice above for the reason.</Empty>
       )}
-      {rows?.length === 0 && <Empty title="No workers">{noWorkersHint}</Empty>}
+      {rows?.length === 0 && <Empty title="No workers">{hint}</Empty>}
       {rows?.[0] && (
         <Table label="Workers" columns={workerColumns} rows={rows} rowKey={row => row.key} />
       )}
@@ -179,7 +188,7 @@ function FailureNotice({ error, time, inARow }: LastFailure) {
   )
 }
 
-const schedulerColumns: readonly Column<Scheduler>[] = [
+const schedulerColumns = (defaultZone: string): readonly Column<Scheduler>[] => [
   { title: 'Id', look: 'name', cell: ({ id }) => <Plain text={id} /> },
   { title: 'Job name', look: 'clip', cell: ({ name }) => <Plain text={name} /> },
   {
@@ -190,12 +199,12 @@ const schedulerColumns: readonly Column<Scheduler>[] = [
   {
     title: 'Time zone',
     look: 'clip',
-    cell: ({ tz }) => <Plain text={tz ?? 'UTC'} />,
+    cell: ({ tz }) => <Plain text={tz ?? defaultZone} />,
   },
   { title: 'Next run', look: 'nowrap', cell: ({ next }) => dateTime(next) },
 ]
 
-function Schedulers({ queue }: { queue: string }) {
+function Schedulers({ queue, isBullmq }: { queue: string; isBullmq?: boolean }) {
   const url = queueUrl(queue, '/schedulers', { limit: maxListed })
   return (
     <Card>
@@ -209,7 +218,7 @@ function Schedulers({ queue }: { queue: string }) {
             <>
               <Table
                 label="Schedulers"
-                columns={schedulerColumns}
+                columns={schedulerColumns(isBullmq ? "The workers'" : 'UTC')}
                 rows={items}
                 rowKey={s => s.id}
               />

@@ -24,20 +24,37 @@ export function Settings({ queue: { settings, store } }: { queue: QueueDetail })
           ['History', historyText(settings.history)],
           ['Size of the jobs', bytes(store?.bytes)],
         ]
+  const storage = [
+    ['Partitions', count(settings.partitions)],
+    ['Replication factor', count(settings.replicationFactor)],
+  ] as const
+  const ofBullmq =
+    store?.bullmq &&
+    ([
+      ['Attempts and back-off', "Set by each job's BullMQ options"],
+      ['Global concurrency', concurrencyText(store.bullmq.concurrency)],
+      ['Global rate limit', rateText(store.bullmq.limiter)],
+      [
+        'Completed jobs',
+        `Kept as removeOnComplete says${settings.history ? ', within klamm.history.*' : ''}`,
+      ],
+      ['Dead (failed) jobs', 'Kept as removeOnFail says'],
+      ['Size of the jobs', bytes(store.bytes)],
+      ...storage,
+    ] as const)
   const facts = [
     ['Attempts', count(attempts)],
     ['Back-off', backoffText(backoff)],
     ['Rate limit', rateText(limiter)],
     ['Order', ordered ? 'One job at a time for each key' : 'None'],
     ...ofKind,
-    ['Partitions', count(settings.partitions)],
-    ['Replication factor', count(settings.replicationFactor)],
+    ...storage,
     ['Dead-letter retention', deadLetterRetention < 0 ? 'Forever' : duration(deadLetterRetention)],
   ] as const
   return (
     <Card>
       <div class="card-body">
-        <Facts facts={facts} />
+        <Facts facts={ofBullmq ?? facts} />
       </div>
     </Card>
   )

@@ -19,6 +19,7 @@ import {
   countsOf,
   growthOf,
   hasProgressed,
+  isBullmq,
   workersOf,
 } from './store-measures.ts'
 import {
@@ -48,7 +49,8 @@ export function storeFindings(
     groups.some(({ code }) => code !== 'paused' || !isOpen)
   return [
     stuckOutbox(observed, store),
-    overdueJobs(observed, store),
+    // Only a worker's request makes a BullMQ job waiting.
+    isBullmq(store) && isExplained ? undefined : overdueJobs(observed, store),
     paused,
     unattended,
     limit,
@@ -90,11 +92,16 @@ function noWorkers(observed: Observations, store: ObservedStore): Finding | unde
     return { code: 'no_members', severity: 'problem', summary, evidence, nextStep }
   }
   const waiting = countOf(store, 'waiting')
+  const overdue = isBullmq(store) ? overdueOf(observed, store) : []
+  const work =
+    waiting > 0
+      ? `, and ${counted(waiting, 'job')} to process`
+      : overdue[0] && ', and delayed jobs that are due'
   const wasEmpty = store.samples.every(partitions => workersOf(partitions) === 0)
   return {
     code: 'no_members',
-    severity: waiting > 0 ? 'problem' : 'warning',
-    summary: `${subject} has no workers${waiting > 0 ? `, and ${counted(waiting, 'job')} to process` : ''}.`,
+    severity: work ? 'problem' : 'warning',
+    summary: `${subject} has no workers${work ?? ''}.`,
     evidence: [
       wasEmpty
         ? `No worker was connected in ${window}.`
@@ -166,22 +173,41 @@ function stuckOutbox(observed: Observations, store: ObservedStore): Finding | un
   }
 }
 
-function overdueJobs(observed: Observations, store: ObservedStore): Finding | undefined {
-  const { nowMs } = observed
-  const overdue = last(store.samples).flatMap(({ nextDueAt = nowMs }, partition) =>
+function overdueOf({ nowMs }: Observations, store: ObservedStore) {
+  return last(store.samples).flatMap(({ nextDueAt = nowMs }, partition) =>
     nowMs - nextDueAt >= overdueMs ? { partition, ms: nowMs - nextDueAt } : [],
   )
+}
+
+function overdueJobs(observed: Observations, store: ObservedStore): Finding | undefined {
+  const overdue = overdueOf(observed, store)
   if (overdue.length === 0) return undefined
+  const summary = `Delayed jobs of ${subjectText(observed)} are overdue`
+  const evidence = sentences(
+    overdue,
+    ({ partition, ms }) => `A job in ${store.topic}-${partition} was due ${durationText(ms)} ago.`,
+  )
+  if (!isBullmq(store)) {
+    return {
+      code: 'stalled',
+      severity: 'problem',
+      summary: `${summary}: the broker has not made them waiting.`,
+      evidence,
+      nextStep:
+        "Check that the clock of the partition's leader agrees with the clock of this host.",
+    }
+  }
+  // Each request makes only so many of them waiting.
+  if (hasProgressed(store)) return undefined
+  const isBusy = countOf(store, 'active') > 0
   return {
     code: 'stalled',
-    severity: 'problem',
-    summary: `Delayed jobs of ${subjectText(observed)} are overdue: the broker has not made them waiting.`,
-    evidence: sentences(
-      overdue,
-      ({ partition, ms }) =>
-        `A job in ${store.topic}-${partition} was due ${durationText(ms)} ago.`,
-    ),
-    nextStep: "Check that the clock of the partition's leader agrees with the clock of this host.",
+    severity: isBusy ? 'warning' : 'problem',
+    summary: `${summary}: no worker has asked for a job since then.`,
+    evidence: [...evidence, ...longestRunningText(observed, store)],
+    nextStep: isBusy
+      ? 'Add workers or raise their `concurrency`.'
+      : "Check whether the workers are paused or blocked, and whether their clocks agree with this host's.",
   }
 }
 
@@ -205,7 +231,9 @@ function stalled(observed: Observations, store: ObservedStore): Finding | undefi
       active === 0
         ? 'Check whether the workers are paused, blocked, or have crashed.'
         : 'If the jobs normally take this long, add workers or raise their `concurrency`. ' +
-          'Otherwise give the worker a `timeout` for handlers that hang.',
+          (isBullmq(store)
+            ? 'Otherwise a processor hangs, and BullMQ has no timeout that would end it.'
+            : 'Otherwise give the worker a `timeout` for handlers that hang.'),
   }
 }
 

@@ -4,7 +4,7 @@
 import type { Finding } from './explanation.ts'
 import { first, last } from './measures.ts'
 import type { HeldGroup, Observations, ObservedStore } from './observations.ts'
-import { countOf, countsOf, growthOf, isHeldBy } from './store-measures.ts'
+import { countOf, countsOf, growthOf, isBullmq, isHeldBy } from './store-measures.ts'
 import {
   capitalized,
   counted,
@@ -36,21 +36,32 @@ export function pausedQueue(observed: Observations, store: ObservedStore): Findi
   }
 }
 
+const bullmqChanges = {
+  rate: "raise it with `setGlobalRateLimit`, or the workers' option `limiter`",
+  concurrency: 'raise it with `setGlobalConcurrency`, or `klamm queue alter` if that has set it',
+}
+
 export function queueLimit(observed: Observations, store: ObservedStore): Finding | undefined {
   const reason = (['rate', 'concurrency'] as const).find(each => isHeldBy(store, each))
   if (reason === undefined) return undefined
-  const { limiter, concurrency } = store.limits ?? {}
+  const own = last(store.samples)[0]?.limits
+  const { limiter, concurrency } = own
+    ? { ...own, limiter: own.rate && { max: own.rate.max, duration: own.rate.windowMs } }
+    : (store.limits ?? {})
   const [option, limit] =
     reason === 'rate'
       ? ['limiter', `rate limit${limiter ? ` of ${rateText(limiter)}` : ''}`]
       : ['concurrency', `concurrency${concurrency ? ` of ${numberText(concurrency)}` : ''}`]
   const running = reason === 'rate' ? [] : longestRunningText(observed, store)
+  const change = isBullmq(store)
+    ? bullmqChanges[reason]
+    : `raise the \`${option}\` option of the queue`
   return {
     code: 'quota',
     severity: 'warning',
     summary: `Jobs of ${subjectText(observed)} are delayed by its ${limit}.`,
     evidence: [throughputText(observed, store), ...running],
-    nextStep: `If the limit is not intended, raise the \`${option}\` option of the queue. More workers do not help.`,
+    nextStep: `If the limit is not intended, ${change}. More workers do not help.`,
   }
 }
 

@@ -5,6 +5,10 @@ import type { JobState, StoreSummary } from '@klamm/protocol/jobs'
 import { first, last, sum } from './measures.ts'
 import type { ObservedStore } from './observations.ts'
 
+export function isBullmq({ samples }: ObservedStore): boolean {
+  return last(samples)[0]?.isBullmq === true
+}
+
 /** The number of jobs in a state, in each sample. */
 export function countsOf({ samples }: ObservedStore, state: JobState): number[] {
   return samples.map(partitions => sum(partitions, ({ counts }) => counts[state]))

@@ -42,14 +42,18 @@ export function unlock(store: Store, job: Job, token: string): BullmqDenial | un
 
 /** Uses an attempt. The console shows the short form that any job has. */
 export function noteFailure(store: Store, job: Job, failure: BullmqFailure): JobError {
-  const error = {
-    error: failure.reason?.slice(0, jobLimits.errorLength) ?? '',
-    stack: lastTrace(failure.stacktrace)?.slice(0, jobLimits.stackLength),
-  }
+  const error = shortFormOf(failure)
   fieldsOf(job).hasDetails = true
   writeOwned(store.rows, job, detailKey(job.number, 'failure'), failure)
   recordFailure(store, job, error)
   return error
+}
+
+export function shortFormOf({ reason, stacktrace }: BullmqFailure): JobError {
+  return {
+    error: reason?.slice(0, jobLimits.errorLength) ?? '',
+    stack: lastTrace(stacktrace)?.slice(0, jobLimits.stackLength),
+  }
 }
 
 function lastTrace(stacktrace = '[]'): string | undefined {

@@ -68,7 +68,7 @@ export function claimNext(store: Store, claimer: Claimer, now: number): Claimed<
   const job = readJob(store.rows, first.number) as Job
   if (max !== undefined && fieldsOf(job).deferredFailure === undefined) {
     const ms = limiter?.leftMs ?? setting(store, 'duration') ?? claimer.limiter?.duration ?? 0
-    metaOf(store).limiter = [(limiter?.count ?? 0) + 1, nowMs + Math.floor(Math.abs(ms))]
+    metaOf(store).limiter = [(limiter?.count ?? 0) + 1, nowMs + Math.floor(Math.abs(ms)), max]
   }
   start(store, job, claimer, now)
   return { job: job.number }

@@ -42,7 +42,7 @@ export interface BullmqMeta {
   /** BullMQ's metadata of the queue, which includes its limits. */
   fields: [name: string, value: string][]
   /** A fixed window, as BullMQ has it. */
-  limiter?: [count: number, untilMs: number] | undefined
+  limiter?: [count: number, untilMs: number, max?: number] | undefined
   /** When the last two searches for stalled jobs began, and when the next one may. */
   sweep?: [earlierMs: number, lastMs: number, nextMs: number] | undefined
   /** The parts of the last event's id, and the number of events that are kept. */

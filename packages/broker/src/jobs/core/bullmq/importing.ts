@@ -9,6 +9,7 @@ import { detailKey, digits } from '../keys.ts'
 import { listJob } from '../states.ts'
 import type { Store } from '../store.ts'
 import { createJob, nextId } from './adding.ts'
+import { shortFormOf } from './attempts.ts'
 import { addChild } from './children.ts'
 import { deduplicate, readKey } from './deduplication.ts'
 import { metaOf } from './events.ts'
@@ -65,7 +66,7 @@ function place(store: Store, job: Job, past: BullmqPast): void {
   const { failure, failedOn, dueAt } = past
   const fields = fieldsOf(job)
   if (failedOn !== undefined) {
-    setError(store, job, { error: failure?.reason?.slice(0, 1_000) ?? '' })
+    setError(store, job, shortFormOf(failure ?? {}))
     Object.assign(job, { state: 'dead', at: store.nowMs })
     fields.finishedOn = failedOn
     listJob(store, job)

@@ -2,7 +2,7 @@
 // BullMQ's rules, so that parents, deduplication keys and listeners learn of it.
 
 import { noToken } from '@klamm/protocol/bullmq'
-import type { JobOperation, JobOperations, JobRefusal } from '@klamm/protocol/jobs'
+import type { JobOperation, JobOperations, JobRefusal, JobRules } from '@klamm/protocol/jobs'
 import { findJob } from '../ids.ts'
 import { isFinal, type Job } from '../job.ts'
 import { moveJob } from '../states.ts'
@@ -21,10 +21,12 @@ type Result = JobOperations[keyof JobOperations][1] | JobRefusal
 /** Returns undefined for an operation that works as in any queue. */
 export function applyAsBullmq(store: Store, operation: JobOperation): Result | undefined {
   const { op } = operation
-  if (op === 'setGroup' || op === 'setScheduler' || op === 'importDead') {
+  if (op === 'setGroup' || op === 'setScheduler' || op === 'importDead' || op === 'signal') {
     const message = `${op} does not work on a BullMQ queue; use BullMQ's API`
     return { refused: 'INVALID_REQUEST', message }
   }
+  if (op === 'add') return refusalOfRules(operation.job.rules)
+  if (op === 'update') return refusalOfRules(operation.rules)
   if (op === 'removeScheduler') return removeScheduler(store, operation.id)
   if (op === 'pause') {
     pause(store, operation.isPaused)
@@ -53,6 +55,14 @@ export function applyAsBullmq(store: Store, operation: JobOperation): Result | u
     applyMessages(store)
   }
   return state
+}
+
+/** BullMQ's workers would not follow them. */
+function refusalOfRules(rules: JobRules = {}): JobRefusal | undefined {
+  if ((rules.attempts ?? rules.backoff ?? rules.timeoutMs) === undefined) return undefined
+  const message =
+    "a job of a BullMQ queue takes its attempts, back-off and timeout only from BullMQ's API"
+  return { refused: 'INVALID_REQUEST', message }
 }
 
 /** Returns false for a job that must stay. */

@@ -176,8 +176,19 @@ export function withClaimedJob<T>(store: Store, result: T, operation: unknown): 
 export function bullmqHeldBy(store: Store): StoreSummary['heldBy'] {
   if (isMaxed(store)) return 'concurrency'
   const limiter = limiterOf(store)
-  // A worker's own limit is not known here. If jobs wait during a window, it has been reached.
-  return limiter !== undefined && limiter.count >= (setting(store, 'max') ?? 1) ? 'rate' : undefined
+  // Without a global limit, that of the last worker counts.
+  const max = setting(store, 'max') ?? metaOf(store).limiter?.[2] ?? 1
+  return limiter !== undefined && limiter.count >= max ? 'rate' : undefined
+}
+
+export function bullmqLimitsOf(store: Store): StoreSummary['limits'] {
+  const [max, windowMs] = [setting(store, 'max'), setting(store, 'duration')]
+  const rates = [store.rules.rate ?? [], max && windowMs ? { max, windowMs } : []].flat()
+  const concurrencies = [store.rules.concurrency || [], setting(store, 'concurrency') ?? []].flat()
+  return {
+    concurrency: concurrencies.sort((a, b) => a - b)[0],
+    rate: rates.sort((a, b) => a.max / a.windowMs - b.max / b.windowMs)[0],
+  }
 }
 
 /** The first children of a job, in the form of a flow's dependencies. */
