@@ -13,6 +13,7 @@ export const programs: Readonly<Record<string, Readonly<Record<string, Program>>
   bench: {
     micro: ['bench/src/micro.ts', 'checksums, codecs, Raft and the store against their baselines'],
     cluster: ['bench/src/against/main.ts', 'brokers against Kafka, NATS, Redis or a checkout'],
+    'small-writes': ['bench/src/small-writes/main.ts', 'small writes against the last release'],
     queue: ['bench/src/queues/main.ts', 'the job queue against BullMQ and pg-boss'],
     client: ['bench/src/clients/main.ts', 'the client against KafkaJS and @platformatic/kafka'],
     scale: ['bench/src/scale/main.ts', 'small requests and idle cost by the size of a cluster'],

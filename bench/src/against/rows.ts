@@ -29,11 +29,11 @@ const transactional: Shape = { brokers: 3, durability: 'os' }
 
 const usual: ProduceSettings = { recordBytes: 1_024, acks: 'all' }
 const usualLoad = javaProducer(usual)
-const largeBatches = kcatProducer(1_024, [
+export const largeBatches = kcatProducer(1_024, [
   ...['batch.size=131072', 'linger.ms=5', 'queue.buffering.max.kbytes=65536'],
 ])
 /** librdkafka sends one batch per request. */
-const smallRequests = kcatProducer(100, [
+export const smallRequests = kcatProducer(100, [
   ...['batch.num.messages=1', 'linger.ms=0', 'sticky.partitioning.linger.ms=0'],
   'queue.buffering.max.messages=1000',
 ])

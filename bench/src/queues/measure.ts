@@ -154,7 +154,7 @@ class Running {
   }
 }
 
-async function listening(cluster: RunningCluster): Promise<void> {
+export async function listening(cluster: RunningCluster): Promise<void> {
   for (const server of cluster.bootstrapServers) {
     const [host = '', port] = server.split(':')
     for (let isOpen = false; !isOpen; await sleep(100)) {

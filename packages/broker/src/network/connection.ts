@@ -201,6 +201,11 @@ export class Connection {
     setMaxListeners(0, this.#abort.signal)
   }
 
+  /** Sends a frame that answers no request. Only between brokers. */
+  post(chunks: readonly Uint8Array[]): void {
+    this.#send(chunks)
+  }
+
   /** Returns the reason to close the connection now, or undefined to keep it. */
   idleReason(limits: IdleLimits): string | undefined {
     this.#updateResponseMemory()

@@ -36,6 +36,21 @@ export interface PeerChannelOptions {
   readonly onLost?: (brokerId: number) => void
 }
 
+/** Marks a frame that a leader sends of its own accord. No request has this id. */
+export const pushCorrelationId = -1
+
+/** One-way frames in both directions, which arrive in order unless the connection is lost. */
+export interface PushLane {
+  post(chunks: readonly Uint8Array[]): void
+}
+
+export interface PushListener {
+  /** May throw DecodeError, which closes the connection. */
+  onFrame(frame: Uint8Array): void
+  /** The lane has ended. */
+  onLost(): void
+}
+
 interface Waiting {
   resolve(frame: Uint8Array): void
   reject(error: unknown): void
@@ -47,6 +62,7 @@ export class PeerChannel implements AsyncDisposable {
   readonly #waiting = new Map<number, Waiting>()
   #stream: ByteStream | undefined
   #connecting: Promise<ByteStream> | undefined
+  #pushListener: PushListener | undefined
   #lastCorrelationId = 0
   /**
    * The start of the current period in which this broker expects a response but has received no
@@ -101,6 +117,14 @@ export class PeerChannel implements AsyncDisposable {
         // The frame is dropped; callers must tolerate message loss.
       },
     )
+  }
+
+  /** Undefined without a connection. A channel has one lane at a time. */
+  pushLane(listener: PushListener): PushLane | undefined {
+    const stream = this.#stream
+    if (stream === undefined) return undefined
+    this.#pushListener = listener
+    return { post: chunks => void stream.write(chunks) }
   }
 
   /**
@@ -200,6 +224,7 @@ export class PeerChannel implements AsyncDisposable {
       frames.push(chunk)
       for (let frame = frames.next(); frame !== undefined; frame = frames.next()) {
         const correlationId = correlationIdOf(frame)
+        if (correlationId === pushCorrelationId) this.#pushListener?.onFrame(frame)
         const waiting = this.#waiting.get(correlationId)
         // `waiting` is undefined if the request was aborted.
         this.#waiting.delete(correlationId)
@@ -284,6 +309,9 @@ export class PeerChannel implements AsyncDisposable {
       cause,
     })
     for (const { reject } of waiting) reject(error)
+    const listener = this.#pushListener
+    this.#pushListener = undefined
+    listener?.onLost()
     if (!this.#closed.signal.aborted) this.#options.onLost?.(this.brokerId)
   }
 }

@@ -112,6 +112,8 @@ export class Partition {
   #consumersWaiting: Set<Wake> | undefined
   /** Whether all replicas are in the ISR according to the metadata. Used only on a follower. */
   #isFullyReplicated = false
+  /** On a follower: whether it is in the ISR according to the metadata. */
+  isInIsr = false
   /** Called when a consumer has read the partition, or waits for its records. */
   onFetched: (() => void) | undefined
   #consumedMs = Number.NEGATIVE_INFINITY
@@ -234,6 +236,7 @@ export class Partition {
   follow(partition: PartitionImage): boolean {
     const { leaderEpoch, isr, elr, leaderRecoveryState } = partition
     this.#isFullyReplicated = isr.length >= partition.replicas.length
+    this.isInIsr = isr.includes(this.#options.brokerId)
     if (this.#follower !== undefined && this.#follower.leaderEpoch >= leaderEpoch) return false
     if (this.#leader !== undefined && this.#leader.leaderEpoch >= leaderEpoch) return false
     this.#leaveRole('NOT_LEADER_OR_FOLLOWER')

@@ -31,6 +31,7 @@ async function managing(count: number) {
     log: silentLogger,
     hasDiskSpace: () => true,
     isBehind: () => false,
+    mayPush: () => false,
     throttle: unthrottled,
     brokerEpoch: () => 10,
     onFailure: error => failures.push(error),

@@ -27,6 +27,7 @@ async function fetching(count = 1, throttle = unthrottled) {
     brokerEpoch: () => 10,
     hasDiskSpace: () => disk.hasDiskSpace,
     isBehind: () => disk.isBehind,
+    mayPush: () => false,
     throttle,
     onFailure: error => failures.push(error),
   })

@@ -1,19 +1,12 @@
 // The replica fetcher for the partitions that one other broker leads. The fetcher sends the same
 // Fetch requests as consumers, appends to or truncates the log, and fetches again once the data is
-// durable. That next fetch acknowledges the data to the leader.
+// durable. That next fetch acknowledges the data to the leader. A partition that gets data often is
+// handed to the `PushReceiver` for as long as that goes on.
 
 import { assert, zeroUuid } from '@klamm/base'
 import type { Clock, Logger, Timer } from '@klamm/base/env'
 import { Deadline, NetworkError, Notifier, TaskScope, TimeoutError } from '@klamm/base/env'
-import {
-  DecodeError,
-  errorNameOf,
-  Fetch,
-  type FetchResponse,
-  RecordsError,
-  readBatches,
-  verifyCrcs,
-} from '@klamm/protocol'
+import { DecodeError, errorNameOf, Fetch, type FetchResponse } from '@klamm/protocol'
 import { wantedWaitMs } from '../fetch/core/fetch-wait.ts'
 import type { ReplicationThrottle } from '../fetch/fetch-reader.ts'
 import { diskFullFetchBytes } from '../limits.ts'
@@ -26,10 +19,11 @@ import { applyFetched } from './apply-fetched.ts'
 import type { CopyThrottle } from './copy-throttle.ts'
 import { FetchPlanner } from './core/fetch-planner.ts'
 import type { PlannedFetch, SessionFetchRequest } from './core/fetch-session-client.ts'
+import { intactBatches, PushReceiver } from './push-receiver.ts'
 
 export interface FetcherOptions {
   readonly brokerId: number
-  readonly channel: Pick<PeerChannel, 'brokerId' | 'request'>
+  readonly channel: Pick<PeerChannel, 'brokerId' | 'request' | 'pushLane'>
   readonly clock: Clock
   readonly log: Logger
   readonly brokerEpoch: () => number
@@ -37,6 +31,8 @@ export interface FetcherOptions {
   readonly hasDiskSpace: () => boolean
   /** Whether so many writes are pending that fetching should pause. */
   readonly isBehind: () => boolean
+  /** Whether the cluster's feature level allows push replication. */
+  readonly mayPush: () => boolean
   /** The follower-side replication throttle. */
   readonly throttle: ReplicationThrottle
   readonly copyThrottle?: Pick<CopyThrottle, 'waitMs' | 'fetched'>
@@ -66,12 +62,17 @@ const busyWaitMs = 100
 const maxAddedPerRequest = 2_000
 
 const fetchVersion = 17
+/** A partition that gets records twice within this time asks for pushes. */
+const busyWithinMs = 250
 
 export class Fetcher implements AsyncDisposable {
   readonly #options: FetcherOptions
   readonly #planner: FetchPlanner
   readonly #partitions = new Map<string, Partition>()
   readonly #scope: TaskScope
+  readonly #pushes: PushReceiver
+  /** When a response last had records of a partition. */
+  readonly #lastRecordsMs = new WeakMap<Partition, number>()
   /** Signaled when a partition becomes ready for its next fetch. */
   readonly #partitionReady: Notifier
   /**
@@ -94,6 +95,15 @@ export class Fetcher implements AsyncDisposable {
       busyWaitMs,
       maxAdded: maxAddedPerRequest,
     })
+    this.#pushes = new PushReceiver({
+      ...options,
+      windowBytes: options.fetchLimits.maxBytes,
+      mayAppend: () => options.hasDiskSpace() && !options.isBehind(),
+      onEnded: (partition, follower) =>
+        partition.whenDurable(partition.log.logEndOffset, () => {
+          if (partition.follower === follower) this.#ready(partition)
+        }),
+    })
     this.#scope = new TaskScope((_task, error) => options.onFailure(error))
     this.#scope.spawn('replica fetcher', signal => this.#run(signal))
   }
@@ -113,6 +123,7 @@ export class Fetcher implements AsyncDisposable {
   remove(partition: Partition): void {
     this.#partitions.delete(partition.key)
     this.#planner.remove(partition)
+    this.#pushes.close(partition)
     // Wake the fetch loop, which may be delaying its next request until this partition is ready.
     this.#partitionReady.notify()
   }
@@ -120,13 +131,23 @@ export class Fetcher implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     const disposed = this.#scope[Symbol.asyncDispose]()
     for (const timer of this.#releaseTimers) timer.cancel()
+    this.#pushes.dispose()
     await disposed
   }
 
-  /** Marks the partition as ready for its next fetch. */
-  #ready(partition: Partition): void {
-    const fetch = partition.follower?.nextFetch()
-    if (fetch === undefined || this.#partitions.get(partition.key) !== partition) return
+  /** Marks the partition as ready for its next fetch. A busy one asks for pushes instead. */
+  #ready(partition: Partition, isBusy = false): void {
+    const { follower } = partition
+    const fetch = follower?.nextFetch()
+    if (follower === undefined || fetch === undefined) return
+    if (this.#partitions.get(partition.key) !== partition || this.#pushes.has(partition)) return
+    if (isBusy && this.#planner.state(partition) === 'busy') {
+      if (this.#pushes.open(partition, follower, fetch)) {
+        this.#planner.setAside(partition)
+        this.#partitionReady.notify()
+        return
+      }
+    }
     this.#planner.ready(partition, fetch)
     const isDelayed = this.#delayIfThrottled(partition)
     this.#partitionReady.notify()
@@ -327,15 +348,30 @@ export class Fetcher implements AsyncDisposable {
     else if (action.kind === 'fail') this.#failed(partition, action.reason)
     else {
       const done = applyFetched(partition, follower, action, bytes)
+      const isBusy = action.kind === 'append' && this.#isBusy(partition, answer.highWatermark)
       if (done === undefined) this.#ready(partition)
-      else void this.#whenApplied(partition, done)
+      else void this.#whenApplied(partition, done, isBusy ? follower : undefined)
     }
   }
 
-  async #whenApplied(partition: Partition, done: Promise<void>): Promise<void> {
+  /** Call after appending fetched records. A replica that is catching up goes on fetching. */
+  #isBusy(partition: Partition, leadersHighWatermark: number): boolean {
+    const nowMs = this.#options.clock.monotonicMs()
+    const lastMs = this.#lastRecordsMs.get(partition) ?? Number.NEGATIVE_INFINITY
+    this.#lastRecordsMs.set(partition, nowMs)
+    const isInSync = partition.isInIsr && partition.log.logEndOffset >= leadersHighWatermark
+    return isInSync && nowMs - lastMs <= busyWithinMs && this.#options.mayPush()
+  }
+
+  async #whenApplied(
+    partition: Partition,
+    done: Promise<void>,
+    busyAs: PartitionFollower | undefined,
+  ): Promise<void> {
     try {
       await done
-      if (!this.#scope.signal.aborted) this.#ready(partition)
+      if (this.#scope.signal.aborted) return
+      this.#ready(partition, busyAs !== undefined && busyAs === partition.follower)
     } catch (error) {
       if (!this.#scope.signal.aborted) this.#options.onFailure(error)
     }
@@ -380,19 +416,14 @@ function parsePartitionResponse(
   answer: FetchResponse['responses'][number]['partitions'][number],
   bytes: Uint8Array,
 ): FetchedPartition | undefined {
-  try {
-    const batches = readBatches(bytes)
-    if (!verifyCrcs(bytes, batches)) return undefined
-    const { epoch, endOffset } = answer.divergingEpoch
-    return {
-      error: errorNameOf(answer.errorCode),
-      highWatermark: answer.highWatermark,
-      logStartOffset: answer.logStartOffset,
-      divergingEpoch: epoch < 0 ? undefined : { leaderEpoch: epoch, endOffset },
-      batches,
-    }
-  } catch (error) {
-    if (error instanceof RecordsError) return undefined
-    throw error
+  const batches = intactBatches(bytes)
+  if (batches === undefined) return undefined
+  const { epoch, endOffset } = answer.divergingEpoch
+  return {
+    error: errorNameOf(answer.errorCode),
+    highWatermark: answer.highWatermark,
+    logStartOffset: answer.logStartOffset,
+    divergingEpoch: epoch < 0 ? undefined : { leaderEpoch: epoch, endOffset },
+    batches,
   }
 }

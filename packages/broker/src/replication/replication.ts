@@ -1,5 +1,5 @@
-// The broker's replication component: replica fetchers, ISR proposals, reports of lost replicas,
-// and replication throttles.
+// The broker's replication component: replica fetchers, pushes to followers, ISR proposals, reports
+// of lost replicas, and replication throttles.
 
 import type { Clock, Logger } from '@klamm/base/env'
 import type { MetadataPublisher } from '../metadata/publisher.ts'
@@ -11,6 +11,7 @@ import { CopyThrottle } from './copy-throttle.ts'
 import { FetcherManager } from './fetcher-manager.ts'
 import { IsrProposals } from './isr-proposals.ts'
 import { LossReports } from './loss-reports.ts'
+import { type PusherOptions, Pushers } from './pushers.ts'
 import { ReplicaThrottle } from './replica-throttle.ts'
 
 export interface ReplicationOptions {
@@ -29,6 +30,9 @@ export interface ReplicationOptions {
   readonly hasDiskSpace: () => boolean
   /** Whether so many writes are pending that fetching should pause. */
   readonly isBehind: () => boolean
+  /** Whether the cluster's feature level allows push replication. */
+  readonly mayPush: () => boolean
+  readonly partition: PusherOptions['partition']
   readonly staticConfigs: ReadonlyMap<string, string>
   readonly fetchLimits: SizeLimits['replicaFetch']
   /** The window over which the rates of throttled replicas are measured. */
@@ -51,6 +55,7 @@ export class Replication implements AsyncDisposable {
   /** All throttles, which follow the configs. */
   readonly publishers: readonly MetadataPublisher[]
   readonly fetchers: Pick<FetcherManager, 'forget'>
+  readonly pushers: Pick<Pushers, 'receive'>
   readonly forPartitions: PartitionCallbacks
   readonly #parts = new AsyncDisposableStack()
 
@@ -67,6 +72,7 @@ export class Replication implements AsyncDisposable {
     const fetchers = this.#parts.use(new FetcherManager({ ...options, throttle, copyThrottle }))
     this.publishers = [this.throttles.leader, throttle, copyThrottle]
     this.fetchers = fetchers
+    this.pushers = this.#parts.use(new Pushers({ ...options, ...options.fetchLimits }))
     this.forPartitions = {
       propose: (partition, leader, proposal) => proposals.propose(partition, leader, proposal),
       reportLosses: replicas => losses.report(replicas),

@@ -62,6 +62,8 @@ export interface DispatchOptions<Services> {
   readonly intercept?: Intercept | undefined
   /** Receives a Raft message from another broker. These messages get no response. */
   readonly onPeerMessage: (frame: Uint8Array) => void
+  /** Receives a follower's frame of push replication, which gets no response either. */
+  readonly onPushProgress?: (connection: Connection, frame: Uint8Array) => void
   /** Called when a bug is detected, after which the broker's state cannot be trusted. */
   readonly onBug: (error: unknown) => void
 }
@@ -71,6 +73,8 @@ export interface DispatchOptions<Services> {
  * inter-broker network. The request body is the Raft message.
  */
 export const raftMessageKey = 32_000
+/** Like `raftMessageKey`, for the frames in `replication/push-frames.ts`. */
+export const pushProgressKey = 32_001
 
 export class Dispatch<Services> {
   readonly #options: DispatchOptions<Services>
@@ -87,6 +91,10 @@ export class Dispatch<Services> {
   answer(connection: Connection, frame: Uint8Array): Promise<ResponseChunks> {
     if (connection.listener === 'peer' && apiKeyOf(frame) === raftMessageKey) {
       this.#options.onPeerMessage(frame)
+      return Promise.resolve(undefined)
+    }
+    if (connection.listener === 'peer' && apiKeyOf(frame) === pushProgressKey) {
+      this.#options.onPushProgress?.(connection, frame)
       return Promise.resolve(undefined)
     }
     if (connection.sasl?.expectsRawToken === true) return handleRawSaslToken(connection, frame)

@@ -21,6 +21,7 @@ import type { InternalProducer } from '../produce/internal-producer.ts'
 import type { Quorum } from '../quorum/quorum.ts'
 import { RecordWork } from '../records/record-work.ts'
 import { simulatedRecordWorker } from '../records/record-worker.ts'
+import type { Replication } from '../replication/replication.ts'
 import type { Dispatch } from '../request/dispatch.ts'
 import type { StartGate } from '../request/start-gate.ts'
 import type { Schedules } from '../schedule/schedules.ts'
@@ -97,6 +98,7 @@ export class BrokerComponents implements AsyncDisposable {
   readonly #options: BrokerOptions
   readonly #stopping = new AbortController()
   readonly #all = new AsyncDisposableStack()
+  readonly #pushers: Replication['pushers']
 
   constructor(env: Env, options: BrokerOptions, stores: BrokerStores, broker: BrokerContext) {
     this.#options = options
@@ -155,6 +157,7 @@ export class BrokerComponents implements AsyncDisposable {
     this.quorum = all.use(
       createQuorum(context, { stores, peers, controllerChannel, decoyKey, publishers }),
     )
+    this.#pushers = replication.pushers
     const replicationThrottle = replication.throttles.leader
     const services = { decoyKey, replicationThrottle, shareCoordinator, transactions }
     const senders = { send, producer, producerIds }
@@ -208,6 +211,7 @@ export class BrokerComponents implements AsyncDisposable {
       producerMemory,
       quorum,
       auditLog,
+      pushers: this.#pushers,
       services,
     }
     return { dispatch: createDispatch(context, dependencies), shares }

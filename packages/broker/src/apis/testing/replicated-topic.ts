@@ -88,12 +88,13 @@ export async function replicatedTopic(count: number, maxSlots = 10) {
   }
   const fetcher = new Fetcher({
     brokerId: 2,
-    channel: { brokerId: 1, request: request as PeerChannel['request'] },
+    channel: { brokerId: 1, request: request as PeerChannel['request'], pushLane: () => undefined },
     clock,
     log: silentLogger,
     brokerEpoch: () => follower.brokerEpoch,
     hasDiskSpace: () => follower.hasDiskSpace,
     isBehind: () => false,
+    mayPush: () => false,
     throttle: { ...unthrottled, waitMs },
     fetchLimits: sizeLimits(new Map()).replicaFetch,
     onFailure(error) {

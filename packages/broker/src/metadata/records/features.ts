@@ -24,6 +24,9 @@ export const queuesLevel = 3
 /** The minimum `klammVersion` level for job stores, whose logs hold batches of a new type. */
 export const jobStoresLevel = 4
 
+/** The minimum `klammVersion` level at which followers ask their leaders for pushes. */
+export const pushReplicationLevel = 4
+
 /**
  * Level 1 enables transactions, and level 2 the newer transaction protocol (KIP-890), which clients
  * then use. Unlike in Kafka, level 0 disables transactions: brokers without the feature do not

@@ -21,6 +21,8 @@ export interface FetchedState {
   readonly leaderEndOffset: number
   readonly hasDiskSpace: boolean
   readonly nowMs: number
+  /** Set for the acknowledgement of pushed records, of which more may be on their way. */
+  readonly isPushed?: boolean | undefined
 }
 
 /**
@@ -33,7 +35,9 @@ export class FollowerProgress {
   #logEndOffset = -1
   #logStartOffset = -1
   #lastFetchMs = Number.NEGATIVE_INFINITY
-  #lastFetchLeaderEndOffset = 0
+  /** The leader's log end at an earlier fetch, and the time of that fetch. */
+  #markOffset = 0
+  #markMs = Number.NEGATIVE_INFINITY
   #lastCaughtUpMs: number
   #hasDiskSpace = true
   #idleFetch: IdleFetch | undefined
@@ -97,9 +101,13 @@ export class FollowerProgress {
     // Under load, new records keep arriving, so a healthy follower may never reach the leader's
     // current log end offset. The follower may still have everything that the leader had at the
     // time of the previous fetch. In that case, it counts as caught up as of that time.
+    const isAtMark = this.hasFetched && fetchOffset >= this.#markOffset
     if (fetchOffset >= leaderEndOffset) this.#lastCaughtUpMs = nowMs
-    else if (this.hasFetched && fetchOffset >= this.#lastFetchLeaderEndOffset) {
-      this.#lastCaughtUpMs = this.#lastFetchMs
+    else if (isAtMark) this.#lastCaughtUpMs = this.#markMs
+    // With several appends in flight, it takes several acknowledgements to reach the mark.
+    if (isAtMark || fetch.isPushed !== true) {
+      this.#markOffset = leaderEndOffset
+      this.#markMs = nowMs
     }
     this.#brokerEpoch = brokerEpoch
     // The offset may decrease, if the follower truncated its log or restarted with a shorter log.
@@ -107,7 +115,6 @@ export class FollowerProgress {
     this.#logStartOffset = fetch.logStartOffset
     this.#lastFetchMs = nowMs
     this.#hasDiskSpace = fetch.hasDiskSpace
-    this.#lastFetchLeaderEndOffset = leaderEndOffset
   }
 
   /**
@@ -127,6 +134,7 @@ export class FollowerProgress {
   endIdle(): void {
     if (this.#idleFetch === undefined) return
     this.#lastFetchMs = this.lastFetchMs
+    this.#markMs = this.#lastFetchMs
     this.#lastCaughtUpMs = Math.max(this.#lastCaughtUpMs, this.#idleFetch.session.lastFetchMs)
     this.#idleFetch = undefined
   }

@@ -46,6 +46,8 @@ export interface ReplicaFetch {
   /** False if the follower's disk is currently full. */
   readonly hasDiskSpace?: boolean
   readonly nowMs: number
+  /** See `FetchedState`. */
+  readonly isPushed?: boolean
 }
 
 /**

@@ -89,7 +89,8 @@ const ignored: FollowerAction = { kind: 'ignored' }
 /**
  * Invariants: logStartOffset <= highWatermark <= durableEndOffset <= logEndOffset; the high
  * watermark never decreases unless committed records were lost; no fetch is sent while the log has
- * an unflushed tail, so a fetch offset always acknowledges that all earlier records are durable.
+ * an unflushed tail, so a fetch offset always acknowledges that all earlier records are durable, as
+ * the acknowledgement of a push does.
  */
 export class PartitionFollower {
   readonly leaderEpoch: number
@@ -178,7 +179,30 @@ export class PartitionFollower {
     return this.#handleMatchingLog(answer)
   }
 
-  /** Call after appending the batches of the last response. */
+  /**
+   * Handles batches that the leader has pushed, after it has found that this log matches its own.
+   * Unlike fetched ones, they may follow a tail that is not durable yet. Returns true if the caller
+   * must append them all; otherwise nothing has changed.
+   */
+  pushed(fromOffset: number, highWatermark: number, batches: readonly ReplicatedBatch[]): boolean {
+    if (this.#state !== 'fetching' && this.#state !== 'appending') return false
+    if (fromOffset !== this.#logEndOffset) return false
+    if ((batches[0]?.baseOffset ?? fromOffset) !== fromOffset) return false
+    if (this.#appendableCount(batches) < batches.length) return false
+    this.#leaderHighWatermark = Math.max(this.#leaderHighWatermark, highWatermark)
+    this.#adoptLeaderOffsets()
+    if (batches.length > 0) this.#state = 'appending'
+    return true
+  }
+
+  /** What to tell the leader of pushed batches: only the durable ones count (invariant REP-4). */
+  acknowledgement(): Pick<FollowerFetch, 'fetchOffset' | 'lastFetchedEpoch'> {
+    const fetchOffset = this.#durableEndOffset
+    const epoch = this.#epochs.epochAt(fetchOffset - 1) ?? this.#epochs.epochBeforeStart
+    return { fetchOffset, lastFetchedEpoch: epoch ?? -1 }
+  }
+
+  /** Call after appending the batches of the last response or push. */
   appended(logEndOffset: number): void {
     assert(this.#state === 'appending', 'appended() requires the appending state')
     assert(logEndOffset >= this.#logEndOffset, 'an append must not shorten the log')

@@ -217,6 +217,7 @@ export class PartitionLeader {
       leaderEndOffset: this.#logEndOffset,
       hasDiskSpace: fetch.hasDiskSpace !== false,
       nowMs: fetch.nowMs,
+      isPushed: fetch.isPushed,
     })
     // A follower with a full disk keeps fetching but makes no progress, so check now whether it
     // must be removed from the ISR.

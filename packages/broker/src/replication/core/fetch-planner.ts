@@ -15,7 +15,8 @@ import {
 /**
  * The state of a partition:
  *
- * - `busy`: its last response is being processed (appended, flushed, truncated);
+ * - `busy`: its last response is being processed (appended, flushed, truncated), or the leader
+ *   pushes its records;
  * - `fetching`: fetched by every request;
  * - `delayed`: backing off after an error, or throttled.
  */
@@ -138,6 +139,12 @@ export class FetchPlanner {
     if (entry === undefined || entry.leaderEpoch !== fetch.currentLeaderEpoch) return
     entry.fetch = fetch
     if (entry.state !== 'delayed') this.#fetching(entry, fetch)
+  }
+
+  /** Leaves a `busy` partition out until `ready` is called, without holding back the next request. */
+  setAside(partition: FollowedPartition): void {
+    const entry = this.#entries.get(partition.key)
+    if (entry !== undefined) this.#pause(entry, 'busy')
   }
 
   /** Delays the partition's next fetch: by the backoff after an error, or by a throttle delay. */

@@ -2,6 +2,7 @@
 
 import { brokerValue } from '../../config/effective.ts'
 import { numberOf } from '../../config/topic-config.ts'
+import { klammVersion, pushReplicationLevel } from '../../metadata/records/features.ts'
 import type { ControllerChannel } from '../../network/controller-channel.ts'
 import type { PeerChannels } from '../../network/peer-channels.ts'
 import type { Partition } from '../../partition/partition.ts'
@@ -34,7 +35,17 @@ interface ReplicationDependencies {
 }
 
 export function createReplication(
-  { env, options, times, sizes, later, brokerEpoch, confirmNotFenced, onFailure }: WiringContext,
+  {
+    env,
+    options,
+    times,
+    sizes,
+    image,
+    later,
+    brokerEpoch,
+    confirmNotFenced,
+    onFailure,
+  }: WiringContext,
   { disk, peers, controllerChannel }: ReplicationDependencies,
 ): Replication {
   return new Replication({
@@ -48,6 +59,8 @@ export function createReplication(
     staticConfigs: options.config,
     hasDiskSpace: () => disk.rejection('follower') === undefined,
     isBehind: () => disk.isBehind,
+    mayPush: () => image().featureLevel(klammVersion) >= pushReplicationLevel,
+    partition: (topicId, index) => later.partitions.get(topicId, index),
     // This broker must not act as the leader of a partition that it no longer leads. So ask the
     // controller whether this broker's metadata is recent enough. Skip the check until the data
     // loss found at startup has been reported. Until then the broker is fenced, so the broker

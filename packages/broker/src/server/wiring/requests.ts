@@ -24,6 +24,7 @@ import { InternalProducer } from '../../produce/internal-producer.ts'
 import { ProduceQueue } from '../../produce/produce-queue.ts'
 import { TransactionVerifier } from '../../produce/transaction-verifier.ts'
 import type { Quorum } from '../../quorum/quorum.ts'
+import type { Replication } from '../../replication/replication.ts'
 import { advertised } from '../../request/advertised-versions.ts'
 import { Dispatch } from '../../request/dispatch.ts'
 import { StartGate } from '../../request/start-gate.ts'
@@ -103,6 +104,7 @@ interface DispatchDependencies {
   readonly producerMemory: ProducerMemory
   readonly quorum: Quorum
   readonly auditLog: AuditLog
+  readonly pushers: Replication['pushers']
   /** The components that the handlers use directly. */
   readonly services: Pick<
     BrokerServices,
@@ -150,6 +152,7 @@ export function createDispatch(
     intercept: options.intercept,
     forward: (frame, request, handler) => controllerChannel.forward(frame, request, handler),
     onPeerMessage: frame => quorum.receive(frame),
+    onPushProgress: (connection, frame) => dependencies.pushers.receive(connection, frame),
     onBug: onFailure,
   })
 }
