@@ -123,6 +123,9 @@ importers:
       kafkajs:
         specifier: 2.2.4
         version: 2.2.4
+      lmdb:
+        specifier: 3.5.6
+        version: 3.5.6
       lz4-napi:
         specifier: 2.10.0
         version: 2.10.0
