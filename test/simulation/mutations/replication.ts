@@ -144,6 +144,28 @@ export const replicationMutations: readonly Mutation[] = [
       ),
   },
   {
+    name: 'rep-push-acks-undurable',
+    what: 'a follower acknowledges all pushed records once the first of them are flushed',
+    apply: () =>
+      method(PartitionFollower.prototype, 'acknowledgement', () => {
+        return function () {
+          return { fetchOffset: this.logEndOffset, lastFetchedEpoch: this.leaderEpoch }
+        }
+      }),
+  },
+  {
+    name: 'rep-push-counts-as-committed',
+    what: 'a follower takes pushed records for committed ones',
+    apply: () =>
+      method(PartitionFollower.prototype, 'pushed', original => {
+        return function (fromOffset, _highWatermark, batches) {
+          const last = batches.at(-1)
+          const endOffset = last ? last.baseOffset + last.lastOffsetDelta + 1 : fromOffset
+          return original.call(this, fromOffset, endOffset, batches)
+        }
+      }),
+  },
+  {
     name: 'rep-commits-below-min-isr',
     what: 'min.insync.replicas is ignored',
     apply: () =>
