@@ -1,6 +1,6 @@
 // One process of the least that a replicated write can cost in Node. It stores what arrives, passes
-// it on to its followers, and answers with one byte when all have stored it. One write is on its way
-// at a time, so there is no framing.
+// it on to its followers, and answers with one byte when all have stored it. One write is on its
+// way at a time, so there is no framing.
 //
 //   node floor-main.ts file|lmdb fsync|os DIRECTORY PORT [FOLLOWER_PORT...]
 

@@ -1,5 +1,5 @@
-// `npm run bench -- small-writes`: this checkout against the last release and against the floors, on
-// the rows where the cost of a request decides. See the README.
+// `npm run bench -- small-writes`: this checkout against the last release and against the floors,
+// on the rows where the cost of a request decides. See the README.
 
 import { parseArgs } from 'node:util'
 import { checkOut, releaseCommits } from '../../../test/compatibility/upgrade/checkout.ts'

@@ -1,5 +1,5 @@
-// The one-way frames of push replication. They travel on the connection on which a follower fetches,
-// and each has the messages of many streams. A stream is known by the number that its follower chose.
+// The one-way frames of push replication. They travel on the follower's fetch connection,
+// and each has the messages of many streams. A stream has the number that its follower chose.
 //
 // Follower to leader: API key (i16), replica id (i32), broker epoch (f64), window (i32), messages.
 // Leader to follower: the correlation id `pushCorrelationId` (i32), messages.

@@ -1,5 +1,5 @@
 // The follower's side of push replication from one leader: it appends what the leader sends, and
-// acknowledges it once it is durable. Whenever something is unusual, the partition is fetched again.
+// acknowledges it once it is durable. If anything is unusual, the partition is fetched again.
 
 import type { Clock, Timer } from '@klamm/base/env'
 import {

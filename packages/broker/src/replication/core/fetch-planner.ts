@@ -141,7 +141,7 @@ export class FetchPlanner {
     if (entry.state !== 'delayed') this.#fetching(entry, fetch)
   }
 
-  /** Leaves a `busy` partition out until `ready` is called, without holding back the next request. */
+  /** Leaves a `busy` partition out until `ready` is called, without delaying the next request. */
   setAside(partition: FollowedPartition): void {
     const entry = this.#entries.get(partition.key)
     if (entry !== undefined) this.#pause(entry, 'busy')
