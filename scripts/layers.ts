@@ -153,6 +153,8 @@ const nodeImporters: readonly Permission[] = [
 const dataModules = ['node:buffer']
 
 const lmdbImporters = ['packages/broker/src/storage/engine/lmdb-database.ts']
+/** Measures what LMDB costs without Klamm. */
+const lmdbFloor = 'bench/src/small-writes/floor-main.ts'
 
 interface Import {
   readonly specifier: string
@@ -250,7 +252,7 @@ function problemWithUi(path: string, specifier: string): string | undefined {
 }
 
 function problemWithIo(path: string, specifier: string): string | undefined {
-  if (specifier === 'lmdb' && !isIn(path, [...lmdbImporters, ...testFiles])) {
+  if (specifier === 'lmdb' && !isIn(path, [...lmdbImporters, lmdbFloor, ...testFiles])) {
     return `lmdb may be imported only by ${list(lmdbImporters)}`
   }
   if (!specifier.startsWith('node:') || dataModules.includes(specifier)) return undefined

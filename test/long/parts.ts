@@ -1,8 +1,8 @@
 // The parts of the long tier: the randomized tests of `npm test` with more seeds and states, every
 // known bug, and the upgrade from each release. All seeds are fixed.
 
+import { hasCommit, releaseCommits } from '../../scripts/checkout.ts'
 import { computingFlags } from '../../scripts/computing-flags.ts'
-import { hasCommit, releaseCommits } from '../compatibility/upgrade/checkout.ts'
 import { canRecord } from '../power-cuts/can-record.ts'
 import { shortRunFaultsMs } from '../simulation/short-run.ts'
 import type { Part } from './runner.ts'

@@ -2,7 +2,7 @@
 // on the rows where the cost of a request decides. See the README.
 
 import { parseArgs } from 'node:util'
-import { checkOut, releaseCommits } from '../../../test/compatibility/upgrade/checkout.ts'
+import { checkOut, releaseCommits } from '../../../scripts/checkout.ts'
 import { largeBatches, smallRequests } from '../against/rows.ts'
 import { klamm, klammIn } from '../against/systems/klamm.ts'
 import { RunningCluster } from '../against/systems/running.ts'
