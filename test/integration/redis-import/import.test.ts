@@ -302,7 +302,7 @@ test('a queue that changes during the import is reported', async () => {
   const { old, copy } = setUp()
   const source = old.queue('mail')
   await source.pause()
-  await source.add('a', {})
+  await (await source.add('a', {})).log('read in the middle of the import')
   const { getJobLogs } = Queue.prototype
   using _reads = vi.spyOn(Queue.prototype, 'getJobLogs').mockImplementationOnce(async id => {
     await source.add('b', {})

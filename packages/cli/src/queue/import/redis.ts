@@ -97,6 +97,7 @@ export class RedisServer implements Disposable {
 
   /** Runs calls to Redis, and gives their error its address and reason. */
   async read<T>(calls: () => Promise<T>): Promise<T> {
+    this.#gatherWrites()
     try {
       return await calls()
     } catch (error) {
@@ -104,6 +105,14 @@ export class RedisServer implements Disposable {
       const { message, code } = (this.#lastError ?? error) as NodeJS.ErrnoException
       throw new ConfigError(`cannot read Redis at ${host}:${port}: ${message || code}`)
     }
+  }
+
+  /** Sends the commands of one turn of the event loop together. Each would be a system call. */
+  #gatherWrites(): void {
+    const { stream, status } = this.client
+    if (status !== 'ready' || stream.writableCorked > 0) return
+    stream.cork()
+    setImmediate(() => stream.uncork())
   }
 
   queue(prefix: string, name: string): Queue {

@@ -1,5 +1,5 @@
-// Reads one BullMQ queue in Redis, and changes nothing. It uses BullMQ's API, apart from three
-// facts that this lacks: a job's due time, a deduplication key's expiry, and the last event.
+// Reads one BullMQ queue in Redis, and changes nothing. It uses BullMQ's API, apart from what this
+// lacks: a job's due time and log length, a deduplication key's expiry, and the last event.
 
 import { type BullmqState, bullmqLimits, type ChildSet, childSets } from '@klamm/protocol/bullmq'
 import type { IQueueBackend, JobJson, JobSchedulerJson, JobType, Queue } from 'bullmq'
@@ -105,10 +105,11 @@ export class SourceQueue {
   /** Undefined if the job has been removed. */
   async job(id: string, state: CopiedState): Promise<SourceJob | undefined> {
     const { logLines, flowJobs } = bullmqLimits
-    const [json, { logs, count }, counts, score] = await this.#server.read(() =>
+    const [json, count, counts, score] = await this.#server.read(() =>
       Promise.all([
         this.#backend.getJobData(id).catch(unreadable),
-        this.#queue.getJobLogs(id, 0, logLines - 1),
+        // Asking for the log of every job would double the time of an import.
+        this.#server.client.llen(this.#queue.toKey(`${id}:logs`)),
         this.#backend.getDependencyCounts(id, [...childSets]),
         state === 'delayed' ? this.#server.client.zscore(this.#queue.toKey('delayed'), id) : null,
       ]),
@@ -122,7 +123,8 @@ export class SourceQueue {
       throw new Refusal(`it has ${childCount} children, but the limit is ${flowJobs}`)
     }
     return await this.#server.read(async () => ({
-      ...{ id, state, json, logs },
+      ...{ id, state, json },
+      logs: count === 0 ? [] : (await this.#queue.getJobLogs(id, 0, logLines - 1)).logs,
       children: childCount === 0 ? [] : await this.#children(id),
       dueAt: score === null ? undefined : Math.floor(Number(score) / scoresPerMs),
       deduplication: await this.#deduplication(id, json.deduplicationId),
