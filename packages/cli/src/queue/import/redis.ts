@@ -6,6 +6,7 @@ import { isIP } from 'node:net'
 import { join } from 'node:path'
 import { unescape as decoded } from 'node:querystring'
 import { ConfigError } from '@klamm/base/env'
+import { nodeClock } from '@klamm/base/node'
 import { checkVersion } from '@klamm/client/internal/bullmq'
 import type { Queue } from 'bullmq'
 import { InvalidArgumentError } from 'commander'
@@ -112,7 +113,7 @@ export class RedisServer implements Disposable {
     const { stream, status } = this.client
     if (status !== 'ready' || stream.writableCorked > 0) return
     stream.cork()
-    setImmediate(() => stream.uncork())
+    nodeClock.setTimer(0, () => stream.uncork())
   }
 
   queue(prefix: string, name: string): Queue {
