@@ -60,7 +60,7 @@ export async function openBoth(durability: Durability, cacheBytes?: number) {
     await file.close()
     await rm(directory, { recursive: true, force: true })
   }
-  return { directory, file, store, close }
+  return { directory, file, engine, store, close }
 }
 
 async function appending(durability: Durability, batchBytes: number): Promise<Comparison> {
@@ -174,7 +174,7 @@ function readAll(log: Log): void {
   }
 }
 
-function oneBatch(batchBytes: number): Uint8Array {
+export function oneBatch(batchBytes: number): Uint8Array {
   const builder = new BatchBuilder({ initialBytes: batchBytes })
   const value = seededRandom('segment').bytes(1000)
   while (builder.sizeInBytes < batchBytes - 1024) {

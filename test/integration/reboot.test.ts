@@ -1,6 +1,13 @@
 // A cluster with durability 'os' is killed, and started again after a reboot.
 
-import { mkdtempSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs'
+import {
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  truncateSync,
+  writeFileSync,
+} from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
@@ -22,7 +29,7 @@ test.each([1, 3])('%i brokers keep their topics and records across a reboot', as
   const brokerIds = [1, 2, 3].slice(0, count)
   const zones = brokerIds.map(id => `zone-${id}`)
   const spec = { dataDirectory, zones, durability: 'os' } as const
-  const values = ['first', 'second', 'third']
+  const values = Array.from({ length: 20 }, (_, i) => `letter ${i}`)
   {
     await using cluster = await testCluster({ ...spec, mode: 'process' })
     {
@@ -31,6 +38,8 @@ test.each([1, 3])('%i brokers keep their topics and records across a reboot', as
       await using producer = cluster.client().producer()
       for (const value of values) await producer.send({ topic, messages: [{ value }] })
     }
+    const segment = join(dataDirectory, 'broker-1', 'segment-0000000000')
+    await expect.poll(() => readdirSync(segment).join(), { timeout: 20_000 }).toContain('journal-')
     await Promise.all(brokerIds.map(id => cluster.kill(id)))
   }
   for (const id of brokerIds) reboot(join(dataDirectory, `broker-${id}`))

@@ -3,6 +3,8 @@
 import { present } from '@klamm/base'
 import { ReplicaLog } from '../../packages/broker/src/log/replica-log.ts'
 import { DataDirectory } from '../../packages/broker/src/storage/engine/data-directory.ts'
+import { DiskThreads } from '../../packages/broker/src/storage/engine/disk-threads.ts'
+import { JournaledEnvironment } from '../../packages/broker/src/storage/engine/journaled-environment.ts'
 import { LmdbEnvironment } from '../../packages/broker/src/storage/engine/lmdb-environment.ts'
 import { IndexPages } from '../../packages/broker/src/storage/segments/index-pages.ts'
 import { SegmentFlusher } from '../../packages/broker/src/storage/segments/segment-flusher.ts'
@@ -42,7 +44,7 @@ export const bugs: readonly Bug[] = [
           }
         }),
         // Make commits wait for the segment's removal. Otherwise the two would race.
-        method(LmdbEnvironment.prototype, 'close', original => {
+        method(JournaledEnvironment.prototype, 'close', original => {
           return function () {
             dropped = Promise.withResolvers()
             return original.call(this)
@@ -54,7 +56,7 @@ export const bugs: readonly Bug[] = [
             dropped.resolve()
           }
         }),
-        method(LmdbEnvironment.prototype, 'commit', original => {
+        method(JournaledEnvironment.prototype, 'commit', original => {
           return async function (puts) {
             await settled()
             await dropped.promise
@@ -63,6 +65,26 @@ export const bugs: readonly Bug[] = [
         }),
       )
     },
+  },
+  {
+    name: 'sto-journal-not-flushed',
+    what: 'a commit is acknowledged when its journal record is only in the page cache',
+    apply: () =>
+      method(DiskThreads.prototype, 'writeAt', original => {
+        return function (descriptor, position, bytes) {
+          return original.call(this, descriptor, position, bytes, false)
+        }
+      }),
+  },
+  {
+    name: 'sto-journal-name-not-flushed',
+    what: 'a journal is used before its directory entry is durable',
+    apply: () =>
+      method(DiskThreads.prototype, 'change', original => {
+        return function (...steps) {
+          return original.apply(this, steps[0]?.[0] === 'fill' ? steps.slice(0, -1) : steps)
+        }
+      }),
   },
   {
     name: 'cmp-done-before-durable',
@@ -99,6 +121,7 @@ export const bugs: readonly Bug[] = [
         }),
         // Disable flushes. Otherwise the segment's removal would race with the next flush.
         method(LmdbEnvironment.prototype, 'sync', () => () => new Promise(() => {})),
+        method(JournaledEnvironment.prototype, 'retireJournal', () => () => {}),
         method(SegmentFlusher.prototype, 'flush', () => async () => {}),
       ),
   },

@@ -31,14 +31,17 @@ const fail = (error: unknown): never => {
   throw error
 }
 const random = seededRandom(`writer ${seed}`)
+/** Small, because so are the segments. */
+const journalSizes = { fileBytes: 64 * 1024, afterCommits: 1 }
+const common = { directory, maxOpenFiles, journalSizes }
 const { engine, report } =
   durability === 'os'
     ? reportingWhenFlushed(
-        openLmdbEngine({ directory, durability, maxOpenFiles, bootId: 'before the cut' }),
+        openLmdbEngine({ ...common, durability, bootId: 'before the cut' }),
         reportNow,
       )
     : {
-        engine: openLmdbEngine({ directory, durability: 'fsync', maxOpenFiles }),
+        engine: openLmdbEngine({ ...common, durability: 'fsync' }),
         report: reportNow,
       }
 const clock = new TestClock()
@@ -54,6 +57,8 @@ const compacted = await CompactedLog.open(store, { report, onFailure: fail })
 
 const history = raftHistory()
 for (let round = 1; round <= Number(rounds); round++) {
+  if (round === 20) engine.allowJournal?.()
+  if (round % 10 === 0) await appendOneByOne(random.pick(logs), random.below(40))
   for (const log of logs) if (random.chance(0.7)) append(log, 1 + random.below(6))
   if (random.chance(0.7)) compacted.append()
   compacted.tick()
@@ -78,6 +83,14 @@ function append(log: PartitionLog, count: number): void {
   for (let i = 0; i < count; i++) {
     const { bytes, header } = batchAt(log.id, log.logEndOffset, epochs.get(log.id) ?? 1)
     log.append(bytes, header)
+  }
+}
+
+/** Makes small commits, which go to the journal. */
+async function appendOneByOne(log: PartitionLog, count: number): Promise<void> {
+  for (let i = 0; i < count; i++) {
+    append(log, 1)
+    await log.whenDurable(log.logEndOffset)
   }
 }
 

@@ -103,6 +103,11 @@ export interface StorageEngine {
    * the file. Only engines that can reuse files have this method.
    */
   keepSpareFiles?(keeps: boolean): void
+  /**
+   * Lets the engine put a journal in front of append-only stores, which makes small commits
+   * cheaper. Releases up to 0.2.0 must not open the directory afterwards.
+   */
+  allowJournal?(): void
   /** Free space on the device that is available to this process. Cheap enough to call often. */
   freeBytes(): number
   /** Bytes free on the device, and bytes used by this engine. */

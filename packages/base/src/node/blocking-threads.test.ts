@@ -80,3 +80,21 @@ test('declines tasks if no thread can start', async () => {
   for (let i = 0; i < 2; i++) expect((await pool.run({}))?.declined).toMatch('missing.js')
   expect(pool.threadCount).toBe(0)
 })
+
+test('small tasks run once each, between other tasks and beside one another', async () => {
+  const { pool, threadOf } = poolOf({ threadsPerUser: 1 })
+  using _ = pool.use()
+  const small = (i: number): Promise<unknown> =>
+    pool
+      .runSmall({ numbers: [i], bytes: new Uint8Array(i % 3).fill(7) })
+      .catch((error: Error) => error.message)
+  const expected = (i: number): string => `${i}:${Array(i % 3).fill(7)}`
+  const thread = await threadOf()
+  for (let i = 0; i < 300; i++) {
+    if (i % 7 === 0) expect(await threadOf({}, { resource: 'file' })).toBe(thread)
+    const results = Promise.all([small(i), ...(i % 5 === 0 ? [small(i + 1)] : [])])
+    // This message reaches the thread while it has a small task.
+    if (i % 7 === 0) expect(await pool.release('file', {})).toBe(true)
+    expect(await results).toEqual([expected(i), ...(i % 5 === 0 ? [expected(i + 1)] : [])])
+  }
+})

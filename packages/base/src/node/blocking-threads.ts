@@ -4,10 +4,12 @@
 
 import { launchOptions } from './launch-options.ts'
 import { SafeWorker } from './safe-worker.ts'
+import { type MailboxTask, TaskMailbox } from './task-mailbox.ts'
 
 /**
  * A thread posts one message when it is ready, and then one reply to each task, in order. The reply
- * is null if the task succeeded.
+ * is null if the task succeeded. Its `workerData` is the memory of its `TaskMailbox`, and the
+ * message null tells it to look there.
  */
 export type TaskReply = null | Declined | { readonly failed: string; readonly code?: unknown }
 
@@ -44,12 +46,14 @@ export interface BlockingThreadsOptions {
 
 interface Job extends TaskOptions {
   readonly task: unknown
+  readonly isForMailbox?: boolean
   readonly resolve: (refusal: Declined | undefined) => void
   readonly reject: (error: Error) => void
 }
 
 interface Thread {
   readonly worker: SafeWorker
+  readonly mailbox: TaskMailbox
   state: 'starting' | 'ready' | 'exiting'
   /** The jobs that await a reply, in order. */
   readonly sent: Job[]
@@ -96,6 +100,14 @@ export class BlockingThreads<Task> {
   run(task: Task, { resource, isLong }: TaskOptions = {}): Promise<Declined | undefined> {
     return new Promise((resolve, reject) => {
       this.#waiting.push({ task, resource, isLong, resolve, reject })
+      this.#dispatch()
+    })
+  }
+
+  /** Like `run`, but cheaper. The bytes, at most 64 KiB, must stay as they are until it ends. */
+  runSmall(task: MailboxTask): Promise<Declined | undefined> {
+    return new Promise((resolve, reject) => {
+      this.#waiting.push({ task, isForMailbox: true, resolve, reject })
       this.#dispatch()
     })
   }
@@ -171,16 +183,19 @@ export class BlockingThreads<Task> {
       // The tasks allocate little, and a young generation of the default size would stay resident.
       // With a small old generation, V8 does not map its built-in functions once more.
       const resourceLimits = { maxYoungGenerationSizeMb: 1, maxOldGenerationSizeMb: 512 }
-      this.#watch(new SafeWorker(entry, { ...launchOptions('thread'), name, resourceLimits }))
+      const mailbox = new TaskMailbox()
+      const options = { name, resourceLimits, workerData: mailbox.memory }
+      this.#watch(new SafeWorker(entry, { ...launchOptions('thread'), ...options }), mailbox)
     } catch (error) {
       this.#startFailure = { declined: String(error), atMs: performance.now() }
     }
   }
 
-  #watch(worker: SafeWorker): void {
+  #watch(worker: SafeWorker, mailbox: TaskMailbox): void {
     const { promise: exited, resolve } = Promise.withResolvers<void>()
     const thread: Thread = {
       worker,
+      mailbox,
       state: 'starting',
       sent: [],
       resources: new Set(),
@@ -241,5 +256,8 @@ export class BlockingThreads<Task> {
 function send(thread: Thread, job: Job): void {
   if (job.resource !== undefined) thread.resources.add(job.resource)
   if (thread.sent.push(job) === 1) thread.worker.ref()
-  thread.worker.postMessage(job.task)
+  const { isForMailbox = false, task } = job
+  if (isForMailbox && thread.mailbox.put(task as MailboxTask)) return
+  thread.mailbox.messageSent()
+  thread.worker.postMessage(isForMailbox ? null : task)
 }

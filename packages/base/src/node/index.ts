@@ -1,7 +1,12 @@
 // The Node.js implementation of Env: the only part of this package that accesses the OS.
 
 export { type ApplicationLogger, linesTo, takesMessageFirst } from './application-logger.ts'
-export { BlockingThreads, type TaskOptions, type TaskReply } from './blocking-threads.ts'
+export {
+  BlockingThreads,
+  type Declined,
+  type TaskOptions,
+  type TaskReply,
+} from './blocking-threads.ts'
 export { nodeClock, steadyClock } from './clock.ts'
 export { tryLockExclusive, tryLockShared } from './file-lock.ts'
 export { lookupHost } from './host-lookup.ts'

@@ -53,7 +53,12 @@ import {
   createPeerChannels,
 } from './wiring/network.ts'
 import { createQuorum } from './wiring/quorum.ts'
-import { createDiskMonitor, createPartitions, createReplication } from './wiring/replicas.ts'
+import {
+  createDiskMonitor,
+  createPartitions,
+  createReplication,
+  journalSwitch,
+} from './wiring/replicas.ts'
 import {
   createAuditLog,
   createDispatch,
@@ -153,6 +158,7 @@ export class BrokerComponents implements AsyncDisposable {
       this.uncleanElections,
       this.readiness,
       this.startGate,
+      journalSwitch(context, stores),
     ]
     this.quorum = all.use(
       createQuorum(context, { stores, peers, controllerChannel, decoyKey, publishers }),

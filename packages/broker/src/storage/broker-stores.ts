@@ -55,6 +55,7 @@ export class BrokerStores implements AsyncDisposable {
   /** If set, closing records a clean shutdown under this broker epoch. */
   #cleanEpoch: number | undefined
   #mayBeClean = true
+  #allowsJournal = false
 
   private constructor(
     env: Env,
@@ -127,6 +128,16 @@ export class BrokerStores implements AsyncDisposable {
     })
     stack.move()
     return new BrokerStores(env, meta, raft, { segments, diskThrottle })
+  }
+
+  /** Lets the storage engine use a journal, once older releases refuse the data directory. */
+  async allowJournal(): Promise<void> {
+    const { storage } = this.#env
+    if (storage.allowJournal === undefined || storage.durability === 'memory') return
+    if (this.#allowsJournal) return
+    this.#allowsJournal = true
+    if (!this.#meta.mayHoldJournal) await this.#meta.raiseFormatForJournal()
+    storage.allowJournal()
   }
 
   /**

@@ -2,7 +2,12 @@ import { isUuid, seededRandom } from '@klamm/base'
 import type { StorageEngine } from '@klamm/base/env'
 import { expect, test } from 'vitest'
 import { MemoryEngine } from './engine/memory-engine.ts'
-import { type MetaStore, type MetaStoreOptions, openMetaStore } from './meta-store.ts'
+import {
+  type MetaStore,
+  type MetaStoreOptions,
+  openMetaStore,
+  readMetaStore,
+} from './meta-store.ts'
 import { CrashEngine, dropKey, flipBit } from './testing/crash-engine.ts'
 
 const clusterId = 'MkU3OEVBNTcwNTJENDM2Qg'
@@ -46,6 +51,17 @@ test('the clean shutdown marker is reported once, and cleared when the directory
   expect(third.wasCleanlyClosed).toBe(false)
   await second.close(false)
   expect((await open(engine)).wasCleanlyClosed).toBe(false)
+})
+
+test('a directory has the format of older releases until it may hold a journal', async () => {
+  const engine = new MemoryEngine()
+  await (await open(engine)).close(true)
+  expect((await readMetaStore(engine)).formatVersion).toBe(2)
+  const raised = await open(engine)
+  await raised.raiseFormatForJournal()
+  await raised.close(true)
+  await (await open(engine)).close(true)
+  expect((await readMetaStore(engine)).formatVersion).toBe(3)
 })
 
 test('persists values under any key, including __proto__', async () => {

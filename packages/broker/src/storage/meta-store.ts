@@ -10,6 +10,8 @@ import { corruptionError, seal, unseal } from './sealed-value.ts'
  * Incremented when the layout of a data directory changes so that older versions cannot read it.
  */
 export const formatVersion = 2
+/** The version of a directory that may hold a journal, which releases up to 0.2.0 would ignore. */
+const journalFormatVersion = 3
 
 const environmentName = 'meta'
 /** Space preallocated for writes on a full disk; far more than the store ever holds. */
@@ -149,6 +151,15 @@ export class MetaStore {
     return this.#write({ ...this.#meta, facts })
   }
 
+  get mayHoldJournal(): boolean {
+    return this.#meta.formatVersion === journalFormatVersion
+  }
+
+  /** Resolves when releases that know no journal refuse the directory. This cannot be undone. */
+  raiseFormatForJournal(): Promise<void> {
+    return this.#write({ ...this.#meta, formatVersion: journalFormatVersion })
+  }
+
   clearCleanMarker(): Promise<void> {
     return this.#write({ ...this.#meta, isCleanlyClosed: false })
   }
@@ -200,11 +211,11 @@ function readMeta(stored: Uint8Array): Meta {
   const plain = unseal(metaKey, stored, metadataName)
   if (!Array.isArray(plain)) throw corruptionError(metadataName)
   const [version, clusterId, brokerId, directoryId, isCleanlyClosed, facts]: unknown[] = plain
-  if (version !== formatVersion) {
+  if (version !== formatVersion && version !== journalFormatVersion) {
     throw new StorageError(
       'foreign',
       `the data directory has format version ${String(version)}, but this Klamm release ` +
-        `supports only version ${formatVersion}`,
+        `supports only versions ${formatVersion} and ${journalFormatVersion}`,
     )
   }
   if (
@@ -218,7 +229,7 @@ function readMeta(stored: Uint8Array): Meta {
   }
   const entries: readonly [string, unknown][] = facts
   return {
-    formatVersion,
+    formatVersion: version,
     clusterId,
     brokerId,
     directoryId,

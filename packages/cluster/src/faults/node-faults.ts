@@ -55,6 +55,7 @@ export class NodeFaults {
       drop: name => engine.drop(name),
       freeBytes,
       keepSpareFiles: keeps => engine.keepSpareFiles?.(keeps),
+      ...(engine.allowJournal && { allowJournal: () => engine.allowJournal?.() }),
       usage: () => ({ ...engine.usage(), freeBytes: freeBytes() }),
       close: () => engine.close(),
     }

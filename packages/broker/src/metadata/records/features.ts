@@ -27,6 +27,9 @@ export const jobStoresLevel = 4
 /** The minimum `klammVersion` level at which followers ask their leaders for pushes. */
 export const pushReplicationLevel = 4
 
+/** The minimum `klammVersion` level at which a broker puts a journal in front of its segments. */
+export const journalLevel = 4
+
 /**
  * Level 1 enables transactions, and level 2 the newer transaction protocol (KIP-890), which clients
  * then use. Unlike in Kafka, level 0 disables transactions: brokers without the feature do not

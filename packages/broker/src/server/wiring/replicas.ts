@@ -2,7 +2,12 @@
 
 import { brokerValue } from '../../config/effective.ts'
 import { numberOf } from '../../config/topic-config.ts'
-import { klammVersion, pushReplicationLevel } from '../../metadata/records/features.ts'
+import type { MetadataPublisher } from '../../metadata/publisher.ts'
+import {
+  journalLevel,
+  klammVersion,
+  pushReplicationLevel,
+} from '../../metadata/records/features.ts'
 import type { ControllerChannel } from '../../network/controller-channel.ts'
 import type { PeerChannels } from '../../network/peer-channels.ts'
 import type { Partition } from '../../partition/partition.ts'
@@ -26,6 +31,17 @@ export function createDiskMonitor(context: WiringContext, stores: BrokerStores):
     volumeBytes: () => configured('log.dir.max.bytes'),
     onFailure,
   })
+}
+
+/** Switches the journal on when the cluster can no longer return to a release without it. */
+export function journalSwitch(context: WiringContext, stores: BrokerStores): MetadataPublisher {
+  return {
+    name: 'journal',
+    publish: ({ after }) => {
+      if (after.featureLevel(klammVersion) < journalLevel) return
+      stores.allowJournal().catch(context.onFailure)
+    },
+  }
 }
 
 interface ReplicationDependencies {

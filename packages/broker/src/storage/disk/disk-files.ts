@@ -1,6 +1,6 @@
-// File system helpers: fsync by path, and free disk space.
+// File system helpers: writes and flushes, and free disk space.
 
-import { closeSync, fsyncSync, openSync, statfsSync } from 'node:fs'
+import { closeSync, fdatasyncSync, fsyncSync, openSync, statfsSync, writeSync } from 'node:fs'
 
 /** Bytes that an unprivileged process may still write to the device. */
 export function freeBytes(path: string): number {
@@ -12,6 +12,19 @@ export function freeBytes(path: string): number {
 export function deviceUsage(path: string): { freeBytes: number; deviceUsedBytes: number } {
   const { blocks, bfree, bavail, bsize } = statfsSync(path)
   return { freeBytes: bavail * bsize, deviceUsedBytes: (blocks - bfree) * bsize }
+}
+
+/** Writes all the bytes, and flushes the file's data if `flushes` is set. */
+export function writeAt(
+  descriptor: number,
+  position: number,
+  bytes: Uint8Array,
+  flushes: boolean,
+): void {
+  for (let at = 0; at < bytes.length; ) {
+    at += writeSync(descriptor, bytes, at, bytes.length - at, position + at)
+  }
+  if (flushes) fdatasyncSync(descriptor)
 }
 
 /** Flushes a file, or the entries of a directory. */

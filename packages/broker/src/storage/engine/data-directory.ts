@@ -6,6 +6,7 @@
 //   <directory>/.unsynced          there may be unflushed writes; see unsynced-marker.ts
 //   <directory>/<name>/data.mdb    one environment
 //   <directory>/<name>/born        marks the environment as durably created; see `syncNew`
+//   <directory>/<name>/journal-*   its latest small commits; see journal-records.ts
 //   <directory>/.dropped-<name>-1  an environment that is being removed
 //   <directory>/.spare-1           files to reuse for a new environment; see SpareFiles
 
@@ -18,6 +19,7 @@ import { segmentIdOf } from '../segments/segments.ts'
 import { currentBootId, lock } from './directory-lock.ts'
 import type { DiskThreads } from './disk-threads.ts'
 import { changeFiles } from './file-steps.ts'
+import { replayJournals } from './journal-replay.ts'
 import { checkFile, corruptionReasonOf, usedBytesOf } from './lmdb-file.ts'
 import { LmdbPages } from './lmdb-pages.ts'
 import { warnOfNetworkFileSystem } from './network-file-system.ts'
@@ -64,6 +66,7 @@ export class DataDirectory {
     try {
       this.#removeLeftovers()
       this.#recover(log)
+      for (const name of this.names()) replayJournals(path, name, log)
       this.#spares = new SpareFiles(path, disk)
       if (durability === 'fsync') removeMarker(path)
       else {

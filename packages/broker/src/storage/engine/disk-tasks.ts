@@ -4,6 +4,8 @@
 import { statSync } from 'node:fs'
 import { join } from 'node:path'
 import type { TaskReply } from '@klamm/base/node'
+import type { MailboxTask } from '@klamm/base/task-mailbox'
+import { writeAt } from '../disk/disk-files.ts'
 import { applyCommits } from './encoded-commit.ts'
 import { changeFiles, type FileStep } from './file-steps.ts'
 import { close, type Database, type DatabaseSettings, flush, open } from './lmdb-database.ts'
@@ -45,9 +47,23 @@ export function runTask(task: DiskTask): TaskReply {
     }
     return null
   } catch (error) {
-    const { message, code } = error as NodeJS.ErrnoException
-    return { failed: message, code }
+    return failureOf(error)
   }
+}
+
+/** The numbers are a file descriptor, a position, and 1 if the write is to be flushed. */
+export function runWrite({ numbers, bytes }: MailboxTask): TaskReply {
+  try {
+    writeAt(numbers[0] as number, numbers[1] as number, bytes, numbers[2] === 1)
+    return null
+  } catch (error) {
+    return failureOf(error)
+  }
+}
+
+function failureOf(error: unknown): TaskReply {
+  const { message, code } = error as NodeJS.ErrnoException
+  return { failed: message, code }
 }
 
 /** Returns the reason if the file cannot be opened, as when the process has no descriptor left. */

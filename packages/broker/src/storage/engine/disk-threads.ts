@@ -5,7 +5,8 @@
 import { statSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Durability, Logger } from '@klamm/base/env'
-import { BlockingThreads, siblingUrl, type TaskOptions } from '@klamm/base/node'
+import { BlockingThreads, type Declined, siblingUrl, type TaskOptions } from '@klamm/base/node'
+import { writeAt } from '../disk/disk-files.ts'
 import type { DiskTask, SharedFile } from './disk-tasks.ts'
 import { changeFiles, type FileStep } from './file-steps.ts'
 
@@ -53,6 +54,17 @@ export class DiskThreads implements Disposable {
     return this.#run({ kind: 'flush', file }, { resource: file.path, isLong })
   }
 
+  /** Writes up to 64 KiB to an open file, and flushes it if `flushes` is set. */
+  async writeAt(
+    descriptor: number,
+    position: number,
+    bytes: Uint8Array,
+    flushes: boolean,
+  ): Promise<void> {
+    const refusal = await threads.runSmall({ numbers: [descriptor, position, +flushes], bytes })
+    if (!this.#hasRun(refusal)) writeAt(descriptor, position, bytes, flushes)
+  }
+
   /** Closes the file in every thread. Resolves to whether any had it open. */
   release({ path }: SharedFile): Promise<boolean> {
     return threads.release(path, { kind: 'close', path })
@@ -73,7 +85,10 @@ export class DiskThreads implements Disposable {
   }
 
   async #run(task: DiskTask, options?: TaskOptions): Promise<boolean> {
-    const refusal = await threads.run(task, options)
+    return this.#hasRun(await threads.run(task, options))
+  }
+
+  #hasRun(refusal: Declined | undefined): boolean {
     if (refusal !== undefined && !this.#hasWarned) {
       const message =
         'no thread can write to the disk, so writes block the event loop until one can'

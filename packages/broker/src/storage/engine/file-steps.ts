@@ -1,15 +1,26 @@
 // Changes to files and directories as data, so that a disk thread can perform them.
 
-import { lstatSync, readdirSync, renameSync, rmdirSync, unlinkSync, writeFileSync } from 'node:fs'
+import {
+  closeSync,
+  lstatSync,
+  openSync,
+  readdirSync,
+  renameSync,
+  rmdirSync,
+  unlinkSync,
+  writeFileSync,
+} from 'node:fs'
 import { join } from 'node:path'
 import { replaceFile } from '@klamm/base/replace-file'
-import { syncFile } from '../disk/disk-files.ts'
+import { syncFile, writeAt } from '../disk/disk-files.ts'
 
 export type FileStep =
   /** Flushes a file, or the entries of a directory. */
   | readonly ['sync', path: string]
   /** Creates an empty file, without flushing it. */
   | readonly ['create', path: string]
+  /** Creates a file of zeros, without flushing it. */
+  | readonly ['fill', path: string, bytes: number]
   /** Writes a file atomically and durably. */
   | readonly ['replace', path: string, text: string]
   | readonly ['rename', from: string, to: string]
@@ -21,9 +32,22 @@ export function changeFiles(steps: readonly FileStep[]): void {
   for (const step of steps) {
     if (step[0] === 'sync') syncFile(step[1])
     else if (step[0] === 'create') writeFileSync(step[1], '')
+    else if (step[0] === 'fill') fill(step[1], step[2])
     else if (step[0] === 'replace') replaceFile(step[1], step[2], 0o666)
     else if (step[0] === 'rename') renameSync(step[1], step[2])
     else remove(step[1])
+  }
+}
+
+function fill(path: string, bytes: number): void {
+  // After one large write Linux may cache the file in large units, and write back a whole unit when
+  // a few bytes of it have changed.
+  const page = new Uint8Array(4_096)
+  const descriptor = openSync(path, 'wx')
+  try {
+    for (let at = 0; at < bytes; at += page.length) writeAt(descriptor, at, page, false)
+  } finally {
+    closeSync(descriptor)
   }
 }
 

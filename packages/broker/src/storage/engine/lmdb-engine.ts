@@ -18,6 +18,9 @@ import { DataDirectory } from './data-directory.ts'
 import { DirectCommits } from './direct-commits.ts'
 import { sharedFile } from './disk-tasks.ts'
 import { DiskThreads } from './disk-threads.ts'
+import { readJournals } from './journal-records.ts'
+import { JournaledEnvironment } from './journaled-environment.ts'
+import { type JournalSizes, Journals } from './journals.ts'
 import { LmdbEnvironment, openDatabase } from './lmdb-environment.ts'
 import { OpenFiles } from './open-files.ts'
 import type { FlushPoint } from './unsynced-marker.ts'
@@ -34,6 +37,8 @@ export interface LmdbEngineOptions {
   readonly bootId?: string
   /** The maximum number of append-only LMDB environments that are open at once; for tests. */
   readonly maxOpenFiles?: number
+  /** For tests. */
+  readonly journalSizes?: JournalSizes
   /** The clock used to measure how long storage commits take; for tests. */
   readonly clock?: Pick<Clock, 'monotonicMs'>
 }
@@ -57,7 +62,8 @@ class Engine implements StorageEngine {
   readonly #log: Logger
   readonly #direct: DirectCommits | undefined
   readonly #files: OpenFiles
-  readonly #open = new Map<string, LmdbEnvironment>()
+  readonly #journals: Journals
+  readonly #open = new Map<string, LmdbEnvironment | JournaledEnvironment>()
   /**
    * The names of closed LMDB environments whose files may be reused for a new environment after
    * `drop`.
@@ -80,6 +86,8 @@ class Engine implements StorageEngine {
     // First, so that the thread starts while the directory recovers.
     this.#disk = stack.use(new DiskThreads(durability, log))
     this.#directory = new DataDirectory(directory, durability, this.#disk, bootId, log)
+    const sizes = options.journalSizes
+    this.#journals = new Journals({ disk: this.#disk, direct: this.#direct, log, sizes })
     stack.move()
   }
 
@@ -92,6 +100,24 @@ class Engine implements StorageEngine {
     this.#ensureOpen()
     assert(/^[a-z0-9-]{1,64}$/.test(name), 'a database name must match [a-z0-9-]{1,64}', () => name)
     assert(!this.#open.has(name), 'the database is already open', () => name)
+    const isAppendOnly = options.appendOnly === true
+    const path = this.#directory.environmentPath(name)
+    const leftOver = isAppendOnly && this.#directory.exists(name) ? readJournals(path) : undefined
+    const onClosed = (): void => {
+      this.#open.delete(name)
+      if (environment.hasFailed) this.#hasFailed = true
+      else if (isAppendOnly) this.#reusable.add(name)
+    }
+    const lmdb = this.#openLmdb(name, options, isAppendOnly ? undefined : onClosed)
+    const environment = isAppendOnly
+      ? new JournaledEnvironment(lmdb, { path, leftOver, journals: this.#journals, onClosed })
+      : lmdb
+    this.#open.set(name, environment)
+    this.#reusable.delete(name)
+    return environment
+  }
+
+  #openLmdb(name: string, options: EnvironmentOptions, onClosed?: () => void): LmdbEnvironment {
     const isAppendOnly = options.appendOnly === true
     const isFlushing = flushesEachCommit(this.durability, options)
     const isNew = !this.#directory.exists(name)
@@ -109,7 +135,7 @@ class Engine implements StorageEngine {
     files?.makeRoom()
     const database = open()
     if (isNew && isAppendOnly && !isReused) this.#directory.opened(name)
-    const environment = new LmdbEnvironment({
+    return new LmdbEnvironment({
       name,
       path,
       database,
@@ -126,18 +152,11 @@ class Engine implements StorageEngine {
       // need to read uncached pages from disk, which would block the loop.
       direct: isAppendOnly ? this.#direct : undefined,
       log: this.#log,
-      onClosed: () => {
-        this.#open.delete(name)
-        if (environment.hasFailed) this.#hasFailed = true
-        else if (isAppendOnly) this.#reusable.add(name)
-      },
+      onClosed,
       ...(this.#directory.isCreationDurable(name)
         ? {}
         : { created: this.#directory.syncNew(name) }),
     })
-    this.#open.set(name, environment)
-    this.#reusable.delete(name)
-    return environment
   }
 
   async drop(name: string): Promise<void> {
@@ -154,6 +173,10 @@ class Engine implements StorageEngine {
     this.#directory.keepSpareFiles(keeps)
   }
 
+  allowJournal(): void {
+    this.#journals.isAllowed = this.durability !== 'memory'
+  }
+
   freeBytes(): number {
     const nowMs = this.#clock.monotonicMs()
     const { bytes, atMs } = this.#lastFree
@@ -163,7 +186,8 @@ class Engine implements StorageEngine {
   }
 
   usage(): { readonly freeBytes: number; readonly usedBytes: number } {
-    return this.#directory.usage()
+    const usage = this.#directory.usage()
+    return { ...usage, usedBytes: usage.usedBytes + this.#journals.usedBytes }
   }
 
   async close(): Promise<void> {

@@ -88,7 +88,7 @@ export interface LmdbEnvironmentOptions {
   /** Runs small writes on the event loop instead of in a thread. */
   readonly direct?: DirectCommits | undefined
   readonly log: Logger
-  readonly onClosed: () => void
+  readonly onClosed?: (() => void) | undefined
   /** For a new LMDB environment: resolves when its creation is durable. Writes wait for it. */
   readonly created?: Promise<void>
   /**
@@ -145,6 +145,11 @@ export class LmdbEnvironment implements Environment {
     return this.#failure !== undefined
   }
 
+  /** False if `ensureOpen` would throw. */
+  get isOpen(): boolean {
+    return this.#failure === undefined && this.#closing === undefined
+  }
+
   get hasUnflushedCommits(): boolean {
     return !this.#options.isFlushing && this.#flushedCount < this.#commitCount
   }
@@ -199,7 +204,7 @@ export class LmdbEnvironment implements Environment {
   }
 
   async #commit(puts: readonly Put[]): Promise<void> {
-    this.#ensureOpen()
+    this.ensureOpen()
     if (puts.length === 0) return this.#settled
     for (const { key } of puts) {
       assert(key.length >= 1 && key.length <= 64, 'a key must be 1 to 64 bytes')
@@ -223,7 +228,7 @@ export class LmdbEnvironment implements Environment {
     try {
       return this.#options.direct?.attempt(puts, commit) === true
     } catch (error) {
-      throw this.#fail(error)
+      throw this.fail(error)
     }
   }
 
@@ -248,7 +253,7 @@ export class LmdbEnvironment implements Environment {
         else applyCommits(this.#use(), group.commits)
         group.resolve()
       } catch (error) {
-        group.reject(this.#fail(error))
+        group.reject(this.fail(error))
       }
     }
     this.#writing = undefined
@@ -259,7 +264,7 @@ export class LmdbEnvironment implements Environment {
   }
 
   copy(key: Uint8Array, from: number, target: Uint8Array): boolean {
-    this.#ensureOpen()
+    this.ensureOpen()
     this.#options.files?.willRead(this, target.length)
     // Fast path: most reads cover a whole LMDB value.
     if (from === 0 && this.#read(() => copyWhole(this.#use(), key, target))) return true
@@ -267,7 +272,7 @@ export class LmdbEnvironment implements Environment {
   }
 
   #peek(key: Uint8Array): Uint8Array | undefined {
-    this.#ensureOpen()
+    this.ensureOpen()
     const found = this.#read(() => this.#use().getBinaryFast(key))
     // lmdb-js reads into one large buffer that the whole thread shares, and overrides `length` with
     // the size of the value. `byteLength` is not overridden, so return an exact view.
@@ -279,7 +284,7 @@ export class LmdbEnvironment implements Environment {
     to: Uint8Array | undefined,
     visit: (key: Uint8Array, value: Uint8Array) => boolean,
   ): void {
-    this.#ensureOpen()
+    this.ensureOpen()
     const range = this.#use().getRange({
       ...(from === undefined ? {} : { start: from }),
       ...(to === undefined ? {} : { end: to }),
@@ -302,7 +307,7 @@ export class LmdbEnvironment implements Environment {
    * fits in one page, so LMDB uses up any existing free pages before it grows the file.
    */
   async reserve(bytes: number): Promise<void> {
-    this.#ensureOpen()
+    this.ensureOpen()
     const database = this.#use()
     if (freeBytes(this.#options.path) < 2 * bytes) return
     // These dummy keys cannot collide with real data: no real key has this form.
@@ -317,7 +322,7 @@ export class LmdbEnvironment implements Environment {
         for (const key of keys) database.removeSync(key)
       })
     } catch (error) {
-      throw this.#fail(error)
+      throw this.fail(error)
     }
     // LMDB keeps the pages of its largest transaction in memory until the file is closed.
     await this.#release()
@@ -325,7 +330,7 @@ export class LmdbEnvironment implements Environment {
   }
 
   async sync(): Promise<void> {
-    this.#ensureOpen()
+    this.ensureOpen()
     if (this.#options.isFlushing) await this.#whenSettled()
     else {
       // Run one sync at a time: each pauses writes, and the flushed position must never decrease.
@@ -350,7 +355,7 @@ export class LmdbEnvironment implements Environment {
     }
     await this.#flush()
     this.#flushedCount = count
-    const recorded = afterFlush?.().catch((error: unknown) => Promise.reject(this.#fail(error)))
+    const recorded = afterFlush?.().catch((error: unknown) => Promise.reject(this.fail(error)))
     if (recorded !== undefined) this.#options.direct?.suspendUntil(recorded)
     await recorded
   }
@@ -377,7 +382,7 @@ export class LmdbEnvironment implements Environment {
       if (database !== undefined) close(database)
     }
     this.#options.files?.closed(this)
-    this.#options.onClosed()
+    this.#options.onClosed?.()
   }
 
   /** Closes the file in the disk threads. Resolves to whether any of them had it open. */
@@ -391,14 +396,14 @@ export class LmdbEnvironment implements Environment {
       await written
       await this.#options.created
     } catch (error) {
-      throw this.#fail(error)
+      throw this.fail(error)
     }
     // If an earlier storage commit failed, reject this one too, because it depends on that commit.
     if (this.#failure !== undefined) throw this.#failure
   }
 
   /** Fails all later operations, because the disk state is unknown after a write or flush error. */
-  #fail(error: unknown): StorageError {
+  fail(error: unknown): StorageError {
     const { path, name, log } = this.#options
     if (this.#failure !== undefined) return this.#failure
     log.error('an LMDB commit failed', { environment: name, cause: String(error) })
@@ -422,7 +427,7 @@ export class LmdbEnvironment implements Environment {
     try {
       if (!(await flushed)) flush(database)
     } catch (error) {
-      throw this.#fail(error)
+      throw this.fail(error)
     }
   }
 
@@ -435,7 +440,7 @@ export class LmdbEnvironment implements Environment {
     }
   }
 
-  #ensureOpen(): void {
+  ensureOpen(): void {
     if (this.#failure !== undefined) throw this.#failure
     if (this.#closing !== undefined) throw new StorageError('closed', `${this.name} is closed`)
   }

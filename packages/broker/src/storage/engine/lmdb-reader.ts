@@ -16,6 +16,8 @@ import {
 import { freeBytes } from '../disk/disk-files.ts'
 import { environmentNames, usageOf } from './data-directory.ts'
 import { currentBootId, lockForReading } from './directory-lock.ts'
+import { readJournals } from './journal-records.ts'
+import { JournaledEnvironment } from './journaled-environment.ts'
 import { LmdbEnvironment, openDatabase } from './lmdb-environment.ts'
 import { checkFile } from './lmdb-file.ts'
 import { OpenFiles } from './open-files.ts'
@@ -75,6 +77,7 @@ class LmdbReader implements StorageEngine {
       checkFile(name, file)
       return openDatabase({ path, use: 'readOnly', expectedBytes: options.expectedBytes })
     }
+    const leftOver = existsSync(file) ? readJournals(path) : undefined
     files?.makeRoom()
     const environment = new LmdbEnvironment({
       name,
@@ -87,7 +90,8 @@ class LmdbReader implements StorageEngine {
       onClosed: () => this.#open.delete(environment),
     })
     this.#open.add(environment)
-    return environment
+    if (leftOver === undefined) return environment
+    return new JournaledEnvironment(environment, { path, leftOver })
   }
 
   async drop(name: string): Promise<void> {

@@ -11,6 +11,8 @@ import { keysSkippedAfterLoss } from '../segments/recovery.ts'
 import { segmentIdOf, sequenceOfKey } from '../segments/segments.ts'
 import { changeFiles } from './file-steps.ts'
 import { type IntactValue, intactCommits, intactSealedValues } from './intact-values.ts'
+import { firstKey, readJournals } from './journal-records.ts'
+import { removeJournals } from './journal-replay.ts'
 import { writeDatabase } from './lmdb-environment.ts'
 import { LmdbPages } from './lmdb-pages.ts'
 import { type FlushPoint, markerStep } from './unsynced-marker.ts'
@@ -94,6 +96,7 @@ export function salvage(
       }
       renameSync(join(path, copyFile), join(path, 'data.mdb'))
       syncFile(path)
+      removeJournals(path)
     }
   }
   // Remove the segments that follow a lost write, newest first. If the removal is interrupted, the
@@ -136,7 +139,8 @@ export function* copyIntact(
     }
     if (!isAfterGap) {
       const edge = name === flushed?.segment && !hasCopy ? flushed.edge : []
-      const keys = copyCommits(intactCommits(pages, id, edge), join(target, name))
+      const commits = withJournal(intactCommits(pages, id, edge), join(directory, name))
+      const keys = copyCommits(commits, join(target, name))
       // LMDB keys are consecutive numbers that continue from one segment to the next. So missing
       // numbers between two segments mean that the first segment lost its last writes. The
       // exception is when a segment between the two was deleted. A segment is deleted only after
@@ -148,6 +152,20 @@ export function* copyIntact(
       isAfterGap ||= keys === undefined
     }
     yield { name, outcome: isAfterGap ? 'dropped' : 'copied' }
+  }
+}
+
+/** Continues the commits of a segment with those in its journal, up to the first gap. */
+function* withJournal(commits: Iterable<IntactValue[]>, path: string): Generator<IntactValue[]> {
+  let end: number | undefined
+  for (const commit of commits) {
+    end = sequenceOfKey(firstKey(commit)) + commit.length
+    yield commit
+  }
+  for (const record of readJournals(path)?.records ?? []) {
+    if (sequenceOfKey(firstKey(record)) !== end) continue
+    end += record.length
+    yield record
   }
 }
 

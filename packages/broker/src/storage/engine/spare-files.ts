@@ -21,6 +21,7 @@ import {
 import { join } from 'node:path'
 import { freeBytes } from '../disk/disk-files.ts'
 import type { DiskThreads } from './disk-threads.ts'
+import { journalsIn } from './journal-records.ts'
 
 /** A file with this name shows that its LMDB environment was completely created and flushed. */
 export const createdMarkerFile = 'born'
@@ -94,6 +95,7 @@ export class SpareFiles {
     await this.#disk.change(
       ['rename', join(dropped, createdMarkerFile), join(dropped, spareFile)],
       ['remove', join(dropped, 'lock.mdb')],
+      ...journalsIn(dropped).map(journal => ['remove', journal] as const),
       // The marker file that was just renamed declares the data in this directory invalid. Flush
       // the marker before the directory becomes available for reuse. Otherwise a power cut could
       // lose the marker, and the deleted data could be mistaken for live data.

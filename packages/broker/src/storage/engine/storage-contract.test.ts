@@ -24,12 +24,19 @@ storageContract('LMDB with a flush per commit', () => lmdbHarness('fsync'))
 
 storageContract('LMDB without flushes', () => lmdbHarness('os'))
 
-async function lmdbHarness(durability: Exclude<Durability, 'memory'>): Promise<StorageHarness> {
+storageContract('LMDB behind a journal', () => lmdbHarness('fsync', true))
+
+async function lmdbHarness(
+  durability: Exclude<Durability, 'memory'>,
+  hasJournal = false,
+): Promise<StorageHarness> {
   const directory = await mkdtemp(join(tmpdir(), 'klamm-contract-'))
   const engines: StorageEngine[] = []
   return {
     async open() {
-      const engine = openLmdbEngine({ directory, durability })
+      const journalSizes = { fileBytes: 4_096, afterCommits: 1 }
+      const engine = openLmdbEngine({ directory, durability, journalSizes })
+      if (hasJournal) engine.allowJournal?.()
       engines.push(engine)
       return engine
     },

@@ -24,6 +24,7 @@ export function crashBatch(id: string, baseOffset: number): MadeBatch {
 
 async function write(directory: string, durability: 'fsync' | 'os'): Promise<void> {
   const engine = openLmdbEngine({ directory, durability })
+  engine.allowJournal?.()
   const store = await openSegmentStore(engine, {
     log: silentLogger,
     segmentBytes: crashSegmentBytes,

@@ -1,0 +1,54 @@
+// At startup, moves the records of the journals that a crash has left into LMDB. A damaged record
+// before an intact one leaves a gap in the keys, which the segment store reports as corruption.
+
+import { join } from 'node:path'
+import type { Logger } from '@klamm/base/env'
+import { syncFile } from '../disk/disk-files.ts'
+import { changeFiles } from './file-steps.ts'
+import { firstKey, journalsIn, readJournals, type StoredJournals } from './journal-records.ts'
+import { hasRoomToApply } from './journals.ts'
+import { close, transact } from './lmdb-database.ts'
+import { openDatabase } from './lmdb-environment.ts'
+import { checkFile } from './lmdb-file.ts'
+
+/**
+ * Everything in the journals of this LMDB environment is durable afterwards. If they cannot be
+ * replayed they stay, and the environment reads from them.
+ */
+export function replayJournals(directory: string, name: string, log: Logger): void {
+  const path = join(directory, name)
+  const journals = readJournals(path)
+  if (journals === undefined) return
+  // What a killed process has written may be readable, but not durable.
+  for (const file of [join(path, 'data.mdb'), ...journals.paths, path]) syncFile(file)
+  try {
+    if (!hasRoomToApply(path)) throw new Error('the disk is full')
+    checkFile(name, join(path, 'data.mdb'))
+    apply(path, journals)
+  } catch (error) {
+    log.warn('failed to replay a journal; it stays until the next write', { name, error })
+    return
+  }
+  removeJournals(path)
+}
+
+function apply(path: string, { records }: StoredJournals): void {
+  const database = openDatabase({ path, use: 'flushed' })
+  try {
+    const missing = records.filter(record => !database.doesExist(firstKey(record)))
+    transact(database, () => {
+      for (const { key, value } of missing.flat()) database.putSync(key, value)
+    })
+  } finally {
+    close(database)
+  }
+}
+
+/** Durably removes the journals in the directory of an LMDB environment. */
+export function removeJournals(path: string): void {
+  for (const journal of journalsIn(path))
+    changeFiles([
+      ['remove', journal],
+      ['sync', path],
+    ])
+}
