@@ -1,8 +1,8 @@
 // Rare situations of a BullMQ queue, each in its smallest form.
 
 import { AlterJobs } from '@klamm/protocol'
-import type { BullmqCommand, BullmqResult } from '@klamm/protocol/bullmq'
-import { expect, test } from 'vitest'
+import { type BullmqCommand, type BullmqResult, bullmqLimits } from '@klamm/protocol/bullmq'
+import { expect, onTestFinished, test } from 'vitest'
 import { add, base64, StoreCluster } from '../jobs/store-cluster.ts'
 import { batchesOf } from '../log-reading.ts'
 import { Application, claim, obliterate } from './calls.ts'
@@ -179,4 +179,29 @@ test('obliterate keeps the topic until the parents in other queues have been tol
   await configure(2)
   await site.runFor(5_000)
   expect(await site.settle(parents.getState('parent'))).toBe('waiting')
+})
+
+test('a parent takes a limited number of children, from its own queue and from others', async () => {
+  const { children } = bullmqLimits
+  Object.assign(bullmqLimits, { children: 2 })
+  onTestFinished(() => void Object.assign(bullmqLimits, { children }))
+  const { site, app, queue, settle } = await start()
+  const parent = { id: await settle(app.add(queue, 1)), queue: 'bull:b' }
+  const queues = [queue, app.open('c')]
+  for (const each of queues) await settle(app.add(each, 1, { parent }))
+  for (const each of queues) {
+    await expect(settle(app.add(each, 1, { parent }))).rejects.toThrow(
+      '2 children, which is the limit',
+    )
+  }
+  expect([await site.counts('b'), await site.counts('c')]).toEqual([{ waiting: 2 }, { waiting: 1 }])
+})
+
+test('a queue takes a limited number of workers and listeners', async () => {
+  const { site } = await start()
+  const clients = Array.from({ length: 1_000 }, (_, i) => ({ id: `${i}`, name: '' }))
+  const present = (process: string) =>
+    site.ask({ op: 'bullmqWait', wait: { for: 'present', process, clients } }, 'b')
+  for (const process of '123456789') await present(process)
+  await expect(present('last')).rejects.toThrow('at most 10000 workers and listeners')
 })
