@@ -1,5 +1,5 @@
-// BullMQ's commands and queries against a real store, with a few ids so that they meet, and with odd
-// values anywhere. The broker must answer each, and its counts must stay right.
+// BullMQ's commands and queries against a real store, with a few ids so that they meet, and with
+// odd values anywhere. The broker must answer each, and its counts must stay right.
 
 import { type Random, seededRandom } from '@klamm/base'
 import { AlterJobs, DescribeJobs, errorNameOf } from '@klamm/protocol'
@@ -34,7 +34,9 @@ function valuesOf(random: Random, now: number) {
   const ms = () => random.pick([0, 1, 50, 5_000])
   const [topic, data] = [() => random.pick(['b', 'b', 'c']), base64('1')]
   const parent = (of = topic()) => {
-    const onFailure = flag() ? random.pick(['fail', 'continue', 'ignore', 'remove'] as const) : undefined
+    const onFailure = flag()
+      ? random.pick(['fail', 'continue', 'ignore', 'remove'] as const)
+      : undefined
     return { topic: of, id: id(), queue: of, childQueue: 'b', onFailure }
   }
   const job = () => ({
@@ -46,7 +48,10 @@ function valuesOf(random: Random, now: number) {
       ...{ replace: flag(), reschedule: flag(), keepLastIfActive: flag() },
     }),
   })
-  const held = () => ({ id: maybe(id()) ?? claimed.pop() ?? id(), token: random.pick(['t', 't', '0', 'u']) })
+  const held = () => ({
+    id: maybe(id()) ?? claimed.pop() ?? id(),
+    token: random.pick(['t', 't', '0', 'u']),
+  })
   const limiter = maybe({ max: 5, duration: 10 })
   const claimer = () => ({ worker: 'w', token: 't', lockMs: maybe(ms()) ?? 5_000, limiter })
   const ending = () => ({
@@ -136,6 +141,7 @@ function queryOf(random: Random, now: number): unknown {
     job: () => ({ id: id() }),
     state: () => ({ id: id() }),
     overview: () => ({}),
+    outbox: () => ({}),
     priority: () => ({ priority: 2 }),
     range: () => ({ ...slice, state, isBack: flag(), before: maybe(now), cursor: maybe('x') }),
     logs: () => ({ ...slice, id: id() }),

@@ -22,7 +22,10 @@ async function expectOneError(cluster: Cluster, problem: RegExp): Promise<void> 
   const backend = worker.getBackend()
   const claim = backend.moveToActive.bind(backend)
   const timesMs: number[] = []
-  backend.moveToActive = (...args) => timesMs.push(performance.now()) && (claim(...args) as never)
+  backend.moveToActive = (...args) => {
+    timesMs.push(performance.now())
+    return claim(...args)
+  }
   void worker.run()
   await expect.poll(() => timesMs.length).toBeGreaterThan(4)
   expect((timesMs[4] as number) - (timesMs[0] as number)).toBeGreaterThan(3 * 20)
@@ -113,9 +116,10 @@ test('a process exits by itself after it has closed its BullMQ objects', async (
     const queue = new bullmq.Queue('a', options, backend)
     const events = new bullmq.QueueEvents('a', options, backend)
     const flows = new bullmq.FlowProducer(options, backend)
-    const workers = ['a', 'b'].map(name => new bullmq.Worker(name, async () => name, options, backend))
+    const workers = ['a', 'b'].map(q => new bullmq.Worker(q, async () => q, options, backend))
     events.waitUntilReady().then(async () => {
-      const { job } = await flows.add({ name: 'p', queueName: 'a', children: [{ name: 'c', queueName: 'b' }] })
+      const children = [{ name: 'c', queueName: 'b' }]
+      const { job } = await flows.add({ name: 'p', queueName: 'a', children })
       const result = await job.waitUntilFinished(events)
       await Promise.all([queue, events, flows, ...workers].map(each => each.close()))
       console.log(result)

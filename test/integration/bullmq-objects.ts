@@ -1,5 +1,5 @@
-// Creates BullMQ's objects for a test, and closes them after it. Each is given Klamm's backend, since
-// one without it would connect to Redis.
+// Creates BullMQ's objects for a test, and closes them after it. Each is given Klamm's backend,
+// since one without it would connect to Redis.
 
 import type { Kafka } from '@klamm/client'
 import { klammBackend } from '@klamm/client/bullmq'

@@ -1,5 +1,5 @@
-// The real `bullmq` package on an embedded cluster. Most tests take their jobs with `getNextJob`, so
-// that nothing depends on timing.
+// The real `bullmq` package on an embedded cluster. Most tests take their jobs with `getNextJob`,
+// so that nothing depends on timing.
 
 import { once } from 'node:events'
 import {

@@ -381,8 +381,6 @@ export interface BullmqOverview {
   readonly isPaused: boolean
   /** The sequence of the last message for another queue. */
   readonly lastMessage: number
-  /** Whether some of those have not been delivered. */
-  readonly hasMessages: boolean
   readonly limiter?: { readonly count: number; readonly leftMs: number } | undefined
 }
 
@@ -404,6 +402,8 @@ export interface BullmqQueries {
   job: [{ readonly id: string }, BullmqJob | null]
   state: [{ readonly id: string }, BullmqJobState | null]
   overview: [Record<never, never>, BullmqOverview]
+  /** The topics that have yet to get messages of this queue. */
+  outbox: [Record<never, never>, string[]]
   priority: [{ readonly priority: number }, number]
   /**
    * Ids in the order in which their jobs start, are due, or have ended. The work per query is

@@ -181,6 +181,16 @@ test('obliterate keeps the topic until the parents in other queues have been tol
   expect(await site.settle(parents.getState('parent'))).toBe('waiting')
 })
 
+test("obliterate deletes the topic of children whose parents' queue is gone", async () => {
+  const { site, app, settle } = await start()
+  await settle(
+    app.addFlow(app.open(), [{ queue: 'p', id: 'a', children: [{ queue: 'c', id: 'a' }] }]),
+  )
+  for (const name of ['p', 'c']) await settle(obliterate(app.open(name)))
+  await site.runFor(1_000)
+  expect([site.leader('p'), site.leader('c')].map(Boolean)).toEqual([false, false])
+})
+
 test('a parent takes a limited number of children, from its own queue and from others', async () => {
   const { children } = bullmqLimits
   Object.assign(bullmqLimits, { children: 2 })

@@ -74,6 +74,16 @@ export class Link {
     return this.#onStore(async ({ leaders }) => leaders.topic)
   }
 
+  /** False only if the cluster says that it lacks the topic. */
+  mayExist(topic: string): Promise<boolean> {
+    const { metadata } = this.core
+    metadata.invalidate(topic)
+    return metadata.topic(topic).then(
+      () => true,
+      error => !hasCode(error, 'UNKNOWN_TOPIC_OR_PARTITION'),
+    )
+  }
+
   /** Resolves when the commands so far have been answered. */
   async idle(): Promise<void> {
     await Promise.allSettled([this.#lastCommand, this.#store?.lanes.idle()])
@@ -122,7 +132,8 @@ export class Link {
    * messages. The next call creates them.
    */
   async deleteIfUnused(): Promise<void> {
-    if ((await this.query({ get: 'overview' })).hasMessages) return
+    const targets = await this.query({ get: 'outbox' })
+    if ((await Promise.all(targets.map(topic => this.mayExist(topic)))).includes(true)) return
     const store = await this.#onStore(async each => each)
     const clients = await store.leaders.query(0, { op: 'bullmqWait', wait: { for: 'clients' } })
     if ((clients as BullmqWaits['clients'][1]).length > 0 || this.#store !== store) return

@@ -4,7 +4,6 @@
 import type { BullmqCommand, BullmqCommands, BullmqResult } from '@klamm/protocol/bullmq'
 import { KafkaError } from '../errors.ts'
 import { within } from '../network/with-timeout.ts'
-import { hasCode } from '../queue/errors.ts'
 import { deliveryMs } from '../queue/limits.ts'
 import { randomId } from '../queue/records.ts'
 import { closedConnection, deniedError, isDenial, type Subject } from './errors.ts'
@@ -70,7 +69,7 @@ export class Session {
 
   /** Waits until the queue has delivered these messages. */
   async delivered(link: Link, { sequence, topics }: Sent, isRequired: boolean): Promise<void> {
-    const { env, metadata } = link.core
+    const { env } = link.core
     const client = randomId(env.random, 12)
     const endMs = env.clock.monotonicMs() + (isRequired ? deliveryMs : courtesyMs)
     const wait = async (waitMs: number): Promise<boolean> => {
@@ -80,7 +79,7 @@ export class Session {
     }
     const all = async (): Promise<void> => {
       if (await wait(firstWaitMs)) return
-      const found = await Promise.all(topics.map(exists))
+      const found = await Promise.all(topics.map(topic => link.mayExist(topic)))
       if (isRequired) await Promise.all(topics.filter((_, i) => !found[i]).map(recreate))
       else topics = topics.filter((_, i) => found[i])
       while (env.clock.monotonicMs() < endMs && !this.isClosed) if (await wait(1_000)) return
@@ -90,13 +89,6 @@ export class Session {
     const recreate = async (topic: string): Promise<void> => {
       const links = [...this.#used.values()].filter(each => each.lastTopic === topic)
       await Promise.all(links.map(each => each.query({ get: 'overview' })))
-    }
-    const exists = (topic: string): Promise<boolean> => {
-      metadata.invalidate(topic)
-      return metadata.topic(topic).then(
-        () => true,
-        error => !hasCode(error, 'UNKNOWN_TOPIC_OR_PARTITION'),
-      )
     }
     try {
       await within(all(), env.clock, endMs - env.clock.monotonicMs(), 'waiting for queues', {})

@@ -22,6 +22,7 @@ import { errorOf } from '../endings.ts'
 import { findJob } from '../ids.ts'
 import { type Job, readJob } from '../job.ts'
 import { detailKey, digits, end, kinds } from '../keys.ts'
+import { outboxTargets } from '../outbox.ts'
 import { payloadOf, resultOf } from '../states.ts'
 import type { Store } from '../store.ts'
 import { isMaxed, limiterOf } from './claiming.ts'
@@ -75,9 +76,9 @@ const answerers: {
     return {
       counts: { ...unfinished, 'waiting-children': blocked, completed, failed, schedulers },
       ...{ fields, isPaused, lastMessage: store.meta.message, limiter: limiterOf(store) },
-      hasMessages: store.meta.outbox > 0,
     }
   },
+  outbox: store => outboxTargets(store).map(({ topic }) => topic),
   priority: (store, { priority }) =>
     priority === 0
       ? store.meta.counts.waiting - metaOf(store).prioritized

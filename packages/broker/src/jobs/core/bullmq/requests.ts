@@ -176,6 +176,7 @@ export const bullmqQueryShape: Shape = tagged('get', {
   job: { id: anyId },
   state: { id: anyId },
   overview: {},
+  outbox: {},
   priority: { priority },
   range: {
     ...slice,
