@@ -12,7 +12,7 @@ for (const mode of ['inline', 'worker', 'process'] as const) {
     await using cluster = await testCluster({ mode, durability: 'memory' })
     const kafka = cluster.client()
     await using admin = kafka.admin()
-    await admin.createTopics({ topics: [{ topic: 't', numPartitions: 1 }] })
+    await admin.createTopics({ topics: ['t', 'full'].map(topic => ({ topic, numPartitions: 1 })) })
     await using producer = kafka.producer({ value: string() })
     const send = (value: string) => producer.send({ topic: 't', messages: [{ value }] })
 
@@ -23,8 +23,10 @@ for (const mode of ['inline', 'worker', 'process'] as const) {
 
     await cluster.faults.fillDisk()
     await using hasty = kafka.producer({ deliveryTimeoutMs: 500 })
-    const refused = hasty.send({ topic: 't', messages: [{ value: 'without room' }] })
+    // Its own topic: the last retry may still be on its way when the disk has room again.
+    const refused = hasty.send({ topic: 'full', messages: [{ value: 'without room' }] })
     await expect(refused).rejects.toThrow('the disk of the broker is full')
+    expect(await admin.fetchTopicOffsets('full')).toEqual([expect.objectContaining({ high: 0 })])
     await cluster.faults.heal()
     const lossy = await cluster.faults.drop({ share: 0.2 })
     await send('through a lossy network')

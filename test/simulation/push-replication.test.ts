@@ -102,6 +102,12 @@ test('a follower that does not acknowledge gets no more than its window', async 
   await site.until(() => leader!.highWatermark === 36)
 })
 
+test('a window of 0 bytes lets one batch through at a time', async () => {
+  const { send, counts } = await start({ 'replica.fetch.response.max.bytes': '0' })
+  await send(20)
+  expect(counts.pushed).toBeGreaterThan(30)
+})
+
 test('a follower stays caught up while several appends are always in flight', () => {
   const follower = new FollowerProgress(2, 0)
   const state = { brokerEpoch: 1, logStartOffset: 0, hasDiskSpace: true, isPushed: true }

@@ -57,6 +57,8 @@ for (const release of from) {
     process.exit(1)
   }
 }
+// A closed consumer of @platformatic/kafka may keep its heartbeat timer.
+process.exit(0)
 
 async function run(directory: string, checkout: string): Promise<void> {
   const hosts: BrokerHost[] = [1, 2, 3].map(brokerId => ({ brokerId, checkout }))

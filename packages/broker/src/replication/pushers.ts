@@ -49,7 +49,7 @@ export class Pushers implements Disposable {
 
   /** Handles a follower's frame. */
   receive(connection: Connection, frame: Uint8Array): void {
-    if (this.#isClosed) return
+    if (this.#isClosed || connection.signal.aborted) return
     try {
       const progress = decodeProgress(frame)
       const pusher = this.#pushers.get(connection) ?? this.#open(connection, progress)
@@ -97,7 +97,8 @@ export class Pusher {
 
   progressed({ brokerEpoch, windowBytes, messages }: ProgressFrame): void {
     const nowMs = this.#options.clock.monotonicMs()
-    this.#windowBytes = windowBytes
+    // As with a fetch, a limit of 0 still lets one batch through.
+    this.#windowBytes = Math.max(1, windowBytes)
     for (const message of messages) {
       if (message.kind === 'open') this.#open(message.stream, message)
       const stream = this.#streams.get(message.stream)
