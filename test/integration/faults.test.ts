@@ -20,6 +20,7 @@ for (const mode of ['inline', 'worker', 'process'] as const) {
     await send('refused twice')
     await cluster.faults.answer({ api: 'Produce', loses: 'answer', times: 1 })
     await send('stored, and nobody said so')
+    await cluster.faults.heal()
 
     await cluster.faults.fillDisk()
     await using hasty = kafka.producer({ deliveryTimeoutMs: 500 })
