@@ -155,9 +155,13 @@ export class Checkers implements Disposable {
   /** Call when all jobs have been removed. */
   checkEmpty(): void {
     for (const { name, rows } of this.stores) {
+      // An id's row may outlast its job, if a timer is set to delete it.
+      const timers = [...rows.all].filter(([key]) => key[0] === 'e')
+      const timed = new Set(timers.map(([, value]) => value))
       const left = [...rows.all].find(([key, value]) => {
         if (key[0] === 'g') return /"(waiting|active|holding|turn)":[^0]/.test(value)
-        return key[0] === 'i' ? !value.startsWith('[0,') : !'Mehsvyz'.includes(key.charAt(0))
+        if (key[0] === 'i') return !value.startsWith('[0,') && !timed.has(key)
+        return !'Mehsvyz'.includes(key.charAt(0))
       })
       demand('JOB-2', left === undefined, () => `${name} has no job, but the row ${left}`)
       const length = rows.meta?.historyLength
