@@ -5,6 +5,7 @@ import type { Random } from '../random.ts'
 import type { Clock } from './clock.ts'
 import type { Logger } from './logger.ts'
 import type { Network } from './network.ts'
+import type { ObjectStore } from './object-store.ts'
 import type { Secrets } from './secrets.ts'
 import type { StorageEngine } from './storage.ts'
 
@@ -21,5 +22,7 @@ export interface Env {
   /** The private inter-broker network. Accepts only `peer` addresses. */
   readonly peers: Network
   readonly storage: StorageEngine
+  /** Where the cluster is backed up. Undefined without a backup. */
+  readonly objects?: ObjectStore | undefined
   readonly log: Logger
 }

@@ -20,6 +20,12 @@ export { type LogFields, type Logger, silentLogger } from './logger.ts'
 export type { Address, ByteStream, Listener, Network, StreamHandlers } from './network.ts'
 export { NextTurn } from './next-turn.ts'
 export { Notifier } from './notifier.ts'
+export {
+  type ObjectRange,
+  type ObjectStore,
+  ObjectStoreError,
+  type ObjectStoreErrorCode,
+} from './object-store.ts'
 export { once } from './once.ts'
 export { RoutedNetwork, type Routes } from './routed-network.ts'
 export type { Secrets } from './secrets.ts'

@@ -1,6 +1,7 @@
 // The options for starting a broker.
 
 import type { Address, Network } from '@klamm/base/env'
+import type { BackupSettings } from '../backup/core/settings.ts'
 import type { Cleaner } from '../compaction/cleaner.ts'
 import { autopilotConfig } from '../config/autopilot-config.ts'
 import { brokerValue, staticLayers } from '../config/effective.ts'
@@ -61,6 +62,8 @@ export interface BrokerOptions extends StoresOptions {
   readonly peerEndpoint?: { readonly host: string; readonly port: number } | undefined
   /** Client requests slower than this are logged, in ms. Default: none are logged. */
   readonly slowRequestMs?: number | undefined
+  /** Applies if the Env has an object store. */
+  readonly backup?: BackupSettings | undefined
   /** Fault injection, for testing how clients handle a misbehaving broker. */
   readonly intercept?: Intercept | undefined
   /** The broker's static configuration. The keys are Kafka's broker config names. */
