@@ -6,6 +6,7 @@ export { type DiskImage, type DiskOptions, defaultDisk, SimDisk, type StoredPut 
 export { defaultLink, type LinkOptions, type Plane } from './links.ts'
 export { type LogLevel, SimLogger } from './logger.ts'
 export { type CrashKind, SimNetwork, type SimNetworkOptions } from './network.ts'
+export { type ObjectChange, type ObjectFaults, SimObjectStore } from './object-store.ts'
 export { Scheduler } from './scheduler.ts'
 export { seededSecrets } from './secrets.ts'
 export { SimStorage } from './storage.ts'
