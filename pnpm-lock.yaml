@@ -542,6 +542,9 @@ importers:
       '@klamm/raft':
         specifier: workspace:^
         version: link:../raft
+      aws4:
+        specifier: 1.13.2
+        version: 1.13.2
       fastest-levenshtein:
         specifier: 1.0.16
         version: 1.0.16
@@ -564,6 +567,9 @@ importers:
         specifier: 4.6.7
         version: 4.6.7
     devDependencies:
+      '@types/aws4':
+        specifier: 1.11.6
+        version: 1.11.6
       '@types/node-forge':
         specifier: 1.3.14
         version: 1.3.14
@@ -2135,6 +2141,9 @@ packages:
   '@tybys/wasm-util@0.10.5':
     resolution: {integrity: sha512-dOGOPxlaNV+G046mZzN+9C0dAcQZeSKcXiVaM0TYy/LM4ttTmgSBDxYfovcYI8Em3+eAbiAYpvWLOv8+ZVRJKA==}
 
+  '@types/aws4@1.11.6':
+    resolution: {integrity: sha512-5CnVUkHNyLGpD9AnOcK66YyP0qvIh6nhJJoeK8zSl5YKikUcUbdB7SlHevUYVqicgeh6j5AJa1qa/h08dSZHoA==}
+
   '@types/buffers@0.1.31':
     resolution: {integrity: sha512-wEZBb3o0Kh5RAj3V172vJCcxaCV8C2HJ7YLBBlG5Mwue0g4uRg5LWv8C6ap8MyFbXE6UbYEuvtHY7oTWAPeXEw==}
 
@@ -2361,6 +2370,9 @@ packages:
   aws-msk-iam-sasl-signer-js@1.0.3:
     resolution: {integrity: sha512-bFsI5p7HAUtVxXLNWLgbcLGFKiUuoTphCNq/UoSW5669LXomh2qI7gAvY0JP8l0UaLXjNKr+D+MeQY0Gqm8RKg==}
     engines: {node: '>=14.x'}
+
+  aws4@1.13.2:
+    resolution: {integrity: sha512-lHe62zvbTB5eEABUVi/AwVh0ZKY9rMMDhmm+eeyuuUQbQ3+J+fONVQOZyj+DdrvD4BY33uYniyRJ4UJIaSKAfw==}
 
   balanced-match@4.0.4:
     resolution: {integrity: sha512-BLrgEcRTwX2o6gGxGOCNyMvGSp35YofuYzw9h1IMTRmKqttAZZVU67bdb9Pr2vUHA8+j3i2tJfjO6C6+4myGTA==}
@@ -4753,6 +4765,10 @@ snapshots:
       tslib: 2.9.1
     optional: true
 
+  '@types/aws4@1.11.6':
+    dependencies:
+      '@types/node': 24.19.2
+
   '@types/buffers@0.1.31':
     dependencies:
       '@types/node': 24.19.2
@@ -4919,6 +4935,8 @@ snapshots:
       '@aws-sdk/util-format-url': 3.972.60
       '@smithy/signature-v4': 2.3.0
       '@types/buffers': 0.1.31
+
+  aws4@1.13.2: {}
 
   balanced-match@4.0.4: {}
 

@@ -16,7 +16,7 @@ export const folderOrder: Readonly<Record<string, string>> = {
   'client/src': `network metadata options.ts default-env.ts core.ts client-owner.ts serde admin
     consumer producer pipeline share queue kafka.ts kafkajs bullmq opentelemetry internal.ts`,
   'inspect/src': 'state health explain',
-  'node/src': 'config directory security metrics run settings peers join host',
+  'node/src': 'config directory security objects metrics run settings peers join host',
   'cluster/src': `directory members.ts reassignment faults clients auto-restart launch service
     cluster.ts start-cluster.ts`,
   'provision/src': `plan stored-configs.ts spec.ts journal.ts state.ts handover supervisor

@@ -48,6 +48,7 @@ export const klamm: Package = {
     client: 'packages/client/src/index.ts',
     'bench-thread': 'packages/cli/src/bench/bench-thread.ts',
     'disk-thread-main': 'packages/broker/src/storage/engine/disk-thread-main.ts',
+    'object-thread-main': 'packages/node/src/objects/object-thread-main.ts',
     cleaner: 'packages/broker/src/compaction/cleaner.ts',
     'record-tasks': 'packages/broker/src/records/record-tasks.ts',
     'compiled-code': 'packages/base/src/node/compiled-code.ts',

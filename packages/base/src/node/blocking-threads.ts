@@ -8,10 +8,14 @@ import { type MailboxTask, TaskMailbox } from './task-mailbox.ts'
 
 /**
  * A thread posts one message when it is ready, and then one reply to each task, in order. The reply
- * is null if the task succeeded. Its `workerData` is the memory of its `TaskMailbox`, and the
- * message null tells it to look there.
+ * is null if the task succeeded without a result. Its `workerData` is the memory of its
+ * `TaskMailbox`, and the message null tells it to look there.
  */
-export type TaskReply = null | Declined | { readonly failed: string; readonly code?: unknown }
+export type TaskReply =
+  | null
+  | Declined
+  | { readonly result: unknown }
+  | { readonly failed: string; readonly code?: unknown }
 
 /** The task has not begun and will not run in a thread, for this reason. */
 export interface Declined {
@@ -40,7 +44,6 @@ export interface BlockingThreadsOptions {
   readonly entry: URL
   readonly name: string
   readonly threadsPerUser: number
-  /** For tests. */
   readonly times?: Partial<typeof defaultTimes>
 }
 
@@ -48,6 +51,7 @@ interface Job extends TaskOptions {
   readonly task: unknown
   readonly isForMailbox?: boolean
   readonly resolve: (refusal: Declined | undefined) => void
+  readonly onResult?: (result: unknown) => void
   readonly reject: (error: Error) => void
 }
 
@@ -100,6 +104,15 @@ export class BlockingThreads<Task> {
   run(task: Task, { resource, isLong }: TaskOptions = {}): Promise<Declined | undefined> {
     return new Promise((resolve, reject) => {
       this.#waiting.push({ task, resource, isLong, resolve, reject })
+      this.#dispatch()
+    })
+  }
+
+  /** Like `run`, for a task with a result. Calls `fallback` if the task is declined. */
+  call(task: Task, fallback: () => unknown): Promise<unknown> {
+    return new Promise((onResult, reject) => {
+      const resolve = (): void => onResult(Promise.resolve().then(fallback))
+      this.#waiting.push({ task, resolve, onResult, reject })
       this.#dispatch()
     })
   }
@@ -228,6 +241,7 @@ export class BlockingThreads<Task> {
       thread.state = 'ready'
       this.#sweepLater()
     } else if (reply === null || 'declined' in reply) job.resolve(reply ?? undefined)
+    else if ('result' in reply) job.onResult?.(reply.result)
     else job.reject(Object.assign(new Error(reply.failed), { code: reply.code }))
     this.#dispatch()
     if (thread.sent.length === 0) thread.worker.unref()

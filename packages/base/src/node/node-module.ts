@@ -4,6 +4,7 @@ interface LazyModules {
   readonly child_process: typeof import('node:child_process')
   readonly cluster: typeof import('node:cluster')
   readonly http: typeof import('node:http')
+  readonly https: typeof import('node:https')
   readonly net: typeof import('node:net')
   readonly tls: typeof import('node:tls')
 }

@@ -1,0 +1,91 @@
+// The `backup` option: where a cluster is backed up, and how often.
+
+import { ConfigError } from '@klamm/base/env'
+import { z } from 'zod'
+import { parseBackupUrl, parseEndpoint, parseRegion } from './backup-url.ts'
+
+/** Keys for S3, in the form that the credential providers of AWS's SDK return. */
+export interface BackupCredentials {
+  readonly accessKeyId: string
+  readonly secretAccessKey: string
+  readonly sessionToken?: string | undefined
+  /** The function is called again shortly before this time, and at least every five minutes. */
+  readonly expiration?: Date | undefined
+}
+
+/** Where a cluster is backed up, and how often. */
+export interface BackupOptions {
+  /** `s3://bucket/prefix` or `file:///path`, the same for all brokers. */
+  readonly url: string
+  /** The time between restore points, in ms. Default: 10 seconds. */
+  readonly intervalMs?: number | undefined
+  /** How long restore points are kept, in ms. The newest is always kept. Default: 24 hours. */
+  readonly retentionMs?: number | undefined
+  /** The URL of another S3 service. Default: `AWS_ENDPOINT_URL_S3`, `AWS_ENDPOINT_URL`, or AWS. */
+  readonly endpoint?: string | undefined
+  /** Default: `AWS_REGION` or `AWS_DEFAULT_REGION`; with an endpoint, then `us-east-1`. */
+  readonly region?: string | undefined
+  /** Default: `AWS_ACCESS_KEY_ID`, `AWS_SECRET_ACCESS_KEY` and `AWS_SESSION_TOKEN`. */
+  readonly credentials?: (() => BackupCredentials | Promise<BackupCredentials>) | undefined
+}
+
+function textFor(parse: (text: string) => unknown): z.ZodString {
+  return z.string().superRefine((text, context) => {
+    try {
+      parse(text)
+    } catch (error) {
+      if (!(error instanceof ConfigError)) throw error
+      context.addIssue({ code: 'custom', message: error.message })
+    }
+  })
+}
+
+/** The long form, without `credentials`, which no file can hold. */
+export const storedBackup = z.strictObject(
+  {
+    url: textFor(parseBackupUrl).describe(
+      'Where the cluster is backed up: `s3://bucket/prefix` or `file:///path`, the same for all ' +
+        'brokers. `backup: URL` is short for this.',
+    ),
+    intervalMs: z
+      .number()
+      .int()
+      .min(100)
+      .max(86_400_000)
+      .optional()
+      .describe('The milliseconds between restore points. Default: 10 seconds.'),
+    retentionMs: z
+      .number()
+      .int()
+      .min(1_000)
+      .optional()
+      .describe('For how many milliseconds restore points are kept. Default: 24 hours.'),
+    endpoint: textFor(parseEndpoint)
+      .optional()
+      .describe(
+        'The URL of another S3 service. Default: `AWS_ENDPOINT_URL_S3`, `AWS_ENDPOINT_URL`, or AWS.',
+      ),
+    region: textFor(parseRegion)
+      .optional()
+      .describe('The region of the bucket. Default: `AWS_REGION` or `AWS_DEFAULT_REGION`.'),
+  },
+  {
+    error: ({ code }) =>
+      code === 'invalid_type' ? 'must be a URL, or settings that include a url' : undefined,
+  },
+)
+
+/** Expands the short form. */
+export function withBackupUrl(value: unknown): unknown {
+  return typeof value === 'string' ? { url: value } : value
+}
+
+const credentials = z.custom<BackupOptions['credentials']>(value => typeof value === 'function', {
+  error: 'must be a function; or set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY',
+})
+
+/** The option in code, in both forms. */
+export const backupOption = z.preprocess(
+  withBackupUrl,
+  storedBackup.extend({ credentials: credentials.optional() }),
+) as z.ZodType<BackupOptions, string | BackupOptions>

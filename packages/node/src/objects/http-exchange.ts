@@ -1,0 +1,69 @@
+// One HTTP request with limits on time and size. It uses `node:http`, because `fetch` resolves
+// names in libuv's thread pool.
+
+import type { Agent, IncomingHttpHeaders, OutgoingHttpHeaders } from 'node:http'
+import type { LookupFunction } from 'node:net'
+import { lookupHost, nodeClock, nodeModule } from '@klamm/base/node'
+
+export interface HttpRequest {
+  readonly origin: URL
+  readonly method: string
+  /** Encoded, and with the query. */
+  readonly path: string
+  readonly headers: OutgoingHttpHeaders
+  readonly body: Uint8Array | undefined
+  readonly maxResponseBytes: number
+  /** The request fails if no byte is sent or received for this long. */
+  readonly idleMs: number
+  readonly totalMs: number
+}
+
+export interface HttpResponse {
+  readonly status: number
+  readonly headers: IncomingHttpHeaders
+  readonly body: Buffer
+}
+
+const agents = new Map<string, Agent>()
+
+/** Rejects unless the whole response has arrived. */
+export function exchange(request: HttpRequest, signal: AbortSignal): Promise<HttpResponse> {
+  const { origin, method, path, headers, body, maxResponseBytes, idleMs, totalMs } = request
+  const { promise, resolve, reject } = Promise.withResolvers<HttpResponse>()
+  const http = nodeModule(origin.protocol === 'https:' ? 'https' : 'http')
+  // Idle sockets close before S3 closes them, and do not keep the process alive.
+  const agent = agents.get(origin.protocol) ?? new http.Agent({ keepAlive: true, timeout: 4_000 })
+  agents.set(origin.protocol, agent)
+  const options = { method, path, headers, agent, lookup, signal, timeout: idleMs }
+  const outgoing = http.request(origin, options, incoming => {
+    const chunks: Buffer[] = []
+    let length = 0
+    incoming.on('data', (chunk: Buffer) => {
+      length += chunk.length
+      if (length > maxResponseBytes) fail(`the response exceeds ${maxResponseBytes} bytes`)
+      else chunks.push(chunk)
+    })
+    incoming.on('error', () => fail('the response was cut off'))
+    incoming.on('end', () => {
+      const { statusCode: status = 0, headers } = incoming
+      resolve({ status, headers, body: Buffer.concat(chunks, length) })
+      // After an early refusal, the server may never read the rest of the body.
+      if (!outgoing.writableFinished) outgoing.destroy()
+    })
+  })
+  const fail = (problem: string): void => {
+    reject(new Error(problem))
+    outgoing.destroy()
+  }
+  const timer = nodeClock.setTimer(totalMs, () => fail(`no complete response in ${totalMs} ms`))
+  outgoing.on('timeout', () => fail(`no response for ${idleMs} ms`))
+  outgoing.on('error', reject)
+  outgoing.end(body)
+  return promise.finally(() => timer.cancel())
+}
+
+const lookup: LookupFunction = (name, options, done) =>
+  lookupHost(name, { ...options, all: true }, (error, addresses) => {
+    if (options.all === true || error !== null) done(error, addresses)
+    else done(null, addresses[0]?.address ?? '', addresses[0]?.family)
+  })

@@ -1,0 +1,153 @@
+// The blocking work of the object stores: files and hashes. It runs in `object-threads.ts`.
+
+import { createHash, randomUUID } from 'node:crypto'
+import * as fs from 'node:fs'
+import { dirname, join } from 'node:path'
+import type { ObjectRange } from '@klamm/base/env'
+
+/** Marks a file that is still being written. No key has this character. */
+const unfinished = '~'
+/** An unfinished file of this age was left by a crash, in ms. */
+const abandonedMs = 3_600_000
+const pageSize = 1_000
+
+export const objectTasks = { digests, put, get, list, remove }
+
+export type ObjectTasks = typeof objectTasks
+
+export interface ObjectTask {
+  readonly name: keyof ObjectTasks
+  readonly args: readonly unknown[]
+}
+
+export function runTask({ name, args }: ObjectTask): unknown {
+  return Reflect.apply(objectTasks[name], undefined, args)
+}
+
+function digests(bytes: Uint8Array): { sha256: string; md5: string | undefined } {
+  const sha256 = createHash('sha256').update(bytes).digest('hex')
+  try {
+    return { sha256, md5: createHash('md5').update(bytes).digest('base64') }
+  } catch {
+    // OpenSSL has no MD5 in FIPS mode.
+    return { sha256, md5: undefined }
+  }
+}
+
+function put(root: string, key: string, bytes: Uint8Array, keepsExisting: boolean): void {
+  const path = join(root, key)
+  const draft = join(dirname(path), unfinished + randomUUID())
+  let top = root
+  try {
+    // A concurrent `remove` deletes the folder while it is empty.
+    for (let attempt = 1; ; attempt++) {
+      try {
+        const created = fs.mkdirSync(dirname(path), { recursive: true, mode: 0o700 })
+        if (created !== undefined && created.length <= top.length) top = dirname(created)
+        fs.writeFileSync(draft, bytes, { flush: true, mode: 0o600 })
+        break
+      } catch (error) {
+        if (codeOf(error) !== 'ENOENT' || attempt === 3) throw error
+      }
+    }
+    if (keepsExisting) linkUnlessPresent(draft, path)
+    else fs.renameSync(draft, path)
+  } finally {
+    quietly(() => fs.unlinkSync(draft))
+  }
+  for (let folder = path; folder.length > top.length; ) {
+    folder = dirname(folder)
+    flushFolder(folder)
+  }
+}
+
+function linkUnlessPresent(draft: string, path: string): void {
+  try {
+    fs.linkSync(draft, path)
+  } catch (error) {
+    if (codeOf(error) === 'EEXIST') return
+    // Some network file systems have no hard links. There, the last of two racing writers wins.
+    if (!['EPERM', 'ENOTSUP', 'ENOSYS'].includes(codeOf(error))) throw error
+    if (!fs.existsSync(path)) fs.renameSync(draft, path)
+  }
+}
+
+function flushFolder(path: string): void {
+  const folder = fs.openSync(path, 'r')
+  try {
+    fs.fsyncSync(folder)
+  } catch (error) {
+    // Some network file systems cannot flush a folder, and need not.
+    if (!['EINVAL', 'ENOTSUP'].includes(codeOf(error))) throw error
+  } finally {
+    fs.closeSync(folder)
+  }
+}
+
+/** Returns fewer bytes than `range` if the file ends before it. */
+function get(root: string, key: string, range: ObjectRange | undefined): Uint8Array<ArrayBuffer> {
+  const file = fs.openSync(join(root, key), 'r')
+  try {
+    const { size } = fs.fstatSync(file)
+    const { position, length } = range ?? { position: 0, length: size }
+    const bytes = new Uint8Array(Math.max(0, Math.min(length, size - position)))
+    for (let filled = 0; filled < bytes.length; ) {
+      const count = fs.readSync(file, bytes, filled, bytes.length - filled, position + filled)
+      if (count === 0) return bytes.slice(0, filled)
+      filled += count
+    }
+    return bytes
+  } finally {
+    fs.closeSync(file)
+  }
+}
+
+/** Returns pages whose names are joined by NUL, which takes far less memory than the names. */
+function list(root: string, folder: string, nowMs: number): string[] {
+  const pages: string[] = []
+  let names: string[] = []
+  const directory = fs.opendirSync(join(root, folder), { bufferSize: 256 })
+  try {
+    for (let entry = directory.readSync(); entry !== null; entry = directory.readSync()) {
+      const { name } = entry
+      if (name.startsWith(unfinished)) removeIfAbandoned(join(root, folder, name), nowMs)
+      else names.push(entry.isDirectory() ? `${name}/` : name)
+      if (names.length < pageSize) continue
+      pages.push(names.join('\0'))
+      names = []
+    }
+  } finally {
+    directory.closeSync()
+  }
+  return names.length === 0 ? pages : [...pages, names.join('\0')]
+}
+
+function removeIfAbandoned(path: string, nowMs: number): void {
+  if (!/~[\da-f-]{36}$/.test(path)) return
+  quietly(() => {
+    if (nowMs - fs.statSync(path).mtimeMs > abandonedMs) fs.unlinkSync(path)
+  })
+}
+
+/** As in S3, a folder disappears with its last object. */
+function remove(root: string, key: string): void {
+  const path = join(root, key)
+  fs.unlinkSync(path)
+  quietly(() => {
+    for (let folder = dirname(path); folder.length > root.length; folder = dirname(folder)) {
+      fs.rmdirSync(folder)
+    }
+  })
+}
+
+function quietly(cleanUp: () => void): void {
+  try {
+    cleanUp()
+  } catch {
+    // Nothing depends on it.
+  }
+}
+
+export function codeOf(error: unknown): string {
+  return `${Object(error).code}`
+}
