@@ -10,7 +10,7 @@ import { withPortOffset } from '@klamm/node/config/listeners'
 import { markFirstStart } from '@klamm/node/directory/first-start'
 import { TemporaryDirectory } from '@klamm/node/directory/temporary-directory'
 import type { NodeOptions } from '@klamm/node/run/node-options'
-import { ClusterDirectory } from './directory/cluster-directory.ts'
+import { ClusterDirectory, readClusterRecord } from './directory/cluster-directory.ts'
 import { type ClusterRecord, hostFor, newRecord } from './directory/cluster-record.ts'
 import { emptiestZone } from './plan.ts'
 import type { CheckedSpec } from './spec.ts'
@@ -44,6 +44,7 @@ export class Members {
 
   /** Adds the opened resources to `stack`. Throws ConfigError if `ClusterDirectory.open` does. */
   static async open(spec: CheckedSpec, stack: AsyncDisposableStack): Promise<Members> {
+    await checkBackup(spec)
     const members = await Members.#open(spec, stack)
     if (spec.users.length === 0) return members
     // Loaded on demand: a static import would slow down every start.
@@ -108,6 +109,7 @@ export class Members {
       logLevel,
       slowRequestMs,
       heapMiB,
+      backup: this.#spec.backup,
       memory: { bytes, mode, brokerCount: brokers.length },
     }))
   }
@@ -156,6 +158,12 @@ export class Members {
     await this.#storage.save(changed)
     this.#record = changed
   }
+}
+
+async function checkBackup({ backup, dataDirectory }: CheckedSpec): Promise<void> {
+  if (backup === undefined) return
+  const record = dataDirectory === undefined ? undefined : await readClusterRecord(dataDirectory)
+  await (await import('@klamm/node/objects/check-prefix')).checkPrefix(backup, record?.clusterId)
 }
 
 function directoryOf(path: string, brokerId: number): string {

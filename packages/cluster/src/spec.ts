@@ -5,6 +5,7 @@ import { ConfigError } from '@klamm/base/env'
 import type { ApplicationLogger } from '@klamm/base/node'
 import type { ListenerPlan } from '@klamm/broker/config'
 import { levelOf } from '@klamm/node/config/application-logger'
+import { type BackupOptions, backupOption } from '@klamm/node/config/backup-option'
 import { defaultConfig } from '@klamm/node/config/config-defaults'
 import { checkedConfig } from '@klamm/node/config/config-names'
 import { checkedListeners, withPortOffset } from '@klamm/node/config/listeners'
@@ -77,6 +78,8 @@ const specSchema = z.strictObject({
    * divided among the brokers.
    */
   memory: memoryOption.optional(),
+  /** Backs the cluster up continuously, to `s3://bucket/prefix` or `file:///path`. */
+  backup: backupOption.optional(),
   /** The heap limit of each broker in process mode. Buffers are allocated outside of it. */
   heapMiB: z.number().int().min(64).optional(),
   /** Restarts crashed brokers automatically, see `auto-restart/`. */
@@ -112,6 +115,7 @@ export interface CheckedSpec {
   readonly slowRequestMs: number | undefined
   readonly memoryBytes: number | undefined
   readonly heapMiB: number | undefined
+  readonly backup: BackupOptions | undefined
   readonly supervise: boolean
 }
 
@@ -150,6 +154,7 @@ export function checkSpec(spec: ClusterSpec): CheckedSpec {
     slowRequestMs: data.slowRequestMs,
     memoryBytes: data.memory,
     heapMiB: data.heapMiB,
+    backup: data.backup,
     supervise: data.supervise,
   }
 }

@@ -4,6 +4,7 @@
 import { durationMs } from '@klamm/base'
 import { securityProtocols } from '@klamm/broker/config'
 import { aclOperations } from '@klamm/client'
+import { backupInFile } from '@klamm/node/config/backup-option'
 import { sizeBytes } from '@klamm/node/config/size'
 import { configs } from '@klamm/node/config/yaml/configs'
 import { z } from 'zod'
@@ -141,6 +142,7 @@ export const schema = z.strictObject({
         .optional(),
     })
     .default({ listeners: [{ protocol: 'PLAINTEXT', port: 9092 }], sasl: ['SCRAM-SHA-512'] }),
+  backup: backupInFile.optional().describe('Continuous backup: a URL, or these settings.'),
   monitoring: z
     .strictObject({
       /** The port on 127.0.0.1 for the metrics and health endpoints. */

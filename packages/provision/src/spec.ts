@@ -2,6 +2,7 @@
 
 import { ConfigError } from '@klamm/base/env'
 import { checkSpec } from '@klamm/cluster/internal/spec'
+import { withBackupUrl } from '@klamm/node/config/backup-option'
 import { checkedConfig, checkTopicConfig } from '@klamm/node/config/config-names'
 import { readYaml } from '@klamm/node/config/yaml/read-yaml'
 import { validationError } from '@klamm/node/config/yaml/validation-error'
@@ -27,7 +28,10 @@ type StoredSpec = Omit<ProvisionSpec, 'users'>
  */
 export function checkProvision(spec: ProvisionSpec, stored?: StoredSpec): CheckedProvision {
   const parsed = schema.safeParse(spec)
-  if (!parsed.success) throw validationError(parsed.error.issues, spec, provisionJsonSchema())
+  if (!parsed.success) {
+    const input = { ...spec, backup: withBackupUrl(spec?.backup) }
+    throw validationError(parsed.error.issues, input, provisionJsonSchema())
+  }
   parsed.data.config = withoutStoredUnsupportedConfigs(parsed.data.config, stored?.config ?? {})
   const { topics, users, acls, access, config } = parsed.data
   checkedConfig(config)

@@ -25,6 +25,7 @@ interface UpOptions {
   readonly console: boolean
   readonly consolePort?: number
   readonly memory?: string
+  readonly backup?: string
   readonly slowRequestMs: number
   readonly config?: Readonly<Record<string, string>>
   readonly users?: string
@@ -83,6 +84,7 @@ export function upCommand(): Command {
       '--memory <size>',
       "each broker's memory budget, such as 512MiB; by default its part of half the machine",
     )
+    .option('--backup <url>', 'back up continuously to s3://bucket/prefix or file:///path')
     .option('-c, --config <name=value>', 'a Kafka broker config; may be repeated', parseNameValue)
     .addOption(
       new Option(
@@ -121,6 +123,7 @@ async function up(options: UpOptions): Promise<void> {
     logLevel: options.logLevel,
     logger: outputLogger(),
     memory: options.memory,
+    backup: options.backup,
     slowRequestMs: options.slowRequestMs,
     supervise: true,
     config,

@@ -1,6 +1,7 @@
 // The messages exchanged between a broker's worker thread or child process and its parent.
 
 import type { MessagePort } from 'node:worker_threads'
+import type { BackupCredentials } from '@klamm/node/config/backup-option'
 import type { HostIds } from '@klamm/node/host/host-broker'
 import type { NodeState } from '@klamm/node/metrics/health'
 import type { NodeReport } from '@klamm/node/metrics/node-report'
@@ -45,6 +46,9 @@ export type ToNode =
   | { readonly kind: 'stopLeaving'; readonly reason: string }
   /** Limits the time for transferring leadership in the `stop` that follows. */
   | { readonly kind: 'hurry'; readonly maxHandOverMs: number }
+  /** The result of `backup.credentials`. */
+  | { readonly kind: 'credentials'; readonly keys: BackupCredentials }
+  | { readonly kind: 'credentials'; readonly problem: string }
   /** Replaces the injected faults. */
   | { readonly kind: 'faults'; readonly faults: NodeFaultList }
 
@@ -75,6 +79,8 @@ export type FromNode =
   | { readonly kind: 'state'; readonly state: NodeState }
   /** The response to `leave`. `problem` says why the broker is still a member. */
   | { readonly kind: 'left'; readonly problem?: string }
+  /** Asks the parent to call `backup.credentials`. */
+  | { readonly kind: 'credentials' }
   /** Acknowledges a `faults` message. */
   | { readonly kind: 'faulty' }
   | { readonly kind: 'failed'; readonly message: string }

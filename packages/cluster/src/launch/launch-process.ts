@@ -7,6 +7,7 @@ import type { Network } from '@klamm/base/env'
 import { launchOptions, nodeClock, siblingUrl } from '@klamm/base/node'
 import { TemporaryDirectory } from '@klamm/node/directory/temporary-directory'
 import type { NodeOptions } from '@klamm/node/run/node-options'
+import { sendable } from './backup-credentials.ts'
 import { brokerSockets } from './broker-sockets.ts'
 import type { ProcessData } from './control-messages.ts'
 import type { Launcher, NodeEvents, NodeHandle } from './launcher.ts'
@@ -57,8 +58,8 @@ export class ProcessLauncher implements Launcher {
       env,
       serialization: 'advanced',
     })
-    const data: ProcessData = { options, socketDirectory: this.socketDirectory }
-    const node = new RemoteNode(brokerId, new ProcessHost(child), events, nodeClock)
+    const data: ProcessData = { options: sendable(options), socketDirectory: this.socketDirectory }
+    const node = new RemoteNode(brokerId, new ProcessHost(child), events, nodeClock, options.backup)
     if (child.connected) child.send(data, () => undefined)
     try {
       await node.started

@@ -4,6 +4,7 @@ import { launchOptions, nodeClock, PortHub, PortNetwork, siblingUrl } from '@kla
 import { SafeWorker } from '@klamm/base/safe-worker'
 import { threadLimits } from '@klamm/node/run/memory-budget'
 import type { NodeOptions } from '@klamm/node/run/node-options'
+import { sendable } from './backup-credentials.ts'
 import type { ThreadData } from './control-messages.ts'
 import type { Launcher, NodeEvents, NodeHandle } from './launcher.ts'
 import { RemoteNode } from './remote-node.ts'
@@ -22,7 +23,7 @@ export class WorkerLauncher implements Launcher {
     const { brokerId } = options
     const peers = this.#peers.attach(`broker-${brokerId}`)
     const clients = this.#clients.attach(`broker-${brokerId}`)
-    const data: ThreadData = { options, peers, clients }
+    const data: ThreadData = { options: sendable(options), peers, clients }
     const worker = new SafeWorker(threadEntry(), {
       ...launchOptions('thread'),
       ...threadLimits(options.memory),
@@ -31,7 +32,7 @@ export class WorkerLauncher implements Launcher {
       name: `klamm broker ${brokerId}`,
     })
     const body = new ThreadHost(worker, nodeClock)
-    const node = new RemoteNode(brokerId, body, events, nodeClock)
+    const node = new RemoteNode(brokerId, body, events, nodeClock, options.backup)
     try {
       await node.started
     } catch (error) {

@@ -1,10 +1,12 @@
 // The parent's handle to a node that runs in its own thread or process.
 
 import { type Clock, ConfigError } from '@klamm/base/env'
+import type { BackupOptions } from '@klamm/node/config/backup-option'
 import { brokerName } from '@klamm/node/metrics/health'
 import type { NodeReport } from '@klamm/node/metrics/node-report'
 import { leadershipTransferTimeoutMs } from '@klamm/node/run/node-options'
 import type { NodeFaultList } from '../faults/fault.ts'
+import { credentialsReply } from './backup-credentials.ts'
 import type { FromNode, ToNode } from './control-messages.ts'
 import type { NodeEvents, NodeHandle, StopKind } from './launcher.ts'
 
@@ -48,7 +50,13 @@ export class RemoteNode implements NodeHandle {
   #isExitExpected = false
   #hasExited = false
 
-  constructor(brokerId: number, body: NodeHost, events: NodeEvents, clock: Clock) {
+  constructor(
+    brokerId: number,
+    body: NodeHost,
+    events: NodeEvents,
+    clock: Clock,
+    backup?: BackupOptions,
+  ) {
     this.brokerId = brokerId
     this.#host = body
     this.#clock = clock
@@ -79,6 +87,9 @@ export class RemoteNode implements NodeHandle {
           this.#report?.resolve(message.report)
           this.#report = undefined
           break
+        case 'credentials':
+          void this.#sendCredentials(backup)
+          break
         case 'faulty':
           this.#pendingFaultAcks.shift()?.()
           break
@@ -105,6 +116,11 @@ export class RemoteNode implements NodeHandle {
       this.#stopped.resolve()
     }
     body.handle({ onMessage, onExit })
+  }
+
+  async #sendCredentials({ credentials }: Partial<BackupOptions> = {}): Promise<void> {
+    const reply = credentials && (await credentialsReply(credentials))
+    if (reply !== undefined && !this.#hasExited) this.#host.send(reply)
   }
 
   get ports(): readonly number[] {

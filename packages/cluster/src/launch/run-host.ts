@@ -4,10 +4,11 @@ import { TimeoutError } from '@klamm/base/env'
 import { HostBroker } from '@klamm/node/host/host-broker'
 import { nodeLogger } from '@klamm/node/run/open-node'
 import type { BrokerSettings } from '@klamm/node/settings/broker-settings'
+import { received } from './backup-credentials.ts'
 import { type NodeParent, type ServedBroker, serveParent } from './serve-parent.ts'
 
 export function runHost(parent: NodeParent, settings: BrokerSettings): Promise<void> {
-  return serveParent(parent, open(parent, settings))
+  return serveParent(parent, open(parent, received(settings, parent)))
 }
 
 async function open(parent: NodeParent, settings: BrokerSettings): Promise<ServedBroker> {

@@ -5,6 +5,7 @@ import { nodeReport } from '@klamm/node/metrics/node-report'
 import type { NodeOptions } from '@klamm/node/run/node-options'
 import { nodeLogger, openNode, type ProcessNetworks, portsOf } from '@klamm/node/run/open-node'
 import { NodeFaults } from '../faults/node-faults.ts'
+import { received } from './backup-credentials.ts'
 import { type NodeParent, postFailure, type ServedBroker, serveParent } from './serve-parent.ts'
 
 /**
@@ -19,7 +20,7 @@ export function runNode(
   options: NodeOptions,
   networks: ProcessNetworks,
 ): Promise<void> {
-  return serveParent(parent, open(parent, options, networks))
+  return serveParent(parent, open(parent, received(options, parent), networks))
 }
 
 async function open(

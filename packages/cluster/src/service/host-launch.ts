@@ -7,6 +7,7 @@ import type { HostIds } from '@klamm/node/host/host-broker'
 import type { NodeState } from '@klamm/node/metrics/health'
 import { threadLimits } from '@klamm/node/run/memory-budget'
 import type { BrokerSettings } from '@klamm/node/settings/broker-settings'
+import { sendable } from '../launch/backup-credentials.ts'
 import type { FromNode, HostThreadData, ToNode } from '../launch/control-messages.ts'
 import { threadEntry } from '../launch/launch-worker.ts'
 import { flushLimitMs, RemoteNode } from '../launch/remote-node.ts'
@@ -59,7 +60,7 @@ async function inThread(host: BrokerSettings, events: HostEvents): Promise<HostH
   const worker = new SafeWorker(threadEntry(), {
     ...launchOptions('thread'),
     ...threadLimits({ bytes: host.memoryBytes, mode: 'worker', brokerCount: 1 }),
-    workerData: { host } satisfies HostThreadData,
+    workerData: { host: sendable(host) } satisfies HostThreadData,
     name: `klamm broker ${host.brokerId ?? ''}`.trim(),
   })
   /** The pending state request, shared by concurrent callers. */
@@ -73,6 +74,7 @@ async function inThread(host: BrokerSettings, events: HostEvents): Promise<HostH
     new ThreadHost(worker, nodeClock),
     { onLog: events.onLog, onFailure },
     nodeClock,
+    host.backup,
   )
   worker.on('message', (message: FromNode) => {
     if (message.kind === 'ids') events.onIds(message.ids)

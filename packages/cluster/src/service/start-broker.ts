@@ -4,6 +4,7 @@ import { resolve } from 'node:path'
 import { ConfigError } from '@klamm/base/env'
 import { type ApplicationLogger, checkRuntime, createLogger, type LogLevel } from '@klamm/base/node'
 import { levelOf, logWriter } from '@klamm/node/config/application-logger'
+import type { BackupOptions } from '@klamm/node/config/backup-option'
 import { readEnvironment, type Variables } from '@klamm/node/settings/broker-environment'
 import { brokerSettings } from '@klamm/node/settings/broker-settings'
 import { disklessSettings } from '@klamm/node/settings/diskless-settings'
@@ -105,6 +106,8 @@ export type BrokerOptions = Optional<{
   /** The broker's memory budget, such as `512MiB`. Default: half of the container's memory. */
   memory: string
   slowRequestMs: number
+  /** Backs the cluster up continuously, to `s3://bucket/prefix` or `file:///path`. */
+  backup: string | (Omit<BackupOptions, 'url'> & { readonly url?: string | undefined })
   /** Broker configs, by their Kafka names. */
   config: Readonly<Record<string, string | number | boolean>>
   /** `worker` (default): the broker runs in a worker thread. `inline`: on this event loop. */

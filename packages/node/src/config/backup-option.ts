@@ -40,8 +40,7 @@ function textFor(parse: (text: string) => unknown): z.ZodString {
   })
 }
 
-/** The long form, without `credentials`, which no file can hold. */
-export const storedBackup = z.strictObject(
+const fields = z.strictObject(
   {
     url: textFor(parseBackupUrl).describe(
       'Where the cluster is backed up: `s3://bucket/prefix` or `file:///path`, the same for all ' +
@@ -80,6 +79,12 @@ export function withBackupUrl(value: unknown): unknown {
   return typeof value === 'string' ? { url: value } : value
 }
 
+/** The option in a file, which cannot hold `credentials`. */
+export const backupInFile = z.preprocess(
+  withBackupUrl,
+  fields.meta({ type: ['object', 'string'] }),
+) as z.ZodType<z.output<typeof fields>, string | z.input<typeof fields>>
+
 const credentials = z.custom<BackupOptions['credentials']>(value => typeof value === 'function', {
   error: 'must be a function; or set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY',
 })
@@ -87,5 +92,5 @@ const credentials = z.custom<BackupOptions['credentials']>(value => typeof value
 /** The option in code, in both forms. */
 export const backupOption = z.preprocess(
   withBackupUrl,
-  storedBackup.extend({ credentials: credentials.optional() }),
+  fields.extend({ credentials: credentials.optional() }),
 ) as z.ZodType<BackupOptions, string | BackupOptions>

@@ -65,6 +65,11 @@ export class HostBroker {
   static async start(settings: BrokerSettings, options: HostBrokerOptions): Promise<HostBroker> {
     warnOfSettings(settings, options.log)
     checkWritable(settings.dataDirectory)
+    // Any other instance learns its cluster from its storage or from its peers.
+    const isClusterKnown =
+      settings.join === undefined ||
+      (settings.join.length === 0 && isUnused(settings.dataDirectory))
+    if (isClusterKnown) await checkBackup(settings, settings.clusterId)
     const self = new HostBroker(options.log)
     try {
       self.#membership = await membershipOf(settings, options, error => self.#fail(error))
@@ -202,6 +207,7 @@ async function membershipOf(
   const opener =
     (storage?: StorageEngine): OpenMember =>
     async (place, peers, brokerLog) => {
+      if (settings.join !== undefined) await checkBackup(settings, place.clusterId)
       const firstUsers = await newUsers(settings.users, systemSecrets())
       const node = { ...nodeOptions(settings, place, mode), firstUsers }
       const env = { peers, clients: peers.clients, log: brokerLog }
@@ -243,6 +249,14 @@ async function membershipOf(
     checkPorts,
     onFailure,
   })
+}
+
+async function checkBackup(
+  { backup }: BrokerSettings,
+  clusterId: string | undefined,
+): Promise<void> {
+  if (backup === undefined) return
+  await (await import('../objects/check-prefix.ts')).checkPrefix(backup, clusterId)
 }
 
 function warnOfSettings(settings: BrokerSettings, log: Logger): void {
@@ -304,6 +318,7 @@ function nodeOptions(
     config: [...settings.config],
     logLevel: settings.logLevel,
     slowRequestMs: settings.slowRequestMs,
+    backup: settings.backup,
     memory: { bytes: settings.memoryBytes, mode, brokerCount: 1 },
   }
 }

@@ -1,8 +1,10 @@
-// The start options of one node. Plain data, so that it can be sent to a thread or process.
+// The start options of one node. Plain data but for `backup.credentials`, so that it can be sent to
+// a thread or process.
 
 import type { UserCredential } from '@klamm/broker'
 import type { ListenerPlan } from '@klamm/broker/config'
 import type { VoterId } from '@klamm/raft'
+import type { BackupOptions } from '../config/backup-option.ts'
 import type { MemoryPlacement } from './memory-budget.ts'
 
 export interface NodeOptions {
@@ -34,6 +36,7 @@ export interface NodeOptions {
   readonly config: readonly (readonly [string, string])[]
   /** Client requests that take longer than this are logged; undefined disables this logging. */
   readonly slowRequestMs?: number | undefined
+  readonly backup?: BackupOptions | undefined
   /** Determines the memory budget. */
   readonly memory: MemoryPlacement
   /** The heap limit in process mode; undefined uses Node's default. */

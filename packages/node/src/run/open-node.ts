@@ -95,6 +95,9 @@ async function open(
   // Set up the listeners before opening the storage, so that an invalid certificate or key file
   // does not leave the data directory locked.
   const listenerOptions = await Promise.all(listeners.map(plan => listenerOf(plan, config, log)))
+  const { backup } = options
+  const objects =
+    backup && (await import('../objects/open-object-store.ts')).openObjectStore(backup)
   const engine = storage ?? (await retryWhileLocked(() => openStorage(options, log), lockTimeoutMs))
   const broker = await openBroker(
     {
@@ -104,6 +107,7 @@ async function open(
       network: new SocketNetwork(),
       peers,
       storage: disk(engine),
+      objects,
       log,
     },
     {
@@ -121,6 +125,7 @@ async function open(
       firstUsers,
       peerEndpoint: options.peerEndpoint,
       slowRequestMs: options.slowRequestMs,
+      backup: { intervalMs: backup?.intervalMs, retentionMs: backup?.retentionMs },
       intercept,
       config,
       memory,

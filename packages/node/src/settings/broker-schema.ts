@@ -4,6 +4,7 @@
 import { type Address, hostProblem } from '@klamm/base/env'
 import { securityProtocols } from '@klamm/broker/config'
 import { z } from 'zod'
+import { backupInFile, backupOption } from '../config/backup-option.ts'
 import { memoryOption } from '../config/memory-option.ts'
 import { configs } from '../config/yaml/configs.ts'
 
@@ -213,6 +214,7 @@ export const brokerSchema = z.strictObject({
     .positive()
     .default(1_000)
     .describe('Client requests that take longer than this many milliseconds are logged.'),
+  backup: backupOption.optional(),
   users: z
     .array(user)
     .default([])
@@ -235,5 +237,6 @@ export function fixedBrokerSchema(): z.ZodType<BrokerValues> {
 export type BrokerValues = z.infer<typeof brokerSchema>
 
 export function brokerFileSchema(): z.core.JSONSchema.BaseSchema {
-  return z.toJSONSchema(brokerSchema, { io: 'input' })
+  const backup = backupInFile.optional().describe('Continuous backup: a URL, or these settings.')
+  return z.toJSONSchema(brokerSchema.extend({ backup }), { io: 'input' })
 }

@@ -4,6 +4,7 @@
 import { addressText, ConfigError } from '@klamm/base/env'
 import type { LogLevel } from '@klamm/base/node'
 import type { ListenerPlan } from '@klamm/broker/config'
+import type { BackupOptions } from '../config/backup-option.ts'
 import { replicationDefaults, serviceDefaults } from '../config/config-defaults.ts'
 import { checkedConfig } from '../config/config-names.ts'
 import { checkedListeners, isLoopback } from '../config/listeners.ts'
@@ -21,7 +22,7 @@ import { fixedAddresses, joinAddresses, type PeerAddresses } from './peer-addres
 
 type PeerValues = NonNullable<BrokerValues['peers']>
 
-/** Plain data, so that it can be sent to a thread. */
+/** Plain data but for `backup.credentials`, so that it can be sent to a thread. */
 export type BrokerSettings = FixedSettings | JoinSettings
 
 export interface FixedSettings extends CommonSettings {
@@ -66,6 +67,7 @@ interface CommonSettings {
   readonly metricsToken: string | undefined
   readonly memoryBytes?: number | undefined
   readonly slowRequestMs: number
+  readonly backup?: BackupOptions | undefined
   readonly config: ReadonlyMap<string, string>
 }
 
@@ -114,6 +116,7 @@ export function brokerSettings(sources: BrokerSources): BrokerSettings {
     metricsToken: data.metricsToken,
     memoryBytes: data.memory,
     slowRequestMs: data.slowRequestMs,
+    backup: data.backup,
     config: new Map([...withAutopilot(defaults, data, config), ...config]),
   }
 }

@@ -1,9 +1,10 @@
 // Merges the sources of a broker's settings key by key, and expands the short forms of `id`,
-// `voters`, `join` and `data`. The result is not yet validated.
+// `voters`, `join`, `data` and `backup`. The result is not yet validated.
 
 import { hostname } from 'node:os'
 import { ConfigError } from '@klamm/base/env'
 import { excerpt } from '@klamm/broker/config'
+import { withBackupUrl } from '../config/backup-option.ts'
 import { type BrokerEnvironment, variableOf } from './broker-environment.ts'
 
 /** The sources of a broker's settings. Later properties override earlier ones. */
@@ -19,7 +20,7 @@ type Values = Readonly<Record<string, unknown>>
 /** Throws ConfigError. */
 export function combineSources(sources: BrokerSources): Values {
   const { file = {}, environment, options = {} } = sources
-  const layers = [file, environment?.values ?? {}, options].map(withoutAlias)
+  const layers = [file, environment?.values ?? {}, options].map(withoutAlias).map(withLongBackup)
   const values = layers.reduce(merged, {})
   const { id, voters, join } = values
   return {
@@ -48,6 +49,10 @@ export function labelOf(path: readonly PropertyKey[], sources: BrokerSources): s
 
 function valueAt(values: unknown, path: readonly PropertyKey[]): unknown {
   return path.reduce<unknown>((part, key) => Object(part)[key], values)
+}
+
+function withLongBackup(layer: Values): Values {
+  return { ...layer, backup: withBackupUrl(layer.backup) }
 }
 
 function withoutAlias(layer: object): Values {

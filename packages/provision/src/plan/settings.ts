@@ -35,6 +35,7 @@ export function startSpec(spec: CheckedProvision, dataDirectory: string): Cluste
     memory: `${brokerTypes[spec.brokerType].memoryMiB}MiB`,
     heapMiB: brokerTypes[spec.brokerType].heapMiB,
     config: { ...config, listeners },
+    ...(spec.backup && { backup: spec.backup }),
     ...(monitoring === undefined || monitoring.enabled === false
       ? {}
       : { metricsPort: monitoring.port }),
@@ -61,7 +62,12 @@ export function desiredCluster(
   return {
     zones: Object.keys(spec.network.subnets),
     brokersPerZone: spec.brokersPerZone,
-    revision: { ...pick(config, () => true), heap: `${heapMiB} MiB`, version },
+    revision: {
+      ...pick(config, () => true),
+      heap: `${heapMiB} MiB`,
+      version,
+      ...(spec.backup && { backup: JSON.stringify(spec.backup) }),
+    },
     live: {
       ...limitsOf(spec.brokerType),
       ...allowedConnections(spec),

@@ -25,6 +25,7 @@ const typeNames: Readonly<Record<string, string>> = {
 /** Settings whose values may be, or contain, a secret. */
 const secretKeys = new Set<PropertyKey>([
   'users',
+  'backup',
   'config',
   'metricsToken',
   'secret',
