@@ -113,6 +113,7 @@ const table = {
   ClaimJobs: { key: 10_003, flexibleSince: 0, allowedCallers: 'anyone' },
   DescribeJobs: { key: 10_004, flexibleSince: 0, allowedCallers: 'anyone' },
   ShareState: { key: 10_010, flexibleSince: 0, allowedCallers: 'peer' },
+  BackupRound: { key: 10_011, flexibleSince: 0, allowedCallers: 'peer' },
 } as const satisfies Record<string, ApiRow>
 
 /** API keys from this value upward belong to Klamm's own APIs, which Kafka does not have. */

@@ -14,6 +14,7 @@ import { alterShareGroupOffsets } from './alter-share-group-offsets.ts'
 import { alterUserScramCredentials } from './alter-user-scram-credentials.ts'
 import { apiVersions } from './api-versions.ts'
 import { assignReplicasToDirs } from './assign-replicas-to-dirs.ts'
+import { backupRound } from './backup-round.ts'
 import { brokerHeartbeat } from './broker-heartbeat.ts'
 import { brokerRegistration } from './broker-registration.ts'
 import { consumerGroupDescribe } from './consumer-group-describe.ts'
@@ -153,4 +154,5 @@ export const handlers: readonly Handler<BrokerServices>[] = [
   claimJobs,
   describeJobs,
   shareState,
+  backupRound,
 ]

@@ -6,6 +6,7 @@ import type { Random } from '@klamm/base'
 import type { Clock } from '@klamm/base/env'
 import type { ApiVersionsResponse } from '@klamm/protocol'
 import type { ConfigChange, Status } from '@klamm/raft'
+import type { Backups } from '../backup/backups.ts'
 import type { GroupCoordinator } from '../coordinator/group/group-coordinator.ts'
 import type { ProducerIdSource } from '../coordinator/producer-ids.ts'
 import type { LogOffsets } from '../coordinator/share/log-offsets.ts'
@@ -44,6 +45,8 @@ export interface BrokerServices {
    * change is committed; rejects with KafkaError.
    */
   readonly changeVoters: (change: ConfigChange, signal: AbortSignal) => Promise<void>
+  /** Undefined without a backup. */
+  readonly backups: Backups | undefined
   readonly groups: GroupCoordinator
   readonly shareGroups: ShareGroups
   readonly shareCoordinator: ShareCoordinator

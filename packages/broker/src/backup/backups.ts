@@ -1,9 +1,112 @@
-// A broker's part in the backup.
+// A broker's part in the backup: it takes part in every round, and runs them while it is the
+// controller.
 
-import type { BackupStatus } from './core/settings.ts'
+import { Deadline, NetworkError, TimeoutError } from '@klamm/base/env'
+import { BackupRound, errorCodes, KafkaError } from '@klamm/protocol'
+import type { BackupStatus } from '../metrics/report.ts'
+import type { SendToBroker } from '../network/peer-channels.ts'
+import { BackupController, type BackupControllerOptions } from './backup-controller.ts'
+import { decode, encode } from './codec.ts'
+import { RoundFailed, type RoundStatus, type StepReply } from './core/messages.ts'
+import { HeldCommits } from './held-commits.ts'
+import { Participant, type ParticipantOptions } from './participant.ts'
+import { type Ask, servingBrokers } from './rounds.ts'
 
-export interface Backups {
-  status(): BackupStatus
-  /** Makes a restore point with all that is committed now. Only on the active controller. */
-  now(signal: AbortSignal): Promise<BackupStatus>
+export interface BackupsOptions
+  extends Omit<BackupControllerOptions, 'ask' | 'status' | 'onStatus'>,
+    Omit<ParticipantOptions, 'commits' | 'onStatus'> {
+  readonly incarnationId: string
+  readonly send: SendToBroker
+}
+
+/** A probe may read from the store. An upload ends by its own limits, or with its connection. */
+const timeoutsMs = { probe: 15_000, hold: 2_000, release: 2_000, upload: 2 ** 31 - 1, end: 2_000 }
+
+export class Backups implements AsyncDisposable {
+  readonly commits: HeldCommits
+  readonly #options: BackupsOptions
+  readonly #participant: Participant
+  readonly #controller: BackupController
+  readonly #stopping = new AbortController()
+  /** The last status from a controller, and the monotonic time at which it came. */
+  #known: RoundStatus = { pointMs: undefined, ageMs: 0, problem: undefined }
+  #knownMs: number
+
+  constructor(options: BackupsOptions) {
+    const { clock, incarnationId } = options
+    const onStatus = this.#onStatus
+    this.#options = options
+    this.#knownMs = clock.monotonicMs()
+    this.commits = new HeldCommits(clock, incarnationId)
+    this.#participant = new Participant({ ...options, commits: this.commits, onStatus })
+    const status = (): RoundStatus => this.status()
+    this.#controller = new BackupController({ ...options, ask: this.#ask, status, onStatus })
+  }
+
+  start(): void {
+    this.#controller.start()
+  }
+
+  status(): BackupStatus {
+    const { clock, store, settings } = this.#options
+    const { pointMs, ageMs, problem } = this.#known
+    const { location } = store
+    const { intervalMs } = settings
+    const sinceMs = clock.monotonicMs() - this.#knownMs
+    return { location, intervalMs, pointMs, ageMs: ageMs + sinceMs, problem }
+  }
+
+  /**
+   * Makes a restore point with all that is committed now. If that fails, the status has a problem.
+   * Rejects with KafkaError NOT_CONTROLLER on any broker but the active controller.
+   */
+  async now(signal: AbortSignal): Promise<BackupStatus> {
+    if (this.#options.activeTerm() === undefined) {
+      throw new KafkaError('NOT_CONTROLLER', 'this broker is not the active controller')
+    }
+    await this.#controller.now(signal)
+    return this.status()
+  }
+
+  /** Whether no other broker could make a point after this one has stopped. */
+  get isAlone(): boolean {
+    const { activeTerm, image, brokerId } = this.#options
+    return activeTerm() !== undefined && servingBrokers(image()).every(id => id === brokerId)
+  }
+
+  /** Answers the body of a BackupRound request. */
+  async answer(body: Uint8Array, signal: AbortSignal): Promise<Uint8Array> {
+    if (this.#stopping.signal.aborted) return encode({ problem: 'it is stopping' })
+    return encode(await this.#participant.answer(decode(body), signal))
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.#stopping.abort(new RoundFailed('the broker is stopping'))
+    this.#participant.endRound()
+    await this.#controller[Symbol.asyncDispose]()
+  }
+
+  readonly #onStatus = (status: RoundStatus): void => {
+    this.#known = status
+    this.#knownMs = this.#options.clock.monotonicMs()
+  }
+
+  readonly #ask: Ask = async (brokerId, step, round, body) => {
+    const { clock, send } = this.#options
+    using deadline = new Deadline(clock, timeoutsMs[step], 'its response', this.#stopping.signal)
+    let problem = 'it has no backup configured'
+    try {
+      const request = { body: encode({ step, round, body }) }
+      const response = await send(brokerId, BackupRound, 0, request, deadline.signal)
+      if (response.errorCode === errorCodes.NONE) {
+        const answer = decode<StepReply<typeof step>>(response.body)
+        if ('reply' in answer) return answer.reply
+        problem = answer.problem
+      }
+    } catch (error) {
+      if (!(error instanceof NetworkError || error instanceof TimeoutError)) throw error
+      problem = error.message
+    }
+    throw new RoundFailed(`broker ${brokerId}: ${problem}`)
+  }
 }

@@ -20,6 +20,7 @@ import {
   manifestFolder,
   manifestText,
   parseManifest,
+  type Round,
 } from './core/names.ts'
 
 export interface StoredImage {
@@ -31,6 +32,8 @@ export interface StoredImage {
 export interface Manifest extends CatalogueChanges {
   /** Undefined in a full manifest. */
   readonly parent: string | undefined
+  /** The manifest whose catalogue this one was derived from; term -1 if there was none. */
+  readonly basis: Round
   /** Undefined if it is the parent's. */
   readonly image: StoredImage | undefined
 }

@@ -6,6 +6,7 @@ import { type Clock, type Logger, TaskScope } from '@klamm/base/env'
 import { readBatchHeader, splitBatches } from '@klamm/protocol'
 import { pause } from '../background/pause.ts'
 import { batchTimeOf, withAppendTime } from '../log/core/append-time.ts'
+import { untilAborted } from '../network/until-aborted.ts'
 import type { Partition } from '../partition/partition.ts'
 import type { BatchInfo, StoredBatch } from '../storage/segments/segment-store.ts'
 import { type Cleaner, type CleanResult, trackRemainingBatches } from './cleaner.ts'
@@ -203,6 +204,8 @@ export class CompactionTask implements AsyncDisposable {
           mayRemoveMarkers: partition.isFullyReplicated,
         },
       })
+      // Otherwise a record from after a backup's cut could remove one from before it.
+      while (partition.pin !== undefined) await untilAborted(partition.pin.released, signal)
       if (!isSame() || !(await replaceWithCleaned(partition, piece, cleaned))) return false
       for (const [i, info] of piece.infos.entries()) {
         trackRemainingBatches(withBatches, info, cleaned[i] ?? 'same')

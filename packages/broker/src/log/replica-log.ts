@@ -57,6 +57,7 @@ export class ReplicaLog {
   #derived: DerivedProducers
   #onDurable: (durableEndOffset: number) => void = () => undefined
   #truncationCount = 0
+  #rewriteCount = 0
   /**
    * A snapshot that is waiting to be saved until the high watermark reaches its offset.
    * `batchCount` is the number of batches that were applied between the previous snapshot and this
@@ -115,6 +116,11 @@ export class ReplicaLog {
    */
   get truncationCount(): number {
     return this.#truncationCount
+  }
+
+  /** Rises when a call of `replace` begins and when it ends, so it is odd in between. */
+  get rewriteCount(): number {
+    return this.#rewriteCount
   }
 
   get sizeBytes(): number {
@@ -234,7 +240,13 @@ export class ReplicaLog {
    * `batches`. Resolves to false if the log no longer contains the old batches.
    */
   replace(replaced: readonly BatchInfo[], batches: readonly StoredBatch[]): Promise<boolean> {
-    return this.#log.replace(replaced, batches)
+    this.#rewriteCount += 1
+    const done = this.#log.replace(replaced, batches)
+    const ended = (): void => {
+      this.#rewriteCount += 1
+    }
+    done.then(ended, ended)
+    return done
   }
 
   /** Stores the offset up to which the log has been compacted; see `PartitionLog`. */

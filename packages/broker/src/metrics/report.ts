@@ -8,6 +8,21 @@ import type { RaftRates } from './raft-meter.ts'
 import type { ApiTimes } from './request-meter.ts'
 import type { TopicCounts } from './topic-traffic.ts'
 
+export interface BackupStatus {
+  readonly location: string
+  readonly intervalMs: number
+  /** The time of the newest restore point. Undefined if this broker knows of none. */
+  readonly pointMs: number | undefined
+  /**
+   * How long ago the cluster was last known to equal its newest restore point, in ms. This stays
+   * below about one interval while the cluster is idle. Without a known point it is the time since
+   * this broker started.
+   */
+  readonly ageMs: number
+  /** Why the last attempt made no point. */
+  readonly problem: string | undefined
+}
+
 export interface BrokerReport {
   readonly brokerId: number
   readonly clusterId: string
@@ -44,6 +59,8 @@ export interface BrokerReport {
   readonly jobStores?: readonly JobStoreReport[]
   /** Absent if the broker runs an earlier release. */
   readonly memory?: MemoryReport
+  /** Absent without a backup. */
+  readonly backup?: BackupStatus
   /** Absent if the autopilot is off. */
   readonly autopilot?: AutopilotStatus & {
     /** Why a rolling deploy should not go on to the next broker yet. */

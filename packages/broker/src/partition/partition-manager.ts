@@ -35,6 +35,7 @@ export interface PartitionManagerOptions {
   readonly staticConfigs: ReadonlyMap<string, string>
   readonly diskRejection: PartitionOptions['diskRejection']
   readonly propose: PartitionOptions['propose']
+  readonly backup?: PartitionOptions['backup']
   readonly reportLosses: QuarantinedReplicasOptions['report']
   /** Starts following a partition. Called again for each new leader epoch. */
   readonly follow: (partition: Partition, leaderId: number, leaderEpoch: number) => void
@@ -322,6 +323,7 @@ export class PartitionManager implements MetadataPublisher, AsyncDisposable {
       traffic: this.#traffics.of(topicId),
       diskRejection,
       propose,
+      backup: this.#options.backup,
       onChange: this.#onChange,
       onCorruption: this.#onCorruption,
     })

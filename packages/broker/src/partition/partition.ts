@@ -13,6 +13,7 @@ import type { TopicTraffic } from '../metrics/topic-traffic.ts'
 import type { DiskMonitor } from '../storage/disk/disk-monitor.ts'
 import type { Appender } from '../storage/disk/disk-space.ts'
 import type { ReadResult } from '../storage/segments/segment-store.ts'
+import type { BackupHooks, LogPin } from './backup-hooks.ts'
 import type { IsrProposal } from './core/isr-state.ts'
 import { PartitionFollower } from './core/partition-follower.ts'
 import { PartitionLeader } from './core/partition-leader.ts'
@@ -43,6 +44,7 @@ export interface PartitionOptions {
   readonly propose: (partition: Partition, leader: PartitionLeader, proposal: IsrProposal) => void
   /** Called when the role, an offset or a follower's progress may have changed. */
   readonly onChange?: (partition: Partition) => void
+  readonly backup?: BackupHooks<Partition> | undefined
   /** Called when a read finds corrupt data. The log must no longer be served. */
   readonly onCorruption: (partition: Partition, error: StorageError) => void
 }
@@ -95,6 +97,8 @@ export class Partition {
   readonly traffic: TopicTraffic
   /** Set while the topic is a schedule topic, that is, one that stores scheduled jobs. */
   schedule: ScheduleHooks | undefined
+  /** Set while a backup has yet to read the log of a cut. */
+  pin: LogPin | undefined
   readonly idleFetches: IdleFetches
   readonly #options: PartitionOptions
   #config: TopicConfig
@@ -215,7 +219,7 @@ export class Partition {
     // Start from the checkpointed high watermark. Otherwise nothing would be readable after a
     // restart, for as long as the ISR is too small for the high watermark to advance.
     this.#highWatermark = Math.max(this.#highWatermark, this.log.checkpointedHighWatermark)
-    const { clock, brokerId, replicaLagTimeMaxMs, logger } = this.#options
+    const { clock, brokerId, replicaLagTimeMaxMs, logger, backup } = this.#options
     const leader = new PartitionLeader({
       brokerId,
       brokerEpoch: brokers.brokerEpoch,
@@ -226,8 +230,10 @@ export class Partition {
       offsets: this.#offsets(),
       epochs: this.log.epochs,
       nowMs: clock.monotonicMs(),
+      mayCommit: backup && (() => backup.mayCommit(this)),
     })
     this.#leader = leader
+    backup?.changed(this)
     logger.info('became partition leader', { ...this.#logFields(), epoch: leader.leaderEpoch })
     this.#applyLeaderEffects(leader)
   }
@@ -273,6 +279,14 @@ export class Partition {
     const leader = this.#leader
     if (leader === undefined) return
     leader.brokersChanged(eligible)
+    this.#applyLeaderEffects(leader)
+  }
+
+  /** Advances the high watermark after a backup has held it. */
+  resumeCommits(): void {
+    const leader = this.#leader
+    if (leader === undefined) return
+    leader.resumeCommits()
     this.#applyLeaderEffects(leader)
   }
 
@@ -334,10 +348,12 @@ export class Partition {
 
   /**
    * Advances the log start offset to `offset`, which must not exceed the high watermark, and wakes
-   * the followers' fetches so that they advance theirs too.
+   * the followers' fetches so that they advance theirs too. A backup may delay that, unless a
+   * client waits for it.
    */
-  startAt(leader: PartitionLeader, offset: number): void {
+  startAt(leader: PartitionLeader, offset: number, isAwaited = false): void {
     if (offset <= this.log.logStartOffset) return
+    if (!isAwaited && this.pin?.defers(offset) === true) return
     leader.logStartAdvanced(offset)
     this.#advanceStart(offset)
     this.idleFetches.checkFollowers(leader)
@@ -436,6 +452,7 @@ export class Partition {
     this.#options.onChange?.(this)
     for (const effect of leader.takeEffects()) {
       if (effect.kind === 'highWatermarkAdvanced') {
+        this.#options.backup?.changed(this)
         this.#setHighWatermark(effect.highWatermark)
         if (leader.hasFollowerConsumers) wake(this.#followersWaiting)
       } else if (effect.kind === 'logStartAdvanced') this.#advanceStart(effect.logStartOffset)
@@ -453,6 +470,7 @@ export class Partition {
   #advanceStart(offset: number): void {
     const { lastStableOffset } = this
     this.log.advanceStart(offset)
+    if (this.#leader !== undefined) this.#options.backup?.changed(this)
     this.idleFetches.wakeConsumers()
     if (this.lastStableOffset > lastStableOffset) wake(this.#consumersWaiting)
   }

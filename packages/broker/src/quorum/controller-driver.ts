@@ -76,6 +76,10 @@ export class ControllerDriver implements ControllerService {
     return this.#active !== undefined
   }
 
+  get activeTerm(): number | undefined {
+    return this.#active?.term
+  }
+
   run<Reply>(
     decide: (controller: Controller, context: DecisionContext) => Outcome<Reply>,
   ): Promise<Reply> {

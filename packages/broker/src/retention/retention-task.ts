@@ -84,7 +84,7 @@ function applyRetention(partition: Partition, wallMs: number): boolean {
   }
   const offset = firstRetainedOffset(aging, config, wallMs)
   partition.startAt(leader, offset)
-  return seen === stepBatches && offset > logStartOffset
+  return seen === stepBatches && log.logStartOffset > logStartOffset
 }
 
 export type Deletion =
@@ -108,6 +108,6 @@ export function deleteRecords(partition: Partition, requested: number): Deletion
   const offset = requested === committedOffset ? maybeCommitted : requested
   if (offset < 0 || offset > maybeCommitted) return { error: 'OFFSET_OUT_OF_RANGE' }
   if (offset > highWatermark) return { error: 'OFFSET_NOT_AVAILABLE' }
-  partition.startAt(leader, offset)
+  partition.startAt(leader, offset, true)
   return { error: 'NONE', leader, offset }
 }

@@ -4,6 +4,7 @@
 import { uuidFrom } from '@klamm/base'
 import type { Env } from '@klamm/base/env'
 import type { BrokerServices } from '../apis/services.ts'
+import type { Backups } from '../backup/backups.ts'
 import type { BrokerLayers } from '../config/effective.ts'
 import type { GroupService } from '../coordinator/group/group-service.ts'
 import type { ProducerIds } from '../coordinator/producer-ids.ts'
@@ -34,6 +35,7 @@ import type { DiskMonitor } from '../storage/disk/disk-monitor.ts'
 import type { BrokerListeners } from './broker-listeners.ts'
 import { type BrokerOptions, brokerTimes } from './broker-options.ts'
 import { forgottenBrokers } from './forgotten-brokers.ts'
+import { createBackups } from './wiring/backups.ts'
 import type { BrokerContext, WiringContext } from './wiring/context.ts'
 import {
   coordinatorContext,
@@ -83,6 +85,7 @@ interface Senders {
 export class BrokerComponents implements AsyncDisposable {
   readonly stores: BrokerStores
   readonly disk: DiskMonitor
+  readonly backups: Backups | undefined
   readonly incarnationId: string
   readonly listeners: BrokerListeners
   readonly controllerChannel: ControllerChannel
@@ -107,8 +110,8 @@ export class BrokerComponents implements AsyncDisposable {
 
   constructor(env: Env, options: BrokerOptions, stores: BrokerStores, broker: BrokerContext) {
     this.#options = options
-    const context = this.#wiringContext(env, broker)
-    const all = this.#all
+    this.uncleanElections = new UncleanElections(options.brokerId)
+    const [context, all] = [this.#wiringContext(env, broker), this.#all]
     const decoyKey = newDecoyKey(env.secrets)
     this.stores = all.use(stores)
     this.disk = all.use(createDiskMonitor(context, stores))
@@ -121,24 +124,27 @@ export class BrokerComponents implements AsyncDisposable {
     this.controllerChannel = createControllerChannel(context, peers)
     const { disk, incarnationId, listeners, controllerChannel } = this
     const replication = all.use(createReplication(context, { disk, peers, controllerChannel }))
+    this.#pushers = replication.pushers
     const producerIds = createProducerIds(context, controllerChannel)
     const shared = coordinatorContext(context)
     this.groups = all.use(createGroups(context, shared))
     const transactions = all.use(createTransactions(context, shared, producerIds, send))
     const shareCoordinator = all.use(createShareCoordinator(context, shared))
     const groupPublisher = createGroupPublisher(context, this.groups)
-    this.uncleanElections = new UncleanElections(options.brokerId)
     const schedules = createSchedules(context, disk, producer, producerIds)
     const jobStores = createJobStores(context, disk, producer, send, (partition, signal) =>
       this.sharePartitions.handOver(partition, signal),
     )
+    this.backups = createBackups(context, incarnationId, disk, send)
+    const backup = this.backups?.commits
     const runtimes = [this.groups.runtime, transactions.runtime, shareCoordinator.runtime]
     const onLeadership = leadershipListener([...runtimes, schedules, jobStores])
     const onReplica: Schedules['onReplica'] = (partition, exists) => {
       schedules.onReplica(partition, exists)
       jobStores.onReplica(partition, exists)
+      if (!exists) backup?.forget(partition)
     }
-    const replicas = { incarnationId, stores, disk, replication, onLeadership, onReplica }
+    const replicas = { incarnationId, stores, disk, replication, onLeadership, onReplica, backup }
     this.partitions = all.use(createPartitions(context, replicas))
     this.producerMemory = new ProducerMemory(this.partitions, broker.memory, env)
     this.schedules = all.use(schedules)
@@ -163,7 +169,6 @@ export class BrokerComponents implements AsyncDisposable {
     this.quorum = all.use(
       createQuorum(context, { stores, peers, controllerChannel, decoyKey, publishers }),
     )
-    this.#pushers = replication.pushers
     const replicationThrottle = replication.throttles.leader
     const services = { decoyKey, replicationThrottle, shareCoordinator, transactions }
     const senders = { send, producer, producerIds }
@@ -199,6 +204,7 @@ export class BrokerComponents implements AsyncDisposable {
     const services = {
       ...share,
       ...given,
+      backups: all.use(this.backups),
       disk: () => this.diskReport(),
       fetchSessions: this.fetchSessions,
       groups: this.groups,

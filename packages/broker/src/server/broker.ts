@@ -1,7 +1,7 @@
 // The lifecycle of one broker: starts its components in order and stops them in reverse.
 
 import { present } from '@klamm/base'
-import { type Address, type Env, once } from '@klamm/base/env'
+import { type Address, Deadline, type Env, once } from '@klamm/base/env'
 import { ampleMemory, type MemoryLimits, memoryLimits } from '../config/memory-limits.ts'
 import {
   autopilotFeature,
@@ -36,6 +36,9 @@ const leaderlessMs = 3_000
 
 /** The share of a graceful shutdown's time in which a standby may take over the replicas. */
 const standbyShare = 2 / 3
+
+/** How long the last broker's graceful shutdown waits for a restore point, in ms. */
+const lastPointMs = 10_000
 
 /** How often a graceful shutdown checks for a controller, in ms. */
 const controllerCheckMs = 200
@@ -133,6 +136,7 @@ export class Broker implements AsyncDisposable {
     this.#components.quorum.start()
     this.#registration = this.#running.use(this.#startRegistration(this.addresses))
     this.#running.use(this.#components.startHangingCheck())
+    this.#components.backups?.start()
     const { clock, random, log } = this.#env
     this.#running.use(
       startLogTasks({
@@ -164,7 +168,7 @@ export class Broker implements AsyncDisposable {
   /** For metrics and health checks. Takes time linear in the number of partitions. */
   report(): BrokerReport {
     const { brokerId, clusterId, config } = this.#options
-    const { quorum, readiness } = this.#components
+    const { quorum, readiness, backups } = this.#components
     const autopilot = autopilotStatus(quorum.image, quorum.status.configuration.voters)
     return {
       brokerId,
@@ -178,6 +182,7 @@ export class Broker implements AsyncDisposable {
       sharePartitions: this.#components.sharePartitions.report(),
       jobStores: this.#components.jobStores.report(),
       memory: this.#memory.report(),
+      ...(backups && { backup: backups.status() }),
       ...(autopilot && { autopilot: { ...autopilot, notReady: readiness.reason } }),
       ...stateReport({
         brokerId,
@@ -222,6 +227,7 @@ export class Broker implements AsyncDisposable {
     // because exiting is the fastest way for the other brokers to detect the failure.
     const mayHandOver = this.#brokerEpoch() >= 0 && !this.#hasFailed
     this.#isStopping = true
+    if (mayHandOver && this.#components.backups?.isAlone === true) await this.#makeLastPoint()
     if (handOverMs > 0 && mayHandOver) {
       const { clock } = this.#env
       const endMs = clock.monotonicMs() + handOverMs
@@ -247,6 +253,18 @@ export class Broker implements AsyncDisposable {
     // Closing the rest may wait for a hung disk, and until then clients should go to other brokers.
     this.#components.listeners[Symbol.asyncDispose]().catch(() => {})
     this.#options.onFailure(error)
+  }
+
+  /** Closes the listeners first, so that the point has every write that was acknowledged. */
+  async #makeLastPoint(): Promise<void> {
+    const { clock, log } = this.#env
+    await this.#components.listeners[Symbol.asyncDispose]()
+    using deadline = new Deadline(clock, lastPointMs, 'the upload')
+    const problem = await this.#components.backups?.now(deadline.signal).then(
+      status => status.problem,
+      (error: Error) => error.message,
+    )
+    if (problem !== undefined) log.error('the backup lacks the last writes', { problem })
   }
 
   #departure(): Departure {

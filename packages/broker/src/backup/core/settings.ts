@@ -1,4 +1,4 @@
-// The settings of a backup, and what a broker reports about it.
+// The settings of a backup.
 
 export interface BackupSettings {
   /** The time between restore points, in ms. */
@@ -18,6 +18,10 @@ export interface BackupSizes {
   readonly pageExtents: number
   /** A chain has at most this many manifests. */
   readonly chainLength: number
+  /** A chain ends after this many ms. */
+  readonly chainMs: number
+  /** How long a cut delays deletion and compaction at most, in ms. */
+  readonly pinMs: number
 }
 
 export interface ResolvedSettings extends BackupSizes {
@@ -26,28 +30,16 @@ export interface ResolvedSettings extends BackupSizes {
 }
 
 export function resolvedSettings(settings: BackupSettings = {}): ResolvedSettings {
+  const { intervalMs = 10_000, retentionMs = 24 * 3_600_000 } = settings
   return {
-    intervalMs: settings.intervalMs ?? 10_000,
-    retentionMs: settings.retentionMs ?? 24 * 3_600_000,
+    intervalMs,
+    retentionMs,
     objectBytes: 4 * 1024 * 1024,
     extentBytes: 1024 * 1024,
-    pageExtents: 256,
+    pageExtents: 32,
     chainLength: 360,
+    chainMs: Math.min(3_600_000, retentionMs / 4),
+    pinMs: 60_000,
     ...settings.sizes,
   }
-}
-
-export interface BackupStatus {
-  readonly location: string
-  readonly intervalMs: number
-  /** The time of the newest restore point. Undefined if this broker knows of none. */
-  readonly pointMs: number | undefined
-  /**
-   * How long ago the cluster was last known to equal its newest restore point, in ms. This stays
-   * below about one interval while the cluster is idle. Without a known point it is the time since
-   * this broker started.
-   */
-  readonly ageMs: number
-  /** Why the last attempt made no point. */
-  readonly problem: string | undefined
 }

@@ -25,6 +25,8 @@ export interface LeaderOptions {
    */
   readonly epochs: EpochCache
   readonly nowMs: number
+  /** After false, the high watermark stays until `resumeCommits` or the next input. */
+  readonly mayCommit?: (() => boolean) | undefined
 }
 
 /** Actions that the caller of the state machine must perform, in order. */

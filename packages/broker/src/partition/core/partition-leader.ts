@@ -44,6 +44,7 @@ export class PartitionLeader {
   readonly #epochs: EpochCache
   readonly #replicaLagTimeMaxMs: number
   readonly #isr: IsrState
+  readonly #mayCommit: LeaderOptions['mayCommit']
   #followers = new Map<number, FollowerProgress>()
   #eligibleBrokers: ReadonlyMap<number, number>
   #minInsyncReplicas: number
@@ -69,6 +70,7 @@ export class PartitionLeader {
     this.leaderEpoch = partition.leaderEpoch
     this.#leaderEpochStartOffset = offsets.logEndOffset
     this.#epochs = epochs
+    this.#mayCommit = options.mayCommit
     this.#replicaLagTimeMaxMs = options.replicaLagTimeMaxMs
     this.#isr = new IsrState(partition)
     this.#eligibleBrokers = options.eligibleBrokers
@@ -332,6 +334,10 @@ export class PartitionLeader {
     this.#advanceHighWatermark()
   }
 
+  resumeCommits(): void {
+    this.#advanceHighWatermark()
+  }
+
   minInsyncReplicasChanged(minInsyncReplicas: number): void {
     this.#minInsyncReplicas = minInsyncReplicas
     this.#advanceHighWatermark()
@@ -486,7 +492,7 @@ export class PartitionLeader {
         committed = follower.logEndOffset
       }
     }
-    if (committed <= this.#highWatermark) return
+    if (committed <= this.#highWatermark || this.#mayCommit?.() === false) return
     assert(committed <= this.#durableEndOffset, 'committed records must be durable locally')
     this.#highWatermark = committed
     this.#effects.push({ kind: 'highWatermarkAdvanced', highWatermark: committed })

@@ -327,6 +327,7 @@ export const accessTable = {
     additionalChecks: 'by [query](job-store.md#permissions)',
   }),
   ShareState: brokers,
+  BackupRound: brokers,
 } as const satisfies { readonly [N in ApiName]?: AccessRow }
 
 /** The APIs in `accessTable`. Only these may have a handler, so that none skips authorization. */

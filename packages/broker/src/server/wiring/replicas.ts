@@ -10,7 +10,7 @@ import {
 } from '../../metadata/records/features.ts'
 import type { ControllerChannel } from '../../network/controller-channel.ts'
 import type { PeerChannels } from '../../network/peer-channels.ts'
-import type { Partition } from '../../partition/partition.ts'
+import type { Partition, PartitionOptions } from '../../partition/partition.ts'
 import { PartitionManager } from '../../partition/partition-manager.ts'
 import { Replication } from '../../replication/replication.ts'
 import type { BrokerStores } from '../../storage/broker-stores.ts'
@@ -94,23 +94,22 @@ interface PartitionDependencies {
   readonly replication: Replication
   readonly onLeadership: (partition: Partition, leads: boolean) => void
   readonly onReplica: (partition: Partition, exists: boolean) => void
+  readonly backup: PartitionOptions['backup']
 }
 
 export function createPartitions(
   { env, options, onFailure }: WiringContext,
-  { incarnationId, stores, disk, replication, onLeadership, onReplica }: PartitionDependencies,
+  { stores, disk, replication, ...given }: PartitionDependencies,
 ): PartitionManager {
   return new PartitionManager({
     brokerId: options.brokerId,
-    incarnationId,
+    ...given,
     clock: env.clock,
     log: env.log,
     store: stores.segments,
     staticConfigs: options.config,
     diskRejection: appender => disk.rejection(appender),
     ...replication.forPartitions,
-    onLeadership,
-    onReplica,
     onFailure,
   })
 }

@@ -108,6 +108,7 @@ interface DispatchDependencies {
   /** The components that the handlers use directly. */
   readonly services: Pick<
     BrokerServices,
+    | 'backups'
     | 'decoyKey'
     | 'disk'
     | 'fetchSessions'

@@ -1,0 +1,226 @@
+// Runs rounds and collections while this broker is the active controller.
+
+import { Backoff, type Random, uuidFrom } from '@klamm/base'
+import {
+  type Clock,
+  type Logger,
+  Notifier,
+  type ObjectStore,
+  ObjectStoreError,
+  TaskScope,
+} from '@klamm/base/env'
+import type { MetadataImage } from '../metadata/index.ts'
+import { backupLevel, klammVersion } from '../metadata/records/features.ts'
+import { ensureClaim } from './claim.ts'
+import { collect } from './collector.ts'
+import { historyOf } from './core/history-record.ts'
+import { RoundFailed, type RoundStatus } from './core/messages.ts'
+import type { Round } from './core/names.ts'
+import type { ResolvedSettings } from './core/settings.ts'
+import { History } from './history.ts'
+import { ManifestWriter } from './manifest-writer.ts'
+import { type Ask, Rounds, servingBrokers } from './rounds.ts'
+
+export interface BackupControllerOptions {
+  readonly clusterId: string
+  readonly clock: Clock
+  readonly random: Random
+  readonly log: Logger
+  readonly store: ObjectStore
+  readonly settings: ResolvedSettings
+  readonly image: () => MetadataImage
+  /** The Raft term, while this broker is the active controller. */
+  readonly activeTerm: () => number | undefined
+  /** Resolves to whether a majority still follows this broker. */
+  readonly leads: () => Promise<boolean>
+  readonly ask: Ask
+  readonly status: () => RoundStatus
+  readonly onStatus: (status: RoundStatus) => void
+  readonly onFailure: (error: unknown) => void
+}
+
+/** How often a broker checks whether it has become the controller, in ms. */
+const standbyMs = 1_000
+/** `now` gives up after this many rounds without a point. */
+const maxAttempts = 6
+/** After this many failures to read the newest manifest, it is taken to be lost. */
+const maxUnreadable = 3
+
+interface Term {
+  readonly term: number
+  round: number
+  unreadableCount: number
+  rounds?: Rounds
+  /** The monotonic time before which no collection starts. */
+  collectMs: number
+  /** Set for good once another copy of the cluster has continued the history. */
+  takenOver?: ObjectStoreError
+}
+
+interface Waiter {
+  attempts: number
+  readonly resolve: () => void
+}
+
+export class BackupController implements AsyncDisposable {
+  readonly #options: BackupControllerOptions
+  readonly #scope: TaskScope
+  readonly #wanted: Notifier
+  readonly #waiters = new Set<Waiter>()
+  #term: Term | undefined
+  #loggedProblem: string | undefined
+
+  constructor(options: BackupControllerOptions) {
+    this.#options = options
+    this.#scope = new TaskScope((_task, error) => options.onFailure(error))
+    this.#wanted = new Notifier(options.clock)
+  }
+
+  start(): void {
+    this.#scope.spawn('backup', signal => this.#run(signal))
+  }
+
+  /** Resolves after a new point, or when several attempts have failed. */
+  async now(signal: AbortSignal): Promise<void> {
+    signal.throwIfAborted()
+    const { promise, resolve, reject } = Promise.withResolvers<void>()
+    const waiter = { attempts: 0, resolve }
+    const onAbort = (): void => reject(signal.reason)
+    signal.addEventListener('abort', onAbort)
+    this.#waiters.add(waiter)
+    this.#wanted.notify()
+    try {
+      await promise
+    } finally {
+      signal.removeEventListener('abort', onAbort)
+      this.#waiters.delete(waiter)
+    }
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.#scope[Symbol.asyncDispose]()
+  }
+
+  async #run(signal: AbortSignal): Promise<void> {
+    const { clock, random, settings } = this.#options
+    const { intervalMs } = settings
+    const backoff = new Backoff({ initialMs: Math.min(100, intervalMs), maxMs: intervalMs }, random)
+    for (;;) {
+      const waiters = [...this.#waiters]
+      const beganMs = clock.monotonicMs()
+      const term = this.#currentTerm()
+      const isDone = term !== undefined && (await this.#round(term, signal))
+      if (isDone || term === undefined) backoff.succeeded()
+      for (const waiter of waiters) {
+        waiter.attempts += 1
+        if (!isDone && waiter.attempts < maxAttempts) continue
+        if (term === undefined) this.#failed('this broker is no longer the controller')
+        this.#waiters.delete(waiter)
+        waiter.resolve()
+      }
+      // Deletion and the cleaner get their turn also after a slow round.
+      let pauseMs = Math.max(intervalMs / 10, beganMs + intervalMs - clock.monotonicMs())
+      if (!isDone) pauseMs = term === undefined ? Math.min(standbyMs, intervalMs) : backoff.failed()
+      if (this.#waiters.size > 0) pauseMs = isDone ? 0 : Math.min(pauseMs, 200)
+      await this.#wanted.wait(pauseMs, signal)
+    }
+  }
+
+  #currentTerm(): Term | undefined {
+    const term = this.#options.activeTerm()
+    if (term === undefined) this.#term = undefined
+    else if (term !== this.#term?.term) {
+      this.#term = { term, round: 0, unreadableCount: 0, collectMs: 0 }
+    }
+    return this.#term
+  }
+
+  /** Resolves to whether the newest point is now current. */
+  async #round(term: Term, signal: AbortSignal): Promise<boolean> {
+    const { clock, ask, image, status, onStatus, log } = this.#options
+    term.round += 1
+    const round: Round = { term: term.term, round: term.round }
+    const beganMs = clock.monotonicMs()
+    let isDone = false
+    try {
+      if (term.takenOver !== undefined) throw term.takenOver
+      term.rounds ??= await this.#open(term, signal)
+      await term.rounds.run(round, signal)
+      const pointMs = term.rounds.manifests.point?.timeMs
+      onStatus({ pointMs, ageMs: clock.monotonicMs() - beganMs, problem: undefined })
+      if (this.#loggedProblem !== undefined) log.info('the backup makes restore points again')
+      this.#loggedProblem = undefined
+      isDone = true
+    } catch (error) {
+      if (!(error instanceof RoundFailed || error instanceof ObjectStoreError)) throw error
+      this.#failed(error.message)
+    }
+    // A broker that misses this ends its hold and pins by their time limits.
+    for (const id of servingBrokers(image())) ask(id, 'end', round, status()).catch(() => {})
+    if (isDone) this.#collectIfDue(term)
+    return isDone
+  }
+
+  #failed(problem: string): void {
+    const { status, onStatus, log, settings } = this.#options
+    const before = status()
+    const pointMs = this.#term?.rounds?.manifests.point?.timeMs ?? before.pointMs
+    onStatus({ pointMs, ageMs: before.ageMs, problem })
+    // Single failures are part of every deploy.
+    if (before.ageMs < 2 * settings.intervalMs || this.#loggedProblem !== undefined) return
+    this.#loggedProblem = problem
+    log.warn('the backup makes no restore point', { problem })
+  }
+
+  async #open(term: Term, signal: AbortSignal): Promise<Rounds> {
+    const { clusterId, store, random, image, settings, log } = this.#options
+    if (image().featureLevel(klammVersion) < backupLevel) {
+      throw new RoundFailed(`a backup needs ${klammVersion} ${backupLevel}: finish the upgrade`)
+    }
+    const { storeId } = await ensureClaim(store, { clusterId, storeId: uuidFrom(random) }, signal)
+    const history = new History(store, historyOf(image()))
+    const startsOver = term.unreadableCount >= maxUnreadable
+    if (startsOver) log.error('the newest restore point is unreadable: uploading everything again')
+    try {
+      const options = { settings, term: term.term, startsOver }
+      const manifests = await ManifestWriter.open(history, options, signal)
+      const confirm = (): Promise<void> => this.#confirm(term)
+      return new Rounds({ ...this.#options, storeId, manifests, confirm })
+    } catch (error) {
+      const code = error instanceof ObjectStoreError ? error.code : undefined
+      if (code === 'missing' || code === 'corrupt') term.unreadableCount += 1
+      throw error
+    }
+  }
+
+  async #confirm({ term }: Term): Promise<void> {
+    const { leads, activeTerm } = this.#options
+    if (!(await leads()) || activeTerm() !== term) throw new RoundFailed('the controller changed')
+  }
+
+  #collectIfDue(term: Term): void {
+    const { clock, random, settings, log } = this.#options
+    const manifests = term.rounds?.manifests
+    if (manifests === undefined || clock.wallMs() < manifests.expiryMs) return
+    if (clock.monotonicMs() < term.collectMs) return
+    term.collectMs = Number.POSITIVE_INFINITY
+    const collection = {
+      history: manifests.history,
+      term: term.term,
+      oldestMs: clock.wallMs() - settings.retentionMs,
+      seed: random.below(2 ** 31),
+      confirm: () => this.#confirm(term),
+    }
+    this.#scope.spawn('backup collection', async signal => {
+      try {
+        const oldest = await collect(collection, signal)
+        if (oldest !== undefined) manifests.expiredBefore(oldest)
+      } catch (error) {
+        if (!(error instanceof RoundFailed || error instanceof ObjectStoreError)) throw error
+        if (error instanceof ObjectStoreError && error.code === 'foreign') term.takenOver = error
+        log.warn('cannot delete expired restore points', { problem: error.message })
+      }
+      term.collectMs = clock.monotonicMs() + settings.chainMs / 4
+    })
+  }
+}

@@ -1,0 +1,92 @@
+// Deletes expired restore points, and then the data that only they needed.
+//
+// It runs beside the rounds. A manifest names only objects that the manifest before it named, and
+// objects of later rounds. So an object from before the oldest retained manifest is garbage unless
+// that manifest names it, and newer objects are left alone.
+
+import { ObjectStoreError } from '@klamm/base/env'
+import { firstRetained, NamedObjects } from './core/expiry.ts'
+import {
+  compareRounds,
+  dataFolder,
+  type ManifestName,
+  manifestFolder,
+  manifestText,
+  type Round,
+  roundOfData,
+} from './core/names.ts'
+import type { History, Manifest } from './history.ts'
+
+export interface Collection {
+  readonly history: History
+  readonly term: number
+  /** A restore to this time must stay possible. */
+  readonly oldestMs: number
+  readonly seed: number
+  /** Rejects unless this broker is still the controller of `term`. */
+  readonly confirm: () => Promise<void>
+}
+
+const parallelDeletes = 8
+
+/** Resolves with the oldest manifest that is left. */
+export async function collect(
+  { history, term, oldestMs, seed, confirm }: Collection,
+  signal: AbortSignal,
+): Promise<Round | undefined> {
+  const { store, id } = history
+  const names = await history.manifests(signal)
+  if (names.some(name => name.term > term)) throw takenOver(history)
+  // A later controller now sees at least these manifests, so it builds on none that is deleted.
+  await confirm()
+  const first = firstRetained(names, oldestMs)
+  const oldest = names[first]
+  if (oldest === undefined || !oldest.isFull) return oldest
+  const named = new NamedObjects(seed)
+  for (const name of names.slice(first).filter(each => each.isFull)) {
+    const manifest = await history.manifest(manifestText(name), signal)
+    // A deposed controller's last manifest can arrive after its successor has read the one before.
+    if (compareRounds(manifest.basis, oldest) < 0) await mark(history, manifest, named, signal)
+  }
+  // Newest first, so that every manifest that is left has its parent.
+  for (const name of names.slice(0, first).toReversed()) {
+    await store.delete(manifestFolder(id) + manifestText(name), signal)
+  }
+  await sweep(history, oldest, named, signal)
+  return oldest
+}
+
+export function takenOver({ store, id }: History): ObjectStoreError {
+  const message = `a newer copy of this cluster writes to the history "${id}" in ${store.location}`
+  return new ObjectStoreError('foreign', `${message}: stop one of them, or use another prefix`)
+}
+
+async function mark(
+  history: History,
+  { changed }: Manifest,
+  named: NamedObjects,
+  signal: AbortSignal,
+): Promise<void> {
+  for (const { extents, startOffset, headers } of changed) {
+    if (headers !== undefined) named.add(headers.object)
+    for await (const { object } of history.extents(extents, startOffset, signal)) named.add(object)
+  }
+}
+
+async function sweep(
+  { store, id }: History,
+  oldest: ManifestName,
+  named: NamedObjects,
+  signal: AbortSignal,
+): Promise<void> {
+  for await (const page of store.list(dataFolder(id), signal)) {
+    const garbage = page.filter(text => {
+      const round = roundOfData(text)
+      return round !== undefined && compareRounds(round, oldest) < 0 && !named.mayHave(text)
+    })
+    for (let i = 0; i < garbage.length; i += parallelDeletes) {
+      const some = garbage.slice(i, i + parallelDeletes)
+      await Promise.all(some.map(text => store.delete(dataFolder(id) + text, signal)))
+    }
+  }
+}

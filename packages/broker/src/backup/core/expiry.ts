@@ -1,0 +1,51 @@
+// Decides which objects of a history may be deleted (BAK-3).
+
+import type { ManifestName } from './names.ts'
+
+/**
+ * The index of the oldest manifest to keep, among names in round order. It starts the chain of the
+ * point that a restore to `oldestMs` would use.
+ */
+export function firstRetained(names: readonly ManifestName[], oldestMs: number): number {
+  const point = names.findLastIndex(({ isPoint, timeMs }) => isPoint && timeMs <= oldestMs)
+  return Math.max(
+    0,
+    names.findLastIndex(({ isFull }, i) => isFull && i <= point),
+  )
+}
+
+const filterBits = 8 * 1024 * 1024
+
+/**
+ * A Bloom filter, whose size does not depend on the number of objects. An object that it wrongly
+ * contains is only kept until a collection with another seed.
+ */
+export class NamedObjects {
+  readonly #bits = new Uint8Array(filterBits / 8)
+  readonly #seed: number
+
+  constructor(seed: number) {
+    this.#seed = seed
+  }
+
+  add(name: string): void {
+    for (const bit of this.#bitsOf(name)) {
+      this.#bits[bit >>> 3] = (this.#bits[bit >>> 3] as number) | (1 << (bit & 7))
+    }
+  }
+
+  mayHave(name: string): boolean {
+    return this.#bitsOf(name).every(bit => ((this.#bits[bit >>> 3] as number) >> (bit & 7)) & 1)
+  }
+
+  #bitsOf(name: string): number[] {
+    return [0x85ebca6b, 0xc2b2ae35, 0x27d4eb2f].map(factor => {
+      let hash = this.#seed
+      for (let i = 0; i < name.length; i++) {
+        hash = Math.imul(hash ^ name.charCodeAt(i), factor)
+        hash ^= hash >>> 15
+      }
+      return (hash >>> 0) % filterBits
+    })
+  }
+}

@@ -1,0 +1,85 @@
+// The messages with which the controller leads the brokers through a round, in their order.
+
+import type { BackupStatus } from '../../metrics/report.ts'
+import type { Extent, Piece } from './catalogue.ts'
+import type { Round } from './names.ts'
+
+/** A position in one broker's sequence of changes. */
+export interface Mark {
+  readonly incarnationId: string
+  readonly changeCount: number
+}
+
+export interface LogCut {
+  readonly id: string
+  /** -1 if the broker no longer leads the partition. */
+  readonly leaderEpoch: number
+  readonly startOffset: number
+  /** The high watermark; -1 while it may be behind that of an earlier leader (KIP-207). */
+  readonly endOffset: number
+}
+
+export interface BrokerCut {
+  readonly mark: Mark
+  readonly metadataOffset: number
+  /** Whether `logs` has every partition that the broker leads, or only the changed ones. */
+  readonly hasAll: boolean
+  readonly logs: readonly LogCut[]
+}
+
+/** What the catalogue has of a partition. */
+export interface UploadTask {
+  readonly id: string
+  readonly startOffset: number
+  readonly endOffset: number
+  readonly lastEpoch: number
+  readonly sizeBytes: number
+  /** Set if the extents from this offset on are to be replaced by fewer. */
+  readonly mergeFrom: number | undefined
+}
+
+export interface Uploaded {
+  readonly id: string
+  readonly startOffset: number
+  /** `extents` replace the stored ones that end after this offset. */
+  readonly from: number
+  readonly endOffset: number
+  readonly lastEpoch: number
+  readonly extents: readonly Extent[]
+  readonly headers: Piece | 'same' | undefined
+  /** Whether `endOffset` is that of the cut. */
+  readonly isComplete: boolean
+}
+
+export interface UploadReply {
+  readonly logs: readonly Uploaded[]
+  /** Set unless every task is complete. */
+  readonly problem: string | undefined
+}
+
+export type RoundStatus = Pick<BackupStatus, 'pointMs' | 'ageMs' | 'problem'>
+
+export interface Steps {
+  /** Checks that the broker uses the same store. Replies whether it has changed `since`. */
+  probe: { request: { storeId: string; since: Mark | undefined }; reply: boolean }
+  hold: { request: { since: Mark | undefined; holdMs: number }; reply: BrokerCut }
+  /** Replies whether the hold lasted until now. */
+  release: { request: unknown; reply: boolean }
+  upload: { request: { history: string; tasks: readonly UploadTask[] }; reply: UploadReply }
+  end: { request: RoundStatus; reply: true }
+}
+
+export type Step = keyof Steps
+
+export type StepRequest = {
+  [S in Step]: { readonly step: S; readonly round: Round; readonly body: Steps[S]['request'] }
+}[Step]
+
+export type StepReply<S extends Step> =
+  | { readonly reply: Steps[S]['reply'] }
+  | { readonly problem: string }
+
+/** An expected reason for which a round makes no restore point. */
+export class RoundFailed extends Error {
+  override readonly name = 'RoundFailed'
+}

@@ -1,0 +1,152 @@
+// A broker's side of a round: it answers the controller's steps. It keeps only the latest round.
+
+import { type Clock, type ObjectStore, ObjectStoreError, type Timer } from '@klamm/base/env'
+import type { MetadataImage } from '../metadata/index.ts'
+import type { Partition } from '../partition/partition.ts'
+import { readClaim } from './claim.ts'
+import {
+  type BrokerCut,
+  type LogCut,
+  RoundFailed,
+  type RoundStatus,
+  type Step,
+  type StepReply,
+  type StepRequest,
+  type Steps,
+  type UploadReply,
+} from './core/messages.ts'
+import { compareRounds, dataFolder, dataText, type Round } from './core/names.ts'
+import type { ResolvedSettings } from './core/settings.ts'
+import type { HeldCommits } from './held-commits.ts'
+import { ObjectWriter } from './object-writer.ts'
+import { PinnedLog, type PinOptions } from './pinned-log.ts'
+import { upload } from './upload.ts'
+
+export interface ParticipantOptions extends PinOptions {
+  readonly brokerId: number
+  readonly clock: Clock
+  readonly store: ObjectStore
+  readonly settings: ResolvedSettings
+  readonly commits: HeldCommits
+  readonly image: () => MetadataImage
+  readonly partitions: () => readonly Partition[]
+  readonly onStatus: (status: RoundStatus) => void
+}
+
+interface Pins {
+  readonly logs: ReadonlyMap<string, PinnedLog>
+  readonly timer: Timer
+  readonly ended: AbortController
+  isLate: boolean
+}
+
+export class Participant {
+  readonly #options: ParticipantOptions
+  #round: Round = { term: -1, round: 0 }
+  #pins: Pins | undefined
+  #storeId: string | undefined
+
+  constructor(options: ParticipantOptions) {
+    this.#options = options
+  }
+
+  async answer(request: StepRequest, signal: AbortSignal): Promise<StepReply<Step>> {
+    try {
+      const order = compareRounds(request.round, this.#round)
+      if (order < 0) throw overtaken()
+      if (order > 0) this.endRound()
+      this.#round = request.round
+      return { reply: await this.#run(request, signal) }
+    } catch (error) {
+      if (!(error instanceof RoundFailed || error instanceof ObjectStoreError)) throw error
+      return { problem: error.message }
+    }
+  }
+
+  endRound(): void {
+    const pins = this.#pins
+    this.#pins = undefined
+    this.#options.commits.release()
+    if (pins === undefined) return
+    pins.timer.cancel()
+    pins.ended.abort(overtaken())
+    for (const log of pins.logs.values()) log.release()
+  }
+
+  #run({ step, round, body }: StepRequest, signal: AbortSignal) {
+    if (step === 'probe') return this.#probe(body, signal)
+    if (step === 'hold') return this.#hold(body)
+    if (step === 'release') return this.#options.commits.release()
+    if (step === 'upload') return this.#upload(round, body)
+    this.endRound()
+    this.#options.onStatus(body)
+    return true
+  }
+
+  async #probe({ storeId, since }: Steps['probe']['request'], signal: AbortSignal) {
+    const { store, commits } = this.#options
+    if (this.#storeId !== storeId) this.#storeId = (await readClaim(store, signal))?.storeId
+    if (this.#storeId !== storeId) {
+      throw new RoundFailed(`its ${store.location} is not the store that the controller uses`)
+    }
+    return commits.changedSince(since)?.length !== 0
+  }
+
+  #hold({ since, holdMs }: Steps['hold']['request']): BrokerCut {
+    const { clock, commits, partitions, image, settings } = this.#options
+    this.endRound()
+    commits.hold(holdMs)
+    const changed = commits.changedSince(since)
+    const logs = new Map<string, PinnedLog>()
+    const cuts = (changed ?? partitions().filter(each => each.leader)).map(partition => {
+      const cut = cutOf(partition)
+      if (cut.endOffset >= 0) logs.set(cut.id, new PinnedLog(partition, cut, this.#options))
+      return cut
+    })
+    const timer = clock.setTimer(settings.pinMs, () => {
+      pins.isLate = true
+      for (const log of logs.values()) log.release()
+    })
+    const pins: Pins = { logs, timer, ended: new AbortController(), isLate: false }
+    this.#pins = pins
+    const metadataOffset = image().position.offset
+    return { mark: commits.mark, metadataOffset, hasAll: changed === undefined, logs: cuts }
+  }
+
+  async #upload(
+    round: Round,
+    { history, tasks }: Steps['upload']['request'],
+  ): Promise<UploadReply> {
+    const { clock, store, settings, brokerId } = this.#options
+    const pins = this.#pins
+    if (pins === undefined) throw overtaken()
+    const { signal } = pins.ended
+    const writer = new ObjectWriter({
+      objectBytes: settings.objectBytes,
+      nameOf: count => dataText(round, brokerId, count),
+      put: (name, bytes) => store.put(dataFolder(history) + name, bytes, signal),
+    })
+    const pinned = tasks.map(task => [task, pins.logs.get(task.id) as PinnedLog] as const)
+    const { extentBytes } = settings
+    try {
+      return await upload(pinned, { clock, writer, extentBytes, isLate: () => pins.isLate, signal })
+    } finally {
+      if (this.#pins === pins) this.endRound()
+    }
+  }
+}
+
+function cutOf(partition: Partition): LogCut {
+  const { key: id, leader } = partition
+  const endOffset = leader?.clientHighWatermark() ?? -1
+  const leaderEpoch = leader?.leaderEpoch ?? -1
+  return { id, leaderEpoch, startOffset: startOffsetOf(partition), endOffset }
+}
+
+function startOffsetOf({ log }: Partition): number {
+  return log.logStartOffset
+}
+
+function overtaken(): RoundFailed {
+  return new RoundFailed('a later attempt has begun')
+}

@@ -1,0 +1,89 @@
+// A leader's log as it was at a cut. Automatic deletion and the cleaner wait for its release, but
+// DeleteRecords and a change of leader do not, so every read checks that the log is still the same.
+
+import type { LogPin } from '../partition/backup-hooks.ts'
+import type { Partition } from '../partition/partition.ts'
+import type { BatchInfo } from '../storage/segments/store-api.ts'
+import { type LogCut, RoundFailed } from './core/messages.ts'
+
+export interface PinOptions {
+  readonly exists: (partition: Partition) => boolean
+  readonly hasDiskSpace: () => boolean
+}
+
+export interface Batches {
+  readonly chunks: readonly Uint8Array[]
+  readonly infos: readonly BatchInfo[]
+  readonly nextOffset: number
+}
+
+export class PinnedLog implements LogPin {
+  readonly partition: Partition
+  readonly cut: LogCut
+  readonly #options: PinOptions
+  readonly #truncationCount: number
+  /** Includes the end of a rewrite that was under way at the cut. */
+  readonly #rewriteCount: number
+  #deferredOffset = 0
+  #waiting: PromiseWithResolvers<void> | undefined
+
+  constructor(partition: Partition, cut: LogCut, options: PinOptions) {
+    const { truncationCount, rewriteCount } = partition.log
+    this.partition = partition
+    this.cut = cut
+    this.#options = options
+    this.#truncationCount = truncationCount
+    this.#rewriteCount = rewriteCount + (rewriteCount % 2)
+    partition.pin = this
+  }
+
+  get released(): Promise<void> {
+    this.#waiting ??= Promise.withResolvers()
+    return this.#waiting.promise
+  }
+
+  get isBeingRewritten(): boolean {
+    return this.partition.log.rewriteCount < this.#rewriteCount
+  }
+
+  defers(offset: number): boolean {
+    if (!this.#options.hasDiskSpace()) return false
+    this.#deferredOffset = Math.max(this.#deferredOffset, offset)
+    return true
+  }
+
+  release(): void {
+    const { partition } = this
+    if (partition.pin !== this) return
+    partition.pin = undefined
+    this.#waiting?.resolve()
+    const { leader } = partition
+    if (leader?.leaderEpoch !== this.cut.leaderEpoch) return
+    partition.startAt(leader, this.#deferredOffset)
+  }
+
+  /** Throws RoundFailed unless the log still has its records from `offset` on. */
+  check(offset: number): void {
+    const { log } = this.partition
+    const isSame =
+      this.#options.exists(this.partition) &&
+      log.truncationCount === this.#truncationCount &&
+      log.rewriteCount === this.#rewriteCount &&
+      log.logStartOffset <= offset
+    if (!isSame) throw this.#changed()
+  }
+
+  read(offset: number, maxBytes: number): Batches {
+    this.check(offset)
+    const found = this.partition.read(offset, maxBytes, this.cut.endOffset, true)
+    if (found === undefined || found.sizeBytes === 0) throw this.#changed()
+    const { chunks, nextOffset } = found
+    return { chunks, nextOffset, infos: [...this.partition.log.batches(offset, nextOffset)] }
+  }
+
+  #changed(): RoundFailed {
+    const { topicName, partitionIndex } = this.partition
+    const name = `partition ${partitionIndex} of ${topicName}`
+    return new RoundFailed(`records of ${name} were deleted before their upload`)
+  }
+}

@@ -1,0 +1,148 @@
+// Uploads what the catalogue lacks of the logs of one cut. What was stored before a failure or the
+// time limit is reported too, so that the next round goes on from there.
+
+import { type Clock, ObjectStoreError } from '@klamm/base/env'
+import type { TopicConfig } from '../config/topic-config.ts'
+import { encode } from './codec.ts'
+import type { Extent, Piece } from './core/catalogue.ts'
+import { RoundFailed, type Uploaded, type UploadReply, type UploadTask } from './core/messages.ts'
+import { hasHoles, type UploadPlan, uploadPlan } from './core/upload-plan.ts'
+import type { ObjectWriter } from './object-writer.ts'
+import type { PinnedLog } from './pinned-log.ts'
+
+export interface UploadOptions {
+  readonly clock: Clock
+  readonly writer: ObjectWriter
+  readonly extentBytes: number
+  /** Whether the round has used up its time. */
+  readonly isLate: () => boolean
+  readonly signal: AbortSignal
+}
+
+interface Work {
+  readonly log: PinnedLog
+  readonly task: UploadTask
+  readonly plan: UploadPlan
+  readonly sizeBytes: number
+  /** Pieces with the same value are likely to become garbage at the same time. */
+  readonly lifetime: string
+  from: number
+  /** Unset until the work starts. */
+  headers?: Piece | 'same' | undefined
+  extents?: { readonly extent: Extent; readonly lastEpoch: number }[]
+}
+
+export async function upload(
+  tasks: readonly (readonly [UploadTask, PinnedLog])[],
+  options: UploadOptions,
+): Promise<UploadReply> {
+  const { writer } = options
+  const works = tasks.flatMap(([task, log]) => workOf(task, log, options.extentBytes) ?? [])
+  // Small logs go first, so that a backlog in one delays deletion in no other.
+  const rank = ({ sizeBytes }: Work): number => (sizeBytes < options.extentBytes ? 0 : sizeBytes)
+  works.sort((a, b) => rank(a) - rank(b) || compareText(a.lifetime, b.lifetime))
+  const separates = works.some(({ task }) => task.mergeFrom !== undefined)
+  let problem: string | undefined
+  const failed = (error: unknown): void => {
+    if (!(error instanceof RoundFailed || error instanceof ObjectStoreError)) throw error
+    problem ??= error.message
+  }
+  try {
+    for (const [i, work] of works.entries()) {
+      if (separates && work.lifetime !== works[i - 1]?.lifetime) await writer.endObject()
+      await uploadLog(work, options)
+      work.log.release()
+    }
+  } catch (error) {
+    failed(error)
+  }
+  await writer.finish().catch(failed)
+  return { logs: works.flatMap(work => resultOf(work, writer) ?? []), problem }
+}
+
+function workOf(task: UploadTask, pinned: PinnedLog, extentBytes: number): Work | undefined {
+  const { startOffset, endOffset } = pinned.cut
+  const { log, config } = pinned.partition
+  pinned.check(startOffset)
+  const plan = uploadPlan(task, {
+    startOffset,
+    endOffset,
+    epochAtStoredEnd: log.epochs.epochAt(task.endOffset - 1),
+    wholeAboveBytes: config.isCompacted ? 2 * log.sizeBytes + extentBytes : Infinity,
+  })
+  if (plan === undefined) {
+    pinned.release()
+    return undefined
+  }
+  const sizeBytes = log.bytesBefore(endOffset) - log.bytesBefore(plan.from)
+  return { log: pinned, task, plan, sizeBytes, lifetime: lifetimeOf(config), from: plan.from }
+}
+
+async function uploadLog(work: Work, options: UploadOptions): Promise<void> {
+  const { clock, writer, extentBytes, isLate, signal } = options
+  const { log, task, plan } = work
+  while (log.isBeingRewritten) await clock.sleep(5, signal)
+  log.check(log.cut.startOffset)
+  work.headers = plan.hasNewStart ? headersOf(log, writer) : 'same'
+  work.extents = []
+  let isFinal = task.mergeFrom !== undefined || work.sizeBytes >= extentBytes / 2
+  // The next round could not go on from the middle of a compacted log.
+  let mustFinish = false
+  for (let offset = work.from; offset < log.cut.endOffset; ) {
+    if (isLate() && !mustFinish) throw new RoundFailed('the upload has not caught up yet')
+    const { chunks, infos, nextOffset } = log.read(offset, extentBytes)
+    mustFinish ||= hasHoles(offset, infos)
+    if (mustFinish && work.from > plan.startOffset) {
+      offset = plan.startOffset
+      work.from = offset
+      work.extents = []
+      isFinal = false
+      continue
+    }
+    const piece = writer.add(chunks)
+    const maxTimestamp = infos.reduce((most, each) => Math.max(most, each.maxTimestamp), -1)
+    const range = { from: offset, to: nextOffset, level: 0, sizeBytes: piece.length }
+    const lastEpoch = infos.at(-1)?.partitionLeaderEpoch ?? -1
+    work.extents.push({ extent: { ...piece, ...range, maxTimestamp, isFinal }, lastEpoch })
+    offset = nextOffset
+    // Requests are served between two large reads.
+    if (piece.length >= extentBytes / 4) await clock.sleep(0, signal)
+    await writer.makeRoom()
+  }
+}
+
+function headersOf({ partition }: PinnedLog, writer: ObjectWriter): Piece | undefined {
+  const headers = [...partition.log.retainedHeaders()]
+  return headers.length === 0 ? undefined : writer.add([encode(headers)])
+}
+
+function resultOf(work: Work, writer: ObjectWriter): Uploaded | undefined {
+  const { log, task, plan, from, headers, extents } = work
+  if (extents === undefined) return undefined
+  if (typeof headers === 'object' && !writer.isStored(headers)) return undefined
+  const failed = extents.findIndex(({ extent }) => !writer.isStored(extent))
+  const stored = failed < 0 ? extents : extents.slice(0, failed)
+  const last = stored.at(-1)
+  const endOffset = last?.extent.to ?? from
+  const isComplete = endOffset === log.cut.endOffset
+  if (last === undefined && !isComplete) return undefined
+  return {
+    id: task.id,
+    startOffset: plan.startOffset,
+    from,
+    endOffset,
+    lastEpoch: last?.lastEpoch ?? task.lastEpoch,
+    extents: stored.map(({ extent }) => extent),
+    headers,
+    isComplete,
+  }
+}
+
+function lifetimeOf(config: TopicConfig): string {
+  const isShort = config.isCompacted || config.isJobStore || config.queueGroup !== undefined
+  return isShort ? '' : `${config.retentionMs} ${config.retentionBytes}`
+}
+
+function compareText(a: string, b: string): number {
+  return Number(a > b) - Number(a < b)
+}
