@@ -10,7 +10,7 @@ import {
   type TokenChecks,
   type UserCredential,
 } from '@klamm/broker'
-import type { CrashKind, SimNode, SimWorld } from '@klamm/sim'
+import type { CrashKind, SimNode, SimObjectStore, SimWorld } from '@klamm/sim'
 
 export interface SimClusterOptions {
   readonly world: SimWorld
@@ -22,6 +22,9 @@ export interface SimClusterOptions {
   readonly tokenChecks?: TokenChecks
   readonly memory?: BrokerOptions['memory']
   readonly storeSizes?: BrokerOptions['storeSizes']
+  /** The store to which the brokers write a backup. */
+  readonly objects?: SimObjectStore
+  readonly backup?: BrokerOptions['backup']
 }
 
 const clientPort = 9092
@@ -93,7 +96,8 @@ export class SimCluster {
     const { incarnation } = node
     const env = node.start()
     if (this.#stoppedCleanly.delete(brokerId)) this.#lastCleanStart.set(brokerId, incarnation + 1)
-    const opening = openBroker(env, {
+    const objects = this.#options.objects?.view(env.clock, nodeName(brokerId))
+    const opening = openBroker(objects === undefined ? env : { ...env, objects }, {
       brokerId,
       clusterId: this.#clusterId,
       zone: `zone-${brokerId}`,
@@ -108,6 +112,7 @@ export class SimCluster {
       config: this.#options.config,
       memory: this.#options.memory,
       storeSizes: this.#options.storeSizes,
+      backup: this.#options.backup,
       onFailure: error => this.#failed(brokerId, incarnation + 1, error),
     })
     opening.then(
