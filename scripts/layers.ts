@@ -121,6 +121,13 @@ const nodeImporters: readonly Permission[] = [
     why: 'data directories',
   },
   {
+    files: [
+      'packages/node/src/config/backup-url.ts',
+      'packages/node/src/objects/{file-store,http-exchange,object-tasks,object-thread-main}.ts',
+    ],
+    why: 'the real object stores',
+  },
+  {
     files: ['packages/node/src/metrics/{http,node-report}.ts'],
     why: 'process metrics and their HTTP listener',
   },

@@ -173,7 +173,7 @@ test('the CLI reference is up to date', async () => {
 })
 
 interface Schema {
-  readonly type?: string
+  readonly type?: string | readonly string[]
   readonly description?: string
   readonly default?: unknown
   readonly const?: unknown
@@ -187,8 +187,9 @@ interface Schema {
 function keyType(schema: Schema): string {
   if (schema.const !== undefined) return code(schema.const)
   const choices = schema.enum?.map(code) ?? schema.anyOf?.map(keyType)
-  const type = schema.type === 'object' ? 'mapping' : schema.type === 'array' ? 'list' : schema.type
-  return choices?.join(', ') ?? type ?? ''
+  const types = [schema.type ?? []].flat()
+  const names = types.map(type => ({ object: 'mapping', array: 'list' })[type] ?? type)
+  return (choices ?? names).join(', ')
 }
 
 function keyRows({ properties = {}, required = [], items }: Schema, prefix: string): Row[] {

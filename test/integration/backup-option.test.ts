@@ -7,6 +7,7 @@ import { startBroker, startCluster } from '@klamm/cluster'
 import { readEnvironment } from '@klamm/node/settings/broker-environment'
 import { readBrokerFile } from '@klamm/node/settings/broker-file'
 import { afterAll, expect, test } from 'vitest'
+import { freePorts } from './free-ports.ts'
 
 const root = mkdtempSync(join(tmpdir(), 'klamm-backup-option-'))
 afterAll(() => rmSync(root, { recursive: true, force: true }))
@@ -49,4 +50,28 @@ test("another cluster's prefix fails the start and leaves the data directory emp
   await expect(startCluster(options)).rejects.toThrow('the backup of another cluster (other)')
   expect(readdirSync(data)).toEqual([])
   await expect(startBroker({ ...options, env: {} })).rejects.toThrow('another cluster (other)')
+})
+
+test('an instance that would found a cluster on such a prefix gets no identity', async () => {
+  const prefix = join(root, 'taken-too')
+  mkdirSync(prefix)
+  const claim = { format: 1, clusterId: 'other', storeId: 's' }
+  writeFileSync(join(prefix, 'klamm-backup.json'), JSON.stringify(claim))
+  const address = `127.0.0.1:${await freePorts(1)}`
+  const options = {
+    join: [address],
+    expect: 1,
+    peers: { listen: address, secret: 'the secret of the instances in this test' },
+    data: join(root, 'founder'),
+    mode: 'inline',
+    logLevel: 'silent',
+    env: {},
+  } as const
+  const founding = async (): Promise<void> => {
+    await using broker = await startBroker({ ...options, backup: `file://${prefix}` })
+    await broker.ready()
+  }
+  await expect(founding()).rejects.toThrow('another cluster (other)')
+  const alone = { ...options, join: undefined, expect: undefined, peers: undefined }
+  await expect(startBroker({ ...alone, bootstrap: false })).rejects.toThrow('directory is empty')
 })

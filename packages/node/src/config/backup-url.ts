@@ -60,13 +60,14 @@ function pathOf(text: string): string {
   }
   if (/[?#]/.test(text)) fail('must not have a query after a path; write ? as %3F and # as %23')
   if (/^file:\/+~/i.test(text)) fail('must name the home directory in full, not as ~')
+  const rule = 'must name a directory; write % as %25'
+  let path: string
   try {
-    const path = fileURLToPath(text).replace(/\/+$/, '')
-    if (path !== '' && !path.includes('\0')) return path
+    path = fileURLToPath(text).replace(/\/+$/, '')
   } catch {
-    // Reported below.
+    fail(rule)
   }
-  return fail('must name a directory; write % as %25')
+  return path === '' || path.includes('\0') ? fail(rule) : path
 }
 
 /** The prefix is taken literally, as the AWS CLI takes it. */

@@ -65,11 +65,6 @@ export class HostBroker {
   static async start(settings: BrokerSettings, options: HostBrokerOptions): Promise<HostBroker> {
     warnOfSettings(settings, options.log)
     checkWritable(settings.dataDirectory)
-    // Any other instance learns its cluster from its storage or from its peers.
-    const isClusterKnown =
-      settings.join === undefined ||
-      (settings.join.length === 0 && isUnused(settings.dataDirectory))
-    if (isClusterKnown) await checkBackup(settings, settings.clusterId)
     const self = new HostBroker(options.log)
     try {
       self.#membership = await membershipOf(settings, options, error => self.#fail(error))
@@ -207,7 +202,6 @@ async function membershipOf(
   const opener =
     (storage?: StorageEngine): OpenMember =>
     async (place, peers, brokerLog) => {
-      if (settings.join !== undefined) await checkBackup(settings, place.clusterId)
       const firstUsers = await newUsers(settings.users, systemSecrets())
       const node = { ...nodeOptions(settings, place, mode), firstUsers }
       const env = { peers, clients: peers.clients, log: brokerLog }
@@ -218,6 +212,10 @@ async function membershipOf(
     }
   const checkPorts = (): Promise<void> => checkPortsAreFree(settings)
   const generations = generationFile(settings.dataDirectory)
+  // Any other instance learns its cluster from its storage or from its peers.
+  const isClusterKnown =
+    settings.join === undefined || (settings.join.length === 0 && isUnused(settings.dataDirectory))
+  if (isClusterKnown) await checkBackup(settings, settings.clusterId)
   if (settings.join === undefined) {
     const fence = new Fence(generations, isUnused(settings.dataDirectory))
     const peers = await peerNetwork(settings, { ...options, fence })
@@ -247,6 +245,7 @@ async function membershipOf(
     log,
     open: opener(storage),
     checkPorts,
+    ...(!isClusterKnown && { checkCluster: id => checkBackup(settings, id) }),
     onFailure,
   })
 }

@@ -40,6 +40,8 @@ export interface MembershipOptions extends SurveyEnv {
   readonly open: OpenMember
   /** Rejects if the broker will not be able to listen. */
   readonly checkPorts?: () => Promise<void>
+  /** Rejects if the instance must not run in this cluster. Called before the ids are stored. */
+  readonly checkCluster?: (clusterId: string) => Promise<void>
   readonly onFailure: (error: unknown) => void
 }
 
@@ -95,6 +97,7 @@ export class Membership implements AsyncDisposable {
     stack.defer(() => storage.close())
     const stored = await storedIdentity(storage)
     if (stored !== undefined) {
+      await this.#options.checkCluster?.(stored.clusterId)
       const broker = await this.#open({ ...stored, controller: undefined }, true)
       stack.move()
       return { opened: Promise.resolve(broker) }
@@ -128,6 +131,7 @@ export class Membership implements AsyncDisposable {
     const { storage, random, log, join } = this.#options
     const admission = await newcomer.enter(signal)
     const { clusterId, brokerId, lineage } = admission
+    await this.#options.checkCluster?.(clusterId)
     // Before the ids, so that a crash leaves no member without its generation.
     const before = this.#generations.read()
     if (before.lineage !== lineage || before.fencedBy) this.#generations.write({ lineage })

@@ -45,12 +45,10 @@ export async function callCredentials(source: Source): Promise<BackupCredentials
     const rule = 'must return accessKeyId and secretAccessKey, each one line of ASCII characters'
     throw new ObjectStoreError('denied', `backup.credentials ${rule}`)
   }
-  return {
-    accessKeyId,
-    secretAccessKey,
-    sessionToken: sessionToken || undefined,
-    expiration: expiration && new Date(expiration),
+  if (expiration && !Number.isFinite(Number(expiration))) {
+    throw new ObjectStoreError('denied', 'backup.credentials must return expiration as a Date')
   }
+  return { accessKeyId, secretAccessKey, sessionToken: sessionToken || undefined, expiration }
 }
 
 export class CredentialCache {
@@ -80,7 +78,7 @@ export class CredentialCache {
     try {
       const calling = callCredentials(this.#source)
       const credentials = await within(calling, callTimeoutMs, 'backup.credentials')
-      const leftMs = Number(credentials.expiration) - nodeClock.wallMs() - marginMs
+      const leftMs = Number(credentials.expiration ?? Number.NaN) - nodeClock.wallMs() - marginMs
       lifeMs = Number.isNaN(leftMs) ? maxAgeMs : Math.min(leftMs, maxAgeMs)
       return credentials
     } finally {

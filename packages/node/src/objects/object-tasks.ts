@@ -1,6 +1,6 @@
 // The blocking work of the object stores: files and hashes. It runs in `object-threads.ts`.
 
-import { createHash, randomUUID } from 'node:crypto'
+import { createHash, randomBytes } from 'node:crypto'
 import * as fs from 'node:fs'
 import { dirname, join } from 'node:path'
 import type { ObjectRange } from '@klamm/base/env'
@@ -36,7 +36,7 @@ function digests(bytes: Uint8Array): { sha256: string; md5: string | undefined }
 
 function put(root: string, key: string, bytes: Uint8Array, keepsExisting: boolean): void {
   const path = join(root, key)
-  const draft = join(dirname(path), unfinished + randomUUID())
+  const draft = join(dirname(path), unfinished + randomBytes(16).toString('hex'))
   let top = root
   try {
     // A concurrent `remove` deletes the folder while it is empty.
@@ -123,7 +123,7 @@ function list(root: string, folder: string, nowMs: number): string[] {
 }
 
 function removeIfAbandoned(path: string, nowMs: number): void {
-  if (!/~[\da-f-]{36}$/.test(path)) return
+  if (!/~[\da-f]{32}$/.test(path)) return
   quietly(() => {
     if (nowMs - fs.statSync(path).mtimeMs > abandonedMs) fs.unlinkSync(path)
   })
@@ -143,8 +143,9 @@ function remove(root: string, key: string): void {
 function quietly(cleanUp: () => void): void {
   try {
     cleanUp()
-  } catch {
-    // Nothing depends on it.
+  } catch (error) {
+    // Nothing depends on it, whatever the file system says.
+    if (!Object.hasOwn(Object(error), 'syscall')) throw error
   }
 }
 
