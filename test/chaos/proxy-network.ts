@@ -13,6 +13,8 @@ const healthy: LinkState = {}
 export class ProxyNetwork implements BrokerNetwork {
   readonly capability = 'delay'
   readonly hasProxies = true
+  /** Sees what a broker sends on the connections that it has opened. */
+  onSent: ((from: number, chunk: Buffer) => void) | undefined
   readonly #servers = new Map<number, Server>()
   readonly #sockets = new Set<Socket>()
   readonly #pipes = new Set<Pipe>()
@@ -70,6 +72,7 @@ export class ProxyNetwork implements BrokerNetwork {
     const inbound = new Pipe(callee, caller, () => this.#stateOf(to, from))
     caller.on('data', (chunk: Buffer) => {
       from ??= Number(/"brokerId":(\d+)/.exec(chunk.toString('latin1'))?.[1])
+      this.onSent?.(from, chunk)
       outbound.push(chunk)
     })
     callee.on('data', (chunk: Buffer) => inbound.push(chunk))

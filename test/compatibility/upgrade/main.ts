@@ -26,6 +26,7 @@ import { queueScenarios } from '../../integration/interop/queue-scenarios.ts'
 import { Site } from '../../integration/interop/site.ts'
 import { QueueLoad } from './queue-load.ts'
 import { rollBackAndUpgrade } from './rollback.ts'
+import { hasJournal, watchPushes } from './small-writes.ts'
 
 const cli = join(import.meta.dirname, '../../../packages/cli/src/main.ts')
 const topics = { topic: 'upgrade', transactional: 'transactions', copies: 'copies' }
@@ -62,7 +63,10 @@ process.exit(0)
 
 async function run(directory: string, checkout: string): Promise<void> {
   const hosts: BrokerHost[] = [1, 2, 3].map(brokerId => ({ brokerId, checkout }))
-  await using brokers = await BrokerProcesses.start(directory, hosts, new ProxyNetwork())
+  const network = new ProxyNetwork()
+  const pushes = watchPushes(network)
+  await using brokers = await BrokerProcesses.start(directory, hosts, network)
+  const journaled = () => brokers.brokerIds.filter(id => hasJournal(directory, id))
   const { bootstrapServers } = brokers
   const klamm = async (...args: readonly string[]): Promise<string> => {
     const all = [cli, ...args, '-b', bootstrapServers.join(',')]
@@ -103,9 +107,12 @@ async function run(directory: string, checkout: string): Promise<void> {
     await progress(load, jobs)
     console.log(`broker ${host.brokerId} is upgraded; ${load.ackedCount} records so far`)
   }
+  assert.deepEqual([...pushes.senders, ...journaled()], [], 'both must wait for the feature level')
   await klamm('cluster', 'upgrade')
   jobs ??= await startFeatures([Kafka])
   await progress(load, jobs)
+  await eventually(async () => pushes.acknowledgers.size === 3 || undefined, 'pushes to all')
+  await eventually(async () => journaled().length === 3 || undefined, 'journals on all brokers')
   await eventually(async () => transactions.committedCount >= 50 || undefined, 'transactions')
   await migrationStory(site, openKafkaJs(bootstrapServers))
   for (const scenario of Object.values(queueScenarios)) await scenario(site)

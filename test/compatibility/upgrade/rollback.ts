@@ -1,5 +1,6 @@
 // A rollback and a second upgrade of one broker: the earlier release writes to a data directory
 // that has a batch index, which 0.1.0 ignores. There are no other replicas that could hide a loss.
+// Once the directory may have a journal, the earlier release must refuse it.
 
 import assert from 'node:assert/strict'
 import { existsSync, mkdirSync, readFileSync } from 'node:fs'
@@ -7,6 +8,8 @@ import { join } from 'node:path'
 import { Kafka, string } from '@klamm/client'
 import { type BrokerHost, BrokerProcesses } from '../../chaos/broker-processes.ts'
 import { ProxyNetwork } from '../../chaos/proxy-network.ts'
+import { eventually } from '../../integration/eventually.ts'
+import { hasJournal } from './small-writes.ts'
 
 const partitionCount = 200
 /** Each round writes one batch to each partition. A store gets an index after 65,536 batches. */
@@ -43,8 +46,23 @@ export async function rollBackAndUpgrade(directory: string, checkout: string): P
   }
   await restartAs(undefined, 'SIGTERM')
   // An index rebuild would hide an incorrect replay of the earlier release's records.
-  const log = readFileSync(join(directory, 'broker-1.log'), 'utf8')
-  assert.doesNotMatch(log, /rebuilding the batch index/)
+  const log = (): string => readFileSync(join(directory, 'broker-1.log'), 'utf8')
+  assert.doesNotMatch(log(), /rebuilding the batch index/)
+  await using admin = kafka.admin()
+  await admin.updateFeatures({ updates: [{ name: 'klamm.version', level: 4 }] })
+  await eventually(async () => {
+    await append(kafka, expected, 'replaced', 1)
+    return hasJournal(directory, 1) || undefined
+  }, 'a journal')
+  // Only the journal has these records when the broker is killed.
+  await append(kafka, expected, 'replaced', 5)
+  await brokers.stop(1, 'SIGKILL')
+  host.checkout = checkout
+  assert.equal(await brokers.start(1), false, 'the earlier release must refuse the directory')
+  assert.notEqual(await brokers.exited(1), '0')
+  const refusal = /the data directory has format (version )?3\b.*/
+  console.log(await eventually(async () => refusal.exec(log())?.[0], 'the reason in the log'))
+  await restartAs(undefined, 'SIGKILL')
 }
 
 /** Appends to logs, deletes the start of one, and replaces another. */
