@@ -1,8 +1,9 @@
 // Runs Klamm as on several hosts: one `klamm broker` process per broker, from the built package.
 
 import { execFileSync, spawnSync } from 'node:child_process'
+import { existsSync } from 'node:fs'
 import { writeFile } from 'node:fs/promises'
-import { join, resolve } from 'node:path'
+import { basename, join, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import {
   type ClusterPlan,
@@ -26,12 +27,17 @@ export function klammIn(checkout: string, name: string): System {
       // brokers.
       const options = { cwd: checkout, encoding: 'utf8' } as const
       command = execFileSync(process.execPath, [release, cache], options).trim()
-      const describe = ['describe', '--always', '--dirty', '--abbrev=7', '--exclude=*']
-      const commit = spawnSync('git', describe, options).stdout?.trim() || 'of an unknown commit'
-      return `Klamm ${commit} (built package)`
+      return `Klamm ${commitOf(resolve(checkout)) || 'of an unknown commit'} (built package)`
     },
     plan: (shape, directory, firstPort) => plan(command, shape, directory, firstPort),
   }
+}
+
+function commitOf(cwd: string): string | undefined {
+  // `checkOut` names the directory after the commit. Git would describe the repository around it.
+  if (!existsSync(join(cwd, '.git'))) return /^([0-9a-f]{7})[0-9a-f]{33}$/.exec(basename(cwd))?.[1]
+  const describe = ['describe', '--always', '--dirty', '--abbrev=7', '--exclude=*']
+  return spawnSync('git', describe, { cwd, encoding: 'utf8' }).stdout?.trim()
 }
 
 async function plan(
