@@ -12,7 +12,7 @@ export const folderOrder: Readonly<Record<string, string>> = {
   'protocol/src': 'apis consumer-protocol records sasl queue.ts',
   'broker/src': `background config size-limits.ts metadata quota metrics storage records security
     network request quorum log partition backup produce fetch retention compaction replication
-    coordinator schedule share jobs inspect disaster apis server`,
+    coordinator schedule share jobs inspect disaster restore apis server`,
   'client/src': `network metadata options.ts default-env.ts core.ts client-owner.ts serde admin
     consumer producer pipeline share queue kafka.ts kafkajs bullmq opentelemetry internal.ts`,
   'inspect/src': 'state health explain',

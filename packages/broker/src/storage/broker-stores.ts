@@ -14,6 +14,18 @@ const lastBrokerEpochKey = 'lastBrokerEpoch'
 const cleanEndSequenceKey = 'cleanEndSequence'
 /** True in `MetaStore` while `klamm recover` rewrites the directory. */
 export const unfinishedRecoveryKey = 'unfinishedRecovery'
+/** True in `MetaStore` until a restore has written all of the directory. */
+export const unfinishedRestoreKey = 'unfinishedRestore'
+
+/** Stores what a broker must know after a clean shutdown. The marker itself follows on closing. */
+export async function recordCleanShutdown(
+  meta: MetaStore,
+  brokerEpoch: number,
+  endSequence: number,
+): Promise<void> {
+  await meta.set(lastBrokerEpochKey, brokerEpoch)
+  await meta.set(cleanEndSequenceKey, endSequence)
+}
 
 /**
  * Reads the segment store's end position (`endSequence`) at the last clean shutdown; 0 if none is
@@ -105,6 +117,10 @@ export class BrokerStores implements AsyncDisposable {
       const message = 'a recovery of the data directory was interrupted: run "klamm recover" again'
       throw new StorageError('foreign', message)
     }
+    if (meta.get(unfinishedRestoreKey) === true) {
+      const message = 'a restore of the data directory was interrupted: run "klamm restore" again'
+      throw new StorageError('foreign', message)
+    }
     const raft = await openRaftState({
       storage,
       meta,
@@ -172,10 +188,7 @@ export class BrokerStores implements AsyncDisposable {
 
   async #closeMeta(): Promise<void> {
     const epoch = this.#cleanEpoch
-    if (epoch !== undefined) {
-      await this.#meta.set(lastBrokerEpochKey, epoch)
-      await this.#meta.set(cleanEndSequenceKey, this.segments.endSequence)
-    }
+    if (epoch !== undefined) await recordCleanShutdown(this.#meta, epoch, this.segments.endSequence)
     // A write may have failed during the awaits above, so check `#mayBeClean` again.
     await this.#meta.close(epoch !== undefined && this.#mayBeClean)
   }

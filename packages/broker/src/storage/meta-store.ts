@@ -26,6 +26,8 @@ export interface MetaStoreOptions {
   /** The directory id to assign if the directory is empty and gets formatted. Random by default. */
   readonly directoryId?: Uuid
   readonly random: Random
+  /** Stored together with the ids, if the directory gets formatted. */
+  readonly facts?: ReadonlyMap<string, unknown>
 }
 
 /** The stored value. `facts` holds the entries written with `set`. */
@@ -108,6 +110,13 @@ export async function storeIdentity(
   await (await openMetaStore(engine, options)).close(false)
 }
 
+/** Deletes all data. The identity goes last, so an interruption does not look like corruption. */
+export async function eraseStorage(engine: StorageEngine): Promise<void> {
+  const names = engine.list()
+  for (const name of names) if (name !== environmentName) await engine.drop(name)
+  if (names.includes(environmentName)) await engine.drop(environmentName)
+}
+
 export class MetaStore {
   /** Whether the directory was empty and was formatted when this store was opened. */
   readonly isNew: boolean
@@ -166,10 +175,12 @@ export class MetaStore {
 
   /**
    * Closes the store. `isClean` records a clean shutdown: all logs are closed and no acknowledged
-   * record is missing, so this broker may count as in sync after a restart.
+   * record is missing, so this broker may count as in sync after a restart. `changes` are
+   * stored together with that marker.
    */
-  async close(isClean: boolean): Promise<void> {
-    if (isClean) await this.#write({ ...this.#meta, isCleanlyClosed: true })
+  async close(isClean: boolean, changes: ReadonlyMap<string, unknown> = new Map()): Promise<void> {
+    const facts = new Map([...this.#meta.facts, ...changes])
+    if (isClean) await this.#write({ ...this.#meta, facts, isCleanlyClosed: true })
     await this.#environment.close()
   }
 
@@ -180,14 +191,14 @@ export class MetaStore {
   }
 }
 
-function format({ clusterId, brokerId, directoryId, random }: MetaStoreOptions): Meta {
+function format({ clusterId, brokerId, directoryId, random, facts }: MetaStoreOptions): Meta {
   return {
     formatVersion,
     clusterId,
     brokerId,
     directoryId: directoryId ?? uuidFrom(random),
     isCleanlyClosed: false,
-    facts: new Map(),
+    facts: new Map(facts),
   }
 }
 

@@ -247,8 +247,11 @@ export interface PartitionLog {
    * `restart(toOffset)`.
    */
   truncate(toOffset: number): Promise<void>
-  /** Truncates the log fully and starts it at `offset`. Resolves when that is durable. */
-  restart(offset: number): Promise<void>
+  /**
+   * Truncates the log fully and starts it at `offset`. Resolves when that is durable. `headers`, of
+   * batches before `offset` and in their order, become the log's `retainedHeaders`.
+   */
+  restart(offset: number, headers?: readonly StoredBatchHeader[]): Promise<void>
   /**
    * Advances the log start offset to `offset`, which must not exceed `logEndOffset`. Does nothing
    * if the log start offset is already that high. Readers see the change immediately, and the

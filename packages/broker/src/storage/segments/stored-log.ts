@@ -172,7 +172,7 @@ export class StoredLog implements PartitionLog {
     return this.#changed
   }
 
-  restart(offset: number): Promise<void> {
+  restart(offset: number, headers: readonly StoredBatchHeader[] = []): Promise<void> {
     this.#ensureOpen()
     const { queue, create } = this.#context
     const old = this.#state
@@ -181,6 +181,11 @@ export class StoredLog implements PartitionLog {
     this.#changed = queue.change('create', state, offset, { replaced: old })
     old.delete(queue.lastItem)
     this.#state = state
+    if (headers.length === 0) return this.#changed
+    const retainedHeaders = new BatchIndex()
+    for (const header of headers) retainedHeaders.append(header)
+    this.#changed = queue.change('start', state, offset, { retainedHeaders })
+    state.startAt(offset, retainedHeaders)
     return this.#changed
   }
 

@@ -1,0 +1,39 @@
+// Lists the histories of a backup and their manifests. Only the claim is read.
+
+import { type ObjectStore, ObjectStoreError } from '@klamm/base/env'
+import { claimKey } from '../backup/core/names.ts'
+import { readClaim } from '../backup/claim.ts'
+import { History } from '../backup/history.ts'
+import { historyStartMs, type ListedHistory, RestoreError } from './core/choice.ts'
+
+export interface Listing {
+  readonly clusterId: string
+  /** In the order in which they began. */
+  readonly histories: readonly ListedHistory[]
+}
+
+/** Undefined if no cluster has used the prefix. Rejects with ObjectStoreError. */
+export async function listBackup(
+  store: ObjectStore,
+  signal: AbortSignal,
+): Promise<Listing | undefined> {
+  const claim = await readClaim(store, signal)
+  const histories: ListedHistory[] = []
+  for await (const page of store.list('', signal)) {
+    for (const id of page.flatMap(name => /^(original|\d+T\d+Z-\w+)\/$/.exec(name)?.[1] ?? [])) {
+      histories.push({ id, manifests: await new History(store, id).manifests(signal) })
+    }
+  }
+  histories.sort((a, b) => Math.max(0, historyStartMs(a.id)) - Math.max(0, historyStartMs(b.id)))
+  if (claim !== undefined) return { clusterId: claim.clusterId, histories }
+  if (histories.some(({ manifests }) => manifests.length > 0)) throw missingClaim(store)
+  return undefined
+}
+
+function missingClaim({ location }: ObjectStore): Error {
+  return new ObjectStoreError('missing', `${location} has restore points, but no ${claimKey}`)
+}
+
+export function noBackup({ location }: ObjectStore): RestoreError {
+  return new RestoreError('empty', `there is no backup in ${location}: check the bucket and prefix`)
+}

@@ -1,0 +1,128 @@
+// One restore point of a backup: its metadata, and where its logs are.
+
+import { type ObjectStore, ObjectStoreError } from '@klamm/base/env'
+import type { Catalogue } from '../backup/core/catalogue.ts'
+import { compareRounds, type ManifestName, manifestText } from '../backup/core/names.ts'
+import { sizeOf } from '../backup/core/upload-plan.ts'
+import { type BackupState, History, type StoredImage } from '../backup/history.ts'
+import { type MetadataImage, supportedFeatures } from '../metadata/index.ts'
+import { logIdOf } from '../partition/replica-id.ts'
+import { decodeImage } from '../quorum/metadata-codec.ts'
+import { choosePoint, type ListedHistory, RestoreError, type WantedPoint } from './core/choice.ts'
+import { download, type LogPart, type WantedLog } from './download.ts'
+import { type Listing, listBackup, noBackup } from './listing.ts'
+
+/** `doneBytes` ends at `totalBytes`. */
+export type OnProgress = (doneBytes: number, totalBytes: number) => void
+
+/** Older histories are not searched for counters: later restores have already jumped past them. */
+const maxLatestHistories = 8
+
+export class RestorePoint {
+  readonly clusterId: string
+  readonly history: History
+  readonly name: ManifestName
+  readonly image: MetadataImage
+  readonly catalogue: Catalogue
+  /** The size of one replica of everything. */
+  readonly sizeBytes: number
+  readonly #listing: Listing
+  readonly #logs: readonly WantedLog[]
+
+  private constructor(listing: Listing, history: History, state: BackupState) {
+    this.#listing = listing
+    this.clusterId = listing.clusterId
+    this.history = history
+    this.name = state.name
+    this.image = imageOf(state.image, history.store)
+    this.catalogue = state.catalogue
+    this.#logs = [...this.image.topics.values()].flatMap(topic =>
+      [...topic.partitions.keys()].flatMap(partitionIndex => {
+        const id = logIdOf({ topicId: topic.id, partitionIndex })
+        const stored = state.catalogue.get(id)
+        return stored ? [{ id, name: `partition ${partitionIndex} of ${topic.name}`, stored }] : []
+      }),
+    )
+    this.sizeBytes = this.#logs.reduce((sum, { stored }) => sum + sizeOf(stored.extents), 0)
+  }
+
+  /** `name` asks for exactly that point. Rejects with RestoreError or ObjectStoreError. */
+  static async open(
+    store: ObjectStore,
+    wanted: WantedPoint & { readonly name?: ManifestName | undefined },
+    signal: AbortSignal,
+  ): Promise<RestorePoint> {
+    const listing = await listBackup(store, signal)
+    if (listing === undefined) throw noBackup(store)
+    const chosen = choosePoint(store.location, listing.histories, wanted)
+    const history = new History(store, chosen.history.id)
+    const state = await history.load(wanted.name ?? chosen.name, chosen.history.manifests, signal)
+    return new RestorePoint(listing, history, state)
+  }
+
+  /** Yields the batches of all logs. Rejects with ObjectStoreError. */
+  async *parts(onProgress: OnProgress, signal: AbortSignal): AsyncGenerator<LogPart> {
+    let doneBytes = 0
+    for await (const part of download(this.history, this.#logs, signal)) {
+      yield part
+      doneBytes += part.sizeBytes
+      onProgress(doneBytes, this.sizeBytes)
+    }
+    // An index page counts the extents before the start of its log too, which are not read.
+    onProgress(this.sizeBytes, this.sizeBytes)
+  }
+
+  /** Reads and checks all that a restore would. Resolves with the number of batches. */
+  async verify(onProgress: OnProgress, signal: AbortSignal): Promise<number> {
+    let count = 0
+    for await (const { batches } of this.parts(onProgress, signal)) count += batches.length
+    return count
+  }
+
+  /** What the cluster and its restored copies are known to have reached after this point. */
+  async later(signal: AbortSignal): Promise<{ latest: MetadataImage[]; term: number }> {
+    const { histories } = this.#listing
+    const latest: MetadataImage[] = []
+    const recent = histories.filter(
+      ({ id }, i) => id === this.history.id || i >= histories.length - maxLatestHistories,
+    )
+    for (const each of recent) latest.push(...(await this.#newestImage(each, signal)))
+    const terms = histories.map(({ manifests }) => manifests.at(-1)?.term ?? 0)
+    return { latest, term: Math.max(0, ...terms) }
+  }
+
+  /** Skips what is damaged, which may be the reason for restoring an older point. */
+  async #newestImage(listed: ListedHistory, signal: AbortSignal): Promise<MetadataImage[]> {
+    const { store } = this.history
+    const history = new History(store, listed.id)
+    for (const name of listed.manifests.toReversed()) {
+      if (listed.id === this.history.id && compareRounds(name, this.name) <= 0) break
+      try {
+        const { image } = await history.manifest(manifestText(name), signal)
+        if (image !== undefined) return [imageOf(image, store)]
+      } catch (error) {
+        if (error instanceof RestoreError) break
+        const code = error instanceof ObjectStoreError ? error.code : undefined
+        if (code !== 'missing' && code !== 'corrupt') throw error
+      }
+    }
+    return []
+  }
+}
+
+function imageOf({ data, position }: StoredImage, { location }: ObjectStore): MetadataImage {
+  const newer = (reason: string): Error =>
+    new RestoreError('newer', `the backup in ${location} needs a newer Klamm: ${reason}`)
+  let image: MetadataImage
+  try {
+    image = decodeImage(data, position)
+  } catch (error) {
+    // The manifest has passed its checksum.
+    throw error instanceof Error ? newer(error.message) : error
+  }
+  for (const [name, level] of image.features) {
+    const maxLevel = supportedFeatures.find(each => each.name === name)?.maxLevel ?? 0
+    if (level > maxLevel) throw newer(`it has ${name} ${level}`)
+  }
+  return image
+}

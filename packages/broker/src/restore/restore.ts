@@ -1,0 +1,111 @@
+// Writes the data directories of a new cluster from a restore point (BAK-5).
+
+import { assert, present } from '@klamm/base'
+import { encode, sealed } from '../backup/codec.ts'
+import { changesBetween } from '../backup/core/catalogue.ts'
+import { manifestFolder, manifestText } from '../backup/core/names.ts'
+import type { Manifest } from '../backup/history.ts'
+import type { MetadataImage } from '../metadata/index.ts'
+import { logIdOf } from '../partition/replica-id.ts'
+import { encodeImage } from '../quorum/metadata-codec.ts'
+import type { StoreSizes } from '../storage/segments/store-api.ts'
+import { BrokerDisk, holdsData, type RestoredBroker, type RestoreEnv } from './broker-disk.ts'
+import { newHistoryId, RestoreError } from './core/choice.ts'
+import { type NewCluster, restoredMetadata } from './core/restored-metadata.ts'
+import type { OnProgress, RestorePoint } from './restore-point.ts'
+
+export interface RestoreOptions extends NewCluster {
+  readonly brokers: readonly RestoredBroker[]
+  /**
+   * Takes over the point's history, instead of beginning a new one. Only for its newest point, and
+   * only if the cluster that wrote it has ended.
+   */
+  readonly continuesHistory?: boolean | undefined
+  readonly storeSizes?: StoreSizes | undefined
+  readonly onProgress?: OnProgress | undefined
+}
+
+export interface Restored {
+  /** The metadata with which the brokers start. */
+  readonly image: MetadataImage
+  /** The history to which they write. */
+  readonly history: string
+}
+
+/**
+ * Rejects with RestoreError, ObjectStoreError or StorageError. A broker starts on none of the
+ * directories before all of them are complete.
+ */
+export async function restore(
+  point: RestorePoint,
+  env: RestoreEnv,
+  options: RestoreOptions,
+  signal: AbortSignal,
+): Promise<Restored> {
+  const { clock, random } = env
+  const { brokers, continuesHistory = false, storeSizes, onProgress = () => {} } = options
+  const voters = brokers
+    .filter(({ isVoter }) => isVoter)
+    .map(({ brokerId, directoryId }) => ({ nodeId: brokerId, directoryId }))
+  assert(voters.length > 0, 'a cluster has a voter')
+  for (const { storage, brokerId } of brokers) {
+    if (!(await holdsData(storage))) continue
+    throw new RestoreError('occupied', `the data directory of broker ${brokerId} is not empty`)
+  }
+  const history = continuesHistory
+    ? point.history.id
+    : newHistoryId(clock.wallMs(), random.below(2 ** 16))
+  const basis = { ...(await point.later(signal)), image: point.image, history }
+  const image = restoredMetadata(basis, options, random)
+  await using stack = new AsyncDisposableStack()
+  const disks: BrokerDisk[] = []
+  for (const broker of brokers) {
+    const { clusterId } = point
+    disks.push(stack.use(await BrokerDisk.create(env, broker, { clusterId, storeSizes })))
+  }
+  const replicas = replicasByLog(image)
+  for await (const part of point.parts(onProgress, signal)) {
+    const ids = present(replicas.get(part.log.id), 'every log belongs to a partition')
+    const holders = disks.filter(({ brokerId }) => ids.includes(brokerId))
+    for (const disk of holders) disk.append(part)
+    for (const disk of holders) await disk.makeRoom(signal)
+  }
+  for (const disk of disks) await disk.flush(image, voters, signal)
+  if (continuesHistory) await takeOver(point, image, signal)
+  signal.throwIfAborted()
+  for (const disk of disks) {
+    await disk.finish(present(image.cluster.broker(disk.brokerId), 'it is registered').epoch)
+  }
+  return { image, history }
+}
+
+function replicasByLog({ topics }: MetadataImage): Map<string, readonly number[]> {
+  const replicas = new Map<string, readonly number[]>()
+  for (const { id: topicId, partitions } of topics.values()) {
+    for (const [partitionIndex, partition] of partitions.entries()) {
+      replicas.set(logIdOf({ topicId, partitionIndex }), partition.replicas)
+    }
+  }
+  return replicas
+}
+
+/**
+ * Stores the point again, with the new metadata and term. The new controller then builds on it and
+ * not on a later, unfinished upload, and the next restore jumps past this one's counters even if
+ * this cluster never makes a point.
+ */
+async function takeOver(
+  { history: { store, id }, name: basis, catalogue }: RestorePoint,
+  image: MetadataImage,
+  signal: AbortSignal,
+): Promise<void> {
+  const { position } = image
+  const name = { ...basis, term: position.epoch, round: 0, isFull: true }
+  const manifest: Manifest = {
+    ...changesBetween(new Map(), catalogue),
+    parent: undefined,
+    basis,
+    image: { position, data: encodeImage(image) },
+  }
+  await store.put(manifestFolder(id) + manifestText(name), sealed(encode(manifest)), signal)
+}
