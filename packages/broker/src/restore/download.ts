@@ -107,7 +107,11 @@ async function* readsOf(
 ): AsyncGenerator<Read> {
   for (const log of logs) {
     let read: Read = { log, extent: undefined, isFirst: true, isLast: false }
-    for await (const extent of history.extents(log.stored.extents, log.stored.startOffset, signal)) {
+    for await (const extent of history.extents(
+      log.stored.extents,
+      log.stored.startOffset,
+      signal,
+    )) {
       if (extent.level > 0) continue
       if (read.extent !== undefined) yield read
       read = { log, extent, isFirst: read.extent === undefined, isLast: false }

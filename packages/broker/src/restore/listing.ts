@@ -1,8 +1,8 @@
 // Lists the histories of a backup and their manifests. Only the claim is read.
 
 import { type ObjectStore, ObjectStoreError } from '@klamm/base/env'
-import { claimKey } from '../backup/core/names.ts'
 import { readClaim } from '../backup/claim.ts'
+import { claimKey } from '../backup/core/names.ts'
 import { History } from '../backup/history.ts'
 import { historyStartMs, type ListedHistory, RestoreError } from './core/choice.ts'
 
