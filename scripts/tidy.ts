@@ -37,8 +37,9 @@ const realTime = [
 
 const bannedGlobals: readonly Rule[] = [
   banned('Date.now', 'Clock.wallMs'),
-  // Log entries, AWS signatures and two libraries need a Date, built from the Clock's time.
+  // Log entries, messages, AWS signatures and two libraries need a Date, built from the Clock's time.
   banned('new Date(', 'Clock.wallMs', [
+    'packages/broker/src/restore/core/choice.ts',
     'packages/broker/src/schedule/cron.ts',
     'packages/client/src/kafkajs/logger.ts',
     'packages/node/src/security/iam/{connect-request,sigv4}.ts',
