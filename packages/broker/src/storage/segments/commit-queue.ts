@@ -27,7 +27,7 @@ const maxCommitItems = 16_384
 
 /**
  * The next segment is opened in advance once the active segment has reached this fraction of
- * `segmentBytes`, because opening a segment takes a few milliseconds.
+ * `#rollBytes`, because opening a segment takes a few milliseconds.
  */
 const preopenThreshold = 0.75
 
@@ -41,7 +41,6 @@ export interface CommitQueueOptions {
   readonly builder: CommitBuilder
   readonly segments: Segments
   readonly log: Logger
-  readonly segmentBytes: number
   readonly commitBytes: number
   /** Queuing more bytes than this fails an assertion, so apply backpressure well below it. */
   readonly maxQueuedBytes: number
@@ -82,6 +81,8 @@ export class CommitQueue {
   #failure: StorageError | undefined
   #whenIdle: PromiseWithResolvers<void> | undefined
   #active: Segment | undefined
+  /** The size at which the active segment is rolled. */
+  #rollBytes: number
   #checkpointed = -1
   #preopenedId: number | undefined
   /** The pending callback of `whenEmpty`. */
@@ -100,6 +101,7 @@ export class CommitQueue {
   constructor(options: CommitQueueOptions) {
     this.#options = options
     this.#active = options.active
+    this.#rollBytes = options.segments.rollBytes()
     this.#checkpointed = options.active?.id ?? -1
     this.#preopenedId = options.ahead
     this.#nextSegmentId = options.nextSegmentId
@@ -261,7 +263,7 @@ export class CommitQueue {
   }
 
   #commitWaiting(): void {
-    const { segmentBytes, commitBytes } = this.#options
+    const { commitBytes } = this.#options
     while (this.#failure === undefined && (this.#queue.size > 0 || this.#isSealing)) {
       // While a `whenEmpty` call is pending, allow only one LMDB transaction in flight. Otherwise
       // the queue may never be empty just after a transaction completes, when that call checks.
@@ -269,7 +271,7 @@ export class CommitQueue {
       if (this.#inFlight >= (isFull ? maxCommitsInFlight : 1)) return
       if (this.#mustWait()) return
       const active = this.#active
-      if (active === undefined || active.bytes >= segmentBytes || this.#isSealing) {
+      if (active === undefined || active.bytes >= this.#rollBytes || this.#isSealing) {
         // Writes must become durable in order, so wait for the writes in flight before rolling.
         if (this.#inFlight > 0) return
         this.#roll(active)
@@ -308,6 +310,7 @@ export class CommitQueue {
     const id = this.#preopenedId ?? this.#openNext()
     this.#preopenedId = undefined
     this.#active = segments.add(id, builder.sequence)
+    this.#rollBytes = segments.rollBytes()
     log.debug('rolled a new segment', { segment: segmentName(id) })
   }
 
@@ -400,8 +403,7 @@ export class CommitQueue {
   }
 
   #preopenNextSegment({ bytes }: Segment): void {
-    if (this.#preopenedId !== undefined || bytes < this.#options.segmentBytes * preopenThreshold)
-      return
+    if (this.#preopenedId !== undefined || bytes < this.#rollBytes * preopenThreshold) return
     if (this.#options.freeBytes() < 2 * spareBytes) return
     this.#preopenedId = this.#openNext()
   }

@@ -104,7 +104,7 @@ class Store implements SegmentStore {
   constructor(engine: StorageEngine, loaded: LoadedStore, options: SegmentStoreOptions) {
     const { segments, pages, recovered } = loaded
     const { active, ahead, nextSegmentId, table, nextSequence, nextCommitNumber } = recovered
-    const { segmentBytes = defaultSegmentBytes, cacheBytes = defaultCacheBytes } = options
+    const { cacheBytes = defaultCacheBytes } = options
     const cache = new TailCache(cacheBytes)
     this.#engine = engine
     this.#segments = segments
@@ -116,7 +116,6 @@ class Store implements SegmentStore {
       builder: this.#builder,
       segments,
       log: options.log,
-      segmentBytes,
       commitBytes: options.commitBytes ?? defaultCommitBytes(engine.durability),
       maxQueuedBytes: options.maxQueuedBytes ?? defaultMaxQueuedBytes,
       active,

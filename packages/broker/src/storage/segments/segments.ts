@@ -11,6 +11,14 @@ import { rowBytes } from './batch-row.ts'
 
 const prefix = 'segment-'
 
+/**
+ * A segment is rolled at this share of the live bytes. Several segments' worth of disk space holds
+ * no live data: the expired part of the oldest, the rest of the newest, and the spare files.
+ */
+const shareOfLiveBytes = 1 / 16
+/** Each roll costs several flushes and a checkpoint of the batch index. */
+const minRollBytes = 32 * 1024 * 1024
+
 export function segmentName(id: number): string {
   return `${prefix}${`${id}`.padStart(10, '0')}`
 }
@@ -79,16 +87,23 @@ export class Segments {
   readonly #log: Logger
   readonly #segments = new Map<number, Segment>()
   readonly #open = new Map<number, Environment>()
-  readonly #expectedBytes: number
+  readonly #maxBytes: number
   /** Candidates for removal: segments whose batches have all been deleted from their logs. */
   readonly #released = new Set<Segment>()
   readonly #key = new Uint8Array(8)
   #dropping: Promise<void> = Promise.resolve()
 
-  constructor(engine: StorageEngine, expectedBytes: number, log: Logger) {
+  constructor(engine: StorageEngine, maxBytes: number, log: Logger) {
     this.#engine = engine
-    this.#expectedBytes = expectedBytes
+    this.#maxBytes = maxBytes
     this.#log = log
+  }
+
+  /** The size at which to roll a segment that becomes the active one now. */
+  rollBytes(): number {
+    let liveBytes = 0
+    for (const segment of this.#segments.values()) liveBytes += segment.liveBytes
+    return Math.min(this.#maxBytes, Math.max(minRollBytes, liveBytes * shareOfLiveBytes))
   }
 
   /**
@@ -98,7 +113,7 @@ export class Segments {
   environment(id: number): Environment {
     const open = this.#open.get(id)
     if (open !== undefined) return open
-    const options = { expectedBytes: this.#expectedBytes, appendOnly: true }
+    const options = { expectedBytes: this.#maxBytes, appendOnly: true }
     const environment = this.#engine.open(segmentName(id), options)
     this.#open.set(id, environment)
     return environment

@@ -69,7 +69,7 @@ export interface LogSnapshot {
 
 /** The store's size limits. Tests set them low to exercise all code paths with little data. */
 export interface StoreSizes {
-  /** The size at which the active segment is rolled. 256 MiB by default. */
+  /** The largest size at which the active segment is rolled. 256 MiB by default. */
   readonly segmentBytes?: number
   /** Size of the cache of recently appended batches, over all logs. 16 MiB by default. */
   readonly cacheBytes?: number
