@@ -11,6 +11,7 @@ import {
   AlterPartitionReassignments,
   AlterUserScramCredentials,
   type ApiSchema,
+  Backup,
   ClaimJobs,
   ConsumerGroupDescribe,
   ConsumerGroupHeartbeat,
@@ -415,6 +416,10 @@ for (const api of [AlterJobs, ClaimJobs, DescribeJobs]) {
       : [ofTopic(api === ClaimJobs ? 'read' : 'describe', request.topic, errorCode)],
   )
 }
+
+reads(Backup, ({ request, response }) =>
+  ofCluster(request.makesPoint ? 'alter' : 'describe')(response.errorCode),
+)
 
 reads(DescribeTopicPartitions, ({ response }) =>
   response.topics.map(({ name, errorCode }) => ofTopic('describe', name ?? undefined, errorCode)),

@@ -14,6 +14,7 @@ export {
   aclOperations,
 } from './admin/acls.ts'
 export type { Admin } from './admin/admin.ts'
+export type { BackupDescription } from './admin/backup.ts'
 export type {
   BrokerDescription,
   ClusterDescription,

@@ -112,6 +112,7 @@ const table = {
   AlterJobs: { key: 10_002, flexibleSince: 0, allowedCallers: 'anyone' },
   ClaimJobs: { key: 10_003, flexibleSince: 0, allowedCallers: 'anyone' },
   DescribeJobs: { key: 10_004, flexibleSince: 0, allowedCallers: 'anyone' },
+  Backup: { key: 10_005, flexibleSince: 0, allowedCallers: 'anyone' },
   ShareState: { key: 10_010, flexibleSince: 0, allowedCallers: 'peer' },
   BackupRound: { key: 10_011, flexibleSince: 0, allowedCallers: 'peer' },
 } as const satisfies Record<string, ApiRow>

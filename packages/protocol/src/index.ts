@@ -61,6 +61,7 @@ export {
   type AssignReplicasToDirsRequest,
   type AssignReplicasToDirsResponse,
 } from './apis/assign-replicas-to-dirs.ts'
+export * from './apis/backup.ts'
 export * from './apis/backup-round.ts'
 export {
   BrokerHeartbeat,

@@ -81,6 +81,7 @@ const promised = [
   'AlterJobs 0-0',
   'ClaimJobs 0-0',
   'DescribeJobs 0-0',
+  'Backup 0-0',
 ]
 
 test('every API is advertised from the oldest to the newest version that clients need', () => {

@@ -14,6 +14,7 @@ import { alterShareGroupOffsets } from './alter-share-group-offsets.ts'
 import { alterUserScramCredentials } from './alter-user-scram-credentials.ts'
 import { apiVersions } from './api-versions.ts'
 import { assignReplicasToDirs } from './assign-replicas-to-dirs.ts'
+import { backup } from './backup.ts'
 import { backupRound } from './backup-round.ts'
 import { brokerHeartbeat } from './broker-heartbeat.ts'
 import { brokerRegistration } from './broker-registration.ts'
@@ -153,6 +154,7 @@ export const handlers: readonly Handler<BrokerServices>[] = [
   alterJobs,
   claimJobs,
   describeJobs,
+  backup,
   shareState,
   backupRound,
 ]

@@ -61,11 +61,15 @@ export class Backups implements AsyncDisposable {
    * Rejects with KafkaError NOT_CONTROLLER on any broker but the active controller.
    */
   async now(signal: AbortSignal): Promise<BackupStatus> {
-    if (this.#options.activeTerm() === undefined) {
-      throw new KafkaError('NOT_CONTROLLER', 'this broker is not the active controller')
-    }
+    this.#requireController()
     await this.#controller.now(signal)
+    if (this.#known.problem !== undefined) this.#requireController()
     return this.status()
+  }
+
+  #requireController(): void {
+    if (this.#options.activeTerm() !== undefined) return
+    throw new KafkaError('NOT_CONTROLLER', 'this broker is not the active controller')
   }
 
   /** Whether no other broker could make a point after this one has stopped. */

@@ -72,6 +72,7 @@ const waitingByDesign: ReadonlySet<string> = new Set([
   'ShareFetch',
   'ClaimJobs',
   'DescribeJobs',
+  'Backup',
   'JoinGroup',
   'SyncGroup',
 ])

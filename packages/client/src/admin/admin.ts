@@ -4,6 +4,7 @@
 import { once } from '@klamm/base/env'
 import type { ClientCore } from '../core.ts'
 import * as acls from './acls.ts'
+import { type BackupDescription, backUpNow, describeBackup } from './backup.ts'
 import * as cluster from './cluster.ts'
 import * as configs from './configs.ts'
 import {
@@ -460,6 +461,22 @@ export class Admin implements AsyncDisposable {
     options?: O,
   ): Promise<Results<O, features.FeatureUpdate, features.FeatureUpdate>> {
     return features.updateFeatures(this.#core, request, options)
+  }
+
+  // Backup
+
+  /** Returns the state of the backup. Undefined if there is none, as on Apache Kafka. */
+  describeBackup(options?: AdminCallOptions): Promise<BackupDescription | undefined> {
+    return describeBackup(this.#core, options)
+  }
+
+  /**
+   * Resolves once the newest restore point has everything that was committed before the call.
+   * Rejects with KAFKA_STORAGE_ERROR and the reason if no point can be made, and with
+   * INVALID_CONFIG if the cluster has no backup.
+   */
+  backUpNow(options?: AdminCallOptions): Promise<BackupDescription> {
+    return backUpNow(this.#core, options)
   }
 
   // ACLs, quotas and SCRAM users

@@ -8,6 +8,7 @@ import {
   AlterReplicaLogDirs,
   AlterUserScramCredentials,
   type ApiSchema,
+  Backup,
   CreateAcls,
   CreatePartitions,
   CreateTopics,
@@ -193,6 +194,7 @@ const cases: readonly Case[] = [
     call: admin => admin.updateFeatures({ updates: [{ name: 'f', level: 1 }] }),
     answer: whole,
   },
+  { schema: Backup, call: admin => admin.describeBackup(), answer: whole },
   { schema: ListTransactions, call: admin => admin.listTransactions(), answer: whole },
   {
     schema: DescribeTransactions,
@@ -285,6 +287,8 @@ test('there is a case for each API that the admin client uses', () => {
   const more = ['fetchTopicOffsetsByTimestamp', 'listGroupsByBroker', 'describeFeatures']
   // transactions.test.ts covers these sequences of requests.
   more.push('findHangingTransactions', 'abortTransaction')
+  // It shares its API with describeBackup.
+  more.push('backUpNow')
   // share-groups.test.ts covers these.
   more.push(...calls.filter(name => name.includes('Share')))
   expect(calls.length - made.length - more.length).toBe(cases.length)

@@ -13,6 +13,7 @@ import { AlterReplicaLogDirs } from './alter-replica-log-dirs.ts'
 import { AlterUserScramCredentials } from './alter-user-scram-credentials.ts'
 import { ApiVersions } from './api-versions.ts'
 import { AssignReplicasToDirs } from './assign-replicas-to-dirs.ts'
+import { Backup } from './backup.ts'
 import { BackupRound } from './backup-round.ts'
 import { BrokerHeartbeat } from './broker-heartbeat.ts'
 import { BrokerRegistration } from './broker-registration.ts'
@@ -154,6 +155,7 @@ export const apiSchemas: readonly ApiSchema[] = [
   AlterJobs,
   ClaimJobs,
   DescribeJobs,
+  Backup,
   ShareState,
   BackupRound,
 ]

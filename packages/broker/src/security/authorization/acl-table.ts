@@ -8,6 +8,7 @@ import {
   AlterJobs,
   AlterShareGroupOffsets,
   type ApiName,
+  Backup,
   ClaimJobs,
   ConsumerGroupDescribe,
   ConsumerGroupHeartbeat,
@@ -325,6 +326,13 @@ export const accessTable = {
   DescribeJobs: row(DescribeJobs, {
     whole: queueTopic('describe'),
     additionalChecks: 'by [query](job-store.md#permissions)',
+  }),
+  Backup: row(Backup, {
+    whole: {
+      text: 'Describe Cluster; Alter Cluster, for a restore point',
+      authorizationError: (item, context, request) =>
+        cluster(item.makesPoint ? 'alter' : 'describe').authorizationError(item, context, request),
+    },
   }),
   ShareState: brokers,
   BackupRound: brokers,

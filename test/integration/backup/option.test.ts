@@ -7,7 +7,7 @@ import { startBroker, startCluster } from '@klamm/cluster'
 import { readEnvironment } from '@klamm/node/settings/broker-environment'
 import { readBrokerFile } from '@klamm/node/settings/broker-file'
 import { afterAll, expect, test } from 'vitest'
-import { freePorts } from './free-ports.ts'
+import { freePorts } from '../free-ports.ts'
 
 const root = mkdtempSync(join(tmpdir(), 'klamm-backup-option-'))
 afterAll(() => rmSync(root, { recursive: true, force: true }))

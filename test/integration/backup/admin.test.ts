@@ -1,0 +1,54 @@
+// `describeBackup` and `backUpNow` on a real cluster.
+
+import { mkdtempSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { Kafka } from '@klamm/client'
+import { afterAll, expect, test } from 'vitest'
+import { testCluster } from '../test-cluster.ts'
+
+const root = mkdtempSync(join(tmpdir(), 'klamm-backup-admin-'))
+afterAll(() => rmSync(root, { recursive: true, force: true }))
+
+test('a cluster without a backup says so', async () => {
+  await using cluster = await testCluster({ zones: 1, mode: 'inline' })
+  const admin = cluster.client().admin()
+  expect(await admin.describeBackup()).toBeUndefined()
+  await expect(admin.backUpNow()).rejects.toMatchObject({ code: 'INVALID_CONFIG' })
+})
+
+test('every broker makes a point on request, and names the problem of a failing store', async () => {
+  const path = join(root, 'points')
+  const backup = { url: `file://${path}`, intervalMs: 3_600_000 }
+  await using cluster = await testCluster({ mode: 'inline', backup, logLevel: 'silent' })
+  await cluster
+    .client()
+    .admin()
+    .createTopics({ topics: [{ topic: 't' }] })
+  const producer = cluster.client().producer()
+  const write = () => producer.send({ topic: 't', messages: [{ value: 'v' }] })
+  const objectCount = (): number => readdirSync(path, { recursive: true }).length
+  for (const address of cluster.bootstrapServers) {
+    await using admin = new Kafka({ brokers: [address] }).admin()
+    await admin.backUpNow()
+    const [count, beforeMs] = [objectCount(), Date.now()]
+    await write()
+    const { pointMs, ...rest } = await admin.backUpNow()
+    expect(rest).toMatchObject({ location: backup.url, intervalMs: 3_600_000, problem: undefined })
+    expect(pointMs).toBeGreaterThanOrEqual(beforeMs)
+    expect(objectCount()).toBeGreaterThan(count)
+    expect(await admin.describeBackup()).toMatchObject({ pointMs })
+  }
+
+  const admin = cluster.client().admin()
+  renameSync(path, `${path}-away`)
+  writeFileSync(path, '')
+  await write()
+  const problem = expect.stringContaining(`cannot use ${backup.url}`)
+  const failure = { code: 'KAFKA_STORAGE_ERROR', message: problem }
+  await expect(admin.backUpNow()).rejects.toMatchObject(failure)
+  expect(await admin.describeBackup()).toMatchObject({ problem })
+  rmSync(path)
+  renameSync(`${path}-away`, path)
+  expect(await admin.backUpNow()).toMatchObject({ problem: undefined })
+})
