@@ -41,6 +41,23 @@ test('a repeated claim does not return a job that another worker has by then', a
   expect(await repeat()).toBeUndefined()
 })
 
+test('a claim that is answered with an add follows it, and the next one misses no request', async () => {
+  const { site, app, queue, worker, settle } = await start()
+  const { clock } = site.world.node('observer').start()
+  const answeredMs = new Map<string, number>()
+  const note = (name: string) => () => answeredMs.set(name, clock.monotonicMs())
+  const first = app.add(queue, 1).then(note('add 1'))
+  const claims = claim(worker, 'a')
+    .then(note('claim 1'))
+    .then(() => claim(worker, 'b'))
+    .then(note('claim 2'))
+  await site.runFor(0.001)
+  // The first request is in flight, so this add waits for the second.
+  await settle(Promise.all([first, claims, app.add(queue, 2).then(note('add 2'))]))
+  expect([...answeredMs.keys()]).toEqual(['add 1', 'claim 1', 'add 2', 'claim 2'])
+  expect(answeredMs.get('claim 2')).toBe(answeredMs.get('add 2'))
+})
+
 test('a record or an add of Klamm with the id of an existing job is a duplicate', async () => {
   const { site, app, queue, settle } = await start()
   await settle(app.add(queue, 1, { jobId: 'a' }))

@@ -1,6 +1,7 @@
 // Sends a queue's commands in order, through one session. Busy workers get a second one for half of
 // their results, so that they run one half of their jobs while the leader commits the other.
 
+import type { Clock } from '@klamm/base/env'
 import type { BullmqCommand, BullmqDenial, BullmqResult } from '@klamm/protocol/bullmq'
 import type { Leaders } from '../queue/store/leaders.ts'
 import { Operations } from '../queue/store/operations.ts'
@@ -23,6 +24,7 @@ interface Lane {
 }
 
 export class Lanes {
+  readonly #clock: Clock
   readonly #main: Lane
   readonly #side: Lane
   #current: Lane
@@ -30,8 +32,11 @@ export class Lanes {
   #running = 0
   /** The unanswered commands that a result must not overtake, such as the job's last log line. */
   #earlier = 0
+  /** The adds that have been answered. */
+  #addCount = 0
 
   constructor(leaders: Leaders) {
+    this.#clock = leaders.core.env.clock
     this.#main = { operations: new Operations(leaders), count: 0, last: undefined }
     this.#side = { operations: new Operations(leaders), count: 0, last: undefined }
     this.#current = this.#main
@@ -41,6 +46,7 @@ export class Lanes {
     const isEnding = endings.has(command.do)
     const isFree = isEnding || command.do === 'claim' || command.do === 'add'
     const lane = command.do === 'finish' && this.#earlier === 0 ? this.#laneForResult() : this.#main
+    const addCount = this.#addCount
     const result = new Promise<BullmqResult>((resolve, reject) => {
       // A full buffer refuses only what would fill it further, so that running jobs can end.
       if (command.do === 'add' || command.do === 'flow' || command.do === 'log') {
@@ -50,9 +56,16 @@ export class Lanes {
         lane.count -= 1
         if (!isFree) this.#earlier -= 1
         if (isEnding && this.#running > 0) this.#running -= 1
-        if ((result as BullmqResult | undefined)?.claimed?.job !== undefined) this.#running += 1
-        if (error === undefined) resolve(result as BullmqResult)
-        else reject(error)
+        const answer = result as BullmqResult
+        const hasJob = error === undefined && answer.claimed?.job !== undefined
+        if (hasJob) this.#running += 1
+        if (command.do === 'add' || command.do === 'flow') this.#addCount += 1
+        if (error !== undefined) reject(error)
+        // One response can answer an add and start its job. The code after the add must run first.
+        // This timer precedes that of the next request, which thus has the worker's next claim.
+        else if (hasJob && this.#addCount !== addCount)
+          this.#clock.setTimer(0, () => resolve(answer))
+        else resolve(answer)
       }
       lane.count += 1
       if (!isFree) this.#earlier += 1

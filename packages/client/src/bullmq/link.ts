@@ -50,8 +50,6 @@ export class Link {
   readonly qualifiedName: string
   readonly core: ClientCore
   readonly presence: Presence
-  /** How many adds have been answered. */
-  addCount = 0
   /** Set once the queue has been opened. */
   lastTopic: string | undefined
   readonly #options: LinkOptions

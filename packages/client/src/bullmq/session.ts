@@ -52,14 +52,8 @@ export class Session {
     subject?: Subject,
   ): Promise<Result<N>> {
     const link = this.link(qualifiedName)
-    const { addCount } = link
     const isAdd = command.do === 'add' || command.do === 'flow'
     const result = await link.command(command as BullmqCommand)
-    if (isAdd) link.addCount += 1
-    else if (link.addCount !== addCount && !isDenial(result) && result.claimed?.job !== undefined) {
-      // One response can answer an add and start its job. The code after the add must run first.
-      await new Promise<void>(resolve => link.core.env.clock.setTimer(0, resolve))
-    }
     if (isDenial(result)) throw deniedError(result, subject ?? { command: command.do })
     if (result.sent !== undefined) {
       await this.delivered(link, result.sent, isAdd)
