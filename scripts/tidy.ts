@@ -37,7 +37,7 @@ const realTime = [
 
 const bannedGlobals: readonly Rule[] = [
   banned('Date.now', 'Clock.wallMs'),
-  // Log entries, messages, AWS signatures and two libraries need a Date, built from the Clock's time.
+  // Log entries, messages, AWS signatures and two libraries need a Date, built from the Clock.
   banned('new Date(', 'Clock.wallMs', [
     'packages/broker/src/restore/core/choice.ts',
     'packages/broker/src/schedule/cron.ts',
