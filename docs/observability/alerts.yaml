@@ -111,6 +111,14 @@ groups:
           summary: "The disk of broker {{ $labels.broker }} has {{ $value | humanizePercentage }} free space left"
           runbook: docs/operate/runbook.md#full-disk
 
+      - alert: KlammBackupStale
+        expr: max by (job) (klamm_backup_age_seconds > 2 * klamm_backup_interval_seconds + 60)
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "The backup has made no restore point for {{ $value | humanizeDuration }}"
+          runbook: docs/operate/runbook.md#stale-backup
+
       - alert: KafkaConsumerLag
         expr: min_over_time(kafka_consumergroup_lag_sum[10m]) > 10000
         labels: { severity: warning }

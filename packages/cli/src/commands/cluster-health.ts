@@ -27,7 +27,7 @@ const minRequestTimeoutMs = 2_000
 const healthEndpointTimeoutMs = 3_000
 
 /** With only these, every broker serves and is in sync, so a rolling restart can go on. */
-const risks: ReadonlySet<HealthProblem> = new Set(['fewReplicas', 'diskLow'])
+const risks: ReadonlySet<HealthProblem> = new Set(['fewReplicas', 'diskLow', 'backup'])
 
 const wording: Wording = {
   noController: 'the metadata quorum does not respond: a majority of the voters may be down',

@@ -21,6 +21,12 @@ export interface Overview {
   readonly underReplicatedPartitions: number
   /** Absent if the autopilot is off. */
   readonly autopilot?: AutopilotStatus
+  /** Absent if the cluster has no backup, or its controller did not say. */
+  readonly backup?: {
+    /** How long ago the cluster last equalled its newest restore point; null if none is known. */
+    readonly ageMs: number | null
+    readonly isStale: boolean
+  }
 }
 
 /** GET /api/v1/view */

@@ -6,7 +6,7 @@ import { Badge, Meter, NameLink, PageHeader, Stat, Stats } from '../components/l
 import { Loaded, Notice } from '../components/states.tsx'
 import { Plain } from '../components/text.tsx'
 import { apiUrl } from '../lib/api.ts'
-import { bytes, count, dateTime, percent, plural } from '../lib/format.ts'
+import { bytes, count, dateTime, duration, percent, plural } from '../lib/format.ts'
 import { useApi } from '../lib/use-api.ts'
 import { AutopilotDecisions } from './autopilot.tsx'
 import { ClusterCharts } from './cluster-charts.tsx'
@@ -79,7 +79,7 @@ export function HealthNotice({ health, hasStandbys }: { health: Health; hasStand
 }
 
 function Totals({ overview }: { overview: Overview }) {
-  const { offlinePartitions, underReplicatedPartitions } = overview
+  const { offlinePartitions, underReplicatedPartitions, backup } = overview
   const brokers = overview.zones.flatMap(zone => zone.brokers)
   const up = brokers.filter(({ state }) => state === 'up').length
   const standbys = overview.autopilot?.brokers.filter(({ role }) => role === 'standby') ?? []
@@ -99,6 +99,11 @@ function Totals({ overview }: { overview: Overview }) {
       <Stat label="Offline" tone={offlinePartitions > 0 ? 'bad' : undefined}>
         {count(offlinePartitions)}
       </Stat>
+      {backup && (
+        <Stat label="Backup age" tone={backup.isStale ? 'warn' : undefined}>
+          {backup.ageMs === null ? 'No point' : duration(backup.ageMs)}
+        </Stat>
+      )}
     </Stats>
   )
 }

@@ -70,7 +70,7 @@ export async function readHealthFacts(
   const topics = []
   for await (const each of admin.topics({ includeInternal: true, ...limit() })) topics.push(each)
   const names = topics.map(({ topic }) => topic)
-  const [isKlamm, quorum, dirs, { settings, error }] = await Promise.all([
+  const [isKlamm, quorum, dirs, { settings, error }, backup] = await Promise.all([
     isKlammCluster(admin, limit()),
     // Without a quorum no broker is fenced and no ISR shrinks, so the metadata still looks healthy.
     admin.describeQuorum(limit()).then(
@@ -79,6 +79,7 @@ export async function readHealthFacts(
     ),
     admin.describeLogDirs({ partitions: [] }, { ...limit(), failures: 'return' }),
     readReplicaSettings(admin, names, limit()),
+    admin.describeBackup(limit()).catch(() => 'unknown' as const),
   ])
   const problems = new ProblemTally()
   for (const { topic, partitions } of topics) {
@@ -91,6 +92,8 @@ export async function readHealthFacts(
   })
   const unchecked = [
     ...(quorum === 'unknown' ? ['the metadata quorum'] : []),
+    // It is read from the controller, with the same permission.
+    ...(quorum === 'elected' && backup === 'unknown' ? ['the backup'] : []),
     ...(dirs.some(each => each.error?.retriable === false) ? ['disk space'] : []),
     ...(error === undefined ? [] : ['lost partitions and the number of replicas']),
   ]
@@ -101,6 +104,7 @@ export async function readHealthFacts(
     brokers,
     partitions: problems.found,
     autopilot: cluster.autopilot,
+    backup: backup === 'unknown' ? undefined : backup,
     unchecked,
   }
 }

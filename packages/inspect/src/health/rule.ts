@@ -12,6 +12,17 @@ export interface HealthFacts {
   readonly partitions: Readonly<Partial<Record<PartitionProblem, AffectedPartitions>>>
   /** Undefined if the autopilot is off. */
   readonly autopilot?: AutopilotStatus | undefined
+  /** Undefined without a backup. */
+  readonly backup?: BackupFacts | undefined
+}
+
+export interface BackupFacts {
+  readonly intervalMs: number
+  /** Undefined if no restore point is known. */
+  readonly pointMs: number | undefined
+  /** How long ago the cluster last equalled that point. */
+  readonly ageMs: number
+  readonly problem: string | undefined
 }
 
 export interface BrokerFacts {
@@ -42,6 +53,7 @@ export type HealthProblem =
   | 'diskFull'
   | 'diskLow'
   | 'autopilot'
+  | 'backup'
 
 export interface HealthReason {
   readonly problem: HealthProblem
@@ -70,7 +82,7 @@ const usualWording: Wording = {
 }
 
 export function healthOf(
-  { controller, brokers: all, partitions, autopilot }: HealthFacts,
+  { controller, brokers: all, partitions, autopilot, backup }: HealthFacts,
   wording = usualWording,
 ): Health {
   const brokers = all.filter(each => each.trouble !== undefined || !isSpare(each, autopilot))
@@ -111,7 +123,20 @@ export function healthOf(
     `; ${autopilot?.brokers.length ? remedies.autopilot : remedies.fewReplicas}`,
   )
   for (const message of autopilotProblems(autopilot)) add('autopilot', message)
+  const stale = backup && backupProblem(backup)
+  if (stale !== undefined) add('backup', stale)
   return { status: reasons[0]?.severity ?? 'healthy', reasons }
+}
+
+/** Attempts fail during every deploy, so a backup may be this late, or by one interval. */
+const backupGraceMs = 50_000
+
+export function backupProblem(backup: BackupFacts): string | undefined {
+  const { intervalMs, pointMs, ageMs, problem } = backup
+  const reason = problem === undefined ? '' : `: ${problem}`
+  if (pointMs === undefined) return `no restore point of the backup is known yet${reason}`
+  if (ageMs <= intervalMs + Math.max(intervalMs, backupGraceMs)) return undefined
+  return `the backup has made no restore point for ${Math.floor(ageMs / 1_000)} s${reason}`
 }
 
 /** The cluster does not depend on a standby. Any replicas that it still has are judged as such. */

@@ -72,7 +72,10 @@ export function clusterHealth(states: readonly NodeState[]): ClusterHealth {
   )
   const controller = reports.every(({ quorum }) => quorum.leaderId < 0) ? 'none' : 'elected'
   const { cluster: partitions, autopilot } = latest
-  const { status, reasons } = healthOf({ controller, brokers, partitions, autopilot })
+  // A broker that has just started, or is cut off, knows less than the others.
+  const backups = reports.flatMap(each => each.backup ?? []).sort((a, b) => a.ageMs - b.ageMs)
+  const backup = backups.find(({ pointMs }) => pointMs !== undefined) ?? backups.at(-1)
+  const { status, reasons } = healthOf({ controller, brokers, partitions, autopilot, backup })
   const warnings = states.flatMap(({ warning }) => warning ?? [])
   return {
     status: status === 'healthy' && warnings.length > 0 ? 'degraded' : status,

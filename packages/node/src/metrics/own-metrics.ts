@@ -99,6 +99,21 @@ export const ownMetrics: Metrics = {
     '1 while the broker accepts no produce requests because its disk is full',
     ({ disk }) => Number(disk.isFull),
   ),
+  klamm_backup_age_seconds: perBroker(
+    'gauge',
+    'Time since the cluster last equalled its newest restore point, or since the broker started',
+    ({ backup }) => (backup === undefined ? [] : backup.ageMs / 1_000),
+  ),
+  klamm_backup_interval_seconds: perBroker(
+    'gauge',
+    'Configured time between restore points',
+    ({ backup }) => (backup === undefined ? [] : backup.intervalMs / 1_000),
+  ),
+  klamm_backup_point_timestamp_seconds: perBroker(
+    'gauge',
+    'Time of the newest restore point; 0 if the broker knows of none',
+    ({ backup }) => (backup === undefined ? [] : (backup.pointMs ?? 0) / 1_000),
+  ),
   klamm_event_loop_delay_seconds: perBroker(
     'gauge',
     'Event loop delay of the broker since the last scrape; quantile 1 is the maximum',

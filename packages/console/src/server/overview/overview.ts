@@ -1,7 +1,8 @@
 // Builds the overview page's data, including cluster health, from the state collected in survey.ts.
 
+import type { BackupDescription } from '@klamm/client'
 import { noSettings } from '@klamm/inspect'
-import { type HealthFacts, healthOf } from '@klamm/inspect/health/rule'
+import { backupProblem, type HealthFacts, healthOf } from '@klamm/inspect/health/rule'
 import { ProblemTally } from '@klamm/protocol/replica-health'
 import type { Broker, Health, Overview, Zone } from '../../api/overview.ts'
 import type { Survey, SurveyedBroker } from './survey.ts'
@@ -25,7 +26,14 @@ export function overviewOf(survey: Survey): Overview {
     offlinePartitions: problems.found.offline.count,
     underReplicatedPartitions: problems.found.underReplicated.count,
     ...(survey.autopilot && { autopilot: survey.autopilot }),
+    ...(survey.backup !== undefined &&
+      survey.backup !== 'unknown' && { backup: backupIn(survey.backup) }),
   }
+}
+
+function backupIn(backup: BackupDescription): NonNullable<Overview['backup']> {
+  const ageMs = backup.pointMs === undefined ? null : backup.ageMs
+  return { ageMs, isStale: backupProblem(backup) !== undefined }
 }
 
 function healthIn(
@@ -44,7 +52,8 @@ function healthIn(
     .map(({ brokerId, state }) => ({ brokerId, state, disk: disks.get(brokerId) }))
   const controller = typeof survey.controller === 'number' ? 'elected' : survey.controller
   const { autopilot } = survey
-  const { status, reasons } = healthOf({ controller, brokers, partitions, autopilot })
+  const backup = survey.backup === 'unknown' ? undefined : survey.backup
+  const { status, reasons } = healthOf({ controller, brokers, partitions, autopilot, backup })
   const unchecked = uncheckedIn(survey)
   return {
     status: status === 'healthy' && unchecked.length > 0 ? 'limited' : status,
@@ -57,12 +66,13 @@ function healthIn(
   }
 }
 
-function uncheckedIn({ controller, brokers, topics }: Survey): string[] {
+function uncheckedIn({ controller, brokers, topics, backup }: Survey): string[] {
   const count = topics.filter(({ isChecked }) => !isChecked).length
   const where = `${count} of ${topics.length} topics`
   const isDiskUnknown = brokers.some(each => stateOf(each) === 'up' && each.disk === undefined)
   return [
     ...(controller === 'unknown' ? ['the metadata quorum'] : []),
+    ...(backup === 'unknown' ? ['the backup'] : []),
     ...(isDiskUnknown ? ['disk space'] : []),
     ...(count > 0 ? [`lost partitions and the number of replicas in ${where}`] : []),
   ]

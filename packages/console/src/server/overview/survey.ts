@@ -1,7 +1,7 @@
 // Collects the state of a cluster over the Kafka protocol. Querying a single broker is not enough,
 // because a broker that has lost contact with the controller keeps serving outdated metadata.
 
-import { type BrokerDescription, KafkaError } from '@klamm/client'
+import { type BackupDescription, type BrokerDescription, KafkaError } from '@klamm/client'
 import { errorOf } from '@klamm/client/internal'
 import { isKlammCluster, readReplicaSettings } from '@klamm/inspect'
 import { type DiskFacts, diskOf } from '@klamm/inspect/health/rule'
@@ -32,6 +32,8 @@ export interface Survey {
   readonly topics: readonly SurveyedTopic[]
   /** Undefined if the autopilot is off. */
   readonly autopilot?: AutopilotStatus | undefined
+  /** Undefined if there is none, or no controller to ask. */
+  readonly backup?: BackupDescription | 'unknown' | undefined
 }
 
 export interface SurveyedBroker extends BrokerDescription {
@@ -114,6 +116,7 @@ async function survey(user: UserContext): Promise<Survey> {
   const named = metadata.topics.map(topic => ({ ...topic, name: topic.name ?? '' }))
   const topics = await user.state(topicSettingsOf).addTo(named)
   const { autopilot } = source
+  const backup = typeof controller === 'number' ? await backupOf(user) : undefined
   return {
     clusterId: metadata.clusterId,
     failure: undefined,
@@ -121,7 +124,14 @@ async function survey(user: UserContext): Promise<Survey> {
     controller,
     topics,
     autopilot,
+    backup,
   }
+}
+
+function backupOf({ admin }: UserContext): Promise<Survey['backup']> {
+  return admin
+    .describeBackup({ timeoutMs: optionalTimeoutMs })
+    .catch((error: unknown) => ignoreKafkaError(error) ?? 'unknown')
 }
 
 function requestMetadata(
