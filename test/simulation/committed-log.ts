@@ -97,6 +97,11 @@ export class CommittedLog {
     return true
   }
 
+  /** Whether a later record has the same key. */
+  isSuperseded({ key, offset }: ReadRecord): boolean {
+    return key !== null && (this.#latest.get(key) ?? -1) > offset
+  }
+
   /** Whether all non-obsolete records before `offset` are older than `timestampMs`. */
   isOlder(offset: number, timestampMs: number): boolean {
     for (const batch of this.#batches.slice(this.#indexOf(this.#start))) {

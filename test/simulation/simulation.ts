@@ -9,6 +9,7 @@ import { SimCluster } from '../../packages/testing/src/simulation/sim-cluster.ts
 import { Checkers } from './checkers.ts'
 import { consumerGroupConfigs } from './clients/group-protocols.ts'
 import { groupDifference } from './derived-state.ts'
+import type { Extension } from './extension.ts'
 import { Ghost } from './ghost.ts'
 import { Load } from './load.ts'
 import { brokerIds, type Scenario } from './scenario.ts'
@@ -68,13 +69,17 @@ export async function explain(scenario: Scenario): Promise<SimulationResult> {
  * With `withText`, the trace is stored as text and errors have stack traces, which makes the run
  * about 10% slower. The events of the run are the same.
  */
-export async function simulate(scenario: Scenario, withText = false): Promise<SimulationResult> {
+export async function simulate(
+  scenario: Scenario,
+  withText = false,
+  extension?: Extension,
+): Promise<SimulationResult> {
   const world = new SimWorld({
     seed: scenario.seed,
     trace: { keepLines: withText ? 2_000_000 : 0 },
     disk: { capacityBytes: diskBytes },
   })
-  const run = new Run(world, scenario)
+  const run = new Run(world, scenario, extension)
   const { stackTraceLimit } = Error
   if (!withText) Error.stackTraceLimit = 0
   let failure: Error | undefined
@@ -105,8 +110,10 @@ class Run {
   readonly #scenario: Scenario
   readonly #cluster: SimCluster
   readonly #checkers: Checkers
+  readonly #extension: Extension | undefined
 
-  constructor(world: SimWorld, scenario: Scenario) {
+  constructor(world: SimWorld, scenario: Scenario, extension: Extension | undefined) {
+    this.#extension = extension
     this.#world = world
     this.#scenario = scenario
     const { swarm } = scenario
@@ -120,6 +127,7 @@ class Run {
         ...transactionConfigs(swarm.transactions),
         ...shareConfigs(swarm.share),
       ]),
+      ...extension?.clusterOptions(world),
     })
     this.#cluster = cluster
     const { ghost } = this
@@ -155,9 +163,13 @@ class Run {
     nemesis.start()
     clientNemesis.start()
     const endMs = scheduler.nowMs + durationMs
-    await this.#until('', () => scheduler.nowMs >= endMs, durationMs)
+    const extension = this.#extension
+    const isOver = (): boolean => scheduler.nowMs >= endMs || extension?.endsFaults === true
+    extension?.faultsBegan()
+    await this.#until('', isOver, durationMs)
     clientNemesis.stop()
     nemesis.heal()
+    if (extension) await this.#done('LIV extension', extension.healed(this.#cluster))
     await this.#until('LIV heal', () => this.#cluster.isReady(), healLimitMs)
     this.load.calm()
     await this.#done('LIV-P1 writers end', this.load.stopWriters())
@@ -174,6 +186,8 @@ class Run {
     }
     await this.#until('STO-4 coordinators serve what their logs say', isLoaded, healLimitMs)
     this.#checkers.checkConverged()
+    const isFinished = (): boolean => extension?.unfinished(this.#cluster) === undefined
+    await this.#until('LIV extension', isFinished, healLimitMs)
   }
 
   /** Waits for all transactions to end. Some producers have stopped in the middle of one. */
@@ -204,6 +218,7 @@ class Run {
    */
   async #until(name: string, isDone: () => boolean, limitMs: number): Promise<void> {
     const isReached = await this.#world.scheduler.runUntilTrue(() => {
+      this.#extension?.afterEvent(this.#cluster)
       this.#checkers.check()
       const failed = this.#cluster.failures[0]
       if (failed !== undefined) {
@@ -242,7 +257,7 @@ class Run {
 
   /** Describes the state of every replica, for debugging a cluster that does not converge. */
   #describe(): string {
-    const lines: string[] = []
+    const lines = [this.#extension?.unfinished(this.#cluster) ?? '']
     for (const broker of this.#cluster.running) {
       lines.push(groupDifference(broker) ?? '')
       lines.push(`broker ${broker.brokerId}: ${broker.isServing ? 'serving' : 'not serving'}`)

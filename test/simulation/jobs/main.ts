@@ -1,11 +1,13 @@
 // npm run suite -- sim:jobs: job stores under faults against a model, by seed.
 
-import { scenarioOf } from './scenario.ts'
-import { runSeeds } from './seeds.ts'
+import { runSeeds } from '../seeds.ts'
+import { defaultFaultsMs, scenarioOf } from './scenario.ts'
 import { simulateJobs } from './simulation.ts'
 
-await runSeeds(
-  'sim:jobs',
-  'runs job stores in virtual time, and compares them with a model',
-  (seed, durationMs, withText) => simulateJobs(scenarioOf(seed, durationMs), withText),
-)
+await runSeeds({
+  name: 'sim:jobs',
+  description: 'runs job stores in virtual time, and compares them with a model',
+  defaultFaultsMs,
+  counts: ['jobs', 'commits'],
+  simulate: (seed, durationMs, withText) => simulateJobs(scenarioOf(seed, durationMs), withText),
+})

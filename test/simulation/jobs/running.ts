@@ -4,13 +4,12 @@ import { SimWorld } from '@klamm/sim'
 import { ClientNemesis } from '../../../packages/testing/src/simulation/client-nemesis.ts'
 import { Nemesis } from '../../../packages/testing/src/simulation/nemesis.ts'
 import { SimCluster } from '../../../packages/testing/src/simulation/sim-cluster.ts'
+import type { Extension } from '../extension.ts'
+import type { RunResult } from '../seeds.ts'
 import { Violation } from '../violation.ts'
 import { brokerIds, type Faults, machines } from './scenario.ts'
 
-export interface JobsResult {
-  readonly failure: Error | undefined
-  readonly traceHash: string
-  readonly trace: readonly string[]
+export interface JobsResult extends RunResult {
   readonly jobs: number
   readonly commits: number
 }
@@ -35,6 +34,7 @@ export function newCluster(
   { seed, swarm }: Faults,
   withText: boolean,
   more: Readonly<Record<string, string>> = {},
+  extension?: Extension,
 ): SimCluster {
   const world = new SimWorld({
     seed,
@@ -42,7 +42,9 @@ export function newCluster(
     disk: { capacityBytes: 1_000_000_000 },
   })
   const all = new Map([...config, ...Object.entries(more)])
-  return new SimCluster({ world, brokerIds, config: all, storeSizes: swarm.storeSizes })
+  const { storeSizes } = swarm
+  const added = extension?.clusterOptions(world)
+  return new SimCluster({ world, brokerIds, config: all, storeSizes, ...added })
 }
 
 export async function outcomeOf(
@@ -113,12 +115,12 @@ export class Steps {
     }
   }
 
-  async runFor(durationMs: number): Promise<void> {
+  async runFor(durationMs: number, isDone = (): boolean => false): Promise<void> {
     const { world, failures } = this.#cluster
     await world.scheduler.runUntilTrue(() => {
       if (failures[0] !== undefined) throw failures[0].error
       this.#check()
-      return false
+      return isDone()
     }, durationMs)
   }
 }

@@ -2,6 +2,7 @@
 // end, and after their removal the stores must be empty and their logs small.
 
 import type { SimCluster } from '../../../packages/testing/src/simulation/sim-cluster.ts'
+import type { Extension } from '../extension.ts'
 import { Checkers } from './checkers.ts'
 import { Load } from './load.ts'
 import { type JobsResult, newCluster, outcomeOf, Steps, startFaults } from './running.ts'
@@ -11,11 +12,16 @@ import { brokerIds, places, type Scenario } from './scenario.ts'
 const compareMs = 1_000
 
 /** With `withText`, the trace is kept as text. The events of the run are the same. */
-export async function simulateJobs(scenario: Scenario, withText = false): Promise<JobsResult> {
-  const cluster = newCluster(scenario, withText)
+export async function simulateJobs(
+  scenario: Scenario,
+  withText = false,
+  extension?: Extension,
+): Promise<JobsResult> {
+  const cluster = newCluster(scenario, withText, {}, extension)
   using checkers = new Checkers(cluster, scenario)
+  const run = (): Promise<void> => new Run(cluster, scenario, checkers, extension).go()
   return {
-    ...(await outcomeOf(cluster, withText, () => new Run(cluster, scenario, checkers).go())),
+    ...(await outcomeOf(cluster, withText, run)),
     jobs: checkers.stores.reduce((sum, { model }) => sum + model.totals.added, 0),
     commits: checkers.stores.reduce((sum, { counts }) => sum + counts.length - 1, 0),
   }
@@ -27,13 +33,16 @@ class Run {
   readonly #checkers: Checkers
   readonly #load: Load
   readonly #steps: Steps
+  readonly #extension: Extension | undefined
 
-  constructor(cluster: SimCluster, scenario: Scenario, checkers: Checkers) {
+  constructor(cluster: SimCluster, scenario: Scenario, checkers: Checkers, extension?: Extension) {
+    this.#extension = extension
     this.#cluster = cluster
     this.#scenario = scenario
     this.#checkers = checkers
     this.#load = new Load(cluster.world, scenario, checkers.stores)
     this.#steps = new Steps(cluster, () => {
+      extension?.afterEvent(cluster)
       checkers.readLogs()
       if (this.#load.failures.length > 0) throw this.#load.failures[0]
     })
@@ -55,6 +64,7 @@ class Run {
     await this.#untilReplicated()
     checkers.replayLogs()
     checkers.checkEmpty()
+    await this.#steps.until('LIV extension', () => this.#extension?.unfinished(this.#cluster))
   }
 
   async #injectFaults(): Promise<void> {
@@ -62,12 +72,16 @@ class Run {
     const { nemesis, heal } = startFaults(this.#cluster, this.#scenario)
     this.#load.onAcknowledged = () => nemesis.onTriggerEvent('ack')
     this.#checkers.onElected = brokerId => nemesis.onTriggerEvent('election', brokerId)
-    for (let ms = 0; ms < durationMs; ms += compareMs) {
-      await this.#steps.runFor(compareMs)
+    const extension = this.#extension
+    const endsEarly = (): boolean => extension?.endsFaults === true
+    extension?.faultsBegan()
+    for (let ms = 0; ms < durationMs && !endsEarly(); ms += compareMs) {
+      await this.#steps.runFor(compareMs, endsEarly)
       this.#checkers.compareTables()
       if (hasCorruptTables) this.#corruptTables()
     }
     heal()
+    if (extension) await this.#steps.done('LIV extension', extension.healed(this.#cluster))
   }
 
   #corruptTables(): void {

@@ -1,19 +1,33 @@
-// The command line of a simulation of job stores.
+// The command line of the simulations that run one seed after another.
 
 import { Command } from 'commander'
-import { parseCount, parseDuration, parseFirstSeed, parseSeed } from '../options.ts'
-import { Violation } from '../violation.ts'
-import type { JobsResult } from './running.ts'
-import { defaultFaultsMs } from './scenario.ts'
+import { parseCount, parseDuration, parseFirstSeed, parseSeed } from './options.ts'
+import { Violation } from './violation.ts'
+
+export interface RunResult {
+  readonly failure: Error | undefined
+  readonly traceHash: string
+  readonly trace: readonly string[]
+}
+
+interface Simulation<Count extends string> {
+  readonly name: string
+  readonly description: string
+  readonly defaultFaultsMs: number
+  /** The numbers in a result whose totals are printed. */
+  readonly counts: readonly Count[]
+  readonly simulate: (
+    seed: number,
+    durationMs: number,
+    withText: boolean,
+  ) => Promise<RunResult & NoInfer<Record<Count, number>>>
+}
 
 /** Every Nth run is repeated to check determinism. */
 const twiceEvery = 50
 
-export async function runSeeds(
-  name: string,
-  description: string,
-  simulate: (seed: number, durationMs: number, withText: boolean) => Promise<JobsResult>,
-): Promise<void> {
+export async function runSeeds<Count extends string>(simulation: Simulation<Count>): Promise<void> {
+  const { name, description, defaultFaultsMs, counts, simulate } = simulation
   const { seeds, first, seed, seconds, trace } = new Command(name)
     .description(description)
     .option('--seeds <count>', 'how many seeds', parseCount, 100)
@@ -30,16 +44,16 @@ export async function runSeeds(
     .opts<{ seeds: number; first: number; seed?: number; seconds: number; trace: boolean }>()
 
   const [start, count] = seed === undefined ? [first, seeds] : [seed, 1]
-  const totals = { failed: 0, jobs: 0, commits: 0 }
+  const totals = new Map(counts.map(each => [each, 0]))
+  let failed = 0
   const summary = (done: number): string =>
-    `${done} seeds, ${totals.failed} failed; ${totals.jobs} jobs in ${totals.commits} commits\n`
+    `${done} seeds, ${failed} failed; ${[...totals].map(([what, n]) => `${n} ${what}`).join(', ')}\n`
   process.stdout.write(`first seed: ${start}\n`)
   for (let done = 1; done <= count; done++) {
     const each = start + done - 1
     const result = await simulate(each, seconds * 1_000, seed !== undefined)
     if (trace) process.stdout.write(`${result.trace.join('\n')}\n`)
-    totals.jobs += result.jobs
-    totals.commits += result.commits
+    for (const [what, total] of totals) totals.set(what, total + result[what])
     let { failure } = result
     if (
       done % twiceEvery === 0 &&
@@ -47,7 +61,7 @@ export async function runSeeds(
     )
       failure ??= new Violation('determinism', 'a second run had a different trace')
     if (failure !== undefined) {
-      totals.failed += 1
+      failed += 1
       process.stdout.write(
         `SEED=${each} failed: ${failure.stack ?? failure.message}\n` +
           `  to replay: npm run suite -- ${name} --seed ${each} --seconds ${seconds} --trace\n`,
@@ -56,5 +70,5 @@ export async function runSeeds(
     if (done % 250 === 0 && done < count) process.stdout.write(`so far ${summary(done)}`)
   }
   process.stdout.write(summary(count))
-  process.exitCode = totals.failed === 0 ? 0 : 1
+  process.exitCode = failed === 0 ? 0 : 1
 }

@@ -1,0 +1,68 @@
+// The input of one run of the backup simulation: a scenario of the cluster simulation or of the job
+// store simulation, the backup's settings, and the faults of the object store.
+
+import { type Random, seededRandom } from '@klamm/base'
+import type { ObjectFaults } from '@klamm/sim'
+import type { BackupSettings } from '../../../packages/broker/src/backup/core/settings.ts'
+import type { Extension } from '../extension.ts'
+import { scenarioOf as jobsScenarioOf } from '../jobs/scenario.ts'
+import { simulateJobs } from '../jobs/simulation.ts'
+import { brokerIds, scenarioOf as clusterScenarioOf } from '../scenario.ts'
+import type { RunResult } from '../seeds.ts'
+import { simulate } from '../simulation.ts'
+
+export interface StoreFault {
+  readonly atMs: number
+  readonly faults: Partial<ObjectFaults>
+  readonly unreachableFrom: readonly string[]
+}
+
+export interface Scenario {
+  readonly seed: number
+  readonly settings: BackupSettings & { readonly retentionMs: number }
+  /** Each lasts until the next. */
+  readonly storeFaults: readonly StoreFault[]
+  readonly hasClockJumps: boolean
+  readonly run: (extension: Extension, withText: boolean) => Promise<RunResult>
+}
+
+export const defaultFaultsMs = 10_000
+
+export function scenarioOf(seed: number, durationMs: number = defaultFaultsMs): Scenario {
+  const random = seededRandom(`backup ${seed}`)
+  const settings = {
+    intervalMs: random.pick([100, 300, 1_000]),
+    retentionMs: random.pick([1_000, 4_000, 600_000]),
+    sizes: {
+      objectBytes: random.pick([1_000, 20_000, 4_000_000]),
+      extentBytes: random.pick([300, 4_000, 1_000_000]),
+      pageExtents: random.pick([2, 32]),
+      chainLength: random.pick([1, 4, 360]),
+      pinMs: random.pick([500, 5_000]),
+    },
+  }
+  const storeFaults = Array.from({ length: random.below(6) }, () => faultOf(random, durationMs))
+  const common = { seed, settings, storeFaults }
+  if (random.chance(0.25)) {
+    const jobs = jobsScenarioOf(seed, durationMs)
+    const { hasClockJumps } = jobs
+    return { ...common, hasClockJumps, run: (more, withText) => simulateJobs(jobs, withText, more) }
+  }
+  const cluster = clusterScenarioOf(seed, durationMs)
+  const hasClockJumps = cluster.swarm.weights.skewClock > 0
+  return { ...common, hasClockJumps, run: (more, withText) => simulate(cluster, withText, more) }
+}
+
+function faultOf(random: Random, durationMs: number): StoreFault {
+  const faults = random.pick<Partial<ObjectFaults>>([
+    {},
+    { delayMs: 400 },
+    { failureRate: 0.3 },
+    { lostResponseRate: 0.2, timeoutMs: 300 },
+    { lateRate: 0.3, timeoutMs: 300, lateMs: 4_000 },
+    { corruptReadRate: 0.3 },
+    { isDown: true, timeoutMs: 500 },
+  ])
+  const unreachableFrom = random.chance(0.15) ? [`broker-${random.pick(brokerIds)}`] : []
+  return { atMs: random.float() * durationMs, faults, unreachableFrom }
+}

@@ -1,0 +1,133 @@
+// Goes through every change of the object store in a run, and checks each point when it appears.
+//
+// BAK-3 a point stays whole for its retention, and no object changes
+
+import { type ObjectStore, ObjectStoreError } from '@klamm/base/env'
+import {
+  compareRounds,
+  type ManifestName,
+  parseManifest,
+} from '../../../packages/broker/src/backup/core/names.ts'
+import { History } from '../../../packages/broker/src/backup/history.ts'
+import { demand, Violation } from '../violation.ts'
+import { checkLog, type Span, spanOf } from './point-checker.ts'
+import type { Timeline } from './timeline.ts'
+
+const { signal } = new AbortController()
+
+export interface Change {
+  readonly key: string
+  /** Undefined after a delete. */
+  readonly bytes: Uint8Array | undefined
+  readonly event: number
+  /** The right wall time. */
+  readonly wallMs: number
+}
+
+export interface Point extends Span {
+  readonly key: string
+  readonly history: string
+  readonly name: ManifestName
+  /** The keys that a restore reads. */
+  readonly needs: ReadonlySet<string>
+  /** The number of changes after which the store had the point. */
+  readonly changeCount: number
+}
+
+export function objectsAfter(changes: readonly Change[]): Map<string, Uint8Array> {
+  const objects = new Map<string, Uint8Array>()
+  for (const { key, bytes } of changes) {
+    if (bytes === undefined) objects.delete(key)
+    else objects.set(key, bytes)
+  }
+  return objects
+}
+
+/** `retentionMs` is 0 if clocks are wrong: then only the newest point must stay. */
+export async function checkedPoints(
+  changes: readonly Change[],
+  timeline: Timeline,
+  retentionMs: number,
+): Promise<Point[]> {
+  const objects = new Map<string, Uint8Array>()
+  const points: Point[] = []
+  const logChecks = new Map<string, ReadonlySet<string>>()
+  for (const [index, { key, bytes, event, wallMs }] of changes.entries()) {
+    if (bytes === undefined) {
+      objects.delete(key)
+      const listed = points.filter(point => objects.has(point.key) || point.key === key)
+      mustBeUnneeded(key, listed, retentionMs === 0 ? Infinity : wallMs - retentionMs)
+      continue
+    }
+    objects.set(key, bytes)
+    const [history = '', folder, text = ''] = key.split('/')
+    const name = folder === 'points' ? parseManifest(text) : undefined
+    if (name?.isPoint !== true) continue
+    // The manifest of an attempt that was given up can arrive at any time.
+    const isLate = points.some(
+      each => each.history === history && compareRounds(each.name, name) > 0,
+    )
+    try {
+      const found = await checked({ objects, history, name, timeline, logChecks })
+      if (isLate) continue
+      const to = Math.min(found.to, event)
+      points.push({ ...found, key, history, name, changeCount: index + 1, to })
+    } catch (error) {
+      if (!(error instanceof ObjectStoreError)) throw error
+      if (!isLate || name.timeMs > wallMs - retentionMs) {
+        throw new Violation('BAK-3', `${key} is incomplete: ${error.message}`)
+      }
+    }
+  }
+  return points
+}
+
+function mustBeUnneeded(key: string, listed: readonly Point[], oldestMs: number): void {
+  for (const [i, point] of listed.entries()) {
+    if (!point.needs.has(key)) continue
+    const next = listed.slice(i + 1).find(each => each.history === point.history)
+    const isExpired = next !== undefined && next.name.timeMs <= oldestMs
+    demand('BAK-3', key === point.key && isExpired, () => `${point.key} needs the deleted ${key}`)
+  }
+}
+
+interface Check {
+  readonly objects: ReadonlyMap<string, Uint8Array>
+  readonly history: string
+  readonly name: ManifestName
+  readonly timeline: Timeline
+  /** The keys of the logs that have been checked, by the text of their entry in the catalogue. */
+  readonly logChecks: Map<string, ReadonlySet<string>>
+}
+
+async function checked({ objects, history, name, timeline, logChecks }: Check) {
+  const needs = new Set<string>()
+  const state = await reader(objects, history, needs).load(name, [], signal)
+  const who = `the point of round ${name.round} in term ${name.term}`
+  const span = spanOf(state, timeline, who)
+  for (const [id, stored] of state.catalogue) {
+    const log = timeline.logs.get(id)
+    if (log === undefined) throw new Violation('BAK-2', `${who} has the unknown log ${id}`)
+    const text = JSON.stringify([history, id, stored])
+    let keys = logChecks.get(text)
+    if (keys === undefined || [...keys].some(key => !objects.has(key))) {
+      const read = new Set<string>()
+      await checkLog(reader(objects, history, read), stored, log, who)
+      logChecks.set(text, read)
+      keys = read
+    }
+    for (const key of keys) needs.add(key)
+  }
+  return { ...span, needs }
+}
+
+/** Adds the keys that it reads to `read`. */
+function reader(objects: Check['objects'], history: string, read: Set<string>): History {
+  const get: ObjectStore['get'] = async (key, range) => {
+    const bytes = objects.get(key)
+    if (bytes === undefined) throw new ObjectStoreError('missing', `${key} is missing`)
+    read.add(key)
+    return range ? bytes.subarray(range.position, range.position + range.length) : bytes
+  }
+  return new History({ location: 'the store', get } as ObjectStore, history)
+}
