@@ -1,6 +1,5 @@
 // The messages with which the controller leads the brokers through a round, in their order.
 
-import type { BackupStatus } from '../../metrics/report.ts'
 import type { Extent, Piece } from './catalogue.ts'
 import type { Round } from './names.ts'
 
@@ -57,7 +56,12 @@ export interface UploadReply {
   readonly problem: string | undefined
 }
 
-export type RoundStatus = Pick<BackupStatus, 'pointMs' | 'ageMs' | 'problem'>
+/** What the controller knows of the `BackupStatus`. */
+export interface RoundStatus {
+  readonly pointMs: number | undefined
+  readonly ageMs: number
+  readonly problem: string | undefined
+}
 
 export interface Steps {
   /** Checks that the broker uses the same store. Replies whether it has changed `since`. */
