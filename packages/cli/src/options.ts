@@ -64,7 +64,7 @@ export function addGlobalOptions(program: Command): Command {
 }
 
 /** The commands that have their own data directory or broker file, and connect to nothing. */
-const local = /^klamm (?:up|broker|recover|(?:provision|msk|log) .*)$/
+const local = /^klamm (?:up|broker|recover|restore|backup (?:ls|verify)|(?:provision|msk|log) .*)$/
 
 /** Ignoring these flags would let such a command work on another directory than the user meant. */
 function rejectStrayFlags(command: Command): void {

@@ -1,7 +1,7 @@
 // A cluster of brokers owned by this process: starts, stops, kills and restarts its nodes.
 
 import { uuidFrom } from '@klamm/base'
-import { type Address, ConfigError, type Network } from '@klamm/base/env'
+import { type Address, ConfigError, type Logger, type Network } from '@klamm/base/env'
 import { loadModule, nodeClock, systemRandom } from '@klamm/base/node'
 import type { Kafka, KafkaOptions } from '@klamm/client'
 import type { NodeState } from '@klamm/node/metrics/health'
@@ -16,6 +16,7 @@ import { type SocketFactory, socketFactoryOn } from './clients/process-socket.ts
 import { checkPositive, checkText } from './faults/checks.ts'
 import { Faults } from './faults/faults.ts'
 import type { MovableClock } from './faults/movable-clock.ts'
+import { makeLastPoint } from './launch/last-point.ts'
 import type { Launcher, NodeHandle } from './launch/launcher.ts'
 import { requestNodeState } from './launch/node-state.ts'
 import type { Members } from './members.ts'
@@ -60,6 +61,7 @@ export class Cluster implements AsyncDisposable {
   readonly #stoppedOnRequest = new WeakSet<NodeHandle>()
   readonly #clients = new OpenClients(nodeClock)
   readonly #supervisor: Supervisor | undefined
+  readonly #openLog: (() => Logger) | undefined
   readonly #loss = Promise.withResolvers<Error>()
   /** Fault injection, for testing how a program handles failures. */
   readonly faults = new Faults({
@@ -78,7 +80,13 @@ export class Cluster implements AsyncDisposable {
   #closed: Promise<void> | undefined
 
   /** @internal Programs call `startCluster`. */
-  constructor(launcher: Launcher, members: ClusterMembers, supervision?: Supervision) {
+  constructor(
+    launcher: Launcher,
+    members: ClusterMembers,
+    supervision?: Supervision,
+    openLog?: () => Logger,
+  ) {
+    this.#openLog = openLog
     this.#launcher = launcher
     this.#members = members
     for (const each of members.options()) this.#options.set(each.brokerId, each)
@@ -362,10 +370,20 @@ export class Cluster implements AsyncDisposable {
     await Promise.allSettled(this.#starting)
     await using _server = this.#server
     this.#server = undefined
+    await this.#makeLastPoint()
     const nodes = [...this.#nodes.values()]
     this.#nodes.clear()
     await Promise.all(nodes.map(node => node.stop('all')))
     await Promise.all(this.#cleanups.values())
+  }
+
+  /** A broker that is alone does this itself when it stops. */
+  async #makeLastPoint(): Promise<void> {
+    const hasBackup = [...this.#options.values()].some(({ backup }) => backup !== undefined)
+    if (!hasBackup || this.#options.size === 1 || this.#nodes.size === 0) return
+    const problem = await makeLastPoint([...this.#nodes.values()], nodeClock)
+    if (problem === undefined) return
+    this.#openLog?.().error('the backup lacks the last writes', { problem })
   }
 
   async #launch(brokerId: number): Promise<void> {

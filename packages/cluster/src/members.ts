@@ -1,18 +1,18 @@
 // The brokers that belong to a cluster, running or not, and their start options. Membership is
 // stored in the data directory, if there is one, so that added brokers survive a restart.
 
-import { join } from 'node:path'
 import { type Random, uuidFrom } from '@klamm/base'
-import { ConfigError } from '@klamm/base/env'
+import { ConfigError, type Logger, silentLogger } from '@klamm/base/env'
 import { removeTree, systemRandom, systemSecrets } from '@klamm/base/node'
 import type { UserCredential } from '@klamm/broker'
 import { withPortOffset } from '@klamm/node/config/listeners'
 import { markFirstStart } from '@klamm/node/directory/first-start'
+import { brokerDirectory, isRestorable, readRestored } from '@klamm/node/directory/restored'
 import { TemporaryDirectory } from '@klamm/node/directory/temporary-directory'
 import type { NodeOptions } from '@klamm/node/run/node-options'
 import { ClusterDirectory, readClusterRecord } from './directory/cluster-directory.ts'
 import { type ClusterRecord, hostFor, newRecord } from './directory/cluster-record.ts'
-import { emptiestZone } from './plan.ts'
+import { emptiestZone, planCluster } from './plan.ts'
 import type { CheckedSpec } from './spec.ts'
 
 /** Where the cluster's membership (`ClusterRecord`) and the brokers' data are stored. */
@@ -43,9 +43,14 @@ export class Members {
   }
 
   /** Adds the opened resources to `stack`. Throws ConfigError if `ClusterDirectory.open` does. */
-  static async open(spec: CheckedSpec, stack: AsyncDisposableStack): Promise<Members> {
-    await checkBackup(spec)
-    const members = await Members.#open(spec, stack)
+  static async open(
+    spec: CheckedSpec,
+    stack: AsyncDisposableStack,
+    openLog = () => silentLogger,
+  ): Promise<Members> {
+    const clusterId = await restoreIfEmpty(spec, openLog)
+    if (clusterId === undefined) await checkBackup(spec)
+    const members = await Members.#open(spec, stack, clusterId)
     if (spec.users.length === 0) return members
     // Loaded on demand: a static import would slow down every start.
     const { newUsers } = await import('@klamm/broker')
@@ -53,10 +58,15 @@ export class Members {
     return members
   }
 
-  static async #open(spec: CheckedSpec, stack: AsyncDisposableStack): Promise<Members> {
+  static async #open(
+    spec: CheckedSpec,
+    stack: AsyncDisposableStack,
+    clusterId: string | undefined,
+  ): Promise<Members> {
     const random = systemRandom()
     if (spec.dataDirectory !== undefined) {
-      const directory = stack.use(await ClusterDirectory.open(spec.dataDirectory, spec, random))
+      const fresh = (): ClusterRecord => newRecord(spec, random, clusterId)
+      const directory = stack.use(await ClusterDirectory.open(spec.dataDirectory, spec, fresh))
       const { path, record } = directory
       return new Members(spec, { path, save: changed => directory.save(changed) }, record, random)
     }
@@ -69,7 +79,7 @@ export class Members {
     // little longer than this process, and remove the directory themselves.
     if (spec.mode === 'worker') directory.removeAtExit()
     const { path } = directory
-    for (const { brokerId } of record.brokers) await markFirstStart(directoryOf(path, brokerId))
+    for (const { brokerId } of record.brokers) await markFirstStart(brokerDirectory(path, brokerId))
     return new Members(spec, { path, save }, record, random)
   }
 
@@ -91,7 +101,7 @@ export class Members {
     const voters = brokers
       .filter(({ isVoter }) => isVoter)
       .map(({ brokerId, directoryId }) => ({ nodeId: brokerId, directoryId }))
-    return brokers.map(({ brokerId, zone, directoryId, host }) => ({
+    return brokers.map(({ brokerId, zone, directoryId, host, portOffset }) => ({
       brokerId,
       clusterId,
       zone,
@@ -100,10 +110,10 @@ export class Members {
       contacts: brokers.map(broker => broker.brokerId),
       listeners:
         host === undefined
-          ? withPortOffset(listeners, brokerId - 1)
+          ? withPortOffset(listeners, portOffset ?? brokerId - 1)
           : listeners.map(plan => ({ ...plan, host })),
       firstUsers: this.#firstUsers,
-      dataDirectory: path === undefined ? undefined : directoryOf(path, brokerId),
+      dataDirectory: path === undefined ? undefined : brokerDirectory(path, brokerId),
       durability,
       config: [...config],
       logLevel,
@@ -137,7 +147,7 @@ export class Members {
       host: hostFor(home, this.#spec, brokers),
     }
     const { path } = this.#storage
-    if (path !== undefined) await markFirstStart(directoryOf(path, brokerId))
+    if (path !== undefined) await markFirstStart(brokerDirectory(path, brokerId))
     await this.#change({ brokers: [...brokers, member], nextBrokerId: brokerId + 1 })
     const added = this.options().at(-1)
     if (added === undefined) throw new ConfigError('the new broker is not in the broker list')
@@ -150,7 +160,7 @@ export class Members {
     const left = brokers.filter(broker => broker.brokerId !== brokerId)
     await this.#change({ brokers: left, nextBrokerId })
     const { path } = this.#storage
-    if (path !== undefined) await removeTree(directoryOf(path, brokerId))
+    if (path !== undefined) await removeTree(brokerDirectory(path, brokerId))
   }
 
   async #change(change: Pick<ClusterRecord, 'brokers' | 'nextBrokerId'>): Promise<void> {
@@ -160,12 +170,20 @@ export class Members {
   }
 }
 
-async function checkBackup({ backup, dataDirectory }: CheckedSpec): Promise<void> {
-  if (backup === undefined) return
-  const record = dataDirectory === undefined ? undefined : await readClusterRecord(dataDirectory)
-  await (await import('@klamm/node/objects/check-prefix')).checkPrefix(backup, record?.clusterId)
+/** Resolves with the id that a new cluster must have, if there is one. */
+async function restoreIfEmpty(
+  spec: CheckedSpec,
+  openLog: () => Logger,
+): Promise<string | undefined> {
+  const { backup, dataDirectory: path } = spec
+  if (!backup?.restoreIfEmpty || path === undefined || !isRestorable(path)) return undefined
+  const module = await import('@klamm/node/objects/restore-if-empty')
+  return await module.restoreIfEmpty(backup, { path, brokers: planCluster(spec) }, openLog())
 }
 
-function directoryOf(path: string, brokerId: number): string {
-  return join(path, `broker-${brokerId}`)
+async function checkBackup({ backup, dataDirectory: path }: CheckedSpec): Promise<void> {
+  if (backup === undefined) return
+  const record =
+    path === undefined ? undefined : ((await readClusterRecord(path)) ?? readRestored(path))
+  await (await import('@klamm/node/objects/check-prefix')).checkPrefix(backup, record?.clusterId)
 }

@@ -126,6 +126,9 @@ export function checkSpec(spec: ClusterSpec): CheckedSpec {
   const { data } = parsed
   const zones = typeof data.zones === 'number' ? zoneNames(data.zones) : data.zones
   if (new Set(zones).size !== zones.length) throw new ConfigError('zones: the names must be unique')
+  if (data.backup?.restoreIfEmpty && data.dataDirectory === undefined) {
+    throw new ConfigError('backup.restoreIfEmpty needs a data directory')
+  }
   const brokers = zones.length * data.brokersPerZone
   const said = checkedConfig(data.config)
   const subnets = subnetsOf(zones, data)

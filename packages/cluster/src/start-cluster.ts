@@ -55,8 +55,9 @@ async function start(
   const supervision = { clock: nodeClock, random: systemRandom() }
   const cluster = new Cluster(
     launcher,
-    await Members.open(checked, stack),
+    await Members.open(checked, stack, openLog),
     supervise ? { ...supervision, log: openLog() } : undefined,
+    openLog,
   )
   cluster.own(stack.move())
   await using unlessStarted = new AsyncDisposableStack()

@@ -53,7 +53,10 @@ export async function ensureClaim(
   return claim
 }
 
-export function foreignPrefix({ location }: ObjectStore, { clusterId }: Claim): ObjectStoreError {
+export function foreignPrefix(
+  { location }: ObjectStore,
+  { clusterId }: Pick<Claim, 'clusterId'>,
+): ObjectStoreError {
   const remedy = 'use another prefix, or restore that cluster with "klamm restore"'
   return new ObjectStoreError(
     'foreign',

@@ -1,7 +1,7 @@
 // The entry point `@klamm/broker/restore`.
 
-export { holdsData } from './broker-disk.ts'
-export { RestoreError, type WantedPoint } from './core/choice.ts'
+export { RestoreError, timeText } from './core/choice.ts'
+export { layoutOf, type WantedLayout } from './core/layout.ts'
 export { originalBrokers } from './core/restored-metadata.ts'
 export { listBackup, noBackup } from './listing.ts'
 export { restore } from './restore.ts'

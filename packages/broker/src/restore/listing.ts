@@ -1,5 +1,6 @@
 // Lists the histories of a backup and their manifests. Only the claim is read.
 
+import { isUuid } from '@klamm/base'
 import { type ObjectStore, ObjectStoreError } from '@klamm/base/env'
 import { readClaim } from '../backup/claim.ts'
 import { claimKey } from '../backup/core/names.ts'
@@ -18,6 +19,12 @@ export async function listBackup(
   signal: AbortSignal,
 ): Promise<Listing | undefined> {
   const claim = await readClaim(store, signal)
+  if (claim !== undefined && !isUuid(claim.clusterId)) {
+    throw new ObjectStoreError(
+      'corrupt',
+      `${claimKey} in ${store.location} has no valid cluster id`,
+    )
+  }
   const histories: ListedHistory[] = []
   for await (const page of store.list('', signal)) {
     for (const id of page.flatMap(name => /^(original|\d+T\d+Z-\w+)\/$/.exec(name)?.[1] ?? [])) {

@@ -8,7 +8,13 @@ import { type BackupState, History, type StoredImage } from '../backup/history.t
 import { type MetadataImage, supportedFeatures } from '../metadata/index.ts'
 import { logIdOf } from '../partition/replica-id.ts'
 import { decodeImage } from '../quorum/metadata-codec.ts'
-import { choosePoint, type ListedHistory, RestoreError, type WantedPoint } from './core/choice.ts'
+import {
+  choosePoint,
+  type ListedHistory,
+  RestoreError,
+  timeText,
+  type WantedPoint,
+} from './core/choice.ts'
 import { download, type LogPart, type WantedLog } from './download.ts'
 import { type Listing, listBackup, noBackup } from './listing.ts'
 
@@ -54,10 +60,25 @@ export class RestorePoint {
   ): Promise<RestorePoint> {
     const listing = await listBackup(store, signal)
     if (listing === undefined) throw noBackup(store)
+    return await RestorePoint.of(store, listing, wanted, signal)
+  }
+
+  /** Like `open`, for a backup that has been listed. */
+  static async of(
+    store: ObjectStore,
+    listing: Listing,
+    wanted: WantedPoint & { readonly name?: ManifestName | undefined },
+    signal: AbortSignal,
+  ): Promise<RestorePoint> {
     const chosen = choosePoint(store.location, listing.histories, wanted)
     const history = new History(store, chosen.history.id)
     const state = await history.load(wanted.name ?? chosen.name, chosen.history.manifests, signal)
     return new RestorePoint(listing, history, state)
+  }
+
+  /** The time of the cut, in ISO 8601. */
+  get timeText(): string {
+    return timeText(this.name.timeMs)
   }
 
   /** Yields the batches of all logs. Rejects with ObjectStoreError. */

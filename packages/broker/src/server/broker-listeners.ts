@@ -170,6 +170,11 @@ export class BrokerListeners implements AsyncDisposable {
     }
   }
 
+  /** Leaves only the inter-broker listener open. */
+  async closeClients(): Promise<void> {
+    await Promise.all(this.#clients.map(each => each[Symbol.asyncDispose]()))
+  }
+
   async [Symbol.asyncDispose](): Promise<void> {
     await Promise.all([...this.#clients, this.#peers].map(each => each?.[Symbol.asyncDispose]()))
   }

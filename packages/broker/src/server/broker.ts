@@ -40,6 +40,13 @@ const standbyShare = 2 / 3
 /** How long the last broker's graceful shutdown waits for a restore point, in ms. */
 const lastPointMs = 10_000
 
+export type BackupCloseStep = 'closeClients' | 'upload'
+
+export interface BackupClosed {
+  /** Undefined if the restore point was made. */
+  readonly problem: string | undefined
+}
+
 /** How often a graceful shutdown checks for a controller, in ms. */
 const controllerCheckMs = 200
 
@@ -238,6 +245,17 @@ export class Broker implements AsyncDisposable {
     await this.#shutDownOnce()
   }
 
+  /**
+   * Before a whole cluster stops, every broker takes the first step and then the second, so that
+   * the last restore point has every acknowledged write. Only the controller's upload has a result.
+   */
+  async closeBackup(step: BackupCloseStep): Promise<BackupClosed | undefined> {
+    const { listeners, quorum } = this.#components
+    if (step === 'closeClients') await listeners.closeClients()
+    if (step !== 'upload' || quorum.controller.activeTerm === undefined) return undefined
+    return { problem: await this.#uploadNow() }
+  }
+
   /** Stops immediately, like a crash, but releases its resources. */
   async [Symbol.asyncDispose](): Promise<void> {
     this.#isStopping = true
@@ -257,14 +275,18 @@ export class Broker implements AsyncDisposable {
 
   /** Closes the listeners first, so that the point has every write that was acknowledged. */
   async #makeLastPoint(): Promise<void> {
-    const { clock, log } = this.#env
     await this.#components.listeners[Symbol.asyncDispose]()
-    using deadline = new Deadline(clock, lastPointMs, 'the upload')
-    const problem = await this.#components.backups?.now(deadline.signal).then(
+    const problem = await this.#uploadNow()
+    if (problem !== undefined) this.#env.log.error('the backup lacks the last writes', { problem })
+  }
+
+  /** Resolves with the problem, if no point was made. */
+  async #uploadNow(): Promise<string | undefined> {
+    using deadline = new Deadline(this.#env.clock, lastPointMs, 'the upload')
+    return await this.#components.backups?.now(deadline.signal).then(
       status => status.problem,
       (error: Error) => error.message,
     )
-    if (problem !== undefined) log.error('the backup lacks the last writes', { problem })
   }
 
   #departure(): Departure {

@@ -137,7 +137,8 @@ function textOf(bytes: Uint8Array | null): string | null {
  * Otherwise returns only `directory` itself.
  */
 function brokerDirectories(directory: string): readonly string[] {
-  if (!existsSync(join(directory, 'cluster.json'))) return [directory]
+  const isCluster = ['cluster.json', 'restore.json'].some(name => existsSync(join(directory, name)))
+  if (!isCluster) return [directory]
   const names = readdirSync(directory).filter(name => /^broker-\d+$/.test(name))
   return names.sort().map(name => join(directory, name))
 }

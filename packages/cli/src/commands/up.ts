@@ -5,7 +5,7 @@ import { ConfigError } from '@klamm/base/env'
 import { type ApplicationLogger, nodeClock, standardOutput } from '@klamm/base/node'
 import { type Cluster, type ClusterSpec, startCluster } from '@klamm/cluster'
 import { type ConsoleServer, startConsole } from '@klamm/console'
-import { Command, Option } from 'commander'
+import { Command, InvalidArgumentError, Option } from 'commander'
 import { nonNegativeInteger, parseNameValue } from '../arguments.ts'
 import { readConfigFile, warn } from '../config-file.ts'
 import { write } from '../output.ts'
@@ -26,6 +26,7 @@ interface UpOptions {
   readonly consolePort?: number
   readonly memory?: string
   readonly backup?: string
+  readonly restoreIfEmpty?: true
   readonly slowRequestMs: number
   readonly config?: Readonly<Record<string, string>>
   readonly users?: string
@@ -85,6 +86,7 @@ export function upCommand(): Command {
       "each broker's memory budget, such as 512MiB; by default its part of half the machine",
     )
     .option('--backup <url>', 'back up continuously to s3://bucket/prefix or file:///path')
+    .option('--restore-if-empty', 'restore that backup first, if the data directory is empty')
     .option('-c, --config <name=value>', 'a Kafka broker config; may be repeated', parseNameValue)
     .addOption(
       new Option(
@@ -112,7 +114,10 @@ async function up(options: UpOptions): Promise<void> {
   const users = options.users === undefined ? [] : readUsers(options.users)
   const config = { ...superUserConfig(users, options.config), ...options.config }
   const isStopping = stopSignal(process, nodeClock.monotonicMs)
-  const { durability, data } = options
+  const { durability, data, backup: url, restoreIfEmpty } = options
+  if (restoreIfEmpty && url === undefined) {
+    throw new InvalidArgumentError('--restore-if-empty needs --backup')
+  }
   const cluster = await startCluster({
     mode: options.mode,
     zones: options.zones,
@@ -123,7 +128,7 @@ async function up(options: UpOptions): Promise<void> {
     logLevel: options.logLevel,
     logger: outputLogger(),
     memory: options.memory,
-    backup: options.backup,
+    backup: url === undefined ? undefined : { url, restoreIfEmpty },
     slowRequestMs: options.slowRequestMs,
     supervise: true,
     config,

@@ -6,13 +6,13 @@
 
 import { mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
-import type { Random } from '@klamm/base'
 import { ConfigError, StorageError } from '@klamm/base/env'
 import { lockDirectory, type ProcessLock, replaceFile } from '@klamm/base/node'
 import { isFirstStart, isUnused, markFirstStart } from '@klamm/node/directory/first-start'
+import { forgetRestored, readRestored } from '@klamm/node/directory/restored'
 import { z } from 'zod'
 import type { CheckedSpec } from '../spec.ts'
-import { type ClusterRecord, newRecord } from './cluster-record.ts'
+import { type ClusterRecord, restoredRecord } from './cluster-record.ts'
 
 const formatVersion = 2
 
@@ -25,11 +25,12 @@ const contentSchema = z.strictObject({
   brokersPerZone: z.number().int().min(1),
   brokers: z.array(
     z.strictObject({
-      brokerId: z.number().int().min(1),
+      brokerId: z.number().int().min(0),
       zone: z.string(),
       directoryId: uuid,
       isVoter: z.boolean(),
       host: z.string().optional(),
+      portOffset: z.number().int().min(0).optional(),
     }),
   ),
   nextBrokerId: z.number().int().min(1),
@@ -49,15 +50,21 @@ export class ClusterDirectory implements AsyncDisposable {
 
   /**
    * Locks the directory, creating it if needed. Throws ConfigError, without changing anything, if
-   * the directory is in use, holds other data, or holds a cluster with a different layout.
+   * the directory is in use, holds other data, or holds a cluster with a different layout. `fresh`
+   * is the record for a directory that holds no cluster.
    */
-  static async open(path: string, spec: CheckedSpec, random: Random): Promise<ClusterDirectory> {
+  static async open(
+    path: string,
+    spec: CheckedSpec,
+    fresh: () => ClusterRecord,
+  ): Promise<ClusterDirectory> {
     makeDirectory(path)
     const lock = await acquireLock(path)
     try {
       const record =
-        (await readClusterRecord(path)) ?? (await create(path, newRecord(spec, random)))
+        (await readClusterRecord(path)) ?? adopt(path, spec) ?? (await create(path, fresh()))
       checkLayout(path, record, spec)
+      forgetRestored(path)
       return new ClusterDirectory(path, record, lock)
     } catch (error) {
       await lock[Symbol.asyncDispose]()
@@ -110,6 +117,14 @@ export async function readClusterRecord(path: string): Promise<ClusterRecord | u
   throw new ConfigError(
     `data directory ${path} has a cluster.json that is invalid or from an unsupported version`,
   )
+}
+
+/** Records the cluster that a restore has written, if any. */
+function adopt(path: string, spec: CheckedSpec): ClusterRecord | undefined {
+  const restored = readRestored(path)
+  const record = restored && restoredRecord(restored, spec)
+  if (record !== undefined) write(path, record)
+  return record
 }
 
 async function create(path: string, record: ClusterRecord): Promise<ClusterRecord> {

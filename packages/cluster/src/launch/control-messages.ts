@@ -1,6 +1,7 @@
 // The messages exchanged between a broker's worker thread or child process and its parent.
 
 import type { MessagePort } from 'node:worker_threads'
+import type { BackupClosed, BackupCloseStep } from '@klamm/broker'
 import type { BackupCredentials } from '@klamm/node/config/backup-option'
 import type { HostIds } from '@klamm/node/host/host-broker'
 import type { NodeState } from '@klamm/node/metrics/health'
@@ -49,6 +50,7 @@ export type ToNode =
   /** The result of `backup.credentials`. */
   | { readonly kind: 'credentials'; readonly keys: BackupCredentials }
   | { readonly kind: 'credentials'; readonly problem: string }
+  | { readonly kind: 'closeBackup'; readonly step: BackupCloseStep }
   /** Replaces the injected faults. */
   | { readonly kind: 'faults'; readonly faults: NodeFaultList }
 
@@ -81,6 +83,8 @@ export type FromNode =
   | { readonly kind: 'left'; readonly problem?: string }
   /** Asks the parent to call `backup.credentials`. */
   | { readonly kind: 'credentials' }
+  /** The response to `closeBackup`. */
+  | { readonly kind: 'backupClosed'; readonly result: BackupClosed | undefined }
   /** Acknowledges a `faults` message. */
   | { readonly kind: 'faulty' }
   | { readonly kind: 'failed'; readonly message: string }

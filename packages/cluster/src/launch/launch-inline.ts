@@ -65,6 +65,7 @@ export class InlineLauncher implements Launcher {
         const limitMs = leadershipTransferTimeoutMs(how) + (this.#endLimitMs ?? flushLimitMs)
         return waitForEnd(opened.stop(leadershipTransferTimeoutMs(how)), limitMs, log)
       },
+      closeBackup: step => opened.closeBackup(step),
       kill: () => end(opened),
       report: async () => nodeReport(opened),
       pause: rejectPause,

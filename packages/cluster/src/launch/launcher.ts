@@ -24,6 +24,10 @@ export interface NodeHandle {
   ready(): Promise<void>
   /** Transfers leaderships (unless the whole cluster stops), flushes and exits. */
   stop(how: StopKind): Promise<void>
+  /** See `Broker.closeBackup`. Missing while the supervisor of an older version runs the node. */
+  closeBackup?(
+    step: 'closeClients' | 'upload',
+  ): Promise<{ readonly problem: string | undefined } | undefined>
   /** Exits immediately, like kill -9, without leadership transfer or flush. */
   kill(): Promise<void>
   /**

@@ -1,6 +1,7 @@
 // The parent's handle to a node that runs in its own thread or process.
 
 import { type Clock, ConfigError } from '@klamm/base/env'
+import type { BackupClosed, BackupCloseStep } from '@klamm/broker'
 import type { BackupOptions } from '@klamm/node/config/backup-option'
 import { brokerName } from '@klamm/node/metrics/health'
 import type { NodeReport } from '@klamm/node/metrics/node-report'
@@ -46,6 +47,7 @@ export class RemoteNode implements NodeHandle {
   #report: PromiseWithResolvers<NodeReport> | undefined
   /** The `setFaults` calls that await an acknowledgement, in order. */
   readonly #pendingFaultAcks: (() => void)[] = []
+  #backupClosed: PromiseWithResolvers<BackupClosed | undefined> | undefined
   /** Set once the exit is expected, so that it is not reported as a failure. */
   #isExitExpected = false
   #hasExited = false
@@ -90,6 +92,9 @@ export class RemoteNode implements NodeHandle {
         case 'credentials':
           void this.#sendCredentials(backup)
           break
+        case 'backupClosed':
+          this.#backupClosed?.resolve(message.result)
+          break
         case 'faulty':
           this.#pendingFaultAcks.shift()?.()
           break
@@ -112,6 +117,7 @@ export class RemoteNode implements NodeHandle {
       this.#ready.reject(ended)
       this.#hasExited = true
       this.#report?.reject(ended)
+      this.#backupClosed?.resolve(undefined)
       for (const resolve of this.#pendingFaultAcks.splice(0)) resolve()
       this.#stopped.resolve()
     }
@@ -146,6 +152,13 @@ export class RemoteNode implements NodeHandle {
       this.#pendingFaultAcks.push(resolve)
       this.#host.send({ kind: 'faults', faults })
     })
+  }
+
+  closeBackup(step: BackupCloseStep): Promise<BackupClosed | undefined> {
+    if (this.#hasExited) return Promise.resolve(undefined)
+    this.#backupClosed = Promise.withResolvers()
+    this.#host.send({ kind: 'closeBackup', step })
+    return this.#backupClosed.promise
   }
 
   async stop(how: StopKind): Promise<void> {

@@ -51,6 +51,10 @@ async function open(
         broker.checkDiskSpace()
         return { kind: 'faulty' }
       }
+      if (request.kind === 'closeBackup') {
+        const closing = broker.closeBackup(request.step)
+        closing.then(result => parent.post({ kind: 'backupClosed', result }), failed)
+      }
       if (request.kind !== 'report' || isStopping) return undefined
       return { kind: 'report', report: nodeReport(broker) }
     },

@@ -21,6 +21,11 @@ export interface BackupOptions {
   readonly intervalMs?: number | undefined
   /** How long restore points are kept, in ms. The newest is always kept. Default: 24 hours. */
   readonly retentionMs?: number | undefined
+  /**
+   * Restores the newest point at the start, if the data directory is empty. Only for a cluster that
+   * one process runs, and whose previous run has ended. Default: false.
+   */
+  readonly restoreIfEmpty?: boolean | undefined
   /** The URL of another S3 service. Default: `AWS_ENDPOINT_URL_S3`, `AWS_ENDPOINT_URL`, or AWS. */
   readonly endpoint?: string | undefined
   /** Default: `AWS_REGION` or `AWS_DEFAULT_REGION`; with an endpoint, then `us-east-1`. */
@@ -59,6 +64,13 @@ const fields = z.strictObject(
       .min(1_000)
       .optional()
       .describe('For how many milliseconds restore points are kept. Default: 24 hours.'),
+    restoreIfEmpty: z
+      .boolean()
+      .optional()
+      .describe(
+        'Restores the newest point at the start, if the data directory is empty. Only for a ' +
+          'cluster that one process runs, and whose previous run has ended.',
+      ),
     endpoint: textFor(parseEndpoint)
       .optional()
       .describe(

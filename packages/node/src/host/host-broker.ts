@@ -19,6 +19,7 @@ import type { NodeOptions } from '../run/node-options.ts'
 import { openNode, openStorage, operatorError } from '../run/open-node.ts'
 import type { BrokerSettings } from '../settings/broker-settings.ts'
 import { FixedMembership } from './fixed-membership.ts'
+import { prepareRestored } from './prepare-restored.ts'
 
 export interface HostBrokerOptions extends PeerNetworkOptions {
   /** Aborts the wait for other instances; `opened` then rejects with `signal.reason`. */
@@ -67,6 +68,7 @@ export class HostBroker {
     checkWritable(settings.dataDirectory)
     const self = new HostBroker(options.log)
     try {
+      await prepareRestored(settings, options)
       self.#membership = await membershipOf(settings, options, error => self.#fail(error))
       await self.#start(options.signal)
     } catch (error) {

@@ -94,6 +94,13 @@ export function brokerSettings(sources: BrokerSources): BrokerSettings {
   const addresses = isFixed ? fixedAddresses(data, voters.get(brokerId)) : joinAddresses(data)
   const peers = peersOf(data, addresses)
   checkMetricsAccess(data)
+  const isAlone = isFixed ? voters.size === 1 && voters.has(brokerId) : join.length === 0
+  if (data.backup?.restoreIfEmpty && !isAlone) {
+    throw new ConfigError(
+      'backup.restoreIfEmpty is only for a single instance: in a cluster, an instance with an ' +
+        'empty disk copies the data of the others. After the loss of all disks, run "klamm restore"',
+    )
+  }
   // A broker that an application embeds with `startBroker` gets different defaults. A broker
   // without a client listener gets those defaults too, because only applications that call
   // `startBroker` can connect to it.

@@ -51,6 +51,9 @@ export class BrokerProcesses implements ProcessStarter {
       ports,
       ready: () => node.ready(),
       stop: how => unlessGiven(() => node.stop(how)),
+      // Brokers that were handed over keep running, and making restore points.
+      closeBackup: async step =>
+        this.#successor === undefined ? await node.closeBackup?.(step) : { problem: undefined },
       kill: () => unlessGiven(() => node.kill()),
       report: () => node.report(),
       setFaults: faults => node.setFaults(faults),

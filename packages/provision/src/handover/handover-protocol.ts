@@ -10,7 +10,9 @@ import type { NodeHandle } from '@klamm/cluster/internal/launch/launcher'
  * A command that the new supervisor asks the old one to run on one broker. `launch` restarts the
  * broker with its previous options.
  */
-export type BrokerCommand = 'launch' | Exclude<keyof NodeHandle, 'brokerId' | 'ports'>
+export type BrokerCommand =
+  | 'launch'
+  | Exclude<keyof NodeHandle, 'brokerId' | 'ports' | 'closeBackup'>
 
 /** A running broker that the old supervisor hands over to the new one. */
 export interface HandedOverBroker {

@@ -11,6 +11,8 @@ export type RestoreErrorCode =
   | 'ambiguous'
   /** The destination holds data. */
   | 'occupied'
+  /** The brokers that were asked for cannot form a cluster. */
+  | 'layout'
   /** A newer release has made the backup. */
   | 'newer'
 
@@ -94,6 +96,6 @@ function noPoint(location: string, histories: readonly ListedHistory[], atMs: nu
   return new RestoreError('noPoint', `${message}; the oldest is of ${oldest}`)
 }
 
-function timeText(wallMs: number): string {
+export function timeText(wallMs: number): string {
   return new Date(wallMs).toISOString()
 }

@@ -1,0 +1,109 @@
+// klamm backup: lists and verifies the restore points of a backup, and makes one.
+
+import { Command } from 'commander'
+import {
+  explaining,
+  inMebibytes,
+  openPoint,
+  type PointOptions,
+  signal,
+  urlArgument,
+  withPointOptions,
+} from '../backup-store.ts'
+import { explicitTimeoutMs, type GlobalOptions, withAdmin } from '../options.ts'
+import { printFields, printRows } from '../output.ts'
+import { progressOf } from '../progress.ts'
+
+export function backupCommand(nowMs: () => number): Command {
+  return new Command('backup')
+    .description('list, verify and make the restore points of a backup')
+    .addCommand(list())
+    .addCommand(verify(nowMs))
+    .addCommand(now())
+}
+
+/** An upload can take much longer than other requests. */
+const defaultNowMs = 600_000
+
+function now(): Command {
+  return new Command('now')
+    .description('make the running cluster store a restore point; waits for up to 10 minutes')
+    .action((_options: object, command: Command) =>
+      withAdmin(command, async (admin, globals) => {
+        const timeoutMs = explicitTimeoutMs(command) ?? defaultNowMs
+        const { location, pointMs } = await admin.backUpNow({ timeoutMs })
+        const { timeText } = await import('@klamm/broker/restore')
+        printFields(globals, {
+          location,
+          point: pointMs === undefined ? pointMs : timeText(pointMs),
+        })
+      }),
+    )
+}
+
+function list(): Command {
+  return new Command('ls')
+    .alias('list')
+    .description('list the histories of a backup, with the times that they can restore')
+    .addArgument(urlArgument())
+    .option('--points', 'list every restore point')
+    .action((url: string, { points }: { readonly points?: true }, command: Command) =>
+      explaining(() => printList(url, points === true, command.optsWithGlobals<GlobalOptions>())),
+    )
+}
+
+async function printList(url: string, hasPoints: boolean, globals: GlobalOptions): Promise<void> {
+  const { openObjectStore } = await import('@klamm/node/objects/open-object-store')
+  const { listBackup, noBackup, timeText } = await import('@klamm/broker/restore')
+  const store = openObjectStore(url)
+  const listing = await listBackup(store, signal)
+  if (listing === undefined) throw noBackup(store)
+  const histories = listing.histories.map(({ id, manifests }) => {
+    // `restoreIfEmpty` stores the point that it starts from a second time.
+    const times = new Set(manifests.filter(each => each.isPoint).map(each => each.timeMs))
+    return { history: id, times: [...times].map(timeText) }
+  })
+  if (hasPoints) {
+    const rows = histories.flatMap(({ history, times }) => times.map(time => ({ history, time })))
+    printRows(globals, rows, [
+      { title: 'HISTORY', cell: row => row.history },
+      { title: 'TIME', cell: row => row.time },
+    ])
+    return
+  }
+  const { clusterId } = listing
+  const rows = histories.map(({ history, times }) => {
+    return { clusterId, history, points: times.length, oldest: times[0], newest: times.at(-1) }
+  })
+  printRows(globals, rows, [
+    { title: 'CLUSTER', cell: row => row.clusterId },
+    { title: 'HISTORY', cell: row => row.history },
+    { title: 'POINTS', cell: row => row.points },
+    { title: 'OLDEST', cell: row => row.oldest },
+    { title: 'NEWEST', cell: row => row.newest },
+  ])
+}
+
+function verify(nowMs: () => number): Command {
+  return withPointOptions(new Command('verify'), nowMs)
+    .description('download and check one restore point; exit code 10 if it is damaged')
+    .action((url: string, options: PointOptions, command: Command) =>
+      explaining(async () => {
+        const point = await openPoint(url, options)
+        let batches: number
+        {
+          using progress = progressOf('MiB verified')
+          batches = await point.verify(inMebibytes(progress), signal)
+        }
+        printFields(command.optsWithGlobals<GlobalOptions>(), {
+          clusterId: point.clusterId,
+          history: point.history.id,
+          point: point.timeText,
+          topics: point.image.topics.size,
+          batches,
+          bytes: point.sizeBytes,
+          isIntact: true,
+        })
+      }),
+    )
+}

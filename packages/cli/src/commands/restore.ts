@@ -1,0 +1,134 @@
+// klamm restore: writes the data directories of a new cluster from a point of a backup.
+
+import type { RestorePoint, WantedLayout } from '@klamm/broker/restore'
+import type { PlannedBroker } from '@klamm/node/objects/restore-directory'
+import { Command, InvalidArgumentError, Option } from 'commander'
+import { integerList, nonNegativeInteger } from '../arguments.ts'
+import {
+  explaining,
+  inMebibytes,
+  openPoint,
+  type PointOptions,
+  signal,
+  withPointOptions,
+} from '../backup-store.ts'
+import type { GlobalOptions } from '../options.ts'
+import { printFields, printStatus } from '../output.ts'
+import { progressOf } from '../progress.ts'
+
+interface RestoreOptions extends PointOptions {
+  readonly data: string
+  readonly zones?: number
+  readonly brokersPerZone?: number
+  readonly ids?: readonly number[]
+  readonly voters?: readonly number[]
+}
+
+/** Each broker's storage has threads and buffers of its own. */
+const maxBrokers = 780
+const maxNamedTopics = 10
+
+export function restoreCommand(nowMs: () => number): Command {
+  return withPointOptions(new Command('restore'), nowMs)
+    .description('write the data directories of a cluster from its backup')
+    .requiredOption('--data <directory>', 'a new or empty directory')
+    .option(
+      '--zones <count>',
+      'number of zones, as for `klamm up`; by default the brokers of the backup',
+      nonNegativeInteger,
+    )
+    .option('--brokers-per-zone <count>', 'brokers in each zone', nonNegativeInteger)
+    .addOption(
+      new Option('--ids <list>', 'the ids of the brokers, such as 0,1,2')
+        .argParser(idList)
+        .conflicts(['zones', 'brokersPerZone']),
+    )
+    .option('--voters <list>', 'the ids of the voters; by default spread over the zones', idList)
+    .action((url: string, options: RestoreOptions, command: Command) =>
+      explaining(() => restore(url, options, command.optsWithGlobals<GlobalOptions>(), nowMs)),
+    )
+}
+
+function idList(text: string): readonly number[] {
+  const ids = integerList(text)
+  const isValid = new Set(ids).size === ids.length && ids.every(id => id < 2 ** 31 - 1)
+  if (isValid && ids.length <= maxBrokers) return ids
+  throw new InvalidArgumentError(`the value must be at most ${maxBrokers} different broker ids`)
+}
+
+async function restore(
+  url: string,
+  options: RestoreOptions,
+  globals: GlobalOptions,
+  nowMs: () => number,
+): Promise<void> {
+  const { data: path } = options
+  if (path === '') throw new InvalidArgumentError('--data must name a directory')
+  const wanted = await wantedLayout(options)
+  const { checkRestorable, restoreDirectory } = await import(
+    '@klamm/node/objects/restore-directory'
+  )
+  const { layoutOf } = await import('@klamm/broker/restore')
+  checkRestorable(path)
+  const point = await openPoint(url, options)
+  const brokers = layoutOf(point.image, wanted)
+  let newHistory: string
+  {
+    using progress = progressOf('MiB restored', `nothing starts on ${path}: run the command again`)
+    const onProgress = inMebibytes(progress)
+    newHistory = await restoreDirectory(point, { path, brokers, onProgress }, signal)
+  }
+  printFields(globals, {
+    clusterId: point.clusterId,
+    history: point.history.id,
+    point: point.timeText,
+    topics: point.image.topics.size,
+    bytes: point.sizeBytes,
+    brokers: brokers.map(each => each.brokerId),
+    voters: brokers.filter(each => each.isVoter).map(each => each.brokerId),
+    newHistory,
+  })
+  printStatus([...nextSteps(path, brokers), ...expiryWarning(point, nowMs())].join('\n'))
+}
+
+async function wantedLayout(options: RestoreOptions): Promise<WantedLayout> {
+  const { zones, brokersPerZone, ids, voters: voterIds } = options
+  if ((zones ?? brokersPerZone) === undefined) return { brokerIds: ids, voterIds }
+  const { checkSpec } = await import('@klamm/cluster/internal/spec')
+  const spec = checkSpec({ zones, brokersPerZone })
+  const length = spec.zones.length * spec.brokersPerZone
+  return { zones: spec.zones, brokerIds: Array.from({ length }, (_, i) => i + 1), voterIds }
+}
+
+function nextSteps(path: string, brokers: readonly PlannedBroker[]): string[] {
+  const { length } = brokers
+  const zoneCount = new Set(brokers.map(each => each.zone)).size
+  const zones = length % zoneCount === 0 ? zoneCount : length
+  const flags = [
+    zones === 3 ? '' : ` --zones ${zones}`,
+    zones === length ? '' : ` --brokers-per-zone ${length / zones}`,
+  ]
+  const separate =
+    length === 1
+      ? `or use ${path} as the dataDirectory of startBroker or klamm broker.`
+      : `or move each ${path}/broker-ID to its host, as the data directory of that broker.`
+  return ['', `Start it with: klamm up --data ${path}${flags.join('')}`, separate]
+}
+
+function expiryWarning({ image, name }: RestorePoint, nowMs: number): string[] {
+  const expired = [...image.topics.values()]
+    .map(topic => topic.name)
+    .filter(topic => {
+      const configs = image.configs.of('topic', topic)
+      const retentionMs = Number(configs.get('retention.ms') ?? -1)
+      const deletes = (configs.get('cleanup.policy') ?? 'delete').includes('delete')
+      return deletes && retentionMs >= 0 && retentionMs < nowMs - name.timeMs
+    })
+  if (expired.length === 0) return []
+  const more = expired.length > maxNamedTopics ? ` and ${expired.length - maxNamedTopics} more` : ''
+  return [
+    '',
+    `The point is older than the retention.ms of ${expired.slice(0, maxNamedTopics).join(', ')}${more}.`,
+    'To read those records before they are deleted, start with a long log.retention.check.interval.ms.',
+  ]
+}

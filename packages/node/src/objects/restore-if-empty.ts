@@ -1,0 +1,71 @@
+// `backup.restoreIfEmpty`: restores the newest point before a cluster starts on an empty directory.
+
+import { ConfigError, type Logger, ObjectStoreError, StorageError } from '@klamm/base/env'
+import { nodeClock } from '@klamm/base/node'
+import { foreignPrefix } from '@klamm/broker/backup-claim'
+import { listBackup, originalBrokers, RestoreError, RestorePoint } from '@klamm/broker/restore'
+import type { BackupOptions } from '../config/backup-option.ts'
+import { openObjectStore } from './open-object-store.ts'
+import { type PlannedBroker, restoreDirectory } from './restore-directory.ts'
+
+export interface EmptyDirectory {
+  readonly path: string
+  readonly brokers: readonly PlannedBroker[]
+  /** If it is configured. */
+  readonly clusterId?: string | undefined
+}
+
+const progressLogMs = 10_000
+
+/**
+ * Writes nothing if the backup has no point. If a cluster claimed the prefix but ended before its
+ * first upload, resolves with that cluster's id, which the new one must take. Rejects with
+ * ConfigError: a store that cannot be read never counts as empty.
+ */
+export async function restoreIfEmpty(
+  backup: BackupOptions,
+  directory: EmptyDirectory,
+  log: Logger,
+  signal: AbortSignal = new AbortController().signal,
+): Promise<string | undefined> {
+  try {
+    return await restoreNewest(backup, directory, log, signal)
+  } catch (error) {
+    const isKnown = [ObjectStoreError, RestoreError, StorageError].some(it => error instanceof it)
+    if (!isKnown) throw error
+    throw new ConfigError(`backup.restoreIfEmpty: ${(error as Error).message}`, { cause: error })
+  }
+}
+
+async function restoreNewest(
+  backup: BackupOptions,
+  { path, brokers, clusterId }: EmptyDirectory,
+  log: Logger,
+  signal: AbortSignal,
+): Promise<string | undefined> {
+  const store = openObjectStore(backup)
+  const { location } = store
+  const listing = await listBackup(store, signal)
+  if (listing !== undefined && (clusterId ?? listing.clusterId) !== listing.clusterId) {
+    throw foreignPrefix(store, listing)
+  }
+  if (listing === undefined || listing.histories.every(each => each.manifests.length === 0)) {
+    log.warn('the backup has nothing to restore: starting an empty cluster', { location })
+    return listing?.clusterId
+  }
+  const point = await RestorePoint.of(store, listing, {}, signal)
+  const time = point.timeText
+  log.info('restoring the backup', { location, point: time, bytes: point.sizeBytes })
+  let loggedMs = nodeClock.monotonicMs()
+  const onProgress = (doneBytes: number, bytes: number): void => {
+    if (nodeClock.monotonicMs() < loggedMs + progressLogMs) return
+    loggedMs = nodeClock.monotonicMs()
+    log.info('restoring the backup', { doneBytes, bytes })
+  }
+  // A cluster of another size is not this one's previous run, and may still be running.
+  const continuesHistory = originalBrokers(point.image).length === brokers.length
+  const options = { path, brokers, continuesHistory, onProgress }
+  const history = await restoreDirectory(point, options, signal)
+  log.info('restored the backup', { location, point: time, history })
+  return undefined
+}

@@ -1,0 +1,95 @@
+// `backup.restoreIfEmpty`: every run has a new disk, and only the graceful close makes a point.
+
+import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import type { Kafka } from '@klamm/client'
+import { type BrokerOptions, startBroker, startCluster } from '@klamm/cluster'
+import { afterAll, expect, test } from 'vitest'
+import { testCluster } from './test-cluster.ts'
+
+const root = mkdtempSync(join(tmpdir(), 'klamm-restore-if-empty-'))
+afterAll(() => rmSync(root, { recursive: true, force: true }))
+
+const newDisk = (): string => mkdtempSync(join(root, 'disk-'))
+const backupIn = (name: string) => {
+  return { url: `file://${join(root, name)}`, intervalMs: 3_600_000, restoreIfEmpty: true }
+}
+
+function instance(name: string, options: BrokerOptions = {}) {
+  const common = { mode: 'inline', logLevel: 'error', env: {} } as const
+  return startBroker({ ...common, dataDirectory: newDisk(), backup: backupIn(name), ...options })
+}
+
+/** Resolves with the offset of a new record. */
+async function append(kafka: Kafka): Promise<number> {
+  const messages = [{ partition: 0, value: 'a' }]
+  const [sent] = await kafka.producer().send({ topic: 'runs', messages })
+  return Number(sent?.offset)
+}
+
+test('an instance loses nothing across deploys, and keeps one history', async () => {
+  const ids = new Set<string>()
+  for (const run of [0, 1, 2]) {
+    await using broker = await instance('instance')
+    await broker.ready()
+    ids.add(broker.clusterId)
+    const queue = await broker.client().queue('mail')
+    expect(await queue.getJobCounts()).toMatchObject({ waiting: run })
+    await queue.add('send', run)
+    expect(await append(broker.client())).toBe(run)
+  }
+  expect(ids.size).toBe(1)
+  expect(readdirSync(join(root, 'instance')).sort()).toEqual(['klamm-backup.json', 'original'])
+}, 60_000)
+
+test('a cluster of three loses nothing across deploys, and keeps a disk that has data', async () => {
+  const [first, second] = [newDisk(), newDisk()]
+  const runs = [
+    ['worker', first],
+    ['inline', second],
+    ['inline', second],
+  ] as const
+  for (const [run, [mode, dataDirectory]] of runs.entries()) {
+    // The last run would start empty if it looked at the backup.
+    const backup = backupIn(run === 2 ? 'unused' : 'cluster')
+    await using cluster = await testCluster({ mode, dataDirectory, backup })
+    expect(await append(cluster.client())).toBe(run)
+  }
+}, 90_000)
+
+test('a prefix that was claimed but has no point starts empty, with its cluster id', async () => {
+  const clusterId = '4kq2Jt0hQ3GmDq0mVvY0dw'
+  for (const name of ['claimed-1', 'claimed-2']) {
+    mkdirSync(join(root, name))
+    const claim = JSON.stringify({ format: 1, clusterId, storeId: 's' })
+    writeFileSync(join(root, name, 'klamm-backup.json'), claim)
+  }
+  const other = { id: 1, cluster: 'd'.repeat(22), voters: '1@127.0.0.1:1' }
+  await expect(instance('claimed-1', other)).rejects.toThrow('the backup of another cluster')
+  await using broker = await instance('claimed-1')
+  await broker.ready()
+  const backup = backupIn('claimed-2')
+  await using cluster = await testCluster({ zones: 1, dataDirectory: newDisk(), backup })
+  expect([broker.clusterId, cluster.clusterId]).toEqual([clusterId, clusterId])
+})
+
+test('a store that cannot be read does not count as empty', async () => {
+  writeFileSync(join(root, 'file'), '')
+  const dataDirectory = newDisk()
+  const problem = {
+    name: 'ConfigError',
+    message: expect.stringContaining('restoreIfEmpty: cannot'),
+  }
+  await expect(instance('file', { dataDirectory })).rejects.toMatchObject(problem)
+  const spec = { mode: 'inline', dataDirectory, backup: backupIn('file') } as const
+  await expect(startCluster(spec)).rejects.toMatchObject(problem)
+  expect(readdirSync(dataDirectory).filter(name => !name.startsWith('.'))).toEqual([])
+})
+
+test('the option is refused for one of several instances, and without a disk', async () => {
+  const member = { join: '127.0.0.1:9192', expect: 3, peers: { secret: 's'.repeat(32) } }
+  await expect(instance('refused', member)).rejects.toThrow('only for a single instance')
+  const spec = { backup: backupIn('refused') }
+  await expect(startCluster(spec)).rejects.toThrow('needs a data directory')
+})
