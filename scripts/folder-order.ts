@@ -11,8 +11,8 @@ export const folderOrder: Readonly<Record<string, string>> = {
   'base/src': 'env node',
   'protocol/src': 'apis consumer-protocol records sasl queue.ts',
   'broker/src': `background config size-limits.ts metadata quota metrics storage records security
-    network request quorum log partition backup produce fetch retention compaction replication
-    coordinator schedule share jobs inspect disaster restore apis server`,
+    network request quorum log partition backup produce fetch retention tier compaction
+    replication coordinator schedule share jobs inspect disaster restore apis server`,
   'client/src': `network metadata options.ts default-env.ts core.ts client-owner.ts serde admin
     consumer producer pipeline share queue kafka.ts kafkajs bullmq opentelemetry internal.ts`,
   'inspect/src': 'state health explain',

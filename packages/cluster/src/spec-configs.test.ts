@@ -23,7 +23,6 @@ test.each([
   ['log.dirs', '/var/lib/kafka', 'dataDirectory'],
   ['metadata.log.dir', '/var/lib/kafka', 'dataDirectory'],
   ['broker.rack', 'r1', 'zones'],
-  ['remote.log.storage.system.enable', 'TRUE', 'retention.ms'],
   ['authorizer.class.name', 'com.example.Authorizer', 'StandardAuthorizer'],
   ['sasl.jaas.config', 'com.example.LdapModule required;', 'klamm user'],
   ['listener.name.a.principal.builder.class', 'com.example.Builder', 'mapping.rules'],
@@ -38,7 +37,7 @@ test.each([
   ['principal.builder.class', `${security}.authenticator.DefaultKafkaPrincipalBuilder`],
   ['create.topic.policy.class.name', ''],
   ['security.inter.broker.protocol', 'PLAINTEXT'],
-  ['remote.log.storage.system.enable', false],
+  ['remote.log.storage.system.enable', true],
   [
     'listener.name.a.scram-sha-512.sasl.jaas.config',
     `${security}.scram.ScramLoginModule required;`,

@@ -274,6 +274,7 @@ export * from './apis/share-group-heartbeat.ts'
 export * from './apis/share-group-offsets.ts'
 export * from './apis/share-state.ts'
 export { SyncGroup, type SyncGroupRequest, type SyncGroupResponse } from './apis/sync-group.ts'
+export * from './apis/tiers.ts'
 export {
   TxnOffsetCommit,
   type TxnOffsetCommitRequest,

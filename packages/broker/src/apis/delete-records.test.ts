@@ -31,11 +31,14 @@ interface Asked {
   readonly index?: number
 }
 
+const notTiered = () => expect.unreachable('the topic is not tiered')
+const tiers = { answer: notTiered, deleteBefore: notTiered }
+
 async function deleteBefore({ services }: Topic, offset: number, asked: Asked = {}) {
   const { apiVersion = 2, name = 'orders', index = 0 } = asked
   const partitions = [{ partitionIndex: index, offset }]
   const request = { timeoutMs: 1_000, topics: [{ name, partitions }] }
-  const { topics } = await ask(deleteRecords, services, { apiVersion }, request)
+  const { topics } = await ask(deleteRecords, { ...services, tiers }, { apiVersion }, request)
   return topics[0]?.partitions[0]
 }
 

@@ -18,7 +18,7 @@ import { deleteRecords as deleteFrom } from '../retention/retention-task.ts'
 import { PendingResponses } from './pending-responses.ts'
 import type { BrokerServices } from './services.ts'
 
-type Needs = Pick<BrokerServices, 'clock' | 'partitions' | 'confirmNotFenced'>
+type Needs = Pick<BrokerServices, 'clock' | 'partitions' | 'confirmNotFenced' | 'tiers'>
 type PartitionResponse = DeleteRecordsResponse['topics'][number]['partitions'][number]
 
 /** One partition's part of the response, while it is being built. */
@@ -34,7 +34,7 @@ interface OutOfRangeResult {
 export const deleteRecords: Handler<Needs, typeof DeleteRecords> = handler({
   schema: DeleteRecords,
   versions: [0, 2],
-  async handle({ clock, partitions, confirmNotFenced }: Needs, { signal }, request) {
+  async handle({ clock, partitions, confirmNotFenced, tiers }: Needs, { signal }, request) {
     const pending = new PendingResponses()
     const missing: OutOfRangeResult[] = []
     const topics = request.topics.map(({ name, partitions: asked }) => ({
@@ -49,7 +49,7 @@ export const deleteRecords: Handler<Needs, typeof DeleteRecords> = handler({
         if (partition === undefined) draft.errorCode = errorCodes[error]
         // Deleting from an internal topic would destroy coordinator state.
         else if (isInternalTopic(name)) draft.errorCode = errorCodes.INVALID_TOPIC_EXCEPTION
-        else startDeletion(partition, offset, draft, pending)
+        else startDeletion(partition, offset, draft, pending, tiers)
         if (partition !== undefined && draft.errorCode === errorCodes.OFFSET_OUT_OF_RANGE) {
           missing.push({ draft, partition, leader: partition.leader })
         }
@@ -76,6 +76,7 @@ function startDeletion(
   requested: number,
   draft: MutablePartitionResponse,
   pending: PendingResponses,
+  tiers: Needs['tiers'],
 ): void {
   const deletion = deleteFrom(partition, requested)
   if (deletion.error !== 'NONE') {
@@ -85,7 +86,16 @@ function startDeletion(
   const { leader, offset } = deletion
   const settle = (error: ErrorName): void => {
     draft.errorCode = errorCodes[error]
-    if (error === 'NONE') draft.lowWatermark = leader.lowWatermark()
+    if (error !== 'NONE') return
+    draft.lowWatermark = partition.tier ? partition.startOffset : leader.lowWatermark()
+  }
+  if (partition.config.localRetention !== undefined) {
+    const done = pending.add(settle, () => false)
+    tiers.deleteBefore(partition, offset, error => {
+      if (error === 'NONE') pending.onCancel(partition.whenDeleted(offset, done))
+      else done(error)
+    })
+    return
   }
   const done = pending.add(settle, () => leader.lowWatermark() < offset || !leader.minIsrSatisfied)
   pending.onCancel(partition.whenDeleted(offset, done))

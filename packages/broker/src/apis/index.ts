@@ -74,6 +74,7 @@ import { shareGroupDescribe } from './share-group-describe.ts'
 import { shareGroupHeartbeat } from './share-group-heartbeat.ts'
 import { shareState } from './share-state.ts'
 import { syncGroup } from './sync-group.ts'
+import { tiers } from './tiers.ts'
 import { txnOffsetCommit } from './txn-offset-commit.ts'
 import { unregisterBroker } from './unregister-broker.ts'
 import { updateFeatures } from './update-features.ts'
@@ -157,4 +158,5 @@ export const handlers: readonly Handler<BrokerServices>[] = [
   backup,
   shareState,
   backupRound,
+  tiers,
 ]

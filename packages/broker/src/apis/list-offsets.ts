@@ -2,7 +2,6 @@
 //
 // v2 adds the isolation level (KIP-98), v4 leader epochs (KIP-320) and v7 lookup by maximum
 // timestamp (KIP-734). v8 to v11 add features for tiered storage (KIP-405, KIP-1005, KIP-1023).
-// Klamm has no tiered storage, so the local log is the whole log.
 
 import { present } from '@klamm/base'
 import {
@@ -105,10 +104,21 @@ function find(
       return failed(answer.error)
     case 'offset':
       return at(partition, answer.offset, -1)
+    case 'uploaded':
+      return uploaded(partition, answer.isNext)
     case 'lookup':
     case 'lookupMax':
       return lookUp(partition, answer, lookupBefore(answer.endOffset))
   }
+}
+
+function uploaded(partition: Partition, isNext: boolean): Found | Promise<Found> {
+  const found = (end: number): Found => {
+    const { startOffset } = partition
+    if (isNext) return at(partition, Math.max(end, startOffset), -1)
+    return at(partition, end > startOffset ? end - 1 : -1, -1)
+  }
+  return partition.remote?.uploadedEnd().then(found, failedWith) ?? at(partition, -1, -1)
 }
 
 /** Finds the exact record, not just its batch. */
@@ -123,9 +133,13 @@ async function lookUp(
     if (record !== undefined) return at(partition, record.offset, record.timestamp)
     return isByTime && answer.mayLag ? failed('OFFSET_NOT_AVAILABLE') : at(partition, -1, -1)
   } catch (error) {
-    if (!(error instanceof KafkaError)) throw error
-    return failed(error.errorName)
+    return failedWith(error)
   }
+}
+
+function failedWith(error: unknown): Found {
+  if (!(error instanceof KafkaError)) throw error
+  return failed(error.errorName)
 }
 
 function at(partition: Partition, offset: number, timestamp: number): Found {

@@ -131,7 +131,7 @@ function respondWhenStored(
     if (dropped !== undefined) draft.klammDropped = dropped
     draft.baseOffset = baseOffset
     draft.logAppendTimeMs = logAppendTimeMs
-    draft.logStartOffset = partition.log.logStartOffset
+    draft.logStartOffset = partition.startOffset
   }
   const done = pending.add(settle, () => acks === -1 && partition.leader?.maximalIsr.length !== 1)
   // Wait even with acks=0, to apply backpressure to a producer that outpaces the disk.

@@ -28,6 +28,7 @@ import type { RecordWork } from '../records/record-work.ts'
 import type { RequestContext } from '../request/handler.ts'
 import type { Schedules } from '../schedule/schedules.ts'
 import type { ShareService } from '../share/share-service.ts'
+import type { Tiers } from '../tier/tiers.ts'
 
 export interface BrokerServices {
   readonly brokerId: number
@@ -47,6 +48,7 @@ export interface BrokerServices {
   readonly changeVoters: (change: ConfigChange, signal: AbortSignal) => Promise<void>
   /** Undefined without a backup. */
   readonly backups: Backups | undefined
+  readonly tiers: Pick<Tiers, 'answer' | 'deleteBefore'>
   readonly groups: GroupCoordinator
   readonly shareGroups: ShareGroups
   readonly shareCoordinator: ShareCoordinator

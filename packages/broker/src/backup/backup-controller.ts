@@ -97,6 +97,12 @@ export class BackupController implements AsyncDisposable {
     }
   }
 
+  /** Undefined until this broker, as the active controller, has read the newest manifest. */
+  get rounds(): Rounds | undefined {
+    const term = this.#term
+    return term?.term === this.#options.activeTerm() ? term?.rounds : undefined
+  }
+
   async [Symbol.asyncDispose](): Promise<void> {
     await this.#scope[Symbol.asyncDispose]()
   }
@@ -179,7 +185,8 @@ export class BackupController implements AsyncDisposable {
     }
     const { storeId } = await ensureClaim(store, { clusterId, storeId: uuidFrom(random) }, signal)
     const history = new History(store, historyOf(image()))
-    const startsOver = term.unreadableCount >= maxUnreadable
+    // The records of a tier cannot be uploaded again.
+    const startsOver = term.unreadableCount >= maxUnreadable && !hasTiers(image())
     if (startsOver) log.error('the newest restore point is unreadable: uploading everything again')
     try {
       const options = { settings, term: term.term, startsOver }
@@ -223,4 +230,10 @@ export class BackupController implements AsyncDisposable {
       term.collectMs = clock.monotonicMs() + settings.chainMs / 4
     })
   }
+}
+
+function hasTiers({ topics }: MetadataImage): boolean {
+  return [...topics.values()].some(({ partitions }) =>
+    partitions.some(({ tier }) => tier !== undefined && tier.startOffset < tier.endOffset),
+  )
 }

@@ -10,7 +10,7 @@ import { decode, encode } from './codec.ts'
 import { RoundFailed, type RoundStatus, type StepReply } from './core/messages.ts'
 import { HeldCommits } from './held-commits.ts'
 import { Participant, type ParticipantOptions } from './participant.ts'
-import { type Ask, servingBrokers } from './rounds.ts'
+import { type Ask, type Rounds, servingBrokers } from './rounds.ts'
 
 export interface BackupsOptions
   extends Omit<BackupControllerOptions, 'ask' | 'status' | 'onStatus'>,
@@ -70,6 +70,10 @@ export class Backups implements AsyncDisposable {
   #requireController(): void {
     if (this.#options.activeTerm() !== undefined) return
     throw new KafkaError('NOT_CONTROLLER', 'this broker is not the active controller')
+  }
+
+  get rounds(): Rounds | undefined {
+    return this.#controller.rounds
   }
 
   /** Whether no other broker could make a point after this one has stopped. */

@@ -9,6 +9,7 @@ import {
   applyChanges,
   type Catalogue,
   type CatalogueChanges,
+  clipped,
   type Extent,
   type Piece,
   type StoredLog,
@@ -110,7 +111,8 @@ export class History {
 
   /** The extents in an index page. */
   async page(extent: Extent, signal: AbortSignal): Promise<readonly Extent[]> {
-    return decode(await this.read(extent, signal))
+    const extents = decode<Extent[]>(await this.read(extent, signal))
+    return extents.filter(({ from }) => from < extent.to).map(each => clipped(each, extent.to))
   }
 
   /** Yields the extents of all levels that end after `offset`, each page before its contents. */

@@ -87,6 +87,11 @@ export class ManifestWriter {
     return this.#catalogue.get(id)
   }
 
+  /** The log as the newest manifest has it. */
+  writtenLog(id: string): StoredLog | undefined {
+    return this.#written?.catalogue.get(id)
+  }
+
   /** Whether the last manifest is a point with this metadata and the current catalogue. */
   isCurrent(image: MetadataImage): boolean {
     return !this.#isChanged && this.#written?.image === image && this.#written.name.isPoint

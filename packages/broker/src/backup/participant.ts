@@ -140,11 +140,9 @@ function cutOf(partition: Partition): LogCut {
   const { key: id, leader } = partition
   const endOffset = leader?.clientHighWatermark() ?? -1
   const leaderEpoch = leader?.leaderEpoch ?? -1
-  return { id, leaderEpoch, startOffset: startOffsetOf(partition), endOffset }
-}
-
-function startOffsetOf({ log }: Partition): number {
-  return log.logStartOffset
+  const cut = { id, leaderEpoch, startOffset: partition.startOffset, endOffset }
+  const localStartOffset = partition.log.logStartOffset
+  return localStartOffset > cut.startOffset ? { ...cut, localStartOffset } : cut
 }
 
 function overtaken(): RoundFailed {

@@ -37,6 +37,10 @@ export class PinnedLog implements LogPin {
     partition.pin = this
   }
 
+  get localStartOffset(): number {
+    return this.cut.localStartOffset ?? this.cut.startOffset
+  }
+
   get released(): Promise<void> {
     this.#waiting ??= Promise.withResolvers()
     return this.#waiting.promise

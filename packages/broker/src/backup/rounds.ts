@@ -81,6 +81,14 @@ export class Rounds {
     this.#epochs = cut.epochs
   }
 
+  /**
+   * The leader epoch of a partition at this term's last point. While that epoch lasts, the written
+   * log is a prefix of the leader's, and every later controller builds on it.
+   */
+  epochOf(id: string): number | undefined {
+    return this.#epochs.get(id)
+  }
+
   async #cut(round: Round, ids: readonly number[], asksForAll: boolean): Promise<Instant> {
     const { clock, ask, image } = this.#options
     const holdMs = this.#holdMs

@@ -3,10 +3,12 @@
 
 import { type Clock, ObjectStoreError } from '@klamm/base/env'
 import type { TopicConfig } from '../config/topic-config.ts'
+import { batchTimeOf } from '../log/core/append-time.ts'
+import type { BatchInfo } from '../storage/segments/store-api.ts'
 import { encode } from './codec.ts'
 import type { Extent, Piece } from './core/catalogue.ts'
 import { RoundFailed, type Uploaded, type UploadReply, type UploadTask } from './core/messages.ts'
-import { hasHoles, type UploadPlan, uploadPlan } from './core/upload-plan.ts'
+import { hasHoles, lacksTier, type UploadPlan, uploadPlan } from './core/upload-plan.ts'
 import type { ObjectWriter } from './object-writer.ts'
 import type { PinnedLog } from './pinned-log.ts'
 
@@ -37,12 +39,18 @@ export async function upload(
   options: UploadOptions,
 ): Promise<UploadReply> {
   const { writer } = options
-  const works = tasks.flatMap(([task, log]) => workOf(task, log, options.extentBytes) ?? [])
+  const lost = tasks.filter(([task, log]) => lacksTier(task, log.cut))
+  const works = tasks
+    .filter(each => !lost.includes(each))
+    .flatMap(([task, log]) => workOf(task, log, options.extentBytes) ?? [])
   // Small logs go first, so that a backlog in one delays deletion in no other.
   const rank = ({ sizeBytes }: Work): number => (sizeBytes < options.extentBytes ? 0 : sizeBytes)
   works.sort((a, b) => rank(a) - rank(b) || compareText(a.lifetime, b.lifetime))
-  const separates = works.some(({ task }) => task.mergeFrom !== undefined)
-  let problem: string | undefined
+  // The extents of a tier are never uploaded again, so they must not keep others alive.
+  const separates = works.some(
+    ({ task, log }) => task.mergeFrom !== undefined || log.partition.remote,
+  )
+  let problem = lost[0] && lostTier(lost[0][1])
   const failed = (error: unknown): void => {
     if (!(error instanceof RoundFailed || error instanceof ObjectStoreError)) throw error
     problem ??= error.message
@@ -60,12 +68,22 @@ export async function upload(
   return { logs: works.flatMap(work => resultOf(work, writer) ?? []), problem }
 }
 
+function lostTier({ partition, cut }: PinnedLog): string {
+  return (
+    `the backup lacks the tiered records of partition ${partition.partitionIndex} of ` +
+    `${partition.topicName}: return to the store that has them, or delete the records before ` +
+    `offset ${cut.localStartOffset}`
+  )
+}
+
 function workOf(task: UploadTask, pinned: PinnedLog, extentBytes: number): Work | undefined {
   const { startOffset, endOffset } = pinned.cut
   const { log, config } = pinned.partition
-  pinned.check(startOffset)
+  const { localStartOffset } = pinned
+  pinned.check(localStartOffset)
   const plan = uploadPlan(task, {
     startOffset,
+    localStartOffset,
     endOffset,
     epochAtStoredEnd: log.epochs.epochAt(task.endOffset - 1),
     wholeAboveBytes: config.isCompacted ? 2 * log.sizeBytes + extentBytes : Infinity,
@@ -82,7 +100,8 @@ async function uploadLog(work: Work, options: UploadOptions): Promise<void> {
   const { clock, writer, extentBytes, isLate, signal } = options
   const { log, task, plan } = work
   while (log.isBeingRewritten) await clock.sleep(5, signal)
-  log.check(log.cut.startOffset)
+  log.check(log.localStartOffset)
+  const firstOffset = Math.max(plan.startOffset, log.localStartOffset)
   work.headers = plan.hasNewStart ? headersOf(log, writer) : 'same'
   work.extents = []
   let isFinal = task.mergeFrom !== undefined || work.sizeBytes >= extentBytes / 2
@@ -92,23 +111,35 @@ async function uploadLog(work: Work, options: UploadOptions): Promise<void> {
     if (isLate() && !mustFinish) throw new RoundFailed('the upload has not caught up yet')
     const { chunks, infos, nextOffset } = log.read(offset, extentBytes)
     mustFinish ||= hasHoles(offset, infos)
-    if (mustFinish && work.from > plan.startOffset) {
-      offset = plan.startOffset
+    if (mustFinish && work.from > firstOffset) {
+      offset = firstOffset
       work.from = offset
       work.extents = []
       isFinal = false
       continue
     }
     const piece = writer.add(chunks)
-    const maxTimestamp = infos.reduce((most, each) => Math.max(most, each.maxTimestamp), -1)
+    const times = timesOf(infos, clock.wallMs())
     const range = { from: offset, to: nextOffset, level: 0, sizeBytes: piece.length }
     const lastEpoch = infos.at(-1)?.partitionLeaderEpoch ?? -1
-    work.extents.push({ extent: { ...piece, ...range, maxTimestamp, isFinal }, lastEpoch })
+    work.extents.push({ extent: { ...piece, ...range, ...times, isFinal }, lastEpoch })
     offset = nextOffset
     // Requests are served between two large reads.
     if (piece.length >= extentBytes / 4) await clock.sleep(0, signal)
     await writer.makeRoom()
   }
+}
+
+function timesOf(
+  batches: readonly BatchInfo[],
+  wallMs: number,
+): Pick<Extent, 'maxTimestamp' | 'appendedMs'> {
+  let [maxTimestamp, appendedMs] = [-1, -1]
+  for (const batch of batches) {
+    if (batch.maxTimestamp >= 0) maxTimestamp = Math.max(maxTimestamp, batch.maxTimestamp)
+    else appendedMs = Math.max(appendedMs, batchTimeOf(batch) ?? wallMs)
+  }
+  return appendedMs > maxTimestamp ? { maxTimestamp, appendedMs } : { maxTimestamp }
 }
 
 function headersOf({ partition }: PinnedLog, writer: ObjectWriter): Piece | undefined {

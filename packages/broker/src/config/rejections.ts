@@ -84,8 +84,4 @@ export const rejections = {
   },
   tlsEngine: { instead: tls, allowed: ['', `${common}.ssl.DefaultSslEngineFactory`] },
   tlsProvider: { instead: tls, allowed: [''] },
-  tieredStorage: {
-    instead: 'Klamm has no tiered storage. Limit local data with retention.ms or retention.bytes',
-    allowed: ['false'],
-  },
 } as const satisfies Readonly<Record<string, Rejection>>

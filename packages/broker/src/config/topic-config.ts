@@ -38,6 +38,8 @@ export interface TopicConfig {
   readonly retentionBytes: number
   /** -1: no limit. */
   readonly retentionMs: number
+  /** Set for a tiered topic: how much of it stays on disk. -1: no limit. */
+  readonly localRetention: Pick<TopicConfig, 'retentionBytes' | 'retentionMs'> | undefined
   readonly segmentBytes: number
   readonly segmentMs: number
   readonly uncleanLeaderElection: boolean
@@ -67,8 +69,15 @@ export function topicConfig(
   const policies = listOf(text('cleanup.policy'))
   const compression = text('compression.type')
   const compressionType = compressionTypes.find(type => type === compression) ?? 'producer'
+  const isTiered = isTrue(text('remote.storage.enable'))
+  const local = (unit: 'bytes' | 'ms'): number => {
+    if (isTrue(text('remote.log.copy.disable'))) return -1
+    const value = number(`local.retention.${unit}`)
+    return value === -2 ? number(`retention.${unit}`) : value
+  }
   return {
-    isCompacted: policies.includes('compact'),
+    // The brokers' default policy can change after a topic was tiered.
+    isCompacted: policies.includes('compact') && !isTiered,
     isDeleted: policies.includes('delete'),
     compressionType,
     compressionLevel:
@@ -89,6 +98,9 @@ export function topicConfig(
     minInsyncReplicas: number('min.insync.replicas'),
     retentionBytes: number('retention.bytes'),
     retentionMs: number('retention.ms'),
+    localRetention: isTiered
+      ? { retentionBytes: local('bytes'), retentionMs: local('ms') }
+      : undefined,
     segmentBytes: number('segment.bytes'),
     segmentMs: number('segment.ms'),
     uncleanLeaderElection: isTrue(text('unclean.leader.election.enable')),

@@ -4,7 +4,6 @@
 
 import { problemWithLostPartitions } from '@klamm/protocol/replica-health'
 import type { ConfigTable } from './definition.ts'
-import { rejections } from './rejections.ts'
 
 export const topicConfigs = {
   'cleanup.policy': {
@@ -177,16 +176,18 @@ export const topicConfigs = {
     default: '-2',
     min: -2,
     synonyms: ['log.local.retention.bytes'],
-    doc: 'Applies to tiered storage, which Klamm does not support.',
-    ignored: true,
+    doc:
+      'Size of a tiered partition on disk above which its oldest records stay only in the object ' +
+      'store; -1 means no limit, and -2 the value of retention.bytes.',
   },
   'local.retention.ms': {
     type: 'long',
     default: '-2',
     min: -2,
     synonyms: ['log.local.retention.ms'],
-    doc: 'Applies to tiered storage, which Klamm does not support.',
-    ignored: true,
+    doc:
+      'Age after which the records of a tiered topic stay only in the object store; -1 means no ' +
+      'limit, and -2 the value of retention.ms.',
   },
   'max.compaction.lag.ms': {
     type: 'long',
@@ -273,7 +274,7 @@ export const topicConfigs = {
     default: '-1',
     min: -1,
     synonyms: ['log.remote.copy.lag.bytes'],
-    doc: 'Applies to tiered storage, which Klamm does not support.',
+    doc: 'Has no effect: records are uploaded with each restore point.',
     ignored: true,
   },
   'remote.copy.lag.ms': {
@@ -281,26 +282,23 @@ export const topicConfigs = {
     default: '0',
     min: -1,
     synonyms: ['log.remote.copy.lag.ms'],
-    doc: 'Applies to tiered storage, which Klamm does not support.',
+    doc: 'Has no effect: records are uploaded with each restore point.',
     ignored: true,
   },
   'remote.log.copy.disable': {
     type: 'boolean',
     default: 'false',
-    doc: 'Applies to tiered storage, which Klamm does not support.',
-    ignored: true,
+    doc: 'Whether a tiered topic keeps new records on disk. Its older records stay readable.',
   },
   'remote.log.delete.on.disable': {
     type: 'boolean',
     default: 'false',
-    doc: 'Applies to tiered storage, which Klamm does not support.',
-    ignored: true,
+    doc: 'Allows turning remote.storage.enable off, which deletes the records that are not on disk.',
   },
   'remote.storage.enable': {
     type: 'boolean',
     default: 'false',
-    doc: 'Applies to tiered storage, which Klamm does not support.',
-    rejected: rejections.tieredStorage,
+    doc: 'Whether old records are kept only in the object store of the backup (tiered storage).',
   },
   'retention.bytes': {
     type: 'long',

@@ -3,15 +3,16 @@
 
 import type { Clock, Timer } from '@klamm/base/env'
 import type { ErrorName } from '@klamm/protocol/errors'
-import type { AbortedTransaction } from '../log/core/aborted-transactions.ts'
+import { type AbortedTransaction, abortedTransactionsOf } from '../log/core/aborted-transactions.ts'
 import type { EpochEnd } from '../log/core/epoch-cache.ts'
 import { noLeader } from '../metadata/index.ts'
 import type { Located, PartitionLookup } from '../partition/lookup.ts'
 import type { Partition } from '../partition/partition.ts'
+import { readRemote } from '../partition/remote-log.ts'
 import type { FetchPartition } from './core/fetch-session.ts'
 import type { FetchContext } from './core/fetch-session-cache.ts'
 import { defaultWaitMs, grantedWaitMs } from './core/fetch-wait.ts'
-import { type Isolation, ReadPlan, type ReadPlanOptions } from './core/read-plan.ts'
+import { type Isolation, ReadPlan, type ReadPlanOptions, type ReadStep } from './core/read-plan.ts'
 import { preferredReadReplica } from './core/read-replica.ts'
 import type { ParkedFetches } from './parked-fetches.ts'
 
@@ -122,7 +123,8 @@ export class FetchReader {
   /** While the fetch is waiting for data, calling this function ends the wait. */
   #endWait: (() => void) | undefined
   /**
-   * True if the fetch must respond now, even without records. There are two causes:
+   * True if the fetch must respond now, even without records. There are three causes:
+   * - Records were read from the object store, and may not be in memory for long.
    * - A partition's log start offset has advanced, and followers need the new value.
    * - The follower has asked for an immediate response, so that it can fetch more partitions.
    */
@@ -262,7 +264,7 @@ export class FetchReader {
     let mustRespond = false
     this.#throttleWaitMs = Number.POSITIVE_INFINITY
     const data = this.#partitionReads.map(reading => {
-      const fetched = this.#read(plan, reading, availableBytes !== undefined)
+      const fetched = this.#withStart(this.#read(plan, reading, availableBytes !== undefined))
       if (fetched.error !== 'NONE' || fetched.divergingEpoch !== undefined) mustRespond = true
       if (fetched.preferredReadReplica >= 0) mustRespond = true
       if (this.#owesHighWatermark(reading.located.partition)) mustRespond = true
@@ -297,6 +299,7 @@ export class FetchReader {
       return found(located, partition, noChunks, 0)
     }
     const { fromOffset, maxBytes, endOffset, atLeastOne } = step
+    if (fromOffset < log.logStartOffset) return this.#readRemote(plan, step, located, partition)
     const result = partition.read(fromOffset, maxBytes, endOffset, atLeastOne)
     if (result === undefined) return emptyResult(located, 'KAFKA_STORAGE_ERROR')
     const { chunks, sizeBytes } = result
@@ -306,6 +309,33 @@ export class FetchReader {
     const isCommitted = this.#options.limits.isolation === 'readCommitted'
     const aborted = isCommitted ? partition.log.abortedIn(fromOffset, result.nextOffset) : undefined
     return found(located, partition, chunks, sizeBytes, aborted)
+  }
+
+  /**
+   * While the records are loading or the store is down, the partition has no data. An error would
+   * fail the whole fetch of some clients.
+   */
+  #readRemote(
+    plan: ReadPlan,
+    { fromOffset, maxBytes, atLeastOne }: Extract<ReadStep, { kind: 'read' }>,
+    located: Located,
+    partition: Partition,
+  ): FetchedData {
+    const { remote, log } = partition
+    const read = remote && readRemote(remote, fromOffset, maxBytes, log.logStartOffset, atLeastOne)
+    if (typeof read !== 'object') return emptyResult(located, 'KAFKA_STORAGE_ERROR')
+    plan.read(read.sizeBytes)
+    if (read.sizeBytes > 0) this.#isReleased = true
+    const isCommitted = this.#options.limits.isolation === 'readCommitted'
+    const aborted = isCommitted ? abortedTransactionsOf(read.batches) : undefined
+    return found(located, partition, read.chunks, read.sizeBytes, aborted)
+  }
+
+  /** Followers are told where the log starts on disk, and consumers where its tier starts. */
+  #withStart(data: FetchedData): FetchedData {
+    const { partition } = data.located
+    if (partition?.tier === undefined || this.#options.follower !== undefined) return data
+    return data.logStartOffset < 0 ? data : { ...data, logStartOffset: partition.startOffset }
   }
 
   /**

@@ -26,7 +26,12 @@ export function watchIfIdle(
 ): IdleWatcher | undefined {
   const { partition } = sent.located
   const log = partition?.readable()
-  if (partition === undefined || log === undefined || !hasOffsetsOf(log, sent)) return undefined
+  if (
+    partition === undefined ||
+    log === undefined ||
+    !hasOffsetsOf(log, sent, follower === undefined)
+  )
+    return undefined
   if (problemWithLeaderEpoch(request.currentLeaderEpoch, log.leaderEpoch)) return undefined
   const { fetchOffset } = request
   // Do not skip the partition if the fetch offset is above the high watermark. That part of the log
@@ -53,10 +58,11 @@ export function watchIfIdle(
   return idleFetches
 }
 
-function hasOffsetsOf(log: ReadableLog, sent: FetchedData): boolean {
+function hasOffsetsOf(log: ReadableLog, sent: FetchedData, isConsumer: boolean): boolean {
+  const startOffset = (isConsumer ? log.tierStartOffset : undefined) ?? log.logStartOffset
   return (
     log.highWatermark === sent.highWatermark &&
     log.lastStableOffset === sent.lastStableOffset &&
-    log.logStartOffset === sent.logStartOffset
+    startOffset === sent.logStartOffset
   )
 }

@@ -11,6 +11,7 @@ import { inlineRecordBytes, maxCorrectedTimestamps } from '../limits.ts'
 import { maxTimestampOf } from '../log/core/append-time.ts'
 import type { PartitionLeader } from '../partition/core/partition-leader.ts'
 import type { Partition } from '../partition/partition.ts'
+import { batchesOf, type RemoteBlock } from '../partition/remote-log.ts'
 import type { SearchTask, TaskFailure } from '../records/record-tasks.ts'
 import type { RecordWork, RequestBudget } from '../records/record-work.ts'
 import type { BatchInfo } from '../storage/segments/segment-store.ts'
@@ -35,6 +36,8 @@ const readCostBytes = 4_096
  * searches for the record with the greatest timestamp.
  */
 const maxCandidates = 64
+
+const maxTierAttempts = 3
 
 /** The max timestamp of a batch without records. It is less than every timestamp, even -1. */
 const noRecords = -2
@@ -66,7 +69,73 @@ export class TimestampLookup {
   }
 
   /** Finds the first record whose timestamp is at least `timestamp`. */
-  async firstAtOrAfter(timestamp: number): Promise<TimestampedOffset | undefined> {
+  firstAtOrAfter(timestamp: number): Promise<TimestampedOffset | undefined> {
+    if (this.#partition.remote === undefined) return this.#firstLocal(timestamp)
+    return this.#inBothTiers(async () => {
+      return (await this.#firstRemote(timestamp)) ?? (await this.#firstLocal(timestamp))
+    })
+  }
+
+  /**
+   * Finds the first record with the greatest timestamp. If no record has a timestamp, returns the
+   * first record, with timestamp -1.
+   */
+  latest(): Promise<TimestampedOffset | undefined> {
+    if (this.#partition.remote === undefined) return this.#latestLocal()
+    return this.#inBothTiers(async () => this.#latestRemote(await this.#latestLocal()))
+  }
+
+  /** Repeats a search during which records have left the disk, since it may have missed them. */
+  async #inBothTiers(search: () => Promise<TimestampedOffset | undefined>) {
+    const { log } = this.#partition
+    for (let attempt = 0; attempt < maxTierAttempts; attempt++) {
+      const { logStartOffset } = log
+      const record = await search()
+      this.#checkLeader()
+      if (log.logStartOffset === logStartOffset) return record
+      if (record !== undefined && record.offset < logStartOffset) return record
+    }
+    throw new KafkaError('OFFSET_NOT_AVAILABLE', 'records left the disk during the lookup')
+  }
+
+  async #firstRemote(timestamp: number): Promise<TimestampedOffset | undefined> {
+    const { remote, log, startOffset } = this.#partition
+    for (let offset = startOffset; offset < log.logStartOffset; ) {
+      const block = await remote?.blockByTime(timestamp, offset)
+      if (block === undefined) break
+      for (const batch of batchesOf(block, offset, block.to)) {
+        const record = await this.#search(batch, timestamp, block)
+        if (timestampOf(record) >= timestamp) return record
+      }
+      offset = block.to
+    }
+    return undefined
+  }
+
+  /** Remote records come first, so they win over `local` also with the same timestamp. */
+  async #latestRemote(local: TimestampedOffset | undefined) {
+    const { remote, log, startOffset } = this.#partition
+    if (remote === undefined || startOffset >= log.logStartOffset) return local
+    const bound = await remote.maxTimestamp(startOffset)
+    if (bound < timestampOf(local)) return local
+    let best = await this.#firstRemote(bound)
+    if (best !== undefined) return best
+    // The record with that timestamp has been deleted, or its batch's header is wrong.
+    best = local
+    for (let offset = startOffset; offset < log.logStartOffset; ) {
+      const block = await remote.blockByTime(timestampOf(best), offset)
+      if (block === undefined) break
+      for (const batch of batchesOf(block, offset, block.to)) {
+        if (!this.#mayContainBetter(batch, best)) continue
+        const record = await this.#search(batch, this.#maxTimestampOf(batch), block)
+        if (record && isBetterMatch(record.timestamp, record.offset, best)) best = record
+      }
+      offset = block.to
+    }
+    return best
+  }
+
+  async #firstLocal(timestamp: number): Promise<TimestampedOffset | undefined> {
     const first = this.#partition.log.firstBatchAtOrAfterTimestamp(timestamp)
     if (first === undefined || first.baseOffset >= this.#endOffset) return undefined
     const isFound = (record: TimestampedOffset | undefined) => timestampOf(record) >= timestamp
@@ -82,11 +151,7 @@ export class TimestampLookup {
     return undefined
   }
 
-  /**
-   * Finds the first record with the greatest timestamp. If no record has a timestamp, returns the
-   * first record, with timestamp -1.
-   */
-  async latest(): Promise<TimestampedOffset | undefined> {
+  async #latestLocal(): Promise<TimestampedOffset | undefined> {
     const top = this.#partition.log.batchWithMaxTimestamp(this.#endOffset)
     if (top === undefined) return undefined
     if (top.maxTimestamp < 0) return this.#firstRecord()
@@ -168,11 +233,16 @@ export class TimestampLookup {
    * Searches one batch for `timestamp`; see `SearchResult` for the result. The batch is not read if
    * its max timestamp is known to be lower than `timestamp`.
    */
-  async #search(batch: BatchInfo, timestamp: number): Promise<TimestampedOffset | undefined> {
+  async #search(
+    batch: BatchInfo,
+    timestamp: number,
+    block?: RemoteBlock,
+  ): Promise<TimestampedOffset | undefined> {
     const [work, budget] = [this.#work, this.#budget]
     if (this.#maxTimestampOf(batch) < timestamp) return undefined
     while (!work.mayRunInline) await this.#yield()
-    const makeTask = () => this.#taskFor(batch, timestamp)
+    const makeTask = () =>
+      block ? this.#remoteTaskFor(batch, timestamp, block) : this.#taskFor(batch, timestamp)
     const { remainingBytes } = budget
     const isSmall = batch.sizeInBytes <= inlineRecordBytes.perTask
     const inline = isSmall ? work.runInline(makeTask(), budget) : undefined
@@ -203,8 +273,19 @@ export class TimestampLookup {
     return { kind: 'search', batch, timestamp, startOffset, endOffset }
   }
 
+  #remoteTaskFor(info: BatchInfo, timestamp: number, block: RemoteBlock): SearchTask {
+    const { baseOffset, lastOffset, sizeInBytes } = info
+    const [{ position = 0 } = {}] = batchesOf(block, lastOffset, lastOffset + 1)
+    this.#work.spendInline(sizeInBytes)
+    const batch = block.bytes.subarray(position, position + sizeInBytes)
+    const startOffset = Math.max(baseOffset, this.#partition.startOffset)
+    return { kind: 'search', batch, timestamp, startOffset, endOffset: lastOffset + 1 }
+  }
+
   #cacheMaxTimestamp({ baseOffset, lastOffset }: BatchInfo, maxTimestamp: number): void {
     if (this.#leader === undefined || lastOffset >= this.#endOffset) return
+    // The search has seen nothing of a batch that has just left the disk.
+    if (baseOffset < this.#partition.log.logStartOffset && this.#partition.remote) return
     const known = actualMaxTimestamps.get(this.#leader) ?? new Map<number, number>()
     actualMaxTimestamps.set(this.#leader, known)
     if (known.size < maxCorrectedTimestamps) known.set(baseOffset, maxTimestamp)

@@ -21,6 +21,7 @@ export {
   type Predecessor,
 } from './controller/options.ts'
 export { repeated } from './controller/state.ts'
+export { advanceTiers, type TierChange } from './controller/tiers.ts'
 export {
   auditTopic,
   isInternalTopic,

@@ -8,7 +8,7 @@ import type { ErrorName } from '@klamm/protocol/errors'
 import type { TopicConfig } from '../config/topic-config.ts'
 import type { EpochEnd } from '../log/core/epoch-cache.ts'
 import type { ReplicaLog } from '../log/replica-log.ts'
-import type { PartitionImage } from '../metadata/index.ts'
+import type { PartitionImage, Tier } from '../metadata/index.ts'
 import type { TopicTraffic } from '../metrics/topic-traffic.ts'
 import type { DiskMonitor } from '../storage/disk/disk-monitor.ts'
 import type { Appender } from '../storage/disk/disk-space.ts'
@@ -23,6 +23,7 @@ import type { LogOffsets } from './core/watermarks.ts'
 import type { DeletedTopics } from './deleted-topics.ts'
 import { IdleFetches } from './idle-fetches.ts'
 import { OffsetWaiters } from './offset-waiters.ts'
+import type { RemoteLog } from './remote-log.ts'
 import { logIdOf } from './replica-id.ts'
 
 export interface PartitionOptions {
@@ -99,9 +100,12 @@ export class Partition {
   schedule: ScheduleHooks | undefined
   /** Set while a backup has yet to read the log of a cut. */
   pin: LogPin | undefined
+  /** Set while this broker leads a partition of a tiered topic. */
+  remote: RemoteLog | undefined
   readonly idleFetches: IdleFetches
   readonly #options: PartitionOptions
   #config: TopicConfig
+  #tier: Tier | undefined
   #leader: PartitionLeader | undefined
   #follower: PartitionFollower | undefined
   /** Kept when the replica switches between leader and follower. */
@@ -168,6 +172,19 @@ export class Partition {
     return this.#highWatermark
   }
 
+  get tier(): Tier | undefined {
+    return this.#tier
+  }
+
+  /** The log start offset as clients see it. Below `log.logStartOffset`, records are remote. */
+  get startOffset(): number {
+    const tier = this.#tier
+    const { logStartOffset } = this.log
+    if (tier === undefined) return logStartOffset
+    const { startOffset, endOffset } = tier
+    return startOffset < endOffset ? startOffset : Math.max(startOffset, logStartOffset)
+  }
+
   /** The end offset for read_committed consumers. */
   get lastStableOffset(): number {
     const { transactions, logStartOffset } = this.log
@@ -200,6 +217,7 @@ export class Partition {
       isLeader: this.#leader !== undefined,
       leaderEpoch,
       logStartOffset: this.log.logStartOffset,
+      tierStartOffset: this.#tier && this.startOffset,
       lastStableOffset: this.lastStableOffset,
       highWatermark: this.#highWatermark,
       logEndOffset: this.log.logEndOffset,
@@ -212,10 +230,13 @@ export class Partition {
     if (current !== undefined && current.leaderEpoch === partition.leaderEpoch) {
       current.controllerUpdate(partition)
       this.#applyLeaderEffects(current)
+      this.#setTier(partition.tier)
       return
     }
     if (current !== undefined && current.leaderEpoch > partition.leaderEpoch) return
     this.#leaveRole('NOT_LEADER_OR_FOLLOWER')
+    this.#setTier(partition.tier)
+    if (partition.tier !== undefined) this.#startAfter(partition.tier)
     // Start from the checkpointed high watermark. Otherwise nothing would be readable after a
     // restart, for as long as the ISR is too small for the high watermark to advance.
     this.#highWatermark = Math.max(this.#highWatermark, this.log.checkpointedHighWatermark)
@@ -243,9 +264,11 @@ export class Partition {
     const { leaderEpoch, isr, elr, leaderRecoveryState } = partition
     this.#isFullyReplicated = isr.length >= partition.replicas.length
     this.isInIsr = isr.includes(this.#options.brokerId)
+    if (this.#leader === undefined) this.#setTier(partition.tier)
     if (this.#follower !== undefined && this.#follower.leaderEpoch >= leaderEpoch) return false
     if (this.#leader !== undefined && this.#leader.leaderEpoch >= leaderEpoch) return false
     this.#leaveRole('NOT_LEADER_OR_FOLLOWER')
+    this.#setTier(partition.tier)
     // After an unclean election, followers must truncate committed records that the new leader
     // lacks. The `recovering` state signals this, but a replica that was down can miss that state.
     // Such a replica is outside the ISR and ELR, so always let those replicas truncate. This is
@@ -360,6 +383,11 @@ export class Partition {
     wake(this.#followersWaiting, true)
   }
 
+  /** Call when remote records have been loaded, or may be tried again. */
+  remoteLoaded(): void {
+    wake(this.#consumersWaiting)
+  }
+
   /** Executes the follower state machine's effects. Call it after every input to that machine. */
   performFollower(follower: PartitionFollower): void {
     if (follower !== this.#follower) return
@@ -432,6 +460,33 @@ export class Partition {
     waiting.add(run)
     if (who === 'consumer') this.onFetched?.()
     return () => waiting.delete(run)
+  }
+
+  #setTier(tier: Tier | undefined): void {
+    if (tier === this.#tier) return
+    this.#tier = tier
+    this.idleFetches.wakeConsumers()
+    const leader = this.#leader
+    if (leader === undefined) return
+    this.#options.backup?.changed(this)
+    if (tier !== undefined) this.startAt(leader, tier.endOffset)
+  }
+
+  /**
+   * Makes a new leader's log begin where the tier ends. The tier's records are never replaced, so a
+   * log that lacks them, after an unclean election, is emptied.
+   */
+  #startAfter({ endOffset, lastEpoch }: Tier): void {
+    const { log } = this
+    if (log.logStartOffset >= endOffset) return
+    if (log.durableEndOffset >= endOffset && log.epochs.epochAt(endOffset - 1) === lastEpoch) {
+      log.advanceStart(endOffset)
+    } else {
+      // The store reports a failed write itself.
+      log.restart(endOffset).catch(() => undefined)
+      this.#highWatermark = endOffset
+    }
+    this.#highWatermark = Math.max(this.#highWatermark, endOffset)
   }
 
   #becameDurable(durableEndOffset: number): void {

@@ -8,7 +8,7 @@ import type { PartitionLeader } from '../partition/core/partition-leader.ts'
 import type { Partition } from '../partition/partition.ts'
 import type { ProducerMemory } from '../partition/producer-memory.ts'
 import type { BatchInfo } from '../storage/segments/segment-store.ts'
-import { firstRetainedOffset } from './core/retention-policy.ts'
+import { firstRetainedOffset, type RetentionLimits } from './core/retention-policy.ts'
 
 export interface RetentionOptions {
   readonly clock: Clock
@@ -63,10 +63,27 @@ export class Retention implements AsyncDisposable {
 
 /** Applies retention to one partition. Returns true if more records may be due for deletion. */
 function applyRetention(partition: Partition, wallMs: number): boolean {
-  const { leader, log, config, lastStableOffset } = partition
+  const { leader, log, config } = partition
   // A job store deletes its own log, which holds the state of its jobs.
   if (leader === undefined || !config.isDeleted || config.isJobStore) return false
-  const { logStartOffset, sizeBytes, openedMs } = log
+  // The start of a tiered partition changes only through the metadata.
+  if (config.localRetention !== undefined) return false
+  const { logStartOffset } = log
+  const { offset, hasMore } = retainedFrom(partition, logStartOffset, config, wallMs)
+  partition.startAt(leader, offset)
+  return hasMore && log.logStartOffset > logStartOffset
+}
+
+/** One step of the search for the first local offset that `limits` keep, from `logStartOffset`. */
+export function retainedFrom(
+  { log, lastStableOffset }: Partition,
+  logStartOffset: number,
+  limits: RetentionLimits,
+  wallMs: number,
+): { readonly offset: number; readonly hasMore: boolean } {
+  const { openedMs } = log
+  const skippedBytes = logStartOffset > log.logStartOffset ? log.bytesBefore(logStartOffset) : 0
+  const sizeBytes = log.sizeBytes - skippedBytes
   let seen = 0
   function* oldest(): Generator<BatchInfo> {
     for (const batch of log.batches(logStartOffset, lastStableOffset)) {
@@ -82,9 +99,8 @@ function applyRetention(partition: Partition, wallMs: number): boolean {
     openedMs,
     batches: oldest(),
   }
-  const offset = firstRetainedOffset(aging, config, wallMs)
-  partition.startAt(leader, offset)
-  return seen === stepBatches && log.logStartOffset > logStartOffset
+  const offset = firstRetainedOffset(aging, limits, wallMs)
+  return { offset, hasMore: seen === stepBatches && offset > logStartOffset }
 }
 
 export type Deletion =
@@ -95,7 +111,10 @@ export type Deletion =
 /** In a DeleteRecords request, this offset stands for the high watermark. */
 const committedOffset = -1
 
-/** Deletes the records before an offset, for a DeleteRecords request (KIP-107). */
+/**
+ * Deletes the records before an offset, for a DeleteRecords request (KIP-107). For a tiered topic
+ * it only checks the offset; see `Tiers.deleteBefore`.
+ */
 export function deleteRecords(partition: Partition, requested: number): Deletion {
   const { leader, config, highWatermark } = partition
   if (leader === undefined) return { error: 'NOT_LEADER_OR_FOLLOWER' }
@@ -108,6 +127,6 @@ export function deleteRecords(partition: Partition, requested: number): Deletion
   const offset = requested === committedOffset ? maybeCommitted : requested
   if (offset < 0 || offset > maybeCommitted) return { error: 'OFFSET_OUT_OF_RANGE' }
   if (offset > highWatermark) return { error: 'OFFSET_NOT_AVAILABLE' }
-  partition.startAt(leader, offset, true)
+  if (config.localRetention === undefined) partition.startAt(leader, offset, true)
   return { error: 'NONE', leader, offset }
 }

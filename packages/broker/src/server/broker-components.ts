@@ -32,10 +32,11 @@ import { ShareService } from '../share/share-service.ts'
 import { sizeLimits } from '../size-limits.ts'
 import type { BrokerStores } from '../storage/broker-stores.ts'
 import type { DiskMonitor } from '../storage/disk/disk-monitor.ts'
+import type { Tiers } from '../tier/tiers.ts'
 import type { BrokerListeners } from './broker-listeners.ts'
 import { type BrokerOptions, brokerTimes } from './broker-options.ts'
 import { forgottenBrokers } from './forgotten-brokers.ts'
-import { createBackups } from './wiring/backups.ts'
+import { createBackups, createTiers } from './wiring/backups.ts'
 import type { BrokerContext, WiringContext } from './wiring/context.ts'
 import {
   coordinatorContext,
@@ -103,6 +104,7 @@ export class BrokerComponents implements AsyncDisposable {
   readonly startHangingCheck: () => AsyncDisposable
   readonly startGate: StartGate
   readonly readiness: AutopilotReadiness
+  readonly #tiers: Tiers
   readonly #options: BrokerOptions
   readonly #stopping = new AbortController()
   readonly #all = new AsyncDisposableStack()
@@ -130,18 +132,19 @@ export class BrokerComponents implements AsyncDisposable {
     this.groups = all.use(createGroups(context, shared))
     const transactions = all.use(createTransactions(context, shared, producerIds, send))
     const shareCoordinator = all.use(createShareCoordinator(context, shared))
-    const groupPublisher = createGroupPublisher(context, this.groups)
     const schedules = createSchedules(context, disk, producer, producerIds)
     const jobStores = createJobStores(context, disk, producer, send, (partition, signal) =>
       this.sharePartitions.handOver(partition, signal),
     )
     this.backups = createBackups(context, incarnationId, disk, send)
     const backup = this.backups?.commits
+    this.#tiers = createTiers(context, controllerChannel, this.backups)
     const runtimes = [this.groups.runtime, transactions.runtime, shareCoordinator.runtime]
-    const onLeadership = leadershipListener([...runtimes, schedules, jobStores])
+    const onLeadership = leadershipListener([...runtimes, schedules, jobStores, this.#tiers])
     const onReplica: Schedules['onReplica'] = (partition, exists) => {
       schedules.onReplica(partition, exists)
       jobStores.onReplica(partition, exists)
+      this.#tiers.leadershipChanged(partition)
       if (!exists) backup?.forget(partition)
     }
     const replicas = { incarnationId, stores, disk, replication, onLeadership, onReplica, backup }
@@ -157,7 +160,7 @@ export class BrokerComponents implements AsyncDisposable {
       forgottenBrokers([replication.fetchers, peers]),
       schedules,
       jobStores,
-      groupPublisher,
+      createGroupPublisher(context, this.groups),
       shareCoordinator,
       { name: 'shares', publish: (each: MetadataChanges) => this.sharePartitions.publish(each) },
       listeners.quotas,
@@ -171,11 +174,10 @@ export class BrokerComponents implements AsyncDisposable {
     )
     const replicationThrottle = replication.throttles.leader
     const services = { decoyKey, replicationThrottle, shareCoordinator, transactions }
-    const senders = { send, producer, producerIds }
-    const { dispatch, shares } = this.#createDispatch(context, senders, services)
-    this.dispatch = dispatch
+    const served = this.#createDispatch(context, { send, producer, producerIds }, services)
+    this.dispatch = served.dispatch
     this.startHangingCheck = () => startHangingCheck(context, send)
-    this.sharePartitions = shares
+    this.sharePartitions = served.shares
     all.defer(() => this.#stopping.abort(new Error('the broker is stopping')))
   }
 
@@ -213,6 +215,7 @@ export class BrokerComponents implements AsyncDisposable {
       recordWork: all.use(new RecordWork(env, recordWorker)),
       schedules: this.schedules,
       shares: new ShareService(shares),
+      tiers: all.use(this.#tiers),
       topicsOnDemand,
       transactionVerifier: createTransactionVerifier(context, send),
     }

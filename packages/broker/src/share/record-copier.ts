@@ -118,6 +118,8 @@ export class RecordCopier {
     for (const range of state.ranges) {
       if (range.state !== rangeState || range.storage !== 'stored') continue
       for (let offset = range.first; offset < range.end && !isFull(); offset++) {
+        // The share partition starts this copier again when the record has been loaded.
+        if (reader.loadedEnd(offset) === offset) break
         const record = reader.record(offset)
         const content = 'problem' in record ? record.problem : contentOf(record)
         records.push({ ...origin, offset, range, content })

@@ -9,6 +9,7 @@ import {
   type RecordCursor,
 } from '@klamm/protocol'
 import type { Partition } from '../partition/partition.ts'
+import { batchesOf, type RemoteBlock } from '../partition/remote-log.ts'
 import type { PlannedBatch } from './core/acquisition-plan.ts'
 import { type LogBatch, noKey, noRecord, type ShareLog } from './core/share-inputs.ts'
 import { maxDecodedHeaders, maxParsedBytesPerStep, slicedBatchBytes } from './limits.ts'
@@ -30,6 +31,7 @@ const offline: UnreadableBatch = { problem: 'the replica is offline', maxBytes: 
 
 export class ShareLogReader implements ShareLog {
   readonly startOffset: number
+  readonly localStartOffset: number
   readonly endOffset: number
   readonly #partition: Partition
   readonly #cache: ParsedBatchCache
@@ -39,7 +41,8 @@ export class ShareLogReader implements ShareLog {
   constructor(partition: Partition, cache: ParsedBatchCache, isReadCommitted: boolean) {
     this.#partition = partition
     this.#cache = cache
-    this.startOffset = partition.log.logStartOffset
+    this.startOffset = partition.startOffset
+    this.localStartOffset = Math.max(partition.log.logStartOffset, this.startOffset)
     this.endOffset = isReadCommitted ? partition.lastStableOffset : partition.highWatermark
   }
 
@@ -47,8 +50,17 @@ export class ShareLogReader implements ShareLog {
     return this.#openedBytes < maxParsedBytesPerStep
   }
 
+  loadedEnd(offset: number): number {
+    if (offset >= this.localStartOffset) return Number.POSITIVE_INFINITY
+    if (offset < this.startOffset) return this.startOffset
+    return this.#blockAt(offset)?.to ?? offset
+  }
+
   batches(from: number, to: number): Iterable<LogBatch> {
-    return this.#partition.log.batches(from, to)
+    const first = Math.max(from, this.startOffset)
+    if (first >= this.localStartOffset) return this.#partition.log.batches(from, to)
+    const block = first < to ? this.#blockAt(first) : undefined
+    return block === undefined ? [] : batchesOf(block, first, to)
   }
 
   keyHash(offset: number): number {
@@ -71,6 +83,7 @@ export class ShareLogReader implements ShareLog {
     if (opened !== undefined && !(opened instanceof ParsedBatch)) {
       return { problem: `its batch is unreadable: ${opened.problem}`, isDeleted: false }
     }
+    if (this.loadedEnd(offset) === offset) return { problem: 'it is not loaded', isDeleted: false }
     const problem = 'retention or compaction has deleted it'
     return opened?.record(offset) ?? { problem, isDeleted: true }
   }
@@ -90,7 +103,7 @@ export class ShareLogReader implements ShareLog {
     for (const planned of batches) {
       const { baseOffset, lastOffset } = planned.batch
       const slice = this.#slice(planned)
-      if (slice !== undefined || baseOffset !== to) readRun()
+      if (slice !== undefined || baseOffset !== to || from < this.localStartOffset) readRun()
       if (slice !== undefined) chunks.push(slice)
       else [from, to] = [from < to ? from : baseOffset, lastOffset + 1]
     }
@@ -132,11 +145,22 @@ export class ShareLogReader implements ShareLog {
     return opened
   }
 
+  #blockAt(offset: number): RemoteBlock | undefined {
+    const block = this.#partition.remote?.blockAt(offset)
+    return typeof block === 'object' ? block : undefined
+  }
+
   #read(from: number, to: number): readonly Uint8Array[] {
     const partition = this.#partition
     // An earlier read may have found corruption, which closes the log.
     if (partition.leader === undefined) return []
     const first = Math.max(from, this.startOffset)
+    const block = first < this.localStartOffset ? this.#blockAt(first) : undefined
+    if (block !== undefined) {
+      return [...batchesOf(block, first, to)].map(({ position, sizeInBytes }) => {
+        return block.bytes.subarray(position, position + sizeInBytes)
+      })
+    }
     return partition.read(first, Number.MAX_SAFE_INTEGER, to, true)?.chunks ?? []
   }
 }

@@ -93,7 +93,8 @@ export class SharePartition {
     })
     this.#unsubscribe = partition.subscribe('consumer', () => {
       if (partition.leader !== leader) this.close()
-      else if (this.parked.size > 0 || this.#deletableEnd() > 0) this.scheduleUpdate()
+      else if (this.parked.size > 0 || this.#deletableEnd() > 0 || partition.tier)
+        this.scheduleUpdate()
     })
   }
 

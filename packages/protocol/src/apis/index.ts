@@ -74,6 +74,7 @@ import {
 } from './share-group-offsets.ts'
 import { ShareState } from './share-state.ts'
 import { SyncGroup } from './sync-group.ts'
+import { Tiers } from './tiers.ts'
 import { TxnOffsetCommit } from './txn-offset-commit.ts'
 import { UnregisterBroker } from './unregister-broker.ts'
 import { UpdateFeatures } from './update-features.ts'
@@ -158,4 +159,5 @@ export const apiSchemas: readonly ApiSchema[] = [
   Backup,
   ShareState,
   BackupRound,
+  Tiers,
 ]

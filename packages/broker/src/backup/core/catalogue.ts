@@ -13,7 +13,8 @@ export interface Piece {
 
 /**
  * The offsets [from, to) of a partition. At level 0 the piece holds whole batches, as they are in
- * the log. At a higher level it is an index page: a list of extents of the level below.
+ * the log. At a higher level it is an index page: a list of extents of the level below. What the
+ * piece has from `to` on is not part of the log.
  */
 export interface Extent extends Piece {
   readonly from: number
@@ -23,8 +24,23 @@ export interface Extent extends Piece {
   readonly sizeBytes: number
   /** The greatest timestamp of a batch; -1 if none has one. */
   readonly maxTimestamp: number
+  /** Set if a batch without a timestamp was appended later than that; retention uses it. */
+  readonly appendedMs?: number
   /** False while the extent is small and may be uploaded again, together with its neighbours. */
   readonly isFinal: boolean
+}
+
+/** The part of an extent before `offset`. Its size is an estimate. */
+export function clipped(extent: Extent, offset: number): Extent {
+  const { from, to, sizeBytes } = extent
+  if (to <= offset) return extent
+  const share = (offset - from) / (to - from)
+  return { ...extent, to: offset, sizeBytes: Math.floor(sizeBytes * share) }
+}
+
+/** The time by which retention judges an extent. */
+export function newestMs({ maxTimestamp, appendedMs = -1 }: Extent): number {
+  return Math.max(maxTimestamp, appendedMs)
 }
 
 export interface StoredLog {

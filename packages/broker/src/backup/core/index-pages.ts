@@ -1,7 +1,7 @@
 // Moves the oldest extents of a long list into index pages, so that the catalogue in memory grows
 // only with the logarithm of a partition's size.
 
-import type { Extent, Piece, StoredLog } from './catalogue.ts'
+import { type Extent, newestMs, type Piece, type StoredLog } from './catalogue.ts'
 import { sizeOf } from './upload-plan.ts'
 
 /** Afterwards each level has fewer than twice `pageExtents`. `store` writes a page. */
@@ -25,7 +25,9 @@ export function withPages(
 }
 
 function summaryOf(page: readonly Extent[]): Omit<Extent, keyof Piece | 'level'> {
+  const hasAppendTime = page.some(each => each.appendedMs !== undefined)
   return {
+    ...(hasAppendTime && { appendedMs: Math.max(...page.map(newestMs)) }),
     from: (page[0] as Extent).from,
     to: (page.at(-1) as Extent).to,
     sizeBytes: sizeOf(page),

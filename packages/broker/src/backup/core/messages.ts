@@ -14,6 +14,8 @@ export interface LogCut {
   /** -1 if the broker no longer leads the partition. */
   readonly leaderEpoch: number
   readonly startOffset: number
+  /** Set if the records before this offset are only in the store. */
+  readonly localStartOffset?: number
   /** The high watermark; -1 while it may be behind that of an earlier leader (KIP-207). */
   readonly endOffset: number
 }

@@ -1,6 +1,6 @@
 // Decides what to upload of a partition, and how the result changes the catalogue.
 
-import type { Extent, StoredLog } from './catalogue.ts'
+import { clipped, type Extent, type StoredLog } from './catalogue.ts'
 import type { LogCut, Uploaded, UploadTask } from './messages.ts'
 
 const nothing: StoredLog = {
@@ -22,7 +22,8 @@ export function uploadTasks(
 ): UploadTask[] {
   const logs = cuts.map(cut => {
     const stored = storedOf(cut.id) ?? nothing
-    const small = stored.extents.slice(stored.extents.findLastIndex(each => each.isFinal) + 1)
+    const stays = (each: Extent) => each.isFinal || each.from < (cut.localStartOffset ?? 0)
+    const small = stored.extents.slice(stored.extents.findLastIndex(stays) + 1)
     return { cut, stored, smallFrom: small[0]?.from, smallBytes: sizeOf(small) }
   })
   let left = mergeBytes
@@ -41,6 +42,8 @@ export function uploadTasks(
 
 export interface LocalLog {
   readonly startOffset: number
+  /** Greater than `startOffset` if the log has a tier, whose extents must never be replaced. */
+  readonly localStartOffset: number
   readonly endOffset: number
   /** The leader epoch of the record before the task's end offset. */
   readonly epochAtStoredEnd: number | undefined
@@ -54,18 +57,24 @@ export interface UploadPlan {
   readonly hasNewStart: boolean
 }
 
+/** Whether the catalogue lacks records that only the store can have, as under another URL. */
+export function lacksTier(task: UploadTask, { localStartOffset = 0 }: LogCut): boolean {
+  return task.endOffset < localStartOffset
+}
+
 /** The leader's plan; undefined if the catalogue has the log as it is. */
 export function uploadPlan(task: UploadTask, log: LocalLog): UploadPlan | undefined {
   // After an unclean election the log may have other records at offsets that were uploaded.
   const hasDiverged =
     task.endOffset > log.endOffset ||
-    (task.endOffset > log.startOffset && log.epochAtStoredEnd !== task.lastEpoch)
-  if (hasDiverged) return { startOffset: log.startOffset, from: log.startOffset, hasNewStart: true }
+    (task.endOffset > log.localStartOffset && log.epochAtStoredEnd !== task.lastEpoch)
+  if (hasDiverged)
+    return { startOffset: log.startOffset, from: log.localStartOffset, hasNewStart: true }
   // A new leader may still have records that an earlier one has deleted.
   const startOffset = Math.max(log.startOffset, task.startOffset)
   const hasNewStart = startOffset > task.startOffset
   const wanted = task.sizeBytes > log.wholeAboveBytes ? 0 : (task.mergeFrom ?? task.endOffset)
-  const from = Math.max(startOffset, wanted)
+  const from = Math.max(startOffset, log.localStartOffset, wanted)
   return from === log.endOffset && !hasNewStart ? undefined : { startOffset, from, hasNewStart }
 }
 
@@ -92,7 +101,11 @@ export function withUploaded(given: StoredLog | undefined, uploaded: Uploaded): 
   const stored = given ?? nothing
   const { startOffset, from, endOffset, lastEpoch, headers } = uploaded
   if (!uploaded.isComplete && endOffset <= stored.endOffset) return stored
-  const kept = stored.extents.filter(({ to }) => to > startOffset && to <= from)
+  const kept = stored.extents
+    .filter(
+      each => each.to > startOffset && (each.to <= from || Math.max(each.from, startOffset) < from),
+    )
+    .map(each => clipped(each, from))
   const extents = [...kept, ...uploaded.extents]
   return {
     startOffset,

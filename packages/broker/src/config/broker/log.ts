@@ -184,14 +184,12 @@ export const logConfigs = {
     default: '-2',
     min: -2,
     update: 'clusterWide',
-    ignored: true,
   },
   'log.local.retention.ms': {
     type: 'long',
     default: '-2',
     min: -2,
     update: 'clusterWide',
-    ignored: true,
   },
   'log.message.timestamp.after.max.ms': {
     type: 'long',

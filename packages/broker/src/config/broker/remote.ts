@@ -1,8 +1,7 @@
-// Broker configs for tiered storage, which is not supported. DescribeConfigs reports the same
-// values as a Kafka broker with tiered storage disabled. Names, types and defaults are Kafka's.
+// Broker configs of Kafka's tiered storage. Klamm's uses the object store of the backup, and needs
+// none of them. Names, types and defaults are Kafka's.
 
 import type { ConfigTable } from '../definition.ts'
-import { rejections } from '../rejections.ts'
 
 export const remoteConfigs = {
   'remote.fetch.max.wait.ms': {
@@ -122,6 +121,6 @@ export const remoteConfigs = {
   'remote.log.storage.system.enable': {
     type: 'boolean',
     default: 'false',
-    rejected: rejections.tieredStorage,
+    ignored: true,
   },
 } as const satisfies ConfigTable

@@ -30,8 +30,6 @@ test.each([
   [latestTimestamp, 'readUncommitted', 30],
   [latestTimestamp, 'readCommitted', 20],
   [latestTimestamp, 'replica', 40],
-  [latestTieredTimestamp, 'readUncommitted', -1],
-  [earliestPendingUploadTimestamp, 'readUncommitted', -1],
 ] as const)('timestamp %i with isolation %s returns offset %i', (timestamp, isolation, offset) => {
   expect(ask(timestamp, isolation, 30)).toEqual({ kind: 'offset', offset })
 })
@@ -74,4 +72,11 @@ test('returns NOT_LEADER_OR_FOLLOWER on a broker that is not the leader', () => 
     kind: 'error',
     error: 'NOT_LEADER_OR_FOLLOWER',
   })
+})
+
+test.each([
+  [latestTieredTimestamp, false],
+  [earliestPendingUploadTimestamp, true],
+])('timestamp %i is answered from what has been uploaded', (timestamp, isNext) => {
+  expect(ask(timestamp, 'readUncommitted', 30)).toEqual({ kind: 'uploaded', isNext })
 })

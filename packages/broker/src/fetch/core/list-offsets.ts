@@ -9,17 +9,11 @@ export const latestTimestamp = -1
 export const earliestTimestamp = -2
 /** Requests the record with the greatest timestamp (KIP-734). */
 export const maxTimestamp = -3
-/** Same as the earliest offset, since there is no tiered storage (KIP-405). */
+/** The first offset on the leader's disk (KIP-405). */
 export const earliestLocalTimestamp = -4
-/**
- * The last offset in tiered storage (KIP-1005). Tiered storage is not supported, so the result is
- * always -1.
- */
+/** The last offset in tiered storage (KIP-1005). */
 export const latestTieredTimestamp = -5
-/**
- * The first offset that is waiting to be uploaded to tiered storage (KIP-1023). Tiered storage is
- * not supported, so the result is always -1.
- */
+/** The first offset that is waiting to be uploaded to tiered storage (KIP-1023). */
 export const earliestPendingUploadTimestamp = -6
 
 /** Whether the query is for the log start offset, on which all replicas eventually agree. */
@@ -37,6 +31,8 @@ export interface OffsetQuery {
 /**
  * How to respond to a ListOffsets query:
  * - `offset`: return `offset`, which is -1 if there is none, with timestamp -1.
+ * - `uploaded`: return the last uploaded offset, or with `isNext` the one after it; -1 if the topic
+ *   is not tiered.
  * - `lookup`: search for the first record whose timestamp is at least `timestamp`.
  * - `lookupMax`: search for the record with the greatest timestamp.
  *
@@ -52,6 +48,7 @@ export type OffsetResolution =
       readonly endOffset: number
       readonly mayLag: boolean
     }
+  | { readonly kind: 'uploaded'; readonly isNext: boolean }
   | { readonly kind: 'lookupMax'; readonly endOffset: number }
   | { readonly kind: 'error'; readonly error: ErrorName }
 
@@ -76,11 +73,12 @@ export function listOffset(
   const mayLag = isolation !== 'replica' && clientHighWatermark === undefined
   switch (timestamp) {
     case earliestTimestamp:
+      return { kind: 'offset', offset: log.tierStartOffset ?? log.logStartOffset }
     case earliestLocalTimestamp:
-      return { kind: 'offset', offset: log.logStartOffset }
+      return { kind: 'offset', offset: Math.max(log.tierStartOffset ?? 0, log.logStartOffset) }
     case latestTieredTimestamp:
     case earliestPendingUploadTimestamp:
-      return { kind: 'offset', offset: -1 }
+      return { kind: 'uploaded', isNext: timestamp === earliestPendingUploadTimestamp }
     case latestTimestamp:
       return mayLag ? notAvailable : { kind: 'offset', offset: endOffset }
     case maxTimestamp:

@@ -94,7 +94,7 @@ export class ReadPlan {
     // Compare with the log end offset, not with the high watermark. A client may have a valid
     // offset above this broker's high watermark, because the high watermark lags behind on a
     // follower and on a new leader (KIP-207).
-    if (fetchOffset < log.logStartOffset || fetchOffset > log.logEndOffset) {
+    if (fetchOffset < readableStart(log, isolation) || fetchOffset > log.logEndOffset) {
       this.#mustRespond = true
       return log.isLeader ? { kind: 'error', error: 'OFFSET_OUT_OF_RANGE' } : { kind: 'askLeader' }
     }
@@ -111,6 +111,13 @@ export class ReadPlan {
     assert(sizeInBytes >= 0, 'the number of bytes read must not be negative')
     this.#readBytes += sizeInBytes
   }
+}
+
+/** Only a leader reads from the object store, and only for consumers. */
+function readableStart(log: ReadableLog, isolation: Isolation): number {
+  const { logStartOffset, tierStartOffset } = log
+  if (tierStartOffset === undefined || isolation === 'replica') return logStartOffset
+  return log.isLeader ? tierStartOffset : Math.max(tierStartOffset, logStartOffset)
 }
 
 /** The end offset (exclusive) for reads at this isolation level. */

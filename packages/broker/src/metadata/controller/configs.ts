@@ -22,6 +22,7 @@ import { MetadataRoom } from './metadata-room.ts'
 import { recordsAfterMinIsrChange } from './min-isr.ts'
 import { problemWithQueueConfigs } from './queue-configs.ts'
 import { type ControllerState, layersOf, noError, refused, repeated } from './state.ts'
+import { problemWithTierConfigs, removedTiers } from './tiers.ts'
 import { problemWithTopicName } from './topic-names.ts'
 import type {
   AlteredResource,
@@ -93,7 +94,7 @@ function alter<R extends ConfigResource>(
     return { type, name, ...noError }
   })
   if (validateOnly) return { records: [], reply }
-  const all: MetadataRecord[] = [...records]
+  const all: MetadataRecord[] = [...records, ...removedTiers(state.image, records)]
   for (const record of recordsAfterMinIsrChange(state, records)) all.push(record)
   return { records: all, reply }
 }
@@ -107,7 +108,8 @@ function conflictWith(
   if (type === 'topic' || type === 'group') {
     const problem =
       type === 'topic'
-        ? problemWithTopicConfigs(values, layersOf(state))
+        ? (problemWithTopicConfigs(values, layersOf(state)) ??
+          problemWithTierConfigs(state, name, values))
         : problemWithGroupConfigs(values, state.image.configs.of(type, name), layersOf(state))
     return problem ?? problemWithQueueConfigs(state, { type, name }, values)
   }

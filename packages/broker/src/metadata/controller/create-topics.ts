@@ -26,6 +26,7 @@ import {
   noError,
   refused,
 } from './state.ts'
+import { problemWithTierConfigs } from './tiers.ts'
 import { canCollide, collisionKey, isInternalTopic, problemWithTopicName } from './topic-names.ts'
 import type { CreatedTopic, CreateTopicsRequest, ItemResult, NewTopic, Outcome } from './types.ts'
 
@@ -71,6 +72,7 @@ function createTopic(
   }
   const problem =
     problemWithTopicConfigs(configs, layersOf(state)) ??
+    problemWithTierConfigs(state, topic.name, configs) ??
     problemWithQueueConfigs(state, { type: 'topic', name: topic.name }, configs)
   if (problem !== undefined) return failed(topic.name, problem)
   const piloted = pilotedTopic(state, topic, configs)

@@ -22,6 +22,8 @@ export interface ControllerOptions {
   readonly maxRecordsPerOperation: number
   /** Maximum partitions per topic. */
   readonly maxPartitionsPerTopic: number
+  /** Whether a backup is configured. The controller assumes that all brokers have the same. */
+  readonly hasObjectStore: boolean
   /** This broker's memory limits. The controller assumes that all brokers have the same. */
   readonly memory: Pick<MemoryLimits, ControllerLimit>
 }
@@ -33,6 +35,7 @@ export const defaultControllerOptions = {
   producerIdBlockSize: 1_000,
   maxRecordsPerOperation: 20_000,
   maxPartitionsPerTopic: 10_000,
+  hasObjectStore: false,
   memory: memoryLimits(ampleMemory),
 } as const satisfies Omit<ControllerOptions, 'clusterId'>
 

@@ -61,6 +61,9 @@ export class MetadataDelta {
       case 'partitionChange':
         this.#topics.replayPartitionChange(record)
         break
+      case 'partitionTier':
+        this.#topics.replayPartitionTier(record)
+        break
       case 'config':
         this.#configs.replay(record)
         break

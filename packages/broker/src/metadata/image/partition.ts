@@ -6,6 +6,7 @@ import {
   noLeader,
   type PartitionChangeRecord,
   type PartitionRecord,
+  type Tier,
   type TopicId,
 } from '../records/records.ts'
 
@@ -32,6 +33,8 @@ export interface PartitionImage {
   readonly leaderRecoveryState: LeaderRecoveryState
   readonly leaderEpoch: number
   readonly partitionEpoch: number
+  /** Set once records of a tiered topic have left the brokers' disks. */
+  readonly tier?: Tier
 }
 
 export function partitionFromRecord(record: PartitionRecord): PartitionImage {
@@ -64,7 +67,13 @@ export function partitionAfter(
     leaderRecoveryState: change.leaderRecoveryState ?? partition.leaderRecoveryState,
     leaderEpoch: partition.leaderEpoch + (change.leader === undefined ? 0 : 1),
     partitionEpoch: partition.partitionEpoch + 1,
+    ...(partition.tier && { tier: partition.tier }),
   })
+}
+
+export function withTier(partition: PartitionImage, tier: Tier | undefined): PartitionImage {
+  const { tier: _, ...rest } = partition
+  return tier === undefined ? rest : { ...rest, tier }
 }
 
 export function partitionToRecord(
@@ -72,7 +81,7 @@ export function partitionToRecord(
   partitionIndex: number,
   partition: PartitionImage,
 ): PartitionRecord {
-  return { kind: 'partition', topicId, partitionIndex, ...partition }
+  return { kind: 'partition', topicId, partitionIndex, ...withTier(partition, undefined) }
 }
 
 /** True while a reassignment is in progress (KIP-455). */

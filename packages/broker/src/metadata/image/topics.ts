@@ -7,6 +7,7 @@ import {
   noLeader,
   type PartitionChangeRecord,
   type PartitionRecord,
+  type PartitionTierRecord,
   type RemoveTopicRecord,
   type TopicId,
   type TopicRecord,
@@ -17,6 +18,7 @@ import {
   partitionAfter,
   partitionFromRecord,
   partitionToRecord,
+  withTier,
 } from './partition.ts'
 import { type MapDifference, PersistentMap } from './persistent-map.ts'
 
@@ -135,6 +137,9 @@ export class TopicsImage {
       records.push({ kind: 'topic', topicId: topic.id, name })
       topic.partitions.forEach((partition, index) => {
         records.push(partitionToRecord(topic.id, index, partition))
+        const { tier } = partition
+        if (tier === undefined) return
+        records.push({ kind: 'partitionTier', topicId: topic.id, partitionIndex: index, tier })
       })
     }
     return records
@@ -186,6 +191,12 @@ export class TopicsDelta {
     const { partitions } = this.#mutable(record.topicId)
     const before = present(partitions[record.partitionIndex], 'cannot change an unknown partition')
     partitions[record.partitionIndex] = partitionAfter(before, record)
+  }
+
+  replayPartitionTier({ topicId, partitionIndex, tier }: PartitionTierRecord): void {
+    const { partitions } = this.#mutable(topicId)
+    const before = present(partitions[partitionIndex], 'cannot change an unknown partition')
+    partitions[partitionIndex] = withTier(before, tier)
   }
 
   apply(): TopicsImage {

@@ -24,7 +24,7 @@ export const queuesLevel = 3
 /** The minimum `klammVersion` level for job stores, whose logs hold batches of a new type. */
 export const jobStoresLevel = 4
 
-/** The minimum `klammVersion` level for a backup, whose rounds every broker must understand. */
+/** The minimum `klammVersion` level for a backup and for tiered storage. */
 export const backupLevel = 4
 
 /** The minimum `klammVersion` level at which followers ask their leaders for pushes. */

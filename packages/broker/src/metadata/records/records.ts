@@ -119,6 +119,24 @@ export interface PartitionChangeRecord {
   readonly lastKnownElr: readonly number[] | undefined
 }
 
+/** The offsets [startOffset, endOffset) of a tiered partition, which only the object store has. */
+export interface Tier {
+  /** The records before it are deleted, also if the tier is empty. */
+  readonly startOffset: number
+  readonly endOffset: number
+  /** The leader epoch of the record before `endOffset`. */
+  readonly lastEpoch: number
+}
+
+/** Replaying it changes no epoch. */
+export interface PartitionTierRecord {
+  readonly kind: 'partitionTier'
+  readonly topicId: TopicId
+  readonly partitionIndex: number
+  /** Undefined when tiering is turned off. */
+  readonly tier: Tier | undefined
+}
+
 export type ConfigResourceType = 'topic' | 'broker' | 'group' | 'clientMetrics'
 
 export interface ConfigRecord {
@@ -236,6 +254,7 @@ export type MetadataRecord =
   | RemoveTopicRecord
   | PartitionRecord
   | PartitionChangeRecord
+  | PartitionTierRecord
   | ConfigRecord
   | ClientQuotaRecord
   | AclRecord

@@ -29,6 +29,7 @@ import {
   quotaEntityTypes,
   type ScramCredential,
   scramMechanisms,
+  type Tier,
 } from './records.ts'
 
 export type { Plain } from './plain.ts'
@@ -80,6 +81,8 @@ const scramCredential = rowOf<ScramCredential>({
   storedKey: text,
   serverKey: text,
 })
+
+const tier = rowOf<Tier>({ startOffset: integer, endOffset: integer, lastEpoch: integer })
 
 const tables: { readonly [K in Kind]: RecordTable<RecordOf<K>> } = {
   unregisterBroker: { code: 1, version: 0, fields: { brokerId: integer, brokerEpoch: integer } },
@@ -177,8 +180,13 @@ const tables: { readonly [K in Kind]: RecordTable<RecordOf<K>> } = {
       logDirs: listOf(text),
     },
   },
-  // Kafka has no such record, so the code is far outside the range of Kafka's record type ids.
+  // Kafka has no such records, so the codes are far outside the range of Kafka's record type ids.
   decoyKey: { code: 10_000, version: 0, fields: { key: text } },
+  partitionTier: {
+    code: 10_001,
+    version: 0,
+    fields: { topicId: text, partitionIndex: integer, tier: optional(tier) },
+  },
 }
 
 interface AnyField {

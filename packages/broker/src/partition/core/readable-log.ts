@@ -4,7 +4,10 @@
 export interface ReadableLog {
   readonly isLeader: boolean
   readonly leaderEpoch: number
+  /** The first offset on disk. */
   readonly logStartOffset: number
+  /** The first offset for clients, if a tier makes it differ from `logStartOffset`. */
+  readonly tierStartOffset?: number | undefined
   readonly lastStableOffset: number
   readonly highWatermark: number
   readonly logEndOffset: number

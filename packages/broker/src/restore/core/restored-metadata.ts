@@ -81,6 +81,8 @@ export function restoredMetadata(
   const replicas = isSame ? undefined : newReplicas(image, brokers, random)
   const kept = image.toRecords().flatMap((record): MetadataRecord[] => {
     if (record.kind === 'registerBroker' || record.kind === 'producerIds') return []
+    // A restore writes the whole log to disk.
+    if (record.kind === 'partitionTier') return []
     if (record.kind === 'config') return isOfOldBroker(record, brokers) ? [] : [record]
     if (record.kind !== 'partition') return [record]
     const placed = replicas?.get(record.topicId)?.[record.partitionIndex]

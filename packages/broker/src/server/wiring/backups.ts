@@ -1,9 +1,13 @@
-// Constructs the backup, if the broker has an object store.
+// Constructs the backup, if the broker has an object store, and tiered storage.
 
 import { Backups } from '../../backup/backups.ts'
 import { resolvedSettings } from '../../backup/core/settings.ts'
+import { brokerValue } from '../../config/effective.ts'
+import { numberOf } from '../../config/topic-config.ts'
+import type { ControllerChannel } from '../../network/controller-channel.ts'
 import type { SendToBroker } from '../../network/peer-channels.ts'
 import type { DiskMonitor } from '../../storage/disk/disk-monitor.ts'
+import { Tiers } from '../../tier/tiers.ts'
 import type { WiringContext } from './context.ts'
 
 export function createBackups(
@@ -33,6 +37,30 @@ export function createBackups(
     partitions: () => later.partitions.all,
     exists: each => later.partitions.get(each.topicId, each.partitionIndex) === each,
     hasDiskSpace: () => !disk.isFull,
+    onFailure,
+  })
+}
+
+/** More memory for remote reads makes them no faster. */
+const maxTierCacheBytes = 64 * 1024 * 1024
+
+/** Exists also without a store, so that a tier's records can be deleted after the store is gone. */
+export function createTiers(
+  { env, options, image, layers, memory, later, onFailure }: WiringContext,
+  channel: ControllerChannel,
+  backups: Backups | undefined,
+): Tiers {
+  return new Tiers({
+    clock: env.clock,
+    log: env.log,
+    store: env.objects,
+    image,
+    channel,
+    controller: () => later.quorum.controller,
+    rounds: () => backups?.rounds,
+    cacheBytes: Math.min(maxTierCacheBytes, memory.limits.responses),
+    uploadIntervalMs: resolvedSettings(options.backup).intervalMs,
+    checkIntervalMs: () => numberOf(brokerValue('log.retention.check.interval.ms', layers()) ?? ''),
     onFailure,
   })
 }

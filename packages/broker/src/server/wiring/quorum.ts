@@ -42,6 +42,7 @@ export function createQuorum(
       sessionTimeoutMs,
       staticConfigs: config,
       fallbackConfigs: options.fallbackConfigs ?? new Set(),
+      hasObjectStore: env.objects !== undefined,
       memory: memory.limits,
     },
     memory,

@@ -122,6 +122,7 @@ interface DispatchDependencies {
     | 'shareCoordinator'
     | 'shareGroups'
     | 'shares'
+    | 'tiers'
     | 'topicsOnDemand'
     | 'transactions'
     | 'transactionVerifier'

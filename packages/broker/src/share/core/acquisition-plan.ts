@@ -146,8 +146,9 @@ export class AcquisitionPlan {
 
   #walk(range: Span): boolean {
     const { log, rules } = this.#inputs
-    const end = Math.min(range.end, log.endOffset)
     let at = range.first
+    if (at >= log.endOffset) return false
+    const end = Math.min(range.end, log.endOffset, log.loadedEnd(at))
     if (at >= end) return false
     for (const batch of log.batches(at, end)) {
       if (!this.#skip(at, batch.baseOffset)) return false
@@ -158,7 +159,9 @@ export class AcquisitionPlan {
         : this.#skip(first, at)
       if (!shouldContinue) return false
     }
-    return this.#skip(at, end) && end === range.end
+    if (!this.#skip(at, end)) return false
+    const endsWithBlock = end < Math.min(range.end, log.endOffset)
+    return endsWithBlock ? this.#walk({ first: end, end: range.end }) : end === range.end
   }
 
   #takeFrom(batch: LogBatch, span: Span): boolean {
@@ -236,6 +239,7 @@ export class AcquisitionPlan {
     const { log } = this.#inputs
     const known = keyHashes.get(offset)
     if (known !== undefined) return known
+    if (log.loadedEnd(offset) === offset) return undefined
     if (!log.mayRead) {
       this.isIncomplete = true
       return undefined

@@ -75,7 +75,11 @@ function countWaiting(spans: readonly Span[], { log, rules }: ShareInputs) {
   let [waiting, scanned] = [0, 0]
   let oldest: number | undefined
   for (const { first, end } of spans) {
-    for (const batch of log.batches(first, end)) {
+    // Offsets in the object store are counted as records, too.
+    const local = Math.min(end, Math.max(first, log.localStartOffset))
+    waiting += local - first
+    if (local > first) oldest ??= -1
+    for (const batch of local < end ? log.batches(local, end) : []) {
       const from = Math.max(first, batch.baseOffset)
       scanned += 1
       if (scanned > maxScannedBatches) {

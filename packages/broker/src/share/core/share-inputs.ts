@@ -34,6 +34,13 @@ export interface ShareLog {
    * caller should then yield to the event loop.
    */
   readonly mayRead: boolean
+  /** The records before this offset are in the object store. */
+  readonly localStartOffset: number
+  /**
+   * Where the records that can be read now end, from `offset` on. If that is `offset` itself, the
+   * record is being loaded from the object store. The other methods see only loaded records.
+   */
+  loadedEnd(offset: number): number
   /** Lists the batches that have a record in [from, to). Reads only the batch index. */
   batches(from: number, to: number): Iterable<LogBatch>
   /**

@@ -280,6 +280,7 @@ class Model {
       ...{ startOffset: 0, endOffset: this.#logEnd, mayRead: true, batches },
       keyHash: (offset: number) => this.#records.get(offset)?.key ?? noRecord,
       earlierAttempts: () => 0,
+      ...{ localStartOffset: 0, loadedEnd: () => Number.POSITIVE_INFINITY },
     }
     return { log, rules: this.rules, isQueue: false, nowMs: this.#nowMs, random: this.#random }
   }
