@@ -70,6 +70,8 @@ export interface CheckersOptions {
   readonly policiesChange: boolean
   /** Whether bit flips may corrupt one of the replicas. */
   readonly bitsFlip: boolean
+  /** The offset of the metadata that a restore wrote to the disks. */
+  readonly restoredOffset?: () => number
 }
 
 export class Checkers {
@@ -101,8 +103,12 @@ export class Checkers {
     this.#metadata = new MetadataChecker({
       partition: (topicId, index) => this.#partitions.get(`${topicId}-${index}`),
       broker: id => cluster.broker(id),
-      mayBeClean: id => cluster.mayHaveComeBackCleanly(id),
-      durableOffset: () => Math.max(...[...this.#durable.values()].map(each => each.lastRaftIndex)),
+      // A restore writes the marker of a clean shutdown, and no fault follows it.
+      mayBeClean: id => cluster.mayHaveComeBackCleanly(id) || (options.restoredOffset?.() ?? 0) > 0,
+      durableOffset: () => {
+        const flushed = [...this.#durable.values()].map(each => each.lastRaftIndex)
+        return Math.max(options.restoredOffset?.() ?? 0, ...flushed)
+      },
     })
   }
 

@@ -14,6 +14,8 @@ export interface Extension {
   readonly endsFaults: boolean
   /** Called in the event in which the faults are healed. The run waits for it in virtual time. */
   healed(cluster: SimCluster): Promise<void>
+  /** The offset of the metadata that a restore wrote to the disks, or 0. */
+  readonly restoredOffset: number
   /** Describes what must still happen before the run ends. */
   unfinished(cluster: SimCluster): string | undefined
 }

@@ -139,6 +139,7 @@ class Run {
         swarm.weights.skewClock === 0 && swarm.share?.queue?.backoffMs !== longBackoffMs,
       policiesChange: swarm.cleanup.isChanged ?? false,
       bitsFlip: swarm.weights.flipBit > 0,
+      restoredOffset: () => extension?.restoredOffset ?? 0,
     })
     this.load = new Load({ cluster, swarm, ghost, checkers: this.#checkers })
   }

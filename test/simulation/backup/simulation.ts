@@ -1,7 +1,9 @@
-// Runs a scenario with a backup, and checks every restore point that it makes.
+// Runs a scenario with a backup, and checks every restore point that it makes. Then restores one.
 
+import { seededRandom } from '@klamm/base'
 import type { RunResult } from '../seeds.ts'
 import { demand } from '../violation.ts'
+import { Disaster } from './disaster.ts'
 import type { Scenario } from './scenario.ts'
 import { checkedPoints, type Point } from './store-checker.ts'
 import { WatchedBackup } from './watched-backup.ts'
@@ -13,8 +15,22 @@ export interface BackupResult extends RunResult {
 
 /** With `withText`, the trace is kept as text. The events of the run are the same. */
 export async function simulateBackup(scenario: Scenario, withText = false): Promise<BackupResult> {
-  const first = await runAndCheck(scenario, new WatchedBackup(scenario), withText)
-  return { ...first, points: first.points.length, restores: 0 }
+  const backup = new WatchedBackup(scenario)
+  const first = await runAndCheck(scenario, backup, withText)
+  const { faultEvents, changes } = backup
+  const candidates = first.points.filter(({ from, to }) => {
+    return from < to && to > faultEvents.from + 1 && to <= faultEvents.to
+  })
+  if (candidates.length === 0) return { ...first, points: first.points.length, restores: 0 }
+  const random = seededRandom(`restore ${scenario.seed}`)
+  const point = random.pick(candidates)
+  const plan = {
+    point,
+    changes: changes.slice(0, point.changeCount),
+    continuesHistory: random.chance(0.3),
+  }
+  const second = await runAndCheck(scenario, new Disaster(scenario, plan), withText)
+  return { ...second, points: first.points.length, restores: 1 }
 }
 
 async function runAndCheck(

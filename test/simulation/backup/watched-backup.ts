@@ -18,6 +18,7 @@ export class WatchedBackup implements Extension {
   readonly faultEvents = { from: 0, to: 0 }
   /** The event after which the load had ended. */
   lastEvent = 0
+  restoredOffset = 0
   readonly #scenario: Scenario
   #setUp: { readonly world: SimWorld; readonly bucket: SimObjectStore } | undefined
   #lastMs: number | undefined

@@ -2,6 +2,7 @@
 
 import { accessMutations } from './access.ts'
 import { autopilotMutations } from './autopilot.ts'
+import { backupMutations } from './backup.ts'
 import { bullmqMutations } from './bullmq.ts'
 import { cleanupMutations } from './cleanup.ts'
 import { clientMutations } from './clients.ts'
@@ -41,6 +42,7 @@ export const mutations: readonly Mutation[] = [
   ...queueMutations,
   ...jobStoreMutations,
   ...bullmqMutations,
+  ...backupMutations,
   ...clientMutations,
   ...accessMutations,
   ...iamMutations,

@@ -1,0 +1,11 @@
+// A few seeds of the backup simulation. `npm run suite -- sim:backup` runs more.
+
+import { expect, test } from 'vitest'
+import { scenarioOf } from './scenario.ts'
+import { simulateBackup } from './simulation.ts'
+
+test.each([1, 2, 3, 5])('a cluster goes on from a restore point with seed %i', async seed => {
+  const { failure, restores } = await simulateBackup(scenarioOf(seed))
+  expect(failure).toBeUndefined()
+  expect(restores).toBe(1)
+})

@@ -1,0 +1,59 @@
+// Bugs of backup and restore, which the backup simulation must find.
+
+import { NamedObjects } from '../../../packages/broker/src/backup/core/expiry.ts'
+import { HeldCommits } from '../../../packages/broker/src/backup/held-commits.ts'
+import { ObjectWriter } from '../../../packages/broker/src/backup/object-writer.ts'
+import { PinnedLog } from '../../../packages/broker/src/backup/pinned-log.ts'
+import { BrokerDisk } from '../../../packages/broker/src/restore/broker-disk.ts'
+import { scenarioOf } from '../backup/scenario.ts'
+import { simulateBackup } from '../backup/simulation.ts'
+import { Violation } from '../violation.ts'
+import { getter, type Mutation, method, together, type Undo } from './mutation.ts'
+
+function bug(invariant: RegExp, name: string, what: string, apply: () => Undo): Mutation {
+  const hunt = async (seed: number): Promise<Error | undefined> => {
+    const { failure } = await simulateBackup(scenarioOf(seed))
+    return failure instanceof Violation && invariant.test(failure.invariant) ? failure : undefined
+  }
+  return { name: `backup-${name}`, what, apply, hunt }
+}
+
+export const backupMutations: readonly Mutation[] = [
+  bug(/BAK-1/, 'commits-during-cut', 'each broker is saved at a different moment', () =>
+    method(HeldCommits.prototype, 'mayCommit', () => () => true),
+  ),
+  bug(/BAK-2/, 'cleaner-runs-during-upload', 'a log is compacted between cut and upload', () =>
+    together(
+      getter(PinnedLog.prototype, 'released', () => () => Promise.resolve()),
+      method(PinnedLog.prototype, 'check', () => () => {}),
+    ),
+  ),
+  bug(/BAK-3/, 'names-unstored-object', 'a point names an object whose upload failed', () =>
+    method(ObjectWriter.prototype, 'isStored', () => () => true),
+  ),
+  bug(/BAK-3/, 'collects-by-age', 'old objects are deleted although a point needs them', () =>
+    method(NamedObjects.prototype, 'mayHave', () => () => false),
+  ),
+  bug(/BAK-[14]/, 'misses-a-change', 'a changed partition is taken for idle', () =>
+    method(HeldCommits.prototype, 'changedSince', original => {
+      return function (since) {
+        return original.call(this, since)?.slice(1)
+      }
+    }),
+  ),
+  bug(/IDEM|STO-4|LIV/, 'restore-forgets-producers', 'producers of deleted records are lost', () =>
+    method(BrokerDisk.prototype, 'append', original => {
+      return function (part) {
+        original.call(this, { ...part, retainedHeaders: [] })
+      }
+    }),
+  ),
+  bug(/REP/, 'restore-drops-last-batch', 'the last batch of each log is not restored', () =>
+    method(BrokerDisk.prototype, 'append', original => {
+      return function (part) {
+        const isCut = part.isLast && part.batches.length > 1
+        original.call(this, isCut ? { ...part, batches: part.batches.slice(0, -1) } : part)
+      }
+    }),
+  ),
+]
