@@ -69,6 +69,12 @@ function simulations(scaled: Scaled): Part[] {
       '--seeds',
       `${scaled(60)}`,
     ]),
+    computing('backup', 'test/simulation/backup/main.ts', [
+      '--first',
+      '6',
+      '--seeds',
+      `${scaled(30)}`,
+    ]),
     // Whole seeds only: a shorter warm-up leaves code to be compiled, which looks like a leak.
     { name: 'fuzz', args: ['test/fuzz/main.ts', '--frames', `${scaled(5) * 20_000}`] },
   ]

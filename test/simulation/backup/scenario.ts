@@ -9,6 +9,7 @@ import { scenarioOf as jobsScenarioOf } from '../jobs/scenario.ts'
 import { simulateJobs } from '../jobs/simulation.ts'
 import { brokerIds, scenarioOf as clusterScenarioOf } from '../scenario.ts'
 import type { RunResult } from '../seeds.ts'
+import { longBackoffMs } from '../share/share-options.ts'
 import { simulate } from '../simulation.ts'
 
 export interface StoreFault {
@@ -49,7 +50,9 @@ export function scenarioOf(seed: number, durationMs: number = defaultFaultsMs): 
     return { ...common, hasClockJumps, run: (more, withText) => simulateJobs(jobs, withText, more) }
   }
   const cluster = clusterScenarioOf(seed, durationMs)
-  const hasClockJumps = cluster.swarm.weights.skewClock > 0
+  const { weights, share } = cluster.swarm
+  // The load ends a long back-off by setting the brokers' clocks ahead.
+  const hasClockJumps = weights.skewClock > 0 || share?.queue?.backoffMs === longBackoffMs
   return { ...common, hasClockJumps, run: (more, withText) => simulate(cluster, withText, more) }
 }
 

@@ -33,6 +33,11 @@ export async function simulateBackup(scenario: Scenario, withText = false): Prom
   return { ...second, points: first.points.length, restores: 1 }
 }
 
+/** Runs the scenario without a restore. */
+export function checkPoints(scenario: Scenario): Promise<RunResult> {
+  return runAndCheck(scenario, new WatchedBackup(scenario), false)
+}
+
 async function runAndCheck(
   scenario: Scenario,
   backup: WatchedBackup,

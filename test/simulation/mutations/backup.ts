@@ -6,13 +6,15 @@ import { ObjectWriter } from '../../../packages/broker/src/backup/object-writer.
 import { PinnedLog } from '../../../packages/broker/src/backup/pinned-log.ts'
 import { BrokerDisk } from '../../../packages/broker/src/restore/broker-disk.ts'
 import { scenarioOf } from '../backup/scenario.ts'
-import { simulateBackup } from '../backup/simulation.ts'
+import { checkPoints, simulateBackup } from '../backup/simulation.ts'
 import { Violation } from '../violation.ts'
 import { getter, type Mutation, method, together, type Undo } from './mutation.ts'
 
 function bug(invariant: RegExp, name: string, what: string, apply: () => Undo): Mutation {
   const hunt = async (seed: number): Promise<Error | undefined> => {
-    const { failure } = await simulateBackup(scenarioOf(seed))
+    const { failure } = await (name.startsWith('restore') ? simulateBackup : checkPoints)(
+      scenarioOf(seed),
+    )
     return failure instanceof Violation && invariant.test(failure.invariant) ? failure : undefined
   }
   return { name: `backup-${name}`, what, apply, hunt }
@@ -24,7 +26,12 @@ export const backupMutations: readonly Mutation[] = [
   ),
   bug(/BAK-2/, 'cleaner-runs-during-upload', 'a log is compacted between cut and upload', () =>
     together(
-      getter(PinnedLog.prototype, 'released', () => () => Promise.resolve()),
+      getter(PinnedLog.prototype, 'released', () => {
+        return function () {
+          this.release()
+          return Promise.resolve()
+        }
+      }),
       method(PinnedLog.prototype, 'check', () => () => {}),
     ),
   ),
