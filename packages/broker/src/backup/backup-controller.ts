@@ -11,7 +11,7 @@ import {
 } from '@klamm/base/env'
 import type { MetadataImage } from '../metadata/index.ts'
 import { backupLevel, klammVersion } from '../metadata/records/features.ts'
-import { ensureClaim } from './claim.ts'
+import { ensureClaim, foreignPrefix, readClaim } from './claim.ts'
 import { collect } from './collector.ts'
 import { historyOf } from './core/history-record.ts'
 import { RoundFailed, type RoundStatus } from './core/messages.ts'
@@ -45,12 +45,18 @@ const standbyMs = 1_000
 const maxAttempts = 6
 /** After this many failures to read the newest manifest, it is taken to be lost. */
 const maxUnreadable = 3
+/** How often the controller checks that the prefix was not emptied, in ms. */
+const claimCheckMs = 60_000
 
 interface Term {
   readonly term: number
   round: number
   unreadableCount: number
-  rounds?: Rounds
+  rounds?: Rounds | undefined
+  /** The monotonic time from which the claim is to be read again. */
+  claimMs: number
+  /** Set once the prefix has lost what this term had stored. */
+  wasEmptied?: boolean
   /** The monotonic time before which no collection starts. */
   collectMs: number
   /** Set for good once another copy of the cluster has continued the history. */
@@ -136,7 +142,7 @@ export class BackupController implements AsyncDisposable {
     const term = this.#options.activeTerm()
     if (term === undefined) this.#term = undefined
     else if (term !== this.#term?.term) {
-      this.#term = { term, round: 0, unreadableCount: 0, collectMs: 0 }
+      this.#term = { term, round: 0, unreadableCount: 0, claimMs: 0, collectMs: 0 }
     }
     return this.#term
   }
@@ -150,6 +156,7 @@ export class BackupController implements AsyncDisposable {
     let isDone = false
     try {
       if (term.takenOver !== undefined) throw term.takenOver
+      await this.#checkClaim(term, signal)
       term.rounds ??= await this.#open(term, signal)
       await term.rounds.run(round, signal)
       const pointMs = term.rounds.manifests.point?.timeMs
@@ -159,6 +166,7 @@ export class BackupController implements AsyncDisposable {
       isDone = true
     } catch (error) {
       if (!(error instanceof RoundFailed || error instanceof ObjectStoreError)) throw error
+      term.claimMs = 0
       this.#failed(error.message)
     }
     // A broker that misses this ends its hold and pins by their time limits.
@@ -178,6 +186,23 @@ export class BackupController implements AsyncDisposable {
     log.warn('the backup makes no restore point', { problem })
   }
 
+  /** The claim has no checksum, so a corrupt read of it must not last either. */
+  async #checkClaim(term: Term, signal: AbortSignal): Promise<void> {
+    const { clock, store, clusterId, log } = this.#options
+    if (clock.monotonicMs() < term.claimMs) return
+    if (term.rounds !== undefined) {
+      const claim = await readClaim(store, signal)
+      if (claim === undefined) {
+        log.error('the backup was deleted from its store')
+        term.rounds = undefined
+        term.wasEmptied = true
+        term.unreadableCount = maxUnreadable
+      } else if (claim.clusterId === clusterId) term.rounds.storeId = claim.storeId
+      else throw foreignPrefix(store, claim)
+    }
+    term.claimMs = clock.monotonicMs() + claimCheckMs
+  }
+
   async #open(term: Term, signal: AbortSignal): Promise<Rounds> {
     const { clusterId, store, random, image, settings, log } = this.#options
     if (image().featureLevel(klammVersion) < backupLevel) {
@@ -189,7 +214,8 @@ export class BackupController implements AsyncDisposable {
     const startsOver = term.unreadableCount >= maxUnreadable && !hasTiers(image())
     if (startsOver) log.error('the newest restore point is unreadable: uploading everything again')
     try {
-      const options = { settings, term: term.term, startsOver }
+      // After the prefix was emptied, this term may have written manifests that lack their data.
+      const options = { settings, term: term.term + (term.wasEmptied ? 1 : 0), startsOver }
       const manifests = await ManifestWriter.open(history, options, signal)
       const confirm = (): Promise<void> => this.#confirm(term)
       return new Rounds({ ...this.#options, storeId, manifests, confirm })

@@ -43,6 +43,7 @@ interface Instant {
 
 export class Rounds {
   readonly manifests: ManifestWriter
+  storeId: string
   readonly #options: RoundsOptions
   /** The state at the last point of this term. */
   #marks = new Map<number, Mark>()
@@ -52,6 +53,7 @@ export class Rounds {
   constructor(options: RoundsOptions) {
     this.#options = options
     this.manifests = options.manifests
+    this.storeId = options.storeId
   }
 
   /**
@@ -59,7 +61,8 @@ export class Rounds {
    * RoundFailed or ObjectStoreError.
    */
   async run(round: Round, signal: AbortSignal): Promise<void> {
-    const { clock, ask, storeId, manifests, image, confirm } = this.#options
+    const { clock, ask, manifests, image, confirm } = this.#options
+    const { storeId } = this
     const ids = servingBrokers(image())
     const changes = await all(ids, id =>
       ask(id, 'probe', round, { storeId, since: this.#marks.get(id) }),

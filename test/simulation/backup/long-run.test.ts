@@ -1,0 +1,68 @@
+// What a backup does over a longer time than the random seeds cover.
+
+import { RestorePoint } from '@klamm/broker/restore'
+import { Kafka } from '@klamm/client'
+import { SimObjectStore, SimWorld } from '@klamm/sim'
+import { expect, test } from 'vitest'
+import { SimCluster } from '../../../packages/testing/src/simulation/sim-cluster.ts'
+
+const limitMs = 1_000_000
+const { signal } = new AbortController()
+
+async function started() {
+  const world = new SimWorld({ seed: 1 })
+  const objects = new SimObjectStore(world.scheduler, world.random('objects'))
+  const backup = { intervalMs: 1_000, retentionMs: 20_000 }
+  const cluster = new SimCluster({ world, brokerIds: [1], config: new Map(), objects, backup })
+  cluster.start(1)
+  await world.scheduler.runUntilTrue(() => cluster.isReady(), limitMs)
+  const env = world.node('client').start()
+  const settle = <T>(work: Promise<T>) => world.scheduler.settle(work, limitMs)
+  const kafka = new Kafka({ brokers: ['broker-1:9092'], env })
+  await settle(kafka.admin().createTopics({ topics: [{ topic: 'events' }] }))
+  const producer = kafka.producer()
+  const wait = (seconds: number) => settle(env.clock.sleep(seconds * 1_000))
+  async function write(seconds: number) {
+    for (let i = 0; i < seconds; i++) {
+      await settle(producer.send({ topic: 'events', messages: [{ value: `${i}` }] }))
+      await wait(1)
+    }
+  }
+  async function restorableRecords() {
+    const point = await settle(RestorePoint.open(objects.view(env.clock), {}, signal))
+    await settle(point.verify(() => {}, signal))
+    return [...point.catalogue.values()].map(({ endOffset }) => endOffset)
+  }
+  return { objects, wait, write, restorableRecords }
+}
+
+test('an idle cluster uploads nothing, and keeps its last point beyond the retention', async () => {
+  const { objects, wait, write, restorableRecords } = await started()
+  await write(3)
+  await wait(2)
+  const { put } = objects.counts
+  await wait(200)
+  expect(objects.counts.put).toBe(put)
+  expect(await restorableRecords()).toEqual([3])
+})
+
+test('the small objects of a chain are merged into one', async () => {
+  const { objects, wait, write, restorableRecords } = await started()
+  await write(40)
+  const early = objects.objects.size
+  // A chain lasts a quarter of the retention: 5 writes.
+  await write(360)
+  expect(objects.objects.size).toBeLessThan(early + 360 / 4)
+  await wait(2)
+  expect(await restorableRecords()).toEqual([400])
+})
+
+test.each([0, 10])('an emptied prefix is filled again, with %i more writes', async count => {
+  const { objects, wait, write, restorableRecords } = await started()
+  await write(3)
+  await wait(2)
+  objects.objects.clear()
+  await write(count)
+  await wait(65)
+  expect(await restorableRecords()).toEqual([3 + count])
+})
