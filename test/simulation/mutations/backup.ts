@@ -8,7 +8,7 @@ import { BrokerDisk } from '../../../packages/broker/src/restore/broker-disk.ts'
 import { scenarioOf } from '../backup/scenario.ts'
 import { checkPoints, simulateBackup } from '../backup/simulation.ts'
 import { Violation } from '../violation.ts'
-import { getter, type Mutation, method, together, type Undo } from './mutation.ts'
+import { type Mutation, method, type Undo } from './mutation.ts'
 
 function bug(invariant: RegExp, name: string, what: string, apply: () => Undo): Mutation {
   const hunt = async (seed: number): Promise<Error | undefined> => {
@@ -24,16 +24,13 @@ export const backupMutations: readonly Mutation[] = [
   bug(/BAK-1/, 'commits-during-cut', 'each broker is saved at a different moment', () =>
     method(HeldCommits.prototype, 'mayCommit', () => () => true),
   ),
-  bug(/BAK-2/, 'cleaner-runs-during-upload', 'a log is compacted between cut and upload', () =>
-    together(
-      getter(PinnedLog.prototype, 'released', () => {
-        return function () {
-          this.release()
-          return Promise.resolve()
-        }
-      }),
-      method(PinnedLog.prototype, 'check', () => () => {}),
-    ),
+  bug(/BAK-2|REP-16/, 'first-chunk-only', 'only the first chunk of a read is uploaded', () =>
+    method(PinnedLog.prototype, 'read', original => {
+      return function (offset, maxBytes) {
+        const batches = original.call(this, offset, maxBytes)
+        return { ...batches, chunks: batches.chunks.slice(0, 1) }
+      }
+    }),
   ),
   bug(/BAK-3/, 'names-unstored-object', 'a point names an object whose upload failed', () =>
     method(ObjectWriter.prototype, 'isStored', () => () => true),
@@ -45,13 +42,6 @@ export const backupMutations: readonly Mutation[] = [
     method(HeldCommits.prototype, 'changedSince', original => {
       return function (since) {
         return original.call(this, since)?.slice(1)
-      }
-    }),
-  ),
-  bug(/IDEM|STO-4|LIV/, 'restore-forgets-producers', 'producers of deleted records are lost', () =>
-    method(BrokerDisk.prototype, 'append', original => {
-      return function (part) {
-        original.call(this, { ...part, retainedHeaders: [] })
       }
     }),
   ),

@@ -48,6 +48,8 @@ const quicklyFound: ReadonlySet<string> = new Set([
   'bull-token-is-not-checked',
   'bull-result-is-lost',
   'bull-events-before-commit',
+  'backup-misses-a-change',
+  'backup-restore-drops-last-batch',
   'acl-change-is-not-noticed',
   'acl-topic-ids-are-not-looked-up',
   'acl-forwarded-from-the-broker',
