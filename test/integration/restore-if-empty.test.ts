@@ -58,6 +58,20 @@ test('a cluster of three loses nothing across deploys, and keeps a disk that has
   }
 }, 90_000)
 
+test('an instance whose successor started too early reports that its writes are lost', async () => {
+  const errors: string[] = []
+  const ignore = (): void => {}
+  const error = (fields: object, message: string) => errors.push(message + JSON.stringify(fields))
+  const logger = { debug: ignore, info: ignore, warn: ignore, error }
+  await using old = await instance('overlap', { logger })
+  await append(old.client())
+  await old.client().admin().backUpNow()
+  await using next = await instance('overlap')
+  expect([await append(old.client()), await append(next.client())]).toEqual([1, 1])
+  await old.close()
+  expect(errors).toEqual([expect.stringMatching(/lacks the last writes.*a newer copy/)])
+}, 60_000)
+
 test('a prefix that was claimed but has no point starts empty, with its cluster id', async () => {
   const clusterId = '4kq2Jt0hQ3GmDq0mVvY0dw'
   for (const name of ['claimed-1', 'claimed-2']) {

@@ -171,6 +171,8 @@ test('a cluster gets everything back as it was at the chosen time', async () => 
   )
   await using cluster = await testCluster({ dataDirectory, config, zones: ['x', 'y', 'z'] })
   expect(cluster.clusterId).toBe(clusterId)
+  // The lock of the job that was running expires.
+  await cluster.clock.advance('31s')
   await expectEverything(cluster.client())
   const sasl = { mechanism: 'scram-sha-512', username: 'ada', password: 'secret' } as const
   await using ada = new Kafka({ brokers: cluster.bootstrapServers, sasl }).admin()

@@ -283,10 +283,8 @@ export class Broker implements AsyncDisposable {
   /** Resolves with the problem, if no point was made. */
   async #uploadNow(): Promise<string | undefined> {
     using deadline = new Deadline(this.#env.clock, lastPointMs, 'the upload')
-    return await this.#components.backups?.now(deadline.signal).then(
-      status => status.problem,
-      (error: Error) => error.message,
-    )
+    const uploading = this.#components.backups?.makeLastPoint(deadline.signal)
+    return await uploading?.catch((error: Error) => error.message)
   }
 
   #departure(): Departure {
