@@ -41,7 +41,7 @@ test('an instance loses nothing across deploys, and keeps one history', async ()
   }
   expect(ids.size).toBe(1)
   expect(readdirSync(join(root, 'instance')).sort()).toEqual(['klamm-backup.json', 'original'])
-}, 60_000)
+})
 
 test('a cluster of three loses nothing across deploys, and keeps a disk that has data', async () => {
   const [first, second] = [newDisk(), newDisk()]
@@ -56,7 +56,7 @@ test('a cluster of three loses nothing across deploys, and keeps a disk that has
     await using cluster = await testCluster({ mode, dataDirectory, backup })
     expect(await append(cluster.client())).toBe(run)
   }
-}, 90_000)
+})
 
 test('an instance whose successor started too early reports that its writes are lost', async () => {
   const errors: string[] = []
@@ -70,7 +70,7 @@ test('an instance whose successor started too early reports that its writes are 
   expect([await append(old.client()), await append(next.client())]).toEqual([1, 1])
   await old.close()
   expect(errors).toEqual([expect.stringMatching(/lacks the last writes.*a newer copy/)])
-}, 60_000)
+})
 
 test('a prefix that was claimed but has no point starts empty, with its cluster id', async () => {
   const clusterId = '4kq2Jt0hQ3GmDq0mVvY0dw'

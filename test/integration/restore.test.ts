@@ -128,7 +128,7 @@ beforeAll(async () => {
     at = new Date(Number(pointMs)).toISOString()
   })
   release.resolve()
-}, 120_000)
+})
 
 async function expectEverything(kafka: Kafka): Promise<void> {
   expect(await contents(kafka)).toEqual(original)
@@ -177,7 +177,7 @@ test('a cluster gets everything back as it was at the chosen time', async () => 
   const sasl = { mechanism: 'scram-sha-512', username: 'ada', password: 'secret' } as const
   await using ada = new Kafka({ brokers: cluster.bootstrapServers, sasl }).admin()
   expect(await ada.listTopics()).toEqual([topic])
-}, 120_000)
+})
 
 test('a single instance starts on the newest point, beside the backups of the original', async () => {
   const prefix = join(root, 'shared')
@@ -207,7 +207,7 @@ test('a single instance starts on the newest point, beside the backups of the or
   expect(await json('backup', 'verify', backup.url)).toMatchObject({ history: newHistory })
   const chosen = await json('backup', 'verify', backup.url, '--history', 'original')
   expect(chosen).toMatchObject({ history: 'original', isIntact: true })
-}, 120_000)
+})
 
 test.each(['missing', 'corrupt'])('after a %s object, nothing starts', async problem => {
   const prefix = join(root, problem)

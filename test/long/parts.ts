@@ -99,6 +99,7 @@ function tests(scaled: Scaled): Part[] {
   return [
     test('interop', 'test/integration/interop.test.ts', 'INTEROP', 'all'),
     test('failover', 'test/integration/failover.test.ts', 'FAILOVER_ROUNDS', scaled(2)),
+    test('restore', 'test/integration/restore-disaster.test.ts', 'WITH_RESTORE', 'yes'),
     test('pm2', 'test/integration/package/pm2.test.ts', 'WITH_PM2', 'yes'),
     test('raft', 'packages/raft/src/safety.test.ts', 'SEEDS', scaled(500)),
     test('coordinators', `${broker}/coordinator/testing/simulation/`, 'SEEDS', scaled(40)),
