@@ -1,5 +1,5 @@
-// Repeats a run up to the instant of one of its points. There all disks are lost, and the cluster is
-// restored from that point. The run's clients and checkers go on: they have seen exactly what the
+// Repeats a run up to the instant of one of its points. There all disks are lost, and the cluster
+// is restored from that point. The clients and checkers go on: they have seen exactly what the
 // point must hold, so for them a restore is a power cut.
 //
 // BAK-5 a restored cluster continues the point's logs, transactions and jobs
