@@ -23,6 +23,7 @@ export const programs: Readonly<Record<string, Readonly<Record<string, Program>>
     schedule: ['bench/src/schedule.ts', 'what a million delayed jobs cost a broker'],
     endurance: ['bench/src/endurance.ts', 'the store under sustained writes with retention'],
     journal: ['bench/src/journal.ts', 'small appends with and without the journal'],
+    backup: ['bench/src/backup/main.ts', 'the cost of a backup, and restores and tiered reads'],
     console: ['bench/src/console.ts', "the console's pages on a large cluster"],
     'first-record': ['bench/src/first-record.ts', 'from import to the first acknowledged record'],
     'disk-threads': [
