@@ -6,6 +6,7 @@
 
 import { mkdir } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
+import { pathToFileURL } from 'node:url'
 import { getRequestListener } from '@hono/node-server'
 import { type Clock, ConfigError, StorageError } from '@klamm/base/env'
 import {
@@ -152,10 +153,15 @@ export async function startMskWith(
   const { storeUnsupported, strict } = rest
   const admins = adminUsers(rest.admins, keys, secrets, log)
   const inputs = { keystore, keysFile, admins, checksRegion: strict }
+  const objectsOf = (id: string): string => join(home, 'objects', id)
   const specOf: Services['specOf'] = (state, cluster) =>
-    provisionSpecOf(state, cluster, { ...inputs, users: usersOf(cluster, secrets) })
+    provisionSpecOf(state, cluster, {
+      ...inputs,
+      objectsUrl: pathToFileURL(objectsOf(cluster.id)).href,
+      users: usersOf(cluster, secrets),
+    })
   const random = systemRandom()
-  const context = { store, specOf, clock, random, log }
+  const context = { store, specOf, objectsOf, clock, random, log }
   const clusters = stack.use(new Clusters({ ...context, provisioned, lowestPort: brokerPort }))
   const services = { store, clusters, specOf, secrets, random, log, storeUnsupported, strict }
   const app = newApp({ services, keys, clock })

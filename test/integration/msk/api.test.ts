@@ -116,7 +116,7 @@ describe('clusters', () => {
       group({ ConnectivityInfo: { PublicAccess: { Type: 'SERVICE_PROVIDED_EIPS' } } }),
       'public access',
     ],
-    [{ StorageMode: 'TIERED' }, 'does not support tiered storage'],
+    [{ StorageMode: 'COLD' }, 'storageMode'],
     [{ LoggingInfo: { BrokerLogs: { CloudWatchLogs: { Enabled: true } } } }, 'CloudWatch Logs'],
     [{ EncryptionInfo: { EncryptionAtRest: { DataVolumeKMSKeyId: 'key' } } }, 'encryption at rest'],
     [{ ClientAuthentication: { Tls: { CertificateAuthorityArnList: ['ca'] } } }, 'Private CA'],

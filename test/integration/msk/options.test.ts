@@ -46,7 +46,6 @@ test('unsupported settings are stored on request, in a format that only they nee
     await refused(upgrade(version), 'must be a valid upgrade')
   }
   await completed(api.msk, await upgrade('2.8.2.tiered'))
-  await refused(api.msk.createCluster({ ...smallest, StorageMode: 'TIERED' }), 'tiered storage')
   await refused(api.msk.createCluster({ ...smallest, KafkaVersion: '4.2' }), 'kafkaVersion')
 
   await restart()

@@ -479,7 +479,8 @@ export class Partition {
   #startAfter({ endOffset, lastEpoch }: Tier): void {
     const { log } = this
     if (log.logStartOffset >= endOffset) return
-    if (log.durableEndOffset >= endOffset && log.epochs.epochAt(endOffset - 1) === lastEpoch) {
+    const matches = lastEpoch === -1 || log.epochs.epochAt(endOffset - 1) === lastEpoch
+    if (log.durableEndOffset >= endOffset && matches) {
       log.advanceStart(endOffset)
     } else {
       // The store reports a failed write itself.

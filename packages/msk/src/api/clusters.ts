@@ -141,7 +141,7 @@ function provisionedOf(cluster: ClusterRecord) {
     enhancedMonitoring: settings.enhancedMonitoring,
     openMonitoring: settings.openMonitoring,
     loggingInfo: settings.loggingInfo,
-    storageMode: 'LOCAL',
+    storageMode: settings.storageMode ?? 'LOCAL',
   }
 }
 

@@ -148,6 +148,7 @@ function newCluster(
       kafkaVersion: request.kafkaVersion,
       volumeSize: storage?.volumeSize ?? defaultVolumeSize,
       provisionedThroughput: storage?.provisionedThroughput,
+      ...(request.storageMode === 'TIERED' && { storageMode: request.storageMode }),
       configurationInfo: request.configurationInfo,
       clientAuthentication: request.clientAuthentication,
       clientBroker,

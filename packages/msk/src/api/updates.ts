@@ -86,7 +86,7 @@ export const updateRoutes: Routes = {
       versioned.extend({ ...volume, storageMode: storageMode.optional() }),
       (request, { settings }, { strict }) => ({
         type: 'UPDATE_STORAGE',
-        target: volumeChange(settings, request, strict),
+        target: storageChange(settings, request, strict),
       }),
     ),
   ],
@@ -185,6 +185,27 @@ function countChange(cluster: ClusterRecord, count: number): Change {
   }
   const type = added > 0 ? 'INCREASE_BROKER_COUNT' : 'DECREASE_BROKER_COUNT'
   return { type, target: { numberOfBrokerNodes: count } }
+}
+
+function storageChange(
+  settings: Settings,
+  {
+    storageMode: mode,
+    ...request
+  }: z.output<z.ZodObject<typeof volume>> & {
+    storageMode?: z.output<typeof storageMode> | undefined
+  },
+  isStrict: boolean,
+): Change['target'] {
+  if (mode === 'LOCAL' && settings.storageMode === 'TIERED') {
+    const rule = 'cannot change from TIERED to LOCAL, which would lose the tiered records'
+    throw badRequest(`storageMode ${rule}`, 'storageMode')
+  }
+  if (mode !== 'TIERED' || settings.storageMode === mode)
+    return volumeChange(settings, request, isStrict)
+  const { volumeSizeGB = settings.volumeSize, provisionedThroughput } = request
+  const keepsVolume = volumeSizeGB === settings.volumeSize && provisionedThroughput === undefined
+  return { ...(keepsVolume ? {} : volumeChange(settings, request, isStrict)), storageMode: mode }
 }
 
 function volumeChange(

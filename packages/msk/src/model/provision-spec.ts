@@ -21,8 +21,13 @@ export interface BrokerInputs {
   readonly admins: readonly string[]
   /** Whether IAM signatures must be for the cluster's region. */
   readonly checksRegion: boolean
+  /** The URL of the cluster's object store, which only the storage mode TIERED uses. */
+  readonly objectsUrl: string
   readonly users: readonly { readonly name: string; readonly password: string }[]
 }
+
+/** Restore points keep deleted records in the store, and a tier needs only the newest. */
+const pointRetentionMs = 3_600_000
 
 const listenerKinds: Readonly<Record<Listener, Omit<Access['listeners'][number], 'port'>>> = {
   PLAINTEXT: { protocol: 'PLAINTEXT' },
@@ -53,6 +58,9 @@ export function provisionSpecOf(
     brokersPerZone: settings.numberOfBrokerNodes / zoneIds.length,
     brokerType: brokerTypeOf.get(settings.instanceType),
     storage: { size: `${settings.volumeSize}GiB`, autoExpand: autoExpandOf(cluster, settings) },
+    ...(settings.storageMode === 'TIERED' && {
+      backup: { url: inputs.objectsUrl, retentionMs: pointRetentionMs },
+    }),
     access: {
       listeners: listeners.map(name => {
         return { ...listenerKinds[name], port: brokerPort(firstPort, name, 1) }

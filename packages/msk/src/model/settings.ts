@@ -83,7 +83,7 @@ export const connectivityInfo = z.strictObject({
   networkType: only('IPV4', 'IPv6 listeners').optional(),
 })
 
-export const storageMode = only('LOCAL', 'tiered storage')
+export const storageMode = z.enum(['LOCAL', 'TIERED'])
 
 export const provisionedThroughput = toggle
   /** In MiB per second. */
@@ -100,6 +100,8 @@ export const settingsSchema = z.strictObject({
   /** In GiB. */
   volumeSize: z.int().min(1).max(maxVolumeGiB),
   provisionedThroughput: provisionedThroughput.optional(),
+  /** Omitted for LOCAL, so that format 1 can hold it. */
+  storageMode: z.literal('TIERED').optional(),
   configurationInfo: z.strictObject({ arn: text, revision: z.int() }).optional(),
   clientAuthentication: clientAuthentication.optional(),
   clientBroker,

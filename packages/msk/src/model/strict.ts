@@ -26,6 +26,9 @@ export function checkAsMsk(cluster: ClusterRecord, nowMs: number): void {
     throw noUpdates('security setting')
   }
   if (target.volumeSize !== undefined) checkStorage(cluster, after, nowMs)
+  if (after.storageMode === 'TIERED' && after.instanceType === 'kafka.t3.small') {
+    throw badRequest('storageMode TIERED is not available on kafka.t3.small', 'storageMode')
+  }
 }
 
 export function checkOneConnectivitySetting(given: object): void {

@@ -39,14 +39,17 @@ export function unsupportedIn({ kafkaVersion, loggingInfo, kmsKeyId }: Labels): 
   return found
 }
 
-/** The lowest format of msk.json that can hold the state. Format 1 has no unsupported settings. */
+/**
+ * The lowest format of msk.json that can hold the state. Format 1 has no unsupported settings and
+ * no storage mode.
+ */
 export function formatFor({ clusters, configurations }: State): State['formatVersion'] {
-  const all: Labels[] = [
+  const all: (Labels & Partial<Pick<Settings, 'storageMode'>>)[] = [
     ...clusters.flatMap(({ kmsKeyId, settings, operations }) => [
       { ...settings, kmsKeyId },
       ...operations.flatMap(({ source, target }) => [source, target]),
     ]),
     ...configurations.flatMap(each => each.kafkaVersions.map(kafkaVersion => ({ kafkaVersion }))),
   ]
-  return all.some(labels => unsupportedIn(labels).length > 0) ? 2 : 1
+  return all.some(each => each.storageMode !== undefined || unsupportedIn(each).length > 0) ? 2 : 1
 }

@@ -5,6 +5,7 @@
 // Applying is idempotent. So if the server or the brokers' supervisor process is killed, no special
 // recovery is needed: the next pass repeats the unfinished work.
 
+import { rm } from 'node:fs/promises'
 import type { Random } from '@klamm/base'
 import { type Clock, type Logger, Notifier } from '@klamm/base/env'
 import type { ProvisionedCluster, ProvisionSpec, ProvisionStatus } from '@klamm/provision'
@@ -21,6 +22,8 @@ export type Provisioned = Pick<
 export interface RunnerContext {
   readonly store: StateStore
   readonly specOf: (state: State, cluster: ClusterRecord) => ProvisionSpec
+  /** The directory with the tiered records of the cluster that has this id. */
+  readonly objectsOf: (id: string) => string
   readonly clock: Clock
   readonly random: Random
   readonly log: Logger
@@ -145,8 +148,11 @@ export class ClusterRunner {
   }
 
   async #delete(): Promise<void> {
+    const { store, objectsOf } = this.#context
     await this.provisioned.destroy()
-    await this.#context.store.update(draft => {
+    const id = store.state.clusters.find(({ arn }) => arn === this.#arn)?.id
+    if (id !== undefined) await rm(objectsOf(id), { recursive: true, force: true })
+    await store.update(draft => {
       draft.clusters = draft.clusters.filter(({ arn }) => arn !== this.#arn)
     })
   }

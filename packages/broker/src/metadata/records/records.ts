@@ -124,7 +124,7 @@ export interface Tier {
   /** The records before it are deleted, also if the tier is empty. */
   readonly startOffset: number
   readonly endOffset: number
-  /** The leader epoch of the record before `endOffset`. */
+  /** The leader epoch of the record before `endOffset`; -1 if it was already deleted. */
   readonly lastEpoch: number
 }
 
