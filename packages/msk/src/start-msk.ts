@@ -3,8 +3,9 @@
 //    <home>/msk.json           clusters, operations and configurations, see model/state.ts
 //    <home>/ca.pem, broker.pem the CA for clients to trust; the brokers' key and certificate
 //    <home>/clusters/<id>/     one provisioned cluster
+//    <home>/objects/<id>/      its tiered records
 
-import { mkdir } from 'node:fs/promises'
+import { mkdir, rm } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { getRequestListener } from '@hono/node-server'
@@ -161,7 +162,8 @@ export async function startMskWith(
       users: usersOf(cluster, secrets),
     })
   const random = systemRandom()
-  const context = { store, specOf, objectsOf, clock, random, log }
+  const deleteObjects = (id: string) => rm(objectsOf(id), { recursive: true, force: true })
+  const context = { store, specOf, deleteObjects, clock, random, log }
   const clusters = stack.use(new Clusters({ ...context, provisioned, lowestPort: brokerPort }))
   const services = { store, clusters, specOf, secrets, random, log, storeUnsupported, strict }
   const app = newApp({ services, keys, clock })

@@ -13,7 +13,7 @@ const more = numbered(150, 'more')
 const { signal } = new AbortController()
 
 /** Restores the newest point into a new cluster. */
-async function restored({ bucket }: Site) {
+async function restored({ bucket }: Site, continuesHistory = false) {
   const world = new SimWorld({ seed: 0 })
   const objects = bucket.copy(world.scheduler, world.random('objects'))
   const cluster = new SimCluster({ ...clusterOptions, world, objects })
@@ -24,9 +24,10 @@ async function restored({ bucket }: Site) {
     return { brokerId, zone: `zone-${brokerId}`, directoryId, isVoter: true, storage }
   })
   const point = await world.scheduler.settle(RestorePoint.open(objects.view(env.clock), {}, signal))
-  await world.scheduler.settle(restore(point, env, { brokers }, signal))
+  await world.scheduler.settle(restore(point, env, { brokers, continuesHistory }, signal))
   for (const id of cluster.brokerIds) cluster.crash(id, 'power')
-  return siteOn(cluster)
+  const site = await siteOn(cluster)
+  return { ...site, starts: site.replicas().map(({ log }) => log.logStartOffset) }
 }
 
 test('while the store is down, nothing leaves the disk and only remote reads wait', async () => {
@@ -109,8 +110,23 @@ test('a restored cluster has the whole log, and moves it to a tier of its own', 
   await site.deleteBefore(10)
   await site.sleep(2_000)
   const copy = await restored(site)
+  expect(copy.starts).toEqual([10, 10, 10])
   await copy.offloaded()
   expect(await copy.readUpTo(values.at(-1))).toEqual(values.slice(10))
+})
+
+test('a restore that continues the history leaves the tier in the store', async () => {
+  const site = await startSite()
+  await site.send(values)
+  await site.offloaded()
+  await site.sleep(2_000)
+  const { logStartOffset } = site.leader().log
+  const copy = await restored(site, true)
+  expect(copy.starts).toEqual([logStartOffset, logStartOffset, logStartOffset])
+  await copy.send(more)
+  await copy.offloaded()
+  await copy.sleep(15_000)
+  expect(await copy.readUpTo(more.at(-1))).toEqual([...values, ...more])
 })
 
 test('an emptied store is a problem of the backup, until the lost records are deleted', async () => {

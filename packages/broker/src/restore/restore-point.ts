@@ -33,7 +33,7 @@ export class RestorePoint {
   /** The size of one replica of everything. */
   readonly sizeBytes: number
   readonly #listing: Listing
-  readonly #logs: readonly WantedLog[]
+  readonly #logs: readonly (WantedLog & { readonly tierEnd: number })[]
 
   private constructor(listing: Listing, history: History, state: BackupState) {
     this.#listing = listing
@@ -46,7 +46,9 @@ export class RestorePoint {
       [...topic.partitions.keys()].flatMap(partitionIndex => {
         const id = logIdOf({ topicId: topic.id, partitionIndex })
         const stored = state.catalogue.get(id)
-        return stored ? [{ id, name: `partition ${partitionIndex} of ${topic.name}`, stored }] : []
+        const name = `partition ${partitionIndex} of ${topic.name}`
+        const tierEnd = topic.partitions[partitionIndex]?.tier?.endOffset ?? 0
+        return stored ? [{ id, name, stored, tierEnd }] : []
       }),
     )
     this.sizeBytes = this.#logs.reduce((sum, { stored }) => sum + sizeOf(stored.extents), 0)
@@ -82,9 +84,14 @@ export class RestorePoint {
   }
 
   /** Yields the batches of all logs. Rejects with ObjectStoreError. */
-  async *parts(onProgress: OnProgress, signal: AbortSignal): AsyncGenerator<LogPart> {
+  async *parts(
+    onProgress: OnProgress,
+    signal: AbortSignal,
+    skipsTiers = false,
+  ): AsyncGenerator<LogPart> {
+    const logs = skipsTiers ? this.#logs.map(log => after(log, log.tierEnd)) : this.#logs
     let doneBytes = 0
-    for await (const part of download(this.history, this.#logs, signal)) {
+    for await (const part of download(this.history, logs, signal)) {
       yield part
       doneBytes += part.sizeBytes
       onProgress(doneBytes, this.sizeBytes)
@@ -129,6 +136,12 @@ export class RestorePoint {
     }
     return []
   }
+}
+
+/** The retained headers are dropped, because a skipped batch may have superseded them. */
+function after(log: WantedLog, startOffset: number): WantedLog {
+  if (startOffset <= log.stored.startOffset) return log
+  return { ...log, stored: { ...log.stored, startOffset, headers: undefined } }
 }
 
 function imageOf({ data, position }: StoredImage, { location }: ObjectStore): MetadataImage {

@@ -55,7 +55,12 @@ export async function restore(
   const history = continuesHistory
     ? point.history.id
     : newHistoryId(clock.wallMs(), random.below(2 ** 16))
-  const basis = { ...(await point.later(signal)), image: point.image, history }
+  const basis = {
+    ...(await point.later(signal)),
+    image: point.image,
+    history,
+    keepsTiers: continuesHistory,
+  }
   const image = restoredMetadata(basis, options, random)
   await using stack = new AsyncDisposableStack()
   const disks: BrokerDisk[] = []
@@ -64,7 +69,7 @@ export async function restore(
     disks.push(stack.use(await BrokerDisk.create(env, broker, { clusterId, storeSizes })))
   }
   const replicas = replicasByLog(image)
-  for await (const part of point.parts(onProgress, signal)) {
+  for await (const part of point.parts(onProgress, signal, continuesHistory)) {
     const ids = present(replicas.get(part.log.id), 'every log belongs to a partition')
     const holders = disks.filter(({ brokerId }) => ids.includes(brokerId))
     for (const disk of holders) disk.append(part)

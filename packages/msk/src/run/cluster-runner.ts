@@ -5,7 +5,6 @@
 // Applying is idempotent. So if the server or the brokers' supervisor process is killed, no special
 // recovery is needed: the next pass repeats the unfinished work.
 
-import { rm } from 'node:fs/promises'
 import type { Random } from '@klamm/base'
 import { type Clock, type Logger, Notifier } from '@klamm/base/env'
 import type { ProvisionedCluster, ProvisionSpec, ProvisionStatus } from '@klamm/provision'
@@ -22,8 +21,8 @@ export type Provisioned = Pick<
 export interface RunnerContext {
   readonly store: StateStore
   readonly specOf: (state: State, cluster: ClusterRecord) => ProvisionSpec
-  /** The directory with the tiered records of the cluster that has this id. */
-  readonly objectsOf: (id: string) => string
+  /** Deletes the tiered records of the cluster that has this id. */
+  readonly deleteObjects: (id: string) => Promise<void>
   readonly clock: Clock
   readonly random: Random
   readonly log: Logger
@@ -148,10 +147,10 @@ export class ClusterRunner {
   }
 
   async #delete(): Promise<void> {
-    const { store, objectsOf } = this.#context
+    const { store, deleteObjects } = this.#context
     await this.provisioned.destroy()
     const id = store.state.clusters.find(({ arn }) => arn === this.#arn)?.id
-    if (id !== undefined) await rm(objectsOf(id), { recursive: true, force: true })
+    if (id !== undefined) await deleteObjects(id)
     await store.update(draft => {
       draft.clusters = draft.clusters.filter(({ arn }) => arn !== this.#arn)
     })

@@ -46,6 +46,8 @@ export interface RestoreBasis {
   readonly term: number
   /** The history to which the new cluster writes. */
   readonly history: string
+  /** False for a new history, which may not depend on the objects of another. */
+  readonly keepsTiers?: boolean | undefined
 }
 
 /**
@@ -81,8 +83,7 @@ export function restoredMetadata(
   const replicas = isSame ? undefined : newReplicas(image, brokers, random)
   const kept = image.toRecords().flatMap((record): MetadataRecord[] => {
     if (record.kind === 'registerBroker' || record.kind === 'producerIds') return []
-    // A restore writes the whole log to disk.
-    if (record.kind === 'partitionTier') return []
+    if (record.kind === 'partitionTier') return basis.keepsTiers === true ? [record] : []
     if (record.kind === 'config') return isOfOldBroker(record, brokers) ? [] : [record]
     if (record.kind !== 'partition') return [record]
     const placed = replicas?.get(record.topicId)?.[record.partitionIndex]
