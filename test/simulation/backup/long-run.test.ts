@@ -1,5 +1,6 @@
 // What a backup does over a longer time than the random seeds cover.
 
+import { ObjectStoreError } from '@klamm/base/env'
 import { RestorePoint } from '@klamm/broker/restore'
 import { Kafka } from '@klamm/client'
 import { SimObjectStore, SimWorld } from '@klamm/sim'
@@ -9,9 +10,19 @@ import { SimCluster } from '../../../packages/testing/src/simulation/sim-cluster
 const limitMs = 1_000_000
 const { signal } = new AbortController()
 
-async function started() {
+async function started(maxObjects = Number.POSITIVE_INFINITY) {
   const world = new SimWorld({ seed: 1 })
   const objects = new SimObjectStore(world.scheduler, world.random('objects'))
+  const view = objects.view.bind(objects)
+  objects.view = (...args) => {
+    const store = view(...args)
+    const put = store.put.bind(store)
+    store.put = async (...request) => {
+      if (objects.objects.size >= maxObjects) throw new ObjectStoreError('unavailable', 'full')
+      await put(...request)
+    }
+    return store
+  }
   const backup = { intervalMs: 1_000, retentionMs: 20_000 }
   const cluster = new SimCluster({ world, brokerIds: [1], config: new Map(), objects, backup })
   cluster.start(1)
@@ -55,6 +66,13 @@ test('the small objects of a chain are merged into one', async () => {
   expect(objects.objects.size).toBeLessThan(early + 360 / 4)
   await wait(2)
   expect(await restorableRecords()).toEqual([400])
+})
+
+test('a full store gets points again when old ones expire', async () => {
+  const { wait, write, restorableRecords } = await started(30)
+  await write(25)
+  await wait(30)
+  expect(await restorableRecords()).toEqual([25])
 })
 
 test.each([0, 10])('an emptied prefix is filled again, with %i more writes', async count => {

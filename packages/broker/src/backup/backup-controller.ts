@@ -171,7 +171,8 @@ export class BackupController implements AsyncDisposable {
     }
     // A broker that misses this ends its hold and pins by their time limits.
     for (const id of servingBrokers(image())) ask(id, 'end', round, status()).catch(() => {})
-    if (isDone) this.#collectIfDue(term)
+    // Also after a failure: the store may be full.
+    if (term.takenOver === undefined) this.#collectIfDue(term)
     return isDone
   }
 
@@ -205,6 +206,7 @@ export class BackupController implements AsyncDisposable {
 
   async #open(term: Term, signal: AbortSignal): Promise<Rounds> {
     const { clusterId, store, random, image, settings, log } = this.#options
+    if (image().cluster.brokers.size === 0) throw new RoundFailed('the cluster is starting')
     if (image().featureLevel(klammVersion) < backupLevel) {
       throw new RoundFailed(`a backup needs ${klammVersion} ${backupLevel}: finish the upgrade`)
     }

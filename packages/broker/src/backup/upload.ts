@@ -166,6 +166,7 @@ function resultOf(work: Work, writer: ObjectWriter): Uploaded | undefined {
     extents: stored.map(({ extent }) => extent),
     headers,
     isComplete,
+    hasDiverged: plan.hasDiverged,
   }
 }
 

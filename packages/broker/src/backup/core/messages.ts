@@ -50,6 +50,8 @@ export interface Uploaded {
   readonly headers: Piece | 'same' | undefined
   /** Whether `endOffset` is that of the cut. */
   readonly isComplete: boolean
+  /** Whether the stored records are not the log's, so that any part of the log is better. */
+  readonly hasDiverged: boolean
 }
 
 export interface UploadReply {

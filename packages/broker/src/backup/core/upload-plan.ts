@@ -55,6 +55,7 @@ export interface UploadPlan {
   readonly startOffset: number
   readonly from: number
   readonly hasNewStart: boolean
+  readonly hasDiverged: boolean
 }
 
 /** Whether the catalogue lacks records that only the store can have, as under another URL. */
@@ -68,14 +69,17 @@ export function uploadPlan(task: UploadTask, log: LocalLog): UploadPlan | undefi
   const hasDiverged =
     task.endOffset > log.endOffset ||
     (task.endOffset > log.localStartOffset && log.epochAtStoredEnd !== task.lastEpoch)
-  if (hasDiverged)
-    return { startOffset: log.startOffset, from: log.localStartOffset, hasNewStart: true }
+  if (hasDiverged) {
+    const { startOffset, localStartOffset: from } = log
+    return { startOffset, from, hasNewStart: true, hasDiverged }
+  }
   // A new leader may still have records that an earlier one has deleted.
   const startOffset = Math.max(log.startOffset, task.startOffset)
   const hasNewStart = startOffset > task.startOffset
   const wanted = task.sizeBytes > log.wholeAboveBytes ? 0 : (task.mergeFrom ?? task.endOffset)
   const from = Math.max(startOffset, log.localStartOffset, wanted)
-  return from === log.endOffset && !hasNewStart ? undefined : { startOffset, from, hasNewStart }
+  if (from === log.endOffset && !hasNewStart) return undefined
+  return { startOffset, from, hasNewStart, hasDiverged }
 }
 
 interface Batch {
@@ -100,7 +104,8 @@ export function hasHoles(from: number, batches: readonly Batch[]): boolean {
 export function withUploaded(given: StoredLog | undefined, uploaded: Uploaded): StoredLog {
   const stored = given ?? nothing
   const { startOffset, from, endOffset, lastEpoch, headers } = uploaded
-  if (!uploaded.isComplete && endOffset <= stored.endOffset) return stored
+  const isProgress = uploaded.isComplete || uploaded.hasDiverged || endOffset > stored.endOffset
+  if (!isProgress) return stored
   const kept = stored.extents
     .filter(
       each => each.to > startOffset && (each.to <= from || Math.max(each.from, startOffset) < from),
