@@ -75,6 +75,7 @@ function simulations(scaled: Scaled): Part[] {
       '--seeds',
       `${scaled(30)}`,
     ]),
+    computing('tier', 'test/simulation/tier/main.ts', ['--first', '3', '--seeds', `${scaled(15)}`]),
     // Whole seeds only: a shorter warm-up leaves code to be compiled, which looks like a leak.
     { name: 'fuzz', args: ['test/fuzz/main.ts', '--frames', `${scaled(5) * 20_000}`] },
   ]

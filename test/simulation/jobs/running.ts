@@ -34,7 +34,7 @@ export function newCluster(
   { seed, swarm }: Faults,
   withText: boolean,
   more: Readonly<Record<string, string>> = {},
-  extension?: Extension,
+  extension?: Pick<Extension, 'clusterOptions'>,
 ): SimCluster {
   const world = new SimWorld({
     seed,

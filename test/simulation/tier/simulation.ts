@@ -1,0 +1,81 @@
+// Runs a tiered topic under the faults of brokers and of the object store. Then they are healed,
+// the disks must shrink to the local limit, and every consumer must have read the same records.
+
+import { present, seededRandom } from '@klamm/base'
+import { SimObjectStore } from '@klamm/sim'
+import { scenarioOf as backupScenarioOf } from '../backup/scenario.ts'
+import { newCluster, outcomeOf, Steps, startFaults } from '../jobs/running.ts'
+import { faultsOf } from '../jobs/scenario.ts'
+import type { RunResult } from '../seeds.ts'
+import { demand } from '../violation.ts'
+import { Load } from './load.ts'
+import { topic } from './site.ts'
+
+export const defaultFaultsMs = 10_000
+/** Local retention keeps whole batches. */
+const slackBytes = 1_000
+
+const config = {
+  'log.retention.check.interval.ms': '700',
+  'group.initial.rebalance.delay.ms': '0',
+  'offsets.topic.num.partitions': '1',
+}
+
+export async function simulateTier(
+  seed: number,
+  durationMs: number = defaultFaultsMs,
+  withText = false,
+): Promise<RunResult & { readonly records: number; readonly offloaded: number }> {
+  const random = seededRandom(`tier ${seed}`)
+  const faults = faultsOf(random, seed, durationMs)
+  const { settings: backup, storeFaults } = backupScenarioOf(seed, durationMs)
+  const localBytes = random.pick([0, 300, 2_000])
+  let objects: SimObjectStore | undefined
+  const cluster = newCluster(faults, withText, config, {
+    clusterOptions(world) {
+      objects = new SimObjectStore(world.scheduler, world.random('objects'))
+      return { objects, backup }
+    },
+  })
+  const bucket = present(objects, 'the cluster has a store')
+  const load = new Load(cluster.world.node('load').start())
+  const replicas = () =>
+    cluster.running.flatMap(({ partitions }) => partitions.all.filter(p => p.topicName === topic))
+  const steps = new Steps(cluster, () => {
+    for (const { leader, startOffset, partitionIndex } of replicas()) {
+      const isKept =
+        leader === undefined || startOffset <= (load.deletedBefore[partitionIndex] ?? 0)
+      demand('TIER-1', isKept, () => `partition ${partitionIndex} starts at ${startOffset}`)
+    }
+  })
+  const outcome = await outcomeOf(cluster, withText, async () => {
+    await steps.boot()
+    const limits = { 'local.retention.bytes': `${localBytes}`, 'retention.ms': '-1' }
+    await steps.done('LIV start', load.start({ 'remote.storage.enable': 'true', ...limits }))
+    await steps.runFor(2_000)
+    const { heal } = startFaults(cluster, faults)
+    let elapsedMs = 0
+    for (const { atMs, faults: ofStore } of storeFaults.toSorted((a, b) => a.atMs - b.atMs)) {
+      await steps.runFor(atMs - elapsedMs)
+      elapsedMs = atMs
+      bucket.setFaults(ofStore)
+    }
+    await steps.runFor(durationMs - elapsedMs)
+    heal()
+    bucket.setFaults()
+    await steps.done('LIV load', load.stop())
+    await steps.until('TIER-3', () => {
+      const small = replicas().filter(({ log }) => log.sizeBytes <= localBytes + slackBytes)
+      return small.length === 6 ? undefined : `${small.length} of 6 replicas keep the local limit`
+    })
+    load.readAgain()
+    await steps.until('TIER-2', () => load.unfinished())
+    load.check()
+  })
+  const leaders = replicas().filter(({ leader }) => leader !== undefined)
+  const offloaded = leaders.reduce(
+    (sum, each) => sum + each.log.logStartOffset - each.startOffset,
+    0,
+  )
+  return { ...outcome, records: load.written.length, offloaded }
+}
