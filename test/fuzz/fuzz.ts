@@ -1,6 +1,7 @@
 // Fuzzes a broker in virtual time. The broker must stay up, respond to well-formed requests, not
 // leak memory, and keep serving a well-behaved client without disruption.
 
+import { getHeapCodeStatistics } from 'node:v8'
 import { seededRandom } from '@klamm/base'
 import { type Address, addressText, type Env } from '@klamm/base/env'
 import { heldBytes } from '@klamm/base/testing'
@@ -15,7 +16,7 @@ import { Attacker, type Tally } from './attacker.ts'
 export interface FuzzResult extends Tally {
   /** The number of messages that the well-behaved client produced and consumed during the run. */
   readonly served: number
-  /** Memory growth since the warm-up, excluding the data stored on the simulated disk. */
+  /** Memory growth since the warm-up, excluding compiled code and the simulated disk. */
   readonly grownBytes: number
 }
 
@@ -83,7 +84,7 @@ export async function fuzz(seed: number, frames: number): Promise<FuzzResult> {
     const each = Math.ceil((frames * share) / attackerCount)
     await world.scheduler.settle(Promise.all(attackers.map(attacker => attacker.attack(each))))
     await world.scheduler.runFor(calmMs)
-    return heldBytes() - storedBytes(cluster.node(1).disk)
+    return heldBytes() - codeBytes() - storedBytes(cluster.node(1).disk)
   }
   const work = honest.work()
   // Avoid an unhandled rejection: `work` is awaited only if the broker survives.
@@ -98,6 +99,12 @@ export async function fuzz(seed: number, frames: number): Promise<FuzzResult> {
   }
   const served = isAlive() ? await world.scheduler.settle(honest.end(work)) : 0
   return { ...tally, served, grownBytes }
+}
+
+/** V8 goes on compiling after the warm-up, by an amount that depends on the machine's load. */
+function codeBytes(): number {
+  const { code_and_metadata_size, bytecode_and_metadata_size } = getHeapCodeStatistics()
+  return code_and_metadata_size + bytecode_and_metadata_size
 }
 
 function storedBytes(disk: SimDisk): number {
