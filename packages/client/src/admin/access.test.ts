@@ -200,6 +200,13 @@ test('sends SCRAM passwords salted, and describes their mechanism and iterations
   expect(await fake.rejection(admin.alterScramUsers(weak))).toMatchObject({
     code: 'ERR_INVALID_ARGUMENT',
   })
+  for (const password of ['x', null]) {
+    const unknown = [{ user: 'a', mechanism: 'SCRAM-SHA-1' as never, password }]
+    expect(await fake.rejection(admin.alterScramUsers(unknown))).toMatchObject({
+      code: 'ERR_INVALID_ARGUMENT',
+      message: expect.stringContaining('scram-sha-256 or scram-sha-512, got SCRAM-SHA-1'),
+    })
+  }
   const credentialInfos = [{ mechanism: 1, iterations: 4_096 }]
   fake.on(DescribeUserScramCredentials, () => {
     return { throttleTimeMs, ...fine, results: [{ user: 'a', ...fine, credentialInfos }] }

@@ -84,6 +84,12 @@ export async function alterScramUsers<O extends ManyOptions>(
   passwords: readonly ScramPassword[],
   options?: O,
 ): Promise<Results<O, string, string>> {
+  for (const { user, mechanism } of passwords) {
+    if (names.includes(mechanism)) continue
+    const rule = `must be ${names.join(' or ')}`
+    const message = `the mechanism for the password of ${user} ${rule}, got ${mechanism}`
+    throw new KafkaError('ERR_INVALID_ARGUMENT', message)
+  }
   const byUser = Map.groupBy(passwords, ({ user }) => user)
   const nameOf = (user: string): string => `setting the password of ${user}`
   const salted = new Map(
