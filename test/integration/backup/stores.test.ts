@@ -2,6 +2,7 @@
 // results of the simulation hold for the real stores. Then a cluster on that server.
 
 import { randomBytes } from 'node:crypto'
+import { setMaxListeners } from 'node:events'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -185,4 +186,17 @@ describe.skipIf(!hasS3Server)('S3', () => {
       await expect(other()).rejects.toThrow('the backup of another cluster')
     },
   )
+})
+
+test('many calls can share a signal without a warning about its listeners', async () => {
+  const shared = new AbortController().signal
+  // The default of Node 20.
+  setMaxListeners(10, shared)
+  const warnings: string[] = []
+  const onWarning = ({ name }: Error): void => void warnings.push(name)
+  process.on('warning', onWarning)
+  const store = openObjectStore(`file://${join(root, 'shared-signal')}`)
+  await Promise.all(Array.from({ length: 20 }, (_, i) => store.put(`${i}`, bytesOf('a'), shared)))
+  process.off('warning', onWarning)
+  expect(warnings).not.toContain('MaxListenersExceededWarning')
 })
