@@ -3,8 +3,11 @@
 import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { RestorePoint } from '@klamm/broker/restore'
 import type { Kafka } from '@klamm/client'
 import { type BrokerOptions, startBroker, startCluster } from '@klamm/cluster'
+import { openObjectStore } from '@klamm/node/objects/open-object-store'
+import { restoreDirectory } from '@klamm/node/objects/restore-directory'
 import { afterAll, expect, test } from 'vitest'
 import { testCluster } from './test-cluster.ts'
 
@@ -68,8 +71,55 @@ test('an instance whose successor started too early reports that its writes are 
   await old.client().admin().backUpNow()
   await using next = await instance('overlap')
   expect([await append(old.client()), await append(next.client())]).toEqual([1, 1])
+  await append(next.client())
+  await next.client().admin().backUpNow()
   await old.close()
   expect(errors).toEqual([expect.stringMatching(/lacks the last writes.*a newer copy/)])
+  await next.close()
+  await using third = await instance('overlap')
+  expect(await append(third.client())).toBe(3)
+})
+
+test('a deploy that is rolled back loses nothing', async () => {
+  await using old = await instance('rollback', { logLevel: 'silent' })
+  await append(old.client())
+  await old.client().admin().backUpNow()
+  await using failed = await instance('rollback')
+  await failed.ready()
+  await append(old.client())
+  await old.client().admin().backUpNow()
+  await failed.close()
+  await old.close()
+  await using next = await instance('rollback')
+  expect(await append(next.client())).toBe(2)
+})
+
+test('after a drill on the same URL, the history must be named', async () => {
+  const backup = backupIn('drill')
+  await using production = await instance('drill')
+  await append(production.client())
+  await production.close()
+  const { signal } = new AbortController()
+  const path = newDisk()
+  const brokers = [{ brokerId: 1, zone: 'a', isVoter: true }]
+  const point = await RestorePoint.open(openObjectStore(backup), {}, signal)
+  const copyId = await restoreDirectory(point, { path, brokers, onProgress: () => {} }, signal)
+  await using copy = await instance('drill', { dataDirectory: path })
+  await append(copy.client())
+  await copy.close()
+
+  await expect(instance('drill')).rejects.toThrow(/several histories: original .*backup\.history/)
+  for (const [history, offset] of [
+    ['original', 1],
+    [copyId, 2],
+  ] as const) {
+    await using broker = await instance('drill', { backup: { ...backup, history } })
+    expect(await append(broker.client())).toBe(offset)
+  }
+  const larger = { dataDirectory: newDisk(), backup: { ...backup, history: 'original' } }
+  await expect(testCluster(larger)).rejects.toThrow('has 1 brokers, not 3')
+  const elsewhere = { backup: { ...backupIn('no-drill'), history: copyId } }
+  await expect(instance('no-drill', elsewhere)).rejects.toThrow('there is no backup')
 })
 
 test('a prefix that was claimed but has no point starts empty, with its cluster id', async () => {

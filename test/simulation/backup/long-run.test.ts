@@ -1,7 +1,8 @@
 // What a backup does over a longer time than the random seeds cover.
 
-import { ObjectStoreError } from '@klamm/base/env'
-import { RestorePoint } from '@klamm/broker/restore'
+import { uuidFrom } from '@klamm/base'
+import { ObjectStoreError, silentLogger } from '@klamm/base/env'
+import { RestorePoint, restore } from '@klamm/broker/restore'
 import { Kafka } from '@klamm/client'
 import { SimObjectStore, SimWorld } from '@klamm/sim'
 import { expect, test } from 'vitest'
@@ -44,7 +45,23 @@ async function started(maxObjects = Number.POSITIVE_INFINITY) {
     await settle(point.verify(() => {}, signal))
     return [...point.catalogue.values()].map(({ endOffset }) => endOffset)
   }
-  return { objects, wait, write, restorableRecords }
+  /** Starts a second instance as `restoreIfEmpty` does, and kills it after its first points. */
+  async function failDeploy() {
+    const next = new SimCluster({ world, brokerIds: [2], config: new Map(), objects, backup })
+    const point = await settle(RestorePoint.open(objects.view(env.clock), {}, signal))
+    const { storage } = next.node(2).start()
+    const directoryId = uuidFrom(env.random)
+    const brokers = [{ brokerId: 2, zone: 'zone-2', directoryId, isVoter: true, storage }]
+    const options = { brokers, continuesHistory: true }
+    await settle(restore(point, { ...env, log: silentLogger }, options, signal))
+    next.crash(2, 'power')
+    next.start(2)
+    await world.scheduler.runUntilTrue(() => next.isReady(), limitMs)
+    await write(2)
+    await settle(env.clock.sleep(1_000))
+    await settle(next.stop(2, 5_000))
+  }
+  return { cluster, failDeploy, objects, wait, write, restorableRecords }
 }
 
 test('an idle cluster uploads nothing, and keeps its last point beyond the retention', async () => {
@@ -83,4 +100,25 @@ test.each([0, 10])('an emptied prefix is filled again, with %i more writes', asy
   await write(count)
   await wait(65)
   expect(await restorableRecords()).toEqual([3 + count])
+})
+
+test('an instance that outlives a failed deploy reports it, and stays the one to restore', async () => {
+  const { cluster, failDeploy, objects, wait, write, restorableRecords } = await started()
+  const problem = () => cluster.running[0]?.report().backup?.problem
+  await write(3)
+  await wait(2)
+  await failDeploy()
+  await wait(65)
+  expect(problem()).toContain('a newer copy of this cluster')
+  expect(await restorableRecords()).toEqual([5])
+  await wait(150)
+  expect(problem()).toBeUndefined()
+
+  const [oldest = ''] = [...objects.objects.keys()].filter(key => key.includes('/points/')).sort()
+  cluster.crash(1, 'process')
+  cluster.start(1)
+  await write(70)
+  expect(problem()).toBeUndefined()
+  expect(objects.objects.has(oldest)).toBe(false)
+  expect(await restorableRecords()).toEqual([75])
 })

@@ -12,13 +12,14 @@ import {
 import type { MetadataImage } from '../metadata/index.ts'
 import { backupLevel, klammVersion } from '../metadata/records/features.ts'
 import { ensureClaim, foreignPrefix, readClaim } from './claim.ts'
-import { collect } from './collector.ts'
+import { collect, takenOver } from './collector.ts'
 import { historyOf } from './core/history-record.ts'
 import { RoundFailed, type RoundStatus } from './core/messages.ts'
 import type { Round } from './core/names.ts'
 import type { ResolvedSettings } from './core/settings.ts'
 import { History } from './history.ts'
 import { ManifestWriter } from './manifest-writer.ts'
+import { RivalWatch } from './rival-watch.ts'
 import { type Ask, Rounds, servingBrokers } from './rounds.ts'
 
 export interface BackupControllerOptions {
@@ -53,6 +54,7 @@ interface Term {
   round: number
   unreadableCount: number
   rounds?: Rounds | undefined
+  readonly rivals: RivalWatch
   /** The monotonic time from which the claim is to be read again. */
   claimMs: number
   /** Set once the prefix has lost what this term had stored. */
@@ -75,6 +77,7 @@ export class BackupController implements AsyncDisposable {
   readonly #waiters = new Set<Waiter>()
   #term: Term | undefined
   #loggedProblem: string | undefined
+  #isLast = false
 
   constructor(options: BackupControllerOptions) {
     this.#options = options
@@ -101,6 +104,11 @@ export class BackupController implements AsyncDisposable {
       signal.removeEventListener('abort', onAbort)
       this.#waiters.delete(waiter)
     }
+  }
+
+  /** Makes every further round look for other owners of the history, since it may be the last. */
+  watchEveryRound(): void {
+    this.#isLast = true
   }
 
   /** Undefined until this broker, as the active controller, has read the newest manifest. */
@@ -142,7 +150,8 @@ export class BackupController implements AsyncDisposable {
     const term = this.#options.activeTerm()
     if (term === undefined) this.#term = undefined
     else if (term !== this.#term?.term) {
-      this.#term = { term, round: 0, unreadableCount: 0, claimMs: 0, collectMs: 0 }
+      const rivals = new RivalWatch(this.#options.clock)
+      this.#term = { term, rivals, round: 0, unreadableCount: 0, claimMs: 0, collectMs: 0 }
     }
     return this.#term
   }
@@ -158,7 +167,10 @@ export class BackupController implements AsyncDisposable {
       if (term.takenOver !== undefined) throw term.takenOver
       await this.#checkClaim(term, signal)
       term.rounds ??= await this.#open(term, signal)
+      const { manifests } = term.rounds
+      if (this.#isLast || term.rivals.isDue) await term.rivals.check(manifests, round, signal)
       await term.rounds.run(round, signal)
+      if (term.rivals.isContested) throw takenOver(manifests.history)
       const pointMs = term.rounds.manifests.point?.timeMs
       onStatus({ pointMs, ageMs: clock.monotonicMs() - beganMs, problem: undefined })
       if (this.#loggedProblem !== undefined) log.info('the backup makes restore points again')

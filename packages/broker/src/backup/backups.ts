@@ -7,11 +7,8 @@ import type { BackupStatus } from '../metrics/report.ts'
 import type { SendToBroker } from '../network/peer-channels.ts'
 import { BackupController, type BackupControllerOptions } from './backup-controller.ts'
 import { decode, encode } from './codec.ts'
-import { takenOver } from './collector.ts'
-import { historyOf } from './core/history-record.ts'
 import { RoundFailed, type RoundStatus, type StepReply } from './core/messages.ts'
 import { HeldCommits } from './held-commits.ts'
-import { History } from './history.ts'
 import { Participant, type ParticipantOptions } from './participant.ts'
 import { type Ask, type Rounds, servingBrokers } from './rounds.ts'
 
@@ -80,17 +77,12 @@ export class Backups implements AsyncDisposable {
   }
 
   /**
-   * Like `now`, for a cluster that stops. Resolves with a problem if the next restore will lack the
+   * Like `now`, for a cluster that stops. Resolves with a problem if the next restore may lack the
    * point, also because a successor has been restored while this cluster was still running.
    */
   async makeLastPoint(signal: AbortSignal): Promise<string | undefined> {
-    const { store, image, activeTerm } = this.#options
-    const term = activeTerm() ?? -1
-    const { problem } = await this.now(signal)
-    if (problem !== undefined) return problem
-    const history = new History(store, historyOf(image()))
-    const newest = (await history.manifests(signal)).at(-1)
-    return newest !== undefined && newest.term > term ? takenOver(history).message : undefined
+    this.#controller.watchEveryRound()
+    return (await this.now(signal)).problem
   }
 
   /** Whether no other broker could make a point after this one has stopped. */

@@ -15,6 +15,7 @@ import {
   type Round,
   roundOfData,
 } from './core/names.ts'
+import { isTakeOver } from './core/owners.ts'
 import type { History, Manifest } from './history.ts'
 
 export interface Collection {
@@ -36,11 +37,14 @@ export async function collect(
 ): Promise<Round | undefined> {
   const { store, id } = history
   const names = await history.manifests(signal)
-  if (names.some(name => name.term > term)) throw takenOver(history)
+  const own = names.filter(name => name.term <= term)
+  // What a later owner needs from this one is named by its take-over, which is marked below.
+  const next = names[own.length]
+  if (next !== undefined && !isTakeOver(next)) throw takenOver(history)
   // A later controller now sees at least these manifests, so it builds on none that is deleted.
   await confirm()
-  const first = firstRetained(names, oldestMs)
-  const oldest = names[first]
+  const first = firstRetained(own, oldestMs)
+  const oldest = own[first]
   if (oldest === undefined || !oldest.isFull) return oldest
   const named = new NamedObjects(seed)
   for (const name of names.slice(first).filter(each => each.isFull)) {

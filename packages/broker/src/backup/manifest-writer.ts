@@ -18,6 +18,7 @@ import {
   manifestText,
   type Round,
 } from './core/names.ts'
+import { isTakeOver, newestPoint } from './core/owners.ts'
 import type { ResolvedSettings } from './core/settings.ts'
 import { withUploaded } from './core/upload-plan.ts'
 import type { History, Manifest } from './history.ts'
@@ -34,6 +35,8 @@ export class ManifestWriter {
   readonly history: History
   /** The newest point, also if an earlier controller made it. */
   point: ManifestName | undefined
+  /** The last manifest of any owner when this term began. */
+  readonly lastListed: ManifestName | undefined
   readonly #settings: ResolvedSettings
   readonly #catalogue: Map<string, StoredLog>
   /** The full manifests that have not been deleted, oldest first. */
@@ -47,8 +50,10 @@ export class ManifestWriter {
     history: History,
     settings: ResolvedSettings,
     names: readonly ManifestName[],
+    lastListed: ManifestName | undefined,
     written: Written | undefined,
   ) {
+    this.lastListed = lastListed
     this.history = history
     this.#settings = settings
     this.#fulls = names.filter(name => name.isFull)
@@ -63,14 +68,23 @@ export class ManifestWriter {
     options: { settings: ResolvedSettings; term: number; startsOver: boolean },
     signal: AbortSignal,
   ): Promise<ManifestWriter> {
-    const names = await history.manifests(signal)
+    const listed = await history.manifests(signal)
+    const names = listed.filter(({ term }) => term < options.term)
+    const next = listed[names.length]
+    // A later owner that this cluster has outlived, as after a failed deploy, does not count.
+    const isLatest = (newestPoint(listed)?.term ?? options.term) < options.term
+    if (next !== undefined && !(isLatest && isTakeOver(next) && next.term > options.term)) {
+      throw takenOver(history)
+    }
     const newest = names.at(-1)
-    if (newest !== undefined && newest.term >= options.term) throw takenOver(history)
     if (newest === undefined || options.startsOver) {
-      return new ManifestWriter(history, options.settings, names, undefined)
+      return new ManifestWriter(history, options.settings, names, listed.at(-1), undefined)
     }
     const { catalogue } = await history.load(newest, names, signal)
-    return new ManifestWriter(history, options.settings, names, { name: newest, catalogue })
+    return new ManifestWriter(history, options.settings, names, listed.at(-1), {
+      name: newest,
+      catalogue,
+    })
   }
 
   /** Whether the catalogue has changed since the last manifest. */
@@ -95,6 +109,11 @@ export class ManifestWriter {
   /** Whether the last manifest is a point with this metadata and the current catalogue. */
   isCurrent(image: MetadataImage): boolean {
     return !this.#isChanged && this.#written?.image === image && this.#written.name.isPoint
+  }
+
+  /** Makes the next round write a point even if nothing has changed. */
+  outdate(): void {
+    this.#isChanged = true
   }
 
   /** Whether the next manifest starts a chain. */

@@ -1,6 +1,6 @@
 // The entry point `@klamm/broker/restore`.
 
-export { RestoreError, timeText } from './core/choice.ts'
+export { onlyHistory, RestoreError, timeText } from './core/choice.ts'
 export { layoutOf, type WantedLayout } from './core/layout.ts'
 export { originalBrokers } from './core/restored-metadata.ts'
 export { listBackup, noBackup } from './listing.ts'

@@ -61,7 +61,7 @@ async function printList(url: string, hasPoints: boolean, globals: GlobalOptions
   const histories = listing.histories.map(({ id, manifests }) => {
     // `restoreIfEmpty` stores the point that it starts from a second time.
     const times = new Set(manifests.filter(each => each.isPoint).map(each => each.timeMs))
-    return { history: id, times: [...times].map(timeText) }
+    return { history: id, times: [...times].sort((a, b) => a - b).map(timeText) }
   })
   if (hasPoints) {
     const rows = histories.flatMap(({ history, times }) => times.map(time => ({ history, time })))

@@ -27,6 +27,7 @@ interface UpOptions {
   readonly memory?: string
   readonly backup?: string
   readonly restoreIfEmpty?: true
+  readonly backupHistory?: string
   readonly slowRequestMs: number
   readonly config?: Readonly<Record<string, string>>
   readonly users?: string
@@ -87,6 +88,7 @@ export function upCommand(): Command {
     )
     .option('--backup <url>', 'back up continuously to s3://bucket/prefix or file:///path')
     .option('--restore-if-empty', 'restore that backup first, if the data directory is empty')
+    .option('--backup-history <id>', 'the history to restore, if that backup has several')
     .option('-c, --config <name=value>', 'a Kafka broker config; may be repeated', parseNameValue)
     .addOption(
       new Option(
@@ -114,9 +116,12 @@ async function up(options: UpOptions): Promise<void> {
   const users = options.users === undefined ? [] : readUsers(options.users)
   const config = { ...superUserConfig(users, options.config), ...options.config }
   const isStopping = stopSignal(process, nodeClock.monotonicMs)
-  const { durability, data, backup: url, restoreIfEmpty } = options
+  const { durability, data, backup: url, restoreIfEmpty, backupHistory: history } = options
   if (restoreIfEmpty && url === undefined) {
     throw new InvalidArgumentError('--restore-if-empty needs --backup')
+  }
+  if (history !== undefined && !restoreIfEmpty) {
+    throw new InvalidArgumentError('--backup-history needs --restore-if-empty')
   }
   const cluster = await startCluster({
     mode: options.mode,
@@ -128,7 +133,7 @@ async function up(options: UpOptions): Promise<void> {
     logLevel: options.logLevel,
     logger: outputLogger(),
     memory: options.memory,
-    backup: url === undefined ? undefined : { url, restoreIfEmpty },
+    backup: url === undefined ? undefined : { url, restoreIfEmpty, history },
     slowRequestMs: options.slowRequestMs,
     supervise: true,
     config,

@@ -26,6 +26,10 @@ export interface BackupOptions {
    * one process runs, and whose previous run has ended. Default: false.
    */
   readonly restoreIfEmpty?: boolean | undefined
+  /**
+   * The history that `restoreIfEmpty` continues, such as `original`. Needed if there are several.
+   */
+  readonly history?: string | undefined
   /** The URL of another S3 service. Default: `AWS_ENDPOINT_URL_S3`, `AWS_ENDPOINT_URL`, or AWS. */
   readonly endpoint?: string | undefined
   /** Default: `AWS_REGION` or `AWS_DEFAULT_REGION`; with an endpoint, then `us-east-1`. */
@@ -70,6 +74,16 @@ const fields = z.strictObject(
       .describe(
         'Restores the newest point at the start, if the data directory is empty. Only for a ' +
           'cluster that one process runs, and whose previous run has ended.',
+      ),
+    history: z
+      .string()
+      .regex(
+        /^(original|\d{8}T\d{9}Z-[0-9a-f]{4})$/,
+        'must be a history that "klamm backup ls" lists',
+      )
+      .optional()
+      .describe(
+        'The history that `restoreIfEmpty` continues, such as `original`. Needed if there are several.',
       ),
     endpoint: textFor(parseEndpoint)
       .optional()

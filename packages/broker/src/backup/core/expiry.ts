@@ -1,13 +1,18 @@
 // Decides which objects of a history may be deleted (BAK-3).
 
 import type { ManifestName } from './names.ts'
+import { isOutlived, isTakeOver } from './owners.ts'
 
 /**
  * The index of the oldest manifest to keep, among names in round order. It starts the chain of the
- * point that a restore to `oldestMs` would use.
+ * point that a restore to `oldestMs` would use. Nothing of an owner that may still be running
+ * expires, and a take-over does not show that the previous one has ended.
  */
 export function firstRetained(names: readonly ManifestName[], oldestMs: number): number {
-  const point = names.findLastIndex(({ isPoint, timeMs }) => isPoint && timeMs <= oldestMs)
+  const point = names.findLastIndex(
+    name => name.isPoint && !isTakeOver(name) && name.timeMs <= oldestMs,
+  )
+  if (isOutlived(names, point, oldestMs)) return 0
   return Math.max(
     0,
     names.findLastIndex(({ isFull }, i) => isFull && i <= point),

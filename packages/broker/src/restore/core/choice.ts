@@ -1,6 +1,7 @@
 // Chooses the restore point among the histories of a backup.
 
 import type { ManifestName } from '../../backup/core/names.ts'
+import { newestPoint } from '../../backup/core/owners.ts'
 
 export type RestoreErrorCode =
   /** No cluster has used the prefix. */
@@ -69,7 +70,7 @@ export function choosePoint(
   }
   const [newest, ...others] = histories
     .flatMap(history => {
-      const name = history.manifests.findLast(each => each.isPoint && each.timeMs <= atMs)
+      const name = newestPoint(history.manifests, atMs)
       return name === undefined ? [] : [{ history, name }]
     })
     .sort((a, b) => b.name.timeMs - a.name.timeMs)
@@ -83,6 +84,24 @@ export function choosePoint(
     'ambiguous',
     `several copies of the cluster have written to ${location} at the same time, so name one ` +
       `of these histories: ${list.join(', ')}`,
+  )
+}
+
+/**
+ * The history for a restore that nobody watches; undefined if none has a point. The store does not
+ * tell a drill from a recovery, so several are a RestoreError.
+ */
+export function onlyHistory(location: string, all: readonly ListedHistory[]): string | undefined {
+  const found = all.flatMap(({ id, manifests }) => {
+    const name = newestPoint(manifests)
+    return name === undefined ? [] : [{ id, time: timeText(name.timeMs) }]
+  })
+  if (found.length <= 1) return found[0]?.id
+  const list = found.map(({ id, time }) => `${id} (${time})`).join(', ')
+  throw new RestoreError(
+    'ambiguous',
+    `${location} has several histories: ${list}. Set backup.history (--backup-history for ` +
+      '"klamm up") to the one to continue, or delete the folders of copies that have ended',
   )
 }
 
