@@ -94,7 +94,10 @@ const nodeImporters: readonly Permission[] = [
   { files: ['packages/client/src/diagnostics.ts'], why: 'diagnostics channels' },
   { files: ['packages/client/src/queue/worker/{thread-pool,job-thread}.ts'], why: 'job threads' },
   { files: ['packages/client/src/queue/thrown.ts'], why: 'formatting values is deterministic' },
-  { files: ['packages/broker/src/network/connection.ts'], why: 'the listener limit of a signal' },
+  {
+    files: ['packages/broker/src/network/connection.ts', 'packages/node/src/objects/within.ts'],
+    why: 'the listener limit of a signal',
+  },
   {
     files: ['packages/broker/src/storage/{engine/*,disk/disk-files}.ts'],
     why: 'the real storage engine',
