@@ -134,6 +134,9 @@ class Honest {
     await using admin = this.#kafka.admin()
     const topics = ['honest', ...prey].map(topic => ({ topic, numPartitions: 1 }))
     await admin.createTopics({ topics })
+    // An attacker may set a default quota, which rightly throttles every user without its own.
+    const limits = { producer_byte_rate: 2 ** 30 }
+    await admin.alterQuotas({ quotas: [{ entity: { user: 'ANONYMOUS' }, limits }] })
     await (await this.#kafka.queue(queue.topic, { legacy: true })).close()
   }
 
