@@ -185,3 +185,19 @@ test.each(seeds)('no record is lost to crashes and a flaky store (seed %i)', asy
   expect(await site.readUpTo(sent.at(-1))).toEqual(sent)
   expect(await (await restored(site)).readUpTo(sent.at(-1))).toEqual(sent)
 })
+
+test('retention.bytes limits the disk also while the store is down', async () => {
+  const site = await startSite({ configs: { 'retention.bytes': '5000' } })
+  await site.send(values)
+  await site.offloaded()
+  site.bucket.setFaults({ isDown: true })
+  await site.sleep(40_000)
+  await site.send(more)
+  await site.until(() => site.replicas().every(({ log }) => log.sizeBytes < 5_500))
+  site.bucket.setFaults()
+  await site.offloaded()
+  const kept = await site.readUpTo(more.at(-1))
+  expect(kept).toEqual(more.slice(-kept.length))
+  // A batch of three records has fewer than 163 bytes.
+  expect((kept.length / 3) * 163).toBeGreaterThanOrEqual(5_000)
+})

@@ -156,7 +156,9 @@ export class Tiers implements AsyncDisposable {
     } catch (error) {
       if (!isTierFailure(error)) throw error
       if (log.isCurrent) warn(partition, error.message)
-      return startOffset
+      // If the disk alone exceeds the size limit, the tier has expired. Its timestamps are unknown.
+      const limits = { retentionMs: -1, retentionBytes: config.retentionBytes }
+      return (await this.#localRetainedFrom(log, limits, signal)) ?? startOffset
     }
   }
 
