@@ -17,6 +17,35 @@ test('a cluster without a backup says so', async () => {
   await expect(admin.backUpNow()).rejects.toMatchObject({ code: 'INVALID_CONFIG' })
 })
 
+test('after a restart whose rounds fail, the age counts from the last point', async () => {
+  const path = join(root, 'stale')
+  const spec = { zones: 1, dataDirectory: join(root, 'disks'), logLevel: 'silent' } as const
+  const backup = { url: `file://${path}`, intervalMs: 3_600_000 }
+  {
+    await using cluster = await testCluster({ ...spec, backup })
+    await cluster.client().admin().backUpNow()
+  }
+  {
+    await using cluster = await testCluster(spec)
+    const kafka = cluster.client()
+    await kafka.admin().createTopics({ topics: [{ topic: 't' }] })
+    await kafka.producer().send({ topic: 't', messages: [{ value: 'v' }] })
+  }
+  const names = readdirSync(path, { recursive: true, encoding: 'utf8' })
+  const data = join(path, names.find(name => name.endsWith('/points')) ?? '', '../data')
+  rmSync(data, { recursive: true, force: true })
+  writeFileSync(data, '')
+
+  const startedMs = Date.now()
+  await using cluster = await testCluster({ ...spec, backup })
+  const admin = cluster.client().admin()
+  await expect(admin.backUpNow()).rejects.toMatchObject({ code: 'KAFKA_STORAGE_ERROR' })
+  const askedMs = Date.now()
+  const { pointMs = Number.NaN, ageMs } = (await admin.describeBackup()) ?? {}
+  expect(pointMs).toBeLessThan(startedMs)
+  expect(ageMs).toBeGreaterThan(askedMs - (pointMs + startedMs) / 2)
+})
+
 test('every broker makes a point on request, and names the problem of a failing store', async () => {
   const path = join(root, 'points')
   const backup = { url: `file://${path}`, intervalMs: 3_600_000 }

@@ -189,10 +189,13 @@ export class BackupController implements AsyncDisposable {
   }
 
   #failed(problem: string): void {
-    const { status, onStatus, log, settings } = this.#options
+    const { clock, status, onStatus, log, settings } = this.#options
     const before = status()
     const pointMs = this.#term?.rounds?.manifests.point?.timeMs ?? before.pointMs
-    onStatus({ pointMs, ageMs: before.ageMs, problem })
+    // After a start, nothing says that the cluster equalled the point later than at its own time.
+    const isUnconfirmed = before.pointMs === undefined && pointMs !== undefined
+    const ageMs = Math.max(before.ageMs, isUnconfirmed ? clock.wallMs() - pointMs : 0)
+    onStatus({ pointMs, ageMs, problem })
     // Single failures are part of every deploy.
     if (before.ageMs < 2 * settings.intervalMs || this.#loggedProblem !== undefined) return
     this.#loggedProblem = problem
