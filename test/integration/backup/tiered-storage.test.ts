@@ -1,12 +1,14 @@
-// KafkaJS reads a tiered topic of a real cluster, whose store is a directory.
+// KafkaJS reads a tiered topic of a real cluster, whose store is a directory or an S3 server.
 
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { Kafka, logLevel } from 'kafkajs'
-import { afterAll, expect, test } from 'vitest'
+import { afterAll, describe, expect, test } from 'vitest'
+import { guardAws } from '../aws/guard.ts'
 import { testCluster } from '../test-cluster.ts'
+import { hasS3Server, startS3Server } from './s3-server.ts'
 
 const root = mkdtempSync(join(tmpdir(), 'klamm-tiered-'))
 afterAll(() => rmSync(root, { recursive: true, force: true }))
@@ -14,8 +16,18 @@ afterAll(() => rmSync(root, { recursive: true, force: true }))
 const topic = 'history'
 const patience = { timeout: 60_000 }
 
-test('KafkaJS reads committed records that are only in the store, and finds them by time', async () => {
-  const backup = { url: pathToFileURL(root).href, intervalMs: 200 }
+describe('KafkaJS reads committed records that are only in the store, and finds them by time', () => {
+  test('in a directory', () => expectTieredReads(pathToFileURL(root).href), 180_000)
+
+  test.skipIf(!hasS3Server)('in S3', { timeout: 300_000 }, async () => {
+    await using _guard = await guardAws()
+    await using server = await startS3Server()
+    await expectTieredReads(server.urlOf('tiered'))
+  })
+})
+
+async function expectTieredReads(url: string): Promise<void> {
+  const backup = { url, intervalMs: 200 }
   const config = { 'group.initial.rebalance.delay.ms': 0 }
   await using cluster = await testCluster({ mode: 'inline', backup, config })
   const own = cluster.client().admin()
@@ -64,4 +76,4 @@ test('KafkaJS reads committed records that are only in the store, and finds them
   })
   await expect.poll(() => keys.at(-1), patience).toBe(committed.at(-1))
   expect(keys).toEqual(committed)
-}, 180_000)
+}

@@ -72,7 +72,7 @@ export const bufferShares = {
   requests: { share: 0.2, mostMiB: 256 },
   /** Batches that wait for validation or for the disk after their request has ended. */
   detachedBatches: { share: 0.15, mostMiB: 64 },
-  /** Unsent responses. Fetches shrink to one batch at half of this. */
+  /** Unsent responses and remote reads. Fetches shrink to one batch at half of this. */
   responses: { share: 0.2, mostMiB: 512 },
   tailCache: { share: 0.1, mostMiB: 16 },
   indexCache: { share: 0.05, mostMiB: 16 },

@@ -23,6 +23,14 @@ test('as memory fills, a response gets the remaining bytes, then one batch, then
   ])
 })
 
+test('memory that was given up lowers both limits', () => {
+  const memory = new ResponseMemory(100, new TestClock())
+  memory.giveUp(80)
+  expect(memory.availableBytes).toBe(60)
+  memory.changed(120)
+  expect(memory.availableBytes).toBeUndefined()
+})
+
 test('counts bytes just read from the log until their connection reports them', () => {
   const clock = new TestClock()
   const memory = new ResponseMemory(100, clock)

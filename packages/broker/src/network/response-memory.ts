@@ -31,7 +31,7 @@ const bytesPerWaiter = 1024 * 1024
  * once a few responses are queued, and continues when the client has read those responses.
  */
 export class ResponseMemory {
-  readonly #limitBytes: number
+  #limitBytes: number
   readonly #clock: Clock
   #queuedBytes = 0
   #justReadBytes = 0
@@ -79,6 +79,12 @@ export class ResponseMemory {
       })
     }
     this.#justReadBytes += bytes
+  }
+
+  /** Gives up `bytes` of the most that responses may use, which is twice the limit. */
+  giveUp(bytes: number): void {
+    this.#limitBytes -= bytes / 2
+    assert(this.#limitBytes > 0, 'the response memory limit must be positive')
   }
 
   /** Call after a change in the number of bytes queued on one connection. */

@@ -138,7 +138,7 @@ export class BrokerComponents implements AsyncDisposable {
     )
     this.backups = createBackups(context, incarnationId, disk, send)
     const backup = this.backups?.commits
-    this.#tiers = createTiers(context, controllerChannel, this.backups)
+    this.#tiers = createTiers(context, controllerChannel, this.backups, listeners.responseMemory)
     const runtimes = [this.groups.runtime, transactions.runtime, shareCoordinator.runtime]
     const onLeadership = leadershipListener([...runtimes, schedules, jobStores, this.#tiers])
     const onReplica: Schedules['onReplica'] = (partition, exists) => {

@@ -18,6 +18,8 @@ export interface TiersOptions extends TierRequestsOptions {
   readonly log: Logger
   readonly store: ObjectStore | undefined
   readonly cacheBytes: number
+  /** Called when this broker first leads a tiered partition, and so needs `cacheBytes`. */
+  readonly onFirstUse: () => void
   /** The time between restore points. */
   readonly uploadIntervalMs: number
   /** The current value of log.retention.check.interval.ms. */
@@ -69,6 +71,7 @@ export class Tiers implements AsyncDisposable {
     partition.remote = log
     if (this.#isStarted) return
     this.#isStarted = true
+    this.#options.onFirstUse()
     this.#context.scope.spawn('tier offload', signal => this.#offloadLoop(signal))
     this.#context.scope.spawn('tier retention', signal => this.#retentionLoop(signal))
   }

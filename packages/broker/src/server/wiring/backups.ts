@@ -6,6 +6,7 @@ import { brokerValue } from '../../config/effective.ts'
 import { numberOf } from '../../config/topic-config.ts'
 import type { ControllerChannel } from '../../network/controller-channel.ts'
 import type { SendToBroker } from '../../network/peer-channels.ts'
+import type { ResponseMemory } from '../../network/response-memory.ts'
 import type { DiskMonitor } from '../../storage/disk/disk-monitor.ts'
 import { Tiers } from '../../tier/tiers.ts'
 import type { WiringContext } from './context.ts'
@@ -49,7 +50,9 @@ export function createTiers(
   { env, options, image, layers, memory, later, onFailure }: WiringContext,
   channel: ControllerChannel,
   backups: Backups | undefined,
+  responses: ResponseMemory,
 ): Tiers {
+  const cacheBytes = Math.min(maxTierCacheBytes, memory.limits.responses / 2)
   return new Tiers({
     clock: env.clock,
     log: env.log,
@@ -58,7 +61,8 @@ export function createTiers(
     channel,
     controller: () => later.quorum.controller,
     rounds: () => backups?.rounds,
-    cacheBytes: Math.min(maxTierCacheBytes, memory.limits.responses),
+    cacheBytes,
+    onFirstUse: () => responses.giveUp(cacheBytes),
     uploadIntervalMs: resolvedSettings(options.backup).intervalMs,
     checkIntervalMs: () => numberOf(brokerValue('log.retention.check.interval.ms', layers()) ?? ''),
     onFailure,
