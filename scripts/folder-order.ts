@@ -18,7 +18,7 @@ export const folderOrder: Readonly<Record<string, string>> = {
   'inspect/src': 'state health explain',
   'node/src': 'config directory security objects metrics run settings peers join host',
   'cluster/src': `directory members.ts reassignment faults clients auto-restart launch service
-    cluster.ts start-cluster.ts`,
+    cluster.ts snapshots.ts start-cluster.ts`,
   'provision/src': `plan stored-configs.ts spec.ts journal.ts state.ts handover supervisor
     control.ts supervisor-main.ts`,
   'testing/src': 'test-cluster simulation',

@@ -11,7 +11,7 @@ export {
 } from './inspect/check.ts'
 export { type DumpedBatch, type DumpOptions, dumpLog } from './inspect/dump.ts'
 export { StoredData } from './inspect/stored-data.ts'
-export type { UserCredential } from './metadata/index.ts'
+export type { Resumption, UserCredential } from './metadata/index.ts'
 export type * from './metrics/report.ts'
 export type { ApiTimes } from './metrics/request-meter.ts'
 export type { TopicCounts } from './metrics/topic-traffic.ts'

@@ -54,6 +54,10 @@ export class Cluster implements AsyncDisposable {
   readonly #cleanups = new Map<number, Promise<void>>()
   /** One promise for each broker that is currently starting. `close` waits for these promises. */
   readonly #starting = new Set<Promise<void>>()
+  /** The same for each broker that is being stopped or killed on request. */
+  readonly #stopping = new Set<Promise<void>>()
+  /** The listeners of each broker's last start, also of one that has been removed since. */
+  readonly #lastListeners = new Map<number, NodeOptions['listeners']>()
   readonly #paused = new WeakSet<NodeHandle>()
   /**
    * Nodes that were stopped or killed on request, so that their exit is not treated as a failure.
@@ -220,13 +224,13 @@ export class Cluster implements AsyncDisposable {
   /** Shuts one broker down gracefully, after transferring its partition leaderships. */
   async stop(brokerId: number): Promise<void> {
     const node = await this.#removeForStop(brokerId)
-    await node?.stop('alone')
+    if (node !== undefined) await track(this.#stopping, node.stop('alone'))
   }
 
   /** Kills one broker immediately, like a crash. It is not restarted automatically. */
   async kill(brokerId: number): Promise<void> {
     const node = await this.#removeForStop(brokerId)
-    await node?.kill()
+    if (node !== undefined) await track(this.#stopping, node.kill())
   }
 
   /**
@@ -272,14 +276,33 @@ export class Cluster implements AsyncDisposable {
   reconfigure(spec: ClusterSpec): void {
     this.#members.reconfigure(checkSpec(spec))
     for (const options of this.#members.options()) {
-      const before = this.#options.get(options.brokerId)?.listeners
-      // Keep an automatically chosen port, because clients already know it.
-      const listeners = options.listeners.map(plan => {
-        const old = before?.find(({ name }) => name === plan.name)
-        return plan.port === 0 && old !== undefined ? { ...plan, port: old.port } : plan
-      })
-      this.#nextOptions.set(options.brokerId, { ...options, listeners })
+      this.#nextOptions.set(options.brokerId, this.#withLastPorts(options))
     }
+  }
+
+  /**
+   * @private Ends the cluster's clients, brokers and faults at once. Then calls `replace`, which
+   * may change the members and their data, and starts the members on the ports that they had.
+   */
+  async replaceBrokers(replace: () => void): Promise<void> {
+    this.#assertOpen('reset')
+    await Promise.all(this.brokerIds.map(brokerId => this.#supervisor?.release(brokerId)))
+    while (this.#starting.size + this.#stopping.size > 0) {
+      await Promise.allSettled([...this.#starting, ...this.#stopping])
+      // In a restart, a start follows the stop.
+      await nodeClock.sleep(0)
+    }
+    await this.#clients.discard()
+    await Promise.all([...this.#nodes.keys()].map(brokerId => this.kill(brokerId)))
+    await Promise.all([...this.#cleanups.values(), this.faults.heal()])
+    this.#assertOpen('reset')
+    replace()
+    this.#options.clear()
+    this.#nextOptions.clear()
+    for (const each of this.#members.options()) {
+      this.#options.set(each.brokerId, this.#withLastPorts(each))
+    }
+    await this.start()
   }
 
   /**
@@ -388,9 +411,17 @@ export class Cluster implements AsyncDisposable {
 
   async #launch(brokerId: number): Promise<void> {
     this.#assertOpen(`start broker ${brokerId}`)
-    const starting = this.#startNode(brokerId)
-    this.#starting.add(starting)
-    await starting.finally(() => this.#starting.delete(starting))
+    await track(this.#starting, this.#startNode(brokerId))
+  }
+
+  /** Keeps automatically chosen ports, because clients already know them. */
+  #withLastPorts(options: NodeOptions): NodeOptions {
+    const before = this.#lastListeners.get(options.brokerId)
+    const listeners = options.listeners.map(plan => {
+      const old = before?.find(({ name }) => name === plan.name)
+      return plan.port === 0 && old !== undefined ? { ...plan, port: old.port } : plan
+    })
+    return { ...options, listeners }
   }
 
   async #startNode(brokerId: number): Promise<void> {
@@ -415,6 +446,7 @@ export class Cluster implements AsyncDisposable {
       port: node.ports[i] ?? plan.port,
     }))
     this.#options.set(brokerId, { ...options, listeners })
+    this.#lastListeners.set(brokerId, listeners)
     const advertised = this.brokers.find(each => each.brokerId === brokerId)
     this.#brokerIdsByAddress.set(`${advertised?.host}:${advertised?.port}`, brokerId)
     if (this.#nextOptions.get(brokerId) === options) this.#nextOptions.delete(brokerId)
@@ -512,4 +544,10 @@ export class Cluster implements AsyncDisposable {
   get #knownBrokers(): string {
     return `the cluster has the broker ids ${this.brokerIds.join(', ')}`
   }
+}
+
+/** Keeps `work` in the set until it settles. */
+function track(pending: Set<Promise<void>>, work: Promise<void>): Promise<void> {
+  pending.add(work)
+  return work.finally(() => pending.delete(work))
 }

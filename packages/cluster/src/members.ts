@@ -22,6 +22,11 @@ interface ClusterStorage {
   readonly save: (record: ClusterRecord) => Promise<void>
 }
 
+export interface SavedMembers {
+  readonly spec: CheckedSpec
+  readonly record: ClusterRecord
+}
+
 export class Members {
   #spec: CheckedSpec
   readonly #storage: ClusterStorage
@@ -130,6 +135,16 @@ export class Members {
    */
   reconfigure(spec: CheckedSpec): void {
     this.#spec = spec
+  }
+
+  save(): SavedMembers {
+    return { spec: this.#spec, record: this.#record }
+  }
+
+  /** Only for a cluster in memory. */
+  load({ spec, record }: SavedMembers): void {
+    this.#spec = spec
+    this.#record = record
   }
 
   /**

@@ -9,6 +9,7 @@ import { sweepTemporaryDirectories } from '@klamm/node/directory/temporary-direc
 import { Cluster } from './cluster.ts'
 import type { Launcher } from './launch/launcher.ts'
 import { Members } from './members.ts'
+import { type SavedCluster, Snapshots } from './snapshots.ts'
 import { type CheckedSpec, type ClusterMode, type ClusterSpec, checkSpec } from './spec.ts'
 
 /** The longest time that startup waits for abandoned temporary directories to be removed, in ms. */
@@ -20,11 +21,22 @@ const sweepWaitMs = 1_000
  * directory of another cluster.
  */
 export async function startCluster(spec: ClusterSpec = {}): Promise<Cluster> {
+  return (await startWithSnapshots(spec)).cluster
+}
+
+interface Started {
+  readonly cluster: Cluster
+  readonly snapshots: Snapshots
+}
+
+/** Like `startCluster`. With `from`, the cluster has the brokers and the data of that snapshot. */
+export async function startWithSnapshots(spec: ClusterSpec, from?: SavedCluster): Promise<Started> {
   const checked = checkSpec(spec)
   const onLog = logWriter(spec.logger)
   const openLog = () => createLogger({ level: checked.logLevel, destination: { write: onLog } })
   warnOfIgnoredConfigs(checked.config, checked.listeners, openLog)
-  return await start(async mode => loggingTo(onLog, await newLauncher(mode)), checked, openLog)
+  const openLauncher = async (mode: ClusterMode) => loggingTo(onLog, await newLauncher(mode))
+  return await start(openLauncher, checked, openLog, from)
 }
 
 /**
@@ -39,23 +51,26 @@ export async function startWith(
   spec: ClusterSpec,
 ): Promise<Cluster> {
   const checked = checkSpec(spec)
-  return await start(openLauncher, checked, () => createLogger({ level: checked.logLevel }))
+  const openLog = () => createLogger({ level: checked.logLevel })
+  return (await start(openLauncher, checked, openLog)).cluster
 }
 
 async function start(
   openLauncher: (mode: ClusterMode) => Promise<Launcher>,
   checked: CheckedSpec,
   openLog: () => Logger,
-): Promise<Cluster> {
+  from?: SavedCluster,
+): Promise<Started> {
   checkRuntime('broker')
   await using stack = new AsyncDisposableStack()
   await sweep(stack)
   const launcher = stack.use(await openLauncher(checked.mode))
   const { supervise } = checked
   const supervision = { clock: nodeClock, random: systemRandom() }
+  const members = await Members.open(checked, stack, openLog)
   const cluster = new Cluster(
     launcher,
-    await Members.open(checked, stack, openLog),
+    members,
     supervise ? { ...supervision, log: openLog() } : undefined,
     openLog,
   )
@@ -63,16 +78,18 @@ async function start(
   await using unlessStarted = new AsyncDisposableStack()
   unlessStarted.use(cluster)
   if (checked.metricsPort !== undefined) await cluster.serveMetrics(checked.metricsPort)
-  await cluster.start()
+  const snapshots = new Snapshots(cluster, members, launcher)
+  await (from === undefined ? cluster.start() : snapshots.load(from))
   unlessStarted.move()
-  return cluster
+  return { cluster, snapshots }
 }
 
 function loggingTo(onLog: (line: string) => void, launcher: Launcher): Launcher {
-  const { clients, clock } = launcher
+  const { clients, clock, memory } = launcher
   return {
     clients,
     ...(clock && { clock }),
+    ...(memory && { memory }),
     launch: (options, events) =>
       launcher.launch({ ...options, forwardsLog: true }, { ...events, onLog }),
     [Symbol.asyncDispose]: () => launcher[Symbol.asyncDispose](),

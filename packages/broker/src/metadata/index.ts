@@ -19,6 +19,7 @@ export {
   type ControllerOptions,
   defaultControllerOptions,
   type Predecessor,
+  type Resumption,
 } from './controller/options.ts'
 export { repeated } from './controller/state.ts'
 export { advanceTiers, type TierChange } from './controller/tiers.ts'

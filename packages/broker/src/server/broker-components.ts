@@ -33,6 +33,7 @@ import { sizeLimits } from '../size-limits.ts'
 import type { BrokerStores } from '../storage/broker-stores.ts'
 import type { DiskMonitor } from '../storage/disk/disk-monitor.ts'
 import type { Tiers } from '../tier/tiers.ts'
+import { BrokerActivity } from './broker-activity.ts'
 import type { BrokerListeners } from './broker-listeners.ts'
 import { type BrokerOptions, brokerTimes } from './broker-options.ts'
 import { forgottenBrokers } from './forgotten-brokers.ts'
@@ -104,11 +105,12 @@ export class BrokerComponents implements AsyncDisposable {
   readonly startHangingCheck: () => AsyncDisposable
   readonly startGate: StartGate
   readonly readiness: AutopilotReadiness
+  readonly activity: BrokerActivity
   readonly #tiers: Tiers
   readonly #options: BrokerOptions
   readonly #stopping = new AbortController()
   readonly #all = new AsyncDisposableStack()
-  readonly #pushers: Replication['pushers']
+  readonly #replication: Replication
 
   constructor(env: Env, options: BrokerOptions, stores: BrokerStores, broker: BrokerContext) {
     this.#options = options
@@ -126,7 +128,7 @@ export class BrokerComponents implements AsyncDisposable {
     this.controllerChannel = createControllerChannel(context, peers)
     const { disk, incarnationId, listeners, controllerChannel } = this
     const replication = all.use(createReplication(context, { disk, peers, controllerChannel }))
-    this.#pushers = replication.pushers
+    this.#replication = replication
     const producerIds = createProducerIds(context, controllerChannel)
     const shared = coordinatorContext(context)
     this.groups = all.use(createGroups(context, shared))
@@ -172,8 +174,8 @@ export class BrokerComponents implements AsyncDisposable {
     this.quorum = all.use(
       createQuorum(context, { stores, peers, controllerChannel, decoyKey, publishers }),
     )
-    const replicationThrottle = replication.throttles.leader
-    const services = { decoyKey, replicationThrottle, shareCoordinator, transactions }
+    this.activity = new BrokerActivity(options.brokerId, this, transactions, runtimes)
+    const services = { decoyKey, shareCoordinator, transactions }
     const served = this.#createDispatch(context, { send, producer, producerIds }, services)
     this.dispatch = served.dispatch
     this.startHangingCheck = () => startHangingCheck(context, send)
@@ -185,10 +187,7 @@ export class BrokerComponents implements AsyncDisposable {
   #createDispatch(
     context: WiringContext,
     { send, producer, producerIds }: Senders,
-    given: Pick<
-      BrokerServices,
-      'decoyKey' | 'replicationThrottle' | 'shareCoordinator' | 'transactions'
-    >,
+    given: Pick<BrokerServices, 'decoyKey' | 'shareCoordinator' | 'transactions'>,
   ): { readonly dispatch: Dispatch<BrokerServices>; readonly shares: SharePartitions } {
     const { env, options } = context
     const { listeners, controllerChannel, partitions, producerMemory, quorum } = this
@@ -213,6 +212,7 @@ export class BrokerComponents implements AsyncDisposable {
       jobStores: this.jobStores,
       producerIds,
       recordWork: all.use(new RecordWork(env, recordWorker)),
+      replicationThrottle: this.#replication.throttles.leader,
       schedules: this.schedules,
       shares: new ShareService(shares),
       tiers: all.use(this.#tiers),
@@ -226,7 +226,7 @@ export class BrokerComponents implements AsyncDisposable {
       producerMemory,
       quorum,
       auditLog,
-      pushers: this.#pushers,
+      pushers: this.#replication.pushers,
       services,
     }
     return { dispatch: createDispatch(context, dependencies), shares }

@@ -8,7 +8,7 @@ import { brokerValue, staticLayers } from '../config/effective.ts'
 import { peerListener, type SecurityProtocol, securityProtocols } from '../config/listeners.ts'
 import type { MemoryBudget } from '../config/memory-limits.ts'
 import { isTrue, numberOf } from '../config/topic-config.ts'
-import type { UserCredential } from '../metadata/index.ts'
+import type { Resumption, UserCredential } from '../metadata/index.ts'
 import type { RecordWorker } from '../records/record-worker.ts'
 import type { Intercept } from '../request/interception.ts'
 import type { TokenChecks } from '../security/authentication/exchanges.ts'
@@ -53,6 +53,7 @@ export interface BrokerOptions extends StoresOptions {
    * A member with a different id ran in an earlier `Cluster`, so that member is gone.
    */
   readonly runId?: string | undefined
+  readonly resumption?: Resumption | undefined
   /** The initial users of a new cluster. */
   readonly firstUsers?: readonly UserCredential[]
   /**

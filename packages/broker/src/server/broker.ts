@@ -15,6 +15,7 @@ import type { PartitionManager } from '../partition/partition-manager.ts'
 import type { Quorum } from '../quorum/quorum.ts'
 import { Registration } from '../quorum/registration.ts'
 import { BrokerStores } from '../storage/broker-stores.ts'
+import type { BrokerActivity } from './broker-activity.ts'
 import { BrokerComponents } from './broker-components.ts'
 import {
   advertisedEndpoints,
@@ -131,6 +132,14 @@ export class Broker implements AsyncDisposable {
 
   get quorum(): Quorum {
     return this.#components.quorum
+  }
+
+  get activity(): BrokerActivity {
+    return this.#components.activity
+  }
+
+  get incarnationId(): string {
+    return this.#components.incarnationId
   }
 
   async start(): Promise<void> {

@@ -49,6 +49,11 @@ export class OpenClients implements ClientOwner {
   /** Closes all clients without waiting for anything, for when no broker runs. Never rejects. */
   async destroy(): Promise<void> {
     this.#isClosed = true
+    await this.discard()
+  }
+
+  /** Like `destroy`, but new clients may be created. */
+  async discard(): Promise<void> {
     const clients = [...this.#clients]
     for (const client of clients) client.close(0).catch(() => {})
     await Promise.allSettled(clients.map(client => client.destroy()))

@@ -38,6 +38,8 @@ export class MovableClock implements Clock {
   readonly #pending = new Set<Pending>()
   /** The offset from real time, in ms. */
   #aheadMs = 0
+  /** How much of `#aheadMs` the wall clock has been set back. */
+  #setBackMs = 0
 
   constructor(real: Clock) {
     this.#real = real
@@ -48,7 +50,17 @@ export class MovableClock implements Clock {
   }
 
   wallMs(): number {
-    return Math.round(this.#real.wallMs() + this.#aheadMs)
+    return Math.round(this.#real.wallMs() + this.wallOffsetMs)
+  }
+
+  /** @private How far the wall clock is ahead of real time. */
+  get wallOffsetMs(): number {
+    return this.#aheadMs - this.#setBackMs
+  }
+
+  /** @private Changes neither the monotonic time nor any timer. */
+  setWallOffset(offsetMs: number): void {
+    this.#setBackMs = this.#aheadMs - offsetMs
   }
 
   setTimer(delayMs: number, run: () => void): Timer {

@@ -1,14 +1,15 @@
 // Runs brokers on the caller's event loop (inline mode). This mode starts fastest, and is meant for
 // tests and small embedded clusters.
 
-import { ConfigError, type Environment, LocalNetwork, type StorageEngine } from '@klamm/base/env'
+import { ConfigError, LocalNetwork } from '@klamm/base/env'
 import { nodeClock } from '@klamm/base/node'
-import { type Broker, MemoryEngine } from '@klamm/broker'
+import type { Broker } from '@klamm/broker'
 import { nodeReport } from '@klamm/node/metrics/node-report'
 import { leadershipTransferTimeoutMs, type NodeOptions } from '@klamm/node/run/node-options'
 import { nodeLogger, openNode, portsOf } from '@klamm/node/run/open-node'
 import { MovableClock } from '../faults/movable-clock.ts'
 import { NodeFaults } from '../faults/node-faults.ts'
+import { InlineMemory } from './inline-memory.ts'
 import type { Launcher, NodeEvents, NodeHandle } from './launcher.ts'
 import { flushLimitMs } from './remote-node.ts'
 import { waitForEnd } from './wait-for-end.ts'
@@ -22,11 +23,7 @@ export class InlineLauncher implements Launcher {
   readonly clock = new MovableClock(nodeClock)
   readonly #peers = new LocalNetwork(this.clock)
   readonly clients = new LocalNetwork(nodeClock)
-  /**
-   * The in-memory storage of nodes that have no data directory. The data survives a node's restart,
-   * as it would in a page cache.
-   */
-  readonly #memories = new Map<number, MemoryEngine>()
+  readonly memory = new InlineMemory()
 
   /**
    * `endLimitMs` sets how long to wait for a broker to end. It overrides two defaults: the time
@@ -55,8 +52,9 @@ export class InlineLauncher implements Launcher {
     const faults = new NodeFaults(this.#peers, this.clock)
     const { peers, intercept, disk } = faults
     const surroundings = { log, peers, intercept, disk, clients: this.clients, clock: this.clock }
-    const storage = options.dataDirectory === undefined ? this.#memory(brokerId) : undefined
-    const opened = await openNode(options, surroundings, error => void failed(error), storage)
+    const opened = await this.memory.open(options, (storage, resumption) =>
+      openNode(options, { ...surroundings, resumption }, error => void failed(error), storage),
+    )
     broker = opened
     return {
       brokerId,
@@ -79,37 +77,7 @@ export class InlineLauncher implements Launcher {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    await Promise.all([...this.#memories.values()].map(memory => memory.close()))
-    this.#memories.clear()
-  }
-
-  #memory(brokerId: number): StorageEngine {
-    let memory = this.#memories.get(brokerId)
-    if (memory === undefined) {
-      memory = new MemoryEngine()
-      this.#memories.set(brokerId, memory)
-    }
-    return withDataKeptOnClose(memory)
-  }
-}
-
-/** Wraps the engine so that its data survives when the broker closes it. */
-function withDataKeptOnClose(engine: MemoryEngine): StorageEngine {
-  const opened: Environment[] = []
-  return {
-    durability: engine.durability,
-    list: () => engine.list(),
-    open(name) {
-      const environment = engine.open(name)
-      opened.push(environment)
-      return environment
-    },
-    drop: name => engine.drop(name),
-    freeBytes: () => engine.freeBytes(),
-    usage: () => engine.usage(),
-    async close() {
-      for (const environment of opened) await environment.close()
-    },
+    await this.memory.close()
   }
 }
 

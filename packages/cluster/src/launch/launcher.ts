@@ -5,6 +5,7 @@ import type { NodeReport } from '@klamm/node/metrics/node-report'
 import type { NodeOptions, StopKind } from '@klamm/node/run/node-options'
 import type { NodeFaultList } from '../faults/fault.ts'
 import type { MovableClock } from '../faults/movable-clock.ts'
+import type { InlineMemory } from './inline-memory.ts'
 
 export type { StopKind }
 
@@ -50,6 +51,8 @@ export interface Launcher extends AsyncDisposable {
   readonly clients: Network
   /** The brokers' clock; set only if they run on this thread (inline mode). */
   readonly clock?: MovableClock
+  /** The data of brokers without a directory; set only in inline mode. */
+  readonly memory?: InlineMemory
   /** Starts a node. Rejects with ConfigError for problems that the operator can fix. */
   launch(options: NodeOptions, events: NodeEvents): Promise<NodeHandle>
 }

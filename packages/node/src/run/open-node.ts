@@ -27,6 +27,7 @@ import {
   openLmdbEngine,
   PooledCleaner,
   PooledRecordWorker,
+  type Resumption,
   type TokenChecks,
 } from '@klamm/broker'
 import { type ListenerPlan, listenerValue, memoryLimits } from '@klamm/broker/config'
@@ -53,6 +54,7 @@ interface LauncherEnv extends ProcessNetworks {
   readonly disk?: (engine: StorageEngine) => StorageEngine
   /** Default: real time. */
   readonly clock?: Clock
+  readonly resumption?: Resumption | undefined
   /** How long to wait for another process to unlock the data directory, in ms. Default: 0. */
   readonly lockTimeoutMs?: number
 }
@@ -122,6 +124,7 @@ async function open(
       listeners: listenerOptions,
       inProcessNetwork: clients,
       runId: options.runId,
+      resumption: env.resumption,
       firstUsers,
       peerEndpoint: options.peerEndpoint,
       slowRequestMs: options.slowRequestMs,

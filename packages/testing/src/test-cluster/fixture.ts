@@ -1,29 +1,50 @@
 // Ties a test cluster to the hooks of a test runner, without importing the runner.
 
 import { ConfigError } from '@klamm/base/env'
+import { Isolation } from './isolation.ts'
 import { startTestCluster, type TestCluster, type TestClusterSpec } from './test-cluster.ts'
 
 type Hook = (run: () => Promise<void>) => unknown
 
-/** The hooks of vitest or Jest, or those of node:test. */
-export type TestHooks =
-  | { readonly beforeAll: Hook; readonly afterAll: Hook; readonly afterEach: Hook }
-  | { readonly before: Hook; readonly after: Hook; readonly afterEach: Hook }
+/** The hooks of vitest or Jest, or those of node:test. Only `isolate` needs `beforeEach`. */
+export type TestHooks = { readonly beforeEach?: Hook; readonly afterEach: Hook } & (
+  | { readonly beforeAll: Hook; readonly afterAll: Hook }
+  | { readonly before: Hook; readonly after: Hook }
+)
+
+/** The options of a test cluster, and whether its tests are isolated. */
+export interface FixtureSpec extends TestClusterSpec {
+  /**
+   * Resets the cluster before each test, to what `topics` and the `beforeAll` hooks have put into
+   * it. Default: false.
+   */
+  readonly isolate?: boolean | undefined
+}
 
 /**
  * Provides a cluster for the tests of a file or `describe` block. The cluster starts before the
  * first test and closes after the last. After each test, injected faults are removed and stopped
  * brokers are restarted. The result can be used only inside tests and hooks.
  */
-export function useTestCluster(hooks: TestHooks, spec: TestClusterSpec = {}): TestCluster {
+export function useTestCluster(hooks: TestHooks, options: FixtureSpec = {}): TestCluster {
   const [before, after, afterEach] = checkedHooks(hooks)
+  const { isolate = false, ...spec } = options
+  if (typeof isolate !== 'boolean') {
+    throw new ConfigError(`isolate must be true or false, got ${String(isolate)}`)
+  }
+  const isolation = isolate ? new Isolation(hooks, spec) : undefined
   let starting: Promise<TestCluster> | undefined
   let cluster: TestCluster | undefined
   before(async () => {
     starting = startTestCluster(spec)
     cluster = await starting
+    isolation?.adopt(cluster)
   })
-  afterEach(async () => await cluster?.heal())
+  if (isolation !== undefined) hooks.beforeEach?.(async () => await isolation.beforeTest())
+  afterEach(async () => {
+    isolation?.afterTest()
+    await cluster?.heal()
+  })
   after(async () => {
     // Wait for the cluster to finish starting, even if the test runner's `before` hook timed out. A
     // cluster that starts late and is not closed would keep the process alive.

@@ -1,6 +1,7 @@
 // @klamm/testing: a cluster for an application's tests, under vitest, Jest or node:test.
 
-export { type TestHooks, useTestCluster } from './fixture.ts'
+export { type FixtureSpec, type TestHooks, useTestCluster } from './fixture.ts'
 export type { SeededTopic, SeededTopics } from './seed.ts'
+export type { ClusterSnapshot } from './snapshots.ts'
 export { startTestCluster, type TestCluster, type TestClusterSpec } from './test-cluster.ts'
 export type { RecordQuery, WaitOptions } from './waits.ts'

@@ -5,14 +5,19 @@ import type { Kafka, KafkaOptions, Message } from '@klamm/client'
 import { defaultCloseMs } from '@klamm/cluster/internal/clients/open-clients'
 import type { Cluster } from '@klamm/cluster/internal/cluster'
 import type { ClusterSpec } from '@klamm/cluster/internal/spec'
-import { startCluster } from '@klamm/cluster/internal/start-cluster'
 import { type SeededTopics, seedTopics } from './seed.ts'
+import { type ClusterSnapshot, type SnapshotHelpers, startResettable } from './snapshots.ts'
 import { type RecordQuery, type WaitOptions, waitForRecords, waitForZeroLag } from './waits.ts'
 
 /** The options of a cluster, and the topics that it starts with. */
 export interface TestClusterSpec extends ClusterSpec {
   /** Topics to create, with their initial records. */
   readonly topics?: SeededTopics | undefined
+  /**
+   * Starts a copy of the cluster in this snapshot, on free ports. The only other options are then
+   * `topics`, `logLevel`, `logger`, `metricsPort` and `supervise`.
+   */
+  readonly from?: ClusterSnapshot | undefined
 }
 
 /** @inline */
@@ -50,7 +55,7 @@ interface TestHelpers {
 }
 
 /** A cluster with helpers for tests. */
-export type TestCluster = Cluster & TestHelpers
+export type TestCluster = Cluster & TestHelpers & SnapshotHelpers
 
 /**
  * Overrides the Kafka defaults that would slow tests down: they make rebalances take seconds, and
@@ -73,22 +78,23 @@ const autoCommitIntervalMs = 50
  * they are ready and the topics are seeded. Rejects with ConfigError for an invalid option.
  */
 export async function startTestCluster(spec: TestClusterSpec = {}): Promise<TestCluster> {
-  const { topics = {}, mode = 'inline', logLevel = 'error', config, ...rest } = spec
+  const { topics = {}, from, ...given } = spec
+  const { mode = 'inline', logLevel = 'error', config } = given
+  const defaults = { mode, logLevel, config: { ...testConfig, ...config } }
   await using stack = new AsyncDisposableStack()
-  const cluster = stack.use(
-    await startCluster({ ...rest, mode, logLevel, config: { ...testConfig, ...config } }),
-  )
-  const testCluster = Object.assign(cluster, helpersOf(cluster))
+  const { cluster, names, helpers, markSeeded } = await startResettable(given, defaults, from)
+  stack.use(cluster)
+  const testCluster = Object.assign(cluster, helpersOf(cluster, names), helpers)
   await cluster.ready()
   await testCluster.seed(topics)
+  markSeeded()
   stack.move()
   return testCluster
 }
 
-function helpersOf(cluster: Cluster): TestHelpers {
+function helpersOf(cluster: Cluster, names = { count: 0 }): TestHelpers {
   const client = cluster.client.bind(cluster)
   const close = cluster.close.bind(cluster)
-  let nameCount = 0
   return {
     close: ({ timeoutMs = defaultCloseMs } = {}) => close({ timeoutMs }),
     client(options) {
@@ -99,8 +105,8 @@ function helpersOf(cluster: Cluster): TestHelpers {
     },
     seed: async topics => seedTopics(client(), topics),
     uniqueName(prefix = 'test') {
-      nameCount += 1
-      return `${prefix}-${nameCount}`
+      names.count += 1
+      return `${prefix}-${names.count}`
     },
     waitForRecords: async (topic, query) => waitForRecords(client(), nodeClock, topic, query),
     waitForZeroLag: async (groupId, topics, options) =>

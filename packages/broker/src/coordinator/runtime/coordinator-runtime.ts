@@ -153,6 +153,10 @@ export class CoordinatorRuntime<
     return this.#machines.values()
   }
 
+  get isLoading(): boolean {
+    return [...this.#shards.values()].some(({ state }) => state === 'loading')
+  }
+
   /** Like `machines`, but a copy, keyed by the partition of the internal topic. */
   machinesByPartition(): ReadonlyMap<number, M> {
     return new Map(this.#machines)
@@ -212,8 +216,8 @@ export class CoordinatorRuntime<
     make: (replyTo: ReplyTo<readonly Item[]>) => Operation,
     signal: AbortSignal,
   ): Promise<readonly Item[]> {
+    if (this.isLoading) throw loadInProgress()
     const shards = [...this.#shards.values()]
-    if (shards.some(({ state }) => state === 'loading')) throw loadInProgress()
     const lists = await Promise.all(
       shards.map(shard =>
         shard.run(make, signal).catch((error: unknown): readonly Item[] => {

@@ -47,6 +47,35 @@ export function partitionChangesFor(
   return records
 }
 
+/**
+ * Starts a new leader epoch in each partition that the broker leads, so that followers truncate
+ * what they had received but the leader had not flushed.
+ */
+export function renewedLeaderships(
+  { image }: ControllerState,
+  brokerId: number,
+): PartitionChangeRecord[] {
+  const records: PartitionChangeRecord[] = []
+  for (const { id: topicId, partitions } of image.topics.values()) {
+    for (const [partitionIndex, { leader }] of partitions.entries()) {
+      if (leader !== brokerId) continue
+      records.push({ ...noChange, topicId, partitionIndex, leader })
+    }
+  }
+  return records
+}
+
+const noChange = {
+  kind: 'partitionChange',
+  isr: undefined,
+  replicas: undefined,
+  addingReplicas: undefined,
+  removingReplicas: undefined,
+  leaderRecoveryState: undefined,
+  elr: undefined,
+  lastKnownElr: undefined,
+} as const
+
 function isAffected(partition: PartitionImage, moves: BrokerTransitions): boolean {
   if (moves.joining !== undefined && partition.leader === noLeader) return true
   for (const id of moves.leaving) if (partition.isr.includes(id)) return true

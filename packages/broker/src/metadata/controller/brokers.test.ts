@@ -305,3 +305,20 @@ test.each([
     expect(c.partition('t').leader).toBe(leader)
   },
 )
+
+test('a broker that resumes from a snapshot goes on leading in a new epoch, but only once', () => {
+  const resumption = { incarnationIds: new Set([testId(99)]), firstProducerId: 5_000 }
+  const c = new TestCluster({ resumption })
+  register(c)
+  c.heartbeat(1)
+  c.createPartition('t', [1])
+  const { leaderEpoch } = c.partition('t')
+  const { brokerEpoch } = register(c, { incarnationId: testId(2) })
+  expect(c.image.cluster.broker(1)).toMatchObject({ epoch: brokerEpoch, fenced: false })
+  expect(c.partition('t')).toMatchObject({ leader: 1, isr: [1], leaderEpoch: leaderEpoch + 1 })
+  const allocate = () => c.commit(c.controller.allocateProducerIds(1, brokerEpoch)).producerIdStart
+  expect([allocate(), allocate()]).toEqual([5_000, 6_000])
+  register(c, { incarnationId: testId(3) })
+  expect(c.image.cluster.broker(1)).toMatchObject({ fenced: true })
+  expect(c.partition('t')).toMatchObject({ leader: -1, isr: [] })
+})

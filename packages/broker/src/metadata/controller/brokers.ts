@@ -3,7 +3,11 @@
 import { isFsync } from '../autopilot/stored.ts'
 import type { BrokerImage } from '../image/cluster.ts'
 import { type MetadataRecord, noLeader, type RegisterBrokerRecord } from '../records/records.ts'
-import { type BrokerTransitions, partitionChangesFor } from './broker-transitions.ts'
+import {
+  type BrokerTransitions,
+  partitionChangesFor,
+  renewedLeaderships,
+} from './broker-transitions.ts'
 import { diskLossRecords } from './data-loss.ts'
 import { type ControllerState, noError, refused } from './state.ts'
 import type { ItemResult, Outcome, RegisterBrokerReply, RegisterBrokerRequest } from './types.ts'
@@ -26,13 +30,16 @@ export function registerBroker(
   const isAmendment = existing?.incarnationId === request.incarnationId
   const brokerEpoch = isAmendment ? existing.epoch : nextOffset
   const records: MetadataRecord[] = []
-  if (existing !== undefined && !isAmendment) {
+  const isResumed = existing !== undefined && !isAmendment && resumes(state, existing)
+  if (isResumed) {
+    for (const record of renewedLeaderships(state, existing.id)) records.push(record)
+  } else if (existing !== undefined && !isAmendment) {
     const moves = transitionsOfRestart(request, existing)
     const losses = moves.emptied === undefined ? [] : diskLossRecords(state.image, moves.emptied)
     for (const record of [...partitionChangesFor(state, moves), ...losses]) records.push(record)
   }
   const features = provenFeatures(request, existing)
-  const amended = isAmendment ? existing : undefined
+  const amended = isAmendment || isResumed ? existing : undefined
   records.push(registration({ ...request, features }, brokerEpoch, amended))
   return { records, reply: { ...noError, brokerEpoch } }
 }
@@ -165,6 +172,15 @@ function haveSameDirs(request: RegisterBrokerRequest, existing: BrokerImage): bo
     request.logDirs.length === existing.logDirs.length &&
     request.logDirs.every(dir => existing.logDirs.includes(dir))
   )
+}
+
+/**
+ * Whether the registration is that of an active broker in the snapshot from which the cluster has
+ * started. Its successor has lost nothing, so it stays unfenced and in sync, and goes on leading.
+ */
+function resumes({ image, options }: ControllerState, existing: BrokerImage): boolean {
+  const isInSnapshot = options.resumption?.incarnationIds.has(existing.incarnationId) === true
+  return isInSnapshot && image.cluster.isActive(existing.id)
 }
 
 /**

@@ -26,6 +26,15 @@ export interface ControllerOptions {
   readonly hasObjectStore: boolean
   /** This broker's memory limits. The controller assumes that all brokers have the same. */
   readonly memory: Pick<MemoryLimits, ControllerLimit>
+  readonly resumption?: Resumption | undefined
+}
+
+/** Given to all brokers of a test cluster that starts from a snapshot (decision 81). */
+export interface Resumption {
+  /** The incarnations in the snapshot. Their successors have every record that they had flushed. */
+  readonly incarnationIds: ReadonlySet<string>
+  /** Lower producer ids may belong to clients that have outlived a reset. */
+  readonly firstProducerId: number
 }
 
 export const defaultControllerOptions = {

@@ -13,7 +13,8 @@ export function allocateProducerIds(
     const reply = { error: 'STALE_BROKER_EPOCH', producerIdStart: 0, producerIdCount: 0 } as const
     return { records: [], reply }
   }
-  const producerIdStart = image.producerIds.nextProducerId
+  const { firstProducerId = 0 } = options.resumption ?? {}
+  const producerIdStart = Math.max(image.producerIds.nextProducerId, firstProducerId)
   const producerIdCount = options.producerIdBlockSize
   const nextProducerId = producerIdStart + producerIdCount
   if (!Number.isSafeInteger(nextProducerId)) {

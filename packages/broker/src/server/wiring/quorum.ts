@@ -44,6 +44,7 @@ export function createQuorum(
       fallbackConfigs: options.fallbackConfigs ?? new Set(),
       hasObjectStore: env.objects !== undefined,
       memory: memory.limits,
+      resumption: options.resumption,
     },
     memory,
     firstRecords: firstRecords(firstUsers, decoyKey),

@@ -52,6 +52,19 @@ export class MemoryEngine implements StorageEngine {
     return { freeBytes: this.freeBytes(), usedBytes }
   }
 
+  /**
+   * An engine with every commit so far. The two share their keys and values, which are replaced but
+   * never changed.
+   */
+  clone(): MemoryEngine {
+    this.#ensureOpen()
+    const clone = new MemoryEngine()
+    for (const [name, { keys, values, bytes }] of this.#contents) {
+      clone.#contents.set(name, { keys: keys.slice(), values: values.slice(), bytes })
+    }
+    return clone
+  }
+
   async close(): Promise<void> {
     this.#isClosed = true
     for (const environment of [...this.#open.values()]) await environment.close()
