@@ -10,6 +10,7 @@ import { dirname, join } from 'node:path'
 export const folderOrder: Readonly<Record<string, string>> = {
   'base/src': 'env node',
   'protocol/src': 'apis consumer-protocol records sasl queue.ts',
+  'schemas/src': 'avro json protobuf',
   'broker/src': `background config size-limits.ts metadata quota metrics storage records security
     network request quorum log partition backup produce fetch retention tier compaction
     replication coordinator schedule share jobs inspect disaster restore apis server`,

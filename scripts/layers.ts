@@ -1,6 +1,6 @@
 // Checks the import rules. A package imports only from the layers below it:
 //
-//   base ← protocol, raft ← broker, client ← inspect ← node ← cluster ← provision, testing
+//   base ← protocol, raft, schemas ← broker, client ← inspect ← node ← cluster ← provision, testing
 //   ← msk, console ← cli, library
 //   sim: base, protocol;  examples: only the package `klamm`
 //
@@ -20,8 +20,9 @@ const packageLayers: Readonly<Record<string, readonly string[]>> = {
   base: [],
   protocol: ['base'],
   raft: ['base'],
-  broker: ['base', 'protocol', 'raft'],
-  client: ['base', 'protocol'],
+  schemas: [],
+  broker: ['base', 'protocol', 'raft', 'schemas'],
+  client: ['base', 'protocol', 'schemas'],
   inspect: ['base', 'protocol', 'client'],
   node: ['base', 'protocol', 'raft', 'broker', 'inspect'],
   cluster: ['base', 'protocol', 'broker', 'client', 'node'],

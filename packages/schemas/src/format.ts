@@ -1,0 +1,69 @@
+// What every schema format provides, and its errors.
+
+export const schemaTypes = ['AVRO', 'JSON', 'PROTOBUF'] as const
+
+export type SchemaType = (typeof schemaTypes)[number]
+
+/** A schema with the schemas that it refers to. */
+export interface SchemaSource {
+  readonly schemaType: SchemaType
+  readonly schema: string
+  readonly references: readonly { readonly name: string; readonly source: SchemaSource }[]
+}
+
+export interface ParsedSchema {
+  /** What a registry stores and returns. Parsing it again gives the same identity. */
+  readonly text: string
+  /** Equal for two spellings of one schema. It is not a hash, and does not cover references. */
+  readonly identity: string
+}
+
+/** Confluent's `compatibilityPolicy`. Only JSON Schema has lenient rules. */
+export type CompatibilityPolicy = 'STRICT' | 'LENIENT'
+
+/** What messages call the two schemas, such as `the new schema` and `version 3`. */
+export interface Labels {
+  readonly reader: string
+  readonly writer: string
+}
+
+export interface CompareOptions {
+  readonly policy: CompatibilityPolicy
+  readonly labels?: Labels
+}
+
+/**
+ * A payload is what follows the five-byte prefix, including Protobuf's message indexes. An integer
+ * is a `number` if that is exact, and otherwise a `bigint`. Both methods throw `InvalidData`.
+ */
+export interface Codec {
+  encode(value: unknown): Uint8Array
+  decode(payload: Uint8Array): unknown
+}
+
+export interface CodecOptions {
+  /** The Protobuf message to encode. Default: the file's first. */
+  readonly messageName?: string | undefined
+  /** The Avro schema whose shape decoded values get. The other formats ignore it. */
+  readonly reader?: SchemaSource | undefined
+}
+
+/** Every method throws `InvalidSchema` for a schema that is malformed or past a limit. */
+export interface SchemaFormat {
+  parse(source: SchemaSource, options: { readonly normalize: boolean }): ParsedSchema
+  /** Why `reader` cannot read data of `writer`, with fields and remedies. Empty if it can. */
+  problems(reader: SchemaSource, writer: SchemaSource, options: CompareOptions): string[]
+  /** The schema as the `format` parameter asks for it. An unknown format gives the stored text. */
+  formatted(source: SchemaSource, format: string): string
+  /** Interprets the schema, and generates no code. */
+  codec(source: SchemaSource, options?: CodecOptions): Codec
+}
+
+export class InvalidSchema extends Error {
+  override readonly name = 'InvalidSchema'
+}
+
+/** A value or payload that does not fit its schema. */
+export class InvalidData extends Error {
+  override readonly name = 'InvalidData'
+}

@@ -1,0 +1,30 @@
+// Avro, JSON Schema and Protobuf: parsing, identity, compatibility and codecs, without I/O.
+
+import { InvalidSchema, type SchemaFormat, type SchemaType } from './format.ts'
+
+export {
+  type Codec,
+  type CodecOptions,
+  type CompatibilityPolicy,
+  InvalidData,
+  InvalidSchema,
+  type ParsedSchema,
+  type SchemaFormat,
+  type SchemaSource,
+  type SchemaType,
+  schemaTypes,
+} from './format.ts'
+export {
+  type CompatibilityLevel,
+  comparedVersions,
+  compatibilityLevels,
+  type EarlierVersion,
+  incompatibilities,
+} from './levels.ts'
+export { limits as schemaLimits } from './limits.ts'
+
+/** Loads a format at its first use. */
+export async function formatOf(type: SchemaType): Promise<SchemaFormat> {
+  if (type === 'AVRO') return (await import('./avro/format.ts')).avro
+  throw new InvalidSchema(`The schema type ${type} is not supported.`)
+}

@@ -1,0 +1,69 @@
+// Reads and writes JSON with a bounded depth, and without rounding large integers.
+
+import { InvalidSchema } from './format.ts'
+import { limits } from './limits.ts'
+
+export type JsonObject = { readonly [key: string]: unknown }
+
+const stringsAndNumbers = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g
+
+/** Like `JSON.parse`, but an integer of up to 40 digits that a number would round is a `bigint`. */
+export function parseJson(text: string, maxDepth: number): unknown {
+  if (depthOf(text) > maxDepth) throw new SyntaxError(`nested more than ${maxDepth} levels deep`)
+  const value: unknown = JSON.parse(text)
+  if (!/\d{16}/.test(text)) return value
+  // Node 20 does not show a reviver the source text, so each number is replaced by its index.
+  const numbers: string[] = []
+  const indexed = text.replace(stringsAndNumbers, token =>
+    token.startsWith('"') ? token : String(numbers.push(token) - 1),
+  )
+  return JSON.parse(indexed, (_, each: unknown) => {
+    if (typeof each !== 'number') return each
+    const token = numbers[each] ?? ''
+    return /^-?\d{16,40}$/.test(token) ? exactInteger(BigInt(token)) : Number(token)
+  })
+}
+
+export function parseSchemaJson(text: string): unknown {
+  try {
+    return parseJson(text, limits.schemaDepth)
+  } catch (error) {
+    if (!(error instanceof SyntaxError)) throw error
+    throw new InvalidSchema(`The schema cannot be read as JSON: ${error.message}.`)
+  }
+}
+
+function depthOf(text: string): number {
+  let depth = 0
+  let deepest = 0
+  let inString = false
+  for (let at = 0; at < text.length; at++) {
+    const character = text[at]
+    if (character === '"') inString = !inString
+    else if (inString) at += character === '\\' ? 1 : 0
+    else if (character === '{' || character === '[') deepest = Math.max(deepest, ++depth)
+    else if (character === '}' || character === ']') depth -= 1
+  }
+  return deepest
+}
+
+/** The compact text of what `parseJson` returned. Properties that are undefined are left out. */
+export function jsonText(value: unknown, sortKeys = false): string {
+  if (typeof value === 'bigint') return String(value)
+  if (value === Infinity || value === -Infinity) return value > 0 ? '1e999' : '-1e999'
+  if (Array.isArray(value)) return `[${value.map(each => jsonText(each, sortKeys)).join(',')}]`
+  if (!isObject(value)) return JSON.stringify(value)
+  const keys = Object.keys(value).filter(key => value[key] !== undefined)
+  if (sortKeys) keys.sort()
+  return `{${keys.map(key => `${JSON.stringify(key)}:${jsonText(value[key], sortKeys)}`).join(',')}}`
+}
+
+export function isObject(value: unknown): value is JsonObject {
+  return typeof value === 'object' && value !== null && !Array.isArray(value)
+}
+
+/** A number if that is exact. */
+export function exactInteger(value: bigint): number | bigint {
+  const number = Number(value)
+  return Number.isSafeInteger(number) ? number : value
+}
