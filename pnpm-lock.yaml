@@ -425,6 +425,9 @@ importers:
       '@klamm/cluster':
         specifier: workspace:^
         version: link:../cluster
+      '@klamm/http':
+        specifier: workspace:^
+        version: link:../http
       '@klamm/inspect':
         specifier: workspace:^
         version: link:../inspect
@@ -453,6 +456,18 @@ importers:
       uplot:
         specifier: 1.6.32
         version: 1.6.32
+
+  packages/http:
+    dependencies:
+      '@klamm/base':
+        specifier: workspace:^
+        version: link:../base
+      '@klamm/client':
+        specifier: workspace:^
+        version: link:../client
+      hono:
+        specifier: 4.13.19
+        version: 4.13.19
 
   packages/inspect:
     dependencies:

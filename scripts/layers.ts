@@ -1,7 +1,7 @@
 // Checks the import rules. A package imports only from the layers below it:
 //
-//   base ← protocol, raft, schemas ← broker, client ← inspect ← node ← cluster ← provision, testing
-//   ← msk, console ← cli, library
+//   base ← protocol, raft, schemas ← broker, client ← inspect, http ← node ← cluster
+//   ← provision, testing ← msk, console ← cli, library
 //   sim: base, protocol;  examples: only the package `klamm`
 //
 // The folders of each package are layered too (folder-order.ts). Pure code imports only pure code,
@@ -24,11 +24,12 @@ const packageLayers: Readonly<Record<string, readonly string[]>> = {
   broker: ['base', 'protocol', 'raft', 'schemas'],
   client: ['base', 'protocol', 'schemas'],
   inspect: ['base', 'protocol', 'client'],
+  http: ['base', 'client'],
   node: ['base', 'protocol', 'raft', 'broker', 'inspect'],
   cluster: ['base', 'protocol', 'broker', 'client', 'node'],
   provision: ['base', 'protocol', 'broker', 'client', 'node', 'cluster'],
-  testing: ['base', 'broker', 'client', 'node', 'cluster', 'sim'],
-  console: ['base', 'protocol', 'client', 'inspect', 'cluster'],
+  testing: ['base', 'broker', 'client', 'http', 'node', 'cluster', 'sim'],
+  console: ['base', 'protocol', 'client', 'inspect', 'http', 'cluster'],
   msk: ['base', 'node', 'provision'],
   cli: [
     'base',
@@ -39,6 +40,7 @@ const packageLayers: Readonly<Record<string, readonly string[]>> = {
     'node',
     'cluster',
     'provision',
+    'testing',
     'console',
     'msk',
   ],
@@ -144,7 +146,7 @@ const nodeImporters: readonly Permission[] = [
     files: ['packages/cluster/src/service/{service-broker,stop-signals,sharing/*}.ts'],
     why: 'signals, and the processes of a host that share a broker',
   },
-  { files: ['packages/console/src/server/**'], why: 'the HTTP server of the console' },
+  { files: ['packages/http/src/*', 'packages/console/src/server/**'], why: 'HTTP servers' },
   {
     files: ['packages/msk/src/{start-msk,home/*,run/port-blocks,server/*}.ts'],
     why: 'the MSK server, its files and its ports',

@@ -9,25 +9,11 @@ export type Offset = string
 /** The body of every response with a status of 400 or more. */
 export interface ErrorResponse {
   readonly error: {
-    /** A `ConsoleErrorCode`, or the `code` of a KafkaError such as TOPIC_AUTHORIZATION_FAILED. */
+    /** The `code` of an ApiError, such as NOT_FOUND, or of a KafkaError. */
     readonly code: string
     readonly message: string
   }
 }
-
-export type ConsoleErrorCode =
-  | 'INVALID_REQUEST'
-  | 'TOKEN_REQUIRED'
-  | 'LOGIN_REQUIRED'
-  | 'LOGIN_FAILED'
-  | 'FORBIDDEN'
-  | 'READ_ONLY'
-  | 'NOT_FOUND'
-  | 'CONFLICT'
-  | 'BODY_TOO_LARGE'
-  | 'TOO_MANY_REQUESTS'
-  | 'CLOSED'
-  | 'INTERNAL'
 
 /** The query parameters of every list route. `Key` is the union of the sortable column names. */
 export interface PageQuery<Key extends string = string> {

@@ -6,11 +6,12 @@ import { getRequestListener } from '@hono/node-server'
 import type { Logger } from '@klamm/base/env'
 import { createLogger, linesTo, nodeClock, standardError } from '@klamm/base/node'
 import { KafkaError } from '@klamm/client'
+import { ApiError, failureOf } from '@klamm/http/errors'
+import { checkHost } from '@klamm/http/host'
 import { type Context, Hono, type MiddlewareHandler } from 'hono'
 import { getPath } from 'hono/utils/url'
 import type { ConsoleEnv } from './context.ts'
-import { ApiError, failureOf } from './errors.ts'
-import { checkHost, checkOrigin, rejectChanges, securityHeaders } from './guards.ts'
+import { checkOrigin, rejectChanges, securityHeaders } from './guards.ts'
 import { callTimeoutMs } from './limits.ts'
 import { type Arrival, restoreRequest } from './node-request.ts'
 import type { Settings } from './options.ts'
@@ -23,6 +24,8 @@ import { uiRoutes } from './ui-routes.ts'
 interface AppEnv extends ConsoleEnv {
   readonly Bindings: Mount & Pick<Arrival, 'isBodyLost'>
 }
+
+const hostAdvice = 'add it to allowedHosts (--allowed-host)'
 
 const requireBody: MiddlewareHandler<AppEnv> = async (c, next) => {
   if (!c.env.isBodyLost) return await next()
@@ -46,7 +49,7 @@ export class App {
     this.#checkOwnerAccess = ownerAccessCheck(settings.broker ? 'broker' : 'cluster')
     this.#sessions = new Sessions(settings, nodeClock)
     this.#hono
-      .use(securityHeaders, checkHost(allowedHosts), async (_c, next) => {
+      .use(securityHeaders, checkHost(allowedHosts, hostAdvice), async (_c, next) => {
         if (isClosed()) throw new ApiError('CLOSED', 'the console was closed')
         await next()
       })
@@ -117,6 +120,7 @@ export class App {
     const message = 'the cluster no longer accepts your password: log in again'
     const { status, error } = failureOf(
       isLoggedOut ? new ApiError('LOGIN_REQUIRED', message) : thrown,
+      'the console',
     )
     if (error.code === 'INTERNAL' && !c.req.raw.signal.aborted) {
       this.#log.error('a request to the console failed', { path: c.env.path, error: thrown })

@@ -1,8 +1,8 @@
 // Middleware that protects the console from other web pages and enforces read-only mode.
 
-import { isIP } from 'node:net'
-import type { Context, MiddlewareHandler } from 'hono'
-import { ApiError } from './errors.ts'
+import { ApiError } from '@klamm/http/errors'
+import { hostOf } from '@klamm/http/host'
+import type { MiddlewareHandler } from 'hono'
 
 const contentSecurityPolicy = [
   "default-src 'none'",
@@ -28,27 +28,6 @@ export const securityHeaders: MiddlewareHandler = async (c, next) => {
   await next()
   for (const [name, value] of Object.entries(headers)) c.res.headers.set(name, value)
   if (!c.res.headers.has('cache-control')) c.res.headers.set('cache-control', 'no-store')
-}
-
-/** The host and port that the browser addressed. */
-export function hostOf(c: Pick<Context, 'req'>): string {
-  return (c.req.header('host') ?? new URL(c.req.url).host).toLowerCase()
-}
-
-/**
- * Rejects requests for unknown host names, to prevent DNS rebinding. In that attack, a malicious
- * site makes its own host name resolve to this machine. The browser still sends the malicious
- * site's name in the Host header, which gives the attack away.
- */
-export function checkHost(allowedHosts: readonly string[]): MiddlewareHandler {
-  return async (c, next) => {
-    const host = hostOf(c)
-    const name = host.replace(/:\d+$/, '')
-    const isOwn = name === 'localhost' || isIP(name.replace(/^\[(.*)\]$/, '$1')) !== 0
-    if (isOwn || allowedHosts.includes(name) || allowedHosts.includes(host)) return await next()
-    const advice = 'add it to allowedHosts (--allowed-host)'
-    throw new ApiError('FORBIDDEN', `the host name '${name}' is not allowed: ${advice}`)
-  }
 }
 
 /**

@@ -1,11 +1,10 @@
 // Reads and validates the query and the body of a request. Invalid input is rejected with the error
 // code INVALID_REQUEST.
 
-import { Buffer } from 'node:buffer'
+import { parseJson, readBody } from '@klamm/http/body'
+import { ApiError } from '@klamm/http/errors'
 import type { Context } from 'hono'
 import { z } from 'zod'
-import { ApiError } from './errors.ts'
-import { maxBodyBytes } from './limits.ts'
 
 /** A query parameter with a decimal integer. */
 export function integerParameter(min: number, max = Number.MAX_SAFE_INTEGER) {
@@ -31,30 +30,10 @@ export function queryOf<S extends z.ZodType>(c: Context, schema: S): z.output<S>
 export async function bodyOf<S extends z.ZodType>(
   c: Context,
   schema: S,
-  maxBytes = maxBodyBytes,
+  maxBytes?: number,
 ): Promise<z.output<S>> {
   const what = 'the request body'
-  const chunks: Uint8Array[] = []
-  let bytes = 0
-  // Use `preventCancel`, because cancelling the stream of an oversized body would close the
-  // connection before the error response is sent.
-  for await (const chunk of c.req.raw.body?.values({ preventCancel: true }) ?? []) {
-    bytes += chunk.length
-    if (bytes > maxBytes) {
-      throw new ApiError('BODY_TOO_LARGE', `${what} must be at most ${maxBytes} bytes`)
-    }
-    chunks.push(chunk)
-  }
-  return checked(schema, parseJson(Buffer.concat(chunks).toString(), what), what)
-}
-
-export function parseJson(text: string, what: string): unknown {
-  try {
-    return JSON.parse(text)
-  } catch {
-    // Omit the parser's error message: it quotes the input, which may contain a password.
-    throw new ApiError('INVALID_REQUEST', `${what} must be valid JSON`)
-  }
+  return checked(schema, parseJson(await readBody(c, maxBytes), what), what)
 }
 
 export function checked<S extends z.ZodType>(schema: S, input: unknown, what: string): z.output<S> {

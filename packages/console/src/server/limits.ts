@@ -6,12 +6,6 @@ export const callTimeoutMs = 10_000
 /** Timeout of a call whose result is optional, so that one hung broker does not block the page. */
 export const optionalTimeoutMs = 2_000
 
-/**
- * The maximum size of a request body. It is more than enough for a hex-encoded record of Kafka's
- * default maximum size.
- */
-export const maxBodyBytes = 4 * 1024 * 1024
-
 /** Maximum size of a login request's body, which is read before the sender is authenticated. */
 export const maxLoginBytes = 16 * 1024
 

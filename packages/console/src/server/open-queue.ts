@@ -3,10 +3,10 @@
 import { Buffer, isUtf8 } from 'node:buffer'
 import type { Queue, Serde } from '@klamm/client'
 import { QueueInspector } from '@klamm/client/internal'
+import { ApiError } from '@klamm/http/errors'
 import type { Context } from 'hono'
 import type { JobData } from '../api/queues.ts'
 import type { ConsoleEnv } from './context.ts'
-import { ApiError } from './errors.ts'
 import { integerParameter } from './input.ts'
 
 /**

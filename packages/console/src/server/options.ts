@@ -1,10 +1,10 @@
 // The options of the console, with their validation.
 
-import { randomBytes } from 'node:crypto'
 import { ConfigError } from '@klamm/base/env'
 import type { ApplicationLogger } from '@klamm/base/node'
 import type { Kafka, KafkaOptions, PasswordSasl } from '@klamm/client'
 import type { Cluster, ServiceBroker } from '@klamm/cluster'
+import { checkToken, newToken } from '@klamm/http/token'
 
 /** Set one of `broker`, `cluster` and `kafka`. */
 export interface ConsoleOptions {
@@ -94,13 +94,7 @@ const mechanisms: readonly unknown[] = ['plain', 'scram-sha-256', 'scram-sha-512
 
 /** Validates the options and fills in defaults. Throws ConfigError if an option is invalid. */
 export function settingsOf(options: ConsoleOptions): Settings {
-  const {
-    broker,
-    cluster,
-    kafka,
-    token = randomBytes(24).toString('base64url'),
-    basePath,
-  } = options
+  const { broker, cluster, kafka, token = newToken(), basePath } = options
   checkNamesAndFlags(options)
   if ([broker, cluster, kafka].filter(each => each !== undefined).length !== 1) {
     throw new ConfigError(
@@ -110,9 +104,7 @@ export function settingsOf(options: ConsoleOptions): Settings {
   if (broker !== undefined && typeof broker?.client !== 'function') {
     throw new ConfigError("the console option 'broker' must be the result of `await startBroker()`")
   }
-  if (token !== false && !(typeof token === 'string' && /^[!-~]{16,256}$/.test(token))) {
-    throw new ConfigError('the console token must have 16 to 256 ASCII characters and no spaces')
-  }
+  if (token !== false) checkToken('the console token', token)
   if (basePath !== undefined && !/^\/(?:[\w.~-]+\/)*[\w.~-]*$/.test(basePath)) {
     throw new ConfigError(`basePath must be a path such as /admin/kafka, got '${basePath}'`)
   }

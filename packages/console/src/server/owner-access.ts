@@ -8,8 +8,8 @@
 import { once } from 'node:events'
 import { Deadline } from '@klamm/base/env'
 import { KafkaError } from '@klamm/client'
+import { ApiError } from '@klamm/http/errors'
 import type { CallOptions, UserContext } from './context.ts'
-import { ApiError } from './errors.ts'
 
 const maxAgeMs = 2_000
 

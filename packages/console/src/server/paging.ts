@@ -1,9 +1,9 @@
 // Searches, sorts and pages a list according to the query parameters of `PageQuery`.
 
+import { ApiError } from '@klamm/http/errors'
 import type { Context } from 'hono'
 import { z } from 'zod'
 import type { Page } from '../api/common.ts'
-import { ApiError } from './errors.ts'
 import { integerParameter, queryOf } from './input.ts'
 
 const pageQuery = z.object({

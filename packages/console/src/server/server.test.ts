@@ -3,12 +3,13 @@
 import { once } from 'node:events'
 import { createServer, request as httpRequest, type RequestListener } from 'node:http'
 import type { AddressInfo } from 'node:net'
+import { maxBodyBytes } from '@klamm/http/body'
 import { startTestCluster, type TestCluster } from '@klamm/testing'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import type { Message, Messages } from '../api/messages.ts'
 import type { Overview, Series } from '../api/overview.ts'
 import { createConsole, startConsole } from '../index.ts'
-import { maxBodyBytes, maxSearches, maxTails } from './limits.ts'
+import { maxSearches, maxTails } from './limits.ts'
 import { TestBrowser, type TestConsole, testConsole } from './testing/test-console.ts'
 
 let cluster: TestCluster

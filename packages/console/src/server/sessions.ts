@@ -2,13 +2,14 @@
 // presented the console's token, and needs no server-side state. The login cookie identifies a
 // login session, which has its own Kafka clients.
 
-import { createHash, randomBytes, timingSafeEqual } from 'node:crypto'
+import { randomBytes } from 'node:crypto'
 import type { Clock, Timer } from '@klamm/base/env'
 import { Kafka, KafkaError, type KafkaOptions } from '@klamm/client'
+import { ApiError } from '@klamm/http/errors'
+import { hostOf } from '@klamm/http/host'
+import { hashOf, isSame } from '@klamm/http/token'
 import type { Context } from 'hono'
 import { getCookie, setCookie } from 'hono/cookie'
-import { ApiError } from './errors.ts'
-import { hostOf } from './guards.ts'
 import { callTimeoutMs, loginMs, maxLogins, maxLoginsPerUser, maxPendingLogins } from './limits.ts'
 import type { Settings } from './options.ts'
 import { User } from './user.ts'
@@ -207,13 +208,4 @@ function cookiePathOf({ req, env }: MountedContext): string {
 
 function tokenCookieValue(token: string): string {
   return hashOf(`klamm console cookie ${token}`)
-}
-
-function hashOf(secret: string): string {
-  return createHash('sha256').update(secret).digest('base64url')
-}
-
-/** Compares hashes in constant time, so that timing reveals nothing about the secret. */
-function isSame(given: string, secret: string): boolean {
-  return timingSafeEqual(Buffer.from(hashOf(given)), Buffer.from(hashOf(secret)))
 }

@@ -2,9 +2,10 @@
 
 import type { OffsetSpec } from '@klamm/client'
 import type { TopicInfo } from '@klamm/client/internal'
+import { ApiError } from '@klamm/http/errors'
 import { DescribeLogDirs, type DescribeLogDirsResponse } from '@klamm/protocol'
 import type { RequestContext, UserContext } from './context.ts'
-import { ApiError, ignoreKafkaError } from './errors.ts'
+import { ignoreKafkaError } from './errors.ts'
 import { optionalTimeoutMs } from './limits.ts'
 
 export interface TopicPartition {

@@ -4,8 +4,8 @@
 import type { Clock, Timer } from '@klamm/base/env'
 import type { Kafka } from '@klamm/client'
 import { Admin } from '@klamm/client/internal'
+import { ApiError } from '@klamm/http/errors'
 import type { CallOptions, UserContext } from './context.ts'
-import { ApiError } from './errors.ts'
 import { callTimeoutMs, idleMs, maxCacheEntries } from './limits.ts'
 
 export class User {

@@ -1,10 +1,10 @@
 // Previews and applies a reset of a group's offsets in one topic.
 
 import type { Admin, TopicPartition } from '@klamm/client'
+import { ApiError } from '@klamm/http/errors'
 import { type AnyGroup, fetchPositions, keyOf } from '@klamm/inspect/state/groups'
 import type { PartitionReset, ResetPreview } from '../../api/groups.ts'
 import type { CallOptions } from '../context.ts'
-import { ApiError } from '../errors.ts'
 
 export interface ResetTarget {
   readonly topic: string

@@ -4,7 +4,7 @@
 import { Buffer } from 'node:buffer'
 import type { UnderlyingSource } from 'node:stream/web'
 import { type Clock, Deadline, type Logger, TimeoutError } from '@klamm/base/env'
-import { failureOf } from '../errors.ts'
+import { failureOf } from '@klamm/http/errors'
 import type { TailEvent } from './tail.ts'
 
 export interface EventStream {
@@ -57,7 +57,7 @@ export function eventStream(options: EventStream): ReadableStream<Uint8Array> {
         send(controller, (await events.next()).value ?? ended)
       } catch (thrown) {
         if (abort.signal.aborted) return
-        const { error } = failureOf(thrown)
+        const { error } = failureOf(thrown, 'the console')
         if (error.code === 'INTERNAL') log.error('a console live tail failed', { error: thrown })
         send(controller, { name: 'failure', data: { error } })
       }

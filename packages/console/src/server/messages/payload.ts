@@ -1,9 +1,9 @@
 // Converts keys and values between bytes and the text that the browser shows or sends.
 
 import { Buffer, isUtf8 } from 'node:buffer'
+import { ApiError } from '@klamm/http/errors'
 import { Packr } from 'msgpackr'
 import type { Format, Payload, PayloadInput } from '../../api/messages.ts'
-import { ApiError } from '../errors.ts'
 import { msgpackAsJson } from './msgpack.ts'
 
 /**

@@ -2,8 +2,8 @@
 
 import type { OffsetSpec } from '@klamm/client'
 import type { TopicInfo } from '@klamm/client/internal'
+import { ApiError } from '@klamm/http/errors'
 import type { RequestContext } from '../context.ts'
-import { ApiError } from '../errors.ts'
 import { rethrowUnlessPartitionError } from './search.ts'
 
 export interface Range {

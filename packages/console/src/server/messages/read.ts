@@ -2,11 +2,12 @@
 
 import { randomBytes } from 'node:crypto'
 import type { TopicInfo } from '@klamm/client/internal'
+import { ApiError, isDenied } from '@klamm/http/errors'
 import { fetcherOf } from '@klamm/inspect/state/fetch'
 import { countHeldBack, heldBackText } from '@klamm/inspect/state/record-counts'
 import type { Messages } from '../../api/messages.ts'
 import type { RequestContext } from '../context.ts'
-import { ApiError, ignoreKafkaError, isDenied } from '../errors.ts'
+import { ignoreKafkaError } from '../errors.ts'
 import { searchBytes, searchMs, tailBytes } from '../limits.ts'
 import { partitionsOf, topicOf } from '../topics.ts'
 import type { MarkedRecord, Remainder } from './partition-scan.ts'

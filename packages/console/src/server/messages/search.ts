@@ -3,9 +3,10 @@
 
 import type { Clock } from '@klamm/base/env'
 import type { KafkaError } from '@klamm/client'
+import { isDenied } from '@klamm/http/errors'
 import type { FetchAll } from '@klamm/inspect/state/fetch'
 import type { Messages, Scanned } from '../../api/messages.ts'
-import { ignoreKafkaError, isDenied } from '../errors.ts'
+import { ignoreKafkaError } from '../errors.ts'
 import {
   type MarkedRecord,
   PartitionScan,

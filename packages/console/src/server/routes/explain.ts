@@ -1,12 +1,12 @@
 // The Explain route: observes a group, queue or topic with the user's client, and returns a
 // diagnosis of whether and why it is stuck.
 
+import { ApiError } from '@klamm/http/errors'
 import { explain } from '@klamm/inspect/explain/explain'
 import { maxWindowMs, minWindowMs } from '@klamm/inspect/explain/limits'
 import { Hono } from 'hono'
 import { z } from 'zod'
 import type { ConsoleEnv } from '../context.ts'
-import { ApiError } from '../errors.ts'
 import { integerParameter, queryOf } from '../input.ts'
 
 /**

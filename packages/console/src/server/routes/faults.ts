@@ -2,12 +2,12 @@
 
 import { Deadline, type Logger } from '@klamm/base/env'
 import type { Cluster, Fault } from '@klamm/cluster'
+import { ApiError } from '@klamm/http/errors'
 import { Hono } from 'hono'
 import { z } from 'zod'
 import type { FaultAction, FaultRequest, Faults, FaultyBroker } from '../../api/faults.ts'
 import type { ChartEvent } from '../../api/overview.ts'
 import type { ConsoleEnv, UserContext } from '../context.ts'
-import { ApiError } from '../errors.ts'
 import { bodyOf } from '../input.ts'
 import { optionalTimeoutMs } from '../limits.ts'
 import type { Settings } from '../options.ts'

@@ -3,6 +3,7 @@
 
 import { type GroupOverview, KafkaError } from '@klamm/client'
 import { listQueues, queueNameOf } from '@klamm/client/internal'
+import { ApiError } from '@klamm/http/errors'
 import { groupedBy } from '@klamm/inspect/explain/core/measures'
 import {
   type AnyGroup,
@@ -17,7 +18,6 @@ import { z } from 'zod'
 import type { Page } from '../../api/common.ts'
 import type { GroupDetail, GroupMember, GroupPartition, GroupSummary } from '../../api/groups.ts'
 import type { ConsoleEnv, RequestContext } from '../context.ts'
-import { ApiError } from '../errors.ts'
 import { describedFields, lagReader, listedFields, summarize } from '../groups/group-lags.ts'
 import { LagHistory } from '../groups/lag-history.ts'
 import { applyReset, previewReset, type ResetTarget } from '../groups/reset.ts'

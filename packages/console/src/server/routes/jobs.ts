@@ -1,6 +1,8 @@
 // The HTTP routes that find and change the jobs and groups of a job store.
 
 import type { JobDetails, JobInfo, Queue } from '@klamm/client'
+import { parseJson } from '@klamm/http/body'
+import { ApiError } from '@klamm/http/errors'
 import { readFlow } from '@klamm/inspect/state/flow'
 import { refusalText, searchJobs, timeOfState } from '@klamm/inspect/state/job-search'
 import { withShortTimeout } from '@klamm/inspect/state/short-timeout'
@@ -17,8 +19,7 @@ import type {
 } from '../../api/jobs.ts'
 import type { JobData } from '../../api/queues.ts'
 import type { ConsoleEnv } from '../context.ts'
-import { ApiError } from '../errors.ts'
-import { bodyOf, parseJson, queryOf } from '../input.ts'
+import { bodyOf, queryOf } from '../input.ts'
 import { dataOfText, dataOfValue, limitParameter, withQueue } from '../open-queue.ts'
 
 /** A search responds with what it has found after this long. */

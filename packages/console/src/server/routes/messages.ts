@@ -1,13 +1,14 @@
 // Reading, searching, tailing, downloading and producing records.
 
 import type { Logger } from '@klamm/base/env'
+import { parseJson } from '@klamm/http/body'
+import { ApiError } from '@klamm/http/errors'
 import { checkTopicChange } from '@klamm/inspect/state/managed-topics'
 import { type Context, Hono } from 'hono'
 import { z } from 'zod'
 import type { Produced } from '../../api/messages.ts'
 import type { ConsoleEnv } from '../context.ts'
-import { ApiError } from '../errors.ts'
-import { bodyOf, checked, flagParameter, integerParameter, parseJson, queryOf } from '../input.ts'
+import { bodyOf, checked, flagParameter, integerParameter, queryOf } from '../input.ts'
 import { maxSearches, maxTails, tailMs } from '../limits.ts'
 import { eventStream } from '../messages/event-stream.ts'
 import { encode } from '../messages/payload.ts'

@@ -1,11 +1,11 @@
 // SCRAM users and ACLs.
 
 import { aclOperations, KafkaError, type ScramMechanism } from '@klamm/client'
+import { ApiError } from '@klamm/http/errors'
 import { Hono } from 'hono'
 import { z } from 'zod'
 import type { Acl, AclsPage, SetUserRequest, UsersPage } from '../../api/security.ts'
 import type { ConsoleEnv } from '../context.ts'
-import { ApiError } from '../errors.ts'
 import { bodyOf, queryOf } from '../input.ts'
 import { pageOf } from '../paging.ts'
 

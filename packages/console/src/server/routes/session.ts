@@ -1,10 +1,10 @@
 // The session routes. Only these work without a session, and only these accept methods other than
 // GET in read-only mode.
 
+import { ApiError } from '@klamm/http/errors'
 import { Hono } from 'hono'
 import { z } from 'zod'
 import type { Session, SessionRequest } from '../../api/session.ts'
-import { ApiError } from '../errors.ts'
 import { bodyOf } from '../input.ts'
 import { maxLoginBytes } from '../limits.ts'
 import type { Settings } from '../options.ts'
