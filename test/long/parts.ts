@@ -105,6 +105,7 @@ function tests(scaled: Scaled): Part[] {
     test('raft', 'packages/raft/src/safety.test.ts', 'SEEDS', scaled(500)),
     test('coordinators', `${broker}/coordinator/testing/simulation/`, 'SEEDS', scaled(40)),
     test('disaster', 'test/simulation/disaster/disaster.test.ts', 'DISASTER_SEEDS', scaled(18)),
+    test('injection', 'test/simulation/injection/injection.test.ts', 'SEEDS', scaled(40)),
     test('reclaim', `${broker}/storage/segments/reclaim-task.test.ts`, 'SEEDS', scaled(10)),
   ]
 }

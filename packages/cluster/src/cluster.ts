@@ -3,7 +3,7 @@
 import { uuidFrom } from '@klamm/base'
 import { type Address, ConfigError, type Logger, type Network } from '@klamm/base/env'
 import { loadModule, nodeClock, systemRandom } from '@klamm/base/node'
-import type { Kafka, KafkaOptions } from '@klamm/client'
+import type { Admin, Kafka, KafkaOptions } from '@klamm/client'
 import type { NodeState } from '@klamm/node/metrics/health'
 import type { ObserveServer } from '@klamm/node/metrics/http'
 import type { NodeOptions } from '@klamm/node/run/node-options'
@@ -14,6 +14,7 @@ import { type LocalAccess, localAccessOf } from './clients/local-access.ts'
 import { OpenClients } from './clients/open-clients.ts'
 import { type SocketFactory, socketFactoryOn } from './clients/process-socket.ts'
 import { checkPositive, checkText } from './faults/checks.ts'
+import { helperClientId } from './faults/fault.ts'
 import { Faults } from './faults/faults.ts'
 import type { MovableClock } from './faults/movable-clock.ts'
 import { makeLastPoint } from './launch/last-point.ts'
@@ -69,7 +70,9 @@ export class Cluster implements AsyncDisposable {
   readonly #loss = Promise.withResolvers<Error>()
   /** Fault injection, for testing how a program handles failures. */
   readonly faults = new Faults({
-    admin: () => this.client().admin(),
+    clock: nodeClock,
+    brokersClock: () => this.#launcher.clock ?? nodeClock,
+    admin: () => this.#admin(),
     brokerIds: () => this.brokerIds,
     nextBrokerId: () => this.#members.nextBrokerId,
     isRunning: brokerId => this.#isResponsive(brokerId),
@@ -325,7 +328,7 @@ export class Cluster implements AsyncDisposable {
       throw error
     }
     await this.#nodes.get(brokerId)?.ready()
-    await using admin = this.client().admin()
+    await using admin = this.#admin()
     await spreadPartitions(admin)
     return brokerId
   }
@@ -339,7 +342,7 @@ export class Cluster implements AsyncDisposable {
     if (this.#options.size === 1) {
       throw new ConfigError(`cannot remove broker ${brokerId}: it is the cluster's only broker`)
     }
-    await using admin = this.client().admin()
+    await using admin = this.#admin()
     await emptyBroker(admin, brokerId)
     await this.#supervisor?.release(brokerId)
     if (this.#nodes.has(brokerId)) await this.stop(brokerId)
@@ -371,6 +374,7 @@ export class Cluster implements AsyncDisposable {
     const { timeoutMs } = options
     if (timeoutMs !== undefined && timeoutMs !== 0) checkPositive('timeoutMs', timeoutMs)
     for (const node of this.#nodes.values()) if (this.#paused.delete(node)) node.resume()
+    this.faults.close()
     const clientsClosed =
       this.#nodes.size > 0 ? this.#clients.close(timeoutMs) : this.#clients.destroy()
     this.#closed ??= this.#shutDown(clientsClosed)
@@ -430,6 +434,7 @@ export class Cluster implements AsyncDisposable {
     const early: Error[] = []
     const launched = { ...options, runId: this.#runId }
     const node = await this.#launcher.launch(launched, {
+      onFaultQuestion: question => this.faults.decide(brokerId, question),
       onFailure: (id, error) => {
         early.push(error)
         this.#failed(id, error)
@@ -492,6 +497,10 @@ export class Cluster implements AsyncDisposable {
       return { brokerId, report, trouble: supervisor.crashReason(brokerId) }
     }
     return Promise.all(this.brokerIds.map(ask))
+  }
+
+  #admin(): Admin {
+    return this.client({ clientId: helperClientId }).admin()
   }
 
   get #inProcessNetwork(): Network {

@@ -5,8 +5,20 @@ export type { HealthPage } from '@klamm/node/metrics/routes'
 export type { BrokerAddress } from './broker-address.ts'
 export type { SocketFactory, SocketRequest } from './clients/process-socket.ts'
 export { Cluster } from './cluster.ts'
-export type { AnswerFault } from './faults/fault.ts'
-export type { Fault, Faults } from './faults/faults.ts'
+export type { MemberExpiry } from './faults/expire-member.ts'
+export type { Faults } from './faults/faults.ts'
+export type { Fault, HitOptions } from './faults/injected-fault.ts'
+export type {
+  AnswerFault,
+  CutClientsFault,
+  FaultOptions,
+  FaultRule,
+  HoldFault,
+  LimitVersionsFault,
+  LoggedRequest,
+  LogRequestsOptions,
+  RequestMatchers,
+} from './faults/rules.ts'
 export type { ServiceHealth } from './service/member.ts'
 export type { ReadyOptions, ServiceBroker, ServiceCloseOptions } from './service/service-broker.ts'
 export { type BrokerOptions, startBroker } from './service/start-broker.ts'

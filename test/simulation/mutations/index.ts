@@ -12,6 +12,7 @@ import { diskMutations } from './disks.ts'
 import { groupMutations } from './groups.ts'
 import { iamMutations } from './iam.ts'
 import { inSyncMutations } from './in-sync.ts'
+import { injectionMutations } from './injection.ts'
 import { javascriptMutations } from './javascript.ts'
 import { jobStoreMutations } from './job-stores.ts'
 import { joiningMutations } from './joining.ts'
@@ -46,5 +47,6 @@ export const mutations: readonly Mutation[] = [
   ...clientMutations,
   ...accessMutations,
   ...iamMutations,
+  ...injectionMutations,
   ...javascriptMutations,
 ]

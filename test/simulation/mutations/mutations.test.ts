@@ -57,6 +57,8 @@ const quicklyFound: ReadonlySet<string> = new Set([
   'iam-expiry-is-not-checked',
   'iam-session-outlives-signature',
   'iam-other-user-renews-session',
+  'tst-verdict-is-overtaken',
+  'tst-heal-keeps-requests',
   'int53-offsets',
   'prototype-key',
   'default-zero',

@@ -19,10 +19,12 @@ interface Waiting {
 export class RawConnection {
   readonly #stream: ByteStream
   readonly #waiting = new Map<number, Waiting>()
+  readonly #clientId: string
   #lastCorrelationId = 0
   #isClosed = false
 
-  private constructor(stream: ByteStream) {
+  private constructor(stream: ByteStream, clientId: string) {
+    this.#clientId = clientId
     this.#stream = stream
     const frames = new FrameReader({})
     stream.handle({
@@ -44,8 +46,8 @@ export class RawConnection {
     })
   }
 
-  static async open(network: Network, address: Address, signal: AbortSignal) {
-    return new RawConnection(await network.connect(address, signal))
+  static async open(network: Network, address: Address, signal: AbortSignal, clientId = 'sim') {
+    return new RawConnection(await network.connect(address, signal), clientId)
   }
 
   get isClosed(): boolean {
@@ -63,7 +65,7 @@ export class RawConnection {
     const id = this.#lastCorrelationId
     const frame = await new Promise<Uint8Array>((resolve, reject) => {
       this.#waiting.set(id, { resolve, reject })
-      this.#stream.write(encodeRequest(schema, version, id, 'sim', body))
+      this.#stream.write(encodeRequest(schema, version, id, this.#clientId, body))
     })
     return decodeResponse(schema, version, frame).body
   }

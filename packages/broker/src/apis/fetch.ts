@@ -108,7 +108,7 @@ function readerOptions(
     clock,
     lookup: needs.partitions,
     confirmNotFenced: needs.confirmNotFenced,
-    refusal: topicName => {
+    refusal: (topicName, partitionIndex) => {
       if (!context.access.may('read', 'topic', topicName)) return 'TOPIC_AUTHORIZATION_FAILED'
       const isListing = isOldJobListing(
         needs.metadata.image,
@@ -116,7 +116,7 @@ function readerOptions(
         context.apiVersion,
         request,
       )
-      return isListing ? 'UNSUPPORTED_VERSION' : undefined
+      return isListing ? 'UNSUPPORTED_VERSION' : context.injectedError?.(topicName, partitionIndex)
     },
     fetch: session,
     limits: {
@@ -141,7 +141,7 @@ function readerOptions(
 
 function conditionsOf(
   { isolationLevel, rackId }: FetchRequest,
-  { apiVersion, access }: RequestContext,
+  { apiVersion, access, injectedError }: RequestContext,
   follower: FollowerId | undefined,
 ): FetchConditions {
   return {
@@ -153,7 +153,8 @@ function conditionsOf(
     rackId,
     host: access.requester.host,
     alias: access.requester.alias,
-    accessRules: access.rules,
+    // A change makes the session read its idle partitions too, which the error may be meant for.
+    accessRules: injectedError ?? access.rules,
   }
 }
 

@@ -11,7 +11,7 @@ export type ShareNeeds = Pick<BrokerServices, 'hasCaughtUp' | 'metadata' | 'part
 
 export function shareRequestOf(
   needs: ShareNeeds,
-  { access, signal }: RequestContext,
+  { access, signal, injectedError }: RequestContext,
   request: ShareAcknowledgeRequest,
 ): ShareRequest {
   return {
@@ -27,6 +27,7 @@ export function shareRequestOf(
     hasCaughtUp: needs.hasCaughtUp(),
     lookup: needs.partitions,
     mayRead: topicName => access.may('read', 'topic', topicName),
+    injectedError,
     signal,
   }
 }

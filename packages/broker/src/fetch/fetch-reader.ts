@@ -77,7 +77,7 @@ export interface FetchReaderOptions {
    * Checks whether the client may read the topic right now. Returns the error to send if the client
    * may not, and undefined if it may.
    */
-  readonly refusal: (topicName: string) => ErrorName | undefined
+  readonly refusal: (topicName: string, partitionIndex: number) => ErrorName | undefined
   /**
    * The partitions to read. The list can grow while the fetch waits. `FetchReader` sets the
    * `onWake` callback in order to learn of added partitions.
@@ -280,7 +280,8 @@ export class FetchReader {
   ): FetchedData {
     const { partition } = located
     const topicName = request.topicName ?? located.topic?.name
-    const refusal = topicName === undefined ? undefined : this.#options.refusal(topicName)
+    const refusal =
+      topicName === undefined ? undefined : this.#options.refusal(topicName, request.partitionIndex)
     if (refusal !== undefined) return refused(located, refusal)
     if (partition === undefined) return emptyResult(located, located.error)
     if (verdict !== undefined) return emptyResult(located, verdict.error, verdict.end)

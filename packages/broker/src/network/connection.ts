@@ -86,6 +86,14 @@ export interface IdleLimits {
 }
 
 /**
+ * How fault injection stops a connection from starting further requests:
+ * - `briefly` also stops reading, so requests that were sent before a disconnect still run.
+ * - `indefinitely` reads on a little, so that the client's disconnect is noticed.
+ * - `silently` is like `indefinitely`, and keeps the responses back too.
+ */
+type Suspension = 'briefly' | 'indefinitely' | 'silently'
+
+/**
  * The abort reason that all connections share, to avoid a memory leak.
  *
  * Suppose that each connection created its own Error. The Error's stack trace would refer to the
@@ -102,6 +110,8 @@ export class Connection {
   readonly listenerName: string | undefined
   /** Undefined on listeners without SASL. */
   readonly sasl: SaslSession | undefined
+  /** The client id of the first request. */
+  clientId: string | undefined
   readonly #identity: Identity
   readonly #stream: ByteStream
   readonly #options: ConnectionOptions
@@ -144,6 +154,10 @@ export class Connection {
   #responseBytes = 0
   /** When the client last read response bytes, or when unread responses began to queue up. */
   #lastResponseReadMs = 0
+  /** Undefined unless the connection is suspended. */
+  #suspensions: Suspension[] | undefined
+  /** Responses that a silent suspension keeps back: at most those that were in flight. */
+  #unsent: (readonly Uint8Array[])[] | undefined
 
   constructor(options: ConnectionOptions) {
     this.id = options.id
@@ -194,6 +208,11 @@ export class Connection {
     return this.#abort.signal
   }
 
+  /** False as soon as closing begins, which is before `signal` aborts. */
+  get isOpen(): boolean {
+    return !this.#isDisconnected
+  }
+
   /** Sends responses as soon as they are ready, for a client that has asked for that. */
   stopOrdering(): void {
     this.#responses.stopOrdering()
@@ -217,7 +236,8 @@ export class Connection {
       if (nowMs - this.#lastResponseReadMs >= limits.stalledMs)
         return 'client is not reading its responses'
     }
-    if (this.#requestsInFlight > 0 || this.#isWaitingForResources || this.#muted !== undefined) {
+    const isStopped = this.#muted !== undefined || this.#suspensions !== undefined
+    if (this.#requestsInFlight > 0 || this.#isWaitingForResources || isStopped) {
       this.#lastActiveMs = nowMs
       return undefined
     }
@@ -240,6 +260,26 @@ export class Connection {
       this.#muted = undefined
       this.#processFrames()
     })
+  }
+
+  /** Starts no further request until the result is disposed, which must happen only once. */
+  suspend(how: Suspension): Disposable {
+    const all = this.#suspensions ?? []
+    this.#suspensions = all
+    all.push(how)
+    if (how === 'silently') this.#unsent ??= []
+    const resume = (): void => {
+      all.splice(all.indexOf(how), 1)
+      if (all.length === 0) this.#suspensions = undefined
+      if (!all.includes('silently')) {
+        const unsent = this.#unsent ?? []
+        this.#unsent = undefined
+        for (const chunks of unsent) this.#send(chunks)
+        this.#updateResponseMemory()
+      }
+      this.#processFrames()
+    }
+    return { [Symbol.dispose]: resume }
   }
 
   close(reason: string): void {
@@ -309,7 +349,7 @@ export class Connection {
     this.#isProcessingFrames = true
     this.#awaitsTurn = false
     try {
-      while (!this.#isClosing && !this.#isClosed && !this.#isBusy) {
+      while (!this.#isDisconnected && !this.#isBusy && this.#suspensions === undefined) {
         const maxBytes = this.sasl?.maxRequestBytes ?? Number.POSITIVE_INFINITY
         this.#frames.maxFrameBytes = Math.min(this.#options.maxFrameBytes, maxBytes)
         if (!this.#frames.hasNext()) break
@@ -373,7 +413,8 @@ export class Connection {
   #send(chunks: readonly Uint8Array[]): void {
     if (this.#isDisconnected) return
     this.#markActive()
-    if (!this.#stream.write(chunks)) this.#mustDrain = true
+    if (this.#unsent !== undefined) this.#unsent.push(chunks)
+    else if (!this.#stream.write(chunks)) this.#mustDrain = true
   }
 
   get #isDisconnected(): boolean {
@@ -395,6 +436,12 @@ export class Connection {
     )
   }
 
+  get #isReadingSuspended(): boolean {
+    if (this.#suspensions === undefined) return false
+    const isFull = this.#frames.bufferedBytes >= freeRequestBytesPerConnection
+    return isFull || this.#suspensions.includes('briefly')
+  }
+
   /** Pauses or resumes reading, based on this connection's load and the shared request memory. */
   #pauseOrResume(): void {
     this.#updateRequestMemory()
@@ -409,7 +456,7 @@ export class Connection {
   #mayRead(): boolean {
     const [memory, claim] = [this.#requestMemory, this.#claim]
     this.#isWaitingForResources = this.#awaitsTurn
-    if (this.#awaitsTurn || this.#isBusy) {
+    if (this.#awaitsTurn || this.#isBusy || this.#isReadingSuspended) {
       if (claim !== undefined) memory?.leave(claim)
       return false
     }

@@ -93,6 +93,10 @@ export class BrokerListener implements AsyncDisposable {
     return this.#listener?.address ?? this.#options.address
   }
 
+  get connections(): Iterable<Connection> {
+    return this.#connections
+  }
+
   get connectionCount(): number {
     return this.#connections.size
   }

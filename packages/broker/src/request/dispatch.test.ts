@@ -26,7 +26,7 @@ import { anonymous, brokerPrincipal } from '../security/principal.ts'
 import { advertised, buildApiVersionsResponse } from './advertised-versions.ts'
 import { Dispatch, type DispatchOptions, raftMessageKey } from './dispatch.ts'
 import { CloseConnection, type Handler, handler, noResponse } from './handler.ts'
-import type { Interception } from './interception.ts'
+import type { ClientRequest } from './interception.ts'
 
 const heartbeatAnswer = { throttleTimeMs: 0, errorCode: 0 }
 
@@ -232,39 +232,20 @@ test('after the client disconnects, reports only invariant violations as bugs', 
   expect(broken.onBug).toHaveBeenCalledOnce()
 })
 
-test('injected faults apply to requests from clients, but not from brokers', async () => {
+test('an active interceptor gets the requests of clients, but not of brokers', async () => {
   const handle = vi.fn(() => heartbeatAnswer)
-  const clock = new TestClock()
-  const interceptions: Interception[] = [
-    { error: 'REBALANCE_IN_PROGRESS' },
-    { delayMs: 500 },
-    { loses: 'request' },
-    { loses: 'answer' },
-  ]
-  const intercept = (apiKey: number) => (apiKey === 12 ? interceptions.shift() : undefined)
-  const { dispatch, onBug } = dispatching([heartbeat(handle)], { intercept, clock })
-  const refused = await answerOf(Heartbeat, 4, dispatch.answer(client, beat))
-  expect(refused.body.errorCode).toBe(errorCodes.REBALANCE_IN_PROGRESS)
+  const answer = vi.fn((request: ClientRequest) => request.refuse('REBALANCE_IN_PROGRESS'))
+  const interceptor = { isActive: true, answer }
+  const lookup = { topicName: () => undefined, fetchSession: () => [], shareSession: () => [] }
+  const { dispatch } = dispatching([heartbeat(handle)], { interception: { interceptor, lookup } })
+  const errorCodeFor = async (sender: Connection) =>
+    (await answerOf(Heartbeat, 4, dispatch.answer(sender, beat))).body.errorCode
+  expect(await errorCodeFor(client)).toBe(errorCodes.REBALANCE_IN_PROGRESS)
   expect(handle).not.toHaveBeenCalled()
-  await answerOf(Heartbeat, 4, dispatch.answer(peer, beat))
-  let late: unknown
-  dispatch.answer(client, beat).then(answer => {
-    late = answer
-  })
-  await new Promise(resolve => setImmediate(resolve))
-  clock.advance(499)
-  await new Promise(resolve => setImmediate(resolve))
-  expect(late).toBeUndefined()
-  clock.advance(1)
-  await new Promise(resolve => setImmediate(resolve))
-  expect(late).toBeDefined()
-  expect(handle).toHaveBeenCalledTimes(2)
-  await expect(dispatch.answer(client, beat)).rejects.toThrow(CloseConnection)
-  expect(handle).toHaveBeenCalledTimes(2)
-  await expect(dispatch.answer(client, beat)).rejects.toThrow(CloseConnection)
-  expect(handle).toHaveBeenCalledTimes(3)
-  expect((await answerOf(Heartbeat, 4, dispatch.answer(client, beat))).body.errorCode).toBe(0)
-  expect(onBug).not.toHaveBeenCalled()
+  expect(await errorCodeFor(peer)).toBe(errorCodes.NONE)
+  interceptor.isActive = false
+  expect(await errorCodeFor(client)).toBe(errorCodes.NONE)
+  expect(answer).toHaveBeenCalledOnce()
 })
 
 test('sends no response if the handler returns noResponse', async () => {

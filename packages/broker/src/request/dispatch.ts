@@ -30,8 +30,21 @@ import { brokerPrincipal, type Principal } from '../security/principal.ts'
 import { advertised, buildApiVersionsResponse } from './advertised-versions.ts'
 import { classify, clientErrorName, type Failure, RequestFailures } from './failures.ts'
 import { handleAllowed } from './guard.ts'
-import { CloseConnection, type Handler, noResponse, type RequestContext } from './handler.ts'
-import type { Intercept, Interception } from './interception.ts'
+import {
+  CloseConnection,
+  type Handler,
+  type InjectedError,
+  noResponse,
+  type RequestContext,
+} from './handler.ts'
+import { InterceptedRequest } from './intercepted-request.ts'
+import type { Interceptor } from './interception.ts'
+import { maxMatchedClientIdLength, type SubjectLookup } from './request-subjects.ts'
+
+interface Interception {
+  readonly interceptor: Interceptor
+  readonly lookup: SubjectLookup
+}
 
 export interface DispatchOptions<Services> {
   readonly handlers: readonly Handler<Services>[]
@@ -59,7 +72,8 @@ export interface DispatchOptions<Services> {
     context: RequestContext,
     items: AuditEvent['items'],
   ) => void
-  readonly intercept?: Intercept | undefined
+  /** Fault injection for the requests of clients. */
+  readonly interception?: Interception | undefined
   /** Receives a Raft message from another broker. These messages get no response. */
   readonly onPeerMessage: (frame: Uint8Array) => void
   /** Receives a follower's frame of push replication, which gets no response either. */
@@ -101,11 +115,12 @@ export class Dispatch<Services> {
     if (connection.sasl?.allows(apiKeyOf(frame)) === false) {
       return Promise.reject(new CloseConnection('request received before SASL authentication'))
     }
-    const isClient = connection.listener === 'client'
-    const interception = isClient ? this.#options.intercept?.(apiKeyOf(frame)) : undefined
-    if (interception !== undefined) return this.#intercepted(interception, connection, frame)
+    const { interception } = this.#options
     // The synchronous part of the handling runs now; an exception becomes a rejected promise.
     try {
+      if (interception?.interceptor.isActive === true && connection.listener === 'client') {
+        return this.#intercept(interception, connection, frame)
+      }
       return this.#dispatch(connection, frame)
     } catch (error) {
       return Promise.reject(error)
@@ -201,22 +216,34 @@ export class Dispatch<Services> {
     throw new KafkaError('NOT_CONTROLLER', 'this broker is not the active controller')
   }
 
-  async #intercepted(
-    { error, delayMs = 0, loses }: Interception,
+  #intercept(
+    { interceptor, lookup }: Interception,
     connection: Connection,
     frame: Uint8Array,
   ): Promise<ResponseChunks> {
-    const isDone = error === undefined && loses !== 'request'
-    const answer = isDone ? await this.#dispatch(connection, frame) : undefined
-    if (delayMs > 0) await this.#options.clock.sleep(delayMs, connection.signal)
-    if (loses !== undefined) throw new CloseConnection('connection closed by fault injection')
-    return error === undefined ? answer : this.#errorResponse(connection, frame, error)
+    const header = peekRequestHeader(frame)
+    const handler = this.#byKey.get(header.apiKey)
+    const isServed = handler !== undefined && isVersionServed(handler, header.apiVersion)
+    connection.clientId ??= keptClientId(header)
+    return interceptor.answer(
+      new InterceptedRequest({
+        connection,
+        header,
+        frame,
+        schema: isServed ? handler.schema : undefined,
+        lookup,
+        run: (part, injectedError) => this.#dispatch(connection, part, injectedError),
+        refuse: (part, error) => this.#errorResponse(connection, part, error),
+      }),
+    )
   }
 
   #errorResponse(connection: Connection, frame: Uint8Array, error: ErrorName): ResponseChunks {
     const header = peekRequestHeader(frame)
     const handler = this.#byKey.get(header.apiKey)
-    if (handler === undefined) return this.#unsupported(header)
+    if (handler === undefined || !isVersionServed(handler, header.apiVersion)) {
+      return this.#unsupported(header)
+    }
     const { schema } = handler
     const request = decodeRequest(schema, header.apiVersion, frame, header.bodyOffset)
     const context = this.#contextOf(connection, header, frame)
@@ -245,8 +272,13 @@ export class Dispatch<Services> {
     }
   }
 
-  #dispatch(connection: Connection, frame: Uint8Array): Promise<ResponseChunks> {
+  #dispatch(
+    connection: Connection,
+    frame: Uint8Array,
+    injectedError?: InjectedError,
+  ): Promise<ResponseChunks> {
     const header = peekRequestHeader(frame)
+    connection.clientId ??= keptClientId(header)
     const handler = this.#byKey.get(header.apiKey)
     const isServed = handler !== undefined && isVersionServed(handler, header.apiVersion)
     if (!isServed || (handler.allowedCallers === 'peer' && connection.listener !== 'peer')) {
@@ -260,7 +292,8 @@ export class Dispatch<Services> {
       }
       return this.#forward(connection, handler, header, frame, context)
     }
-    return this.#handle(connection, handler, header, frame, context)
+    const given = injectedError === undefined ? context : { ...context, injectedError }
+    return this.#handle(connection, handler, header, frame, given)
   }
 
   async #handle(
@@ -452,6 +485,12 @@ function framed(bytes: Uint8Array): ResponseChunks {
 
 function isVersionServed(handler: Handler<never>, version: number): boolean {
   return version >= handler.versions[0] && version <= handler.versions[1]
+}
+
+/** One character more than a fault can match, so that a long id is neither kept nor mistaken. */
+function keptClientId({ clientId }: RequestHeader): string {
+  const isLong = clientId !== null && clientId.length > maxMatchedClientIdLength
+  return isLong ? '?'.repeat(maxMatchedClientIdLength + 1) : (clientId ?? '')
 }
 
 function apiKeyOf(frame: Uint8Array): number {

@@ -1,7 +1,7 @@
 // The interface of an API handler, and the request context that it receives.
 
 import { assert } from '@klamm/base'
-import type { ApiSchema, RequestOf, ResponseOf } from '@klamm/protocol'
+import type { ApiSchema, ErrorName, RequestOf, ResponseOf } from '@klamm/protocol'
 import type { ListenerKind } from '../network/listener-kind.ts'
 import type { ClientQuotaUsage } from '../quota/client-quota-usage.ts'
 import type { SaslSession } from '../security/authentication/sasl-session.ts'
@@ -36,7 +36,12 @@ export interface RequestContext {
   readonly signal: AbortSignal
   /** Undefined if the request did not arrive on a connection of its own client. */
   readonly connection?: { stopOrdering(): void } | undefined
+  /** Set only by fault injection, and only for the APIs that have sessions. */
+  readonly injectedError?: InjectedError
 }
+
+/** The error with which a partition of a request must fail, if any. */
+export type InjectedError = (topic: string, partition: number) => ErrorName | undefined
 
 /** The schema of an API whose required ACLs are listed in acl-table.ts. */
 export type ServedSchema = ApiSchema & { readonly name: GuardedApi }

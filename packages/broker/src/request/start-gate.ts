@@ -25,6 +25,8 @@ export interface StartGateOptions {
   readonly brokerId: number
   /** The broker epoch of this process in the metadata; -1 until it appears there. */
   readonly publishedEpoch: () => number
+  /** Whether `answer` may suspend a connection, which only stops requests that have not begun. */
+  readonly keepsOrder: () => boolean
   readonly answer: (connection: Connection, frame: Uint8Array) => Promise<ResponseChunks>
 }
 
@@ -61,6 +63,7 @@ export class StartGate implements MetadataPublisher {
   }
 
   async #hold(connection: Connection, frame: Uint8Array): Promise<ResponseChunks> {
+    using _suspension = this.#options.keepsOrder() ? connection.suspend('briefly') : undefined
     await this.#opened.wait(startWaitMs, connection.signal)
     if (this.#isOpen) return this.#options.answer(connection, frame)
     const response = notReadyResponse(frame)

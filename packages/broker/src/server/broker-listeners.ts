@@ -6,7 +6,7 @@ import { maxPeerFrameBytes } from '../limits.ts'
 import type { BrokerMemory } from '../metrics/memory-refusals.ts'
 import type { BrokerReport } from '../metrics/report.ts'
 import { bucketBoundsMs, RequestMeter } from '../metrics/request-meter.ts'
-import type { ConnectionOptions, Identity } from '../network/connection.ts'
+import type { Connection, ConnectionOptions, Identity } from '../network/connection.ts'
 import { ConnectionCounts } from '../network/connection-counts.ts'
 import { connectionLimits } from '../network/connection-limits.ts'
 import { BrokerListener, type BrokerListenerOptions } from '../network/listener.ts'
@@ -82,6 +82,10 @@ export class BrokerListeners implements AsyncDisposable {
     return this.#options.listeners.map(({ listen }, index) => {
       return this.#clients[index]?.address ?? listen
     })
+  }
+
+  get clientConnections(): Connection[] {
+    return this.#clients.flatMap(({ connections }) => [...connections])
   }
 
   /**

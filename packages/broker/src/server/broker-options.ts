@@ -10,7 +10,7 @@ import type { MemoryBudget } from '../config/memory-limits.ts'
 import { isTrue, numberOf } from '../config/topic-config.ts'
 import type { Resumption, UserCredential } from '../metadata/index.ts'
 import type { RecordWorker } from '../records/record-worker.ts'
-import type { Intercept } from '../request/interception.ts'
+import type { Interceptor } from '../request/interception.ts'
 import type { TokenChecks } from '../security/authentication/exchanges.ts'
 import type { UserNames } from '../security/principal.ts'
 import type { StoresOptions } from '../storage/broker-stores.ts'
@@ -66,7 +66,7 @@ export interface BrokerOptions extends StoresOptions {
   /** Applies if the Env has an object store. */
   readonly backup?: BackupSettings | undefined
   /** Fault injection, for testing how clients handle a misbehaving broker. */
-  readonly intercept?: Intercept | undefined
+  readonly interceptor?: Interceptor | undefined
   /** The broker's static configuration. The keys are Kafka's broker config names. */
   readonly config: ReadonlyMap<string, string>
   /** The names in `config` that `withFallbackConfigs` has added. */

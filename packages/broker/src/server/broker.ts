@@ -14,6 +14,7 @@ import type { BrokerReport } from '../metrics/report.ts'
 import type { PartitionManager } from '../partition/partition-manager.ts'
 import type { Quorum } from '../quorum/quorum.ts'
 import { Registration } from '../quorum/registration.ts'
+import type { ClientConnection } from '../request/interception.ts'
 import { BrokerStores } from '../storage/broker-stores.ts'
 import type { BrokerActivity } from './broker-activity.ts'
 import { BrokerComponents } from './broker-components.ts'
@@ -128,6 +129,11 @@ export class Broker implements AsyncDisposable {
   /** Exposed so that the simulation tests can check the fetch session cache. */
   get fetchSessions(): BrokerComponents['fetchSessions'] {
     return this.#components.fetchSessions
+  }
+
+  /** For fault injection. */
+  get clientConnections(): readonly ClientConnection[] {
+    return this.#components.listeners.clientConnections
   }
 
   get quorum(): Quorum {

@@ -7,6 +7,7 @@ import type { ReadMemory } from '../fetch/fetch-reader.ts'
 import type { PartitionImage } from '../metadata/index.ts'
 import type { PartitionLookup } from '../partition/lookup.ts'
 import type { Partition } from '../partition/partition.ts'
+import type { InjectedError } from '../request/handler.ts'
 import type { ShareSession, TopicPartition } from './core/share-sessions.ts'
 import { maxLeaseRenewalWaitMs } from './limits.ts'
 import { guarded } from './share-context.ts'
@@ -55,6 +56,7 @@ export interface FetchedPartition {
 export interface PartitionAccess {
   readonly lookup: Pick<PartitionLookup, 'find'>
   readonly mayRead: (topicName: string) => boolean
+  readonly injectedError?: InjectedError | undefined
 }
 
 export interface ShareFetchOptions extends PartitionAccess {
@@ -69,10 +71,12 @@ export interface ShareFetchOptions extends PartitionAccess {
 /** Returns the partition, if the client may read it and this broker leads it. */
 export function findLeaderPartition(
   { topicId, partitionIndex }: TopicPartition,
-  { lookup, mayRead }: PartitionAccess,
+  { lookup, mayRead, injectedError }: PartitionAccess,
 ): Partition | PartitionError {
   const { topic, image, partition, error } = lookup.find(topicId, undefined, partitionIndex)
   if (topic !== undefined && !mayRead(topic.name)) return { error: 'TOPIC_AUTHORIZATION_FAILED' }
+  const injected = topic && injectedError?.(topic.name, partitionIndex)
+  if (injected !== undefined) return { error: injected }
   if (partition?.leader !== undefined) return partition
   return image === undefined ? { error } : { error: 'NOT_LEADER_OR_FOLLOWER', leader: image }
 }

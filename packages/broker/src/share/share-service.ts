@@ -111,14 +111,20 @@ export class ShareService {
     let fetched: readonly FetchedPartition[] = []
     if (fetch !== undefined && fetch.limits.maxRecords > 0) {
       const limits = hasAcknowledgements(request) ? { ...fetch.limits, maxWaitMs: 0 } : fetch.limits
-      const { lookup, mayRead } = request
-      const options = { member, limits, memory: fetch.memory, lookup, mayRead, signal }
+      const { lookup, mayRead, injectedError } = request
+      const { memory } = fetch
+      const options = { member, limits, memory, lookup, mayRead, injectedError, signal }
       fetched = await new ShareFetch({ ...options, partitions: this.#partitions }).run()
       if (fetched.some(({ result }) => 'isCommitted' in result)) fetched = await committed(fetched)
     }
     const { lockDurationMs } =
       this.#partitions.group(groupId)?.config ?? configOfGroup(groupId, this.#partitions.context)
     return { acknowledged, fetched, lockDurationMs }
+  }
+
+  /** The partitions that a member fetches from on this broker. */
+  sessionPartitions(groupId: string, memberId: string): TopicPartition[] {
+    return [...(this.#sessions.find(groupId, memberId)?.partitions.values() ?? [])]
   }
 
   async describe(

@@ -29,7 +29,12 @@ import {
 import * as hanging from './hanging-transactions.ts'
 import type { TopicPartition } from './leaders.ts'
 import * as logDirs from './log-dirs.ts'
-import { type MemberToRemove, type RemoveMembersRequest, removeMembers } from './members.ts'
+import {
+  type MemberToRemove,
+  type RemoveMembersRequest,
+  removeMembers,
+  removeShareMember,
+} from './members.ts'
 import * as quotas from './quotas.ts'
 import {
   alterPartitionReassignments,
@@ -221,6 +226,11 @@ export class Admin implements AsyncDisposable {
     options?: O,
   ): Promise<Results<O, MemberToRemove, MemberToRemove>> {
     return removeMembers(this.#core, request, options)
+  }
+
+  /** @private For fault injection. */
+  removeShareMember(groupId: string, memberId: string): Promise<void> {
+    return removeShareMember(this.#core, groupId, memberId)
   }
 
   /** Deletes groups. A group must have no members. */

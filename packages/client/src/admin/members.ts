@@ -1,7 +1,7 @@
 // Removes members from a group. A stopped static member otherwise stays until its session times out
 // (KIP-345).
 
-import { LeaveGroup } from '@klamm/protocol'
+import { LeaveGroup, ShareGroupHeartbeat } from '@klamm/protocol'
 import type { ClientCore } from '../core.ts'
 import type { KafkaError } from '../errors.ts'
 import { requestCoordinator } from './coordinator-requests.ts'
@@ -51,4 +51,21 @@ export function removeMembers<O extends ManyOptions>(
 
 function idOf(member: MemberToRemove): string {
   return 'memberId' in member ? member.memberId : member.groupInstanceId
+}
+
+/** Kafka has no API for this, so it sends the request with which the member would leave. */
+export async function removeShareMember(
+  core: ClientCore,
+  groupId: string,
+  memberId: string,
+): Promise<void> {
+  const name = (): string => `removing ${memberId} from ${groupId}`
+  await settleMany(core, [memberId], undefined, { name }, async (_pending, deadline) => {
+    await requestCoordinator(core, groupId, deadline, {
+      schema: ShareGroupHeartbeat,
+      body: { groupId, memberId, memberEpoch: -1, rackId: null, subscribedTopicNames: null },
+      errorOf: ({ errorCode, errorMessage }) => errorOf(errorCode, errorMessage, name()),
+    })
+    return new Map([[memberId, memberId]])
+  })
 }

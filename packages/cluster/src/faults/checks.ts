@@ -2,36 +2,39 @@
 // test pass for the wrong reason.
 
 import { ConfigError } from '@klamm/base/env'
-import { apiKeys, errorCodes } from '@klamm/protocol'
-import type { AnswerFault } from './fault.ts'
+import { unknownName } from '@klamm/node/config/config-names'
 
-export function checkAnswer(fault: AnswerFault): void {
-  const { api, error, delayMs = 0, loses, times = 1, share = 1 } = fault
-  if (!Object.hasOwn(apiKeys, api)) reject('api', "a Kafka API name such as 'Produce'", api)
-  if (error !== undefined && !Object.hasOwn(errorCodes, error)) {
-    reject('error', "a Kafka error name such as 'NOT_ENOUGH_REPLICAS'", error)
+/** Returns the options that are not undefined. `where` names the method, for the error message. */
+export function checkedOptions(
+  where: string,
+  given: unknown,
+  names: readonly string[],
+): Record<string, unknown> {
+  if (typeof given !== 'object' || given === null || Array.isArray(given)) {
+    reject(`the options of ${where}`, 'an object', given)
   }
-  if (loses !== undefined && loses !== 'request' && loses !== 'answer') {
-    reject('loses', "'request' or 'answer'", loses)
-  }
-  if (delayMs !== 0) checkPositive('delayMs', delayMs)
-  if (error === undefined && loses === undefined && delayMs === 0) {
-    throw new ConfigError("faults.answer() needs at least one of 'error', 'delayMs' and 'loses'")
-  }
-  checkPositive('times', times)
-  checkShare(share)
+  const entries = Object.entries(given).filter(([, value]) => value !== undefined)
+  const unknown = entries.find(([name]) => !names.includes(name))
+  if (unknown !== undefined) throw new ConfigError(`${where}: ${unknownName(unknown[0], names)}`)
+  return Object.fromEntries(entries)
 }
 
-export function checkPositive(name: string, value: number): void {
+export function checkInteger(name: string, value: unknown, min: number, max = 2 ** 31 - 1): void {
+  const isValid = typeof value === 'number' && Number.isInteger(value)
+  if (!isValid || value < min || value > max)
+    reject(name, `an integer from ${min} to ${max}`, value)
+}
+
+export function checkPositive(name: string, value: unknown): void {
   if (typeof value !== 'number' || !(value > 0)) reject(name, 'a number greater than 0', value)
 }
 
-export function checkShare(share: number): void {
+export function checkShare(share: unknown): void {
   checkPositive('share', share)
-  if (share > 1) reject('share', 'at most 1', share)
+  if (Number(share) > 1) reject('share', 'at most 1', share)
 }
 
-export function checkText(name: string, value: string): void {
+export function checkText(name: string, value: unknown): void {
   if (typeof value !== 'string') reject(name, 'a string', value)
 }
 
@@ -40,7 +43,14 @@ export function checkBrokerId(name: string, value: number, brokerIds: readonly n
     reject(name, `the id of a broker (${brokerIds.join(', ')})`, value)
 }
 
-function reject(name: string, expected: string, value: unknown): never {
-  const got = typeof value === 'string' ? `'${value}'` : String(value)
-  throw new ConfigError(`${name} must be ${expected}, got ${got}`)
+/** `hint` is appended to the message. */
+export function reject(name: string, expected: string, value: unknown, hint = ''): never {
+  throw new ConfigError(`${name} must be ${expected}, got ${shown(value)}${hint}`)
+}
+
+function shown(value: unknown): string {
+  if (typeof value === 'string')
+    return `'${value.length > 100 ? `${value.slice(0, 100)}...` : value}'`
+  if (typeof value !== 'object' || value === null) return String(value)
+  return Array.isArray(value) ? 'an array' : 'an object'
 }

@@ -1,20 +1,13 @@
-// The data types of fault injection: the faults that an application requests, and the form in which
-// they are sent to each broker.
+// What the brokers and the owner of their cluster tell each other about injected faults.
 
-import type { Interception } from '@klamm/broker'
-import type { ApiName } from '@klamm/protocol'
+import type { ErrorName } from '@klamm/protocol'
+import type { LoggedRequest, RequestMatchers } from './rules.ts'
 
-/** A fault applied to client requests. */
-export interface AnswerFault extends Interception {
-  /** The Kafka API name: `Produce`, `Fetch`, `JoinGroup`. */
-  readonly api: ApiName
-  /** Applies to this broker only. Default: all brokers. */
-  readonly brokerId?: number | undefined
-  /** Affects only this many requests at each broker. Default: until the fault is healed. */
-  readonly times?: number | undefined
-  /** The fraction of requests affected: 0.25 is every fourth. Default: all. */
-  readonly share?: number | undefined
-}
+/**
+ * The client id of the clients that a cluster and its test helpers use themselves. Their requests
+ * must not use up the `count` of a fault that was meant for the application.
+ */
+export const helperClientId = 'klamm-helper'
 
 /** A fault on the connections between a node and the other brokers. */
 export interface LinkFault {
@@ -26,11 +19,22 @@ export interface LinkFault {
   readonly lostShare: number
 }
 
-export interface NodeRule extends Interception {
+/** The `apiKey` of a rule for all APIs. */
+export const anyApiKey = -1
+
+/** A fault on clients' requests or connections, with the fields of all kinds. */
+export interface NodeRule extends RequestMatchers {
   readonly id: number
+  readonly kind: 'answer' | 'hold' | 'cutClients' | 'limitVersions' | 'logRequests'
   readonly apiKey: number
+  readonly error?: ErrorName | undefined
+  readonly delayMs?: number | undefined
+  readonly loses?: 'request' | 'answer' | undefined
   readonly times: number
   readonly share: number
+  readonly at?: 'request' | 'response' | undefined
+  readonly how?: 'silent' | 'reset' | undefined
+  readonly maxVersion?: number | undefined
 }
 
 /** All faults of one node. Plain data, so that it can be sent to another thread. */
@@ -42,3 +46,17 @@ export interface NodeFaultList {
 }
 
 export const noLinkFault: LinkFault = { isCut: false, delayMs: 0, lostShare: 0 }
+
+/** A broker's question about a rule. The answer is yes or no, and always no once it is healed. */
+export type FaultQuestion =
+  /** A request matches. Is it one of those that `skip` and `count` select? */
+  | { readonly kind: 'select'; readonly ruleId: number }
+  /** A selected request lost its connection before the rule could act. Select another? */
+  | { readonly kind: 'giveBack'; readonly ruleId: number }
+  /** May the rule act now? A yes counts as a hit. */
+  | { readonly kind: 'hit'; readonly ruleId: number; readonly request?: LoggedRequest | undefined }
+  /** Describes a request that does not match. The answer is ignored. */
+  | { readonly kind: 'miss'; readonly ruleId: number; readonly text: string }
+
+/** If `isOptional`, an owner whose event loop is blocked counts as having said yes. */
+export type AskOwner = (question: FaultQuestion, isOptional?: boolean) => Promise<boolean>

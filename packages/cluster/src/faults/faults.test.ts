@@ -2,45 +2,227 @@
 
 import { LocalNetwork } from '@klamm/base/env'
 import { TestClock } from '@klamm/base/testing'
-import { MemoryEngine } from '@klamm/broker'
-import { apiKeys } from '@klamm/protocol'
-import { expect, test } from 'vitest'
+import { type ClientRequest, MemoryEngine } from '@klamm/broker'
+import { type ApiName, apiKeys } from '@klamm/protocol'
+import { expect, test, vi } from 'vitest'
+import { helperClientId } from './fault.ts'
 import { Faults } from './faults.ts'
 import { NodeFaults } from './node-faults.ts'
 
+interface Sent {
+  readonly clientId?: string
+  readonly topics?: readonly string[]
+}
+
+const turn = (): Promise<void> => new Promise(resolve => setImmediate(resolve))
+
 function twoNodes() {
   const clock = new TestClock()
-  const nodes = [1, 2].map(() => new NodeFaults(new LocalNetwork(clock), clock))
-  const faults = new Faults({
+  const nodes = [1, 2].map(brokerId => {
+    return new NodeFaults(new LocalNetwork(clock), {
+      brokerId,
+      clock,
+      ask: async (question): Promise<boolean> => faults.decide(brokerId, question),
+    })
+  })
+  const broker = { clientConnections: [], checkDiskSpace() {} }
+  const faults: Faults = new Faults({
+    clock,
+    brokersClock: () => clock,
     admin: () => {
       throw new Error('the admin client must not be used')
     },
     brokerIds: () => [1, 2],
     nextBrokerId: () => 3,
     isRunning: () => true,
-    apply: async (brokerId, list) => nodes[brokerId - 1]?.set(list),
+    apply: async (brokerId, list) => nodes[brokerId - 1]?.set(list, broker),
   })
-  const asked = (brokerId: number, api: 'Produce' | 'Fetch') => {
-    return nodes[brokerId - 1]?.intercept(apiKeys[api].key)
+  const subjects = vi.fn((topics: readonly string[]) => {
+    const partitions = topics.map(topic => ({ topic, partition: 0 }))
+    return { partitions, groupIds: [], transactionalIds: [] }
+  })
+  /** Resolves with what happened: `ran`, an error name, `closed` or `ran closed`. */
+  const asked = async (brokerId: number, api: ApiName, sent: Sent = {}): Promise<string> => {
+    const { clientId = 'app', topics = [] } = sent
+    const events: string[] = []
+    const close = (): void => void events.push('closed')
+    const suspend = () => ({ [Symbol.dispose]() {} })
+    const { signal } = new AbortController()
+    const request: ClientRequest = {
+      connection: { clientId, isOpen: true, signal, suspend, close, reset: close },
+      header: {
+        apiKey: apiKeys[api].key,
+        apiVersion: 7,
+        correlationId: 1,
+        clientId,
+        bodyOffset: 0,
+      },
+      subjects: () => subjects(topics),
+      run: async () => void events.push('ran'),
+      refuse: async error => void events.push(error),
+    }
+    await Promise.allSettled([nodes[brokerId - 1]?.interceptor.answer(request)])
+    return events.join(' ')
   }
-  return { faults, asked, nodes }
+  return { faults, asked, nodes, clock, subjects }
 }
 
 test('a fault affects only the given broker and API, the given number of times', async () => {
   const { faults, asked } = twoNodes()
   await faults.answer({ api: 'Produce', brokerId: 1, error: 'NOT_ENOUGH_REPLICAS', times: 2 })
-  await faults.answer({ api: 'Produce', delayMs: 5 })
-  expect(asked(1, 'Fetch')).toBeUndefined()
-  const outcomes = [1, 2, 3].map(() => asked(1, 'Produce')?.error ?? asked(1, 'Produce')?.delayMs)
-  expect(outcomes).toEqual(['NOT_ENOUGH_REPLICAS', 'NOT_ENOUGH_REPLICAS', 5])
-  expect(asked(2, 'Produce')).toMatchObject({ delayMs: 5 })
+  await faults.answer({ api: 'Produce', loses: 'answer' })
+  expect(await asked(1, 'Fetch')).toBe('ran')
+  const outcomes = await Promise.all([1, 1, 1, 2].map(brokerId => asked(brokerId, 'Produce')))
+  const [refused, lost] = ['NOT_ENOUGH_REPLICAS', 'ran closed']
+  expect(outcomes).toEqual([refused, refused, lost, lost])
 })
 
 test('a fault with a share hits evenly spaced requests, the given number of times', async () => {
   const { faults, asked } = twoNodes()
-  await faults.answer({ api: 'Fetch', brokerId: 1, loses: 'answer', share: 0.25, times: 2 })
-  const hits = Array.from({ length: 12 }, () => asked(1, 'Fetch') !== undefined)
-  expect(hits.flatMap((isHit, i) => (isHit ? [i + 1] : []))).toEqual([4, 8])
+  await faults.answer({ api: 'Fetch', brokerId: 1, loses: 'request', share: 0.25, times: 2 })
+  const outcomes = await Promise.all(Array.from({ length: 12 }, () => asked(1, 'Fetch')))
+  expect(outcomes.flatMap((outcome, i) => (outcome === 'closed' ? [i + 1] : []))).toEqual([4, 8])
+})
+
+test('skip and count hold for all brokers together, and times for each', async () => {
+  const { faults, asked } = twoNodes()
+  const fault = await faults.answer({ api: 'Fetch', loses: 'request', skip: 1, count: 3, times: 2 })
+  const outcomes: string[] = []
+  for (const brokerId of [2, 1, 1, 1, 2, 2]) outcomes.push(await asked(brokerId, 'Fetch'))
+  expect(outcomes).toEqual(['ran', 'closed', 'closed', 'ran', 'closed', 'ran'])
+  expect(fault.requests.map(({ brokerId }) => brokerId)).toEqual([1, 1, 2])
+  expect(fault.hits).toBe(3)
+})
+
+test('a delay ends when its time is over, or when its fault is healed', async () => {
+  const { faults, asked, clock } = twoNodes()
+  const fault = await faults.answer({ api: 'Fetch', delayMs: 500 })
+  const answered = vi.fn()
+  void asked(1, 'Fetch').then(answered)
+  await fault.hit()
+  await turn()
+  clock.advance(499)
+  void asked(2, 'Fetch').then(answered)
+  await turn()
+  expect(answered).not.toHaveBeenCalled()
+  clock.advance(1)
+  await turn()
+  expect(answered).toHaveBeenCalledOnce()
+  await fault.heal()
+  await turn()
+  expect(answered).toHaveBeenCalledTimes(2)
+})
+
+test('a request is not decoded unless its header matches a rule', async () => {
+  const { faults, asked, nodes, subjects } = twoNodes()
+  expect(nodes[0]?.interceptor.isActive).toBe(false)
+  const fault = await faults.answer({ api: 'Produce', topic: 'a', clientId: 'x', loses: 'request' })
+  await Promise.all([asked(1, 'Fetch', { clientId: 'x' }), asked(1, 'Produce')])
+  expect(subjects).not.toHaveBeenCalled()
+  await fault.heal()
+  expect(nodes[0]?.interceptor.isActive).toBe(false)
+})
+
+test("only a fault of a whole API affects the cluster's own clients", async () => {
+  const { faults, asked } = twoNodes()
+  const helper = { clientId: helperClientId, topics: ['a'] }
+  await faults.answer({ api: 'Produce', loses: 'request', count: 1 })
+  await faults.hold({ api: 'Produce' })
+  await faults.logRequests()
+  await faults.cutClients({ how: 'reset' })
+  expect(await asked(1, 'Produce', helper)).toBe('ran')
+  expect(faults.list().map(({ hits }) => hits)).toEqual([0, 0, 0, 0])
+  await faults.answer({ api: 'Produce', loses: 'request' })
+  expect(await asked(1, 'Produce', helper)).toBe('closed')
+})
+
+test('a wait for a hit that never comes shows the rule and the other requests', async () => {
+  const { faults, asked, clock } = twoNodes()
+  const fault = await faults.hold({ api: 'Produce', topic: 'orders', skip: 1 })
+  const hit = fault.hit({ timeoutMs: 100 })
+  await asked(1, 'AlterJobs')
+  for (const topic of ['order', 'order', 'orders']) await asked(2, 'Produce', { topics: [topic] })
+  clock.advance(100)
+  await expect(hit).rejects.toThrow(
+    'the fault {"kind":"hold","api":"Produce","topic":"orders","skip":1} had 0 of 1 hit(s) ' +
+      'within 100 ms\n1 request(s) matched, including those that were skipped or still run\n' +
+      "these requests did not match: Produce (topic 'order'); AlterJobs",
+  )
+})
+
+test('a wait for a hit ends with its signal, its fault and its cluster', async () => {
+  const { faults } = twoNodes()
+  const rule = { api: 'Produce', loses: 'request' } as const
+  const [brief, lasting] = [await faults.answer(rule), await faults.answer(rule)]
+  await expect(brief.hit({ signal: AbortSignal.abort('gone') })).rejects.toBe('gone')
+  const waits = Promise.allSettled([brief.hit(), lasting.hit()])
+  await brief.heal()
+  faults.close()
+  expect((await waits).map(each => 'reason' in each && each.reason.message)).toEqual([
+    expect.stringContaining('before it was healed'),
+    expect.stringContaining('before the cluster was closed'),
+  ])
+  await expect(faults.hold({ api: 'Fetch' })).rejects.toThrow('the cluster was closed')
+})
+
+test('a fault with a lifetime heals itself', async () => {
+  const { faults, clock } = twoNodes()
+  const fault = await faults.add({ kind: 'isolate', brokerId: 1, forMs: 50 })
+  clock.advance(49)
+  expect([faults.list(), faults.of(1).link.isCut]).toEqual([[fault], true])
+  clock.advance(1)
+  expect([faults.list(), faults.of(1).link.isCut]).toEqual([[], false])
+})
+
+test('a log keeps the latest requests, with short lists and names', async () => {
+  const { faults, asked } = twoNodes()
+  const log = await faults.logRequests({ limit: 2 })
+  const topics = Array.from({ length: 300 }, (_, i) => `${i}`.padEnd(1_000, 'x'))
+  await asked(1, 'Metadata')
+  await asked(1, 'Fetch')
+  expect(await asked(2, 'Produce', { topics })).toBe('ran')
+  expect([log.hits, log.requests.map(({ api }) => api)]).toEqual([3, ['Fetch', 'Produce']])
+  const kept = log.requests[1]
+  expect([kept?.topics.length, kept?.partitions.length]).toEqual([100, 100])
+  expect(kept?.topics[0]).toHaveLength(255)
+})
+
+test.each([
+  [null, 'a fault must be an object, got null'],
+  [{ kind: 'hodl' }, "got 'hodl'; did you mean 'hold'?"],
+  [{ kind: 'toString' }, "kind must be 'answer' or 'hold'"],
+  [{ kind: 'hold' }, 'api must be a Kafka API name'],
+  [{ kind: 'hold', api: 'produce' }, "did you mean 'Produce'?"],
+  [{ kind: 'hold', api: 'Fetch', topics: ['a'] }, "unknown name 'topics'; did you mean 'topic'?"],
+  [{ kind: 'hold', api: 'Fetch', error: 'NONE' }, "faults.hold(): unknown name 'error'"],
+  [{ kind: 'hold', api: 'Produce', groupId: 'g' }, 'cannot match Produce requests by groupId'],
+  [{ kind: 'hold', api: 'Metadata', partition: 0 }, 'they can be matched by topic, clientId'],
+  [{ kind: 'hold', api: 'Envelope' }, 'only brokers send Envelope'],
+  [{ kind: 'hold', api: 'Fetch', count: 1.5 }, 'count must be an integer from 1'],
+  [{ kind: 'hold', api: 'Fetch', topic: null }, 'topic must be a string'],
+  [{ kind: 'hold', api: 'Fetch', topic: { toString: 1 } }, 'got an object'],
+  [{ kind: 'cutClients', how: 'loud' }, "how must be 'silent' or 'reset', got 'loud'"],
+  [{ kind: 'cutClients', clientId: 'x'.repeat(256) }, 'a string of 0 to 255 characters'],
+  [{ kind: 'limitVersions', api: 'Fetch' }, 'maxVersion must be an integer'],
+  [{ kind: 'logRequests', limit: 10_001 }, 'limit must be an integer from 1 to 10000'],
+  [{ kind: 'isolate' }, 'brokerId must be'],
+  [{ kind: 'fillDisk', forMs: '5s' }, "forMs must be an integer from 1 to 2147483647, got '5s'"],
+])('rejects the rule %j', async (rule, message) => {
+  const { faults } = twoNodes()
+  await expect(faults.add(rule as never)).rejects.toMatchObject({
+    name: 'ConfigError',
+    message: expect.stringContaining(message),
+  })
+  expect(faults.list()).toEqual([])
+})
+
+test('rejects a wait or a release that makes no sense for the fault', async () => {
+  const { faults } = twoNodes()
+  const once = await faults.answer({ api: 'Fetch', loses: 'request', count: 1 })
+  await expect(once.hit({ count: 2 })).rejects.toThrow('an integer from 1 to 1, got 2')
+  await expect(once.hit({ timeout: 1 } as never)).rejects.toThrow("did you mean 'timeoutMs'?")
+  await expect(once.release()).rejects.toThrow('only a hold can be released')
+  await expect((await faults.fillDisk()).hit()).rejects.toThrow('has no hits')
 })
 
 test('a disk is full until its faults are healed', async () => {
@@ -60,11 +242,11 @@ test('healing one fault leaves the other faults and their counters unchanged', a
   const { faults, asked } = twoNodes()
   const fault = await faults.answer({ api: 'Produce', loses: 'answer' })
   await faults.answer({ api: 'Fetch', loses: 'request', times: 1 })
-  expect(asked(1, 'Fetch')).toMatchObject({ loses: 'request' })
+  expect(await asked(1, 'Fetch')).toBe('closed')
   await fault.heal()
   await fault.heal()
-  expect([asked(1, 'Produce'), asked(1, 'Fetch')]).toEqual([undefined, undefined])
-  expect(asked(2, 'Fetch')).toMatchObject({ loses: 'request' })
+  expect([await asked(1, 'Produce'), await asked(1, 'Fetch')]).toEqual(['ran', 'ran'])
+  expect(await asked(2, 'Fetch')).toBe('closed')
   await faults.isolate(2)
   await faults.slow({ delayMs: 10 })
   await faults.slow({ delayMs: 5, brokerId: 2 })

@@ -1,20 +1,38 @@
 // Fault injection: lets a program test how it handles failures of its cluster.
 
-import { ConfigError } from '@klamm/base/env'
-import { nodeClock } from '@klamm/base/node'
+import { type Clock, ConfigError } from '@klamm/base/env'
 import type { Admin } from '@klamm/client'
 import { apiKeys } from '@klamm/protocol'
-import { checkAnswer, checkBrokerId, checkPositive, checkShare, checkText } from './checks.ts'
-import { type AnswerFault, type LinkFault, type NodeFaultList, noLinkFault } from './fault.ts'
+import { checkBrokerId, checkText } from './checks.ts'
+import { checkExpiry, expireMember, type MemberExpiry } from './expire-member.ts'
+import {
+  anyApiKey,
+  type FaultQuestion,
+  type NodeFaultList,
+  type NodeRule,
+  noLinkFault,
+} from './fault.ts'
+import { type Fault, InjectedFault } from './injected-fault.ts'
 import { moveCoordinator, moveLeader } from './moves.ts'
+import { checkedRule, checkedRuleOf } from './rule-checks.ts'
+import type {
+  AnswerFault,
+  CutClientsFault,
+  FaultOptions,
+  FaultRule,
+  HoldFault,
+  LimitVersionsFault,
+  LogRequestsOptions,
+} from './rules.ts'
 
-/** An injected fault, active until it is healed. */
-export interface Fault extends AsyncDisposable {
-  /** Removes the fault, and resolves when it is no longer active. Idempotent. */
-  heal(): Promise<void>
-}
+/** The most faults at a time. Every change sends all of them to the brokers. */
+const maxFaults = 10_000
 
 interface FaultsOptions {
+  /** Real time, for timeouts. */
+  readonly clock: Clock
+  /** The clock on which the lifetimes of faults pass. */
+  readonly brokersClock: () => Clock
   /** Creates an admin client for the cluster; the caller closes it. */
   readonly admin: () => Admin
   readonly brokerIds: () => readonly number[]
@@ -39,20 +57,13 @@ interface CoordinatorMove {
   readonly to: number
 }
 
-interface LinkRule extends Rule, Partial<LinkFault> {}
-
-interface Rule {
-  /** All brokers when omitted. */
-  readonly brokerId?: number | undefined
-}
-
-/** Injects faults into a cluster's responses, network links and disks. */
+/** Injects faults into a cluster's requests, connections, network links and disks. */
 export class Faults {
   readonly #options: FaultsOptions
-  readonly #answers = new Map<number, AnswerFault>()
-  readonly #links = new Map<number, LinkRule>()
-  readonly #disks = new Map<number, Rule>()
+  /** By id, oldest first. */
+  readonly #faults = new Map<number, InjectedFault>()
   #lastId = 0
+  #isClosed = false
 
   constructor(options: FaultsOptions) {
     this.#options = options
@@ -60,7 +71,7 @@ export class Faults {
 
   /** @internal */
   get areAny(): boolean {
-    return this.#answers.size + this.#links.size + this.#disks.size > 0
+    return this.#faults.size > 0
   }
 
   /**
@@ -69,36 +80,70 @@ export class Faults {
    * once the fault is active. Throws ConfigError for invalid options.
    */
   async answer(fault: AnswerFault): Promise<Fault> {
-    checkAnswer(fault)
-    return this.#add(this.#answers, fault)
+    return await this.#add(checkedRuleOf('answer', fault))
+  }
+
+  /**
+   * Holds the matching requests, or their responses, until `release()`. `hit()` resolves when one
+   * is held. A held request also delays the later requests of its connection, and is dropped if its
+   * client disconnects.
+   */
+  async hold(fault: HoldFault): Promise<Fault> {
+    return await this.#add(checkedRuleOf('hold', fault))
+  }
+
+  /** Cuts one client or all off from one broker or all, including in-process clients. */
+  async cutClients(fault: CutClientsFault = {}): Promise<Fault> {
+    return await this.#add(checkedRuleOf('cutClients', fault))
+  }
+
+  /**
+   * Makes brokers advertise only the older versions of an API. A request of a newer version closes
+   * its connection, so that the client negotiates again.
+   */
+  async limitVersions(fault: LimitVersionsFault): Promise<Fault> {
+    return await this.#add(checkedRuleOf('limitVersions', fault))
+  }
+
+  /** Records the matching client requests in the result's `requests`, and changes nothing. */
+  async logRequests(options: LogRequestsOptions = {}): Promise<Fault> {
+    return await this.#add(checkedRuleOf('logRequests', options))
   }
 
   /**
    * Partitions a broker from the other brokers, in both directions. Clients can still reach it.
    * Data in flight is delivered when the fault is healed.
    */
-  isolate(brokerId: number): Promise<Fault> {
-    return this.#add(this.#links, { brokerId, isCut: true })
+  async isolate(brokerId: number): Promise<Fault> {
+    return await this.#add(checkedRuleOf('isolate', { brokerId }))
   }
 
   /** Adds latency to inter-broker traffic, in ms each way, for one broker or all. */
-  async slow(link: { readonly delayMs: number; readonly brokerId?: number }): Promise<Fault> {
-    checkPositive('delayMs', link.delayMs)
-    return this.#add(this.#links, link)
+  async slow(link: { readonly delayMs: number } & FaultOptions): Promise<Fault> {
+    return await this.#add(checkedRuleOf('slow', link))
   }
 
   /**
    * Simulates packet loss between brokers, for one broker or all. A `share` of 0.1 drops every
    * tenth packet. As with TCP, a lost packet is retransmitted and delays all data behind it.
    */
-  async drop(link: { readonly share: number; readonly brokerId?: number }): Promise<Fault> {
-    checkShare(link.share)
-    return this.#add(this.#links, { brokerId: link.brokerId, lostShare: link.share })
+  async drop(link: { readonly share: number } & FaultOptions): Promise<Fault> {
+    return await this.#add(checkedRuleOf('drop', link))
   }
 
   /** Simulates a completely full disk on one broker or all. */
-  fillDisk(disk: { readonly brokerId?: number } = {}): Promise<Fault> {
-    return this.#add(this.#disks, disk)
+  async fillDisk(disk: FaultOptions = {}): Promise<Fault> {
+    return await this.#add(checkedRuleOf('fillDisk', disk))
+  }
+
+  /** Injects a fault of any kind that is given as data. Throws ConfigError if it is invalid. */
+  async add(rule: FaultRule): Promise<Fault> {
+    return await this.#add(checkedRule(rule))
+  }
+
+  /** The faults that have not been healed, oldest first. */
+  list(): Fault[] {
+    return [...this.#faults.values()]
   }
 
   /**
@@ -108,21 +153,31 @@ export class Faults {
   async moveLeader({ topic, partition = 0, to }: LeaderMove): Promise<void> {
     checkText('topic', topic)
     await using admin = this.#adminForMove(to)
-    await moveLeader({ admin, clock: nodeClock }, { topic, partition, to })
+    await moveLeader({ admin, clock: this.#options.clock }, { topic, partition, to })
   }
 
   /** Moves a group's coordinator to a broker, like `moveLeader`. The group need not exist. */
   async moveCoordinator({ groupId, to }: CoordinatorMove): Promise<void> {
     checkText('groupId', groupId)
     await using admin = this.#adminForMove(to)
-    await moveCoordinator({ admin, clock: nodeClock }, groupId, to)
+    await moveCoordinator({ admin, clock: this.#options.clock }, groupId, to)
+  }
+
+  /**
+   * Removes the matching members from a group, as if their sessions had timed out. They find out
+   * with their next request, and may join again. Resolves with their ids. Throws ConfigError if no
+   * member matches.
+   */
+  async expireMember(expiry: MemberExpiry): Promise<string[]> {
+    checkExpiry(expiry)
+    await using admin = this.#options.admin()
+    return await expireMember(admin, expiry)
   }
 
   /** Heals all faults. */
   async heal(): Promise<void> {
-    this.#answers.clear()
-    this.#links.clear()
-    this.#disks.clear()
+    for (const fault of this.#faults.values()) fault.end('it was healed')
+    this.#faults.clear()
     await this.#apply()
   }
 
@@ -131,24 +186,41 @@ export class Faults {
    * starts.
    */
   of(brokerId: number): NodeFaultList {
-    const concerns = (rule: Rule): boolean =>
-      rule.brokerId === undefined || rule.brokerId === brokerId
-    const rules = [...this.#answers].flatMap(([id, fault]) => {
-      if (!concerns(fault)) return []
-      const { api, error, delayMs, loses, times = Number.MAX_SAFE_INTEGER, share = 1 } = fault
-      return [{ id, apiKey: apiKeys[api].key, error, delayMs, loses, times, share }]
-    })
-    let link = noLinkFault
-    for (const rule of this.#links.values()) {
-      if (!concerns(rule)) continue
-      const { isCut = false, delayMs = 0, lostShare = 0 } = rule
-      link = {
-        isCut: link.isCut || isCut,
-        delayMs: link.delayMs + delayMs,
-        lostShare: Math.max(link.lostShare, lostShare),
+    const rules: NodeRule[] = []
+    const link = { ...noLinkFault }
+    let isDiskFull = false
+    for (const { id, rule, isActive } of this.#faults.values()) {
+      if (!isActive || (rule.brokerId ?? brokerId) !== brokerId) continue
+      if (rule.kind === 'isolate') link.isCut = true
+      else if (rule.kind === 'slow') link.delayMs += rule.delayMs
+      else if (rule.kind === 'drop') link.lostShare = Math.max(link.lostShare, rule.share)
+      else if (rule.kind === 'fillDisk') isDiskFull = true
+      else {
+        const apiKey = 'api' in rule && rule.api !== undefined ? apiKeys[rule.api].key : anyApiKey
+        const { times = Number.MAX_SAFE_INTEGER, share = 1 } = rule.kind === 'answer' ? rule : {}
+        rules.push({ ...rule, id, apiKey, times, share })
       }
     }
-    return { rules, link, isDiskFull: [...this.#disks.values()].some(concerns) }
+    return { rules, link, isDiskFull }
+  }
+
+  /** @private Answers a broker's question about one of its rules. */
+  decide(brokerId: number, question: FaultQuestion): boolean {
+    return this.#faults.get(question.ruleId)?.answer(brokerId, question) === true
+  }
+
+  /**
+   * @private The cluster is closing. Heals the faults that would keep a request, a client or a
+   * timer waiting (invariant TST-4). The others still apply while the clients close.
+   */
+  close(): void {
+    this.#isClosed = true
+    const waiting = [...this.#faults.values()].filter(fault => makesWait(fault.rule))
+    for (const fault of this.#faults.values()) fault.close()
+    for (const fault of waiting) this.#faults.delete(fault.id)
+    for (const fault of waiting) fault.end('the cluster was closed')
+    // Applying fails only if a broker has gone, and its faults with it.
+    if (waiting.length > 0) this.#apply().catch(() => undefined)
   }
 
   /** Throws ConfigError if the target broker is unknown, isolated or not running. */
@@ -160,23 +232,35 @@ export class Faults {
     throw new ConfigError(`cannot move to broker ${to}: it ${reason} first`)
   }
 
-  async #add<T extends Rule>(faults: Map<number, T>, fault: T): Promise<Fault> {
-    const { brokerId } = fault
-    if (brokerId !== undefined && brokerId !== this.#options.nextBrokerId()) {
-      checkBrokerId('brokerId', brokerId, this.#options.brokerIds())
+  async #add(rule: FaultRule): Promise<Fault> {
+    const { clock, brokersClock, brokerIds, nextBrokerId } = this.#options
+    if (rule.brokerId !== undefined && rule.brokerId !== nextBrokerId()) {
+      checkBrokerId('brokerId', rule.brokerId, brokerIds())
+    }
+    if (this.#faults.size >= maxFaults) {
+      throw new ConfigError(`a cluster can have ${maxFaults} faults at a time; heal some first`)
+    }
+    if (this.#isClosed && makesWait(rule)) {
+      throw new ConfigError(`cannot add the fault ${JSON.stringify(rule)}: the cluster was closed`)
     }
     this.#lastId += 1
-    const id = this.#lastId
-    faults.set(id, fault)
+    const fault = new InjectedFault(this.#lastId, rule, {
+      clock,
+      apply: () => this.#apply(),
+      forget: ({ id }) => this.#faults.delete(id),
+    })
+    this.#faults.set(fault.id, fault)
     await this.#apply()
-    const heal = async (): Promise<void> => {
-      if (faults.delete(id)) await this.#apply()
-    }
-    return { heal, [Symbol.asyncDispose]: heal }
+    fault.start(brokersClock())
+    return fault
   }
 
   async #apply(): Promise<void> {
     const { brokerIds, apply } = this.#options
     await Promise.all(brokerIds().map(brokerId => apply(brokerId, this.of(brokerId))))
   }
+}
+
+function makesWait({ kind, forMs }: FaultRule): boolean {
+  return kind === 'hold' || kind === 'cutClients' || forMs !== undefined
 }

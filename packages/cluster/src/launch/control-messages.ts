@@ -8,7 +8,7 @@ import type { NodeState } from '@klamm/node/metrics/health'
 import type { NodeReport } from '@klamm/node/metrics/node-report'
 import type { NodeOptions } from '@klamm/node/run/node-options'
 import type { BrokerSettings } from '@klamm/node/settings/broker-settings'
-import type { NodeFaultList } from '../faults/fault.ts'
+import type { FaultQuestion, NodeFaultList } from '../faults/fault.ts'
 import type { StopKind } from './launcher.ts'
 import type { UnreadChars } from './log-backlog.ts'
 
@@ -53,6 +53,8 @@ export type ToNode =
   | { readonly kind: 'closeBackup'; readonly step: BackupCloseStep }
   /** Replaces the injected faults. */
   | { readonly kind: 'faults'; readonly faults: NodeFaultList }
+  /** The response to `faultQuestion`. */
+  | { readonly kind: 'faultAnswer'; readonly ticket: number; readonly isYes: boolean }
 
 export type ToThread =
   | ToNode
@@ -87,6 +89,7 @@ export type FromNode =
   | { readonly kind: 'backupClosed'; readonly result: BackupClosed | undefined }
   /** Acknowledges a `faults` message. */
   | { readonly kind: 'faulty' }
+  | { readonly kind: 'faultQuestion'; readonly ticket: number; readonly question: FaultQuestion }
   | { readonly kind: 'failed'; readonly message: string }
   | { readonly kind: 'stopped' }
 

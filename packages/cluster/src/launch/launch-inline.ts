@@ -49,9 +49,13 @@ export class InlineLauncher implements Launcher {
       events.onFailure(brokerId, asError(error))
     }
     let broker: Broker | undefined
-    const faults = new NodeFaults(this.#peers, this.clock)
-    const { peers, intercept, disk } = faults
-    const surroundings = { log, peers, intercept, disk, clients: this.clients, clock: this.clock }
+    const faults = new NodeFaults(this.#peers, {
+      brokerId,
+      clock: this.clock,
+      ask: async question => events.onFaultQuestion?.(question) === true,
+    })
+    const { peers, interceptor, disk } = faults
+    const surroundings = { log, peers, interceptor, disk, clients: this.clients, clock: this.clock }
     const opened = await this.memory.open(options, (storage, resumption) =>
       openNode(options, { ...surroundings, resumption }, error => void failed(error), storage),
     )
@@ -69,10 +73,7 @@ export class InlineLauncher implements Launcher {
       pause: rejectPause,
       resume() {},
       ready: () => Promise.race([opened.ready(), failure.promise]),
-      async setFaults(list) {
-        faults.set(list)
-        opened.checkDiskSpace()
-      },
+      setFaults: async list => faults.set(list, opened),
     }
   }
 

@@ -3,7 +3,7 @@
 import type { Network } from '@klamm/base/env'
 import type { NodeReport } from '@klamm/node/metrics/node-report'
 import type { NodeOptions, StopKind } from '@klamm/node/run/node-options'
-import type { NodeFaultList } from '../faults/fault.ts'
+import type { FaultQuestion, NodeFaultList } from '../faults/fault.ts'
 import type { MovableClock } from '../faults/movable-clock.ts'
 import type { InlineMemory } from './inline-memory.ts'
 
@@ -14,6 +14,8 @@ export interface NodeEvents {
   readonly onFailure: (brokerId: number, error: Error) => void
   /** Receives each log entry as a line of JSON, if the node's `forwardsLog` option is set. */
   readonly onLog?: (line: string) => void
+  /** Answers the node's question about one of its injected faults. Default: no. */
+  readonly onFaultQuestion?: (question: FaultQuestion) => boolean
 }
 
 /** A running node. */

@@ -98,6 +98,9 @@ export class RemoteNode implements NodeHandle {
         case 'faulty':
           this.#pendingFaultAcks.shift()?.()
           break
+        case 'faultQuestion':
+          this.#answer(message.ticket, events.onFaultQuestion?.(message.question) === true)
+          break
         case 'stopped':
           this.#stopped.resolve()
           break
@@ -127,6 +130,10 @@ export class RemoteNode implements NodeHandle {
   async #sendCredentials({ credentials }: Partial<BackupOptions> = {}): Promise<void> {
     const reply = credentials && (await credentialsReply(credentials))
     if (reply !== undefined && !this.#hasExited) this.#host.send(reply)
+  }
+
+  #answer(ticket: number, isYes: boolean): void {
+    this.#host.send({ kind: 'faultAnswer', ticket, isYes })
   }
 
   get ports(): readonly number[] {

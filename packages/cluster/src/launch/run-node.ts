@@ -6,6 +6,7 @@ import type { NodeOptions } from '@klamm/node/run/node-options'
 import { nodeLogger, openNode, type ProcessNetworks, portsOf } from '@klamm/node/run/open-node'
 import { NodeFaults } from '../faults/node-faults.ts'
 import { received } from './backup-credentials.ts'
+import { ParentQuestions } from './parent-questions.ts'
 import { type NodeParent, postFailure, type ServedBroker, serveParent } from './serve-parent.ts'
 
 /**
@@ -29,14 +30,16 @@ async function open(
   networks: ProcessNetworks,
 ): Promise<ServedBroker> {
   const failed = (error: unknown): void => postFailure(parent, error)
-  const faults = new NodeFaults(networks.peers, nodeClock)
-  const { peers, intercept, disk } = faults
+  const questions = new ParentQuestions(message => parent.post(message), nodeClock)
+  const host = { brokerId: options.brokerId, clock: nodeClock, ask: questions.ask }
+  const faults = new NodeFaults(networks.peers, host)
+  const { peers, interceptor, disk } = faults
   const log = nodeLogger(options, options.forwardsLog ? parent.log : undefined)
   const surroundings = {
     ...networks,
     log,
     peers,
-    intercept,
+    interceptor,
     disk,
     lockTimeoutMs: directoryLockTimeoutMs,
   }
@@ -47,10 +50,10 @@ async function open(
     stop: ms => broker.stop(ms).catch(failed),
     answer(request, isStopping) {
       if (request.kind === 'faults') {
-        faults.set(request.faults)
-        broker.checkDiskSpace()
+        faults.set(request.faults, broker)
         return { kind: 'faulty' }
       }
+      if (request.kind === 'faultAnswer') questions.answered(request.ticket, request.isYes)
       if (request.kind === 'closeBackup') {
         const closing = broker.closeBackup(request.step)
         closing.then(result => parent.post({ kind: 'backupClosed', result }), failed)

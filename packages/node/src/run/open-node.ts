@@ -20,7 +20,7 @@ import {
 import {
   type Broker,
   type CheckToken,
-  type Intercept,
+  type Interceptor,
   type ListenerOptions,
   MemoryEngine,
   openBroker,
@@ -49,7 +49,7 @@ export interface ProcessNetworks {
 interface LauncherEnv extends ProcessNetworks {
   /** Default: standard output. */
   readonly log?: Logger | undefined
-  readonly intercept?: Intercept
+  readonly interceptor?: Interceptor
   /** Wraps the storage engine, for fault injection. */
   readonly disk?: (engine: StorageEngine) => StorageEngine
   /** Default: real time. */
@@ -87,7 +87,7 @@ async function open(
 ): Promise<Broker> {
   const { brokerId, clusterId, zone, directoryId, voters, listeners, firstUsers = [] } = options
   const { dataDirectory } = options
-  const { peers, clients, intercept, disk = same, clock = nodeClock, lockTimeoutMs = 0 } = env
+  const { peers, clients, interceptor, disk = same, clock = nodeClock, lockTimeoutMs = 0 } = env
   const { log = nodeLogger(options) } = env
   const memory = memoryBudget(options.memory, thisMachine())
   // Without a data directory the records are in memory too, and may use as much again.
@@ -129,7 +129,7 @@ async function open(
       peerEndpoint: options.peerEndpoint,
       slowRequestMs: options.slowRequestMs,
       backup: { intervalMs: backup?.intervalMs, retentionMs: backup?.retentionMs },
-      intercept,
+      interceptor,
       config,
       memory,
       cleaner: new PooledCleaner(),

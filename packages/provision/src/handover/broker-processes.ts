@@ -35,6 +35,7 @@ export class BrokerProcesses implements ProcessStarter {
 
   async launch(options: NodeOptions, events: NodeEvents): Promise<NodeHandle> {
     const node = await this.#launcher.launch(options, {
+      onFaultQuestion: question => events.onFaultQuestion?.(question) === true,
       onFailure: (brokerId, error) => {
         this.#markEnded(brokerId)
         if (this.#successor === undefined) events.onFailure(brokerId, error)

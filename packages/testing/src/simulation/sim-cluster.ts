@@ -25,6 +25,8 @@ export interface SimClusterOptions {
   /** The store to which the brokers write a backup. */
   readonly objects?: SimObjectStore
   readonly backup?: BrokerOptions['backup']
+  /** By broker id. */
+  readonly interceptors?: ReadonlyMap<number, BrokerOptions['interceptor']>
 }
 
 const clientPort = 9092
@@ -113,6 +115,7 @@ export class SimCluster {
       memory: this.#options.memory,
       storeSizes: this.#options.storeSizes,
       backup: this.#options.backup,
+      interceptor: this.#options.interceptors?.get(brokerId),
       onFailure: error => this.#failed(brokerId, incarnation + 1, error),
     })
     opening.then(

@@ -4,6 +4,7 @@ import { nodeClock } from '@klamm/base/node'
 import type { Kafka, KafkaOptions, Message } from '@klamm/client'
 import { defaultCloseMs } from '@klamm/cluster/internal/clients/open-clients'
 import type { Cluster } from '@klamm/cluster/internal/cluster'
+import { helperClientId } from '@klamm/cluster/internal/faults/fault'
 import type { ClusterSpec } from '@klamm/cluster/internal/spec'
 import { type SeededTopics, seedTopics } from './seed.ts'
 import { type ClusterSnapshot, type SnapshotHelpers, startResettable } from './snapshots.ts'
@@ -95,6 +96,7 @@ export async function startTestCluster(spec: TestClusterSpec = {}): Promise<Test
 function helpersOf(cluster: Cluster, names = { count: 0 }): TestHelpers {
   const client = cluster.client.bind(cluster)
   const close = cluster.close.bind(cluster)
+  const helper = (): Kafka => client({ clientId: helperClientId })
   return {
     close: ({ timeoutMs = defaultCloseMs } = {}) => close({ timeoutMs }),
     client(options) {
@@ -103,14 +105,14 @@ function helpersOf(cluster: Cluster, names = { count: 0 }): TestHelpers {
       kafka.consumer = given => consumer({ autoCommitIntervalMs, ...given })
       return kafka
     },
-    seed: async topics => seedTopics(client(), topics),
+    seed: async topics => seedTopics(helper(), topics),
     uniqueName(prefix = 'test') {
       names.count += 1
       return `${prefix}-${names.count}`
     },
-    waitForRecords: async (topic, query) => waitForRecords(client(), nodeClock, topic, query),
+    waitForRecords: async (topic, query) => waitForRecords(helper(), nodeClock, topic, query),
     waitForZeroLag: async (groupId, topics, options) =>
-      waitForZeroLag(client(), nodeClock, groupId, topics, options),
+      waitForZeroLag(helper(), nodeClock, groupId, topics, options),
     heal: () => heal(cluster),
   }
 }

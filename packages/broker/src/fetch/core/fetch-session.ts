@@ -257,7 +257,7 @@ export class FetchSession implements SessionActivity {
 
   /**
    * The partitions that the next fetch skips because they have nothing new. This scans the whole
-   * session, so it is meant only for consistency checks.
+   * session, so it is meant only for consistency checks and fault injection.
    */
   idle(): CachedPartition[] {
     if (this.#active.size === this.#partitions.size) return []

@@ -27,6 +27,7 @@ import type { Quorum } from '../../quorum/quorum.ts'
 import type { Replication } from '../../replication/replication.ts'
 import { advertised } from '../../request/advertised-versions.ts'
 import { Dispatch } from '../../request/dispatch.ts'
+import type { SubjectLookup } from '../../request/request-subjects.ts'
 import { StartGate } from '../../request/start-gate.ts'
 import { auditEvents } from '../../security/audit/audit-events.ts'
 import { AuditLog } from '../../security/audit/audit-log.ts'
@@ -93,6 +94,7 @@ export function createStartGate({ env, options, later }: WiringContext): StartGa
     clock: env.clock,
     brokerId: options.brokerId,
     publishedEpoch: () => later.partitions.brokerEpoch,
+    keepsOrder: () => options.interceptor?.isActive === true,
     answer: (connection, frame) => later.dispatch.answer(connection, frame),
   })
 }
@@ -135,6 +137,7 @@ export function createDispatch(
 ): Dispatch<BrokerServices> {
   const { env, options, image, onFailure } = context
   const { listeners, controllerChannel, quorum, auditLog } = dependencies
+  const { interceptor } = options
   const accessControl = new AccessControl({
     image,
     layersOf: current => clusterLayers(current, options.config),
@@ -151,12 +154,30 @@ export function createDispatch(
       const about = { time: env.clock.wallMs(), broker: options.brokerId, api, items }
       for (const event of auditEvents(request, about)) auditLog.add(event)
     },
-    intercept: options.intercept,
+    interception: interceptor && { interceptor, lookup: subjectLookup(context, dependencies) },
     forward: (frame, request, handler) => controllerChannel.forward(frame, request, handler),
     onPeerMessage: frame => quorum.receive(frame),
     onPushProgress: (connection, frame) => dependencies.pushers.receive(connection, frame),
     onBug: onFailure,
   })
+}
+
+function subjectLookup(
+  { image }: WiringContext,
+  { services }: DispatchDependencies,
+): SubjectLookup {
+  return {
+    topicName: topicId => image().topics.byId(topicId)?.name,
+    fetchSession(sessionId) {
+      const session = services.fetchSessions.get(sessionId)
+      const cached = session === undefined ? [] : [...session.active(), ...session.idle()]
+      return cached.map(({ request }) => ({ ...request, partitions: [request.partitionIndex] }))
+    },
+    shareSession: (groupId, memberId) =>
+      services.shares
+        .sessionPartitions(groupId, memberId)
+        .map(({ topicId, partitionIndex }) => ({ topicId, partitions: [partitionIndex] })),
+  }
 }
 
 function createServices(
