@@ -17,11 +17,12 @@ import { href } from './lib/route.ts'
 import { useRoute } from './lib/router.ts'
 import { useStore } from './lib/store.ts'
 import { theme, toggleTheme } from './lib/theme.ts'
+import { BrokerScreen } from './screens/broker.tsx'
 import { FaultsScreen } from './screens/faults.tsx'
 import { GroupScreen } from './screens/groups/group.tsx'
 import { GroupsScreen } from './screens/groups/groups.tsx'
 import { LoginScreen } from './screens/login.tsx'
-import { OperationsScreen } from './screens/operations.tsx'
+import { OperationsScreen } from './screens/operations/operations.tsx'
 import { OverviewScreen } from './screens/overview.tsx'
 import { JobScreen } from './screens/queues/job.tsx'
 import { QueueScreen } from './screens/queues/queue.tsx'
@@ -79,7 +80,7 @@ function Shell({ session }: { session: Session }) {
       <Button look="skip" onClick={() => main.current?.focus()}>
         Skip to content
       </Button>
-      <Sidebar session={session} section={path[0] ?? 'overview'} />
+      <Sidebar session={session} section={sectionOf(path[0])} />
       <main ref={main} tabIndex={-1}>
         <div class="page">
           {session.isReadOnly && (
@@ -100,14 +101,20 @@ function Shell({ session }: { session: Session }) {
   )
 }
 
+/** The overview is also the list of brokers. */
+function sectionOf(id = 'overview'): string {
+  return id === 'brokers' ? 'overview' : id
+}
+
 function Screen({ path: [id = 'overview', name, ...rest] }: { path: readonly string[] }) {
-  const section = sections.find(each => each.id === id)
+  const section = sections.find(each => each.id === sectionOf(id))
   if (section !== undefined && name === undefined) return <section.Screen />
   if (name !== undefined && rest.length === 0) {
     if (id === 'groups') return <GroupScreen groupId={name} />
     // Validate the name, because it is inserted into API URLs. A name such as `..` would send the
     // request to a different route.
     if (id === 'topics' && isPathSegment(name)) return <TopicScreen topic={name} />
+    if (id === 'brokers' && /^\d+$/.test(name)) return <BrokerScreen id={name} />
     if (id === 'queues') return <QueueScreen name={name} />
   }
   const [kind, jobId, ...more] = rest

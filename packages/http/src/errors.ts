@@ -17,6 +17,7 @@ const statuses = {
   TOO_MANY_REQUESTS: 429,
   INTERNAL: 500,
   CLOSED: 503,
+  UNAVAILABLE: 503,
   TIMEOUT: 504,
 } as const
 

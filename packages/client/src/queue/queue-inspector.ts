@@ -122,9 +122,11 @@ export class QueueInspector {
     return offsetAt(core, { topic: topics.dead, partition: 0 }, 'latest')
   }
 
-  async deadLetterAt(offset: number): Promise<{ id: string; error: string } | undefined> {
+  async deadLetterAt(
+    offset: number,
+  ): Promise<{ id: string; error: string; failedAt: number } | undefined> {
     const { core, topics } = this.#context
     const { records } = await readPage(core, { topic: topics.dead, partition: 0 }, offset, 0)
-    return records[0] && deadLetterFields(records[0])
+    return records[0] && { ...deadLetterFields(records[0]), failedAt: records[0].timestamp }
   }
 }

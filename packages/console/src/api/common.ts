@@ -33,4 +33,9 @@ export interface Page<T> {
   readonly total: number
   readonly page: number
   readonly pageSize: number
+  /**
+   * The number of items whose value in the sorted column is unknown, if there are any. They come
+   * last in both directions.
+   */
+  readonly unsorted?: number
 }

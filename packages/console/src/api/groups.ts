@@ -8,8 +8,8 @@ export type GroupType = 'classic' | 'consumer' | 'share' | (string & {})
  * GET /api/v1/groups?search=&sort=&page=&pageSize=&topic= -> Page<GroupSummary>
  *
  * Sorts by `groupId` (the default), `type`, `state`, `members` or `lag`. `topic` selects the groups
- * that have offsets in a topic. Sorting by `members` or `lag` and filtering by `topic` work only if
- * at most 2,000 groups match.
+ * that have offsets in a topic, and those that have not been read yet. Sorting by `members` or
+ * `lag` and filtering by `topic` read groups for a few seconds, and the next request reads on.
  */
 export interface GroupSummary {
   readonly groupId: string
@@ -138,3 +138,6 @@ export interface PartitionReset {
   /** The lag after the reset. */
   readonly lag: number
 }
+
+// DELETE /api/v1/group?groupId= deletes a group that has no members, with its offsets.
+// DELETE /api/v1/group/offsets?groupId=&topic= deletes its offsets in a topic that no member reads.

@@ -40,6 +40,34 @@ export interface Reassignment {
   readonly totalBytes: number | null
 }
 
+/**
+ * GET /api/v1/operations/reassignments/plan?topic=&partitions=&brokers=&placement=
+ *
+ * `partitions` (default: all; at most 500) and `brokers` are lists with commas. The placement
+ * `spread` balances the replicas over the brokers and keeps their number, and `exact` makes
+ * `brokers` the replica list of each partition.
+ */
+export interface ReassignmentPlan {
+  /** Only the partitions that change. */
+  readonly moves: readonly Move[]
+  readonly warnings: readonly string[]
+}
+
+export interface Move {
+  readonly partition: number
+  readonly before: readonly number[]
+  /** The preferred leader comes first. */
+  readonly replicas: readonly number[]
+  /** Null if the leader did not report the size. */
+  readonly copyBytes: number | null
+}
+
+/** POST /api/v1/operations/reassignments. Refused if `before` of a move is no longer true. */
+export interface StartReassignmentRequest {
+  readonly topic: string
+  readonly moves: readonly Omit<Move, 'copyBytes'>[]
+}
+
 /** POST /api/v1/operations/reassignments/cancel -> {}. The partition keeps its old replicas. */
 export interface CancelReassignmentRequest {
   readonly topic: string

@@ -13,7 +13,12 @@ export interface JobCounts {
   readonly oldestWaitingAt: number | null
 }
 
-/** GET /api/v1/queues?search=&sort=&page=&pageSize= -> Page<QueueSummary>. Sorts by `name`. */
+/**
+ * GET /api/v1/queues?search=&sort=&page=&pageSize= -> Page<QueueSummary>
+ *
+ * Sorts by `name` (the default), `waiting`, `active`, `delayed` or `dead`. Sorting by a count reads
+ * queues for a few seconds, and the next request reads on.
+ */
 export interface QueueSummary {
   readonly name: string
   readonly counts: JobCounts | null

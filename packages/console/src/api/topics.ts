@@ -4,7 +4,7 @@ import type { Offset, Page, PageQuery } from './common.ts'
 
 /** GET /api/v1/topics */
 export interface TopicsQuery
-  extends PageQuery<'name' | 'partitions' | 'replicationFactor' | 'underReplicated'> {
+  extends PageQuery<'name' | 'partitions' | 'replicationFactor' | 'underReplicated' | 'size'> {
   /** Also lists internal topics. */
   readonly internal?: boolean
 }
@@ -42,7 +42,7 @@ export interface TopicDetail extends Topic {
   readonly topicId: string
   /** The reason for each change that is refused, because brokers or a queue manage the topic. */
   readonly refusals: Readonly<
-    Partial<Record<'delete' | 'partitions' | 'produce', string | undefined>>
+    Partial<Record<'delete' | 'trim' | 'partitions' | 'produce', string | undefined>>
   >
 }
 
@@ -66,7 +66,7 @@ export interface Partition {
  * GET /api/v1/topics/:topic/configs. The configs that are set on the topic come first, then the
  * others. Each of the two groups is sorted by name.
  */
-export interface TopicConfigs {
+export interface Configs {
   readonly configs: readonly Config[]
 }
 
@@ -76,7 +76,7 @@ export interface Config {
   readonly value: string | null
   /**
    * Where the config's value comes from, such as `default` or `static-broker`. The source is
-   * `topic` if the value was set on the topic itself.
+   * `topic` or `dynamic-broker` if the value was set on the topic or the broker itself.
    */
   readonly source: string
   /** Also true if a change is refused, because brokers or a queue manage the topic. */
@@ -107,3 +107,21 @@ export interface AlterTopicRequest {
 }
 
 // DELETE /api/v1/topics/:topic deletes the topic.
+
+/**
+ * GET /api/v1/topics/:topic/delete-records?before=end|time|offset&value=&partitions= previews a
+ * deletion. `value` is the time or the offset, and `partitions` a list with commas (default: all).
+ * A POST to the same path, with the `partition` and `offset` of each entry, deletes the records.
+ */
+export interface RecordsDeletion {
+  readonly partitions: readonly PartitionDeletion[]
+}
+
+export interface PartitionDeletion {
+  readonly partition: number
+  /** The first offset that is kept. */
+  readonly offset: Offset
+  /** Numbers of offsets, which also cover transaction markers and compacted records. */
+  readonly deleted: number
+  readonly kept: number
+}

@@ -15,6 +15,12 @@ export function integerParameter(min: number, max = Number.MAX_SAFE_INTEGER) {
     .transform(Number)
 }
 
+/** A query parameter with integers that are separated by commas, such as partition numbers. */
+export const integerList = z
+  .string()
+  .transform(text => text.split(','))
+  .pipe(z.array(integerParameter(0)))
+
 /** A query parameter that is `true` or `false`, and false if omitted. */
 export const flagParameter = z
   .enum(['true', 'false'])

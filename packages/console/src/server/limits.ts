@@ -33,6 +33,9 @@ export const maxLoginsPerUser = 10
  */
 export const maxPendingLogins = 8
 
+/** A list that is sorted by lag or job counts reads groups or queues for this many ms at most. */
+export const sortMs = 4_000
+
 /** Maximum number of cached results per user. */
 export const maxCacheEntries = 200
 

@@ -18,10 +18,12 @@ export interface Columns<T> {
   readonly search: (item: T) => string
   /**
    * Maps each sortable column name to a function that returns an item's sort key. The first entry
-   * is the default sort order, and also breaks ties.
+   * is the default sort order, and also breaks ties. Null means that the value is unknown.
    */
-  readonly sort: Readonly<Record<string, (item: T) => string | number>>
+  readonly sort: Readonly<Record<string, SortKey<T>>>
 }
+
+type SortKey<T> = (item: T) => string | number | null
 
 /**
  * Returns the requested page. Callers should fetch expensive data, such as offsets, afterwards and
@@ -29,15 +31,32 @@ export interface Columns<T> {
  */
 export function pageOf<T>(c: Context, all: readonly T[], columns: Columns<T>): Page<T> {
   const { search, sort, page: requested, pageSize } = queryOf(c, pageQuery)
-  const order = orderOf(columns, sort)
+  const { key, order } = orderOf(columns, sort)
   const wanted = search.toLowerCase()
   const found = all.filter(item => columns.search(item).toLowerCase().includes(wanted)).sort(order)
   const page = Math.min(requested, Math.max(1, Math.ceil(found.length / pageSize)))
   const items = found.slice((page - 1) * pageSize, page * pageSize)
-  return { items, total: found.length, page, pageSize }
+  const unsorted = found.filter(item => key(item) === null).length
+  return { items, total: found.length, page, pageSize, ...(unsorted > 0 && { unsorted }) }
 }
 
-function orderOf<T>(columns: Columns<T>, sort: string | undefined): (a: T, b: T) => number {
+/** The items whose `name` matches the query's search, for work that must precede sorting. */
+export function matching<T>(c: Context, all: readonly T[], name: (item: T) => string): T[] {
+  const wanted = queryOf(c, pageQuery).search.toLowerCase()
+  return all.filter(item => name(item).toLowerCase().includes(wanted))
+}
+
+/** The column that the query sorts by, in either direction; empty for the default. */
+export function sortedColumn(c: Context): string {
+  return queryOf(c, pageQuery).sort?.replace(/^-/, '') ?? ''
+}
+
+/** Sorts by topic, and then by partition. */
+export function partitionKey(at: { readonly topic: string; readonly partition: number }): string {
+  return `${at.topic} ${`${at.partition}`.padStart(10, '0')}`
+}
+
+function orderOf<T>(columns: Columns<T>, sort: string | undefined) {
   const keys = new Map(Object.entries(columns.sort))
   const [first] = keys.values()
   const key = sort === undefined ? first : keys.get(sort.replace(/^-/, ''))
@@ -46,9 +65,12 @@ function orderOf<T>(columns: Columns<T>, sort: string | undefined): (a: T, b: T)
     throw new ApiError('INVALID_REQUEST', `sort must be one of ${names}, got '${sort}'`)
   }
   const sign = sort?.startsWith('-') ? -1 : 1
-  return (a, b) => sign * compare(key(a), key(b)) || compare(first(a), first(b))
+  const order = (a: T, b: T): number =>
+    compare(key(a), key(b), sign) || compare(first(a), first(b), 1)
+  return { key, order }
 }
 
-function compare(a: string | number, b: string | number): number {
-  return a < b ? -1 : a > b ? 1 : 0
+function compare(a: string | number | null, b: string | number | null, sign: number): number {
+  if (a === null || b === null) return Number(a === null) - Number(b === null)
+  return a < b ? -sign : a > b ? sign : 0
 }

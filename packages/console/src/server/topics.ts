@@ -1,10 +1,10 @@
-// Reads a topic's metadata, offsets and sizes for the topic and message routes.
+// Reads a topic's metadata, offsets and sizes for the routes.
 
-import type { OffsetSpec } from '@klamm/client'
+import type { Admin, OffsetSpec } from '@klamm/client'
 import type { TopicInfo } from '@klamm/client/internal'
 import { ApiError } from '@klamm/http/errors'
 import { DescribeLogDirs, type DescribeLogDirsResponse } from '@klamm/protocol'
-import type { RequestContext, UserContext } from './context.ts'
+import type { CallOptions, RequestContext, UserContext } from './context.ts'
 import { ignoreKafkaError } from './errors.ts'
 import { optionalTimeoutMs } from './limits.ts'
 
@@ -74,13 +74,75 @@ export async function sizesOf(
 export async function logDirsOf(
   { core }: UserContext,
   brokerId: number,
-  partitions: readonly TopicPartition[],
+  wanted: readonly TopicPartition[] | 'all',
 ): Promise<DescribeLogDirsResponse['results'] | undefined> {
+  const partitions = wanted === 'all' ? [] : wanted
   const byTopic = new Map<string, number[]>(partitions.map(({ topic }) => [topic, []]))
   for (const { topic, partition } of partitions) byTopic.get(topic)?.push(partition)
   const topics = [...byTopic].map(([topic, numbers]) => ({ topic, partitions: numbers }))
   const response = await core.brokers
-    .request(brokerId, DescribeLogDirs, { topics }, { timeoutMs: optionalTimeoutMs })
+    .request(
+      brokerId,
+      DescribeLogDirs,
+      { topics: wanted === 'all' ? null : topics },
+      { timeoutMs: optionalTimeoutMs },
+    )
     .catch(ignoreKafkaError)
   return response?.errorCode === 0 ? response.results : undefined
+}
+
+/**
+ * Returns the start and end offsets of the `selected` partitions, in the order given. If `selected`
+ * is undefined, returns those of all partitions.
+ */
+export async function offsetRangesOf(
+  admin: Admin,
+  topic: string,
+  selected: readonly number[] | undefined,
+  call: CallOptions,
+): Promise<{ topic: string; partition: number; low: number; high: number }[]> {
+  const [described] = await admin.describeTopics([topic], call)
+  const partitions = selectedPartitions(topic, described?.partitions.length ?? 0, selected)
+  const find = (at: 'earliest' | 'latest') =>
+    admin.listOffsets(
+      partitions.map(partition => ({ topic, partition, at })),
+      call,
+    )
+  const [lows, highs] = await Promise.all([find('earliest'), find('latest')])
+  return partitions.map((partition, i) => {
+    return { topic, partition, low: lows[i]?.offset ?? 0, high: highs[i]?.offset ?? 0 }
+  })
+}
+
+/** Rejects with INVALID_REQUEST if a partition does not exist, or an offset is beyond its end. */
+export async function checkOffsets(
+  admin: Admin,
+  topic: string,
+  partitions: readonly { readonly partition: number; readonly offset: number }[],
+  call: CallOptions,
+): Promise<void> {
+  const numbers = partitions.map(({ partition }) => partition)
+  const logs = await offsetRangesOf(admin, topic, numbers, call)
+  for (const [i, { partition, offset }] of partitions.entries()) {
+    const high = logs[i]?.high ?? 0
+    if (offset <= high) continue
+    const rule = `the offset of ${topic}-${partition} must be at most its end offset ${high}`
+    throw new ApiError('INVALID_REQUEST', `${rule}, got ${offset}`)
+  }
+}
+
+/** Checks the `selected` partition numbers of a topic with `count` partitions. Default: all. */
+export function selectedPartitions(
+  topic: string,
+  count: number,
+  selected: readonly number[] | undefined,
+): readonly number[] {
+  const partitions = selected ?? Array.from({ length: count }, (_, i) => i)
+  if (partitions.every(each => each < count) && new Set(partitions).size === partitions.length) {
+    return partitions
+  }
+  const message =
+    `the partition numbers for topic ${topic} must be unique and between 0 and ${count - 1}, ` +
+    `got ${partitions.join(',').slice(0, 100)}`
+  throw new ApiError('INVALID_REQUEST', message)
 }

@@ -44,12 +44,11 @@ interface DialogProps {
    * promise rejects, the dialog shows the error.
    */
   onSubmit: (form: FormData) => Promise<string | typeof stayOpen> | undefined
-  onInput?: () => void
   children: ComponentChildren
 }
 
 export function Dialog(props: DialogProps) {
-  const { title, action, isDestructive, isWide, canSubmit = true, onInput, children } = props
+  const { title, action, isDestructive, isWide, canSubmit = true, children } = props
   const element = useRef<HTMLDialogElement>(null)
   const titleId = useId()
   const { error, isBusy, submit } = useSubmit(props.onSubmit)
@@ -67,7 +66,6 @@ export function Dialog(props: DialogProps) {
       onCancel={closeDialog}
     >
       <form
-        onInput={onInput}
         // Ignore key repeat, so that holding Enter does not also confirm the next step.
         onKeyDown={event => {
           if (event.repeat && event.key === 'Enter') event.preventDefault()

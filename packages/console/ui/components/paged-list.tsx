@@ -91,7 +91,7 @@ export function SearchBox({ label }: { label: string }) {
   )
 }
 
-function Pager({ page: { items, total, page, pageSize } }: { page: Page<unknown> }) {
+function Pager({ page: { items, total, page, pageSize, unsorted } }: { page: Page<unknown> }) {
   const route = useRoute()
   const first = (page - 1) * pageSize + 1
   const pages = Math.ceil(total / pageSize)
@@ -109,6 +109,11 @@ function Pager({ page: { items, total, page, pageSize } }: { page: Page<unknown>
       <span role="status">
         {count(first)}–{count(first + items.length - 1)} of {count(total)}
       </span>
+      {unsorted !== undefined && (
+        <span class="toned warn">
+          {count(unsorted)} with an unknown value {unsorted === 1 ? 'is' : 'are'} listed last
+        </span>
+      )}
       {pages > 1 && (
         <span class="row push">
           Page {count(page)} of {count(pages)}

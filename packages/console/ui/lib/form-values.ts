@@ -24,9 +24,9 @@ export function pairsOf(text: string, what: string): { name: string; value: stri
   })
 }
 
-/** Parses a list such as `0, 3, 7`. */
-export function partitionsOf(text: string): number[] {
+/** Parses a list such as `0, 3, 7`. `what` names the field in the error. */
+export function numbersOf(text: string, what: string): number[] {
   const items = text.split(/[\s,]+/).filter(item => item !== '')
   if (items.every(item => /^\d{1,9}$/.test(item))) return items.map(Number)
-  throw new Error(`Partitions must be numbers separated by commas, got: ${text}`)
+  throw new Error(`${what} must be numbers separated by commas, got: ${text}`)
 }

@@ -1,13 +1,16 @@
-// The overview page: the cluster's health status and the reasons for that status, the brokers in
-// each zone, and live charts.
+// The overview page: the cluster's health status and the reasons for that status, the groups and
+// queues that need attention, the brokers in each zone, and live charts.
 
 import type { Broker, Health, Overview } from '../../src/api/overview.ts'
-import { Badge, Meter, NameLink, PageHeader, Stat, Stats } from '../components/layout.tsx'
+import { DiskUse } from '../components/disk-use.tsx'
+import { Badge, NameLink, PageHeader, Stat, Stats } from '../components/layout.tsx'
 import { Loaded, Notice } from '../components/states.tsx'
 import { Plain } from '../components/text.tsx'
 import { apiUrl } from '../lib/api.ts'
-import { bytes, count, dateTime, duration, percent, plural } from '../lib/format.ts'
+import { count, dateTime, duration, plural } from '../lib/format.ts'
+import { href } from '../lib/route.ts'
 import { useApi } from '../lib/use-api.ts'
+import { AttentionCards } from './attention.tsx'
 import { AutopilotDecisions } from './autopilot.tsx'
 import { ClusterCharts } from './cluster-charts.tsx'
 
@@ -38,6 +41,7 @@ export function OverviewScreen() {
           <>
             <HealthNotice health={data.health} hasStandbys={data.autopilot !== undefined} />
             {data.clusterId !== null && <Totals overview={data} />}
+            {data.clusterId !== null && <AttentionCards />}
             <Zones overview={data} />
             {data.autopilot && <AutopilotDecisions autopilot={data.autopilot} />}
           </>
@@ -146,7 +150,9 @@ function BrokerTile({ broker, isController, piloted }: TileProps) {
   return (
     <article class="broker" aria-label={`Broker ${brokerId}`}>
       <div class="row">
-        <h3>Broker {brokerId}</h3>
+        <h3>
+          <a href={href(['brokers', `${brokerId}`])}>Broker {brokerId}</a>
+        </h3>
         <Badge tone={state === 'up' ? 'good' : downTone}>{state}</Badge>
         {isController && <Badge tone="info">controller</Badge>}
         {piloted && <Badge tone="neutral">{piloted.role}</Badge>}
@@ -162,18 +168,7 @@ function BrokerTile({ broker, isController, piloted }: TileProps) {
           </span>
         )}
       </p>
-      {disk !== null && disk.totalBytes > 0 && <DiskUse {...disk} />}
+      <DiskUse disk={disk} />
     </article>
-  )
-}
-
-function DiskUse({ totalBytes, freeBytes }: NonNullable<Broker['disk']>) {
-  const used = 1 - freeBytes / totalBytes
-  const tone = used >= 0.95 ? 'bad' : used >= 0.85 ? 'warn' : 'info'
-  return (
-    <p class="labelled-meter muted small">
-      <Meter fraction={used} tone={tone} label="Disk used" />
-      {bytes(freeBytes)} free, {percent(used)} of {bytes(totalBytes)} used
-    </p>
   )
 }

@@ -27,6 +27,9 @@ const maxListedOffsets = 200_000
 export interface ListedGroup {
   readonly summary: GroupSummary
   readonly topics: ReadonlySet<string>
+  readonly group: AnyGroup | undefined
+  /** Undefined if the group's offsets could not be read. */
+  readonly partitions: readonly PartitionLag[] | undefined
 }
 
 /**
@@ -69,13 +72,14 @@ export async function summarize(
   )
   return read.map(({ overview, group, positions, error }) => {
     const topics = new Set(positions && topicsReadBy({ group, positions }))
+    const partitions = positions && lags.lagsOf({ group, positions })
     const summary = {
       ...(group === undefined ? listedFields(overview) : describedFields(group)),
-      ...(positions === undefined
+      ...(partitions === undefined
         ? { topics: null, lag: null, error: error ?? null }
-        : lags.totalOf(lags.lagsOf({ group, positions }))),
+        : lags.totalOf(partitions)),
     }
-    return { summary, topics }
+    return { summary, topics, group, partitions }
   })
 }
 

@@ -1,10 +1,11 @@
-// Previews and applies a reset of a group's offsets in one topic.
+// Previews and applies a reset of a group's offsets in one topic, or deletes them.
 
-import type { Admin, TopicPartition } from '@klamm/client'
+import type { Admin } from '@klamm/client'
 import { ApiError } from '@klamm/http/errors'
 import { type AnyGroup, fetchPositions, keyOf } from '@klamm/inspect/state/groups'
 import type { PartitionReset, ResetPreview } from '../../api/groups.ts'
 import type { CallOptions } from '../context.ts'
+import { checkOffsets, offsetRangesOf } from '../topics.ts'
 
 export interface ResetTarget {
   readonly topic: string
@@ -54,53 +55,33 @@ export async function applyReset(
     const message = `cannot reset the offsets of group ${groupId}: it has members; stop its consumers first`
     throw new ApiError('CONFLICT', message)
   }
-  const logs = await offsetRangesOf(
-    admin,
-    topic,
-    partitions.map(({ partition }) => partition),
-    call,
-  )
-  // Reject offsets beyond the log end: brokers would store them, and the consumer would then skip
-  // or repeat records.
-  for (const [i, { partition, offset }] of partitions.entries()) {
-    const high = logs[i]?.high ?? 0
-    if (offset <= high) continue
-    const message = `the offset of ${topic}-${partition} must be at most its end offset ${high}, got ${offset}`
-    throw new ApiError('INVALID_REQUEST', message)
-  }
+  // Brokers would store an offset beyond the log end, and the consumer would then skip or repeat
+  // records.
+  await checkOffsets(admin, topic, partitions, call)
   const request = { groupId, topic, partitions }
   await (groupType === 'share'
     ? admin.setShareOffsets(request, call)
     : admin.setOffsets(request, call))
 }
 
-/**
- * Returns the start and end offsets of the `selected` partitions, in the order given. If `selected`
- * is undefined, returns those of all partitions.
- */
-async function offsetRangesOf(
+export async function deleteOffsets(
   admin: Admin,
+  group: AnyGroup,
   topic: string,
-  selected: readonly number[] | undefined,
   call: CallOptions,
-): Promise<(TopicPartition & { low: number; high: number })[]> {
-  const [described] = await admin.describeTopics([topic], call)
-  const count = described?.partitions.length ?? 0
-  const partitions = selected ?? Array.from({ length: count }, (_, i) => i)
-  if (partitions.some(each => each >= count) || new Set(partitions).size < partitions.length) {
-    const got = partitions.join(',').slice(0, 100)
-    const message =
-      `the partition numbers for topic ${topic} ` +
-      `must be unique and between 0 and ${count - 1}, got ${got}`
-    throw new ApiError('INVALID_REQUEST', message)
+): Promise<void> {
+  const { groupId, groupType, members } = group
+  const positions = (await fetchPositions(admin, group, call)).filter(each => each.topic === topic)
+  if (positions.length === 0) {
+    throw new ApiError('NOT_FOUND', `group ${groupId} has no offsets in topic ${topic}`)
   }
-  const find = (at: 'earliest' | 'latest') =>
-    admin.listOffsets(
-      partitions.map(partition => ({ topic, partition, at })),
-      call,
-    )
-  const [lows, highs] = await Promise.all([find('earliest'), find('latest')])
-  return partitions.map((partition, i) => {
-    return { topic, partition, low: lows[i]?.offset ?? 0, high: highs[i]?.offset ?? 0 }
-  })
+  const isRead = members.some(({ assignment = [] }) => assignment.some(a => a.topic === topic))
+  if (isRead || (groupType === 'share' && members.length > 0)) {
+    const message = `cannot delete the offsets of group ${groupId} in topic ${topic}: it has members`
+    throw new ApiError('CONFLICT', `${message}; stop its consumers first`)
+  }
+  const partitions = positions.map(({ partition }) => partition)
+  await (groupType === 'share'
+    ? admin.deleteShareOffsets({ groupId, topics: [topic] }, call)
+    : admin.deleteOffsets({ groupId, topics: [{ topic, partitions }] }, call))
 }

@@ -78,7 +78,7 @@ function uncheckedIn({ controller, brokers, topics, backup }: Survey): string[] 
   ]
 }
 
-function zonesOf({ brokers, topics, failure }: Survey): Zone[] {
+export function zonesOf({ brokers, topics, failure }: Survey): Zone[] {
   const counts = new Map(brokers.map(({ brokerId }) => [brokerId, { leaders: 0, replicas: 0 }]))
   for (const { partitions } of topics) {
     for (const { leaderId, replicaNodes } of partitions) {
@@ -95,20 +95,23 @@ function zonesOf({ brokers, topics, failure }: Survey): Zone[] {
   for (const [brokerId, count] of [...counts].sort(([a], [b]) => a - b)) {
     const found = brokers.find(each => each.brokerId === brokerId)
     const { rack = null, disk } = found ?? {}
-    // In-memory and elastic file systems have no fixed size, and report the largest possible value.
-    const hasSize = disk !== undefined && disk.totalBytes < Number.MAX_SAFE_INTEGER
     const broker: Broker = {
       brokerId,
       address: found === undefined ? null : `${found.host}:${found.port}`,
       state: failure === undefined ? stateOf(found) : 'unreachable',
       ...count,
-      disk: hasSize ? { totalBytes: disk.totalBytes, freeBytes: disk.freeBytes } : null,
+      disk: disk === undefined ? null : shownDisk(disk),
     }
     zones.set(rack, [...(zones.get(rack) ?? []), broker])
   }
   return [...zones]
     .map(([name, inZone]) => ({ name, brokers: inZone }))
     .sort((a, b) => ((a.name ?? '') < (b.name ?? '') ? -1 : 1))
+}
+
+export function shownDisk({ totalBytes, freeBytes }: NonNullable<Broker['disk']>): Broker['disk'] {
+  // In-memory and elastic file systems have no fixed size, and report the largest possible value.
+  return totalBytes >= 0 && totalBytes < Number.MAX_SAFE_INTEGER ? { totalBytes, freeBytes } : null
 }
 
 function stateOf(broker: SurveyedBroker | undefined): Broker['state'] {

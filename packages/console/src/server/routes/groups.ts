@@ -1,8 +1,8 @@
-// Routes that list consumer groups and share groups, show their members and lag, and reset their
-// offsets.
+// Routes that list consumer groups and share groups, show their members and lag, and reset or
+// delete their offsets.
 
 import { type GroupOverview, KafkaError } from '@klamm/client'
-import { listQueues, queueNameOf } from '@klamm/client/internal'
+import { queueNameOf } from '@klamm/client/internal'
 import { ApiError } from '@klamm/http/errors'
 import { groupedBy } from '@klamm/inspect/explain/core/measures'
 import {
@@ -19,16 +19,14 @@ import type { Page } from '../../api/common.ts'
 import type { GroupDetail, GroupMember, GroupPartition, GroupSummary } from '../../api/groups.ts'
 import type { ConsoleEnv, RequestContext } from '../context.ts'
 import { describedFields, lagReader, listedFields, summarize } from '../groups/group-lags.ts'
+import { allGroups, sweepGroups } from '../groups/group-sweep.ts'
 import { LagHistory } from '../groups/lag-history.ts'
-import { applyReset, previewReset, type ResetTarget } from '../groups/reset.ts'
-import { bodyOf, checked, integerParameter, queryOf } from '../input.ts'
-import { pageOf } from '../paging.ts'
+import { applyReset, deleteOffsets, previewReset, type ResetTarget } from '../groups/reset.ts'
+import { bodyOf, checked, integerList, integerParameter, queryOf } from '../input.ts'
+import { sortMs } from '../limits.ts'
+import { type Columns, matching, pageOf, partitionKey, sortedColumn } from '../paging.ts'
+import { allQueues } from '../queue-sweep.ts'
 
-/**
- * The group list can be sorted by members or lag, or filtered by topic, only if it has at most this
- * many groups. Those operations have to read the details of every group in the list.
- */
-const maxSortedGroups = 2_000
 const maxTopicLags = 1_000
 const maxShownAssignment = 100
 
@@ -36,20 +34,12 @@ const groupId = z.string().min(1).max(32_767)
 const topic = z.string().min(1).max(249)
 const partition = z.int().min(0)
 
-const listQuery = z.object({
-  search: z.string().default(''),
-  sort: z.string().default(''),
-  topic: topic.optional(),
-})
+const listQuery = z.object({ topic: topic.optional() })
 
 const previewQuery = z.object({
   groupId,
   topic,
-  partitions: z
-    .string()
-    .transform(text => text.split(','))
-    .pipe(z.array(integerParameter(0)))
-    .optional(),
+  partitions: integerList.optional(),
   to: z.enum(['earliest', 'latest', 'time', 'offset']),
   value: z.string().optional(),
 })
@@ -64,15 +54,13 @@ const newHistory = (): LagHistory => new LagHistory()
 
 export const groupRoutes = new Hono<ConsoleEnv>()
   .get('/groups', async c => {
-    const { state, clock, cached, core } = c.var.context
+    const { state, clock } = c.var.context
     const page = await listGroups(c)
     for (const { groupId, lag } of page.items) {
       if (lag !== null) state(newHistory).add(groupId, { timeMs: clock.wallMs(), lag })
     }
     const hasShareGroups = page.items.some(({ type }) => type === 'share')
-    const queues = new Set(
-      hasShareGroups ? await cached('queues', 1_000, call => listQueues(core, call)) : [],
-    )
+    const queues = new Set(hasShareGroups ? await allQueues(c.var.context) : [])
     const items = page.items.map(each =>
       each.type === 'share' && queues.has(queueNameOf(each.groupId))
         ? { ...each, queue: queueNameOf(each.groupId) }
@@ -117,8 +105,8 @@ export const groupRoutes = new Hono<ConsoleEnv>()
     const page = pageOf(c, partitions, {
       search: each => each.topic,
       sort: {
-        topic: each => `${each.topic} ${`${each.partition}`.padStart(10, '0')}`,
-        lag: each => each.lag ?? each.maxLag ?? -1,
+        topic: partitionKey,
+        lag: each => each.lag ?? each.maxLag ?? null,
       },
     })
     const members = group.groupType === 'share' ? undefined : membersByPartition(group)
@@ -165,12 +153,25 @@ export const groupRoutes = new Hono<ConsoleEnv>()
     )
     return c.json({})
   })
-
-const listedSorts = {
-  groupId: (each: Pick<GroupSummary, 'groupId'>) => each.groupId,
-  type: (each: Pick<GroupSummary, 'type'>) => each.type,
-  state: (each: Pick<GroupSummary, 'state'>) => each.state,
-}
+  .delete('/group', async c => {
+    const { admin, core, call } = c.var.context
+    const query = queryOf(c, z.object({ groupId }))
+    await checkGroupChange(core, query.groupId, 'delete', call)
+    if ((await findGroup(admin, query.groupId, call))?.members.length) {
+      const problem = `cannot delete group ${query.groupId}: it has members`
+      throw new ApiError('CONFLICT', `${problem}; stop its consumers first`)
+    }
+    await admin.deleteGroups([query.groupId], call)
+    return c.json({})
+  })
+  .delete('/group/offsets', async c => {
+    const { context } = c.var
+    const query = queryOf(c, z.object({ groupId, topic }))
+    await checkGroupChange(context.core, query.groupId, 'reset', context.call)
+    const group = await requireGroup(context, query.groupId)
+    await deleteOffsets(context.admin, group, query.topic, context.call)
+    return c.json({})
+  })
 
 /**
  * Reads members and lag only for the groups on the requested page, unless sorting or filtering
@@ -178,46 +179,38 @@ const listedSorts = {
  */
 async function listGroups(c: Context<ConsoleEnv>): Promise<Page<GroupSummary>> {
   const { context } = c.var
-  const { admin, cached, call } = context
-  const { search, sort, topic } = queryOf(c, listQuery)
-  const all = await cached('groups', 1_000, options => admin.listGroups(options))
-  const columns = {
-    search: listedSorts.groupId,
+  const { topic } = queryOf(c, listQuery)
+  const all = await allGroups(context)
+  const columns: Columns<GroupSummary> = {
+    search: each => each.groupId,
     sort: {
-      ...listedSorts,
-      members: (each: { readonly members: number | null }) => each.members ?? -1,
-      lag: (each: Pick<GroupSummary, 'groupId'> & { readonly lag?: number | null }) =>
-        each.lag ?? -1,
+      groupId: each => each.groupId,
+      type: each => each.type,
+      state: each => each.state,
+      members: each => each.members,
+      // A group that reads no topic has no lag, which is not the same as an unknown one.
+      lag: each => (each.topics === 0 ? -1 : each.lag),
     },
   }
-  if (topic === undefined && !/^-?(members|lag)$/.test(sort)) {
-    const rows = all.map(overview => ({ ...listedFields(overview), overview }))
+  if (topic === undefined && !['members', 'lag'].includes(sortedColumn(c))) {
+    const rows = all.map(overview => ({ ...unread(overview), overview }))
     const page = pageOf<(typeof rows)[number]>(c, rows, columns)
-    const listed = await summarize(
-      context,
-      page.items.map(({ overview }) => overview),
-      call,
-    )
+    const shown = page.items.map(({ overview }) => overview)
+    const listed = await summarize(context, shown, context.call)
     return { ...page, items: listed.map(({ summary }) => summary) }
   }
-  const wanted = search.toLowerCase()
-  const matches = ({ groupId }: GroupOverview): boolean => groupId.toLowerCase().includes(wanted)
-  const matching = all.filter(matches)
-  if (matching.length > maxSortedGroups) {
-    const what = 'to sort by members, sort by lag or filter by topic'
-    const rule = `${what}, the search must match at most ${maxSortedGroups} groups`
-    throw new ApiError('INVALID_REQUEST', `${rule}, got ${matching.length}; narrow the search`)
-  }
-  // Cache only the unfiltered list. Caching each search separately would keep many large results in
-  // memory.
-  const load = (options: typeof call) => summarize(context, matching, options)
-  const listed = await (wanted === '' ? cached('group lags', 2_000, load) : load(call))
-  const selected = listed.filter(({ topics }) => topic === undefined || topics.has(topic))
-  return pageOf<GroupSummary>(
-    c,
-    selected.map(({ summary }) => summary),
-    columns,
-  )
+  const wanted = matching(c, all, each => each.groupId)
+  const sweep = await sweepGroups(context, wanted, sortMs, context.call)
+  const rows = wanted.flatMap(overview => {
+    const swept = sweep.get(overview.groupId)
+    if (swept === undefined) return unread(overview)
+    return topic === undefined || swept.topics.has(topic) ? swept.summary : []
+  })
+  return pageOf(c, rows, columns)
+}
+
+function unread(overview: GroupOverview): GroupSummary {
+  return { ...listedFields(overview), topics: null, lag: null, error: 'not read yet' }
 }
 
 async function requireGroup({ admin, call }: RequestContext, groupId: string): Promise<AnyGroup> {

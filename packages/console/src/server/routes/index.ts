@@ -5,6 +5,8 @@ import { Hono } from 'hono'
 import type { ChartEvent } from '../../api/overview.ts'
 import type { ConsoleEnv } from '../context.ts'
 import type { Settings } from '../options.ts'
+import { brokerRoutes } from './brokers.ts'
+import { deleteRecordsRoutes } from './delete-records.ts'
 import { explainRoutes } from './explain.ts'
 import { faultRoutes } from './faults.ts'
 import { groupRoutes } from './groups.ts'
@@ -13,19 +15,25 @@ import { messageRoutes } from './messages.ts'
 import { operationRoutes } from './operations.ts'
 import { overviewRoutes } from './overview.ts'
 import { queueRoutes } from './queues.ts'
+import { quotaRoutes } from './quotas.ts'
 import { securityRoutes } from './security.ts'
+import { startReassignmentRoutes } from './start-reassignment.ts'
 import { topicRoutes } from './topics.ts'
 
 export function apiRoutes(settings: Settings, log: Logger): Hono<ConsoleEnv> {
   const faultEvents: ChartEvent[] = []
   const all: readonly Hono<ConsoleEnv>[] = [
     overviewRoutes(settings, faultEvents, log),
+    brokerRoutes,
     topicRoutes,
+    deleteRecordsRoutes,
     messageRoutes(log),
     groupRoutes,
     queueRoutes,
     jobRoutes,
     operationRoutes,
+    startReassignmentRoutes,
+    quotaRoutes,
     explainRoutes,
     securityRoutes,
     faultRoutes(settings, faultEvents, log),

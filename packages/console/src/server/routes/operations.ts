@@ -16,7 +16,7 @@ import type { OpenTransaction, Quorum, QuorumReplica, Reassignment } from '../..
 import type { ConsoleEnv, RequestContext } from '../context.ts'
 import { bodyOf, queryOf } from '../input.ts'
 import { optionalTimeoutMs } from '../limits.ts'
-import { pageOf } from '../paging.ts'
+import { pageOf, partitionKey } from '../paging.ts'
 
 const openStates = ['Ongoing', 'PrepareCommit', 'PrepareAbort']
 
@@ -45,7 +45,7 @@ export const operationRoutes = new Hono<ConsoleEnv>()
     const { admin, call } = c.var.context
     const page = pageOf(c, await admin.listPartitionReassignments(undefined, call), {
       search: each => each.topic,
-      sort: { topic: each => `${each.topic} ${`${each.partition}`.padStart(10, '0')}` },
+      sort: { topic: partitionKey },
     })
     return c.json({ ...page, items: await withProgress(c.var.context, page.items) })
   })

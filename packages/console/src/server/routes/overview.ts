@@ -3,10 +3,12 @@
 import type { Logger } from '@klamm/base/env'
 import { limitedViewText, readVisibility } from '@klamm/inspect/state/visibility'
 import { Hono } from 'hono'
+import type { Findings } from '../../api/attention.ts'
 import type { ChartEvent, View } from '../../api/overview.ts'
 import type { CallOptions, ConsoleEnv, UserContext } from '../context.ts'
 import { ignoreKafkaError } from '../errors.ts'
 import type { Settings } from '../options.ts'
+import { attentionOf } from '../overview/attention.ts'
 import { History, type Source } from '../overview/history.ts'
 import { metricsSource } from '../overview/metrics-source.ts'
 import { overviewOf } from '../overview/overview.ts'
@@ -33,6 +35,17 @@ export function overviewRoutes(settings: Settings, events: readonly ChartEvent[]
       if (limits === null) return c.json(overview)
       const unchecked = ['the topics that ACLs may hide from your user']
       return c.json({ ...overview, health: { status: 'limited', reasons: [], unchecked } })
+    })
+    .get('/attention', async c => {
+      const user = c.var.context
+      const [attention, { limits }] = await Promise.all([attentionOf(user), viewOf(user)])
+      if (limits === null) return c.json(attention)
+      const limited = <T>(findings: Findings<T>, what: string): Findings<T> => {
+        const hidden = `the ${what} that ACLs may hide from your user`
+        return { ...findings, unchecked: [...findings.unchecked, hidden] }
+      }
+      const { groups, queues } = attention
+      return c.json({ groups: limited(groups, 'groups'), queues: limited(queues, 'queues') })
     })
     .get('/view', async c => c.json(await viewOf(c.var.context)))
     .get('/series', async c => {

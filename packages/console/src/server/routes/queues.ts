@@ -2,14 +2,15 @@
 // jobs.
 
 import { KafkaError, type Queue, type StoredJob } from '@klamm/client'
-import { listQueues, QueueInspector } from '@klamm/client/internal'
+import { QueueInspector } from '@klamm/client/internal'
 import { concurrently } from '@klamm/inspect/state/concurrently'
 import { readLastFailure } from '@klamm/inspect/state/last-failure'
 import { orError } from '@klamm/inspect/state/or-error'
 import { type QueueState, readQueueState } from '@klamm/inspect/state/queue-state'
 import { withShortTimeout } from '@klamm/inspect/state/short-timeout'
-import { Hono } from 'hono'
+import { type Context, Hono } from 'hono'
 import { z } from 'zod'
+import type { Page } from '../../api/common.ts'
 import type {
   CancelResponse,
   Job,
@@ -23,6 +24,7 @@ import type {
 import type { ConsoleEnv } from '../context.ts'
 import { ignoreKafkaError } from '../errors.ts'
 import { bodyOf, queryOf } from '../input.ts'
+import { sortMs } from '../limits.ts'
 import {
   limitParameter as limit,
   maxDataBytes,
@@ -30,10 +32,8 @@ import {
   queueNameIn,
   withQueue,
 } from '../open-queue.ts'
-import { pageOf } from '../paging.ts'
-
-/** The number of queues whose job counts are requested concurrently. */
-const parallelQueues = 16
+import { matching, pageOf, sortedColumn } from '../paging.ts'
+import { allQueues, readQueues, summaryOf, sweepQueues } from '../queue-sweep.ts'
 
 /**
  * Maximum length of a job's name, key or error text. Klamm's client stays below it, but other
@@ -51,19 +51,7 @@ const redriveBody = z.union([z.strictObject({ ids }), z.strictObject({ all: z.li
 })
 
 export const queueRoutes = new Hono<ConsoleEnv>()
-  .get('/queues', async c => {
-    const { context } = c.var
-    const names = await context.cached('queues', 1_000, call => listQueues(context.core, call))
-    const page = pageOf(c, names, { search: name => name, sort: { name: name => name } })
-    const items = await concurrently(page.items, parallelQueues, async name => {
-      if (context.call.signal.aborted)
-        throw new KafkaError('ERR_ABORTED', 'the browser has disconnected')
-      const queue = await orError(QueueInspector.open(withShortTimeout(context.core), name))
-      if (!KafkaError.is(queue)) return summaryOf(name, await readQueueState(queue, context.call))
-      return { name, counts: null, workers: null, error: queue.message }
-    })
-    return c.json({ ...page, items })
-  })
+  .get('/queues', async c => c.json(await queuesPage(c)))
   .get('/queues/:name', async c => {
     const { context } = c.var
     const name = queueNameIn(c)
@@ -111,16 +99,27 @@ export const queueRoutes = new Hono<ConsoleEnv>()
     return c.json({ results } satisfies CancelResponse)
   })
 
-function summaryOf(name: string, { counts, workers, summary }: QueueState): QueueSummary {
-  return {
-    name,
-    counts: KafkaError.is(counts)
-      ? null
-      : { ...counts, oldestWaitingAt: counts.oldestWaitingAt ?? null },
-    workers: KafkaError.is(workers) ? null : workers,
-    isPaused: summary?.paused,
-    error: [counts, workers].find(KafkaError.is)?.message ?? null,
-  }
+const countColumns = ['waiting', 'active', 'delayed', 'dead'] as const
+
+/** Reads only the queues on the requested page, unless the list is sorted by a count. */
+async function queuesPage(c: Context<ConsoleEnv>): Promise<Page<QueueSummary>> {
+  const { context } = c.var
+  const names = matching(c, await allQueues(context), name => name)
+  const isByCount = countColumns.some(column => column === sortedColumn(c))
+  const sweep = isByCount ? await sweepQueues(context, names, sortMs, context.call) : undefined
+  const unread = { counts: null, workers: null, error: 'not read yet' }
+  const rows = names.map((name): QueueSummary => sweep?.get(name)?.summary ?? { name, ...unread })
+  const counts = countColumns.map(
+    column => [column, (each: QueueSummary) => each.counts?.[column] ?? null] as const,
+  )
+  const page = pageOf(c, rows, {
+    search: each => each.name,
+    sort: { name: each => each.name, ...Object.fromEntries(counts) },
+  })
+  if (isByCount) return page
+  const shown = page.items.map(({ name }) => name)
+  const read = await readQueues(context, shown, context.call)
+  return { ...page, items: read.map(({ summary }) => summary) }
 }
 
 function storeStateOf({ summary }: QueueState): StoreState | null {

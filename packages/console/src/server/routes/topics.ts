@@ -1,5 +1,6 @@
 // The HTTP routes for topics, including their partitions and configs. The topic list is paginated,
-// and offsets and sizes are fetched only for the topics on the requested page.
+// and offsets and sizes are fetched only for the topics on the requested page, unless it is sorted
+// by size.
 
 import type { TopicInfo } from '@klamm/client/internal'
 import { concurrently } from '@klamm/inspect/state/concurrently'
@@ -14,17 +15,17 @@ import { countRecords, maxCountedBytes } from '@klamm/inspect/state/record-count
 import { Hono } from 'hono'
 import { z } from 'zod'
 import type {
-  Config,
+  Configs,
   Partition,
   PartitionsPage,
   Topic,
-  TopicConfigs,
   TopicDetail,
   TopicsPage,
 } from '../../api/topics.ts'
+import { configName, configsOf, configValue } from '../configs.ts'
 import type { ConsoleEnv, RequestContext } from '../context.ts'
 import { bodyOf, flagParameter, queryOf } from '../input.ts'
-import { pageOf } from '../paging.ts'
+import { pageOf, sortedColumn } from '../paging.ts'
 import {
   checkTopicName,
   offsetsOf,
@@ -47,9 +48,6 @@ const count = z
   .int()
   .min(1)
   .max(2 ** 31 - 1)
-const configName = z.string().min(1).max(1_000)
-/** Limited so that the value fits in a Kafka string, whose byte length is a 16-bit integer. */
-const configValue = z.string().max(10_000)
 
 const createTopic = z.strictObject({
   name: z.string(),
@@ -73,6 +71,10 @@ export const topicRoutes = new Hono<ConsoleEnv>()
       return topics.map(info => summaryOf(info, queueAmong(info.name, names)))
     })
     const shown = all.filter(({ isInternal }) => internal || !isInternal)
+    const sizes =
+      sortedColumn(c) === 'size'
+        ? await cached('topic sizes', 2_000, () => topicSizes(c.var.context, all))
+        : undefined
     const page = pageOf(c, shown, {
       search: topic => topic.name,
       sort: {
@@ -80,6 +82,7 @@ export const topicRoutes = new Hono<ConsoleEnv>()
         partitions: topic => topic.partitions,
         replicationFactor: topic => topic.replicationFactor,
         underReplicated: topic => topic.underReplicated,
+        size: topic => sizes?.get(topic.name) ?? null,
       },
     })
     const items = await withTotals(c.var.context, page.items)
@@ -100,6 +103,7 @@ export const topicRoutes = new Hono<ConsoleEnv>()
     const [topic] = await withTotals(c.var.context, [summaryOf(info, managed?.queue)])
     const refusals = {
       delete: managed && refusalOf(managed, 'delete'),
+      trim: managed && refusalOf(managed, 'trim'),
       partitions: managed && refusalOf(managed, 'partitions'),
       produce: managed && refusalOf(managed, 'produce'),
     }
@@ -159,15 +163,11 @@ export const topicRoutes = new Hono<ConsoleEnv>()
     const query = { resources: [{ type: 'topic', name } as const], includeDocumentation: true }
     const [found] = await admin.describeConfigs(query, call)
     const managed = await findManagedTopic(core, name, call)
-    const configs = [...(found?.configs.values() ?? [])].map((entry): Config => {
-      const { name, value = null, source, isSensitive, documentation = null } = entry
-      const isReadOnly =
-        entry.isReadOnly || (managed && configRefusalOf(managed, name)) !== undefined
-      return { name, value, source, isReadOnly, isSensitive, documentation }
-    })
-    const rank = ({ source, name }: Config): string => `${source === 'topic' ? 0 : 1}${name}`
-    configs.sort((a, b) => (rank(a) < rank(b) ? -1 : 1))
-    return c.json({ configs } satisfies TopicConfigs)
+    const configs = configsOf(found?.configs.values() ?? [], each => each.source === 'topic').map(
+      each =>
+        managed && configRefusalOf(managed, each.name) ? { ...each, isReadOnly: true } : each,
+    )
+    return c.json({ configs } satisfies Configs)
   })
 
 interface Summary extends Omit<Topic, 'records' | 'abortedRecords' | 'isUpperBound' | 'sizeBytes'> {
@@ -186,6 +186,22 @@ function summaryOf(info: TopicInfo, queue: string | undefined): Summary {
     underReplicated: partitions.filter(({ isr, replicas }) => isr.length < replicas.length).length,
     offline: partitions.filter(({ leaderId }) => leaderId < 0).length,
   }
+}
+
+/** Takes one request to each broker. */
+async function topicSizes(
+  context: RequestContext,
+  topics: readonly Summary[],
+): Promise<Map<string, number | undefined>> {
+  const all = topics.flatMap(({ info }) => partitionsOf(info))
+  const sizes = await sizesOf(context, all)
+  let next = 0
+  return new Map(
+    topics.map(({ name, partitions }) => {
+      next += partitions
+      return [name, sum(sizes.slice(next - partitions, next))]
+    }),
+  )
 }
 
 function measure(context: RequestContext, partitions: readonly TopicPartition[]) {

@@ -3,7 +3,7 @@
 import { useMemo } from 'preact/hooks'
 import type { Page } from '../../../src/api/common.ts'
 import type { GroupDetail, GroupMember, GroupPartition } from '../../../src/api/groups.ts'
-import { Button } from '../../components/button.tsx'
+import { Button, ChangeButton } from '../../components/button.tsx'
 import { Chart } from '../../components/chart.tsx'
 import { openDialog } from '../../components/dialog.tsx'
 import { ExplainButton, ExplainPanel } from '../../components/explain.tsx'
@@ -26,6 +26,7 @@ import { bounded, count, dash } from '../../lib/format.ts'
 import { href } from '../../lib/route.ts'
 import { useRoute } from '../../lib/router.ts'
 import { defaultRefreshMs, useApi } from '../../lib/use-api.ts'
+import { DeleteGroupDialog, DeleteOffsetsDialog } from './delete.tsx'
 import { GroupState } from './groups.tsx'
 import { ResetDialog } from './reset.tsx'
 
@@ -40,11 +41,7 @@ export function GroupScreen({ groupId }: { groupId: string }) {
       <PageHeader title={groupId} parent="Groups">
         {data && <ExplainButton kind="group" />}
         {data && <QueueBadge queue={data.queue} />}
-        {data && data.queue === undefined && (
-          <Button onClick={() => openDialog(<ResetDialog group={data} />)}>
-            {session.value?.isReadOnly ? 'Preview a reset' : 'Reset offsets'}
-          </Button>
-        )}
+        {data && data.queue === undefined && <Actions group={data} />}
       </PageHeader>
       <Loaded from={detail}>
         {group => (
@@ -67,6 +64,27 @@ export function GroupScreen({ groupId }: { groupId: string }) {
           </>
         )}
       </Loaded>
+    </>
+  )
+}
+
+function Actions({ group }: { group: GroupDetail }) {
+  return (
+    <>
+      <Button onClick={() => openDialog(<ResetDialog group={group} />)}>
+        {session.value?.isReadOnly ? 'Preview a reset' : 'Reset offsets'}
+      </Button>
+      {group.topicLags.length > 0 && (
+        <ChangeButton
+          look="danger"
+          onClick={() => openDialog(<DeleteOffsetsDialog group={group} />)}
+        >
+          Delete offsets
+        </ChangeButton>
+      )}
+      <ChangeButton look="danger" onClick={() => openDialog(<DeleteGroupDialog group={group} />)}>
+        Delete
+      </ChangeButton>
     </>
   )
 }

@@ -1,7 +1,7 @@
 // Resets a group's offsets in two steps: shows a preview, then applies exactly the previewed
 // offsets.
 
-import { useId, useRef, useState } from 'preact/hooks'
+import { useId, useState } from 'preact/hooks'
 import type {
   GroupDetail,
   PartitionReset,
@@ -10,16 +10,13 @@ import type {
   ResetRequest,
 } from '../../../src/api/groups.ts'
 import { Button } from '../../components/button.tsx'
-import { Dialog, stayOpen } from '../../components/dialog.tsx'
 import { Input, Select } from '../../components/fields.tsx'
+import { PreviewedDialog, PreviewTable } from '../../components/previewed.tsx'
 import { Notice } from '../../components/states.tsx'
-import { type Column, Table } from '../../components/table.tsx'
-import { apiUrl, change, request, session } from '../../lib/api.ts'
-import { partitionsOf, textOf } from '../../lib/form-values.ts'
+import type { Column } from '../../components/table.tsx'
+import { apiUrl, change, request } from '../../lib/api.ts'
+import { numbersOf, textOf } from '../../lib/form-values.ts'
 import { count, dash, plural } from '../../lib/format.ts'
-
-/** The maximum number of partitions listed in the preview. The totals include all partitions. */
-const maxRows = 200
 
 const targets = {
   earliest: 'Earliest offset',
@@ -35,7 +32,7 @@ function queryOf(groupId: string, to: Target, form: FormData) {
   return {
     groupId,
     topic: textOf(form, 'topic').trim(),
-    partitions: partitionsOf(textOf(form, 'partitions')).join(),
+    partitions: numbersOf(textOf(form, 'partitions'), 'Partitions').join(),
     to,
     value: to === 'time' ? `${new Date(value).getTime()}` : value,
   } satisfies ResetPreviewQuery
@@ -43,35 +40,26 @@ function queryOf(groupId: string, to: Target, form: FormData) {
 
 export function ResetDialog({ group: { groupId, topicLags } }: { group: GroupDetail }) {
   const [target, setTarget] = useState<Target>('earliest')
-  const [preview, setPreview] = useState<(ResetPreview & { topic: string }) | undefined>(undefined)
-  const edits = useRef(0)
   const listId = useId()
-  const discard = (): void => {
-    edits.current += 1
-    setPreview(undefined)
+  const load = async (form: FormData) => {
+    const query = queryOf(groupId, target, form)
+    const preview = await request<ResetPreview>('GET', apiUrl('group/reset-preview', query))
+    return { ...preview, topic: query.topic }
   }
-  const submit = async (form: FormData): Promise<string | typeof stayOpen> => {
-    if (preview === undefined) {
-      const editsBefore = edits.current
-      const query = queryOf(groupId, target, form)
-      const result = await request<ResetPreview>('GET', apiUrl('group/reset-preview', query))
-      if (edits.current === editsBefore) setPreview({ ...result, topic: query.topic })
-      return stayOpen
-    }
+  const apply = async (preview: ResetPreview & { topic: string }): Promise<string> => {
     const partitions = preview.partitions.map(({ partition, offset }) => ({ partition, offset }))
     const body: ResetRequest = { groupId, topic: preview.topic, partitions }
     await change('POST', apiUrl('group/reset'), body)
     return `Reset the offsets of ${plural(partitions.length, 'partition')}`
   }
   return (
-    <Dialog
+    <PreviewedDialog
       title="Reset offsets"
-      action={preview ? 'Reset offsets' : 'Preview'}
-      isDestructive={preview !== undefined}
-      isWide
-      canSubmit={preview === undefined || (preview.members === 0 && !session.value?.isReadOnly)}
-      onInput={discard}
-      onSubmit={submit}
+      action="Reset offsets"
+      load={load}
+      show={(preview, discard) => <Preview preview={preview} onDiscard={discard} />}
+      canApply={preview => preview.members === 0}
+      apply={apply}
     >
       <div class="fields">
         <Input
@@ -93,12 +81,7 @@ export function ResetDialog({ group: { groupId, topicLags } }: { group: GroupDet
           <option key={topic} value={topic} />
         ))}
       </datalist>
-      {preview ? (
-        <Preview preview={preview} onDiscard={discard} />
-      ) : (
-        <p class="muted">Nothing changes until you have seen the preview and confirmed it.</p>
-      )}
-    </Dialog>
+    </PreviewedDialog>
   )
 }
 
@@ -133,17 +116,7 @@ function Preview({ preview, onDiscard }: { preview: ResetPreview; onDiscard: () 
       ) : (
         <Notice tone="warn">{describeEffect(partitions)}</Notice>
       )}
-      <div class="card">
-        <Table
-          label="Preview"
-          columns={columns}
-          rows={partitions.slice(0, maxRows)}
-          rowKey={({ partition }) => `${partition}`}
-        />
-      </div>
-      {partitions.length > maxRows && (
-        <p class="muted small">And {plural(partitions.length - maxRows, 'more partition')}.</p>
-      )}
+      <PreviewTable columns={columns} rows={partitions} />
     </>
   )
 }

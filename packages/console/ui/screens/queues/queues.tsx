@@ -19,7 +19,7 @@ function jobColumn(title: string, tab: JobState): Column<QueueSummary> {
       </a>
     )
   }
-  return { title, look: 'number', cell }
+  return { title, sort: tab, look: 'number', cell }
 }
 
 const columns: readonly Column<QueueSummary>[] = [
@@ -35,7 +35,7 @@ const columns: readonly Column<QueueSummary>[] = [
     ),
   },
   jobColumn('Waiting', 'waiting'),
-  { title: 'Active', look: 'number', cell: ({ counts }) => count(counts?.active) },
+  { title: 'Active', sort: 'active', look: 'number', cell: ({ counts }) => count(counts?.active) },
   jobColumn('Delayed', 'delayed'),
   jobColumn('Dead', 'dead'),
   { title: 'Longest wait', look: 'number', cell: ({ counts }) => age(counts?.oldestWaitingAt) },

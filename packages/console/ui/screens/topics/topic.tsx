@@ -22,10 +22,12 @@ import { bounded, bytes, count, sentence } from '../../lib/format.ts'
 import { href } from '../../lib/route.ts'
 import { useRoute } from '../../lib/router.ts'
 import { useApi } from '../../lib/use-api.ts'
+import { ConfigsTab } from '../configs.tsx'
 import { GroupList } from '../groups/groups.tsx'
 import { MessagesTab } from '../messages/messages.tsx'
 import { ProduceDialog } from '../messages/produce.tsx'
-import { ConfigsTab } from './configs.tsx'
+import { MoveButton } from '../operations/reassign.tsx'
+import { DeleteRecordsDialog } from './delete-records.tsx'
 import { AddPartitionsDialog, DeleteTopicDialog } from './topic-dialogs.tsx'
 import { TopicStatus } from './topics.tsx'
 
@@ -71,7 +73,7 @@ export function TopicScreen({ topic: name }: { topic: string }) {
             {tab === 'messages' && <MessagesTab topic={topic} />}
             {tab === 'partitions' && <PartitionsTab topic={topic} />}
             {tab === 'groups' && <GroupList topic={name} />}
-            {tab === 'configs' && <ConfigsTab topic={name} />}
+            {tab === 'configs' && <ConfigsTab path={`topics/${name}`} ownSource="topic" />}
           </>
         )}
       </Loaded>
@@ -83,6 +85,14 @@ function Actions({ topic }: { topic: TopicDetail }) {
   return (
     <>
       <ExplainButton kind="topic" />
+      {topic.refusals.trim === undefined && (
+        <ChangeButton
+          look="danger"
+          onClick={() => openDialog(<DeleteRecordsDialog topic={topic.name} />)}
+        >
+          Delete records
+        </ChangeButton>
+      )}
       {topic.refusals.delete === undefined && (
         <ChangeButton look="danger" onClick={() => openDialog(<DeleteTopicDialog topic={topic} />)}>
           Delete
@@ -108,7 +118,18 @@ function partitionColumns(topic: string): readonly Column<Partition>[] {
         </a>
       ),
     },
-    { title: 'Leader', sort: 'leader', cell: p => p.leader ?? <Badge tone="bad">offline</Badge> },
+    {
+      title: 'Leader',
+      sort: 'leader',
+      cell: ({ leader }) =>
+        leader === null ? (
+          <Badge tone="bad">offline</Badge>
+        ) : (
+          <a href={href(['brokers', `${leader}`])} title={`Broker ${leader}`}>
+            {leader}
+          </a>
+        ),
+    },
     { title: 'Replicas', look: 'nowrap', cell: ({ replicas }) => replicas.join(', ') },
     {
       title: 'In-sync replicas',
@@ -129,6 +150,7 @@ function partitionColumns(topic: string): readonly Column<Partition>[] {
     { title: 'Start offset', look: 'number', cell: p => count(p.startOffset) },
     { title: 'End offset', look: 'number', cell: p => count(p.endOffset) },
     { title: 'Size', look: 'number', cell: p => bytes(p.sizeBytes) },
+    { title: 'Actions', look: 'actions', cell: p => <MoveButton topic={topic} {...p} /> },
   ]
 }
 

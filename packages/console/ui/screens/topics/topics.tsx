@@ -33,7 +33,7 @@ const columns: readonly Column<Topic>[] = [
     cell: topic => topic.replicationFactor,
   },
   { title: 'Records', look: 'number', cell: topic => bounded(topic.records, topic.isUpperBound) },
-  { title: 'Size', look: 'number', cell: topic => bytes(topic.sizeBytes) },
+  { title: 'Size', sort: 'size', look: 'number', cell: topic => bytes(topic.sizeBytes) },
 ]
 
 export function TopicsScreen() {

@@ -1,6 +1,6 @@
-// Operations: the metadata quorum, partition reassignments and open transactions.
+// Operations: the metadata quorum, partition reassignments, open transactions and quotas.
 
-import type { Page } from '../../src/api/common.ts'
+import type { Page } from '../../../src/api/common.ts'
 import type {
   AbortRequest,
   AbortResponse,
@@ -9,9 +9,9 @@ import type {
   Quorum,
   QuorumReplica,
   Reassignment,
-} from '../../src/api/operations.ts'
-import { ChangeButton } from '../components/button.tsx'
-import { Dialog, openDialog } from '../components/dialog.tsx'
+} from '../../../src/api/operations.ts'
+import { ChangeButton } from '../../components/button.tsx'
+import { Dialog, openDialog } from '../../components/dialog.tsx'
 import {
   Badge,
   Card,
@@ -22,19 +22,26 @@ import {
   Stats,
   Tabs,
   tabOf,
-} from '../components/layout.tsx'
-import { PagedList, usePage } from '../components/paged-list.tsx'
-import { Empty, Loaded } from '../components/states.tsx'
-import { type Column, Table } from '../components/table.tsx'
-import { Plain } from '../components/text.tsx'
-import { NothingListed } from '../components/visibility.tsx'
-import { apiUrl, change } from '../lib/api.ts'
-import { age, bytes, count, dash, duration } from '../lib/format.ts'
-import { useRoute } from '../lib/router.ts'
-import { useApi } from '../lib/use-api.ts'
-import { visible } from '../lib/visible.ts'
+} from '../../components/layout.tsx'
+import { PagedList, usePage } from '../../components/paged-list.tsx'
+import { Empty, Loaded } from '../../components/states.tsx'
+import { type Column, Table } from '../../components/table.tsx'
+import { Plain } from '../../components/text.tsx'
+import { NothingListed } from '../../components/visibility.tsx'
+import { apiUrl, change } from '../../lib/api.ts'
+import { age, bytes, count, dash, duration } from '../../lib/format.ts'
+import { useRoute } from '../../lib/router.ts'
+import { useApi } from '../../lib/use-api.ts'
+import { visible } from '../../lib/visible.ts'
+import { QuotasTab } from './quotas.tsx'
+import { ReassignDialog } from './reassign.tsx'
 
-const tabs = { quorum: 'Quorum', reassignments: 'Reassignments', transactions: 'Transactions' }
+const tabs = {
+  quorum: 'Quorum',
+  reassignments: 'Reassignments',
+  transactions: 'Transactions',
+  quotas: 'Quotas',
+}
 
 const refreshMs = 2_000
 
@@ -47,6 +54,7 @@ export function OperationsScreen() {
       {tab === 'quorum' && <QuorumTab />}
       {tab === 'reassignments' && <ReassignmentsTab />}
       {tab === 'transactions' && <TransactionsTab />}
+      {tab === 'quotas' && <QuotasTab />}
     </>
   )
 }
@@ -167,11 +175,15 @@ function ReassignmentsTab() {
       rowKey={({ topic, partition }) => `${topic}:${partition}`}
       empty={
         <Empty title="No reassignments in progress">
-          Partitions that move between brokers appear here. Start a reassignment with{' '}
-          <code>klamm reassign</code>.
+          Partitions that move between brokers appear here. To balance a whole cluster, run{' '}
+          <code>klamm reassign balance</code>.
         </Empty>
       }
-    />
+    >
+      <ChangeButton look="push" icon="plus" onClick={() => openDialog(<ReassignDialog />)}>
+        Reassign partitions
+      </ChangeButton>
+    </PagedList>
   )
 }
 

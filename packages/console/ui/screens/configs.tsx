@@ -1,22 +1,30 @@
-// A topic's configs, and the dialog that changes or resets one.
+// The configs of a topic or a broker, and the dialog that changes or resets one.
 
 import { useState } from 'preact/hooks'
-import type { AlterTopicRequest, Config, TopicConfigs } from '../../../src/api/topics.ts'
-import { ChangeButton } from '../../components/button.tsx'
-import { Dialog, openDialog } from '../../components/dialog.tsx'
-import { Checkbox, Input } from '../../components/fields.tsx'
-import { Badge, Card } from '../../components/layout.tsx'
-import { NoMatches, SearchBox } from '../../components/paged-list.tsx'
-import { Loaded, Notice } from '../../components/states.tsx'
-import { type Column, Table } from '../../components/table.tsx'
-import { Plain } from '../../components/text.tsx'
-import { apiUrl, change } from '../../lib/api.ts'
-import { textOf } from '../../lib/form-values.ts'
-import { bytes, dash, duration } from '../../lib/format.ts'
-import { useRoute } from '../../lib/router.ts'
-import { useApi } from '../../lib/use-api.ts'
+import type { AlterBrokerRequest } from '../../src/api/brokers.ts'
+import type { AlterTopicRequest, Config, Configs } from '../../src/api/topics.ts'
+import { ChangeButton } from '../components/button.tsx'
+import { Dialog, openDialog } from '../components/dialog.tsx'
+import { Checkbox, Input } from '../components/fields.tsx'
+import { Badge, Card } from '../components/layout.tsx'
+import { NoMatches, SearchBox } from '../components/paged-list.tsx'
+import { Loaded, Notice } from '../components/states.tsx'
+import { type Column, Table } from '../components/table.tsx'
+import { Plain } from '../components/text.tsx'
+import { apiUrl, change } from '../lib/api.ts'
+import { textOf } from '../lib/form-values.ts'
+import { bytes, dash, duration } from '../lib/format.ts'
+import { useRoute } from '../lib/router.ts'
+import { useApi } from '../lib/use-api.ts'
 
-function columnsOf(topic: string): readonly Column<Config>[] {
+interface Owner {
+  /** The API path of the topic or broker. */
+  path: string
+  /** The source of the values that are set on it. */
+  ownSource: 'topic' | 'dynamic-broker'
+}
+
+function columnsOf(owner: Owner): readonly Column<Config>[] {
   return [
     {
       title: 'Name',
@@ -27,7 +35,8 @@ function columnsOf(topic: string): readonly Column<Config>[] {
     {
       title: 'Source',
       look: 'muted nowrap',
-      cell: ({ source }) => (source === 'topic' ? <Badge tone="info">topic</Badge> : source),
+      cell: ({ source }) =>
+        source === owner.ownSource ? <Badge tone="info">{source}</Badge> : source,
     },
     {
       title: 'Actions',
@@ -37,7 +46,7 @@ function columnsOf(topic: string): readonly Column<Config>[] {
           <ChangeButton
             look="compact"
             label={`Edit ${config.name}`}
-            onClick={() => openDialog(<ConfigDialog topic={topic} config={config} />)}
+            onClick={() => openDialog(<ConfigDialog {...owner} config={config} />)}
           >
             Edit
           </ChangeButton>
@@ -46,19 +55,19 @@ function columnsOf(topic: string): readonly Column<Config>[] {
   ]
 }
 
-export function ConfigsTab({ topic }: { topic: string }) {
+export function ConfigsTab(owner: Owner) {
   const search = useRoute().query.get('search')?.toLowerCase() ?? ''
   return (
     <Card>
       <div class="toolbar">
         <SearchBox label="Search configs" />
       </div>
-      <Loaded from={useApi<TopicConfigs>(apiUrl(`topics/${topic}/configs`))}>
+      <Loaded from={useApi<Configs>(apiUrl(`${owner.path}/configs`))}>
         {({ configs }) => {
           const rows = configs.filter(({ name }) => name.includes(search))
           if (rows.length === 0) return <NoMatches />
           return (
-            <Table label="Configs" columns={columnsOf(topic)} rows={rows} rowKey={c => c.name} />
+            <Table label="Configs" columns={columnsOf(owner)} rows={rows} rowKey={c => c.name} />
           )
         }}
       </Loaded>
@@ -81,12 +90,14 @@ function Value({ config: { name, value, isSensitive } }: { config: Config }) {
   )
 }
 
-function ConfigDialog({ topic, config }: { topic: string; config: Config }) {
+function ConfigDialog({ path, ownSource, config }: Owner & { config: Config }) {
   const { name, value, source, documentation } = config
   const [isReset, setReset] = useState(false)
   const save = async (form: FormData): Promise<string> => {
-    const body: AlterTopicRequest = { configs: { [name]: isReset ? null : textOf(form, 'value') } }
-    await change('PATCH', apiUrl(`topics/${topic}`), body)
+    const body: AlterTopicRequest & AlterBrokerRequest = {
+      configs: { [name]: isReset ? null : textOf(form, 'value') },
+    }
+    await change('PATCH', apiUrl(path), body)
     return isReset ? `Reset ${name} to its default` : `Changed ${name}`
   }
   return (
@@ -96,11 +107,18 @@ function ConfigDialog({ topic, config }: { topic: string; config: Config }) {
           <Plain text={documentation} maxLength={1_500} />
         </p>
       )}
-      <Input label="Value" name="value" defaultValue={value ?? ''} disabled={isReset} />
-      {source === 'topic' && (
+      <Input
+        label="Value"
+        name="value"
+        type={config.isSensitive ? 'password' : 'text'}
+        required={config.isSensitive}
+        defaultValue={value ?? ''}
+        disabled={isReset}
+      />
+      {source === ownSource && (
         <Checkbox label="Reset to the cluster's default" checked={isReset} onChange={setReset} />
       )}
-      {/^(retention\.|cleanup\.policy)/.test(name) && (
+      {/^(log\.)?(retention\.|cleanup\.policy)/.test(name) && (
         <Notice tone="warn">
           Records that the new setting does not retain are deleted, and cannot be restored.
         </Notice>

@@ -1,0 +1,23 @@
+// What the routes for the configs of topics and of brokers have in common.
+
+import type { ConfigEntry } from '@klamm/client'
+import { z } from 'zod'
+import type { Config } from '../api/topics.ts'
+
+export const configName = z.string().min(1).max(1_000)
+
+/** Limited so that the value fits in a Kafka string, whose byte length is a 16-bit integer. */
+export const configValue = z.string().max(10_000)
+
+/** Sorts by name, with the configs for which `isSet` holds first. */
+export function configsOf(
+  entries: Iterable<ConfigEntry>,
+  isSet: (config: Config) => boolean,
+): Config[] {
+  const rank = (config: Config): string => `${isSet(config) ? 0 : 1}${config.name}`
+  return [...entries]
+    .map(({ name, value = null, source, isReadOnly, isSensitive, documentation = null }) => {
+      return { name, value, source, isReadOnly, isSensitive, documentation }
+    })
+    .sort((a, b) => (rank(a) < rank(b) ? -1 : 1))
+}

@@ -1,0 +1,123 @@
+// The part of the overview that lists stuck groups and queues whose jobs die.
+
+import type { ComponentChildren } from 'preact'
+import type { Attention, Findings, GroupFinding, QueueFinding } from '../../src/api/attention.ts'
+import { Badge, Card, type Tone } from '../components/layout.tsx'
+import { Loaded, Notice } from '../components/states.tsx'
+import { Plain } from '../components/text.tsx'
+import { apiUrl } from '../lib/api.ts'
+import { age, bounded, count, duration, plural } from '../lib/format.ts'
+import { href } from '../lib/route.ts'
+import { useApi } from '../lib/use-api.ts'
+
+interface Row {
+  readonly name: string
+  readonly link: string
+  readonly badge: readonly [Tone, string]
+  readonly detail: ComponentChildren
+}
+
+export function AttentionCards() {
+  const attention = useApi<Attention>(apiUrl('attention'))
+  // After an error, the last result must not go on saying that all is well.
+  return (
+    <Loaded from={attention.error ? { ...attention, data: undefined } : attention}>
+      {({ groups, queues }) => (
+        <div class="attention">
+          <FindingsCard
+            title="Consumer groups"
+            noun="group"
+            allWell="No group is stuck"
+            list={href(['groups'], { sort: '-lag' })}
+            findings={{ ...groups, items: groups.items.map(groupRow) }}
+          />
+          <FindingsCard
+            title="Job queues"
+            noun="queue"
+            allWell="No queue has dead jobs or lacks workers"
+            list={href(['queues'], { sort: '-dead' })}
+            findings={{ ...queues, items: queues.items.map(queueRow) }}
+          />
+        </div>
+      )}
+    </Loaded>
+  )
+}
+
+function groupRow({ groupId, kind, partitions, lag, isUpperBound, forMs }: GroupFinding): Row {
+  const where = `Lag ${bounded(lag, isUpperBound)} in ${plural(partitions, 'partition')}`
+  const [badge, detail] = (
+    {
+      stuck: [['bad', 'stuck'], `${where}, with no progress for at least ${duration(forMs)}`],
+      uncommitted: [['warn', 'no commits'], `${where} without a committed offset`],
+      stopped: [['warn', 'no consumers'], where],
+    } as const
+  )[kind]
+  const link = href(['groups', groupId], { explain: kind === 'stopped' ? undefined : 10 })
+  return { name: groupId, link, badge, detail }
+}
+
+function queueRow({ name, kind, dead, waiting, last }: QueueFinding): Row {
+  const ago = last === null ? '' : ` ${age(last.at)} ago`
+  const died = `${plural(dead, 'dead job')}${last === null ? '' : `; the last died${ago}`}`
+  const [badge, text, tab] = (
+    {
+      dying: [['bad', 'jobs dying'], dead === 0 ? `A job died${ago}` : died, 'dead'],
+      'no-workers': [['warn', 'no workers'], plural(waiting, 'waiting job'), 'waiting'],
+      failing: [['warn', 'retrying'], `An attempt failed${ago}`, 'delayed'],
+      dead: [['neutral', 'dead jobs'], died, 'dead'],
+    } as const
+  )[kind]
+  const detail = <Plain text={last?.error ? `${text}: ${last.error}` : text} maxLength={200} />
+  return { name, link: href(['queues', name], { tab }), badge, detail }
+}
+
+interface CardProps {
+  title: string
+  noun: string
+  allWell: string
+  /** The URL of the sorted list. */
+  list: string
+  findings: Findings<Row>
+}
+
+function FindingsCard({ title, noun, allWell, list, findings }: CardProps) {
+  const { items, total, checked, unchecked } = findings
+  const aside = (
+    <a class="small" href={list}>
+      {total > items.length ? `${count(total - items.length)} more need attention` : `All ${noun}s`}
+    </a>
+  )
+  return (
+    <Card title={title} aside={aside}>
+      {items.length > 0 && (
+        <ul class="findings">
+          {items.map(({ name, link, badge: [tone, label], detail }) => (
+            <li key={name}>
+              <p class="row">
+                <a href={link}>
+                  <Plain text={name} maxLength={60} />
+                </a>
+                <Badge tone={tone}>{label}</Badge>
+              </p>
+              <p class="muted small">{detail}</p>
+            </li>
+          ))}
+        </ul>
+      )}
+      {unchecked.length > 0 && (
+        <Notice tone="info">
+          Not checked: <Plain text={unchecked.join('; ')} maxLength={1_500} />.
+          {total === 0 &&
+            checked > 0 &&
+            ` No problem was found in ${plural(checked, `other ${noun}`)}.`}
+        </Notice>
+      )}
+      {total === 0 && unchecked.length === 0 && (
+        <p class="card-body muted">
+          {checked === 0 ? `There are no ${noun}s.` : `${allWell} (${count(checked)} checked).`}
+        </p>
+      )}
+    </Card>
+  )
+}

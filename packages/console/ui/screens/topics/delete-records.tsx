@@ -1,0 +1,72 @@
+// Deletes a topic's oldest records in two steps: shows a preview, then deletes up to exactly the
+// previewed offsets.
+
+import { useState } from 'preact/hooks'
+import type { PartitionDeletion, RecordsDeletion } from '../../../src/api/topics.ts'
+import { Input, Select } from '../../components/fields.tsx'
+import { PreviewedDialog, PreviewTable } from '../../components/previewed.tsx'
+import { Notice } from '../../components/states.tsx'
+import type { Column } from '../../components/table.tsx'
+import { apiUrl, change, request } from '../../lib/api.ts'
+import { numbersOf, textOf } from '../../lib/form-values.ts'
+import { count, plural } from '../../lib/format.ts'
+
+const limits = { end: 'All records', time: 'Before a time', offset: 'Before an offset' }
+
+const columns: readonly Column<PartitionDeletion>[] = [
+  { title: 'Partition', cell: ({ partition }) => partition },
+  { title: 'New start offset', look: 'number', cell: ({ offset }) => count(offset) },
+  { title: 'Deleted', look: 'number', cell: ({ deleted }) => count(deleted) },
+  { title: 'Kept', look: 'number', cell: ({ kept }) => count(kept) },
+]
+
+export function DeleteRecordsDialog({ topic }: { topic: string }) {
+  const [before, setBefore] = useState<keyof typeof limits>('end')
+  const path = `topics/${topic}/delete-records`
+  const load = async (form: FormData): Promise<readonly PartitionDeletion[]> => {
+    const text = textOf(form, 'value')
+    const value = before === 'time' ? new Date(text).getTime() : text
+    const partitions = numbersOf(textOf(form, 'partitions'), 'Partitions').join()
+    const url = apiUrl(path, { before, value, partitions })
+    return (await request<RecordsDeletion>('GET', url)).partitions.filter(each => each.deleted > 0)
+  }
+  const apply = async (partitions: readonly PartitionDeletion[], form: FormData) => {
+    if (textOf(form, 'name') !== topic) throw new Error(`Type ${topic} to delete the records.`)
+    await change('POST', apiUrl(path), { partitions })
+    return `Deleted records in ${plural(partitions.length, 'partition')} of ${topic}`
+  }
+  return (
+    <PreviewedDialog
+      title="Delete records"
+      action="Delete records"
+      load={load}
+      show={partitions => <Preview partitions={partitions} />}
+      canApply={partitions => partitions.length > 0}
+      apply={apply}
+    >
+      <div class="fields">
+        <Select label="Delete" options={limits} value={before} onChange={setBefore} />
+        {before === 'time' && (
+          <Input label="Local time" name="value" type="datetime-local" step={1} required />
+        )}
+        {before === 'offset' && <Input label="Offset" name="value" pattern="[0-9]+" required />}
+        <Input label="Partitions" name="partitions" placeholder="All, or 0, 3, 7" />
+      </div>
+    </PreviewedDialog>
+  )
+}
+
+function Preview({ partitions }: { partitions: readonly PartitionDeletion[] }) {
+  if (partitions.length === 0) return <Notice tone="info">There are no such records.</Notice>
+  const total = partitions.reduce((sum, { deleted }) => sum + deleted, 0)
+  return (
+    <>
+      <Notice tone="warn">
+        This deletes up to {plural(total, 'record')}, even those that a group has not read. It
+        cannot be undone.
+      </Notice>
+      <PreviewTable columns={columns} rows={partitions} />
+      <Input label="Type the topic's name to confirm" name="name" required />
+    </>
+  )
+}
