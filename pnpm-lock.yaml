@@ -654,6 +654,9 @@ importers:
       protobufjs:
         specifier: 8.8.1
         version: 8.8.1
+      re2js:
+        specifier: 2.10.0
+        version: 2.10.0
     devDependencies:
       ajv:
         specifier: 8.20.0

@@ -26,5 +26,6 @@ export { limits as schemaLimits } from './limits.ts'
 /** Loads a format at its first use. */
 export async function formatOf(type: SchemaType): Promise<SchemaFormat> {
   if (type === 'AVRO') return (await import('./avro/format.ts')).avro
+  if (type === 'JSON') return (await import('./json/format.ts')).json
   throw new InvalidSchema(`The schema type ${type} is not supported.`)
 }

@@ -1,0 +1,149 @@
+// Writes JSON after validating it, and reads it. Reading does not validate: a schema's patterns
+// would then run on other people's data.
+
+import { type OutputUnit, type Schema, validate } from '@cfworker/json-schema'
+import { type Codec, InvalidData } from '../format.ts'
+import { jsonText, parseJson } from '../json-text.ts'
+import { limits, maxValues } from '../limits.ts'
+import { entriesOf, isBytes, Position, shortened } from '../values.ts'
+import type { Node } from './node.ts'
+
+/** The formats that are checked. Any other is an annotation. */
+const formats = new Set([
+  'date',
+  'date-time',
+  'duration',
+  'email',
+  'hostname',
+  'ipv4',
+  'ipv6',
+  'time',
+  'uri',
+  'uuid',
+])
+
+export function jsonCodec(nodes: readonly [Node, ...Node[]]): Codec {
+  let check: ((text: string) => void) | undefined
+  return {
+    encode(value) {
+      const text = stringified(value, new Position('encode'))
+      check ??= validator(nodes)
+      check(text)
+      return Buffer.from(text)
+    },
+    decode(payload) {
+      try {
+        return parseJson(
+          new TextDecoder('utf-8', { fatal: true }).decode(payload),
+          limits.valueDepth,
+        )
+      } catch (error) {
+        throw new InvalidData(`Cannot decode the value as JSON: ${(error as Error).message}.`)
+      }
+    },
+  }
+}
+
+/** Like `JSON.stringify`, but writes a `bigint`, and refuses what that would silently change. */
+function stringified(given: unknown, at: Position): string {
+  if (isBytes(given)) throw at.expected('a JSON value', given)
+  const { toJSON } = Object(given) as { toJSON?: unknown }
+  const value: unknown =
+    typeof toJSON === 'function' && typeof given === 'object' ? toJSON.call(given) : given
+  const member = (step: string | number, each: unknown): string => {
+    at.enter(step)
+    const text = stringified(each, at)
+    at.leave()
+    return text
+  }
+  if (Array.isArray(value)) return `[${Array.from(value, (each, i) => member(i, each)).join(',')}]`
+  const members = entriesOf(value)?.map(
+    ([key, each]) => `${JSON.stringify(String(key))}:${member(String(key), each)}`,
+  )
+  if (members !== undefined) return `{${members.join(',')}}`
+  const isScalar =
+    value === null ||
+    Number.isFinite(value) ||
+    ['string', 'boolean', 'bigint'].includes(typeof value)
+  if (!isScalar) throw at.expected('a JSON value', value)
+  return jsonText(value)
+}
+
+function validator(nodes: readonly [Node, ...Node[]]): (text: string) => void {
+  const schemas = new Map(nodes.map(node => [node, {} as Record<string, unknown>]))
+  const lookup: Record<string, Schema> = {}
+  let refsLeft = 0
+  for (const [index, [node, schema]] of [...schemas].entries()) {
+    fill(schema, node, each => schemas.get(each))
+    if (node.one.$ref === undefined) continue
+    const target = schemas.get(node.one.$ref)
+    schema.$ref = String(index)
+    // Only `$ref`s can make the work grow faster than the schema and the value.
+    const get = (): unknown => {
+      if (--refsLeft < 0) throw new RangeError('its schema has too many $refs to follow')
+      return target
+    }
+    Object.defineProperty(lookup, index, { get })
+  }
+  return text => {
+    refsLeft = maxValues(text.length)
+    let errors: OutputUnit[]
+    try {
+      errors = validate(JSON.parse(text), schemas.get(nodes[0]) as Schema, '2020-12', lookup).errors
+    } catch (error) {
+      // A cycle of `$ref`s overflows the stack, and a pattern may be malformed.
+      throw new InvalidData(
+        `Cannot validate the value: ${shortened((error as Error).message, 200)}.`,
+      )
+    }
+    if (errors.length > 0) throw refusal(errors)
+  }
+}
+
+function fill(
+  schema: Record<string, unknown>,
+  node: Node,
+  schemaOf: (node: Node) => unknown,
+): void {
+  const { format, pattern, enum: values, ...rest } = node.assertions
+  Object.assign(schema, rest)
+  if (format !== undefined && formats.has(format)) schema.format = format
+  if (pattern !== undefined) schema.pattern = strictPattern(pattern)
+  if (values !== undefined) schema.enum = JSON.parse(jsonText(values))
+  for (const [keyword, each] of Object.entries(node.one)) schema[keyword] = schemaOf(each)
+  for (const [keyword, list] of Object.entries(node.lists)) schema[keyword] = list.map(schemaOf)
+  for (const [keyword, map] of Object.entries(node.maps)) {
+    const keyOf = keyword === 'patternProperties' ? strictPattern : String
+    schema[keyword] = Object.fromEntries(
+      [...map].map(([key, each]) => [keyOf(key), schemaOf(each)]),
+    )
+  }
+}
+
+/** Java allows a backslash before any punctuation, as in `\-`; the `u` flag does not. */
+function strictPattern(pattern: string): string {
+  return pattern.replace(/\\(.)/gs, (whole, character: string) =>
+    /[ !"#%&',:;<=>@_`~-]/.test(character) ? `\\x${character.charCodeAt(0).toString(16)}` : whole,
+  )
+}
+
+/** The deepest error is the cause; the others only say that a part had errors. */
+function refusal(errors: readonly OutputUnit[]): InvalidData {
+  const depth = ({ instanceLocation, keyword }: OutputUnit): number =>
+    instanceLocation.split('/').length +
+    (/^(?:\$ref|allOf|anyOf|oneOf|if)$/.test(keyword) ? 0 : 0.5)
+  const cause = errors.reduce((deepest, each) => (depth(each) > depth(deepest) ? each : deepest))
+  const at = new Position('encode')
+  for (const step of cause.instanceLocation.split('/').slice(1)) {
+    at.enter(
+      /^\d+$/.test(step)
+        ? Number(step)
+        : decodeURI(step).replaceAll('~1', '/').replaceAll('~0', '~'),
+    )
+  }
+  const isForbidden = cause.keyword === 'type' && cause.error.endsWith('Expected "".')
+  const text = shortened(cause.error.replace(/^Instance/, 'it').replace(/\.$/, ''), 300)
+  return at.error(
+    isForbidden ? 'the schema does not allow it' : text.replace(/^it type/, 'the type'),
+  )
+}

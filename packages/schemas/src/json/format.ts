@@ -1,0 +1,24 @@
+// The JSON Schema format.
+
+import { Comparison } from '../comparison.ts'
+import type { SchemaFormat } from '../format.ts'
+import { jsonText, parseSchemaJson } from '../json-text.ts'
+import { jsonCodec } from './codec.ts'
+import { JsonComparer } from './compare.ts'
+import { parseJsonSchema } from './parse.ts'
+
+export const json: SchemaFormat = {
+  parse(source, { normalize }) {
+    parseJsonSchema(source)
+    const text = jsonText(parseSchemaJson(source.schema), normalize)
+    return { text, identity: text }
+  },
+  problems(reader, writer, options) {
+    const [[read], [written]] = [parseJsonSchema(reader), parseJsonSchema(writer)]
+    const comparison = new Comparison(options)
+    const comparer = new JsonComparer(comparison, options.policy === 'LENIENT')
+    return comparison.run(() => comparer.includes(read, [written]))
+  },
+  formatted: source => source.schema,
+  codec: source => jsonCodec(parseJsonSchema(source)),
+}
