@@ -48,15 +48,15 @@ test('a member that has lost its partition does not overwrite a newer price', as
   await cluster.seed({ prices: { numPartitions: 1, messages: ['10', '20'] }, announcements: {} })
   const product: Product = {}
   const stall = await cluster.faults.hold({ api: 'Produce', clientId: 'slow', at: 'response' })
-  const slow = startCatalog(cluster.client({ clientId: 'slow' }), product)
+  const stopSlow = startCatalog(cluster.client({ clientId: 'slow' }), product)
   await stall.hit(patient)
   const rejoin = await cluster.faults.hold({ api: 'JoinGroup', clientId: 'slow' })
   await cluster.faults.expireMember({ groupId: 'catalog' })
   await rejoin.hit(patient) // it knows that it is out
   startCatalog(cluster.client(), product)
   await cluster.waitForZeroLag('catalog', 'prices', patient)
-  await cluster.faults.heal()
-  await slow.close() // waits for its handler
+  await cluster.faults.heal() // its handler continues
+  await stopSlow()
   assert.equal(product.price, 20, 'the old price came back')
 })
 

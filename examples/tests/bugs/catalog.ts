@@ -1,6 +1,6 @@
 // Announces each new price, and then stores it.
 
-import { type Consumer, type Kafka, string } from 'klamm'
+import { type Kafka, string } from 'klamm'
 import { isBuggy } from './variant.ts'
 
 /** Stands for a database. */
@@ -8,7 +8,8 @@ export interface Product {
   price?: number
 }
 
-export function startCatalog(kafka: Kafka, product: Product): Consumer<Buffer, string> {
+/** Returns a function that stops the program, once its announcements are sent. */
+export function startCatalog(kafka: Kafka, product: Product): () => Promise<void> {
   const producer = kafka.producer()
   const options = { groupId: 'catalog', topics: ['prices'], fromBeginning: true }
   const consumer = kafka.consumer({ ...options, value: string(), heartbeatIntervalMs: 100 })
@@ -19,6 +20,9 @@ export function startCatalog(kafka: Kafka, product: Product): Consumer<Buffer, s
       product.price = Number(value)
     },
   })
-  void running.finally(() => producer.close())
-  return consumer
+  return async () => {
+    await consumer.close()
+    await running
+    await producer.close()
+  }
 }
