@@ -355,6 +355,9 @@ importers:
       '@klamm/protocol':
         specifier: workspace:^
         version: link:../protocol
+      '@klamm/schemas':
+        specifier: workspace:^
+        version: link:../schemas
       '@standard-schema/spec':
         specifier: 1.1.0
         version: 1.1.0

@@ -15,7 +15,8 @@ export const folderOrder: Readonly<Record<string, string>> = {
     network request quorum log partition backup produce fetch retention tier compaction
     replication coordinator schedule share jobs inspect disaster restore apis server`,
   'client/src': `network metadata options.ts default-env.ts core.ts client-owner.ts serde admin
-    consumer producer pipeline share queue kafka.ts kafkajs bullmq opentelemetry internal.ts`,
+    consumer producer pipeline share queue kafka.ts kafkajs bullmq opentelemetry schema-registry
+    internal.ts`,
   'inspect/src': 'state health explain',
   'node/src': 'config directory security objects metrics run settings peers join host',
   'cluster/src': `directory members.ts reassignment faults clients auto-restart launch service
@@ -26,7 +27,7 @@ export const folderOrder: Readonly<Record<string, string>> = {
   'console/src': 'api server',
   'console/ui': 'lib components screens app.tsx main.tsx',
   'msk/src': 'model home run api server start-msk.ts',
-  'cli/src': 'bench consume produce queue commands program.ts run.ts main.ts',
+  'cli/src': 'bench consume produce queue schema commands program.ts run.ts main.ts',
 }
 
 /** Checks an import between two entries of one source directory. */

@@ -29,6 +29,7 @@ const commands = new Map<string, () => Promise<Command>>([
   ['group', async () => (await import('./commands/group.ts')).groupCommand(nowMs)],
   ['queue', async () => (await import('./commands/queue.ts')).queueCommand(nowMs)],
   ['explain', async () => (await import('./commands/explain.ts')).explainCommand()],
+  ['schema', async () => (await import('./commands/schema.ts')).schemaCommand(abortOnStopSignal)],
   ['txn', async () => (await import('./commands/txn.ts')).txnCommand()],
   ['config', async () => (await import('./commands/config.ts')).configCommand()],
   ['provision', async () => (await import('./commands/provision.ts')).provisionCommand()],

@@ -95,3 +95,9 @@ export const maxHandshakeMs = 120_000
  * requests in flight, and a broker stops reading a connection at 128.
  */
 export const fetchersPerConnection = 48
+
+/**
+ * With `onFull: 'throw'`, the most sends that may wait for a serializer's `prepareSerialize`. They
+ * have no size in bytes yet, so `maxBufferedBytes` cannot limit them.
+ */
+export const maxUnpreparedSends = 10_000

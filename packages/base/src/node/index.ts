@@ -10,6 +10,7 @@ export {
 export { nodeClock, steadyClock } from './clock.ts'
 export { tryLockExclusive, tryLockShared } from './file-lock.ts'
 export { lookupHost } from './host-lookup.ts'
+export { exchange, type HttpResponse } from './http-exchange.ts'
 export { isBun } from './is-bun.ts'
 export { launchOptions } from './launch-options.ts'
 export { loadModule } from './load-module.ts'

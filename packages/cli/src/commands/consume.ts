@@ -3,13 +3,19 @@
 import { Command, InvalidArgumentError, Option } from 'commander'
 import { nonNegativeInteger, offsetSpecHelp, parseOffsetSpec, properties } from '../arguments.ts'
 import { clusterCheck } from '../consume/cluster-check.ts'
-import { ConsumeRun } from '../consume/consuming.ts'
+import { ConsumeRun, type ConsumeSettings } from '../consume/consuming.ts'
 import { openConsumer, type Source } from '../consume/open-consumer.ts'
 import { type FormatOptions, recordFormat } from '../consume/record-format.ts'
 import { offsetStart } from '../consume/start-position.ts'
-import { explicitTimeoutMs, withAdmin } from '../options.ts'
+import { explicitTimeoutMs, type GlobalOptions, withAdmin } from '../options.ts'
+import {
+  openRegistry,
+  type RegistryOption,
+  registryOption,
+  withoutCredentials,
+} from '../schema/open-registry.ts'
 
-interface ConsumeOptions {
+interface ConsumeOptions extends RegistryOption {
   readonly from?: string
   readonly offset?: string
   readonly partition?: number
@@ -30,7 +36,7 @@ interface ConsumeOptions {
 const minCloseTimeoutMs = 2_000
 
 export function consumeCommand(nowMs: () => number, stopped: () => AbortSignal): Command {
-  return withOptions(new Command('consume'))
+  return withOptions(withoutCredentials(new Command('consume')))
     .description('write the records of a topic to standard output, until Ctrl-C')
     .argument('<topic>')
     .action(async (topic: string, options: ConsumeOptions, command: Command) => {
@@ -39,12 +45,16 @@ export function consumeCommand(nowMs: () => number, stopped: () => AbortSignal):
       const { count = Number.POSITIVE_INFINITY, timeoutMs: idleMs } = options
       const { stopsAtEnd } = source
       const keepsWaiting = !stopsAtEnd && explicitTimeoutMs(command) === undefined
+      const ended = new AbortController()
+      using _requests = { [Symbol.dispose]: () => ended.abort() }
+      const decode = await decoderOf(command, keepsWaiting, ended.signal)
       await withAdmin(command, async (admin, globals, kafka) => {
         const signal = stopped()
         await using consumer = await openConsumer(kafka, admin, source)
         if (count === 0) return
         await new ConsumeRun(consumer, {
           format,
+          decode,
           count,
           stopsAtEnd,
           idleMs,
@@ -93,6 +103,22 @@ function withOptions(command: Command): Command {
     .addOption(
       new Option('--isolation-level <level>').choices(['read_uncommitted', 'read_committed']),
     )
+    .addOption(registryOption('print Avro, Protobuf and JSON Schema records as JSON'))
+}
+
+async function decoderOf(
+  command: Command,
+  keepsWaiting: boolean,
+  ended: AbortSignal,
+): Promise<ConsumeSettings['decode']> {
+  const options = command.optsWithGlobals<GlobalOptions & ConsumeOptions>()
+  if (!options.schemaRegistry) return undefined
+  const registry = await openRegistry(options.schemaRegistry, '--schema-registry', options, ended)
+  const { RecordDecoding } = await import('../consume/record-decoding.ts')
+  return new RecordDecoding(registry, {
+    decodesKeys: formatOf(options).print !== 'value',
+    patienceMs: keepsWaiting ? Number.POSITIVE_INFINITY : options.timeout * 1_000,
+  }).decode
 }
 
 function sourceOf(topic: string, options: ConsumeOptions, nowMs: number): Source {

@@ -7,10 +7,13 @@ import { Buffer } from 'node:buffer'
 import { ConfigError } from '@klamm/base/env'
 import { nodeClock, systemCode } from '@klamm/base/node'
 import type { Batch, BatchContext, Consumer, Message } from '@klamm/client'
+import type { Printed } from './record-format.ts'
 import { chunkBytes, RecordOutput } from './record-output.ts'
 
 export interface ConsumeSettings {
-  readonly format: (message: Message) => Buffer
+  readonly format: (message: Printed) => Buffer
+  /** Undefined without a schema registry. If it rejects, the command fails. */
+  readonly decode: ((message: Message, signal: AbortSignal) => Promise<Printed>) | undefined
   /** Stop after this many records. */
   readonly count: number
   readonly stopsAtEnd: boolean
@@ -25,6 +28,9 @@ export interface ConsumeSettings {
 }
 
 const lineFeed = Buffer.from('\n')
+
+/** The most records that are decoded for one chunk. Those that do not fit are decoded again. */
+const maxDecoded = 32
 
 /** While no records arrive, the command checks at this interval that the cluster responds. */
 const checkIntervalMs = 1_000
@@ -77,11 +83,18 @@ export class ConsumeRun {
   }
 
   async #write(batch: Batch, context: BatchContext, stopping: AbortSignal): Promise<void> {
-    const { format, count } = this.#settings
+    const { format, decode, count } = this.#settings
     this.#idleSinceMs = Number.POSITIVE_INFINITY
     for (let next = 0; next < batch.length && !stopping.aborted && !context.signal.aborted; ) {
       const last = Math.min(batch.length, next + count - this.#written)
-      const { chunk, end } = chunkOf(batch.messages, next, last, format)
+      const decoded =
+        decode &&
+        (await this.#decode(batch.messages.slice(next, Math.min(last, next + maxDecoded)), context))
+      if (decoded?.length === 0) break
+      const { chunk, count: written } = decoded
+        ? chunkOf(decoded, 0, decoded.length, format)
+        : chunkOf(batch.messages, next, last, format)
+      const end = next + written
       if (!(await this.#output.write(chunk, context.signal))) break
       const offset = batch.messages[end - 1]?.offset ?? -1
       context.resolveOffset(offset)
@@ -92,6 +105,24 @@ export class ConsumeRun {
     }
     if (this.#output.error !== undefined) this.#stop()
     this.#idleSinceMs = nodeClock.monotonicMs()
+  }
+
+  /** Decodes about as many records as fit in a chunk. Returns fewer after a failure. */
+  async #decode(messages: readonly Message[], { signal }: BatchContext): Promise<Printed[]> {
+    const decoded: Printed[] = []
+    let bytes = 0
+    try {
+      for (const message of messages) {
+        const printed = (await this.#settings.decode?.(message, signal)) ?? message
+        decoded.push(printed)
+        bytes += (printed.value?.length ?? 0) + 1
+        if (bytes >= chunkBytes) break
+      }
+    } catch (error) {
+      if (!signal.aborted) this.#failure = error
+      if (!signal.aborted) this.#stop()
+    }
+    return decoded
   }
 
   #trackCommits(): void {
@@ -152,22 +183,22 @@ export class ConsumeRun {
 
 /**
  * Formats as many messages from index `start` as fit in one output chunk, and at least one. The
- * returned `end` index is exclusive.
+ * index `last` is exclusive.
  */
 function chunkOf(
-  messages: readonly Message[],
+  messages: readonly Printed[],
   start: number,
   last: number,
   format: ConsumeSettings['format'],
-): { readonly chunk: Buffer; readonly end: number } {
+): { readonly chunk: Buffer; readonly count: number } {
   const parts: Buffer[] = []
   let bytes = 0
   let end = start
   for (; end < last; end++) {
-    const line = format(messages[end] as Message)
+    const line = format(messages[end] as Printed)
     if (end > start && bytes + line.length >= chunkBytes) break
     parts.push(line, lineFeed)
     bytes += line.length + 1
   }
-  return { chunk: Buffer.concat(parts, bytes), end }
+  return { chunk: Buffer.concat(parts, bytes), count: end - start }
 }

@@ -12,7 +12,11 @@ export interface FormatOptions {
   readonly isTerminal: boolean
 }
 
-type Printed = Pick<Message, 'topic' | 'partition' | 'offset' | 'timestamp' | 'key' | 'value'> & {
+export interface Printed
+  extends Pick<Message, 'topic' | 'partition' | 'offset' | 'timestamp' | 'key' | 'value'> {
+  /** Set if the key was decoded to JSON text with this schema. */
+  readonly keySchemaId?: number | undefined
+  readonly valueSchemaId?: number | undefined
   readonly headers: Iterable<readonly [string, Buffer | null]>
 }
 
@@ -35,7 +39,8 @@ function forTerminal(bytes: Buffer): Buffer {
 }
 
 /** JSON strings cannot hold invalid UTF-8, so such bytes are base64-encoded and marked as such. */
-function jsonOf({ topic, partition, offset, timestamp, key, value, headers }: Printed): object {
+function jsonOf(message: Printed): object {
+  const { topic, partition, offset, timestamp, key, value, headers } = message
   const [keyText, keyEncoding] = encoded(key)
   const [valueText, valueEncoding] = encoded(value)
   return {
@@ -45,8 +50,10 @@ function jsonOf({ topic, partition, offset, timestamp, key, value, headers }: Pr
     timestamp,
     key: keyText,
     keyEncoding,
+    keySchemaId: message.keySchemaId,
     value: valueText,
     valueEncoding,
+    valueSchemaId: message.valueSchemaId,
     headers: [...headers].map(([name, header]) => [name, ...encoded(header)]),
   }
 }

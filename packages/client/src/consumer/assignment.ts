@@ -4,8 +4,8 @@
 
 import type { ClientCore } from '../core.ts'
 import { isOtherTopic, type TopicInfo } from '../metadata/topic-info.ts'
+import type { Deserializers } from '../serde/prepare.ts'
 import type { Delivery } from './delivery/delivery.ts'
-import type { Deserializers } from './delivery/partition-reader.ts'
 import type { FetchDriver } from './fetch/fetch-driver.ts'
 import { type LastPosition, LastPositions } from './fetch/last-positions.ts'
 import { listOf, type Partitions, type TopicPartition } from './group/assignors/partitions.ts'

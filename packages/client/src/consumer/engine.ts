@@ -8,6 +8,7 @@ import { KafkaError } from '../errors.ts'
 import type { MetadataChange } from '../metadata/watch.ts'
 import { retrying } from '../network/retry.ts'
 import { unlessAborted } from '../network/with-timeout.ts'
+import { type Preparing, untilPrepared } from '../serde/prepare.ts'
 import { Assignment } from './assignment.ts'
 import { OffsetCommitter } from './commit/offset-committer.ts'
 import type { ResolvedConsumerOptions } from './consumer-options.ts'
@@ -49,6 +50,7 @@ export class Engine<K, V> implements PartitionCallbacks<K, V> {
   onFailed: (() => void) | undefined
   failure: KafkaError | undefined
   lastProgressAtMs: number | undefined
+  readonly #events: EventHub
   readonly #overrides: PartitionOverrides
   readonly #startOffsets: StartOffsets
   readonly #subscription: TopicSubscription
@@ -72,6 +74,7 @@ export class Engine<K, V> implements PartitionCallbacks<K, V> {
     const core = { ...clientCore, scope }
     this.core = core
     this.options = options
+    this.#events = events
     this.#overrides = overrides
     this.#stopped.promise.catch(() => {})
     const { groupId, partitions } = options
@@ -232,6 +235,22 @@ export class Engine<K, V> implements PartitionCallbacks<K, V> {
 
   dropped(partition: OwnedPartition<K, V>): void {
     if (this.driver.fetcher.wantsMore(partition.fetch)) this.driver.poll()
+  }
+
+  untilPrepared(
+    { topic, partition, abort }: OwnedPartition<K, V>,
+    offset: number,
+    first: Promise<unknown>,
+    again: () => Preparing,
+  ): Promise<void> {
+    return untilPrepared(this.core, first, again, {
+      signal: abort.signal,
+      onRetry: error => this.#events.emit('prepareError', { topic, partition, offset, error }),
+    })
+  }
+
+  prepared(partition: OwnedPartition<K, V>): void {
+    this.delivery.ready(partition)
   }
 
   #setFailure(error: KafkaError): void {

@@ -1,6 +1,7 @@
 // The events that a consumer emits. An error thrown by a listener is logged and otherwise ignored.
 
 import type { Logger } from '@klamm/base/env'
+import type { KafkaError } from '../errors.ts'
 import type { RecordErrorAction, RecordFailure } from './delivery/record-failure.ts'
 import type { TopicPartition } from './group/assignors/partitions.ts'
 
@@ -59,6 +60,8 @@ export interface ConsumerEvents {
   }
   /** A record or batch could not be read. */
   recordError: RecordFailure & { readonly action: RecordErrorAction }
+  /** A deserializer could not be prepared, as in an outage of a schema registry. It is retried. */
+  prepareError: TopicPartition & { readonly offset: number; readonly error: KafkaError }
   /** The consumer was stopped or closed, or failed with `error`. */
   stop: { readonly error: unknown }
 }

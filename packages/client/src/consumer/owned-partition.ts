@@ -2,10 +2,10 @@
 // running on it, and whether it is being revoked.
 
 import type { KafkaError } from '../errors.ts'
+import type { Deserializers, Preparing } from '../serde/prepare.ts'
 import type { CommitOwner } from './commit/commits.ts'
-import { type Deserializers, PartitionReader } from './delivery/partition-reader.ts'
+import { PartitionReader, type ReaderOwner } from './delivery/partition-reader.ts'
 import type { FetchPartition } from './fetch/core/fetch-partition.ts'
-import type { MessageOwner } from './message.ts'
 
 /**
  * In the `revoking` state, message delivery has stopped, but the offsets of processed messages are
@@ -20,9 +20,16 @@ export interface PartitionCallbacks<K, V> {
   released(partition: OwnedPartition<K, V>): void
   /** The partition's buffered batches were dropped. */
   dropped(partition: OwnedPartition<K, V>): void
+  untilPrepared(
+    partition: OwnedPartition<K, V>,
+    offset: number,
+    first: Promise<unknown>,
+    again: () => Preparing,
+  ): Promise<void>
+  prepared(partition: OwnedPartition<K, V>): void
 }
 
-export class OwnedPartition<K, V> implements MessageOwner, CommitOwner {
+export class OwnedPartition<K, V> implements ReaderOwner, CommitOwner {
   readonly topic: string
   readonly partition: number
   readonly key: string
@@ -111,6 +118,14 @@ export class OwnedPartition<K, V> implements MessageOwner, CommitOwner {
 
   released(): void {
     this.#owner.released(this)
+  }
+
+  untilPrepared(offset: number, first: Promise<unknown>, again: () => Preparing): Promise<void> {
+    return this.#owner.untilPrepared(this, offset, first, again)
+  }
+
+  prepared(): void {
+    this.#owner.prepared(this)
   }
 
   commitMessage(offset: number, leaderEpoch: number, seekEpoch: number): Promise<void> {

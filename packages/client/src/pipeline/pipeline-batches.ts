@@ -6,7 +6,7 @@ import type { BatchContext } from '../consumer/delivery/run-loop.ts'
 import { Batch, type Message, ownerOf } from '../consumer/message.ts'
 import type { ClientEnv } from '../env.ts'
 import { KafkaError } from '../errors.ts'
-import type { Producer } from '../producer/producer.ts'
+import { type Producer, recoverSerializers } from '../producer/producer.ts'
 import { changedTimeoutMs } from '../producer/transaction/transaction-options.ts'
 import type { BeginOptions } from '../producer/transaction/transactions.ts'
 import { Pace } from './core/pace.ts'
@@ -63,6 +63,7 @@ export class BatchProcessor<K, V, OutK, OutV> {
       try {
         await this.#transact(batch, next, attempt, mustStop)
       } catch (error) {
+        if (await this.#outlastsOutage(error, attempt, context)) continue
         if (this.#adaptsTo(error, attempt, batch)) continue
         throw error
       }
@@ -125,6 +126,18 @@ export class BatchProcessor<K, V, OutK, OutV> {
       !output.signal.aborted &&
       env.clock.monotonicMs() < endMs
     )
+  }
+
+  /**
+   * If the transaction ran out of time while a serializer was being prepared, waits for that
+   * serializer. The failure then counts neither as a restart nor against the pace.
+   */
+  async #outlastsOutage(error: unknown, attempt: Attempt, context: BatchContext): Promise<boolean> {
+    const { producer, closing } = this.#options
+    const cause: unknown = attempt.signal?.reason
+    if (!KafkaError.is(cause) || (KafkaError.is(error) && error.fatal)) return false
+    if (!['ERR_TRANSACTION_TIMEOUT', 'ERR_DELIVERY_TIMEOUT'].includes(cause.code)) return false
+    return await producer[recoverSerializers](AbortSignal.any([context.signal, closing]))
   }
 
   /** Whether the transaction failed for lack of time, and the next attempt has a better chance. */

@@ -10,16 +10,18 @@ import { Accumulator } from './accumulator/accumulator.ts'
 import { type BatchBytes, batchSinks } from './batch-bytes.ts'
 import { Flushes } from './flushes.ts'
 import { Intake } from './intake.ts'
-import type {
-  ProducerBatch,
-  ProducerMessage,
-  ProducerRecord,
-  RawData,
-  RecordMetadata,
-  SendOptions,
-  SendSettings,
-  SingleRecord,
+import {
+  isSerialized,
+  type ProducerBatch,
+  type ProducerMessage,
+  type ProducerRecord,
+  type RawData,
+  type RecordMetadata,
+  type SendOptions,
+  type SendSettings,
+  type SingleRecord,
 } from './messages.ts'
+import { PreparingSends } from './preparing-sends.ts'
 import type { ProducerOptions } from './producer-options.ts'
 import { type ResolvedProducerOptions, resolveProducerOptions } from './resolve-options.ts'
 import type { SendCall } from './send-call.ts'
@@ -39,6 +41,9 @@ export interface CloseOptions {
   readonly timeoutMs?: number | undefined
 }
 
+/** Names the method with which a pipeline waits for a serializer outside a transaction. */
+export const recoverSerializers = Symbol('recoverSerializers')
+
 /** Batches of several partitions share a request up to this size. */
 const maxRequestBytes = 1024 * 1024
 
@@ -54,6 +59,8 @@ export class Producer<K = RawData, V = RawData> implements AsyncDisposable {
   readonly #flushes = new Flushes()
   readonly #intake: Intake
   readonly #sender: Sender
+  /** Undefined unless a serializer has an asynchronous step. */
+  readonly #preparing: PreparingSends<K, V> | undefined
   /** This field and `#transactions` are undefined without a `transactionalId`. */
   readonly #driver: TransactionDriver | undefined
   readonly #transactions: Transactions<K, V> | undefined
@@ -89,6 +96,9 @@ export class Producer<K = RawData, V = RawData> implements AsyncDisposable {
     this.#core = core
     this.#options = options
     this.#calls = new SendCallFactory(given, options)
+    if ((given.key?.prepareSerialize ?? given.value?.prepareSerialize) !== undefined) {
+      this.#preparing = new PreparingSends(core, given, options, this.#flushes)
+    }
     this.#intake = new Intake({ core, accumulator, options, onReady })
     this.#sender = new Sender({
       core,
@@ -207,6 +217,11 @@ export class Producer<K = RawData, V = RawData> implements AsyncDisposable {
     return this.close()
   }
 
+  /** @private */
+  async [recoverSerializers](signal: AbortSignal): Promise<boolean> {
+    return (await this.#preparing?.waiting.recover(signal)) ?? false
+  }
+
   #openTransactions(driver: TransactionDriver): Transactions<K, V> {
     return new Transactions({
       driver,
@@ -214,7 +229,10 @@ export class Producer<K = RawData, V = RawData> implements AsyncDisposable {
       send: record => this.#send(record, {}),
       sendBatch: batch => this.#sendBatch(batch, {}),
       flush: () => void this.flush(),
-      abandon: cause => this.#sender.abandon({ code: cause.code, message: cause.message, cause }),
+      abandon: cause => {
+        this.#preparing?.waiting.abandon(cause)
+        this.#sender.abandon({ code: cause.code, message: cause.message, cause })
+      },
     })
   }
 
@@ -226,6 +244,10 @@ export class Producer<K = RawData, V = RawData> implements AsyncDisposable {
 
   #send(record: ProducerRecord<K, V>, options: SendOptions): Promise<RecordMetadata[]> {
     try {
+      this.#throwIfClosed()
+      if (this.#preparing !== undefined && !(isSerialized in record)) {
+        return this.#sendBatch({ ...settingsIn(record), topicMessages: [record] }, options)
+      }
       const call = this.#prepare(record.topic, record.messages, record)
       return this.#start([call], call, options.signal)
     } catch (error) {
@@ -234,12 +256,24 @@ export class Producer<K = RawData, V = RawData> implements AsyncDisposable {
   }
 
   async #sendBatch(batch: ProducerBatch<K, V>, options: SendOptions): Promise<RecordMetadata[]> {
-    const calls = batch.topicMessages.map(({ topic, messages }) => {
-      return this.#prepare(topic, messages, batch)
-    })
-    const results = await Promise.allSettled(
-      calls.map(call => this.#start(calls, call, options.signal)),
+    if (batch.topicMessages.length > 0) this.#throwIfClosed()
+    const { signal } = options
+    if (this.#preparing === undefined) return await this.#sendNow(batch, signal, undefined)
+    const calledAtMs = this.#core.env.clock.monotonicMs()
+    return await this.#preparing.run(batch.topicMessages, signal, topicMessages =>
+      this.#sendNow({ ...batch, topicMessages }, signal, calledAtMs),
     )
+  }
+
+  async #sendNow(
+    batch: ProducerBatch<K, V>,
+    signal: AbortSignal | undefined,
+    calledAtMs: number | undefined,
+  ): Promise<RecordMetadata[]> {
+    const calls = batch.topicMessages.map(({ topic, messages }) => {
+      return this.#prepare(topic, messages, batch, calledAtMs)
+    })
+    const results = await Promise.allSettled(calls.map(call => this.#start(calls, call, signal)))
     const stored: RecordMetadata[] = []
     for (const result of results) {
       if (result.status === 'rejected') throw result.reason
@@ -252,11 +286,11 @@ export class Producer<K = RawData, V = RawData> implements AsyncDisposable {
     topic: string,
     messages: readonly ProducerMessage<K, V>[],
     settings: SendSettings,
+    calledAtMs?: number,
   ): SendCall {
-    this.#throwIfClosed()
     const { clock } = this.#core.env
     return this.#calls.make(topic, messages, settings, {
-      nowMs: clock.monotonicMs(),
+      nowMs: calledAtMs ?? clock.monotonicMs(),
       wallMs: clock.wallMs(),
       onOver: this.#onOver,
     })
@@ -345,6 +379,7 @@ export class Producer<K = RawData, V = RawData> implements AsyncDisposable {
   /** Fails all pending sends; records in flight may or may not be stored. */
   #abandon(): void {
     this.#isClosed = true
+    this.#preparing?.waiting.abandon(closedError())
     this.#driver?.fail(closedError())
     this.#sender.abandon({ code: 'ERR_CLOSED', message: 'the producer was closed' })
     this.#sender[Symbol.dispose]()

@@ -3,12 +3,14 @@
 import { once } from '@klamm/base/env'
 import type { ClientOwner } from '../client-owner.ts'
 import { invalid } from '../errors.ts'
+import { within } from '../network/with-timeout.ts'
 import { Producer } from '../producer/producer.ts'
+import { WaitingWrites } from '../serde/waiting-writes.ts'
 import type { JobReceipt, QueueBackend, QueueParts } from './backend.ts'
 import { DeadLetters } from './dead-letters.ts'
 import { closedError, formatValue, hasCode, needsStore } from './errors.ts'
 import { LegacyQueue } from './legacy/legacy-queue.ts'
-import { maxBatchSize, maxTimerMs, minFlushMs } from './limits.ts'
+import { deliveryMs, maxBatchSize, maxTimerMs, minFlushMs } from './limits.ts'
 import type {
   DrainOptions,
   GroupOptions,
@@ -96,6 +98,8 @@ export class Queue<Data = unknown, Result = unknown> implements AsyncDisposable 
   readonly #opened: OpenedQueue
   readonly #parts: QueueParts<Data, Result>
   readonly #workers = new Set<Worker<Data, Result>>()
+  /** Undefined unless the serializer of the data has an asynchronous step. */
+  readonly #unprepared: WaitingWrites | undefined
   readonly #outboxTable: string | undefined
   #backend: QueueBackend<Data, Result>
   /** After an upgrade, it still serves the waits for the jobs that it has added. */
@@ -128,10 +132,12 @@ export class Queue<Data = unknown, Result = unknown> implements AsyncDisposable 
         return this.#producer
       },
     }
+    if (this.#parts.data.preparesEncoding) this.#unprepared = new WaitingWrites(core, deliveryMs)
     this.#backend = opened.isStore
       ? new StoreQueue(this.#parts, opened, host)
       : new LegacyQueue(this.#parts, opened)
     core.scope.signal.addEventListener('abort', () => {
+      this.#unprepared?.abandon(closedError(name))
       for (const backend of [this.#former, this.#backend]) void backend?.close(0)
     })
     if (!opened.isStore)
@@ -235,6 +241,7 @@ export class Queue<Data = unknown, Result = unknown> implements AsyncDisposable 
     if (id.startsWith(schedulerPrefix)) {
       throw invalid(`cannot cancel ${formatValue(id)}: it is a scheduler; use removeJobScheduler`)
     }
+    if (this.#unprepared !== undefined) await this.#unprepared.started
     return await this.#backend.cancel(id)
   }
 
@@ -320,7 +327,9 @@ export class Queue<Data = unknown, Result = unknown> implements AsyncDisposable 
    */
   async update(id: string, changes: JobChanges<Data>): Promise<boolean> {
     checkJobId(id)
-    return await this[storeFor]('update').control.update(id, changes)
+    const { control } = this[storeFor]('update')
+    if (changes?.data === undefined) return await control.update(id, changes)
+    return await this.#write(undefined, async () => await control.update(id, changes))
   }
 
   /**
@@ -378,7 +387,7 @@ export class Queue<Data = unknown, Result = unknown> implements AsyncDisposable 
     template: JobTemplate<Data> = {},
   ): Promise<void> {
     checkScheduler(id, repeat, template)
-    await this.#backend.setScheduler(id, repeat, template)
+    await this.#write(undefined, async () => await this.#backend.setScheduler(id, repeat, template))
   }
 
   /**
@@ -459,13 +468,35 @@ export class Queue<Data = unknown, Result = unknown> implements AsyncDisposable 
     const { core } = this.#context
     const { clock } = core.env
     const untilMs = Math.max(clock.monotonicMs() + minFlushMs, this.#closeAtMs)
+    if (this.#unprepared !== undefined) {
+      const leftMs = untilMs - clock.monotonicMs()
+      await within(this.#unprepared.started, clock, leftMs, 'closing').catch(() => {})
+      this.#unprepared.abandon(closedError(this.name))
+    }
     await this.#backend.close(untilMs - clock.monotonicMs())
     await this.#producer?.close({ timeoutMs: Math.max(0, untilMs - clock.monotonicMs()) })
     await core[Symbol.asyncDispose]()
   })
 
   #add(jobs: readonly BulkJob<Data>[], options: AddOptions): Promise<JobReceipt[]> {
-    if (options.db === undefined) return this.#backend.add(jobs, options)
+    if (this.#unprepared === undefined) return this.#addNow(this.#backend, jobs, options)
+    const [backend, copy] = [this.#backend, [...jobs]]
+    return this.#write(options.signal, async () => await this.#addNow(backend, copy, options))
+  }
+
+  /** Starts a call that serializes job data, after the earlier ones. */
+  #write<T>(signal: AbortSignal | undefined, start: () => Promise<T>): Promise<T> {
+    if (this.#unprepared === undefined || this.#context.core.scope.signal.aborted) return start()
+    const prepare = this.#parts.data.prepareEncoding
+    return this.#unprepared.run({ topics: [this.topic], signal, prepare, start })
+  }
+
+  #addNow(
+    backend: QueueBackend<Data, Result>,
+    jobs: readonly BulkJob<Data>[],
+    options: AddOptions,
+  ): Promise<JobReceipt[]> {
+    if (options.db === undefined) return backend.add(jobs, options)
     this.#requireOpen()
     const { adder } = this[storeFor]('the option db')
     const nowMs = this.#context.core.env.clock.wallMs()

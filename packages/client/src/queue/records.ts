@@ -5,6 +5,7 @@ import type { Random } from '@klamm/base'
 import { headerInteger, headerText, jobHeaders, type RecordHeader } from '@klamm/protocol'
 import { KafkaError } from '../errors.ts'
 import { json } from '../serde/json.ts'
+import { type Preparing, prepareDeserializer, prepareSerializer } from '../serde/prepare.ts'
 import type { Serde, SerdeContext } from '../serde/serde.ts'
 import { maxPayloadBytes } from './limits.ts'
 import { asError } from './thrown.ts'
@@ -125,6 +126,29 @@ export class Payloads<T> {
     this.#serde = serde ?? json()
     this.#isDefault = serde === undefined
     this.#context = { topic, field: 'value' }
+  }
+
+  get preparesEncoding(): boolean {
+    return this.#serde.prepareSerialize !== undefined
+  }
+
+  get preparesDecoding(): boolean {
+    return this.#serde.prepareDeserialize !== undefined
+  }
+
+  readonly prepareEncoding = (): Preparing => prepareSerializer(this.#serde, this.#context)
+
+  prepareDecoding(bytes: Uint8Array | null): Preparing {
+    return prepareDeserializer(this.#serde, bytes ?? noBytes, this.#context)
+  }
+
+  /**
+   * For a listing, which reports a payload that cannot be decoded instead of failing. Tries once,
+   * and never rejects.
+   */
+  async prepareListed(all: readonly (Uint8Array | null)[]): Promise<void> {
+    if (!this.preparesDecoding) return
+    await Promise.allSettled(all.map(bytes => this.prepareDecoding(bytes)))
   }
 
   /** Throws ERR_SERIALIZATION or MESSAGE_TOO_LARGE. */

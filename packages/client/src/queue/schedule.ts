@@ -83,7 +83,9 @@ export async function listDelayed<Data>(
     headerText(headers, jobHeaders.cron) === undefined
   const blocked = await listEntries(context, 'blocked', limit, isJob)
   const waiting = await listEntries(context, 'waiting', limit, isJob)
-  return [...blocked, ...waiting].slice(0, limit).map(({ id, dueMs, value, headers }) => {
+  const listed = [...blocked, ...waiting].slice(0, limit)
+  await payloads.prepareListed(listed.map(({ value }) => value))
+  return listed.map(({ id, dueMs, value, headers }) => {
     const priority = (headerText(headers, jobHeaders.priority) ?? 'normal') as JobPriority
     const key = headerBytes(headers, jobHeaders.key)
     const job = storedJob(payloads, { id: textOf(id), priority, key, value, headers })

@@ -51,6 +51,6 @@ function serializationError(
   return new KafkaError('ERR_SERIALIZATION', message, { topic, cause })
 }
 
-function messageOf(error: unknown): string {
+export function messageOf(error: unknown): string {
   return error instanceof Error ? error.message : String(error)
 }

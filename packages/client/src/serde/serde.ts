@@ -14,6 +14,13 @@ export interface Serializer<T> {
    * nothing is sent and the send fails with ERR_SERIALIZATION, with the thrown error as `cause`.
    */
   serialize(value: T, context: SerdeContext): Uint8Array | string
+  /**
+   * An optional asynchronous step before `serialize`, such as registering a schema. It is called
+   * for each send, and returns undefined if there is nothing to wait for. Sends to one topic keep
+   * their order. If the promise rejects, the step is retried until the delivery timeout. An error
+   * with `retriable: false` instead fails the send with ERR_SERIALIZATION.
+   */
+  prepareSerialize?(context: SerdeContext): PromiseLike<void> | undefined
 }
 
 /** Turns the bytes of a key or a value into a `T`. */
@@ -23,6 +30,13 @@ export interface Deserializer<T> {
    * is wrapped in ERR_SERIALIZATION.
    */
   deserialize(bytes: Uint8Array, context: SerdeContext): T
+  /**
+   * An optional asynchronous step before `deserialize`, such as loading a schema. It is called for
+   * each record, and returns undefined if there is nothing to wait for. Later records of the
+   * partition wait too. If the promise rejects, the step is retried without a time limit. An error
+   * with `retriable: false` instead counts as if `deserialize` had thrown it.
+   */
+  prepareDeserialize?(bytes: Uint8Array, context: SerdeContext): PromiseLike<void> | undefined
 }
 
 /**

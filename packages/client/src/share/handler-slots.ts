@@ -231,7 +231,7 @@ export class HandlerSlots<K, V> {
 }
 
 /** Releases a message that the handler has not seen. */
-function giveBack(lock: MessageLock): void {
+export function giveBack(lock: MessageLock): void {
   lock.message = undefined
   lock.owner.acknowledge(lock, notAttempted)
 }

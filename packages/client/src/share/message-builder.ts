@@ -6,16 +6,28 @@ import type { Buffer } from 'node:buffer'
 import type { RecordCursor, RecordsError } from '@klamm/protocol'
 import { headersOf } from '../consumer/message.ts'
 import { KafkaError } from '../errors.ts'
+import type { Headers } from '../headers.ts'
 import { deserialized } from '../serde/apply.ts'
 import type { SerdeContext } from '../serde/serde.ts'
+import type { WaitingReads } from '../serde/waiting-reads.ts'
 import type { AcquiredRange, AcquiredSink } from './acquired-records.ts'
 import type { Acknowledgement } from './core/acquisition.ts'
 import type { LockSettings, PartitionLocks } from './core/partition-locks.ts'
 import type { ShareConsumerEvents } from './share-events.ts'
-import { failureAcknowledgement, ShareMessage } from './share-message.ts'
+import { failureAcknowledgement, type MessageLock, ShareMessage } from './share-message.ts'
 import type { ResolvedShareOptions } from './share-options.ts'
 
+/** A locked record whose deserializers may have to be prepared. */
+export interface WaitingRecord {
+  readonly lock: MessageLock
+  readonly key: Buffer | null
+  readonly value: Buffer | null
+  pass(failure: KafkaError | undefined): void
+}
+
 export interface MessageTarget<K, V> {
+  /** Undefined unless a deserializer has an asynchronous step. */
+  readonly unprepared?: WaitingReads<WaitingRecord> | undefined
   readonly options: ResolvedShareOptions<K, V>
   readonly onMessage: (message: ShareMessage<K, V>) => void
   readonly onRecordError: (event: ShareConsumerEvents['recordError']) => void
@@ -45,9 +57,33 @@ export class MessageBuilder<K, V> implements AcquiredSink {
   }
 
   onRecord(offset: number, range: AcquiredRange, cursor: RecordCursor): void {
+    const { unprepared } = this.#target
+    const { deliveryCount } = range
+    const { keyBuffer: key, valueBuffer: value, timestamp } = cursor
+    const headers = headersOf(cursor)
+    const lock = this.#locks.acquire(offset, offset, this.#terms)
+    lock.suspicion = range.klammSuspicion ?? 0
+    if (unprepared === undefined) {
+      this.#deliver(lock, deliveryCount, timestamp, key, value, headers)
+      return
+    }
+    const pass = (failure: KafkaError | undefined): void => {
+      if (lock.isFinished) return
+      if (failure !== undefined) this.#fail(lock, failure)
+      else this.#deliver(lock, deliveryCount, timestamp, key, value, headers)
+    }
+    unprepared.add({ lock, key, value, pass })
+  }
+
+  #deliver(
+    lock: MessageLock,
+    deliveryCount: number,
+    timestamp: number,
+    key: unknown,
+    value: unknown,
+    headers: Headers,
+  ): void {
     const { options, onAcknowledged, onMessage } = this.#target
-    let key: unknown = cursor.keyBuffer
-    let value: unknown = cursor.valueBuffer
     try {
       if (options.key !== undefined && key !== null) {
         key = deserialized(options.key, key as Buffer, this.#keyContext)
@@ -57,19 +93,17 @@ export class MessageBuilder<K, V> implements AcquiredSink {
       }
     } catch (error) {
       if (!KafkaError.is(error)) throw error
-      this.#fail(offset, offset, error)
+      this.#fail(lock, error)
       return
     }
-    const lock = this.#locks.acquire(offset, offset, this.#terms)
-    lock.suspicion = range.klammSuspicion ?? 0
     const message = new ShareMessage(
       lock,
       onAcknowledged,
-      range.deliveryCount,
-      cursor.timestamp,
+      deliveryCount,
+      timestamp,
       key as K | null,
       value as V | null,
-      headersOf(cursor),
+      headers,
     )
     lock.message = message
     onMessage(message)
@@ -91,16 +125,16 @@ export class MessageBuilder<K, V> implements AcquiredSink {
     const { topic, partition } = this.#locks.id
     const message = `invalid batch in ${topic}-${partition} at offset ${firstOffset}: ${cause.message}`
     this.#fail(
-      firstOffset,
-      lastOffset,
+      this.#locks.acquire(firstOffset, lastOffset, this.#terms),
       new KafkaError(cause.errorName, message, { topic, partition, cause }),
     )
   }
 
-  #fail(offset: number, lastOffset: number, error: KafkaError): void {
+  #fail(lock: MessageLock, error: KafkaError): void {
+    const { offset, lastOffset } = lock
     const { topic, partition } = this.#locks.id
     const action = this.#target.options.onRecordError
-    this.#acknowledge(offset, lastOffset, failureAcknowledgement(action, error.message))
+    this.#locks.acknowledge(lock, failureAcknowledgement(action, error.message))
     this.#target.onRecordError({ topic, partition, offset, lastOffset, error, action })
   }
 

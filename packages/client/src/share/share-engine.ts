@@ -6,15 +6,18 @@ import { NextTurn, Notifier, type Timer } from '@klamm/base/env'
 import type { EventHub } from '../consumer/events.ts'
 import type { ClientCore } from '../core.ts'
 import { KafkaError } from '../errors.ts'
+import { needsPreparing, prepareRecord } from '../serde/prepare.ts'
+import { WaitingReads } from '../serde/waiting-reads.ts'
 import type { SharePartitionId } from './core/acquisition.ts'
 import { leaderLookupMs, maxSurplusWaitMs, minBrokerCloseMs } from './core/limits.ts'
 import { ShareFetcher } from './core/share-fetcher.ts'
 import type { AssignedTopic } from './core/share-membership.ts'
-import { HandlerSlots } from './handler-slots.ts'
+import { giveBack, HandlerSlots } from './handler-slots.ts'
 import { MembershipDriver } from './membership-driver.ts'
+import type { WaitingRecord } from './message-builder.ts'
 import { SessionDriver } from './session-driver.ts'
 import type { ShareConsumerEvents } from './share-events.ts'
-import { type ShareMessage, settle } from './share-message.ts'
+import { type MessageLock, type ShareMessage, settle } from './share-message.ts'
 import type { ResolvedShareOptions } from './share-options.ts'
 import type { Member } from './share-requests.ts'
 
@@ -35,6 +38,7 @@ export class ShareEngine<K, V> {
   readonly #onFailed: (error: KafkaError) => void
   readonly #membership: MembershipDriver
   readonly #nextTurn: NextTurn
+  readonly #unprepared: WaitingReads<WaitingRecord> | undefined
   readonly #left = new AbortController()
   #fetching: FetchComponents<K, V> | undefined
   #assignment: readonly AssignedTopic[] = []
@@ -67,6 +71,7 @@ export class ShareEngine<K, V> {
     // handlers.
     this.#nextTurn = new NextTurn(core.env.clock, () => this.#poll())
     this.slots = new HandlerSlots({ core, groupId: options.groupId, events, onChange: this.wake })
+    this.#unprepared = needsPreparing(options) ? this.#waitingReads() : undefined
   }
 
   get hasPartitions(): boolean {
@@ -122,6 +127,7 @@ export class ShareEngine<K, V> {
     )
     this.#fetching?.fetcher.giveUpUndecided(this.#fetching.member.isKlamm)
     this.#left.abort()
+    this.#unprepared?.[Symbol.dispose]()
     this.#onProgress()
     let hasLeft = false
     scope.spawn('leave share group', async signal => {
@@ -178,6 +184,7 @@ export class ShareEngine<K, V> {
       fetcher: new ShareFetcher({ retry, random: env.random, maxWaitMs, endsWaitOnRequest }),
       driver: new SessionDriver(this.#core, member, {
         options: this.#options,
+        unprepared: this.#unprepared,
         onMessage: message => this.slots.add(message),
         onRecordError: event => {
           env.log.warn('a share consumer cannot read a record', { groupId, ...event })
@@ -189,6 +196,30 @@ export class ShareEngine<K, V> {
         maxSuspicion: () => this.slots.maxSuspicion,
       }),
     }
+  }
+
+  #waitingReads(): WaitingReads<WaitingRecord> {
+    let last: MessageLock
+    return new WaitingReads(this.#core, {
+      prepare: ({ lock, key, value }) => {
+        last = lock
+        return prepareRecord(this.#options, lock.owner.id.topic, key, value)
+      },
+      pass: (record, failure) => record.pass(failure),
+      onOutage: error => {
+        const { topic, partition } = last.owner.id
+        this.#core.env.log.warn(error.message, { groupId: this.#options.groupId })
+        this.#events.emit('prepareError', { topic, partition, offset: last.offset, error })
+        // Apache Kafka would count a release as a delivery, so there the locks are renewed instead.
+        if (this.#fetching?.member.isKlamm === true) this.#releaseUnprepared()
+        this.wake()
+      },
+      onChange: () => this.#onProgress(),
+    })
+  }
+
+  #releaseUnprepared(): void {
+    for (const { lock } of this.#unprepared?.takeAll() ?? []) giveBack(lock)
   }
 
   /** Gives the fetcher the assigned partitions and their leaders. */
@@ -234,7 +265,8 @@ export class ShareEngine<K, V> {
       const nowMs = this.#core.env.clock.monotonicMs()
       this.slots.start()
       this.#releaseSurplus(member, nowMs)
-      for (const plan of fetcher.takeRequests(this.slots.free, nowMs)) driver.send(plan)
+      const free = this.#unprepared?.isBusy === true ? 0 : this.slots.free
+      for (const plan of fetcher.takeRequests(free, nowMs)) driver.send(plan)
       if (nowMs >= this.#lookupAtMs) {
         this.#lookupAtMs = nowMs + leaderLookupMs
         this.#core.metadata.look()
@@ -255,6 +287,7 @@ export class ShareEngine<K, V> {
    * processed. So with Kafka brokers, waiting messages are released only when the consumer stops.
    */
   #releaseSurplus({ isKlamm }: Member, nowMs: number): void {
+    if (this.#stopAtMs !== undefined) this.#releaseUnprepared()
     if (this.#stopAtMs !== undefined || nowMs >= this.#surplusAtMs) this.slots.releaseWaiting()
     if (this.slots.waiting === 0) this.#surplusAtMs = Number.POSITIVE_INFINITY
     else if (isKlamm) this.#surplusAtMs = Math.min(this.#surplusAtMs, nowMs + maxSurplusWaitMs)

@@ -21,6 +21,8 @@ export interface ShareConsumerEvents<K = Buffer, V = Buffer> {
    * already acknowledged.
    */
   handlerError: { readonly message: ShareMessage<K, V>; readonly error: unknown }
+  /** A deserializer could not be prepared, as in an outage of a schema registry. It is retried. */
+  prepareError: TopicPartition & { readonly offset: number; readonly error: KafkaError }
   /** A record, or the records of a corrupt batch, could not be read. `lastOffset` is inclusive. */
   recordError: TopicPartition & {
     readonly offset: number

@@ -2,10 +2,9 @@
 
 import { backoffMs } from '@klamm/base'
 import { ObjectStoreError } from '@klamm/base/env'
-import { nodeClock, systemRandom } from '@klamm/base/node'
+import { exchange, type HttpResponse, nodeClock, systemRandom } from '@klamm/base/node'
 import aws4 from 'aws4'
 import type { CredentialCache } from './credentials.ts'
-import { exchange, type HttpResponse } from './http-exchange.ts'
 import { objectTasks } from './object-tasks.ts'
 import { inThread } from './object-threads.ts'
 import { within } from './within.ts'

@@ -2,7 +2,7 @@
 // and ListObjectsV2, which every S3 service has.
 
 import { type ObjectRange, type ObjectStore, ObjectStoreError } from '@klamm/base/env'
-import type { HttpResponse } from './http-exchange.ts'
+import type { HttpResponse } from '@klamm/base/node'
 import { checkKey, missingObject, shortObject } from './keys.ts'
 import type { S3Client } from './s3-client.ts'
 

@@ -12,7 +12,13 @@ function partitionWithRecords(partition: number): OwnedPartition<unknown, unknow
   fetch.seek(0)
   fetch.fetched([{ bytes: undefined, header: undefined, nextOffset: 1 }], 0)
   const deserializers = { key: undefined, value: undefined }
-  const owner = { commitMessage: async () => {}, released: () => {}, dropped: () => {} }
+  const owner = {
+    commitMessage: async () => {},
+    released: () => {},
+    untilPrepared: async () => {},
+    prepared: () => {},
+    dropped: () => {},
+  }
   return new OwnedPartition(fetch, deserializers, owner)
 }
 

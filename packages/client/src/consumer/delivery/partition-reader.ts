@@ -6,14 +6,29 @@ import { openRecords, type RecordCursor, RecordsError, verifyCrc } from '@klamm/
 import { KafkaError } from '../../errors.ts'
 import { maxDecodedHeaders } from '../../limits.ts'
 import { deserialized } from '../../serde/apply.ts'
-import type { Deserializer, SerdeContext } from '../../serde/serde.ts'
+import {
+  type Deserializers,
+  needsPreparing,
+  type Preparing,
+  prepareRecord,
+} from '../../serde/prepare.ts'
+import type { SerdeContext } from '../../serde/serde.ts'
 import type { FetchPartition } from '../fetch/core/fetch-partition.ts'
 import { headersOf, Message, type MessageOwner } from '../message.ts'
 import { RecordFailed } from './record-failure.ts'
 
-export interface Deserializers<K, V> {
-  readonly key: Deserializer<K> | undefined
-  readonly value: Deserializer<V> | undefined
+export interface ReaderOwner extends MessageOwner {
+  /** Like `untilPrepared`, but also ends with the assignment. */
+  untilPrepared(offset: number, first: Promise<unknown>, again: () => Preparing): Promise<void>
+  /** The reader has a message again. */
+  prepared(): void
+}
+
+/** The cursor's record, whose deserializers are being prepared. */
+interface Parked<K, V> {
+  readonly offset: number
+  /** Returns the message or throws its failure. Undefined while the reader waits. */
+  take: (() => Message<K, V>) | undefined
 }
 
 /**
@@ -22,11 +37,13 @@ export interface Deserializers<K, V> {
  * are processed.
  */
 export class PartitionReader<K, V> {
-  readonly #owner: MessageOwner
+  readonly #owner: ReaderOwner
   readonly #fetch: FetchPartition
   readonly #deserializers: Deserializers<K, V>
   readonly #keyContext: SerdeContext
   readonly #valueContext: SerdeContext
+  readonly #prepares: boolean
+  #parked: Parked<K, V> | undefined
   #version = -1
   #cursor: RecordCursor | undefined
   #batch: Uint8Array | undefined
@@ -39,19 +56,25 @@ export class PartitionReader<K, V> {
   /** The error for an unreadable record. It is thrown once all earlier messages are delivered. */
   #pendingFailure: RecordFailed | undefined
 
-  constructor(owner: MessageOwner, fetch: FetchPartition, deserializers: Deserializers<K, V>) {
+  constructor(owner: ReaderOwner, fetch: FetchPartition, deserializers: Deserializers<K, V>) {
     this.#owner = owner
     this.#fetch = fetch
     this.#deserializers = deserializers
+    this.#prepares = needsPreparing(deserializers)
     this.#keyContext = { topic: owner.topic, field: 'key' }
     this.#valueContext = { topic: owner.topic, field: 'value' }
   }
 
   /** Whether there may be something to read now. */
   get hasMore(): boolean {
+    if (this.#isWaiting && this.#fetch.version === this.#version) return false
     if (this.#fetch.hasBatches) return true
     const isReading = this.#cursor !== undefined || this.#pendingFailure !== undefined
     return isReading && this.#fetch.version === this.#version
+  }
+
+  get #isWaiting(): boolean {
+    return this.#parked !== undefined && this.#parked.take === undefined
   }
 
   /**
@@ -80,6 +103,7 @@ export class PartitionReader<K, V> {
       const message = this.#read()
       if (message !== undefined) return message
       this.#batchDone()
+      if (this.#isWaiting) return undefined
     }
   }
 
@@ -102,6 +126,7 @@ export class PartitionReader<K, V> {
           takenBytes += this.#batch?.length ?? 0
         }
         const message = this.#read()
+        if (this.#isWaiting) break
         if (message === undefined) continue
         messages.push(message)
         headerCount += message.headers.size
@@ -137,6 +162,7 @@ export class PartitionReader<K, V> {
       this.#version = this.#fetch.version
       this.#cursor = undefined
       this.#pendingFailure = undefined
+      this.#parked = undefined
       this.#nextOffset = this.#fetch.position
       this.#leaderEpoch = this.#fetch.positionEpoch
     }
@@ -170,10 +196,11 @@ export class PartitionReader<K, V> {
     }
   }
 
-  /** The next record of the batch; undefined at its end. */
+  /** The next record of the batch; undefined at its end, and while the record is parked. */
   #read(): Message<K, V> | undefined {
     const cursor = this.#cursor
     if (cursor === undefined) return undefined
+    if (this.#parked !== undefined) return this.#unpark(this.#parked)
     for (;;) {
       try {
         if (!cursor.next()) break
@@ -182,6 +209,7 @@ export class PartitionReader<K, V> {
       }
       const offset = this.#baseOffset + cursor.offsetDelta
       if (offset < this.#nextOffset) continue
+      if (this.#prepares && this.#parks(cursor, offset)) return undefined
       this.#nextOffset = offset + 1
       return this.#messageAt(cursor, offset)
     }
@@ -190,6 +218,47 @@ export class PartitionReader<K, V> {
     // Records may be missing at the end of a batch: compaction removes them.
     this.#nextOffset = Math.max(this.#nextOffset, this.#batchEnd)
     return undefined
+  }
+
+  /** Whether the record has to wait for its deserializers. */
+  #parks(cursor: RecordCursor, offset: number): boolean {
+    const { keyBuffer, valueBuffer } = cursor
+    const prepare = (): Preparing =>
+      prepareRecord(this.#deserializers, this.#owner.topic, keyBuffer, valueBuffer)
+    const first = prepare()
+    if (first === undefined) return false
+    const parked: Parked<K, V> = { offset, take: undefined }
+    const isWanted = (): boolean =>
+      this.#parked === parked &&
+      this.#fetch.version === this.#version &&
+      this.#owner.state === 'active'
+    this.#parked = parked
+    void this.#owner
+      .untilPrepared(offset, first, () => (isWanted() ? prepare() : undefined))
+      .then(
+        // Deserialize now: when the message is taken, a cache may have dropped what was loaded.
+        () => (isWanted() ? this.#messageAt(cursor, offset) : undefined),
+        (error: unknown) => Promise.reject(this.#recordFailed(cursor, offset, error)),
+      )
+      .then(
+        message => () => message as Message<K, V>,
+        (error: unknown) => () => {
+          throw error
+        },
+      )
+      .then(take => {
+        if (!isWanted()) return
+        parked.take = take
+        this.#owner.prepared()
+      })
+    return true
+  }
+
+  #unpark({ offset, take }: Parked<K, V>): Message<K, V> | undefined {
+    if (take === undefined) return undefined
+    this.#parked = undefined
+    this.#nextOffset = offset + 1
+    return take()
   }
 
   #messageAt(cursor: RecordCursor, offset: number): Message<K, V> {

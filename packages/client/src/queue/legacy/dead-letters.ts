@@ -65,7 +65,9 @@ export class DeadLetterLog<Data> implements DeadLetterSource<Data> {
   async list(limit: number): Promise<DeadLetter<Data>[]> {
     const letters: DeadLetter<Data>[] = []
     for await (const records of this.#read(await readState(this.#context))) {
-      for (const record of records.slice(0, limit - letters.length)) {
+      const listed = records.slice(0, limit - letters.length)
+      await this.#payloads.prepareListed(listed.map(({ value }) => value))
+      for (const record of listed) {
         const { id, topic, error, stack, attemptsMade, omitted } = deadLetterFields(record)
         const priority = priorityOf(this.#context.topics, topic)
         const job = storedJob(this.#payloads, { ...record, id, priority })

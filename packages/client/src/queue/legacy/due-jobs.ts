@@ -142,7 +142,9 @@ export async function listDueJobs<Data>(
     const unfinished = without(await offsetRange(core, at), finished)
     let left = limit
     for await (const records of readRanges(core, at, unfinished)) {
-      for (const record of records.slice(0, left)) {
+      const listed = records.slice(0, left)
+      await payloads.prepareListed(listed.map(({ value }) => value))
+      for (const record of listed) {
         const id = positionId(at.topic, at.partition, record.offset)
         jobs.push({
           ...storedJob(payloads, { ...record, id, priority }),

@@ -1,10 +1,14 @@
 // The jobs of one worker, from a share consumer that processes each record as a job.
 
+import type { Buffer } from 'node:buffer'
 import { once } from '@klamm/base/env'
 import type { ClientCore } from '../../core.ts'
+import type { KafkaError } from '../../errors.ts'
+import type { Deserializer } from '../../serde/serde.ts'
 import { ShareConsumer } from '../../share/share-consumer.ts'
 import type { QueueParts } from '../backend.ts'
 import { shortPollMs } from '../limits.ts'
+import { prepareJob, preparesJobs } from '../preparing.ts'
 import type { JobSource, WorkerParts } from '../worker/job-source.ts'
 import { JobProcessor } from './job-processor.ts'
 
@@ -27,9 +31,10 @@ export class ShareSource<Data, Result> implements JobSource {
     this.#onReady = worker.onReady
     this.#processor = new JobProcessor(queue, worker)
     const options = { groupId, topics, maxWaitMs: shortPollMs, onRecordError: 'reject' } as const
-    this.#consumer = new ShareConsumer(this.#core, options)
+    this.#consumer = new ShareConsumer(this.#core, { ...options, value: preparerOf(queue) })
       .on('lockLost', ({ message, error }) => this.#processor.lockLost(message, error))
       .on('recordError', ({ error }) => worker.onError(error))
+      .on('prepareError', ({ error }) => worker.onError(error))
   }
 
   get running(): number {
@@ -81,4 +86,17 @@ export class ShareSource<Data, Result> implements JobSource {
     this.#processor.abortAll()
     await this.#processor.close()
   })
+}
+
+/** Makes the share consumer wait for the queue's serdes. The processor decodes the data. */
+function preparerOf<D, R>(queue: QueueParts<D, R>): Deserializer<Buffer> | undefined {
+  if (!preparesJobs(queue)) return undefined
+  return {
+    deserialize: bytes => bytes as Buffer,
+    prepareDeserialize: bytes =>
+      prepareJob(queue, bytes)?.then(
+        () => {},
+        (error: KafkaError) => Promise.reject(error.cause),
+      ),
+  }
 }

@@ -98,7 +98,9 @@ export class Attempt<Data, Result> implements Holder {
     return {
       id,
       name,
-      data: store.format.data.decode(bytesOf(claimed.data), id),
+      data: this.held.data
+        ? (this.held.data() as Data)
+        : store.format.data.decode(bytesOf(claimed.data), id),
       ...store.format.ruleFields(claimed.rules, claimed),
       attemptsMade,
       timestamp,
@@ -108,7 +110,9 @@ export class Attempt<Data, Result> implements Holder {
       },
       log: text => this.#log(text),
       dependencies: async () =>
-        claimed.hasDependencies ? await dependenciesOf(store, host, session.partition, id) : {},
+        claimed.hasDependencies
+          ? await dependenciesOf(store, host, session.partition, id, this.steps.ended)
+          : {},
     }
   }
 

@@ -34,6 +34,8 @@ export interface HeldJob {
   /** Undefined until the job starts. */
   holder: Holder | undefined
   revoked: 'cancelled' | 'lost' | undefined
+  /** Set if the data was decoded before the job started. Returns it, or throws the failure. */
+  data?: () => unknown
 }
 
 export interface ClaimOwner {

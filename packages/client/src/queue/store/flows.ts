@@ -2,12 +2,15 @@
 
 import { type FlowNode, jobLimits, type JobDependency as Stored } from '@klamm/protocol/jobs'
 import { abortedError } from '../../errors.ts'
+import { allPrepared } from '../../serde/prepare.ts'
 import type { AddedFlow, FlowJob, JobDependency, JobReference } from '../flow-types.ts'
+import { deliveryMs } from '../limits.ts'
 import { checkNames, waitOptionsOf } from '../options.ts'
+import { whenPrepared } from '../preparing.ts'
 import type { AddedJob, AddOptions } from '../types.ts'
 import { sortedFlow } from './flow-graph.ts'
 import { untilAborted } from './job-adder.ts'
-import { referenceTo, tryDecode } from './job-format.ts'
+import { bytesOf, referenceTo, tryDecode } from './job-format.ts'
 import type { Store } from './store.ts'
 import type { AnyStore, StoreHost } from './store-queue.ts'
 
@@ -21,6 +24,9 @@ export async function addFlow(
   const sorted = sortedFlow(jobs)
   const queues = sorted.map(({ job }) => job.queue)
   const adding = host.withStores(queues, 'a flow', async stores => {
+    const limit = { timeoutMs: deliveryMs, signal }
+    const preparing = allPrepared([...new Set(stores)].map(s => s.adder.whenSerializable(limit)))
+    if (preparing !== undefined) await preparing
     if (signal?.aborted) throw abortedError(signal)
     const nodes = sorted.map(({ job: given, dependsOn }, i): FlowNode => {
       const { ref, name = ref, data, opts, onDependencyFailure } = given
@@ -55,16 +61,22 @@ function addedJob(
 }
 
 export async function dependenciesOf(
-  { leaders, format }: Store,
+  { context, leaders, format }: Store,
   host: StoreHost,
   partition: number,
   id: string,
+  signal: AbortSignal,
 ): Promise<Record<string, JobDependency>> {
   const decoded = async (stored: Stored): Promise<[string, JobDependency]> => {
     const { ref, state } = stored
     const reference = referenceTo(stored)
     const results = host.openStore(reference.queue)?.results ?? format.values
     const text = stored.isResultOmitted ? await resultOf(host, reference) : stored.result
+    if (text !== undefined && results.preparesDecoding) {
+      const prepare = () => results.prepareDecoding(bytesOf(text))
+      // A permanent failure becomes the dependency's error below.
+      await whenPrepared(context, prepare, { signal })?.catch(() => {})
+    }
     const { value: result, error = stored.error } = tryDecode(results, text, stored.id)
     const isExpired = stored.isResultOmitted && text === undefined
     const problem = isExpired ? 'the result is not in the history of its queue any more' : error

@@ -6,8 +6,10 @@ import type { JobHeader, NewJob } from '@klamm/protocol/jobs'
 import type { SendEvent } from '../../diagnostics.ts'
 import { abortedError, invalid, KafkaError } from '../../errors.ts'
 import { isSerialized, type ProducerMessage } from '../../producer/messages.ts'
+import type { Preparing } from '../../serde/prepare.ts'
 import type { JobReceipt } from '../backend.ts'
 import { defaultDedupMs } from '../limits.ts'
+import { type Limit, whenPrepared } from '../preparing.ts'
 import { JobIds } from '../records.ts'
 import type { AddOptions, BulkJob, JobOptions } from '../types.ts'
 import { base64Of, bytesOf, rulesOf, runAtOf } from './job-format.ts'
@@ -45,6 +47,12 @@ export class JobAdder<Data> {
   /** Call before the first job is added. `earlier` must not reject. */
   follow(earlier: Promise<unknown>): void {
     this.#router.follow(earlier)
+  }
+
+  /** Waits for the serializer of the data, as a caller of `prepare` must. */
+  whenSerializable(limit: Limit): Preparing {
+    const { context, format } = this.#store
+    return whenPrepared(context, format.data.prepareEncoding, limit)
   }
 
   /** Builds a job from validated options. Throws if the queue cannot take it. */

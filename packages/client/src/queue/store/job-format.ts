@@ -100,6 +100,17 @@ export class JobFormat<Data, Result> {
     }
   }
 
+  /** Call before `stored` or `info`. */
+  async prepareListed(jobs: readonly DescribedJob[]): Promise<void> {
+    const { data, results } = this
+    if (!data.preparesDecoding && !results.preparesDecoding) return
+    const withResult = jobs.filter(({ result }) => result !== undefined)
+    await Promise.all([
+      data.prepareListed(jobs.map(({ payload }) => bytesOf(payload?.data))),
+      results.prepareListed(withResult.map(({ result }) => bytesOf(result))),
+    ])
+  }
+
   /** A malformed payload must not fail the whole listing. */
   stored({ id, name, rules, payload, attemptsMade }: DescribedJob): StoredJob<Data> {
     const { value: data, error: dataError } = tryDecode(this.data, payload?.data ?? null, id)

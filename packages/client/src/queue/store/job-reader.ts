@@ -14,6 +14,7 @@ import { invalid } from '../../errors.ts'
 import { endError, formatValue } from '../errors.ts'
 import type { JobDetails, JobFilter, JobPage, JobState, QueueSummary } from '../lookup-types.ts'
 import { checkLabel, checkOneOf, limitOf } from '../options.ts'
+import { whenPrepared } from '../preparing.ts'
 import { describeSchedule } from '../schedule.ts'
 import type { DeadLetter, DelayedJob, JobCounts, JobStatus, WaitingJob } from '../types.ts'
 import { bytesOf, referenceTo, tryDecode } from './job-format.ts'
@@ -64,6 +65,7 @@ export class JobReader<Data, Result> {
     const { job } = (await this.find(id, jobParts)) ?? {}
     if (job === undefined) return undefined
     const { format } = this.#store
+    await format.prepareListed([job])
     const { attempts = [], log = [], steps = [], dependencies = [], dependents = [] } = job
     return {
       ...format.info(job),
@@ -95,7 +97,10 @@ export class JobReader<Data, Result> {
     const failure = endError(`job ${id} in queue ${context.name}`, state, error)
     if (failure !== undefined) throw failure
     if (result === undefined) return { state, ...progress }
-    return { state, ...progress, result: format.results.decode(bytesOf(result), id) }
+    const bytes = bytesOf(result)
+    const timeoutMs = context.core.options.requestTimeoutMs
+    await whenPrepared(context, () => format.results.prepareDecoding(bytes), { timeoutMs })
+    return { state, ...progress, result: format.results.decode(bytes, id) }
   }
 
   async page(filter: JobFilter): Promise<JobPage<Data, Result>> {
@@ -113,6 +118,7 @@ export class JobReader<Data, Result> {
     const parts = ['data', 'result', 'progress'] as const
     const query = { state, name, group, search: search || undefined, order, parts, limit, cursor }
     const page = await this.#list(query)
+    await this.#store.format.prepareListed(page.items)
     return { jobs: page.items.map(job => this.#store.format.info(job)), cursor: page.cursor }
   }
 
@@ -163,6 +169,7 @@ export class JobReader<Data, Result> {
       jobs.push(...page.items)
       cursor = page.cursor
     } while (cursor !== undefined && jobs.length < query.limit)
+    await this.#store.format.prepareListed(jobs)
     return jobs
   }
 

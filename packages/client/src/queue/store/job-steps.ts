@@ -12,6 +12,7 @@ import {
   checkNames,
   unnamedJobOptionNames,
 } from '../options.ts'
+import { whenPrepared } from '../preparing.ts'
 import { queueNameOf } from '../topics.ts'
 import type { EndedStep, StepHost, StepRequest } from '../worker/handler-steps.ts'
 import type { HeldJob } from './claim-session.ts'
@@ -33,6 +34,7 @@ export class JobSteps implements StepHost {
   readonly #waits = new Map<string, StepWait>()
   #waitsLength = 0
   #isClosed = false
+  #ended: AbortController | undefined
 
   constructor(store: Store, host: StoreHost, held: HeldJob) {
     this.#store = store
@@ -43,6 +45,13 @@ export class JobSteps implements StepHost {
 
   get waits(): StepWait[] {
     return [...this.#waits.values()]
+  }
+
+  /** Aborts when the attempt ends. */
+  get ended(): AbortSignal {
+    this.#ended ??= new AbortController()
+    if (this.#isClosed) this.#ended.abort()
+    return this.#ended.signal
   }
 
   async begin(request: StepRequest): Promise<EndedStep | undefined> {
@@ -95,6 +104,7 @@ export class JobSteps implements StepHost {
 
   close(): void {
     this.#isClosed = true
+    this.#ended?.abort()
   }
 
   #await(wait: StepWait): void {
@@ -125,6 +135,7 @@ export class JobSteps implements StepHost {
     checkLabel('the name of a job', opts.name ?? name)
     return await this.#host.withStores([request.queue], 'step.invoke', async ([store]) => {
       const { adder, topic } = store as NonNullable<typeof store>
+      await adder.whenSerializable({ signal: this.ended })
       const job = adder.prepare({ name: opts.name ?? name, data, opts })
       const headers = await this.around(() => adder.traced(1, async headers => headers))
       return {
@@ -145,8 +156,10 @@ export class JobSteps implements StepHost {
     }
     if (value === undefined) return undefined
     if (request.kind !== 'invoke') return this.#store.format.values.decode(bytesOf(value), id)
-    return await this.#host.withStores([request.queue], 'step.invoke', ([store]) =>
-      store?.results.decode(bytesOf(value), child?.id ?? id),
-    )
+    return await this.#host.withStores([request.queue], 'step.invoke', async ([store]) => {
+      const prepare = () => store?.results.prepareDecoding(bytesOf(value))
+      await whenPrepared(this.#store.context, prepare, { signal: this.ended })
+      return store?.results.decode(bytesOf(value), child?.id ?? id)
+    })
   }
 }

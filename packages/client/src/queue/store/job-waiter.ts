@@ -5,6 +5,7 @@ import { abortedError, KafkaError } from '../../errors.ts'
 import type { Wait } from '../backend.ts'
 import { closedError, endError, waitTimeoutError } from '../errors.ts'
 import { shortPollMs } from '../limits.ts'
+import { whenPrepared } from '../preparing.ts'
 import { timeOfId } from '../records.ts'
 import type { StoreReceipt } from './job-adder.ts'
 import { bytesOf } from './job-format.ts'
@@ -47,7 +48,9 @@ export class JobWaiter<Result> {
       },
     }
     const onTimeout = (): void => reject(waitTimeoutError(context.name, id, timeoutMs))
-    const timer = context.core.env.clock.setTimer(timeoutMs, onTimeout)
+    const { clock } = context.core.env
+    const endMs = clock.monotonicMs() + timeoutMs
+    const timer = clock.setTimer(timeoutMs, onTimeout)
     const onAbort = (): void => reject(abortedError(signal as AbortSignal))
     signal?.addEventListener('abort', onAbort)
     this.#waits.add(follower)
@@ -56,9 +59,11 @@ export class JobWaiter<Result> {
       const { state, error, result } = await promise
       const failure = endError(`job ${id} in queue ${context.name}`, state, error)
       if (failure !== undefined) throw failure
-      return result === undefined
-        ? (undefined as Result)
-        : format.results.decode(bytesOf(result), id)
+      if (result === undefined) return undefined as Result
+      const bytes = bytesOf(result)
+      const limit = { timeoutMs: Math.max(0, endMs - clock.monotonicMs()), signal }
+      await whenPrepared(context, () => format.results.prepareDecoding(bytes), limit)
+      return format.results.decode(bytes, id)
     } finally {
       timer.cancel()
       signal?.removeEventListener('abort', onAbort)

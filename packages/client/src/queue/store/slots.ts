@@ -3,12 +3,16 @@
 
 import type { Clock, Timer } from '@klamm/base/env'
 import { suspicions } from '@klamm/protocol/suspicion'
+import type { KafkaError } from '../../errors.ts'
+import { WaitingReads } from '../../serde/waiting-reads.ts'
 import { aloneDelayMs, maxSurplusWaitMs } from '../../share/core/limits.ts'
 import { workerClosedError } from '../errors.ts'
+import { prepareJob, preparesJobs } from '../preparing.ts'
 import type { JobRun } from '../worker/job-run.ts'
 import type { WorkerParts } from '../worker/job-source.ts'
 import { Attempt, type AttemptContext } from './attempt.ts'
 import type { HeldJob } from './claim-session.ts'
+import { bytesOf } from './job-format.ts'
 import { batchRun, singleRun } from './runs.ts'
 import type { Store } from './store.ts'
 import type { StoreHost } from './store-queue.ts'
@@ -27,6 +31,8 @@ export class Slots<Data, Result> {
   readonly #clock: Clock
   readonly #onChange: () => void
   readonly #runs = new Set<JobRun<Data, Result>>()
+  /** Undefined unless a serde of the queue has an asynchronous step. */
+  readonly #unprepared: WaitingReads<HeldJob> | undefined
   /** The slots that only a terminated thread still occupies. */
   #blocked = 0
   #waiting: HeldJob[] = []
@@ -50,6 +56,7 @@ export class Slots<Data, Result> {
     this.#clock = store.context.core.env.clock
     this.#onChange = onChange
     this.suspects = new Suspects(this.#clock, onChange)
+    this.#unprepared = preparesJobs(store.format) ? this.#waitingReads() : undefined
   }
 
   get running(): number {
@@ -63,7 +70,8 @@ export class Slots<Data, Result> {
   /** The number of further jobs that could start now. */
   get free(): number {
     const size = this.#context.worker.batching?.size ?? 1
-    return this.isHeld ? 0 : Math.max(0, this.#freeSlots * size - this.#waiting.length)
+    if (this.isHeld || this.#unprepared?.isBusy === true) return 0
+    return Math.max(0, this.#freeSlots * size - this.#waiting.length)
   }
 
   get #freeSlots(): number {
@@ -72,8 +80,8 @@ export class Slots<Data, Result> {
 
   add(jobs: readonly HeldJob[]): void {
     for (const held of jobs) {
-      if (held.job.suspicion === suspicions.alone) this.#waiting.unshift(held)
-      else this.#waiting.push(held)
+      if (this.#unprepared === undefined) this.#enqueue(held)
+      else this.#unprepared.add(held)
     }
     this.start()
   }
@@ -84,7 +92,10 @@ export class Slots<Data, Result> {
       if (jobs === undefined) break
       this.#run(jobs)
     }
-    if (this.isHeld) this.#releaseWaiting()
+    if (this.isHeld) {
+      this.#releaseWaiting()
+      this.#releaseUnprepared()
+    }
     if (this.#waiting.length > 0 && this.#freeSlots <= 0) {
       this.#surplusTimer ??= this.#clock.setTimer(maxSurplusWaitMs, () => {
         this.#surplusTimer = undefined
@@ -95,8 +106,14 @@ export class Slots<Data, Result> {
 
   /** Emits the cancellation of a job that has not started. */
   skip(held: HeldJob): void {
-    const { job } = new Attempt(this.#context, held)
-    if (job !== undefined) this.#context.worker.events.emit('cancelled', [job])
+    const { store, worker } = this.#context
+    const emit = (): void => {
+      const { job } = new Attempt(this.#context, held)
+      if (job !== undefined) worker.events.emit('cancelled', [job])
+    }
+    const preparing = this.#unprepared && store.format.data.prepareDecoding(bytesOf(held.job.data))
+    if (preparing === undefined) emit()
+    else preparing.then(emit, worker.onError)
   }
 
   abortAll(): void {
@@ -106,11 +123,39 @@ export class Slots<Data, Result> {
   /** Ends all runs now. */
   close(): void {
     this.isPaused = true
+    this.#unprepared?.[Symbol.dispose]()
     this.abortAll()
     for (const run of [...this.#runs]) run.skipGracePeriod()
     this.#aloneTimer?.cancel()
     this.#stopTimers()
     this.suspects.clearAll()
+  }
+
+  #waitingReads(): WaitingReads<HeldJob> {
+    const { store, worker } = this.#context
+    return new WaitingReads(store.context.core, {
+      prepare: ({ job }) => prepareJob(store.format, bytesOf(job.data)),
+      pass: (held, failure) => {
+        held.data = decodedNow(store, held, failure)
+        this.#enqueue(held)
+      },
+      onOutage: error => {
+        // Another worker may be able to run the jobs, and no claim can be lost meanwhile.
+        this.#releaseUnprepared()
+        worker.onError(error)
+      },
+      onChange: this.#onChange,
+    })
+  }
+
+  #enqueue(held: HeldJob): void {
+    if (held.job.suspicion === suspicions.alone) this.#waiting.unshift(held)
+    else this.#waiting.push(held)
+  }
+
+  #releaseUnprepared(): void {
+    if (this.#unprepared === undefined) return
+    for (const held of this.#unprepared.takeAll()) if (held.revoked === undefined) release(held)
   }
 
   /** Undefined while a batch should wait for more jobs. */
@@ -183,6 +228,23 @@ export class Slots<Data, Result> {
     this.#batchTimer = undefined
     this.#surplusTimer = undefined
     this.#isBatchDue = false
+  }
+}
+
+/** When the job starts, a cache may have dropped what was loaded for it. */
+function decodedNow(
+  store: Store,
+  { job }: HeldJob,
+  failure: KafkaError | undefined,
+): () => unknown {
+  try {
+    if (failure !== undefined) throw failure
+    const data = store.format.data.decode(bytesOf(job.data), job.id)
+    return () => data
+  } catch (error) {
+    return () => {
+      throw error
+    }
   }
 }
 

@@ -7,6 +7,7 @@ import { abortedError } from '../../../errors.ts'
 import type { Wait } from '../../backend.ts'
 import { closedError, endError, waitTimeoutError } from '../../errors.ts'
 import { eventRetentionMs, idleReaderMs } from '../../limits.ts'
+import { type Limit, whenPrepared } from '../../preparing.ts'
 import { Payloads, timeOfId } from '../../records.ts'
 import { findDelayed } from '../../schedule.ts'
 import type { QueueContext } from '../../stored-queue.ts'
@@ -105,7 +106,7 @@ export class JobWatcher<Result> {
         }
       }
     })
-    return this.#resultOf(final)
+    return await this.#resultOf(final, options)
   }
 
   async status(id: string): Promise<JobStatus<Result>> {
@@ -123,8 +124,8 @@ export class JobWatcher<Result> {
       const { error, attemptsMade = 0 } = final
       if (final.type === 'dead')
         return { state: 'dead', ...status, error: `${error}`, attemptsMade }
-      const hasResult = final.value !== undefined
-      return { state: 'completed', ...status, ...(hasResult && { result: this.#resultOf(final) }) }
+      if (final.value === undefined) return { state: 'completed', ...status }
+      return { state: 'completed', ...status, result: await this.#resultOf(final, { timeoutMs }) }
     })
   }
 
@@ -236,9 +237,11 @@ export class JobWatcher<Result> {
     return this.#progress.decode(value ?? null, id)
   }
 
-  #resultOf({ type, id, value, error }: JobEvent): Result {
+  async #resultOf({ type, id, value, error }: JobEvent, limit: Limit): Promise<Result> {
     const failure = endError(`job ${id} in queue ${this.#context.name}`, type, error)
     if (failure !== undefined) throw failure
-    return value === undefined ? (undefined as Result) : this.#results.decode(value, id)
+    if (value === undefined) return undefined as Result
+    await whenPrepared(this.#context, () => this.#results.prepareDecoding(value), limit)
+    return this.#results.decode(value, id)
   }
 }

@@ -3,7 +3,10 @@
 
 import type { Agent, IncomingHttpHeaders, OutgoingHttpHeaders } from 'node:http'
 import type { LookupFunction } from 'node:net'
-import { lookupHost, nodeClock, nodeModule } from '@klamm/base/node'
+import { nodeClock } from './clock.ts'
+import { lookupHost } from './host-lookup.ts'
+import { nodeModule } from './node-module.ts'
+import type { TlsConnectOptions } from './socket-network.ts'
 
 export interface HttpRequest {
   readonly origin: URL
@@ -16,6 +19,7 @@ export interface HttpRequest {
   /** The request fails if no byte is sent or received for this long. */
   readonly idleMs: number
   readonly totalMs: number
+  readonly tls?: TlsConnectOptions | undefined
 }
 
 export interface HttpResponse {
@@ -31,10 +35,10 @@ export function exchange(request: HttpRequest, signal: AbortSignal): Promise<Htt
   const { origin, method, path, headers, body, maxResponseBytes, idleMs, totalMs } = request
   const { promise, resolve, reject } = Promise.withResolvers<HttpResponse>()
   const http = nodeModule(origin.protocol === 'https:' ? 'https' : 'http')
-  // Idle sockets close before S3 closes them, and do not keep the process alive.
+  // Idle sockets close before S3 or a Node server closes them, and do not keep the process alive.
   const agent = agents.get(origin.protocol) ?? new http.Agent({ keepAlive: true, timeout: 4_000 })
   agents.set(origin.protocol, agent)
-  const options = { method, path, headers, agent, lookup, signal, timeout: idleMs }
+  const options = { ...request.tls, method, path, headers, agent, lookup, signal, timeout: idleMs }
   const outgoing = http.request(origin, options, incoming => {
     const chunks: Buffer[] = []
     let length = 0

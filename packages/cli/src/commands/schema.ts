@@ -1,0 +1,185 @@
+// klamm schema: the subjects and schemas of any schema registry.
+
+import { extname } from 'node:path'
+import { readTextFile } from '@klamm/base/node'
+import type {
+  SchemaInput,
+  SchemaReference,
+  SchemaRegistry,
+  SchemaType,
+} from '@klamm/client/schema-registry'
+import { Command, InvalidArgumentError, Option } from 'commander'
+import { nonNegativeInteger, positive } from '../arguments.ts'
+import { Exit } from '../exit-codes.ts'
+import type { GlobalOptions } from '../options.ts'
+import { printable, printFields, printJson, printRows, printStatus, write } from '../output.ts'
+import { openRegistry, withRegistry, withRegistryOption } from '../schema/open-registry.ts'
+
+interface FileOptions {
+  readonly type?: 'avro' | 'json' | 'protobuf'
+  readonly reference?: readonly SchemaReference[]
+}
+
+const typeByExtension: Readonly<Record<string, SchemaType>> = {
+  '.avsc': 'AVRO',
+  '.json': 'JSON',
+  '.proto': 'PROTOBUF',
+}
+
+export function schemaCommand(stopped: () => AbortSignal): Command {
+  const command = new Command('schema').description('manage the schemas of a schema registry')
+  for (const each of [list(), get(), register(), check(), importAll(stopped)]) {
+    command.addCommand(withRegistryOption(each))
+  }
+  return command
+}
+
+function list(): Command {
+  return new Command('ls')
+    .description("list subjects with their latest version, or one subject's versions")
+    .argument('[subject]')
+    .option('--deleted', 'include what is soft-deleted')
+    .action((subject: string | undefined, { deleted }: { deleted?: true }, command: Command) =>
+      withRegistry(command, async (registry, globals) => {
+        const rows = []
+        for (const name of subject === undefined
+          ? await registry.subjects({ deleted })
+          : [subject]) {
+          const all = await registry.versions(name, { deleted })
+          for (const version of subject === undefined ? all.slice(-1) : all) {
+            const { id, schemaType } = await registry.version(name, version, { deleted })
+            rows.push({ subject: name, version, id, schemaType })
+          }
+        }
+        printRows(globals, rows, [
+          { title: 'SUBJECT', cell: row => row.subject },
+          { title: 'VERSION', cell: row => row.version },
+          { title: 'ID', cell: row => row.id },
+          { title: 'TYPE', cell: row => row.schemaType },
+        ])
+      }),
+    )
+}
+
+function get(): Command {
+  return new Command('get')
+    .description('print the text of a schema; with --format json, also its id and references')
+    .argument('[subject]')
+    .argument('[version]', 'the latest by default', text =>
+      text === 'latest' ? text : positive(text),
+    )
+    .option('--id <id>', 'the schema with this id, instead of a subject', nonNegativeInteger)
+    .option('--deleted', 'also find a soft-deleted version')
+    .action(
+      (
+        subject: string | undefined,
+        version: number | 'latest' | undefined,
+        { id, deleted }: { id?: number; deleted?: true },
+        command: Command,
+      ) =>
+        withRegistry(command, async (registry, { format }) => {
+          if ((subject === undefined) === (id === undefined)) {
+            throw new InvalidArgumentError('either a subject or --id must be given')
+          }
+          const found = await (id === undefined
+            ? registry.version(subject as string, version, { deleted })
+            : registry.schemaById(id))
+          // A pipe gets the text too, so that `klamm schema get S > S.avsc` writes a schema file.
+          if (format === 'json') printJson(found)
+          else write(process.stdout.isTTY ? printable(found.schema) : found.schema)
+        }),
+    )
+}
+
+function register(): Command {
+  return fileCommand('register', async (registry, subject, schema, globals) => {
+    const id = await registry.register(subject, schema)
+    const { version } = await registry.lookup(subject, schema)
+    printFields(globals, { subject, version, id })
+  }).description('add a schema file to a subject, unless it has this schema already')
+}
+
+function check(): Command {
+  return fileCommand('check', async (registry, subject, schema, globals) => {
+    const { isCompatible, messages } = await registry.check(subject, schema)
+    if (globals.format === 'json') printJson({ subject, isCompatible, messages })
+    printStatus(`the schema is ${isCompatible ? '' : 'not '}compatible with ${subject}`)
+    for (const message of messages) printStatus(`  ${message}`)
+    if (!isCompatible) throw new Exit('failed')
+  }).description('exit with 1 and the reasons if the subject would refuse a schema file')
+}
+
+function fileCommand(
+  name: string,
+  use: (
+    registry: SchemaRegistry,
+    subject: string,
+    schema: SchemaInput,
+    globals: GlobalOptions,
+  ) => Promise<void>,
+): Command {
+  return new Command(name)
+    .argument('<subject>', 'such as orders-value for the values of the topic orders')
+    .argument('<file>')
+    .addOption(
+      new Option('--type <type>', 'by default from the extension: .avsc, .json or .proto').choices([
+        'avro',
+        'json',
+        'protobuf',
+      ]),
+    )
+    .option(
+      '--reference <name=subject:version>',
+      'a registered schema that the file uses under this name; can be repeated',
+      addReference,
+    )
+    .action((subject: string, file: string, options: FileOptions, command: Command) => {
+      const { type, reference: references } = options
+      const schemaType = (type?.toUpperCase() as SchemaType) ?? typeByExtension[extname(file)]
+      if (schemaType === undefined) {
+        throw new InvalidArgumentError(`--type must be given for ${file}: avro, json or protobuf`)
+      }
+      const schema = readTextFile(file)
+      if (
+        type === undefined &&
+        schemaType === 'JSON' &&
+        /^[^[]*"type"\s*:\s*"record"/.test(schema)
+      ) {
+        throw new InvalidArgumentError(`${file} looks like Avro; give --type avro or --type json`)
+      }
+      return withRegistry(command, (registry, globals) =>
+        use(registry, subject, { schemaType, schema, references }, globals),
+      )
+    })
+}
+
+function addReference(text: string, earlier: readonly SchemaReference[] = []): SchemaReference[] {
+  const [, name, subject, version] = /^([^=]+)=(.+):(\d+)$/.exec(text) ?? []
+  if (name !== undefined && subject !== undefined) {
+    return [...earlier, { name, subject, version: Number(version) }]
+  }
+  throw new InvalidArgumentError('expected name=subject:version, such as money.proto=money:1')
+}
+
+function importAll(stopped: () => AbortSignal): Command {
+  return new Command('import')
+    .description('copy another registry, with its ids, versions, soft deletions and configs')
+    .addOption(
+      new Option('--from <url>', 'the registry to read: http[s]://[user:password@]host:port')
+        .env('KLAMM_SOURCE_REGISTRY')
+        .makeOptionMandatory(),
+    )
+    .action(({ from }: { from: string }, command: Command) =>
+      withRegistry(command, async (target, globals) => {
+        const { RegistryImport } = await import('../schema/import-registry.ts')
+        const source = await openRegistry(from, '--from', globals)
+        if (source.urls.some(url => target.urls.includes(url))) {
+          throw new InvalidArgumentError('--from and --schema-registry name the same registry')
+        }
+        const { problems, ...counts } = await new RegistryImport(source, target, stopped()).run()
+        printFields(globals, { ...counts, problems: problems.length })
+        for (const problem of problems) printStatus(`klamm: ${problem}`)
+        if (problems.length > 0) throw new Exit('failed')
+      }),
+    )
+}

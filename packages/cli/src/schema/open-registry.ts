@@ -1,0 +1,71 @@
+// The options that name a schema registry, and the exit codes for its errors.
+
+import { ConfigError } from '@klamm/base/env'
+import type { SchemaRegistry } from '@klamm/client/schema-registry'
+import { type Command, InvalidArgumentError, Option } from 'commander'
+import { Exit } from '../exit-codes.ts'
+import type { GlobalOptions } from '../options.ts'
+import { printStatus } from '../output.ts'
+
+export interface RegistryOption {
+  readonly schemaRegistry?: string
+}
+
+const defaultUrl = 'http://127.0.0.1:8081'
+
+export function registryOption(purpose: string): Option {
+  const form = 'http[s]://[user:password@]host:port, or several separated by commas'
+  return new Option('--schema-registry <url>', `${purpose}: ${form}`).env('KLAMM_SCHEMA_REGISTRY')
+}
+
+/** A subcommand of `klamm schema`. */
+export function withRegistryOption(command: Command): Command {
+  const option = registryOption('the schema registry').default(defaultUrl)
+  return withoutCredentials(command.addOption(option))
+}
+
+/** Commander repeats a mistyped option with its value, which may be a URL with a password. */
+export function withoutCredentials(command: Command): Command {
+  return command.configureOutput({
+    outputError: (text, write) => write(text.replace(/:\/\/.*@/g, '://***@')),
+  })
+}
+
+/** Imports the client lazily. `flag` names the option in the error for an invalid URL. */
+export async function openRegistry(
+  url: string,
+  flag: string,
+  { timeout }: Pick<GlobalOptions, 'timeout'>,
+  signal?: AbortSignal,
+): Promise<SchemaRegistry> {
+  const { SchemaRegistry } = await import('@klamm/client/schema-registry')
+  try {
+    return new SchemaRegistry({ url, timeoutMs: timeout * 1_000, signal })
+  } catch (error) {
+    throw new InvalidArgumentError(`${flag}: ${(error as Error).message}`)
+  }
+}
+
+export async function withRegistry(
+  command: Command,
+  use: (registry: SchemaRegistry, options: GlobalOptions) => Promise<void>,
+): Promise<void> {
+  const { SchemaRegistryError } = await import('@klamm/client/schema-registry')
+  const options = command.optsWithGlobals<GlobalOptions & RegistryOption>()
+  const url = options.schemaRegistry ?? defaultUrl
+  try {
+    await use(await openRegistry(url, '--schema-registry', options), options)
+  } catch (error) {
+    if (!(error instanceof SchemaRegistryError)) throw error
+    const { message, status, errorCode } = error
+    if (status === 404 && errorCode !== undefined) {
+      printStatus(`klamm: ${message}`)
+      throw new Exit('notFound')
+    }
+    const isDefault = url === defaultUrl && message.includes(defaultUrl) && status === undefined
+    const start = 'start one with `klamm up --schema-registry-port 8081`, or set --schema-registry'
+    const login = 'put user:password@ in the URL, preferably in its environment variable'
+    const advice = isDefault ? `; ${start}` : status === 401 ? `; ${login}` : ''
+    throw new ConfigError(message + advice)
+  }
+}

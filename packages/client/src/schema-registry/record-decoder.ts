@@ -1,0 +1,73 @@
+// Turns a key or value of any format into JSON text, by its schema id, for tools that show records.
+
+import { Buffer } from 'node:buffer'
+import type { Codec } from '@klamm/schemas'
+import { messageOf } from '../serde/apply.ts'
+import { failureMemoryMs, maxCachedSchemas } from './limits.ts'
+import { type SchemaRegistry, shared } from './registry.ts'
+import type { LoadedSchema } from './schema-cache.ts'
+import { isPermanentForReaders } from './serdes.ts'
+import type { SchemaType } from './types.ts'
+import { prefixBytes, schemaIdIn } from './wire-format.ts'
+
+export interface DecodeFailure {
+  readonly id: number
+  readonly error: string
+  /** The registry is unavailable or denies access, so the record itself may be fine. */
+  readonly isOutage: boolean
+}
+
+export type DecodedRecord =
+  /** In `json`, integers are exact, and bytes are in base64. */
+  { readonly id: number; readonly schemaType: SchemaType; readonly json: string } | DecodeFailure
+
+export class RecordDecoder {
+  readonly #registry: SchemaRegistry
+  readonly #codecs = new WeakMap<LoadedSchema, Codec>()
+  readonly #failures = new Map<number, { failure: DecodeFailure; untilMs: number }>()
+
+  constructor(registry: SchemaRegistry) {
+    this.#registry = registry
+  }
+
+  /** Resolves with undefined if the bytes have no schema id. Never rejects. */
+  async decode(bytes: Uint8Array): Promise<DecodedRecord | undefined> {
+    const id = schemaIdIn(bytes)
+    if (id === undefined) return undefined
+    const schema = this.#registry[shared].cache.get(id) ?? (await this.#load(id))
+    if ('error' in schema) return schema
+    try {
+      const codec = this.#codecs.get(schema) ?? schema.format.codec(schema.source)
+      this.#codecs.set(schema, codec)
+      const json = exactJson(codec.decode(bytes.subarray(prefixBytes)))
+      return { id, schemaType: schema.source.schemaType, json }
+    } catch (error) {
+      return { id, error: messageOf(error), isOutage: false }
+    }
+  }
+
+  async #load(id: number): Promise<LoadedSchema | DecodeFailure> {
+    const { cache, clock } = this.#registry[shared]
+    const recent = this.#failures.get(id)
+    if (recent !== undefined && recent.untilMs > clock.monotonicMs()) return recent.failure
+    try {
+      return await cache.load(id)
+    } catch (error) {
+      const failure = { id, error: messageOf(error), isOutage: !isPermanentForReaders(error) }
+      if (this.#failures.size >= maxCachedSchemas) this.#failures.clear()
+      this.#failures.set(id, { failure, untilMs: clock.monotonicMs() + failureMemoryMs })
+      return failure
+    }
+  }
+}
+
+/** `JSON.stringify` refuses a bigint, and turns NaN and the infinities into null. */
+function exactJson(value: unknown): string {
+  if (typeof value === 'bigint') return `${value}`
+  if (typeof value === 'number' && !Number.isFinite(value)) return `"${value}"`
+  if (typeof value !== 'object' || value === null) return JSON.stringify(value) ?? 'null'
+  if (value instanceof Uint8Array) return `"${Buffer.from(value).toString('base64')}"`
+  if (Array.isArray(value)) return `[${value.map(exactJson).join(',')}]`
+  const fields = Object.entries(value).filter(([, field]) => field !== undefined)
+  return `{${fields.map(([key, field]) => `${JSON.stringify(key)}:${exactJson(field)}`).join(',')}}`
+}
