@@ -257,6 +257,9 @@ importers:
       '@klamm/raft':
         specifier: workspace:^
         version: link:../raft
+      '@klamm/schemas':
+        specifier: workspace:^
+        version: link:../schemas
       croner:
         specifier: 11.2.0
         version: 11.2.0

@@ -18,7 +18,7 @@ export const folderOrder: Readonly<Record<string, string>> = {
     consumer producer pipeline share queue kafka.ts kafkajs bullmq opentelemetry schema-registry
     internal.ts`,
   'inspect/src': 'state health explain',
-  'node/src': 'config directory security objects metrics run settings peers join host',
+  'node/src': 'config directory security objects metrics registry run settings peers join host',
   'cluster/src': `directory members.ts reassignment faults clients auto-restart launch service
     cluster.ts snapshots.ts start-cluster.ts`,
   'provision/src': `plan stored-configs.ts spec.ts journal.ts state.ts handover supervisor

@@ -88,6 +88,7 @@ const nodeImporters: readonly Permission[] = [
       'packages/protocol/src/sasl/scram-keys.ts',
       'packages/broker/src/security/authentication/credentials.ts',
       'packages/broker/src/compaction/key-offsets.ts',
+      'packages/broker/src/coordinator/schema/schema-tasks.ts',
       'packages/broker/src/schedule/schedule-records.ts',
       'packages/node/src/security/iam/sigv4.ts',
       'packages/sim/src/secrets.ts',
@@ -147,6 +148,7 @@ const nodeImporters: readonly Permission[] = [
     why: 'signals, and the processes of a host that share a broker',
   },
   { files: ['packages/http/src/*', 'packages/console/src/server/**'], why: 'HTTP servers' },
+  { files: ['packages/node/src/registry/*'], why: 'the HTTP server of the schema registry' },
   {
     files: ['packages/msk/src/{start-msk,home/*,run/port-blocks,server/*}.ts'],
     why: 'the MSK server, its files and its ports',

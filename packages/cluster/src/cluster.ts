@@ -4,6 +4,7 @@ import { uuidFrom } from '@klamm/base'
 import { type Address, ConfigError, type Logger, type Network } from '@klamm/base/env'
 import { loadModule, nodeClock, systemRandom } from '@klamm/base/node'
 import type { Admin, Kafka, KafkaOptions } from '@klamm/client'
+import { registryAddress } from '@klamm/node/config/registry-option'
 import type { NodeState } from '@klamm/node/metrics/health'
 import type { ObserveServer } from '@klamm/node/metrics/http'
 import type { NodeOptions } from '@klamm/node/run/node-options'
@@ -57,8 +58,8 @@ export class Cluster implements AsyncDisposable {
   readonly #starting = new Set<Promise<void>>()
   /** The same for each broker that is being stopped or killed on request. */
   readonly #stopping = new Set<Promise<void>>()
-  /** The listeners of each broker's last start, also of one that has been removed since. */
-  readonly #lastListeners = new Map<number, NodeOptions['listeners']>()
+  /** The ports of each broker's last start, also of one that has been removed since. */
+  readonly #lastPorts = new Map<number, Pick<NodeOptions, 'listeners' | 'schemaRegistry'>>()
   readonly #paused = new WeakSet<NodeHandle>()
   /**
    * Nodes that were stopped or killed on request, so that their exit is not treated as a failure.
@@ -125,6 +126,25 @@ export class Cluster implements AsyncDisposable {
   /** The bootstrap servers for clients: `host:port` of every running broker. */
   get bootstrapServers(): readonly string[] {
     return this.brokers.map(({ host, port }) => `${host}:${port}`)
+  }
+
+  /** The URLs of the running brokers' schema registries. Empty without `schemaRegistry`. */
+  get schemaRegistryUrls(): readonly string[] {
+    return [...this.#options.values()].flatMap(({ brokerId, schemaRegistry: plan, listeners }) =>
+      plan && this.#nodes.has(brokerId) ? [registryAddress(plan, listeners).url] : [],
+    )
+  }
+
+  /**
+   * The first of `schemaRegistryUrls`, such as `http://127.0.0.1:8081`. Throws ConfigError if there
+   * is none.
+   */
+  get schemaRegistryUrl(): string {
+    const [url] = this.schemaRegistryUrls
+    if (url !== undefined) return url
+    const isOn = [...this.#options.values()].some(({ schemaRegistry }) => schemaRegistry)
+    const reason = isOn ? 'no broker is running' : 'start the cluster with schemaRegistry: true'
+    throw new ConfigError(`the cluster has no schema registry URL: ${reason}`)
   }
 
   /**
@@ -420,12 +440,14 @@ export class Cluster implements AsyncDisposable {
 
   /** Keeps automatically chosen ports, because clients already know them. */
   #withLastPorts(options: NodeOptions): NodeOptions {
-    const before = this.#lastListeners.get(options.brokerId)
+    const before = this.#lastPorts.get(options.brokerId)
     const listeners = options.listeners.map(plan => {
-      const old = before?.find(({ name }) => name === plan.name)
+      const old = before?.listeners.find(({ name }) => name === plan.name)
       return plan.port === 0 && old !== undefined ? { ...plan, port: old.port } : plan
     })
-    return { ...options, listeners }
+    const { schemaRegistry: registry } = options
+    const port = registry?.port || (before?.schemaRegistry?.port ?? 0)
+    return { ...options, listeners, schemaRegistry: registry && { ...registry, port } }
   }
 
   async #startNode(brokerId: number): Promise<void> {
@@ -450,8 +472,12 @@ export class Cluster implements AsyncDisposable {
       ...plan,
       port: node.ports[i] ?? plan.port,
     }))
-    this.#options.set(brokerId, { ...options, listeners })
-    this.#lastListeners.set(brokerId, listeners)
+    const schemaRegistry = options.schemaRegistry && {
+      ...options.schemaRegistry,
+      port: node.ports[listeners.length] ?? options.schemaRegistry.port,
+    }
+    this.#options.set(brokerId, { ...options, listeners, schemaRegistry })
+    this.#lastPorts.set(brokerId, { listeners, schemaRegistry })
     const advertised = this.brokers.find(each => each.brokerId === brokerId)
     this.#brokerIdsByAddress.set(`${advertised?.host}:${advertised?.port}`, brokerId)
     if (this.#nextOptions.get(brokerId) === options) this.#nextOptions.delete(brokerId)

@@ -1,6 +1,7 @@
 // @klamm/cluster: a cluster of brokers in one process.
 
 export type { BackupCredentials, BackupOptions } from '@klamm/node/config/backup-option'
+export type { SchemaRegistryOptions } from '@klamm/node/config/registry-option'
 export type { HealthPage } from '@klamm/node/metrics/routes'
 export type { BrokerAddress } from './broker-address.ts'
 export type { SocketFactory, SocketRequest } from './clients/process-socket.ts'

@@ -102,7 +102,7 @@ export class Members {
     const { path } = this.#storage
     const { clusterId, brokers } = this.#record
     const { listeners, durability, config, logLevel, slowRequestMs, heapMiB } = this.#spec
-    const { mode, memoryBytes: bytes } = this.#spec
+    const { mode, memoryBytes: bytes, schemaRegistry: registry } = this.#spec
     const voters = brokers
       .filter(({ isVoter }) => isVoter)
       .map(({ brokerId, directoryId }) => ({ nodeId: brokerId, directoryId }))
@@ -125,6 +125,10 @@ export class Members {
       slowRequestMs,
       heapMiB,
       backup: this.#spec.backup,
+      schemaRegistry:
+        registry?.port && host === undefined
+          ? { ...registry, port: registry.port + (portOffset ?? brokerId - 1) }
+          : registry,
       memory: { bytes, mode, brokerCount: brokers.length },
     }))
   }

@@ -10,6 +10,12 @@ import { defaultConfig } from '@klamm/node/config/config-defaults'
 import { checkedConfig } from '@klamm/node/config/config-names'
 import { checkedListeners, withPortOffset } from '@klamm/node/config/listeners'
 import { memoryOption } from '@klamm/node/config/memory-option'
+import {
+  defaultRegistryPort,
+  planRegistry,
+  type RegistryPlan,
+  registryOption,
+} from '@klamm/node/config/registry-option'
 import { areOverlapping, firstAddress, sizeOf } from '@klamm/node/config/subnet'
 import type { Durability } from '@klamm/node/run/node-options'
 import { z } from 'zod'
@@ -80,6 +86,11 @@ const specSchema = z.strictObject({
   memory: memoryOption.optional(),
   /** Backs the cluster up continuously, to `s3://bucket/prefix` or `file:///path`. */
   backup: backupOption.optional(),
+  /**
+   * Serves Confluent's Schema Registry API on every broker. The default port is 8081, or a free one
+   * if `port` is 0.
+   */
+  schemaRegistry: registryOption.optional(),
   /** The heap limit of each broker in process mode. Buffers are allocated outside of it. */
   heapMiB: z.number().int().min(64).optional(),
   /** Restarts crashed brokers automatically, see `auto-restart/`. */
@@ -116,6 +127,7 @@ export interface CheckedSpec {
   readonly memoryBytes: number | undefined
   readonly heapMiB: number | undefined
   readonly backup: BackupOptions | undefined
+  readonly schemaRegistry: RegistryPlan | undefined
   readonly supervise: boolean
 }
 
@@ -158,6 +170,7 @@ export function checkSpec(spec: ClusterSpec): CheckedSpec {
     memoryBytes: data.memory,
     heapMiB: data.heapMiB,
     backup: data.backup,
+    schemaRegistry: registryOf(data, said, listeners, brokers),
     supervise: data.supervise,
   }
 }
@@ -179,6 +192,34 @@ function listenersOf(
   if (listeners.every(plan => plan.host === host && plan.advertised === undefined)) return listeners
   throw new ConfigError(
     'listeners must omit the host (NAME://:port), because each broker gets its host from subnets',
+  )
+}
+
+function registryOf(
+  { schemaRegistry, subnets, users, allowUnauthenticated }: z.infer<typeof specSchema>,
+  config: ReadonlyMap<string, string>,
+  listeners: readonly ListenerPlan[],
+  brokers: number,
+): RegistryPlan | undefined {
+  const defaultPort = listeners[0]?.port === 0 ? 0 : defaultRegistryPort
+  const hasUsers = users.length > 0
+  const plan = planRegistry(schemaRegistry, {
+    listeners,
+    config,
+    hasUsers,
+    allowUnauthenticated,
+    defaultPort,
+  })
+  if (plan === undefined) return undefined
+  if (subnets !== undefined && plan.host !== undefined) {
+    throw new ConfigError(
+      'schemaRegistry must omit the host: each broker gets its host from subnets',
+    )
+  }
+  if (subnets !== undefined || plan.port + brokers <= 65_536) return plan
+  const problem = `${brokers} brokers need consecutive ports`
+  throw new ConfigError(
+    `schemaRegistry.port: ${problem}; choose one of at most ${65_536 - brokers}`,
   )
 }
 

@@ -116,6 +116,7 @@ const table = {
   ShareState: { key: 10_010, flexibleSince: 0, allowedCallers: 'peer' },
   BackupRound: { key: 10_011, flexibleSince: 0, allowedCallers: 'peer' },
   Tiers: { key: 10_012, flexibleSince: 0, allowedCallers: 'peer' },
+  SchemaRegistry: { key: 10_013, flexibleSince: 0, allowedCallers: 'peer' },
 } as const satisfies Record<string, ApiRow>
 
 /** API keys from this value upward belong to Klamm's own APIs, which Kafka does not have. */

@@ -268,6 +268,7 @@ export {
   type SaslHandshakeRequest,
   type SaslHandshakeResponse,
 } from './apis/sasl-handshake.ts'
+export * from './apis/schema-registry.ts'
 export * from './apis/share-fetch.ts'
 export * from './apis/share-group-describe.ts'
 export * from './apis/share-group-heartbeat.ts'

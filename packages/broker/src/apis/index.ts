@@ -67,6 +67,7 @@ import { produce } from './produce.ts'
 import { removeRaftVoter } from './remove-raft-voter.ts'
 import { saslAuthenticate } from './sasl-authenticate.ts'
 import { saslHandshake } from './sasl-handshake.ts'
+import { schemaRegistry } from './schema-registry.ts'
 import type { BrokerServices } from './services.ts'
 import { shareAcknowledge } from './share-acknowledge.ts'
 import { shareFetch } from './share-fetch.ts'
@@ -159,4 +160,5 @@ export const handlers: readonly Handler<BrokerServices>[] = [
   shareState,
   backupRound,
   tiers,
+  schemaRegistry,
 ]

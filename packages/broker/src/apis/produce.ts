@@ -62,6 +62,8 @@ export const produce: Handler<Needs, typeof Produce> = handler({
           // Clients must not write to internal topics: a record that the coordinator cannot parse
           // would stop every broker that becomes leader of the partition.
           fail(draft, 'INVALID_TOPIC_EXCEPTION', 'clients cannot produce to an internal topic')
+        } else if (located.partition?.config.isSchemaStore === true) {
+          fail(draft, 'INVALID_TOPIC_EXCEPTION', 'only the schema registry writes to this topic')
         } else if (!isFirst(apiVersion >= 13 ? topicId : name, index)) {
           fail(draft, 'INVALID_REQUEST', 'duplicate partition in request')
         } else if (located.partition === undefined) fail(draft, located.error, undefined)

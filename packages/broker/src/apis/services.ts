@@ -9,6 +9,7 @@ import type { ConfigChange, Status } from '@klamm/raft'
 import type { Backups } from '../backup/backups.ts'
 import type { GroupCoordinator } from '../coordinator/group/group-coordinator.ts'
 import type { ProducerIdSource } from '../coordinator/producer-ids.ts'
+import type { RegistryService } from '../coordinator/schema/registry-service.ts'
 import type { LogOffsets } from '../coordinator/share/log-offsets.ts'
 import type { ShareCoordinator } from '../coordinator/share/share-coordinator.ts'
 import type { ShareGroups } from '../coordinator/share/share-groups.ts'
@@ -49,6 +50,8 @@ export interface BrokerServices {
   /** Undefined without a backup. */
   readonly backups: Backups | undefined
   readonly tiers: Pick<Tiers, 'answer' | 'deleteBefore'>
+  /** Undefined without a schema registry. */
+  readonly schemaRegistry: Pick<RegistryService, 'answer' | 'checkIds'> | undefined
   readonly groups: GroupCoordinator
   readonly shareGroups: ShareGroups
   readonly shareCoordinator: ShareCoordinator

@@ -9,22 +9,31 @@ const idleTimeoutMs = 30_000
 
 export class WorkerThread implements AsyncDisposable {
   readonly #module: URL
+  readonly #heapMiB: number | undefined
   #pool: Promise<Piscina> | undefined
   #isDisposed = false
 
-  constructor(module: URL) {
+  /** A thread that needs more than `heapMiB` is ended, and its task fails. */
+  constructor(module: URL, heapMiB?: number) {
+    this.#heapMiB = heapMiB
     this.#module = module
   }
 
   /**
    * Calls the module's exported function `name` with a copy of `task`. The buffers in
-   * `transferList` are transferred to the thread instead of being copied.
+   * `transferList` are transferred to the thread instead of being copied. If `signal` aborts, the
+   * thread is ended, and the next task starts another.
    */
-  async run<T>(name: string, task: unknown, transferList: ArrayBuffer[] = []): Promise<T> {
+  async run<T>(
+    name: string,
+    task: unknown,
+    transferList: ArrayBuffer[] = [],
+    signal?: AbortSignal,
+  ): Promise<T> {
     if (this.#isDisposed) throw new Error('the worker thread has been stopped')
-    this.#pool ??= openPool(this.#module)
+    this.#pool ??= openPool(this.#module, this.#heapMiB)
     const pool = await this.#pool
-    return pool.run(task, { name, transferList })
+    return pool.run(task, { name, transferList, ...(signal && { signal }) })
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -34,11 +43,12 @@ export class WorkerThread implements AsyncDisposable {
   }
 }
 
-async function openPool(module: URL): Promise<Piscina> {
+async function openPool(module: URL, heapMiB: number | undefined): Promise<Piscina> {
   const { Piscina } = await import('piscina')
   return new Piscina({
     ...launchOptions('thread'),
     filename: module.href,
+    ...(heapMiB !== undefined && { resourceLimits: { maxOldGenerationSizeMb: heapMiB } }),
     minThreads: 0,
     maxThreads: 1,
     idleTimeout: idleTimeoutMs,

@@ -10,6 +10,7 @@ export interface MemoryBudget {
   readonly totalBytes: number
   /** How much long-lived state fits into the broker's part of the JavaScript heap. */
   readonly heapBytes: number
+  readonly hasSchemaRegistry?: boolean
 }
 
 /** The smallest budget in which a broker can work. */
@@ -66,6 +67,9 @@ export const stateShares = {
   unfinishedRecords: { share: 0.03, unitBytes: 200 },
 } as const satisfies Record<string, { share: number; unitBytes?: number }>
 
+/** The part of the state that a schema registry takes, before `stateShares` divide the rest. */
+const schemasShare = 0.2
+
 /** The division of the buffers, in bytes. A buffer larger than `mostMiB` makes nothing faster. */
 export const bufferShares = {
   /** Client requests that are being received or processed. */
@@ -93,6 +97,8 @@ export type StateLimit = keyof typeof stateShares
 
 export type MemoryLimits = Readonly<Record<StateLimit | keyof typeof bufferShares, number>> & {
   readonly totalBytes: number
+  /** The bytes of the schema registry's state and cache; 0 without a registry. */
+  readonly schemas: number
   /**
    * The bytes that may wait for validation, and those that may wait for the disk. Most of them are
    * the bytes of requests in progress.
@@ -106,11 +112,13 @@ export type MemoryLimits = Readonly<Record<StateLimit | keyof typeof bufferShare
 
 /** A positive `queued.max.request.bytes` in the static `config` replaces the `requests` limit. */
 export function memoryLimits(
-  { totalBytes, heapBytes }: MemoryBudget,
+  { totalBytes, heapBytes, hasSchemaRegistry }: MemoryBudget,
   config: ReadonlyMap<string, string> = new Map(),
 ): MemoryLimits {
   const usableBytes = Math.max(totalBytes, minMemoryBytes) - runtimeBytes
-  const stateBytes = Math.max(minStateBytes, Math.min(usableBytes * parts.state, heapBytes))
+  const allStateBytes = Math.max(minStateBytes, Math.min(usableBytes * parts.state, heapBytes))
+  const schemas = hasSchemaRegistry ? Math.floor(allStateBytes * schemasShare) : 0
+  const stateBytes = allStateBytes - schemas
   const buffers = mapValues(bufferShares, ({ share, mostMiB }) =>
     Math.min(usableBytes * parts.buffers * share, mostMiB * mebibyte),
   )
@@ -123,6 +131,7 @@ export function memoryLimits(
     ),
     ...buffers,
     requests,
+    schemas,
     totalBytes,
     waitingBatchBytes: Math.min(
       Math.max(requests + buffers.detachedBatches, waitingBatchRange.min),

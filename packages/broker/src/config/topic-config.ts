@@ -52,6 +52,10 @@ export interface TopicConfig {
   /** Whether the store's jobs were those of a share group before. */
   readonly isUpgradedQueue: boolean
   readonly isBullmqQueue: boolean
+  /** Whether only the schema registry writes to the topic. */
+  readonly isSchemaStore: boolean
+  /** Set if keys or values must start with a schema id. */
+  readonly schemaIds: { readonly key: boolean; readonly value: boolean } | undefined
 }
 
 /**
@@ -75,6 +79,8 @@ export function topicConfig(
     const value = number(`local.retention.${unit}`)
     return value === -2 ? number(`retention.${unit}`) : value
   }
+  const key = isTrue(text('confluent.key.schema.validation'))
+  const value = isTrue(text('confluent.value.schema.validation'))
   return {
     // The brokers' default policy can change after a topic was tiered.
     isCompacted: policies.includes('compact') && !isTiered,
@@ -109,6 +115,8 @@ export function topicConfig(
     isJobStore: isTrue(text('klamm.queue.store')),
     isUpgradedQueue: isTrue(text('klamm.queue.upgraded')),
     isBullmqQueue: isTrue(text('klamm.queue.bullmq')),
+    isSchemaStore: isTrue(text('klamm.schema.registry')),
+    schemaIds: key || value ? { key, value } : undefined,
     scheduleTarget: nameOf(text('klamm.schedule.target')),
   }
 }

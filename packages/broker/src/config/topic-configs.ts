@@ -1,4 +1,4 @@
-// Topic configs. Names, types and defaults are Kafka's, except for `klamm.*` and
+// Topic configs. Names, types and defaults are Kafka's, except for `klamm.*`, `confluent.*` and
 // record.validation.enable.
 // `synonyms` are the broker configs that provide the default; the first one that is set wins.
 
@@ -49,6 +49,16 @@ export const topicConfigs = {
     max: 22,
     synonyms: ['compression.zstd.level'],
     doc: 'The compression level to use when the broker compresses with zstd.',
+  },
+  'confluent.key.schema.validation': {
+    type: 'boolean',
+    default: 'false',
+    doc: 'Whether each key must start with the id of a schema of the subject TOPIC-key.',
+  },
+  'confluent.value.schema.validation': {
+    type: 'boolean',
+    default: 'false',
+    doc: 'Whether each value must start with the id of a schema of the subject TOPIC-value.',
   },
   'delete.retention.ms': {
     type: 'long',
@@ -162,6 +172,13 @@ export const topicConfigs = {
     default: '',
     isWrittenTopic: true,
     doc: 'Makes this a schedule topic, whose records move to the named topic when they are due.',
+  },
+  'klamm.schema.registry': {
+    type: 'boolean',
+    default: 'false',
+    doc:
+      'Marks _schemas as the topic of the built-in schema registry, which sets it. Clients then ' +
+      'cannot produce to the topic or delete it.',
   },
   'leader.replication.throttled.replicas': {
     type: 'list',

@@ -27,6 +27,7 @@ export {
   auditTopic,
   isInternalTopic,
   problemWithTopicName,
+  schemasTopic,
   shareStateTopic,
   transactionsTopic,
 } from './controller/topic-names.ts'

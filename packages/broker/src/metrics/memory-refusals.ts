@@ -14,7 +14,8 @@ const refusals = {
   producers: ['new producers', 'use fewer producers and keep them open'],
   connections: ['connections', 'close unused clients'],
   sharePartitions: ['to deliver from more share partitions', 'delete unused queues'],
-} as const satisfies Partial<Record<StateLimit, readonly [string, string]>>
+  schemas: ['new schemas', 'delete unused subjects permanently'],
+} as const satisfies Partial<Record<StateLimit | 'schemas', readonly [string, string]>>
 
 export type RefusingLimit = keyof typeof refusals
 

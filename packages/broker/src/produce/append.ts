@@ -145,6 +145,7 @@ export function admitBatch(
     recompressTo: rules.recompressTo,
     compressionLevel: config.compressionLevel,
     maxMessageBytes: config.maxMessageBytes,
+    schemaIds: config.schemaIds,
   }
   const isLogAppendTime = config.messageTimestampType === 'LogAppendTime'
   return { error: 'NONE', partition, leader, options, batch, header, isLogAppendTime, task }

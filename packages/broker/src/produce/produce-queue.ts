@@ -1,8 +1,8 @@
 // Validates and appends the batches of Produce requests. Almost all batches are appended before
 // `append` returns. A batch is appended later if it must wait for the worker thread that validates
-// records, for the transaction coordinator, or for the index of scheduled jobs. Later batches for
-// the same partition from the same connection or producer then wait behind it. Other clients'
-// batches and transaction markers do not wait.
+// records, for the transaction coordinator, for the schema registry, or for the index of scheduled
+// jobs. Later batches for the same partition from the same connection or producer then wait behind
+// it. Other clients' batches and transaction markers do not wait.
 
 import type { Clock } from '@klamm/base/env'
 import { isTransactionalBatch } from '@klamm/protocol'
@@ -20,6 +20,7 @@ import {
   appendAdmitted,
   unvalidated,
 } from './append.ts'
+import { checkSchemaIds, type SchemaIdCheck } from './schema-ids.ts'
 import type { TransactionVerifier, Verified } from './transaction-verifier.ts'
 import { TransactionalBatches } from './transactional-batches.ts'
 
@@ -40,6 +41,7 @@ export class ProduceQueue {
   readonly #memory: ProduceMemory
   readonly #clock: Clock
   readonly #work: RecordWork
+  readonly #checkIds: SchemaIdCheck | undefined
   readonly #transactional: TransactionalBatches
   /**
    * For each ordering key (see `orderKeys`), a promise that resolves when the last batch queued
@@ -53,7 +55,9 @@ export class ProduceQueue {
     work: RecordWork,
     verifier: TransactionVerifier,
     memory: ProduceMemory,
+    checkIds?: SchemaIdCheck,
   ) {
+    this.#checkIds = checkIds
     this.#memory = memory
     this.#clock = clock
     this.#work = work
@@ -89,6 +93,7 @@ export class ProduceQueue {
     const { task } = admitted
     const isBusy = !this.#work.mayRunInline
     const validated = task === undefined ? unvalidated : this.#work.runInline(task, budget)
+    const checked = validated && this.#withCheckedIds(partition, validated)
     const isTransactional = isTransactionalBatch(admitted.header)
     const needsProof = isTransactional && !this.#transactional.isInTransaction(admitted)
     const sinceMs = this.#clock.monotonicMs()
@@ -96,8 +101,8 @@ export class ProduceQueue {
       needsProof ||
       this.#mustWait(admitted, budget) ||
       partition.schedule?.whenReady(sinceMs) !== undefined
-    if (validated !== undefined && !mustWait) {
-      return finish(appendAdmitted(admitted, validated, options.wallMs))
+    if (checked !== undefined && !(checked instanceof Promise) && !mustWait) {
+      return finish(appendAdmitted(admitted, checked, options.wallMs))
     }
     const recompressed = validated?.error === 'NONE' ? validated.recompressed : undefined
     const bytes = records.byteLength + (recompressed?.byteLength ?? 0) + queuedBatchOverheadBytes
@@ -106,7 +111,11 @@ export class ProduceQueue {
       return finish(retryLater(reason))
     }
     this.#queuedBytes += bytes
-    const validation = validated ?? this.#work.runLater(() => task as ValidateTask, budget, isBusy)
+    const validation =
+      checked ??
+      this.#work
+        .runLater(() => task as ValidateTask, budget, isBusy)
+        .then(outcome => this.#withCheckedIds(partition, outcome))
     // Verify the transaction of every queued transactional batch. Even a transaction that is open
     // now could end while the batch waits in the queue.
     const verification = isTransactional ? this.#transactional.verify(admitted) : undefined
@@ -117,6 +126,14 @@ export class ProduceQueue {
       const proof = verified && this.#transactional.proofOf(admitted, verified)
       finish(appendAdmitted(admitted, outcome, this.#clock.wallMs(), proof))
     })
+  }
+
+  #withCheckedIds(partition: Partition, validated: Validation): Validation | Promise<Validation> {
+    if (!('schemaIds' in validated)) return validated
+    const asked = checkSchemaIds(partition.topicName, validated.schemaIds, this.#checkIds)
+    return (
+      asked?.then(problem => (problem ? { ...problem, recordErrors: [] } : validated)) ?? validated
+    )
   }
 
   #mustWait(admitted: Admitted, budget: RequestBudget): boolean {

@@ -21,6 +21,7 @@ import {
   type TimestampedOffset,
   validateRecords,
 } from '@klamm/protocol'
+import { type SchemaIdRules, type SchemaIds, schemaIdsOf } from './schema-ids.ts'
 
 export interface ValidateTask {
   readonly kind: 'validate'
@@ -30,12 +31,15 @@ export interface ValidateTask {
   readonly compressionLevel: number | undefined
   /** The size limit for the recompressed batch. */
   readonly maxMessageBytes: number
+  readonly schemaIds?: SchemaIdRules | undefined
 }
 
 export interface Validated {
   /** The greatest record timestamp; see ValidRecords. */
   readonly maxTimestamp: number | bigint
   readonly recompressed: Uint8Array | undefined
+  /** Set if the task has `schemaIds`. The caller must check them with the registry. */
+  readonly schemaIds?: SchemaIds
 }
 
 export interface SearchTask {
@@ -132,7 +136,12 @@ function validate(task: ValidateTask, meter: CostMeter): TaskOutcome<ValidateTas
     if (verdict.kind === 'invalid') return verdict
     maxTimestamp = verdict.maxTimestamp
   }
-  if (recompressTo === undefined) return { error: 'NONE', maxTimestamp, recompressed: undefined }
+  if (task.schemaIds && !meter.spend(header.recordCount * cursorCostBytes)) return undefined
+  const ids = task.schemaIds && {
+    schemaIds: schemaIdsOf(new RecordCursor(records, header, batch), task.schemaIds),
+  }
+  if (recompressTo === undefined)
+    return { error: 'NONE', maxTimestamp, recompressed: undefined, ...ids }
   if (records.length > maxOpenedBatchBytes) {
     const message = `a compressed batch must have at most ${maxOpenedBatchBytes} bytes of records`
     throw new RecordsError('MESSAGE_TOO_LARGE', `${message}, got ${records.length}`)
@@ -147,7 +156,7 @@ function validate(task: ValidateTask, meter: CostMeter): TaskOutcome<ValidateTas
       `${size}, which exceeds max.message.bytes=${maxMessageBytes}`,
     )
   }
-  return { error: 'NONE', maxTimestamp, recompressed }
+  return { error: 'NONE', maxTimestamp, recompressed, ...ids }
 }
 
 function search(task: SearchTask, meter: CostMeter): TaskOutcome<SearchTask> | undefined {

@@ -41,6 +41,10 @@ export class StartGate implements MetadataPublisher {
     this.#opened = new Notifier(options.clock)
   }
 
+  get isOpen(): boolean {
+    return this.#isOpen
+  }
+
   /**
    * Opens once the metadata shows this process as unfenced. The metadata then includes everything
    * that was committed before the start. A broker that is fenced later keeps serving, as in Kafka.

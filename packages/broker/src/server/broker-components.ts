@@ -8,10 +8,12 @@ import type { Backups } from '../backup/backups.ts'
 import type { BrokerLayers } from '../config/effective.ts'
 import type { GroupService } from '../coordinator/group/group-service.ts'
 import type { ProducerIds } from '../coordinator/producer-ids.ts'
+import type { RegistryService } from '../coordinator/schema/registry-service.ts'
 import type { JobStores } from '../jobs/job-stores.ts'
 import { storeShares } from '../jobs/share-access.ts'
 import type { MetadataChanges } from '../metadata/index.ts'
 import { AutopilotReadiness, brokerLayers } from '../metadata/index.ts'
+import type { TopicsOnDemand } from '../metadata/topics-on-demand.ts'
 import type { BrokerReport } from '../metrics/report.ts'
 import { UncleanElections } from '../metrics/unclean-elections.ts'
 import type { ControllerChannel } from '../network/controller-channel.ts'
@@ -26,7 +28,9 @@ import type { Replication } from '../replication/replication.ts'
 import type { Dispatch } from '../request/dispatch.ts'
 import type { StartGate } from '../request/start-gate.ts'
 import type { Schedules } from '../schedule/schedules.ts'
+import type { AuditLog } from '../security/audit/audit-log.ts'
 import { newDecoyKey } from '../security/authentication/new-users.ts'
+import type { AccessControl } from '../security/authorization/access-control.ts'
 import type { SharePartitions } from '../share/share-partitions.ts'
 import { ShareService } from '../share/share-service.ts'
 import { sizeLimits } from '../size-limits.ts'
@@ -64,6 +68,7 @@ import {
   journalSwitch,
 } from './wiring/replicas.ts'
 import {
+  createAccessControl,
   createAuditLog,
   createDispatch,
   createFetchSessions,
@@ -72,6 +77,7 @@ import {
   createTransactionVerifier,
 } from './wiring/requests.ts'
 import { createSchedules } from './wiring/schedules.ts'
+import { createSchemaRegistry } from './wiring/schema-registry.ts'
 import {
   createShareCoordinator,
   createSharePartitions,
@@ -106,6 +112,10 @@ export class BrokerComponents implements AsyncDisposable {
   readonly startGate: StartGate
   readonly readiness: AutopilotReadiness
   readonly activity: BrokerActivity
+  readonly schemaRegistry: RegistryService | undefined
+  readonly topicsOnDemand: TopicsOnDemand
+  readonly accessControl: AccessControl
+  readonly auditLog: AuditLog
   readonly #tiers: Tiers
   readonly #options: BrokerOptions
   readonly #stopping = new AbortController()
@@ -116,6 +126,7 @@ export class BrokerComponents implements AsyncDisposable {
     this.#options = options
     this.uncleanElections = new UncleanElections(options.brokerId)
     const [context, all] = [this.#wiringContext(env, broker), this.#all]
+    this.accessControl = createAccessControl(context)
     const decoyKey = newDecoyKey(env.secrets)
     this.stores = all.use(stores)
     this.disk = all.use(createDiskMonitor(context, stores))
@@ -134,6 +145,8 @@ export class BrokerComponents implements AsyncDisposable {
     this.groups = all.use(createGroups(context, shared))
     const transactions = all.use(createTransactions(context, shared, producerIds, send))
     const shareCoordinator = all.use(createShareCoordinator(context, shared))
+    this.schemaRegistry = all.use(createSchemaRegistry(context, shared, send))
+    const registry = this.schemaRegistry === undefined ? [] : [this.schemaRegistry]
     const schedules = createSchedules(context, disk, producer, producerIds)
     const jobStores = createJobStores(context, disk, producer, send, (partition, signal) =>
       this.sharePartitions.handOver(partition, signal),
@@ -142,14 +155,8 @@ export class BrokerComponents implements AsyncDisposable {
     const backup = this.backups?.commits
     this.#tiers = createTiers(context, controllerChannel, this.backups, listeners.responseMemory)
     const runtimes = [this.groups.runtime, transactions.runtime, shareCoordinator.runtime]
-    const onLeadership = leadershipListener([...runtimes, schedules, jobStores, this.#tiers])
-    const onReplica: Schedules['onReplica'] = (partition, exists) => {
-      schedules.onReplica(partition, exists)
-      jobStores.onReplica(partition, exists)
-      this.#tiers.leadershipChanged(partition)
-      if (!exists) backup?.forget(partition)
-    }
-    const replicas = { incarnationId, stores, disk, replication, onLeadership, onReplica, backup }
+    const watchers = this.#partitionWatchers([...runtimes, ...registry], schedules, jobStores)
+    const replicas = { incarnationId, stores, disk, replication, backup, ...watchers }
     this.partitions = all.use(createPartitions(context, replicas))
     this.producerMemory = new ProducerMemory(this.partitions, broker.memory, env)
     this.schedules = all.use(schedules)
@@ -164,6 +171,7 @@ export class BrokerComponents implements AsyncDisposable {
       jobStores,
       createGroupPublisher(context, this.groups),
       shareCoordinator,
+      ...registry,
       { name: 'shares', publish: (each: MetadataChanges) => this.sharePartitions.publish(each) },
       listeners.quotas,
       this.uncleanElections,
@@ -180,7 +188,25 @@ export class BrokerComponents implements AsyncDisposable {
     this.dispatch = served.dispatch
     this.startHangingCheck = () => startHangingCheck(context, send)
     this.sharePartitions = served.shares
+    this.topicsOnDemand = served.topicsOnDemand
+    this.auditLog = served.auditLog
     all.defer(() => this.#stopping.abort(new Error('the broker is stopping')))
+  }
+
+  /** Tells the components when a replica comes or goes, and when its leadership changes. */
+  #partitionWatchers(
+    coordinators: Parameters<typeof leadershipListener>[0],
+    schedules: Schedules,
+    jobStores: JobStores,
+  ) {
+    const onLeadership = leadershipListener([...coordinators, schedules, jobStores, this.#tiers])
+    const onReplica: Schedules['onReplica'] = (partition, exists) => {
+      schedules.onReplica(partition, exists)
+      jobStores.onReplica(partition, exists)
+      this.#tiers.leadershipChanged(partition)
+      if (!exists) this.backups?.commits.forget(partition)
+    }
+    return { onLeadership, onReplica }
   }
 
   /** Constructs the components that are used only to handle requests. */
@@ -188,7 +214,7 @@ export class BrokerComponents implements AsyncDisposable {
     context: WiringContext,
     { send, producer, producerIds }: Senders,
     given: Pick<BrokerServices, 'decoyKey' | 'shareCoordinator' | 'transactions'>,
-  ): { readonly dispatch: Dispatch<BrokerServices>; readonly shares: SharePartitions } {
+  ) {
     const { env, options } = context
     const { listeners, controllerChannel, partitions, producerMemory, quorum } = this
     const all = this.#all
@@ -214,6 +240,7 @@ export class BrokerComponents implements AsyncDisposable {
       recordWork: all.use(new RecordWork(env, recordWorker)),
       replicationThrottle: this.#replication.throttles.leader,
       schedules: this.schedules,
+      schemaRegistry: this.schemaRegistry,
       shares: new ShareService(shares),
       tiers: all.use(this.#tiers),
       topicsOnDemand,
@@ -226,10 +253,11 @@ export class BrokerComponents implements AsyncDisposable {
       producerMemory,
       quorum,
       auditLog,
+      accessControl: this.accessControl,
       pushers: this.#replication.pushers,
       services,
     }
-    return { dispatch: createDispatch(context, dependencies), shares }
+    return { dispatch: createDispatch(context, dependencies), shares, topicsOnDemand, auditLog }
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -8,6 +8,7 @@ import { brokerValue, staticLayers } from '../config/effective.ts'
 import { peerListener, type SecurityProtocol, securityProtocols } from '../config/listeners.ts'
 import type { MemoryBudget } from '../config/memory-limits.ts'
 import { isTrue, numberOf } from '../config/topic-config.ts'
+import type { RegistryContext, RegistryService } from '../coordinator/schema/registry-service.ts'
 import type { Resumption, UserCredential } from '../metadata/index.ts'
 import type { RecordWorker } from '../records/record-worker.ts'
 import type { Interceptor } from '../request/interception.ts'
@@ -65,6 +66,8 @@ export interface BrokerOptions extends StoresOptions {
   readonly slowRequestMs?: number | undefined
   /** Applies if the Env has an object store. */
   readonly backup?: BackupSettings | undefined
+  /** Constructs the schema registry; see `coordinator/schema/index.ts`. Default: none. */
+  readonly schemaRegistry?: ((context: RegistryContext) => RegistryService) | undefined
   /** Fault injection, for testing how clients handle a misbehaving broker. */
   readonly interceptor?: Interceptor | undefined
   /** The broker's static configuration. The keys are Kafka's broker config names. */

@@ -60,7 +60,11 @@ const controllerCheckMs = 200
 export async function openBroker(env: Env, given: BrokerOptions): Promise<Broker> {
   const options = withFallbackConfigs(given)
   let broker: Broker | undefined
-  const limits = memoryLimits(options.memory ?? ampleMemory, options.config)
+  const hasSchemaRegistry = options.schemaRegistry !== undefined
+  const limits = memoryLimits(
+    { ...(options.memory ?? ampleMemory), hasSchemaRegistry },
+    options.config,
+  )
   const storeSizes = {
     cacheBytes: limits.tailCache,
     indexCacheBytes: limits.indexCache,
@@ -94,6 +98,7 @@ export class Broker implements AsyncDisposable {
   /** Shuts the broker down once, so that all callers that stop it wait for the same shutdown. */
   readonly #shutDownOnce = once(() => this.#running.disposeAsync())
   #registration: Registration | undefined
+  #schemaRegistryPort: number | undefined
   #hasFailed = false
   #isLeaving = false
   #isStopping = false
@@ -119,6 +124,11 @@ export class Broker implements AsyncDisposable {
   /** The bound listener addresses with their actual ports, in the order of the options. */
   get addresses(): readonly Address[] {
     return this.#components.listeners.addresses
+  }
+
+  /** Undefined without a schema registry. */
+  get schemaRegistryPort(): number | undefined {
+    return this.#schemaRegistryPort
   }
 
   /** All local replicas. For tests and tools. */
@@ -155,6 +165,11 @@ export class Broker implements AsyncDisposable {
     await this.#components.listeners.open((connection, frame) =>
       this.#components.startGate.answer(connection, frame),
     )
+    const { schemaRegistry } = this.#components
+    if (schemaRegistry !== undefined) {
+      this.#schemaRegistryPort = await schemaRegistry.listen()
+      this.#running.defer(() => schemaRegistry.closeClients())
+    }
     this.#components.quorum.start()
     this.#registration = this.#running.use(this.#startRegistration(this.addresses))
     this.#running.use(this.#components.startHangingCheck())
@@ -265,8 +280,11 @@ export class Broker implements AsyncDisposable {
    * the last restore point has every acknowledged write. Only the controller's upload has a result.
    */
   async closeBackup(step: BackupCloseStep): Promise<BackupClosed | undefined> {
-    const { listeners, quorum } = this.#components
-    if (step === 'closeClients') await listeners.closeClients()
+    const { listeners, quorum, schemaRegistry } = this.#components
+    if (step === 'closeClients') {
+      await listeners.closeClients()
+      await schemaRegistry?.closeClients()
+    }
     if (step !== 'upload' || quorum.controller.activeTerm === undefined) return undefined
     return { problem: await this.#uploadNow() }
   }
@@ -285,12 +303,14 @@ export class Broker implements AsyncDisposable {
     this.#env.log.error('fatal error: the broker must stop', { error })
     // Closing the rest may wait for a hung disk, and until then clients should go to other brokers.
     this.#components.listeners[Symbol.asyncDispose]().catch(() => {})
+    this.#components.schemaRegistry?.closeClients().catch(() => {})
     this.#options.onFailure(error)
   }
 
   /** Closes the listeners first, so that the point has every write that was acknowledged. */
   async #makeLastPoint(): Promise<void> {
     await this.#components.listeners[Symbol.asyncDispose]()
+    await this.#components.schemaRegistry?.closeClients()
     const problem = await this.#uploadNow()
     if (problem !== undefined) this.#env.log.error('the backup lacks the last writes', { problem })
   }

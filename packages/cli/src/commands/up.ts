@@ -22,6 +22,7 @@ interface UpOptions {
   readonly durability: 'fsync' | 'os' | 'memory'
   readonly logLevel: NonNullable<ClusterSpec['logLevel']>
   readonly metricsPort?: number
+  readonly schemaRegistryPort?: number
   readonly console: boolean
   readonly consolePort?: number
   readonly memory?: string
@@ -47,14 +48,7 @@ export function upCommand(): Command {
     )
     .option('--zones <count>', 'number of zones', nonNegativeInteger, 3)
     .option('--brokers-per-zone <count>', 'brokers in each zone', nonNegativeInteger, 1)
-    .addOption(
-      new Option(
-        '--mode <mode>',
-        'run all brokers in one event loop, or each in its own worker thread or process',
-      )
-        .choices(['inline', 'worker', 'process'])
-        .default('worker'),
-    )
+    .addOption(modeOption())
     .addOption(
       new Option('--durability <level>', 'where a record is stored before it is acknowledged')
         .choices(['fsync', 'os', 'memory'])
@@ -73,6 +67,11 @@ export function upCommand(): Command {
     .option(
       '--console-port <port>',
       'port of the web console; by default 9480, or a free port if that is in use',
+      nonNegativeInteger,
+    )
+    .option(
+      '--schema-registry-port <port>',
+      'serve a schema registry on this port, usually 8081; the other brokers use the following ports',
       nonNegativeInteger,
     )
     .option('--no-console', 'do not serve the web console')
@@ -99,6 +98,13 @@ export function upCommand(): Command {
     )
     .option('--allow-unauthenticated', 'allow non-loopback listeners without authentication')
     .action(up)
+}
+
+function modeOption(): Option {
+  const what = 'run all brokers in one event loop, or each in its own worker thread or process'
+  return new Option('--mode <mode>', what)
+    .choices(['inline', 'worker', 'process'])
+    .default('worker')
 }
 
 /**
@@ -135,6 +141,9 @@ async function up(options: UpOptions): Promise<void> {
     memory: options.memory,
     backup: url === undefined ? undefined : { url, restoreIfEmpty, history },
     slowRequestMs: options.slowRequestMs,
+    schemaRegistry: options.schemaRegistryPort !== undefined && {
+      port: options.schemaRegistryPort,
+    },
     supervise: true,
     config,
     users,
@@ -226,5 +235,7 @@ function announce(
   }
   if (cluster.metricsUrl !== undefined) write(`metrics: ${cluster.metricsUrl}/metrics`)
   if (web !== undefined) write(`console: ${web.url}`)
+  const [registry] = cluster.schemaRegistryUrls
+  if (registry !== undefined) write(`schema registry: ${registry}`)
   write(`ready: bootstrap servers ${cluster.bootstrapServers.join(',')}`)
 }

@@ -21,7 +21,7 @@ export interface NodeEvents {
 /** A running node. */
 export interface NodeHandle {
   readonly brokerId: number
-  /** The ports clients connect to, one for each listener. */
+  /** The ports clients connect to, one for each listener, and then the schema registry's. */
   readonly ports: readonly number[]
   /** Resolves when the broker is ready to serve clients. */
   ready(): Promise<void>

@@ -5,6 +5,7 @@ import { ConfigError } from '@klamm/base/env'
 import { type ApplicationLogger, checkRuntime, createLogger, type LogLevel } from '@klamm/base/node'
 import { levelOf, logWriter } from '@klamm/node/config/application-logger'
 import type { BackupOptions } from '@klamm/node/config/backup-option'
+import type { SchemaRegistryOptions } from '@klamm/node/config/registry-option'
 import { readEnvironment, type Variables } from '@klamm/node/settings/broker-environment'
 import { brokerSettings } from '@klamm/node/settings/broker-settings'
 import { disklessSettings } from '@klamm/node/settings/diskless-settings'
@@ -108,6 +109,8 @@ export type BrokerOptions = Optional<{
   slowRequestMs: number
   /** Backs the cluster up continuously, to `s3://bucket/prefix` or `file:///path`. */
   backup: string | (Omit<BackupOptions, 'url'> & { readonly url?: string | undefined })
+  /** Serves Confluent's Schema Registry API, by default on port 8081. Set it on all instances. */
+  schemaRegistry: boolean | SchemaRegistryOptions
   /** Broker configs, by their Kafka names. */
   config: Readonly<Record<string, string | number | boolean>>
   /** `worker` (default): the broker runs in a worker thread. `inline`: on this event loop. */

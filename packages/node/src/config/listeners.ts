@@ -17,16 +17,14 @@ export function checkedListeners(
 ): readonly ListenerPlan[] {
   const plans = planListeners(config)
   if (typeof plans === 'string') throw new ConfigError(plans)
-  for (const { name, protocol, host, port, advertised } of plans) {
+  for (const plan of plans) {
+    const { name, protocol, host, port, advertised } = plan
     const told = advertised?.host ?? host
     if (isWildcard(told)) {
       const message = `the host must be an address that clients can reach, got '${told}'`
       throw new ConfigError(`advertised.listeners: ${name}: ${message}`)
     }
-    const certificates = listenerValue(config, name, 'ssl.client.auth')
-    const authenticates =
-      protocol.startsWith('SASL_') || (protocol === 'SSL' && certificates === 'required')
-    if (authenticates || isLoopback(host) || allowUnauthenticated) continue
+    if (authenticates(plan, config) || isLoopback(host) || allowUnauthenticated) continue
     throw new ConfigError(
       `${name}://${host}:${port}: any host could read and write all data, because this ${protocol} listener ` +
         'has no authentication. Listen on 127.0.0.1, use SASL_SSL, or set allowUnauthenticated: true ' +
@@ -35,6 +33,15 @@ export function checkedListeners(
   }
   checkIamSettings(plans, config, isLoopback)
   return plans
+}
+
+/** Whether every client of the listener must prove who it is. */
+export function authenticates(
+  { name, protocol }: ListenerPlan,
+  config: ReadonlyMap<string, string>,
+): boolean {
+  if (protocol.startsWith('SASL_')) return true
+  return protocol === 'SSL' && listenerValue(config, name, 'ssl.client.auth') === 'required'
 }
 
 /** The enabled mechanisms that send a password or token over the network unencrypted. */

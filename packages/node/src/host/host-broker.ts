@@ -320,6 +320,7 @@ function nodeOptions(
     logLevel: settings.logLevel,
     slowRequestMs: settings.slowRequestMs,
     backup: settings.backup,
+    schemaRegistry: settings.schemaRegistry,
     memory: { bytes: settings.memoryBytes, mode, brokerCount: 1 },
   }
 }

@@ -108,7 +108,10 @@ async function respond(
  * still sends the page's host name as the Host header. So a request on a loopback connection must
  * name `localhost` or an IP address.
  */
-function isAllowedHostHeader(host: string | undefined, localAddress: string | undefined): boolean {
+export function isAllowedHostHeader(
+  host: string | undefined,
+  localAddress: string | undefined,
+): boolean {
   const isLoopback = localAddress === '::1' || /^(::ffff:)?127\./.test(localAddress ?? '')
   if (!isLoopback || host === undefined) return true
   const name = host.replace(/:\d+$/, '')

@@ -5,6 +5,7 @@ import type { UserCredential } from '@klamm/broker'
 import type { ListenerPlan } from '@klamm/broker/config'
 import type { VoterId } from '@klamm/raft'
 import type { BackupOptions } from '../config/backup-option.ts'
+import type { RegistryPlan } from '../config/registry-option.ts'
 import type { MemoryPlacement } from './memory-budget.ts'
 
 export interface NodeOptions {
@@ -37,6 +38,7 @@ export interface NodeOptions {
   /** Client requests that take longer than this are logged; undefined disables this logging. */
   readonly slowRequestMs?: number | undefined
   readonly backup?: BackupOptions | undefined
+  readonly schemaRegistry?: RegistryPlan | undefined
   /** Determines the memory budget. */
   readonly memory: MemoryPlacement
   /** The heap limit in process mode; undefined uses Node's default. */

@@ -97,7 +97,11 @@ async function open(
   // Set up the listeners before opening the storage, so that an invalid certificate or key file
   // does not leave the data directory locked.
   const listenerOptions = await Promise.all(listeners.map(plan => listenerOf(plan, config, log)))
-  const { backup } = options
+  const around = { plans: listeners, listeners: listenerOptions, config, log }
+  const { backup, schemaRegistry: registry } = options
+  const schemaRegistry =
+    registry &&
+    (await (await import('../registry/open-registry.ts')).openRegistry(registry, around))
   const objects =
     backup && (await import('../objects/open-object-store.ts')).openObjectStore(backup)
   const engine = storage ?? (await retryWhileLocked(() => openStorage(options, log), lockTimeoutMs))
@@ -130,6 +134,7 @@ async function open(
       slowRequestMs: options.slowRequestMs,
       backup: { intervalMs: backup?.intervalMs, retentionMs: backup?.retentionMs },
       interceptor,
+      schemaRegistry,
       config,
       memory,
       cleaner: new PooledCleaner(),
@@ -207,9 +212,10 @@ async function tokenChecksOf(
   return new IamAuthenticator(keys, log, iam.region).checks(checkToken)
 }
 
-/** The client ports of a broker, in the order of its listeners. */
-export function portsOf({ addresses }: Broker): readonly number[] {
-  return addresses.map(address => (address.kind === 'tcp' ? address.port : 0))
+/** The client ports of a broker, in the order of its listeners, then its schema registry's. */
+export function portsOf({ addresses, schemaRegistryPort }: Broker): readonly number[] {
+  const ports = addresses.map(address => (address.kind === 'tcp' ? address.port : 0))
+  return schemaRegistryPort === undefined ? ports : [...ports, schemaRegistryPort]
 }
 
 function same(engine: StorageEngine): StorageEngine {

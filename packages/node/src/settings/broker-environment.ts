@@ -97,6 +97,7 @@ function settingsIn(schema: JsonSchema, path: readonly string[]): [string, Setti
 
 function settingOf(name: string, settings: ReadonlyMap<string, Setting>): Setting | undefined {
   if (name === `${prefix}BACKUP`) return settings.get(`${name}_URL`)
+  if (name === `${prefix}SCHEMA_REGISTRY`) return settings.get(`${name}_ENABLED`)
   if (!name.startsWith(configPrefix)) return settings.get(name)
   const config = configOf(name)
   const isKnown = staticConfigNames().includes(withoutListenerPrefix(config))

@@ -6,6 +6,7 @@ import { securityProtocols } from '@klamm/broker/config'
 import { z } from 'zod'
 import { backupInFile, backupOption } from '../config/backup-option.ts'
 import { memoryOption } from '../config/memory-option.ts'
+import { registrySettings } from '../config/registry-option.ts'
 import { configs } from '../config/yaml/configs.ts'
 
 export type TcpAddress = Address & { readonly kind: 'tcp' }
@@ -215,6 +216,12 @@ export const brokerSchema = z.strictObject({
     .default(1_000)
     .describe('Client requests that take longer than this many milliseconds are logged.'),
   backup: backupOption.optional(),
+  schemaRegistry: registrySettings
+    .extend({
+      enabled: z.boolean().default(true).describe('`schemaRegistry: true` is short for this.'),
+    })
+    .optional()
+    .describe('Serves a schema registry. Set it on all brokers: `true`, or these settings.'),
   users: z
     .array(user)
     .default([])

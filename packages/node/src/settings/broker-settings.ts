@@ -8,6 +8,7 @@ import type { BackupOptions } from '../config/backup-option.ts'
 import { replicationDefaults, serviceDefaults } from '../config/config-defaults.ts'
 import { checkedConfig } from '../config/config-names.ts'
 import { checkedListeners, isLoopback } from '../config/listeners.ts'
+import { defaultRegistryPort, planRegistry, type RegistryPlan } from '../config/registry-option.ts'
 import { validationError } from '../config/yaml/validation-error.ts'
 import type { Durability } from '../run/node-options.ts'
 import {
@@ -68,6 +69,7 @@ interface CommonSettings {
   readonly memoryBytes?: number | undefined
   readonly slowRequestMs: number
   readonly backup?: BackupOptions | undefined
+  readonly schemaRegistry?: RegistryPlan | undefined
   readonly config: ReadonlyMap<string, string>
 }
 
@@ -124,6 +126,7 @@ export function brokerSettings(sources: BrokerSources): BrokerSettings {
     memoryBytes: data.memory,
     slowRequestMs: data.slowRequestMs,
     backup: data.backup,
+    schemaRegistry: registryOf(data, config, listeners),
     config: new Map([...withAutopilot(defaults, data, config), ...config]),
   }
 }
@@ -188,6 +191,20 @@ function listenersOf(
     ['advertised.listeners', `${protocol}://${addressText(advertise)}`],
   ])
   return checkedListeners(withClients, isAllowed)
+}
+
+function registryOf(
+  { schemaRegistry, users, allowUnauthenticated }: BrokerValues,
+  config: ReadonlyMap<string, string>,
+  listeners: readonly ListenerPlan[],
+): RegistryPlan | undefined {
+  return planRegistry(schemaRegistry?.enabled ? schemaRegistry : undefined, {
+    listeners,
+    config,
+    hasUsers: users.length > 0,
+    allowUnauthenticated: allowUnauthenticated === true,
+    defaultPort: defaultRegistryPort,
+  })
 }
 
 function peersOf(

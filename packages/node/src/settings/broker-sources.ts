@@ -1,5 +1,5 @@
 // Merges the sources of a broker's settings key by key, and expands the short forms of `id`,
-// `voters`, `join`, `data` and `backup`. The result is not yet validated.
+// `voters`, `join`, `data`, `backup` and `schemaRegistry`. The result is not yet validated.
 
 import { hostname } from 'node:os'
 import { ConfigError } from '@klamm/base/env'
@@ -20,7 +20,7 @@ type Values = Readonly<Record<string, unknown>>
 /** Throws ConfigError. */
 export function combineSources(sources: BrokerSources): Values {
   const { file = {}, environment, options = {} } = sources
-  const layers = [file, environment?.values ?? {}, options].map(withoutAlias).map(withLongBackup)
+  const layers = [file, environment?.values ?? {}, options].map(withoutAlias).map(withLongForms)
   const values = layers.reduce(merged, {})
   const { id, voters, join } = values
   return {
@@ -51,8 +51,10 @@ function valueAt(values: unknown, path: readonly PropertyKey[]): unknown {
   return path.reduce<unknown>((part, key) => Object(part)[key], values)
 }
 
-function withLongBackup(layer: Values): Values {
-  return { ...layer, backup: withBackupUrl(layer.backup) }
+function withLongForms(layer: Values): Values {
+  const { schemaRegistry: given } = layer
+  const schemaRegistry = typeof given === 'boolean' ? { enabled: given } : given
+  return { ...layer, backup: withBackupUrl(layer.backup), schemaRegistry }
 }
 
 function withoutAlias(layer: object): Values {

@@ -64,6 +64,7 @@ import { Produce } from './produce.ts'
 import { RemoveRaftVoter } from './remove-raft-voter.ts'
 import { SaslAuthenticate } from './sasl-authenticate.ts'
 import { SaslHandshake } from './sasl-handshake.ts'
+import { SchemaRegistry } from './schema-registry.ts'
 import { ShareAcknowledge, ShareFetch } from './share-fetch.ts'
 import { ShareGroupDescribe } from './share-group-describe.ts'
 import { ShareGroupHeartbeat } from './share-group-heartbeat.ts'
@@ -160,4 +161,5 @@ export const apiSchemas: readonly ApiSchema[] = [
   ShareState,
   BackupRound,
   Tiers,
+  SchemaRegistry,
 ]

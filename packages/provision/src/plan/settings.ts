@@ -36,6 +36,7 @@ export function startSpec(spec: CheckedProvision, dataDirectory: string): Cluste
     heapMiB: brokerTypes[spec.brokerType].heapMiB,
     config: { ...config, listeners },
     ...(spec.backup && { backup: spec.backup }),
+    ...(spec.schemaRegistry && { schemaRegistry: spec.schemaRegistry }),
     ...(monitoring === undefined || monitoring.enabled === false
       ? {}
       : { metricsPort: monitoring.port }),
@@ -67,6 +68,7 @@ export function desiredCluster(
       heap: `${heapMiB} MiB`,
       version,
       ...(spec.backup && { backup: JSON.stringify(spec.backup) }),
+      ...(spec.schemaRegistry && { schemaRegistry: JSON.stringify(spec.schemaRegistry) }),
     },
     live: {
       ...limitsOf(spec.brokerType),

@@ -21,6 +21,7 @@ import {
 import { MetadataRoom } from './metadata-room.ts'
 import { recordsAfterMinIsrChange } from './min-isr.ts'
 import { problemWithQueueConfigs } from './queue-configs.ts'
+import { problemWithSchemaConfigs } from './schema-store.ts'
 import { type ControllerState, layersOf, noError, refused, repeated } from './state.ts'
 import { problemWithTierConfigs, removedTiers } from './tiers.ts'
 import { problemWithTopicName } from './topic-names.ts'
@@ -109,7 +110,8 @@ function conflictWith(
     const problem =
       type === 'topic'
         ? (problemWithTopicConfigs(values, layersOf(state)) ??
-          problemWithTierConfigs(state, name, values))
+          problemWithTierConfigs(state, name, values) ??
+          problemWithSchemaConfigs(state, name, values))
         : problemWithGroupConfigs(values, state.image.configs.of(type, name), layersOf(state))
     return problem ?? problemWithQueueConfigs(state, { type, name }, values)
   }

@@ -17,6 +17,7 @@ import {
 import { problemWithTopicConfigs } from './config-schema.ts'
 import { problemWithQueueConfigs } from './queue-configs.ts'
 import { ReplicaBudget } from './replica-limits.ts'
+import { problemWithSchemaConfigs } from './schema-store.ts'
 import {
   type Admit,
   admitAll,
@@ -80,6 +81,8 @@ function createTopic(
   const assignment = assign(state, piloted, random)
   if (assignment.kind === 'refused') return failed(topic.name, assignment.result)
   const { replicas } = assignment
+  const conflict = problemWithSchemaConfigs(state, topic.name, configs, replicas.length)
+  if (conflict !== undefined) return failed(topic.name, conflict)
   if (records.length + 1 + configs.size + replicas.length > state.options.maxRecordsPerOperation) {
     const message = 'Excessively large number of partitions per request.'
     return failed(topic.name, refused('POLICY_VIOLATION', message))

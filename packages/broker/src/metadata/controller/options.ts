@@ -24,6 +24,8 @@ export interface ControllerOptions {
   readonly maxPartitionsPerTopic: number
   /** Whether a backup is configured. The controller assumes that all brokers have the same. */
   readonly hasObjectStore: boolean
+  /** The same for the schema registry. */
+  readonly hasSchemaRegistry: boolean
   /** This broker's memory limits. The controller assumes that all brokers have the same. */
   readonly memory: Pick<MemoryLimits, ControllerLimit>
   readonly resumption?: Resumption | undefined
@@ -45,6 +47,7 @@ export const defaultControllerOptions = {
   maxRecordsPerOperation: 20_000,
   maxPartitionsPerTopic: 10_000,
   hasObjectStore: false,
+  hasSchemaRegistry: false,
   memory: memoryLimits(ampleMemory),
 } as const satisfies Omit<ControllerOptions, 'clusterId'>
 

@@ -12,6 +12,9 @@ export const transactionsTopic = '__transaction_state'
 /** The log of the share coordinator. */
 export const shareStateTopic = '__share_group_state'
 
+/** The log of a schema registry, the built-in one or another. It is not an internal topic. */
+export const schemasTopic = '_schemas'
+
 /** Internal topics, which clients can only read. */
 const internalTopics = new Set([offsetsTopic, transactionsTopic, shareStateTopic, auditTopic])
 

@@ -14,6 +14,7 @@ import {
   validateManualAssignment,
 } from './assignments.ts'
 import { ReplicaBudget } from './replica-limits.ts'
+import { isSchemaStore, schemaStoreAdvice } from './schema-store.ts'
 import {
   type Admit,
   admitAll,
@@ -63,6 +64,9 @@ export function deleteTopics(
     const named = { name: topic.name, topicId: topic.id }
     if ((counts.get(topic.id) ?? 0) > 1) {
       return { ...named, ...refused('INVALID_REQUEST', 'Duplicate topic in request.') }
+    }
+    if (isSchemaStore(state.image, topic.name)) {
+      return { ...named, ...refused('POLICY_VIOLATION', schemaStoreAdvice) }
     }
     if (!admit(topic.partitions.length)) return { ...named, ...mutationQuotaExceeded }
     records.push({ kind: 'removeTopic', topicId: topic.id })
@@ -151,6 +155,8 @@ function problemWithCount(
       `${partitionCount} would not be an increase.`
     return refused('INVALID_PARTITIONS', message)
   }
+  if (isSchemaStore(state.image, topic.name))
+    return refused('INVALID_PARTITIONS', schemaStoreAdvice)
   if (isInternalTopic(topic.name)) {
     // The partition count of an internal topic must not change. For example, the __consumer_offsets
     // partition that stores a group is derived from the group id and the partition count.

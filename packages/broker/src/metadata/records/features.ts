@@ -27,6 +27,9 @@ export const jobStoresLevel = 4
 /** The minimum `klammVersion` level for a backup and for tiered storage. */
 export const backupLevel = 4
 
+/** The minimum `klammVersion` level for the schema registry and its topic configs. */
+export const schemaRegistryLevel = 4
+
 /** The minimum `klammVersion` level at which followers ask their leaders for pushes. */
 export const pushReplicationLevel = 4
 

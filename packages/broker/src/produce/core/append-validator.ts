@@ -36,6 +36,8 @@ export interface AppendRules {
   readonly validatesRecords: boolean
   /** klamm.queue.store: whether the records become jobs. */
   readonly isJobStore?: boolean
+  /** Set if keys or values must start with a schema id. */
+  readonly schemaIds?: object | undefined
   /** max.decompressed.message.bytes: the size limit for one record in a compressed batch. */
   readonly maxDecompressedMessageBytes: number
 }
@@ -198,6 +200,7 @@ function recordValidation(
   const isNeeded =
     rules.validatesRecords ||
     rules.isCompacted ||
+    rules.schemaIds !== undefined ||
     recompressTo !== undefined ||
     (isCreateTime && hasDoubtfulTimestamps(header, range, wallMs))
   if (!isNeeded) return undefined

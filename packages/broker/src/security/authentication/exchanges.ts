@@ -77,13 +77,23 @@ export function scramExchange(
   }
 }
 
+/** Takes equally long for a user who does not exist. */
+export async function isPasswordRight(
+  users: UsersImage,
+  secrets: Secrets,
+  { user, password }: { readonly user: string; readonly password: string },
+  signal?: AbortSignal,
+): Promise<boolean> {
+  const mechanism = mechanismOf(users, user)
+  const verifier = verifierFor(users, user, mechanism)
+  const salted = await secrets.salted(scramHashes[mechanism], password, verifier, signal)
+  return isPasswordOf(mechanism, verifier, salted)
+}
+
 export function plainExchange({ users, secrets }: ExchangeDependencies): Exchange {
   return async (message, signal) => {
     const { user, password } = readPlainMessage(message)
-    const mechanism = mechanismOf(users(), user)
-    const verifier = verifierFor(users(), user, mechanism)
-    const salted = await secrets.salted(scramHashes[mechanism], password, verifier, signal)
-    const isRight = isPasswordOf(mechanism, verifier, salted)
+    const isRight = await isPasswordRight(users(), secrets, { user, password }, signal)
     return isRight ? { kind: 'authenticated', token: noBytes, user } : { kind: 'failed' }
   }
 }

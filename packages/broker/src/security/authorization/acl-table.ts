@@ -337,6 +337,7 @@ export const accessTable = {
   ShareState: brokers,
   BackupRound: brokers,
   Tiers: brokers,
+  SchemaRegistry: brokers,
 } as const satisfies { readonly [N in ApiName]?: AccessRow }
 
 /** The APIs in `accessTable`. Only these may have a handler, so that none skips authorization. */

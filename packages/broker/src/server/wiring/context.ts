@@ -4,10 +4,14 @@ import type { Env } from '@klamm/base/env'
 import type { BrokerServices } from '../../apis/services.ts'
 import type { BrokerLayers } from '../../config/effective.ts'
 import type { MetadataImage } from '../../metadata/index.ts'
+import type { TopicsOnDemand } from '../../metadata/topics-on-demand.ts'
 import type { BrokerMemory } from '../../metrics/memory-refusals.ts'
 import type { PartitionManager } from '../../partition/partition-manager.ts'
 import type { Quorum } from '../../quorum/quorum.ts'
 import type { Dispatch } from '../../request/dispatch.ts'
+import type { StartGate } from '../../request/start-gate.ts'
+import type { AuditLog } from '../../security/audit/audit-log.ts'
+import type { AccessControl } from '../../security/authorization/access-control.ts'
 import type { SizeLimits } from '../../size-limits.ts'
 import type { BrokerOptions, BrokerTimes } from '../broker-options.ts'
 
@@ -44,6 +48,10 @@ export interface WiringContext extends BrokerContext {
     readonly partitions: PartitionManager
     readonly quorum: Quorum
     readonly dispatch: Dispatch<BrokerServices>
+    readonly startGate: StartGate
+    readonly topicsOnDemand: TopicsOnDemand
+    readonly accessControl: AccessControl
+    readonly auditLog: AuditLog
   }
 }
 

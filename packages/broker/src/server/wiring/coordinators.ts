@@ -9,6 +9,7 @@ import { GroupService } from '../../coordinator/group/group-service.ts'
 import { ProducerIds } from '../../coordinator/producer-ids.ts'
 import type { CoordinatorContext } from '../../coordinator/runtime/coordinator-runtime.ts'
 import { LoadPacer } from '../../coordinator/runtime/load-pacer.ts'
+import { schemasTopicSpec } from '../../coordinator/schema/topic-spec.ts'
 import { shareStateTopicSpec } from '../../coordinator/share/share-config.ts'
 import { TopicCreator } from '../../coordinator/topic-creator.ts'
 import { startHangingTransactionCheck } from '../../coordinator/transaction/hanging-transactions.ts'
@@ -18,7 +19,12 @@ import {
 } from '../../coordinator/transaction/transaction-config.ts'
 import { TransactionService } from '../../coordinator/transaction/transaction-service.ts'
 import { defaultReplicaLimit } from '../../metadata/image/recovered.ts'
-import { brokerLayers, shareStateTopic, transactionsTopic } from '../../metadata/index.ts'
+import {
+  brokerLayers,
+  schemasTopic,
+  shareStateTopic,
+  transactionsTopic,
+} from '../../metadata/index.ts'
 import type { ControllerChannel } from '../../network/controller-channel.ts'
 import type { SendToBroker } from '../../network/peer-channels.ts'
 import type { Partition } from '../../partition/partition.ts'
@@ -111,6 +117,9 @@ export function createTopicCreator(
       ...internalTopicSpecs(options.config),
       [transactionsTopic, transactionsTopicSpec(options.config)],
       [shareStateTopic, shareStateTopicSpec(options.config)],
+      ...(options.schemaRegistry
+        ? [[schemasTopic, schemasTopicSpec(options.config)] as const]
+        : []),
     ]),
     onFailure,
   })

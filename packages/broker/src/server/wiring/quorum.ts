@@ -43,6 +43,7 @@ export function createQuorum(
       staticConfigs: config,
       fallbackConfigs: options.fallbackConfigs ?? new Set(),
       hasObjectStore: env.objects !== undefined,
+      hasSchemaRegistry: options.schemaRegistry !== undefined,
       memory: memory.limits,
       resumption: options.resumption,
     },

@@ -99,7 +99,12 @@ export function createStartGate({ env, options, later }: WiringContext): StartGa
   })
 }
 
+export function createAccessControl({ options, image }: WiringContext): AccessControl {
+  return new AccessControl({ image, layersOf: current => clusterLayers(current, options.config) })
+}
+
 interface DispatchDependencies {
+  readonly accessControl: AccessControl
   readonly listeners: BrokerListeners
   readonly controllerChannel: ControllerChannel
   readonly partitions: PartitionManager
@@ -121,6 +126,7 @@ interface DispatchDependencies {
     | 'recordWork'
     | 'replicationThrottle'
     | 'schedules'
+    | 'schemaRegistry'
     | 'shareCoordinator'
     | 'shareGroups'
     | 'shares'
@@ -135,13 +141,9 @@ export function createDispatch(
   context: WiringContext,
   dependencies: DispatchDependencies,
 ): Dispatch<BrokerServices> {
-  const { env, options, image, onFailure } = context
-  const { listeners, controllerChannel, quorum, auditLog } = dependencies
+  const { env, options, onFailure } = context
+  const { listeners, controllerChannel, quorum, auditLog, accessControl } = dependencies
   const { interceptor } = options
-  const accessControl = new AccessControl({
-    image,
-    layersOf: current => clusterLayers(current, options.config),
-  })
   return new Dispatch({
     handlers,
     services: createServices(context, dependencies),
@@ -202,10 +204,16 @@ function createServices(
       partition: (topicId, index) => partitions.get(topicId, index),
     }),
     confirmNotFenced,
-    produceQueue: new ProduceQueue(clock, services.recordWork, services.transactionVerifier, {
-      maxQueuedBytes: memory.limits.waitingBatchBytes,
-      producers: producerMemory,
-    }),
+    produceQueue: new ProduceQueue(
+      clock,
+      services.recordWork,
+      services.transactionVerifier,
+      {
+        maxQueuedBytes: memory.limits.waitingBatchBytes,
+        producers: producerMemory,
+      },
+      services.schemaRegistry?.checkIds,
+    ),
     maxFetchBytes: sizes.fetchBytes,
     parkedFetches: new ParkedFetches(),
     responseMemory: listeners.responseMemory,

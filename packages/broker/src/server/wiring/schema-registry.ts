@@ -1,0 +1,25 @@
+// Constructs the schema registry, if the broker has one.
+
+import type { CoordinatorContext } from '../../coordinator/runtime/coordinator-runtime.ts'
+import type { RegistryService } from '../../coordinator/schema/registry-service.ts'
+import { schemasTopic } from '../../metadata/index.ts'
+import type { SendToBroker } from '../../network/peer-channels.ts'
+import type { WiringContext } from './context.ts'
+
+export function createSchemaRegistry(
+  { env, options, later, confirmNotFenced }: WiringContext,
+  shared: CoordinatorContext,
+  send: SendToBroker,
+): RegistryService | undefined {
+  return options.schemaRegistry?.({
+    ...shared,
+    env,
+    brokerId: options.brokerId,
+    send,
+    confirmNotFenced,
+    isOpen: () => later.startGate.isOpen,
+    createTopic: () => later.topicsOnDemand.ensure(schemasTopic),
+    accessOf: sender => later.accessControl.of(sender),
+    audit: event => later.auditLog.add(event),
+  })
+}

@@ -1,0 +1,43 @@
+// Puts the schema registry of a real broker together: its worker thread and its HTTP server.
+
+import type { Logger } from '@klamm/base/env'
+import { nodeClock } from '@klamm/base/node'
+import type { BrokerOptions, ListenerOptions } from '@klamm/broker'
+import type { ListenerPlan } from '@klamm/broker/config'
+import { SchemaThread, schemaRegistry } from '@klamm/broker/schema-registry'
+import { isLoopback } from '../config/listeners.ts'
+import { type RegistryPlan, registryAddress } from '../config/registry-option.ts'
+import { Logins } from './logins.ts'
+import { RestHandler } from './rest-handler.ts'
+import { listen } from './rest-server.ts'
+
+interface Surroundings {
+  readonly plans: readonly ListenerPlan[]
+  readonly listeners: readonly ListenerOptions[]
+  readonly config: ReadonlyMap<string, string>
+  readonly log: Logger
+}
+
+/** Returns the broker's `schemaRegistry` option. Throws ConfigError for invalid certificates. */
+export async function openRegistry(
+  plan: RegistryPlan,
+  { plans, listeners, config, log }: Surroundings,
+): Promise<NonNullable<BrokerOptions['schemaRegistry']>> {
+  const { host, isTls } = registryAddress(plan, plans)
+  const { port, needsLogin, listener: name = '' } = plan
+  const listener = listeners.find(each => each.name === name)
+  const tls = isTls
+    ? (await import('../security/tls/certificates.ts')).certificatesOf(config, name, log)
+    : undefined
+  if (needsLogin && !isTls && !isLoopback(host)) {
+    log.warn('passwords are sent unencrypted to the schema registry; use a SASL_SSL listener')
+  }
+  return schemaRegistry({
+    tasks: new SchemaThread(nodeClock),
+    serve(front) {
+      const logins = new Logins(front, { needsLogin, listener, clock: nodeClock })
+      const isLocal = !needsLogin && isLoopback(host)
+      return listen({ host, port, tls }, new RestHandler(front, logins, { isLocal, log }).handle)
+    },
+  })
+}
