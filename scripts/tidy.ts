@@ -45,6 +45,7 @@ const bannedGlobals: readonly Rule[] = [
     'packages/node/src/security/iam/{connect-request,sigv4}.ts',
     'packages/node/src/security/oauth-validation/bearer-tokens.ts',
     'packages/msk/src/time.ts',
+    'packages/schemas/src/*/format.test.ts',
   ]),
   banned('performance.now', 'Clock.monotonicMs'),
   // The exempt file implements the socket method of that name.

@@ -25,7 +25,14 @@ export { limits as schemaLimits } from './limits.ts'
 
 /** Loads a format at its first use. */
 export async function formatOf(type: SchemaType): Promise<SchemaFormat> {
-  if (type === 'AVRO') return (await import('./avro/format.ts')).avro
-  if (type === 'JSON') return (await import('./json/format.ts')).json
-  throw new InvalidSchema(`The schema type ${type} is not supported.`)
+  switch (type) {
+    case 'AVRO':
+      return (await import('./avro/format.ts')).avro
+    case 'JSON':
+      return (await import('./json/format.ts')).json
+    case 'PROTOBUF':
+      return (await import('./protobuf/format.ts')).protobuf
+    default:
+      throw new InvalidSchema(`The schema type must be AVRO, JSON or PROTOBUF, not ${type}.`)
+  }
 }

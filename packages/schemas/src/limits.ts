@@ -9,6 +9,10 @@ export const limits = {
   references: 1000,
   /** Nested brackets in a schema's text. An optional Avro record in a record takes four. */
   schemaDepth: 200,
+  /** Fields and nested types of one Protobuf message. Parsing takes time by their square. */
+  protobufMembers: 2000,
+  /** Messages, fields, enum values and other names of one Protobuf file. */
+  protobufDeclarations: 20_000,
   /** Nested values in a record. It keeps recursion far from the end of the stack. */
   valueDepth: 200,
   /** Nested types that a comparison follows, through names and references too. */

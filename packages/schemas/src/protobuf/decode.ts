@@ -1,0 +1,181 @@
+// Reads Protobuf's binary format into plain objects, with the field names of the schema. A field
+// that can be unset is absent then; any other has its zero value. Unknown fields are skipped.
+
+import { type DescField, type DescFile, type DescMessage, ScalarType } from '@bufbuild/protobuf'
+import { BinaryReader, WireType } from '@bufbuild/protobuf/wire'
+import { InvalidData } from '../format.ts'
+import { exactInteger } from '../json-text.ts'
+import { limits, maxValues } from '../limits.ts'
+import { fieldOf, Position, setField } from '../values.ts'
+import {
+  fieldsOf,
+  isGroup,
+  isImplicit,
+  isRequired,
+  methods,
+  scalarWireType,
+  wireTypeOf,
+} from './fields.ts'
+
+type Fields = Record<string, unknown>
+
+export function decodeProtobuf(file: DescFile, payload: Uint8Array): unknown {
+  return new Decoder(payload).all(file)
+}
+
+class Decoder {
+  readonly #at = new Position('decode')
+  readonly #reader: BinaryReader
+  #valuesLeft: number
+
+  constructor(payload: Uint8Array) {
+    this.#reader = new BinaryReader(payload)
+    this.#valuesLeft = maxValues(payload.length)
+  }
+
+  all(file: DescFile): unknown {
+    try {
+      return this.#message(this.#indexed(file), undefined, this.#reader.len)
+    } catch (error) {
+      throw error instanceof InvalidData ? error : this.#at.error((error as Error).message)
+    }
+  }
+
+  #indexed(file: DescFile): DescMessage {
+    const count = this.#reader.sint32()
+    if (count < 0 || count > limits.valueDepth)
+      throw this.#at.error(`it has ${count} message indexes`)
+    const [first = 0, ...rest] = Array.from({ length: count }, () => this.#reader.sint32())
+    let message = file.messages[first]
+    for (const index of rest) {
+      const name = message?.proto.nestedType[index]?.name
+      // Some clients do not count the hidden messages of maps, which are never a payload.
+      message =
+        message?.nestedMessages.find(each => each.name === name) ?? message?.nestedMessages[index]
+    }
+    if (message !== undefined) return message
+    throw this.#at.error(
+      `the schema has no message at the indexes [${[first, ...rest].join(', ')}]`,
+    )
+  }
+
+  /** Reads up to `end`, or to the end of the group with that field number. */
+  #message(message: DescMessage, earlier: unknown, end: number, group?: number): Fields {
+    const reader = this.#reader
+    const fields = fieldsOf(message)
+    // A message that occurs twice is merged.
+    const target = (earlier as Fields | undefined) ?? this.#empty(message)
+    this.#count(message.fields.length)
+    while (group !== undefined || reader.pos < end) {
+      const [number, wireType] = reader.tag()
+      if (wireType === WireType.EndGroup && number === group) break
+      const field = fields.get(number)
+      if (field !== undefined) this.#at.enter(field.name)
+      if (field === undefined || !this.#field(field, wireType, target))
+        reader.skip(wireType, number)
+      if (field !== undefined) this.#at.leave()
+    }
+    this.#check(end)
+    const missing = message.fields.find(
+      field => isRequired(field) && !Object.hasOwn(target, field.name),
+    )
+    if (missing !== undefined) throw this.#at.error(`it lacks the required field ${missing.name}`)
+    return target
+  }
+
+  #empty({ fields }: DescMessage): Fields {
+    const target = {}
+    for (const field of fields) {
+      if (field.fieldKind === 'list') setField(target, field.name, [])
+      else if (field.fieldKind === 'map') setField(target, field.name, {})
+      else if (isImplicit(field)) setField(target, field.name, this.#zero(field))
+    }
+    return target
+  }
+
+  #zero(field: DescField): unknown {
+    if (field.message === undefined) return field.enum?.values[0]?.name ?? zeroOf(field.scalar)
+    this.#count(field.message.fields.length)
+    return this.#empty(field.message)
+  }
+
+  /** False if the field cannot have that wire type, which makes it an unknown field. */
+  #field(field: DescField, wireType: WireType, target: Fields): boolean {
+    const present = fieldOf(target, field.name)
+    if (field.fieldKind === 'map') {
+      if (wireType === WireType.LengthDelimited) this.#entry(field, field.mapKey, present as Fields)
+      return wireType === WireType.LengthDelimited
+    }
+    if (wireType === wireTypeOf(field)) {
+      if (field.fieldKind === 'list') (present as unknown[]).push(this.#value(field))
+      else {
+        this.#count(field.oneof?.fields.length ?? 0)
+        for (const { name } of field.oneof?.fields ?? []) delete target[name]
+        setField(target, field.name, this.#value(field, present))
+      }
+      return true
+    }
+    const isPacked =
+      field.fieldKind === 'list' && !field.message && wireType === WireType.LengthDelimited
+    if (!isPacked) return false
+    const end = this.#end()
+    while (this.#reader.pos < end) (present as unknown[]).push(this.#value(field))
+    this.#check(end)
+    return true
+  }
+
+  #entry(field: DescField, keyType: ScalarType, map: Fields): void {
+    const reader = this.#reader
+    const end = this.#end()
+    let key = zeroOf(keyType)
+    let value: unknown
+    while (reader.pos < end) {
+      const [number, wireType] = reader.tag()
+      if (number === 1 && wireType === scalarWireType(keyType)) key = this.#scalar(keyType)
+      else if (number === 2 && wireType === wireTypeOf(field)) value = this.#value(field, value)
+      else reader.skip(wireType, number)
+    }
+    this.#check(end)
+    setField(map, String(key), value ?? this.#zero(field))
+  }
+
+  #value(field: DescField, earlier?: unknown): unknown {
+    if (field.message !== undefined) {
+      if (isGroup(field))
+        return this.#message(field.message, earlier, this.#reader.len, field.number)
+      return this.#message(field.message, earlier, this.#end())
+    }
+    if (field.enum === undefined) return this.#scalar(field.scalar)
+    const number = this.#reader.int32()
+    return field.enum.value[number]?.name ?? number
+  }
+
+  #scalar(type: ScalarType): unknown {
+    const value = this.#reader[methods[type]]()
+    if (type === ScalarType.BYTES) return Buffer.from(value as Uint8Array)
+    return typeof value === 'bigint' ? exactInteger(value) : value
+  }
+
+  #end(): number {
+    const length = this.#reader.uint32()
+    const end = this.#reader.pos + length
+    if (end > this.#reader.len) throw this.#at.error('the payload ends too early')
+    return end
+  }
+
+  #check(end: number): void {
+    if (this.#reader.pos > end) throw this.#at.error('it runs past its length')
+  }
+
+  #count(values: number): void {
+    this.#valuesLeft -= values
+    if (this.#valuesLeft >= 0) return
+    throw this.#at.error(`the payload has more than ${maxValues(this.#reader.len)} values`)
+  }
+}
+
+function zeroOf(type: ScalarType | undefined): unknown {
+  if (type === ScalarType.STRING) return ''
+  if (type === ScalarType.BYTES) return Buffer.alloc(0)
+  return type === ScalarType.BOOL ? false : 0
+}
