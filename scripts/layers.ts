@@ -147,6 +147,10 @@ const nodeImporters: readonly Permission[] = [
     files: ['packages/cluster/src/service/{service-broker,stop-signals,sharing/*}.ts'],
     why: 'signals, and the processes of a host that share a broker',
   },
+  {
+    files: ['packages/testing/src/simulation/{node-globals,virtual-timers}.ts'],
+    why: "Node's timers and random numbers in users' simulated programs",
+  },
   { files: ['packages/http/src/*', 'packages/console/src/server/**'], why: 'HTTP servers' },
   { files: ['packages/node/src/registry/*'], why: 'the HTTP server of the schema registry' },
   {

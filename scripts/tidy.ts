@@ -27,6 +27,9 @@ const tests = ['**/*.test.ts', '**/*.fuzz.ts']
 const realTime = [
   'packages/base/src/node/**',
   'packages/console/ui/**',
+  // They replace Node's functions for users' programs, and test that.
+  'packages/testing/src/simulation/node-globals{,.test}.ts',
+  'test/simulation/programs/**',
   'scripts/**',
   'bench/**',
   'test/{integration,compatibility,chaos,history,long,memory}/**',

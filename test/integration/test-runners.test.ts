@@ -19,6 +19,10 @@ test("Node's own", async () => {
   expect(await run(process.execPath, ['--test', 'node.test.ts'])).toMatch(/pass 2\n.*fail 0\n/)
 })
 
+test('the example for queues', async () => {
+  expect(await run(process.execPath, ['--test', 'queues.test.ts'])).toMatch(/pass 4\n.*fail 0\n/)
+})
+
 test('vitest', async () => {
   const output = await run('node_modules/.bin/vitest', ['run', 'vitest.test.ts'])
   expect(output).toMatch(/Tests +2 passed/)

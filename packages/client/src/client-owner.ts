@@ -1,6 +1,7 @@
 // Lets an owner, such as an embedded cluster, track the clients that it creates. When the owner is
 // closed, it closes the clients that are still open.
 
+import type { Clock } from '@klamm/base/env'
 import type { ClientCore } from './core.ts'
 import { KafkaError } from './errors.ts'
 
@@ -28,6 +29,8 @@ export interface OwnedClient {
 /** @internal Closes the clients that it has adopted when it is closed itself. */
 export interface ClientOwner {
   readonly isClosed: boolean
+  /** @private A test cluster's clock, which its clients follow. */
+  readonly clock?: Clock | undefined
   adopt(client: OwnedClient): void
 }
 

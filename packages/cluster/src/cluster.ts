@@ -1,7 +1,7 @@
 // A cluster of brokers owned by this process: starts, stops, kills and restarts its nodes.
 
 import { uuidFrom } from '@klamm/base'
-import { type Address, ConfigError, type Logger, type Network } from '@klamm/base/env'
+import { type Address, type Clock, ConfigError, type Logger, type Network } from '@klamm/base/env'
 import { loadModule, nodeClock, systemRandom } from '@klamm/base/node'
 import type { Admin, Kafka, KafkaOptions } from '@klamm/client'
 import { registryAddress } from '@klamm/node/config/registry-option'
@@ -19,7 +19,7 @@ import { helperClientId } from './faults/fault.ts'
 import { Faults } from './faults/faults.ts'
 import type { MovableClock } from './faults/movable-clock.ts'
 import { makeLastPoint } from './launch/last-point.ts'
-import type { Launcher, NodeHandle } from './launch/launcher.ts'
+import type { InlineTime, Launcher, NodeHandle } from './launch/launcher.ts'
 import { requestNodeState } from './launch/node-state.ts'
 import type { Members } from './members.ts'
 import { emptyBroker, forgetBroker, spreadPartitions } from './reassignment/move-partitions.ts'
@@ -72,7 +72,7 @@ export class Cluster implements AsyncDisposable {
   /** Fault injection, for testing how a program handles failures. */
   readonly faults = new Faults({
     clock: nodeClock,
-    brokersClock: () => this.#launcher.clock ?? nodeClock,
+    brokersClock: () => this.#launcher.time?.expiryClock ?? nodeClock,
     admin: () => this.#admin(),
     brokerIds: () => this.brokerIds,
     nextBrokerId: () => this.#members.nextBrokerId,
@@ -160,7 +160,8 @@ export class Cluster implements AsyncDisposable {
     // for one of them to be restarted.
     const brokers =
       this.#nodes.size > 0 ? this.bootstrapServers : [...this.#brokerIdsByAddress.keys()]
-    const env = { network: this.#inProcessNetwork, ...options.env }
+    const { clock } = this.#clients
+    const env = { network: this.#inProcessNetwork, ...(clock && { clock }), ...options.env }
     return new client.Kafka({ ...options, brokers, env }, this.#clients)
   }
 
@@ -175,12 +176,23 @@ export class Cluster implements AsyncDisposable {
 
   /**
    * The brokers' clock: `advance('45s')` moves it forward immediately. Clients keep using real
-   * time. Throws ConfigError unless the cluster runs in inline mode.
+   * time, except in a test cluster. Throws ConfigError unless the cluster runs in inline mode.
    */
   get clock(): Pick<MovableClock, 'advance'> {
     const { clock } = this.#launcher
     if (clock !== undefined) return clock
     throw new ConfigError('the clock can only be advanced in inline mode: set mode to inline')
+  }
+
+  /** @private For a test cluster's clock. Undefined unless the brokers run inline. */
+  inlineTime(): (InlineTime & { readonly clock: MovableClock }) | undefined {
+    const { clock, time } = this.#launcher
+    return clock && time && { clock, ...time }
+  }
+
+  /** @private Makes the clients that are created from now on follow a test cluster's clock. */
+  shareClock(clock: Clock): void {
+    this.#clients.clock = clock
   }
 
   /** @private Describes the cluster's access restrictions to the CLI and the web console. */

@@ -85,11 +85,12 @@ async function start(
 }
 
 function loggingTo(onLog: (line: string) => void, launcher: Launcher): Launcher {
-  const { clients, clock, memory } = launcher
+  const { clients, clock, memory, time } = launcher
   return {
     clients,
     ...(clock && { clock }),
     ...(memory && { memory }),
+    ...(time && { time }),
     launch: (options, events) =>
       launcher.launch({ ...options, forwardsLog: true }, { ...events, onLog }),
     [Symbol.asyncDispose]: () => launcher[Symbol.asyncDispose](),

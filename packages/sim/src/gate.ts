@@ -10,14 +10,19 @@ interface Held {
   isCancelled: boolean
 }
 
+/** Calls `run`, which is an event of a process, in that process's context. */
+export type Around = (run: () => void) => void
+
 export class Gate {
   readonly #scheduler: Scheduler
+  readonly #around: Around | undefined
   #isAlive = true
   #frozenUntilMs = 0
   #held: Held[] = []
   #entryCount = 0
 
-  constructor(scheduler: Scheduler) {
+  constructor(scheduler: Scheduler, around?: Around) {
+    this.#around = around
     this.#scheduler = scheduler
   }
 
@@ -99,7 +104,8 @@ export class Gate {
 
   #run(run: () => void): void {
     this.#entryCount += 1
-    run()
+    if (this.#around === undefined) run()
+    else this.#around(run)
   }
 
   #thaw(): void {

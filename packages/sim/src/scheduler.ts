@@ -30,6 +30,9 @@ export class Scheduler {
   #isRunning = false
   /** The number of `outside` calls (real I/O) in progress. Virtual time is paused during them. */
   #outsideCount = 0
+  #isInEvent = false
+  /** Called when code that no event has resumed schedules one during a run. */
+  onIntrusion: (() => void) | undefined
 
   /** Virtual milliseconds since the simulation started. May be fractional. */
   get nowMs(): number {
@@ -39,6 +42,11 @@ export class Scheduler {
   /** The number of events that have run so far. */
   get eventCount(): number {
     return this.#eventCount
+  }
+
+  /** Whether an event or one of its microtasks is running. */
+  get isInEvent(): boolean {
+    return this.#isInEvent
   }
 
   /** When the next event is due; undefined when there is none. */
@@ -53,6 +61,7 @@ export class Scheduler {
   /** Schedules `run` at `atMs`. A time in the past means now, after the events already due. */
   at(atMs: number, run: () => void): Timer {
     assert(!Number.isNaN(atMs), 'an event time must not be NaN')
+    if (this.#isRunning && !this.#isInEvent) this.onIntrusion?.()
     const event: Event = {
       atMs: Math.max(this.#nowMs, atMs),
       run,
@@ -145,7 +154,9 @@ export class Scheduler {
     let failure: { readonly error: unknown } | undefined
     const turn = (): void => {
       turnsAhead -= 1
-      if (!isOver && this.#outsideCount === 0) {
+      this.#isInEvent = false
+      // The last turn of a batch runs no event, because other callbacks come before the next turn.
+      if (!isOver && this.#outsideCount === 0 && turnsAhead > 0) {
         try {
           if (shouldContinue()) this.#runNext()
           else isOver = true
@@ -180,6 +191,7 @@ export class Scheduler {
     // The event has left the heap, so cancelling it from now on must do nothing. Setting this flag
     // makes `#cancel` return early, which keeps `#cancelledCount` correct.
     event.isCancelled = true
+    this.#isInEvent = true
     event.run()
   }
 

@@ -6,7 +6,7 @@ import { assert, type Random, seededRandom } from '@klamm/base'
 import type { Env } from '@klamm/base/env'
 import { SimClock, type WallClock, wallMsOf } from './clock.ts'
 import { type DiskOptions, SimDisk } from './disk.ts'
-import { Gate } from './gate.ts'
+import { type Around, Gate } from './gate.ts'
 import { type LogLevel, SimLogger } from './logger.ts'
 import { type CrashKind, SimNetwork, type SimNetworkOptions } from './network.ts'
 import { Scheduler } from './scheduler.ts'
@@ -103,10 +103,10 @@ export class SimNode {
   }
 
   /** Starts a process and returns the Env for its broker or client. The machine must be down. */
-  start(): Env {
+  start(around?: Around): Env {
     assert(this.#gate === undefined, 'cannot start a node that is already up', () => this.name)
     const { scheduler, network, logLevel } = this.#world
-    const gate = new Gate(scheduler)
+    const gate = new Gate(scheduler, around)
     this.#gate = gate
     this.#incarnation += 1
     this.#record('start', `${this.#incarnation}`)

@@ -24,6 +24,7 @@ test.each(versions)('on Node %s the library works and changes no global state', 
     worker: values,
     differing: [],
     closedInLoop: 0,
+    simulated: [30, true],
     jobInThread: { isPiscinaPreloaded: false, result: [42, false], error: 'UnrecoverableError: 0' },
     changed: [],
   })

@@ -18,6 +18,7 @@ import { jobStoreMutations } from './job-stores.ts'
 import { joiningMutations } from './joining.ts'
 import type { Mutation } from './mutation.ts'
 import { producerMutations } from './producers.ts'
+import { programMutations } from './programs.ts'
 import { queueMutations } from './queues.ts'
 import { recoveryMutations } from './recovery.ts'
 import { replicationMutations } from './replication.ts'
@@ -49,4 +50,5 @@ export const mutations: readonly Mutation[] = [
   ...iamMutations,
   ...injectionMutations,
   ...javascriptMutations,
+  ...programMutations,
 ]

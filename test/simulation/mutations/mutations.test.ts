@@ -63,6 +63,7 @@ const quicklyFound: ReadonlySet<string> = new Set([
   'prototype-key',
   'default-zero',
   'timer-overflow',
+  'sim-random-is-not-seeded',
 ])
 const limits = { firstSeed: 1, seedCount: 30, faultsMs: shortRunFaultsMs }
 

@@ -21,4 +21,10 @@ export interface Clock {
   setTimer(delayMs: number, run: () => void): Timer
   /** Resolves after `delayMs`; rejects with `signal.reason` as soon as the signal aborts. */
   sleep(delayMs: number, signal?: AbortSignal): Promise<void>
+  /**
+   * @private Only a test cluster's clock has this. Until the signal aborts, it calls `prepare`
+   * before it skips time, so that a client can renew its sessions and locks, or finish starting
+   * and return the promise of that.
+   */
+  beforeSkip?(prepare: () => unknown, signal: AbortSignal): void
 }

@@ -13,7 +13,7 @@ import type {
 } from '@klamm/protocol/jobs'
 import { claimJobs, hasClaimable, takeSkipped } from './core/claiming.ts'
 import { applyOutcome, dropWorker, reconcile } from './core/outcomes.ts'
-import type { Worker } from './core/workers.ts'
+import { shareWorkerPrefix, type Worker } from './core/workers.ts'
 import type { LeaderPart, StoreLeader } from './store-leader.ts'
 
 /** An outcome that is invalid has been replaced by its refusal, with its claim if it names one. */
@@ -27,6 +27,8 @@ const reconnectMs = 5_000
 const idleConfirmationMs = 2_000
 /** If the broker itself was blocked for this long, renewals may be waiting to be read. */
 const stallMs = 1_000
+/** How long a worker has to renew its lease after a test has skipped time. */
+const renewalAfterSkipMs = 2_000
 const maxWorkers = 10_000
 
 interface Waiting {
@@ -113,6 +115,23 @@ export class ClaimRequests implements LeaderPart {
     // A worker that was given time because of a stall must not get it again for that reason.
     this.#expectedMs = hasStalled ? Number.POSITIVE_INFINITY : nextMs
     return Number.isFinite(nextMs) ? nextMs : undefined
+  }
+
+  /**
+   * After a test has skipped `ms`, the leases are that much shorter. But a connected worker gets
+   * time to renew its lease, which it does as soon as its waiting request is answered.
+   */
+  timeSkipped(ms: number): void {
+    const { store, clock } = this.#leader
+    const nowMs = clock.monotonicMs()
+    store.jumpedMs = nowMs
+    if (store.bullmq !== undefined) return
+    for (const worker of store.workers.byId.values()) {
+      if (worker.claims.size === 0 || worker.id.startsWith(shareWorkerPrefix)) continue
+      const leastMs = worker.isDisconnected ? nowMs : nowMs + renewalAfterSkipMs
+      worker.expiresMs = Math.min(worker.expiresMs, Math.max(leastMs, worker.expiresMs - ms))
+      this.#answer(worker)
+    }
   }
 
   close(): void {

@@ -118,6 +118,15 @@ export class JobStores implements MetadataPublisher, AsyncDisposable {
     if (this.#readers.changed(changes)) this.#rereadRules.schedule()
   }
 
+  /** Call after a test has made the wall clock jump by `ms`. */
+  timeSkipped(ms: number): void {
+    for (const replica of this.replicas()) {
+      if (replica.leading === undefined) continue
+      replica.leading.claims.timeSkipped(ms)
+      this.#replicas.wake(replica)
+    }
+  }
+
   /** Call after reading a table outside of a change. */
   trimCache(): void {
     this.#cache.trim()

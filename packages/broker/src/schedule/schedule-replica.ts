@@ -193,6 +193,15 @@ export class ScheduleReplica implements ScheduleHooks {
     }
   }
 
+  /** For a test cluster's clock. Undefined unless this replica leads and its index is current. */
+  pendingWork(): { readonly underWay: string[]; readonly dueMs: number | undefined } | undefined {
+    if (this.partition.leader === undefined) return undefined
+    return this.read(({ index }) => ({
+      underWay: index.list('move', 1).map(({ offset }) => `due jobs are being moved (${offset})`),
+      dueMs: index.list('waiting', 1)[0]?.dueMs,
+    }))
+  }
+
   #stopLeading(): void {
     if (this.#leading !== undefined) this.#options.release(this.#leading.dueJobs)
     this.#leading = undefined

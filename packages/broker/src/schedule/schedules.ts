@@ -70,6 +70,15 @@ export class Schedules implements MetadataPublisher, AsyncDisposable {
     return this.#replicas.of(partition)
   }
 
+  replicas(): Iterable<ScheduleReplica> {
+    return this.#replicas.all()
+  }
+
+  /** Call after a test has made the wall clock jump. */
+  timeSkipped(): void {
+    for (const replica of this.replicas()) this.#replicas.wake(replica)
+  }
+
   /** Call when a replica is opened or removed, and when its config changes. */
   readonly onReplica = (partition: Partition, exists: boolean): void => {
     this.#replicas.set(partition, exists && partition.config.scheduleTarget !== undefined)

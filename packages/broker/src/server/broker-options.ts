@@ -1,6 +1,6 @@
 // The options for starting a broker.
 
-import type { Address, Network } from '@klamm/base/env'
+import type { Address, Clock, Network } from '@klamm/base/env'
 import type { BackupSettings } from '../backup/core/settings.ts'
 import type { Cleaner } from '../compaction/cleaner.ts'
 import { autopilotConfig } from '../config/autopilot-config.ts'
@@ -70,6 +70,11 @@ export interface BrokerOptions extends StoresOptions {
   readonly schemaRegistry?: ((context: RegistryContext) => RegistryService) | undefined
   /** Fault injection, for testing how clients handle a misbehaving broker. */
   readonly interceptor?: Interceptor | undefined
+  /**
+   * The clock of the coordinators and of log maintenance. A test cluster makes its timers jump, to
+   * end sessions and transactions and to apply retention. Default: the Env's clock.
+   */
+  readonly expiryClock?: Clock | undefined
   /** The broker's static configuration. The keys are Kafka's broker config names. */
   readonly config: ReadonlyMap<string, string>
   /** The names in `config` that `withFallbackConfigs` has added. */

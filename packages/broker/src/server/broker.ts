@@ -27,6 +27,7 @@ import {
 import { type Departure, handOverToStandby, leave } from './departure.ts'
 import { startLogTasks } from './log-tasks.ts'
 import { stateReport } from './reporter.ts'
+import { type ReplicaWork, replicaWork, timeSkipped } from './time-skips.ts'
 
 /**
  * During a graceful shutdown, a broker waits for the controller to elect other leaders for the
@@ -177,7 +178,7 @@ export class Broker implements AsyncDisposable {
     const { clock, random, log } = this.#env
     this.#running.use(
       startLogTasks({
-        clock,
+        clock: this.#options.expiryClock ?? clock,
         random: random.fork('log tasks'),
         log,
         partitions: this.#components.partitions,
@@ -200,6 +201,16 @@ export class Broker implements AsyncDisposable {
   /** Checks the free disk space now, instead of at the next periodic check. */
   checkDiskSpace(): void {
     this.#components.disk.check()
+  }
+
+  /** For a test cluster's clock: what the replicas with jobs are doing, and when they are due. */
+  replicaWork(): ReplicaWork[] {
+    return replicaWork(this.#components)
+  }
+
+  /** For a test cluster's clock; see `timeSkipped`. */
+  timeSkipped(ms: number, renewedSinceMs: number): void {
+    timeSkipped(this.#components, ms, renewedSinceMs)
   }
 
   /** For metrics and health checks. Takes time linear in the number of partitions. */

@@ -201,6 +201,11 @@ export class SharePartition {
     return error ?? (mustWait ? this.store.nextResult() : undefined)
   }
 
+  timeSkipped(ms: number, renewedSinceMs: number): void {
+    this.store.state?.timeSkipped(ms, renewedSinceMs, this.#inputs())
+    this.scheduleUpdate()
+  }
+
   /** Call when the member's session ends. */
   release(member: string): void {
     if (this.store.state?.release(member, this.#inputs()) === true) this.scheduleUpdate()

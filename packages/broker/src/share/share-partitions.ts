@@ -120,6 +120,11 @@ export class SharePartitions implements MetadataPublisher, AsyncDisposable {
     this.context.stores?.release(groupId, memberId)
   }
 
+  /** See `SharePartitionState.timeSkipped`. */
+  timeSkipped(ms: number, renewedSinceMs: number): void {
+    for (const each of this.#all()) each.timeSkipped(ms, renewedSinceMs)
+  }
+
   publish({ after, brokers, topics, configs, featuresChanged }: MetadataChanges): void {
     for (const { type, name } of configs) {
       if (type !== 'topic') continue

@@ -20,7 +20,8 @@ export class Links {
 
   constructor(kafka: Kafka) {
     const { options, owner } = kafka.origin()
-    const given = options.env?.clock
+    // BullMQ computes its due times from `Date.now()`, so it cannot follow a test cluster's clock.
+    const given = options.env?.clock === owner?.clock ? undefined : options.env?.clock
     const steady = { ...options, env: { ...options.env, clock: given ?? steadyClock() } }
     const brokers = new SharedBrokers()
     this.owner = owner

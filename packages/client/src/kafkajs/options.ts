@@ -101,7 +101,7 @@ export function openClient(
     ...networkOf(config),
     ...(config.sasl && { sasl: ourSasl(config.sasl, brokers[0] ?? '', logger) }),
   }
-  const { clientOwner } = (config.socketFactory ?? {}) as { readonly clientOwner?: ClientOwner }
+  const clientOwner = ownerOf(config)
   try {
     requireOpenOwner(clientOwner)
     const core = openCore(options, observer)
@@ -110,6 +110,11 @@ export function openClient(
   } catch (error) {
     throw asKafkaJsError(error)
   }
+}
+
+/** The cluster whose `socketFactory` the config has. */
+function ownerOf({ socketFactory }: KafkaConfig): ClientOwner | undefined {
+  return (socketFactory as { readonly clientOwner?: ClientOwner } | undefined)?.clientOwner
 }
 
 function connectionTimeoutOf({ connectionTimeout = 1_000 }: KafkaConfig): number {
@@ -126,5 +131,6 @@ function networkOf(config: KafkaConfig): Pick<KafkaOptions, 'env' | 'ssl'> {
     // KafkaJS passes the `ssl` option through unchanged, despite its types.
     return socketFactory({ host, port, ssl: (ssl ?? null) as TlsConnectOptions, onConnect })
   }, connectionTimeoutOf(config))
-  return { env: { network, ...env } }
+  const clock = ownerOf(config)?.clock
+  return { env: { network, ...(clock && { clock }), ...env } }
 }

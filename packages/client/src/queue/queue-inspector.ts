@@ -12,7 +12,7 @@ import type { QueueSummary } from './lookup-types.ts'
 import { Payloads } from './records.ts'
 import { countDelayed, listDelayed } from './schedule.ts'
 import { summarize } from './store/job-reader.ts'
-import { isJobStore, leadersOf } from './store/upkeep.ts'
+import { isJobStore, leadersOf, summariesOf } from './store/upkeep.ts'
 import {
   exists,
   findQueue,
@@ -42,7 +42,7 @@ export class QueueInspector {
   /** The main topic, and the id of the group. */
   readonly topic: string
   readonly core: ClientCore
-  /** If so, only `topics`, `summary`, `settings` and `delayed` apply. */
+  /** If so, only `topics`, `summary`, `undelivered`, `settings` and `delayed` apply. */
   readonly isStore: boolean
   readonly #context: QueueContext
   readonly #states: TopicStates
@@ -86,6 +86,11 @@ export class QueueInspector {
   async summary(): Promise<QueueSummary> {
     using leaders = await leadersOf(this.#context)
     return await summarize({ leaders, context: this.#context })
+  }
+
+  /** The messages of a job store that have not reached other queues and partitions yet. */
+  async undelivered(): Promise<number> {
+    return (await summariesOf(this.#context)).reduce((sum, { outbox }) => sum + outbox, 0)
   }
 
   counts(): Promise<JobCounts> {

@@ -57,6 +57,7 @@ export class MembershipDriver {
     const { coordinators, metadata, clientId, diagnostics } = this.#core
     const { groupId, topics } = this.#options
     const membership = this.#membership
+    this.#core.env.clock.beforeSkip?.(() => this.#wake.notify(), signal)
     for (;;) {
       const result = await this.#send(membership.heartbeat, signal)
       signal.throwIfAborted()

@@ -85,6 +85,10 @@ export class ShareEngine<K, V> {
     const { scope, metadata } = this.#core
     const { topics } = this.#options
     const { signal } = this.#left
+    this.#core.env.clock.beforeSkip?.(() => {
+      this.#fetching?.fetcher.renewLocks()
+      this.wake()
+    }, scope.signal)
     scope.spawn('share group membership', async () => {
       try {
         await metadata.topics(topics, { signal })

@@ -8,6 +8,8 @@ import type { ClientOwner, OwnedClient } from '@klamm/client'
 export const defaultCloseMs = 5_000
 
 export class OpenClients implements ClientOwner {
+  /** The clock that the clients follow. Undefined for real time. */
+  clock: Clock | undefined
   readonly #clock: Clock
   readonly #clients = new Set<OwnedClient>()
   #isClosed = false

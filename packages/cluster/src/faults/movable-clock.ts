@@ -1,7 +1,6 @@
 // A clock that runs at normal speed, but that the application can also move forward. Brokers that
-// run on the application's thread use this clock. To a broker, a jump forward looks as if the
-// machine had been suspended. Clients keep using real time. So after a jump, a broker may consider
-// a consumer's heartbeat overdue although the consumer is on schedule.
+// run on the application's thread use this clock. To a broker, `advance` is as if the machine had
+// been suspended. A test cluster moves only the wall time instead, which its clients share.
 
 import { assert, durationMs } from '@klamm/base'
 import { type Clock, ConfigError, sleepOn, type Timer } from '@klamm/base/env'
@@ -38,8 +37,10 @@ export class MovableClock implements Clock {
   readonly #pending = new Set<Pending>()
   /** The offset from real time, in ms. */
   #aheadMs = 0
-  /** How much of `#aheadMs` the wall clock has been set back. */
-  #setBackMs = 0
+  /** The offset of the wall time, which includes `#aheadMs`. */
+  #wallOffsetMs = 0
+  #stoppedWallMs: number | undefined
+  #turnCount = 0
 
   constructor(real: Clock) {
     this.#real = real
@@ -50,21 +51,44 @@ export class MovableClock implements Clock {
   }
 
   wallMs(): number {
-    return Math.round(this.#real.wallMs() + this.wallOffsetMs)
+    return Math.round(this.#stoppedWallMs ?? this.#real.wallMs() + this.#wallOffsetMs)
   }
 
-  /** @private How far the wall clock is ahead of real time. */
+  /** @private How far the wall time is ahead of real time. It loses nothing by standing still. */
   get wallOffsetMs(): number {
-    return this.#aheadMs - this.#setBackMs
+    const stoppedOffsetMs = (this.#stoppedWallMs ?? Number.NEGATIVE_INFINITY) - this.#real.wallMs()
+    return Math.max(this.#wallOffsetMs, stoppedOffsetMs)
   }
 
-  /** @private Changes neither the monotonic time nor any timer. */
+  /** @private Lets the wall time run. Changes neither the monotonic time nor any timer. */
   setWallOffset(offsetMs: number): void {
-    this.#setBackMs = this.#aheadMs - offsetMs
+    this.#wallOffsetMs = offsetMs
+    this.#stoppedWallMs = undefined
+  }
+
+  /** @private */
+  get isWallStopped(): boolean {
+    return this.#stoppedWallMs !== undefined
+  }
+
+  /** @private Holds the wall time at `wallMs`, until `setWallOffset`. Timers are not affected. */
+  stopWallAt(wallMs: number): void {
+    this.#stoppedWallMs = wallMs
+  }
+
+  /**
+   * @private How many callbacks were scheduled for the next event loop iteration. Each in-process
+   * message is one, so none is under way if an iteration passes without a change.
+   */
+  get turnCount(): number {
+    return this.#turnCount
   }
 
   setTimer(delayMs: number, run: () => void): Timer {
-    if (delayMs <= 0) return this.#real.setTimer(0, run)
+    if (delayMs <= 0) {
+      this.#turnCount += 1
+      return this.#real.setTimer(0, run)
+    }
     const pending: Pending = { dueMs: this.monotonicMs() + delayMs, run, real: noTimer }
     this.#pending.add(pending)
     this.#arm(pending)
@@ -85,7 +109,9 @@ export class MovableClock implements Clock {
    * Resolves when all due timers have fired. Throws ConfigError for an invalid duration.
    */
   async advance(duration: number | string): Promise<void> {
-    this.#aheadMs += checkedDurationMs(duration)
+    const ms = checkedDurationMs(duration)
+    this.#aheadMs += ms
+    this.#wallOffsetMs += ms
     const nowMs = this.monotonicMs()
     const due = [...this.#pending].filter(({ dueMs }) => dueMs <= nowMs)
     for (const each of due.sort((a, b) => a.dueMs - b.dueMs)) {

@@ -7,6 +7,7 @@ import type { Broker } from '@klamm/broker'
 import { nodeReport } from '@klamm/node/metrics/node-report'
 import { leadershipTransferTimeoutMs, type NodeOptions } from '@klamm/node/run/node-options'
 import { nodeLogger, openNode, portsOf } from '@klamm/node/run/open-node'
+import { ExpiryClock } from '../faults/expiry-clock.ts'
 import { MovableClock } from '../faults/movable-clock.ts'
 import { NodeFaults } from '../faults/node-faults.ts'
 import { InlineMemory } from './inline-memory.ts'
@@ -19,10 +20,11 @@ const killLimitMs = 10_000
 
 export class InlineLauncher implements Launcher {
   readonly #endLimitMs: number | undefined
-  /** The brokers' clock. Clients use real time. */
+  /** The brokers' clock. Only a test cluster's clients follow it. */
   readonly clock = new MovableClock(nodeClock)
+  readonly time = { expiryClock: new ExpiryClock(this.clock), brokers: new Set<Broker>() }
   readonly #peers = new LocalNetwork(this.clock)
-  readonly clients = new LocalNetwork(nodeClock)
+  readonly clients = new LocalNetwork(this.clock)
   readonly memory = new InlineMemory()
 
   /**
@@ -38,8 +40,11 @@ export class InlineLauncher implements Launcher {
     const failure = Promise.withResolvers<never>()
     failure.promise.catch(() => undefined)
     const log = nodeLogger(options, events.onLog)
-    const end = (running: Broker): Promise<void> =>
-      waitForEnd(running[Symbol.asyncDispose](), this.#endLimitMs ?? killLimitMs, log)
+    const { expiryClock, brokers } = this.time
+    const end = (running: Broker): Promise<void> => {
+      brokers.delete(running)
+      return waitForEnd(running[Symbol.asyncDispose](), this.#endLimitMs ?? killLimitMs, log)
+    }
     // A failed broker releases its port and directory before the failure is reported.
     const failed = async (error: unknown): Promise<void> => {
       failure.reject(error)
@@ -55,15 +60,18 @@ export class InlineLauncher implements Launcher {
       ask: async question => events.onFaultQuestion?.(question) === true,
     })
     const { peers, interceptor, disk } = faults
-    const surroundings = { log, peers, interceptor, disk, clients: this.clients, clock: this.clock }
+    const { clients, clock } = this
+    const surroundings = { log, peers, interceptor, disk, clients, clock, expiryClock }
     const opened = await this.memory.open(options, (storage, resumption) =>
       openNode(options, { ...surroundings, resumption }, error => void failed(error), storage),
     )
     broker = opened
+    brokers.add(opened)
     return {
       brokerId,
       ports: portsOf(opened),
       stop: how => {
+        brokers.delete(opened)
         const limitMs = leadershipTransferTimeoutMs(how) + (this.#endLimitMs ?? flushLimitMs)
         return waitForEnd(opened.stop(leadershipTransferTimeoutMs(how)), limitMs, log)
       },

@@ -1,8 +1,10 @@
 // The interface shared by the three ways to run nodes: inline, in worker threads, in processes.
 
 import type { Network } from '@klamm/base/env'
+import type { Broker } from '@klamm/broker'
 import type { NodeReport } from '@klamm/node/metrics/node-report'
 import type { NodeOptions, StopKind } from '@klamm/node/run/node-options'
+import type { ExpiryClock } from '../faults/expiry-clock.ts'
 import type { FaultQuestion, NodeFaultList } from '../faults/fault.ts'
 import type { MovableClock } from '../faults/movable-clock.ts'
 import type { InlineMemory } from './inline-memory.ts'
@@ -45,6 +47,13 @@ export interface NodeHandle {
   resume(): void
 }
 
+/** What a test cluster needs to skip time, besides the brokers' clock. */
+export interface InlineTime {
+  readonly expiryClock: ExpiryClock
+  /** The running brokers. */
+  readonly brokers: ReadonlySet<Pick<Broker, 'replicaWork' | 'timeSkipped'>>
+}
+
 export interface Launcher extends AsyncDisposable {
   /**
    * The network on which in-process clients connect to the brokers. A broker is addressed by its
@@ -55,6 +64,8 @@ export interface Launcher extends AsyncDisposable {
   readonly clock?: MovableClock
   /** The data of brokers without a directory; set only in inline mode. */
   readonly memory?: InlineMemory
+  /** @private Set together with `clock`. */
+  readonly time?: InlineTime
   /** Starts a node. Rejects with ConfigError for problems that the operator can fix. */
   launch(options: NodeOptions, events: NodeEvents): Promise<NodeHandle>
 }

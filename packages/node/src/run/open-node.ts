@@ -55,6 +55,8 @@ interface LauncherEnv extends ProcessNetworks {
   /** Default: real time. */
   readonly clock?: Clock
   readonly resumption?: Resumption | undefined
+  /** See `BrokerOptions.expiryClock`. */
+  readonly expiryClock?: Clock
   /** How long to wait for another process to unlock the data directory, in ms. Default: 0. */
   readonly lockTimeoutMs?: number
 }
@@ -135,6 +137,7 @@ async function open(
       backup: { intervalMs: backup?.intervalMs, retentionMs: backup?.retentionMs },
       interceptor,
       schemaRegistry,
+      expiryClock: env.expiryClock,
       config,
       memory,
       cleaner: new PooledCleaner(),

@@ -6,17 +6,21 @@ import type { Clock } from '@klamm/base/env'
 import { Kafka, type KafkaOptions } from '@klamm/client'
 import type { SimNode, SimWorld } from '@klamm/sim'
 import type { ClientMachine } from './client-nemesis.ts'
+import type { ReplayGuard } from './replay-guard.ts'
 
 /** One process of a program, from its start until it is killed. */
 export interface ProgramProcess {
   /** How many times the program has been started, including this start. */
   readonly incarnation: number
-  /** The virtual clock. Node's own timers do not advance with it. */
+  /** The virtual clock, which Node's timers and `Date` also follow in this process. */
   readonly clock: Clock
   /** Creates a client that runs on this machine. */
   client(options?: ClientOptions): Kafka
-  /** Awaits real I/O, such as a database call. Virtual time is paused meanwhile. */
-  real<T>(work: Promise<T>): Promise<T>
+  /**
+   * Awaits real I/O, such as a database call. Virtual time is paused meanwhile. Prefer a function,
+   * which runs with Node's real timers and clocks.
+   */
+  real<T>(work: Promise<T> | (() => Promise<T>)): Promise<T>
 }
 
 export type ClientOptions = Omit<KafkaOptions, 'brokers' | 'env'>
@@ -26,6 +30,7 @@ export type StartProgram = (process: ProgramProcess) => Promise<void>
 
 export interface ProgramMachineOptions {
   readonly world: SimWorld
+  readonly guard: ReplayGuard
   readonly name: string
   readonly brokers: readonly string[]
   readonly start: StartProgram
@@ -75,15 +80,12 @@ export class ProgramMachine implements ClientMachine {
   }
 
   #begin(): void {
-    const { world, brokers, start, onFailure } = this.#options
-    const env = this.#node.start()
+    const { guard, brokers, start, onFailure } = this.#options
+    const { env, enter, real } = guard.start(this.#node, `program ${this.name}`)
     const { incarnation } = this.#node
-    start({
-      incarnation,
-      clock: env.clock,
-      client: (options = {}) => new Kafka({ clientId: this.name, ...options, brokers, env }),
-      real: work => world.scheduler.outside(work),
-    }).catch(error => {
+    const client = (options: ClientOptions = {}): Kafka =>
+      new Kafka({ clientId: this.name, ...options, brokers, env })
+    enter(() => start({ incarnation, clock: env.clock, client, real })).catch(error => {
       // Ignore errors from a process that was already killed.
       if (this.#node.isUp && this.#node.incarnation === incarnation) onFailure(error)
     })

@@ -28,8 +28,8 @@ export interface SimulationOptions {
 
 /**
  * Runs `body` once per seed, each in its own simulated world with virtual time. The same seed gives
- * the same run, provided that `body` takes time and randomness only from the simulation. Rejects at
- * the first failing run, with its seed in the message and the error as the cause.
+ * the same run: in `body` and its programs, Node's timers, clocks and random numbers are simulated.
+ * Rejects at the first failing run, with its seed in the message and the error as the cause.
  */
 export async function simulate(
   options: SimulationOptions,

@@ -1,7 +1,7 @@
 // One simulation run: a cluster of real brokers, the user's programs, and the injected faults.
 
 import type { Random } from '@klamm/base'
-import { addressText, type Clock, ConfigError, type Env } from '@klamm/base/env'
+import { addressText, type Clock, ConfigError } from '@klamm/base/env'
 import { Kafka } from '@klamm/client'
 import { checkedDurationMs } from '@klamm/cluster/internal/faults/movable-clock'
 import { defaultConfig } from '@klamm/node/config/config-defaults'
@@ -16,7 +16,9 @@ import {
   withBitFlips,
 } from './faults.ts'
 import { Nemesis } from './nemesis.ts'
+import { replaceGlobals } from './node-globals.ts'
 import { type ClientOptions, ProgramMachine, type StartProgram } from './program-machine.ts'
+import { type GuardedProcess, ReplayGuard } from './replay-guard.ts'
 import { SimCluster } from './sim-cluster.ts'
 
 export interface RunOptions {
@@ -86,7 +88,9 @@ export class Simulation {
   readonly #programs: ProgramMachine[] = []
   readonly #clientNemeses: ClientNemesis[] = []
   readonly #failures: unknown[] = []
-  readonly #env: Env
+  readonly #guard: ReplayGuard
+  /** Runs the test body. */
+  readonly #process: GuardedProcess
   #isHealed: boolean
 
   constructor(options: RunOptions) {
@@ -99,7 +103,8 @@ export class Simulation {
     const brokerIds = Array.from({ length: brokerCount }, (_, i) => i + 1)
     const merged = new Map([...defaultConfig(brokerCount), ...config])
     this.#cluster = new SimCluster({ world, brokerIds, config: merged })
-    this.#env = world.node(observer).start()
+    this.#guard = new ReplayGuard(world)
+    this.#process = this.#guard.start(world.node(observer), 'the test')
     const random = world.random('harm')
     this.#settings = settingsOf(random.fork('settings'), faults)
     const schedule = randomFaultSchedule(random, {
@@ -114,17 +119,25 @@ export class Simulation {
 
   /** A clock that shows simulated time. Injected faults do not affect it. */
   get clock(): Clock {
-    return this.#env.clock
+    return this.#process.env.clock
+  }
+
+  /** @private The hash of all events so far, which is the same in each run of a seed. */
+  get traceHash(): string {
+    return this.#world.trace.hash
   }
 
   /** Creates a client that runs on a machine into which no faults are injected. */
   client(options: ClientOptions = {}): Kafka {
-    return new Kafka({ ...options, brokers: this.#brokers, env: this.#env })
+    return new Kafka({ ...options, brokers: this.#brokers, env: this.#process.env })
   }
 
-  /** Awaits real I/O, such as a file read. Virtual time is paused meanwhile. */
-  real<T>(work: Promise<T>): Promise<T> {
-    return this.#world.scheduler.outside(work)
+  /**
+   * Awaits real I/O, such as a file read. Virtual time is paused meanwhile. Prefer a function: it
+   * runs with Node's real timers and clocks.
+   */
+  real<T>(work: Promise<T> | (() => Promise<T>)): Promise<T> {
+    return this.#process.real(work)
   }
 
   /**
@@ -143,6 +156,7 @@ export class Simulation {
     const world = this.#world
     const program = new ProgramMachine({
       world,
+      guard: this.#guard,
       name,
       brokers: this.#brokers,
       start,
@@ -200,7 +214,12 @@ export class Simulation {
     await scheduler.settle(this.until(() => this.#cluster.isReady()))
     if (!this.#isHealed) this.#nemesis.start()
     let isOver = false
-    const running = body(this).finally(() => {
+    using _globals = replaceGlobals()
+    scheduler.onIntrusion = () => this.#guard.requireEvent()
+    const started = Promise.withResolvers<void>()
+    this.clock.setTimer(0, () => started.resolve(body(this)))
+    const running = started.promise.finally(() => {
+      this.#guard.requireEvent()
       isOver = true
     })
     running.catch(() => {})
@@ -220,6 +239,8 @@ export class Simulation {
   }
 
   get #failure(): { readonly error: unknown } | undefined {
+    const { failure } = this.#guard
+    if (failure !== undefined) return { error: failure }
     if (this.#failures.length > 0) return { error: this.#failures[0] }
     return this.#cluster.failures[0]
   }

@@ -3,5 +3,6 @@
 export { type FixtureSpec, type TestHooks, useTestCluster } from './fixture.ts'
 export type { SeededTopic, SeededTopics } from './seed.ts'
 export type { ClusterSnapshot } from './snapshots.ts'
+export type { AdvanceOptions, TestClock } from './test-clock.ts'
 export { startTestCluster, type TestCluster, type TestClusterSpec } from './test-cluster.ts'
 export type { RecordQuery, WaitOptions } from './waits.ts'

@@ -238,4 +238,5 @@ test('brokers in threads have no snapshots', async () => {
   await using cluster = await startTestCluster({ zones: 1, mode: 'worker' })
   await expect(cluster.snapshot()).rejects.toThrow("a snapshot needs mode 'inline', got 'worker'")
   await expect(cluster.reset()).rejects.toThrow("a reset needs mode 'inline', got 'worker'")
+  expect(() => cluster.clock).toThrow('set mode to inline')
 })

@@ -1,13 +1,15 @@
 // A cluster with defaults and helpers for tests.
 
 import { nodeClock } from '@klamm/base/node'
-import type { Kafka, KafkaOptions, Message } from '@klamm/client'
+import type { JobDetails, JobState, Kafka, KafkaOptions, Message, Queue } from '@klamm/client'
 import { defaultCloseMs } from '@klamm/cluster/internal/clients/open-clients'
 import type { Cluster } from '@klamm/cluster/internal/cluster'
 import { helperClientId } from '@klamm/cluster/internal/faults/fault'
 import type { ClusterSpec } from '@klamm/cluster/internal/spec'
+import { waitForIdle, waitForJob } from './job-waits.ts'
 import { type SeededTopics, seedTopics } from './seed.ts'
 import { type ClusterSnapshot, type SnapshotHelpers, startResettable } from './snapshots.ts'
+import { type TestClock, testClockOf } from './test-clock.ts'
 import { type RecordQuery, type WaitOptions, waitForRecords, waitForZeroLag } from './waits.ts'
 
 /** The options of a cluster, and the topics that it starts with. */
@@ -23,6 +25,8 @@ export interface TestClusterSpec extends ClusterSpec {
 
 /** @inline */
 interface TestHelpers {
+  /** The time of the brokers and of their `client()`s. Throws ConfigError outside inline mode. */
+  readonly clock: TestClock
   /** Like `Cluster.client`, but its consumers auto-commit every 50 ms by default. */
   client(options?: Omit<KafkaOptions, 'brokers'>): Kafka
   /**
@@ -48,6 +52,18 @@ interface TestHelpers {
     topics: string | readonly string[],
     options?: WaitOptions,
   ): Promise<void>
+  /**
+   * Resolves when no job of the queue is waiting, running or due. Jobs that wait for a later time,
+   * an event or other jobs do not count.
+   */
+  waitForIdle(queue: string | Pick<Queue, 'name'>, options?: WaitOptions): Promise<void>
+  /** Resolves with the job once it has this state. Rejects at once if it has ended in another. */
+  waitForJob<Data = unknown, Result = unknown>(
+    queue: string | Queue<Data, Result>,
+    jobId: string,
+    state: JobState,
+    options?: WaitOptions,
+  ): Promise<JobDetails<Data, Result>>
   /**
    * Removes all faults, and resumes or restarts every paused or stopped broker. Topics and groups
    * are not deleted.
@@ -85,7 +101,7 @@ export async function startTestCluster(spec: TestClusterSpec = {}): Promise<Test
   await using stack = new AsyncDisposableStack()
   const { cluster, names, helpers, markSeeded } = await startResettable(given, defaults, from)
   stack.use(cluster)
-  const testCluster = Object.assign(cluster, helpersOf(cluster, names), helpers)
+  const testCluster = Object.assign(cluster, helpersOf(cluster, names), helpers) as TestCluster
   await cluster.ready()
   await testCluster.seed(topics)
   markSeeded()
@@ -93,10 +109,17 @@ export async function startTestCluster(spec: TestClusterSpec = {}): Promise<Test
   return testCluster
 }
 
-function helpersOf(cluster: Cluster, names = { count: 0 }): TestHelpers {
+/** Also replaces the cluster's `clock`. */
+function helpersOf(cluster: Cluster, names = { count: 0 }): Omit<TestHelpers, 'clock'> {
+  const clock = testClockOf(cluster)
+  if (clock !== undefined) Object.defineProperty(cluster, 'clock', { value: clock })
   const client = cluster.client.bind(cluster)
   const close = cluster.close.bind(cluster)
   const helper = (): Kafka => client({ clientId: helperClientId })
+  const jobTools = {
+    client: (signal: AbortSignal) => client({ clientId: helperClientId, signal }),
+    now: () => clock?.now() ?? nodeClock.wallMs(),
+  }
   return {
     close: ({ timeoutMs = defaultCloseMs } = {}) => close({ timeoutMs }),
     client(options) {
@@ -113,6 +136,9 @@ function helpersOf(cluster: Cluster, names = { count: 0 }): TestHelpers {
     waitForRecords: async (topic, query) => waitForRecords(helper(), nodeClock, topic, query),
     waitForZeroLag: async (groupId, topics, options) =>
       waitForZeroLag(helper(), nodeClock, groupId, topics, options),
+    waitForIdle: (queue, options) => waitForIdle(jobTools, queue, options),
+    waitForJob: (queue, jobId, state, options) =>
+      waitForJob(jobTools, queue, jobId, state, options),
     heal: () => heal(cluster),
   }
 }

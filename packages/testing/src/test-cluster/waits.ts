@@ -1,7 +1,7 @@
 // Waits for records to arrive in a topic, and for a consumer group to commit all of them. On a
 // timeout, the error describes how far the wait got.
 
-import { type Clock, ConfigError } from '@klamm/base/env'
+import { type Clock, ConfigError, TimeoutError } from '@klamm/base/env'
 import type { Admin, Deserializer, Kafka, Message, TopicPartition } from '@klamm/client'
 import { checkPositive, checkText } from '@klamm/cluster/internal/faults/checks'
 
@@ -12,6 +12,8 @@ export interface WaitOptions {
    * or Jest times out at 5 s.
    */
   readonly timeoutMs?: number | undefined
+  /** Ends the wait, which then rejects with the signal's reason. */
+  readonly signal?: AbortSignal | undefined
 }
 
 /** Which records `waitForRecords` waits for, and how it reads them. */
@@ -26,7 +28,7 @@ export interface RecordQuery<K = string, V = string> extends WaitOptions {
 }
 
 const defaultTimeoutMs = 4_000
-const pollMs = 20
+export const pollMs = 20
 
 const utf8: Deserializer<string> = { deserialize: bytes => new TextDecoder().decode(bytes) }
 
@@ -37,7 +39,7 @@ export async function waitForRecords<K = string, V = string>(
   topic: string,
   query: RecordQuery<K, V> = {},
 ): Promise<Message<K, V>[]> {
-  const { count = 1, where, timeoutMs = defaultTimeoutMs } = query
+  const { count = 1, where } = query
   // K and V are string unless the caller passes a deserializer.
   const { key = utf8 as Deserializer<K>, value = utf8 as Deserializer<V> } = query
   checkText('topic', topic)
@@ -48,7 +50,7 @@ export async function waitForRecords<K = string, V = string>(
     const found = where === undefined ? `${read}` : `${matches.length} matching out of ${read} read`
     return `for ${count} record(s) in topic '${topic}': found ${found}`
   }
-  await withDeadline(clock, timeoutMs, describe, async signal => {
+  await withDeadline(clock, query, describe, async signal => {
     await waitForTopic(kafka, clock, topic, signal)
     const topics = [topic]
     await using consumer = kafka.consumer({
@@ -94,14 +96,14 @@ export async function waitForZeroLag(
   clock: Clock,
   groupId: string,
   topics: string | readonly string[],
-  { timeoutMs = defaultTimeoutMs }: WaitOptions = {},
+  options: WaitOptions = {},
 ): Promise<void> {
   checkText('groupId', groupId)
   const names = Array.isArray(topics) && topics.length > 0 ? topics : [topics]
   for (const name of names) checkText('topics', name)
   let state = 'the offsets could not be read'
   const describe = (): string => `for group '${groupId}' to have no lag: ${state}`
-  await withDeadline(clock, timeoutMs, describe, async signal => {
+  await withDeadline(clock, options, describe, async signal => {
     await using admin = kafka.admin()
     let checked = ''
     for (;;) {
@@ -161,21 +163,27 @@ function describeLags(lags: readonly Lag[]): string {
   return `${lines.join('; ')}. Most clients commit only every 5 s unless configured otherwise`
 }
 
-async function withDeadline(
+/** Rejects with TimeoutError, whose message ends with the result of `describe`. */
+export async function withDeadline<T>(
   clock: Clock,
-  timeoutMs: number,
+  { timeoutMs = defaultTimeoutMs, signal }: WaitOptions,
   describe: () => string,
-  wait: (signal: AbortSignal) => Promise<void>,
-): Promise<void> {
+  wait: (signal: AbortSignal) => Promise<T>,
+): Promise<T> {
   checkPositive('timeoutMs', timeoutMs)
+  signal?.throwIfAborted()
   const controller = new AbortController()
-  const timer = clock.setTimer(timeoutMs, () => controller.abort())
+  const abort = (): void => controller.abort()
+  const timer = clock.setTimer(timeoutMs, abort)
+  signal?.addEventListener('abort', abort)
   try {
-    await wait(controller.signal)
+    return await wait(controller.signal)
   } catch (error) {
     if (!controller.signal.aborted) throw error
-    throw new Error(`timed out after ${timeoutMs} ms waiting ${describe()}`)
+    signal?.throwIfAborted()
+    throw new TimeoutError(`timed out after ${timeoutMs} ms waiting ${describe()}`)
   } finally {
     timer.cancel()
+    signal?.removeEventListener('abort', abort)
   }
 }

@@ -25,9 +25,12 @@ const [inline, worker] = await Promise.all([
   scenario(klamm, { mode: 'worker', dataDirectory: mkdtempSync('data-') }, 'lz4'),
 ])
 const closedInLoop = await closeInLoop()
+const simulated = await nodeInSimulation()
 await concurrentTransactions()
 const changed = changes(before, snapshot())
-console.log(JSON.stringify({ inline, worker, differing, closedInLoop, jobInThread, changed }))
+console.log(
+  JSON.stringify({ inline, worker, differing, closedInLoop, simulated, jobInThread, changed }),
+)
 
 /** The cluster closes the queue and its worker, whose threads must not keep the process alive. */
 async function runJobInThread() {
@@ -75,4 +78,20 @@ async function closeInLoop() {
     }
   })
   return seconds
+}
+
+/** The virtual seconds that Node's timers take in a simulation, and the error for real I/O. */
+async function nodeInSimulation() {
+  const { simulate } = await import('klamm/simulation')
+  const timers = await import('node:timers/promises')
+  const { readdir } = await import('node:fs/promises')
+  let seconds
+  const error = await simulate({ seeds: 1, brokers: 1, faults: [] }, async () => {
+    const startMs = Date.now()
+    await new Promise(resolve => setTimeout(resolve, 20_000))
+    await timers.setTimeout(10_000)
+    seconds = (Date.now() - startMs) / 1000
+    await readdir('.')
+  }).catch(({ message }) => message)
+  return [seconds, error.includes('file I/O outside real()')]
 }

@@ -32,11 +32,13 @@ import { hasCaughtUp, type WiringContext } from './context.ts'
 
 export function coordinatorContext({
   env,
+  options: { expiryClock: clock = env.clock },
   image,
   memory,
   onFailure,
 }: WiringContext): CoordinatorContext {
-  return { env, image, memory, pacer: new LoadPacer(env.clock), onBug: onFailure }
+  const pacer = new LoadPacer(env.clock)
+  return { env: { ...env, clock }, image, memory, pacer, onBug: onFailure }
 }
 
 export function createGroups({ options }: WiringContext, shared: CoordinatorContext): GroupService {

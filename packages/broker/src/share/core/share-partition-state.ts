@@ -220,6 +220,20 @@ export class SharePartitionState {
     return undefined
   }
 
+  /**
+   * After a test has skipped `ms`, back-offs end that much earlier, and so do the locks that were
+   * not renewed since `renewedSinceMs`.
+   */
+  timeSkipped(ms: number, renewedSinceMs: number, { rules, nowMs }: ShareInputs): void {
+    this.#ranges.updateWhere(
+      ({ state, dueMs }) =>
+        state === 'acquired'
+          ? dueMs < renewedSinceMs + rules.lockDurationMs
+          : state === 'available' && dueMs > nowMs,
+      range => [recordRange(range, range.state, { ...range, dueMs: range.dueMs - ms })],
+    )
+  }
+
   /** Ends all locks of a member whose session has ended. Returns false if it held none. */
   release(member: string, inputs: ShareInputs): boolean {
     return this.#failWhere(range => range.member === member, 'disconnected', inputs)

@@ -46,6 +46,8 @@ export interface Membership<E> {
   takeEffects(): readonly E[]
   nextDeadlineMs(): number | undefined
   tick(nowMs: number): void
+  /** Sends the next heartbeat early, if the member sends heartbeats and none is in flight. */
+  renew(nowMs: number): void
   revoked(token: number, nowMs: number): void
   onCommitFailed(identity: MemberIdentity, error: GroupError, nowMs: number): void
   leave(): void
@@ -63,11 +65,15 @@ export abstract class GroupDriver<E = unknown> {
   #rebalancingSinceMs: number | undefined
   #left: PromiseWithResolvers<void> | undefined
   #isDriving = false
+  #isStopped = false
 
   constructor(core: ClientCore, groupId: string, listener: GroupListener) {
     this.core = core
     this.groupId = groupId
     this.#listener = listener
+    core.env.clock.beforeSkip?.(() => {
+      if (!this.#isStopped) this.input(nowMs => this.membership.renew(nowMs))
+    }, core.scope.signal)
   }
 
   /** Whether the member has its assignment and no rebalance is in progress. */
@@ -125,6 +131,7 @@ export abstract class GroupDriver<E = unknown> {
   }
 
   stop(): void {
+    this.#isStopped = true
     this.#timer?.cancel()
     this.#timer = undefined
     this.#left?.resolve()

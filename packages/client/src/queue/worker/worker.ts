@@ -89,6 +89,7 @@ export class Worker<Data = unknown, Result = unknown> implements AsyncDisposable
     this.#parts = { name, runner, batching, timeoutMs, events, onError, onReady, onJobEnded }
     this.#source = backend.source(this.#parts)
     this.#ready.promise.catch(() => undefined)
+    core.env.clock.beforeSkip?.(() => this.#ready.promise, core.scope.signal)
   }
 
   /** How many jobs run at the same time. Lowering the value does not interrupt running jobs. */

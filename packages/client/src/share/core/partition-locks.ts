@@ -87,6 +87,14 @@ export class PartitionLocks<M> implements AcquisitionOwner<M> {
     this.#enqueue(acquisition)
   }
 
+  /** Makes the renewal of every lock due. */
+  renewAll(): void {
+    for (const acquisition of this.#held.values()) {
+      if (Number.isFinite(acquisition.renewAtMs)) acquisition.renewAtMs = 0
+    }
+    this.#checkAtMs = 0
+  }
+
   /** Queues the lock renewals that are due, and marks expired locks as lost. */
   check(nowMs: number): void {
     if (nowMs < this.#checkAtMs) return

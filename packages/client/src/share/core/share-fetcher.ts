@@ -36,6 +36,11 @@ export class ShareFetcher<M> {
     return this.#sessions.some(session => session.allLocks().some(locks => locks.hasUndecided))
   }
 
+  /** Makes the next requests renew every lock. */
+  renewLocks(): void {
+    for (const session of this.#sessions) for (const locks of session.allLocks()) locks.renewAll()
+  }
+
   /** Applies a new assignment or new leaders. */
   assign(ids: readonly SharePartitionId[], leaderOf: LeaderOf): void {
     const byLeader = new Map<number, SharePartitionId[]>()

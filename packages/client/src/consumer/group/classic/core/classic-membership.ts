@@ -136,6 +136,12 @@ export class ClassicMembership {
     }
   }
 
+  renew(nowMs: number): void {
+    if (!this.#sendsHeartbeats) return
+    this.#heartbeats.scheduleHeartbeat(nowMs)
+    this.tick(nowMs)
+  }
+
   /** Called by the driver when it has finished revoking the partitions of a `revoke` effect. */
   revoked(token: number, nowMs: number): void {
     if (token !== this.#token) return

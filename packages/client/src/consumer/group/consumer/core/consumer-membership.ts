@@ -155,6 +155,10 @@ export class ConsumerMembership {
     if (heartbeats.isHeartbeatDue(nowMs)) this.#sendHeartbeat(nowMs)
   }
 
+  renew(nowMs: number): void {
+    this.#heartbeatNow(nowMs)
+  }
+
   onHeartbeatResponse(token: number, result: HeartbeatResult, nowMs: number): void {
     if (this.#heartbeats.onHeartbeatResponse(token) === undefined || !this.#sendsHeartbeats) return
     if (result.error !== 'NONE') {

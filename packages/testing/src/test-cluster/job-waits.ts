@@ -1,0 +1,180 @@
+// Waits for a queue to be idle, and for a job to reach a state. On a timeout, the error shows the
+// jobs that were still there, and what held them up.
+
+import { ConfigError } from '@klamm/base/env'
+import { nodeClock } from '@klamm/base/node'
+import type { JobDetails, JobInfo, JobState, Kafka, Queue, QueueSummary } from '@klamm/client'
+import { QueueInspector } from '@klamm/client/internal'
+import { checkText } from '@klamm/cluster/internal/faults/checks'
+import { unknownName } from '@klamm/node/config/config-names'
+import { checkOptionNames } from './option-names.ts'
+import { pollMs, type WaitOptions, withDeadline } from './waits.ts'
+
+export interface JobWaitTools {
+  /** Returns a client that closes all its connections when the signal aborts. */
+  readonly client: (signal: AbortSignal) => Kafka
+  /** The cluster's wall time. */
+  readonly now: () => number
+}
+
+const finalStates: readonly JobState[] = ['completed', 'dead', 'cancelled']
+const states = ['waiting', 'active', 'delayed', 'blocked', 'suspended', ...finalStates]
+const maxShownJobs = 5
+
+/** Resolves when no job is waiting, running or due, and other queues know of all that ended. */
+export async function waitForIdle(
+  tools: JobWaitTools,
+  queue: string | Pick<Queue, 'name'>,
+  options: WaitOptions = {},
+): Promise<void> {
+  const name = nameOf(queue)
+  checkOptionNames('waitForIdle', options, ['timeoutMs', 'signal'])
+  const seen = { text: 'the queue could not be read' }
+  const describe = (): string => `for queue '${name}' to be idle: ${seen.text}`
+  await withClient(tools, options, describe, async (kafka, sleep) => {
+    const opened = await open(kafka, name, seen, sleep)
+    const inspector = await QueueInspector.open(kafka.core(), name)
+    // Partitions are read one by one. Two equal readings show that no job has slipped between them.
+    for (let before: string | undefined; ; ) {
+      const reading = await read(opened, inspector, tools.now)
+      if (reading.isIdle && reading.text === before) return
+      before = reading.isIdle ? reading.text : undefined
+      if (reading.isIdle) continue
+      seen.text = reading.text
+      await sleep()
+    }
+  })
+}
+
+/** Resolves with the job. Rejects at once if it has ended in another state. */
+export async function waitForJob<Data, Result>(
+  tools: JobWaitTools,
+  queue: string | Queue<Data, Result>,
+  jobId: string,
+  state: JobState,
+  options: WaitOptions = {},
+): Promise<JobDetails<Data, Result>> {
+  const name = nameOf(queue)
+  checkText('jobId', jobId)
+  checkText('state', state)
+  if (!states.includes(state)) throw new ConfigError(`state: ${unknownName(state, states)}`)
+  checkOptionNames('waitForJob', options, ['timeoutMs', 'signal'])
+  const seen = { text: 'the job could not be read' }
+  const describe = (): string =>
+    `for job '${jobId}' of queue '${name}' to be ${state}: ${seen.text}`
+  return await withClient(tools, options, describe, async (kafka, sleep) => {
+    // The caller's object has the serializers.
+    const opened =
+      typeof queue === 'string' ? await open<Data, Result>(kafka, name, seen, sleep) : queue
+    for (; ; await sleep()) {
+      const job = await opened.getJob(jobId)
+      if (job?.state === state) return job
+      const summary = job?.state === 'waiting' ? await opened.getSummary() : undefined
+      seen.text = job
+        ? [...describeJob(job, tools.now()), ...(summary ? hindrances(summary) : [])].join('; ')
+        : 'there is no such job, or its history has expired'
+      if (job && finalStates.includes(job.state)) throw new ConfigError(`cannot wait ${describe()}`)
+    }
+  })
+}
+
+function nameOf(queue: string | Pick<Queue, 'name'>): string {
+  const name = typeof queue === 'string' ? queue : queue?.name
+  if (typeof name === 'string') return name
+  throw new ConfigError(`queue must be a Queue or the name of one, got ${queue}`)
+}
+
+/** The calls of a queue take no signal, so the deadline does not wait for `wait` to end. */
+async function withClient<T>(
+  tools: JobWaitTools,
+  options: WaitOptions,
+  describe: () => string,
+  wait: (kafka: Kafka, sleep: () => Promise<void>) => Promise<T>,
+): Promise<T> {
+  const closed = new AbortController()
+  try {
+    return await withDeadline(nodeClock, options, describe, signal => {
+      const aborted = Promise.withResolvers<never>()
+      signal.addEventListener('abort', () => aborted.reject(signal.reason))
+      const sleep = (): Promise<void> => nodeClock.sleep(pollMs, closed.signal)
+      return Promise.race([wait(tools.client(closed.signal), sleep), aborted.promise])
+    })
+  } finally {
+    closed.abort()
+  }
+}
+
+/** The program under test may be about to create the queue. */
+async function open<Data, Result>(
+  kafka: Kafka,
+  name: string,
+  seen: { text: string },
+  sleep: () => Promise<void>,
+): Promise<Queue<Data, Result>> {
+  for (; ; await sleep()) {
+    const names = await kafka.listQueues()
+    if (names.includes(name)) return await kafka.queue<Data, Result>(name, { create: false })
+    const shown =
+      names.slice(0, maxShownJobs).join(', ') + (names.length > maxShownJobs ? ', …' : '')
+    seen.text = `there is no such queue; the cluster has ${shown || 'none'}`
+  }
+}
+
+async function read(queue: Queue, inspector: QueueInspector, now: () => number) {
+  if (!queue.isStore) {
+    const { waiting, active } = await queue.getJobCounts()
+    return { isIdle: waiting + active === 0, text: `${waiting} waiting, ${active} active` }
+  }
+  const summary = await queue.getSummary()
+  const undelivered = await inspector.undelivered()
+  const { counts, totals, nextDueAt = Number.POSITIVE_INFINITY, bullmq } = summary
+  const isDue = nextDueAt <= (bullmq === undefined ? now() : nodeClock.wallMs())
+  if (counts.waiting + counts.active + undelivered === 0 && !isDue) {
+    return { isIdle: true, text: JSON.stringify([counts, totals]) }
+  }
+  const lines = [`${counts.waiting} waiting, ${counts.active} active`]
+  if (isDue) lines.push('a delayed job is due')
+  if (undelivered > 0) lines.push(`${undelivered} message(s) to other queues are not delivered`)
+  if (counts.waiting > 0 || isDue) lines.push(...hindrances(summary))
+  for (const state of ['active', 'waiting'] as const) {
+    if (counts[state] === 0) continue
+    const { jobs } = await queue.getJobs({ state, order: 'oldest', limit: maxShownJobs })
+    lines.push(...jobs.map(job => `job '${job.id}' (${job.name}) ${stateOf(job, now())}`))
+  }
+  return { isIdle: false, text: lines.join('; ') }
+}
+
+const heldBy = {
+  pause: 'the queue is paused',
+  concurrency: "the queue's concurrency limit is reached",
+  rate: "the queue's rate limit is reached",
+  groups: 'the groups of the waiting jobs are paused or at their limits',
+}
+
+function hindrances(summary: QueueSummary): string[] {
+  const held = summary.heldBy === undefined ? [] : [heldBy[summary.heldBy]]
+  return summary.workers.length === 0 ? [...held, 'no worker is connected'] : held
+}
+
+function stateOf({ state, worker, runAt, attemptsMade, error }: JobInfo, nowMs: number): string {
+  const where = worker === undefined ? '' : ` on ${worker}`
+  const when = state === 'delayed' && runAt !== undefined ? ` ${dueIn(runAt, nowMs)}` : ''
+  const attempts = attemptsMade > 0 ? ` after ${attemptsMade} attempt(s)` : ''
+  return `is ${state}${where}${when}${error === undefined ? '' : `${attempts}, error: ${error}`}`
+}
+
+function describeJob(job: JobDetails, nowMs: number): string[] {
+  const steps = job.state === 'suspended' ? job.steps.filter(step => !step.endedAt) : []
+  const open = job.dependencies.filter(({ state }) => !finalStates.includes(state as JobState))
+  return [
+    `it ${stateOf(job, nowMs)}`,
+    ...steps.slice(0, maxShownJobs).map(({ kind, name, until }) => {
+      return `it waits in the ${kind} step '${name}'${until ? ` ${dueIn(until, nowMs)}` : ''}`
+    }),
+    ...open.slice(0, maxShownJobs).map(({ ref, queue }) => `it waits for '${ref}' in ${queue}`),
+  ]
+}
+
+function dueIn(atMs: number, nowMs: number): string {
+  return `for another ${Math.max(0, Math.ceil((atMs - nowMs) / 1_000))} s (see clock.advance)`
+}

@@ -1,0 +1,6 @@
+import { expect, test } from 'vitest'
+import { replayProblem } from './timed-program.ts'
+
+test.each([1, 2])('seed %i gives a program with Node’s timers the same run twice', async seed => {
+  expect(await replayProblem(seed)).toBeUndefined()
+})
