@@ -26,6 +26,7 @@ export const programs: Readonly<Record<string, Readonly<Record<string, Program>>
     backup: ['bench/src/backup/main.ts', 'the cost of a backup, and restores and tiered reads'],
     console: ['bench/src/console.ts', "the console's pages on a large cluster"],
     'first-record': ['bench/src/first-record.ts', 'from import to the first acknowledged record'],
+    'test-cluster': ['bench/src/test-cluster/main.ts', 'a reset against a new test cluster'],
     'disk-threads': [
       'bench/src/disk-threads.ts',
       "disk threads against libuv's pool and processes",

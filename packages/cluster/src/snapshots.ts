@@ -100,7 +100,8 @@ export class Snapshots {
   #specOf({ origin, members: { spec } }: SavedCluster): CheckedSpec {
     if (origin === this.#origin) return spec
     const listeners = spec.listeners.map(plan => ({ ...plan, port: 0, advertised: undefined }))
-    return { ...spec, listeners, logLevel: this.#spec.logLevel }
+    const schemaRegistry = spec.schemaRegistry && { ...spec.schemaRegistry, port: 0 }
+    return { ...spec, listeners, schemaRegistry, logLevel: this.#spec.logLevel }
   }
 
   /** Calls `run` at an instant at which no broker has a reason to delay a client. */

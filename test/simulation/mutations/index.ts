@@ -23,6 +23,7 @@ import { queueMutations } from './queues.ts'
 import { recoveryMutations } from './recovery.ts'
 import { replicationMutations } from './replication.ts'
 import { shareGroupMutations } from './share-groups.ts'
+import { snapshotMutations } from './snapshots.ts'
 import { storageMutations } from './storage.ts'
 import { transactionMutations } from './transactions.ts'
 
@@ -45,6 +46,7 @@ export const mutations: readonly Mutation[] = [
   ...jobStoreMutations,
   ...bullmqMutations,
   ...backupMutations,
+  ...snapshotMutations,
   ...clientMutations,
   ...accessMutations,
   ...iamMutations,

@@ -50,6 +50,7 @@ const quicklyFound: ReadonlySet<string> = new Set([
   'bull-events-before-commit',
   'backup-misses-a-change',
   'backup-restore-drops-last-batch',
+  'snap-is-written-to',
   'acl-change-is-not-noticed',
   'acl-topic-ids-are-not-looked-up',
   'acl-forwarded-from-the-broker',

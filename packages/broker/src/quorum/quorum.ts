@@ -101,6 +101,7 @@ export class Quorum implements MetadataService, AsyncDisposable {
   readonly #campaigns: Campaigns
   readonly #voterManager: VoterManager
   readonly controller: ControllerDriver
+  readonly #firstImage = Promise.withResolvers<void>()
   #hasStarted = false
   #isStopped = false
   #lastRole: Role | undefined
@@ -125,8 +126,9 @@ export class Quorum implements MetadataService, AsyncDisposable {
       onActive: () => this.#probeBrokers(),
       onBug: onFailure,
     })
+    const first = { name: 'first image', publish: () => this.#firstImage.resolve() }
     this.#loader = new MetadataLoader({
-      publishers: options.publishers,
+      publishers: [...options.publishers, first],
       onApplied: entry => this.controller.applied(entry),
     })
     const node = new RaftNode({
@@ -181,6 +183,11 @@ export class Quorum implements MetadataService, AsyncDisposable {
 
   get controllerId(): number {
     return this.#raft.node.leader?.nodeId ?? -1
+  }
+
+  /** Resolves when this node has loaded metadata, from a snapshot or from the log. */
+  get firstImage(): Promise<void> {
+    return this.#firstImage.promise
   }
 
   start(): void {

@@ -23,6 +23,7 @@ import {
 } from '@klamm/protocol'
 import type { HandOver, Intent } from '../metadata/index.ts'
 import type { ControllerChannel } from '../network/controller-channel.ts'
+import { untilAborted } from '../network/until-aborted.ts'
 
 export interface RegistrationOptions {
   readonly clock: Clock
@@ -30,6 +31,8 @@ export interface RegistrationOptions {
   readonly controller: ControllerChannel
   /** The registration request; `previousBrokerEpoch` is the proof of a clean shutdown. */
   readonly request: BrokerRegistrationRequest
+  /** If given, the first request waits for this. */
+  readonly after?: Promise<void> | undefined
   readonly heartbeatIntervalMs: number
   /** Whether the broker is ready to be unfenced. */
   readonly mayUnfence: () => boolean
@@ -171,6 +174,8 @@ export class Registration implements AsyncDisposable {
   }
 
   async #run(signal: AbortSignal): Promise<void> {
+    const { after } = this.#options
+    if (after !== undefined) await untilAborted(after, signal)
     for (;;) {
       await this.#register(signal)
       await this.#sendHeartbeats(signal)

@@ -387,6 +387,9 @@ export class Broker implements AsyncDisposable {
         logDirs: [this.#components.stores.directoryId],
         previousBrokerEpoch: this.#components.stores.cleanBrokerEpoch,
       },
+      // A controller that is elected but not yet active refuses, and the backoff would take a large
+      // part of a test cluster's reset.
+      after: this.#options.resumption && this.#components.quorum.firstImage,
       heartbeatIntervalMs: brokerTimes(this.#options.config).heartbeatIntervalMs,
       mayUnfence: () => this.#components.partitions.mayUnfence,
       hasDiskSpace: () => !this.#components.disk.isFull,

@@ -224,6 +224,29 @@ test('a copy has the users, ACLs and names of its snapshot, and ports of its own
   expect(copy.brokers.map(({ port }) => port)).toEqual(advertised)
 })
 
+test('schemas are reset, and a copy leaves the fixed ports to its origin', async () => {
+  const probe = await startTestCluster({ zones: 1, schemaRegistry: true })
+  const [port, url] = [probe.brokers[0]?.port, probe.schemaRegistryUrl]
+  await probe.close()
+  const schemaRegistry = { port: Number(new URL(url).port) }
+  await using origin = await startTestCluster({ zones: 1, port, schemaRegistry })
+  const register = (subject: string) =>
+    fetch(`${url}/subjects/${subject}/versions`, {
+      method: 'POST',
+      headers: { 'content-type': 'application/json', connection: 'close' },
+      body: JSON.stringify({ schema: '"string"' }),
+    }).then(response => response.json())
+  const subjectsAt = async (at: string) => (await fetch(`${at}/subjects`)).json()
+  await register('kept')
+  const from = await origin.snapshot()
+  expect(await register('undone')).toMatchObject({ id: 1 })
+  await origin.reset(from)
+  await using copy = await startTestCluster({ from })
+  expect(origin.brokers[0]?.port).toBe(port)
+  expect(await subjectsAt(url)).toEqual(['kept'])
+  expect(await subjectsAt(copy.schemaRegistryUrl)).toEqual(['kept'])
+})
+
 test('a single broker is reset too, but not after it was closed', async () => {
   const cluster = await startTestCluster({ zones: 1, topics })
   await cluster.seed({ orders: { messages: ['later'] } })

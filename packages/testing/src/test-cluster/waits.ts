@@ -66,7 +66,7 @@ export async function waitForRecords<K = string, V = string>(
       if (matches.length >= count) return
     }
     signal.throwIfAborted()
-    throw new ConfigError(`the cluster was closed while waiting ${describe()}`)
+    throw new ConfigError(`the cluster was closed or reset while waiting ${describe()}`)
   })
   return matches
 }
