@@ -7,6 +7,7 @@ import { Kafka, string } from '@klamm/client'
 import type { Cluster } from '@klamm/cluster'
 import { ApiVersions, errorCodes, Metadata, OffsetCommit, Produce } from '@klamm/protocol'
 import { rawBatch } from '@klamm/protocol/testing'
+import { startTestCluster } from 'klamm/testing'
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'
 import { RawClient } from './raw-client.ts'
 import { testCluster } from './test-cluster.ts'
@@ -16,7 +17,9 @@ let cluster: Cluster
 
 function useCluster(mode: 'inline' | 'worker' | 'process'): void {
   beforeAll(async () => {
-    cluster = await testCluster({ mode, durability: 'memory' })
+    // The tests count on their leaders, so a busy machine must not get a broker fenced.
+    const config = { 'broker.session.timeout.ms': 120_000, 'replica.lag.time.max.ms': 120_000 }
+    cluster = await testCluster({ mode, durability: 'memory', config })
   })
   afterEach(() => cluster.faults.heal())
   afterAll(() => cluster?.close())
@@ -320,4 +323,19 @@ describe('in any mode', () => {
     await consumer.close()
     await running
   })
+})
+
+test('a reset drops a held request, and ends the waits for its fault', async () => {
+  await using resettable = await startTestCluster({ topics: { t: {} } })
+  const send = () =>
+    resettable
+      .client()
+      .producer()
+      .send({ topic: 't', messages: [{ value: 'x' }] })
+  const held = await resettable.faults.hold({ api: 'Produce' })
+  const waits = Promise.allSettled([send(), held.hit({ ...patient, count: 2 })])
+  await held.hit(patient)
+  await resettable.reset()
+  expect((await waits).map(({ status }) => status)).toEqual(['rejected', 'rejected'])
+  expect(await send()).toMatchObject([{ offset: 0 }])
 })

@@ -154,7 +154,7 @@ function joined(
     const parts = answers.get(topic) ?? []
     const [first] = parts
     const field = first && partitionFieldOf(first)
-    if (field === undefined || parts.length === 1) return parts.slice(-1)
+    if (field === undefined || !asked.some(partitionFieldOf)) return parts.slice(-1)
     const places = new Map(asked.flatMap(partitionsOf).map((p, i) => [partitionIndexOf(p), i]))
     const placeOf = (each: Parameters<typeof partitionIndexOf>[0]): number =>
       places.get(partitionIndexOf(each)) ?? 0

@@ -150,6 +150,14 @@ test('a wait for a hit that never comes shows the rule and the other requests', 
   )
 })
 
+test('a wait for a cut that never comes shows the client ids that were seen', async () => {
+  const { faults, asked } = twoNodes()
+  const cut = await faults.cutClients({ clientId: 'biling' })
+  expect(await asked(1, 'Fetch', { clientId: 'billing' })).toBe('ran')
+  await cut.heal()
+  await expect(cut.hit()).rejects.toThrow("did not match: Fetch (clientId 'billing')")
+})
+
 test('a wait for a hit ends with its signal, its fault and its cluster', async () => {
   const { faults } = twoNodes()
   const rule = { api: 'Produce', loses: 'request' } as const

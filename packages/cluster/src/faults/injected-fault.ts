@@ -213,8 +213,7 @@ export class InjectedFault implements Fault {
     }
     const misses = [...sameApi, ...otherApi]
     if (misses.length > 0) lines.push(`these requests did not match: ${misses.join('; ')}`)
-    else if (this.rule.kind === 'cutClients') lines.push('no other connection had this client id')
-    else lines.push('no request came that did not match')
+    else lines.push('no other request came')
     return lines.join('\n')
   }
 }

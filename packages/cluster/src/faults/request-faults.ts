@@ -64,7 +64,7 @@ export class RequestFaults implements Interceptor {
     if (cut !== undefined) return this.#answerAfterCut(cut, request)
     const rules = this.#rules.filter(active => {
       const { rule } = active
-      if (rule.kind === 'cutClients' || isExempt(rule, clientId)) return false
+      if (isExempt(rule, clientId)) return false
       if (matches(rule, request)) return true
       active.missed(request.header.apiKey, () => missText(rule, request))
       return false
