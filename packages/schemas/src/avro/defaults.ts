@@ -70,7 +70,7 @@ function scalar(type: AvroType, json: unknown): unknown {
     case 'fixed':
       if (typeof json !== 'string') return undefined
       if (type.kind === 'fixed' && json.length !== type.size) return undefined
-      return Uint8Array.from(json, character => character.charCodeAt(0))
+      return Buffer.from(json, 'latin1')
     default:
       return when(typeof json === type.kind)
   }

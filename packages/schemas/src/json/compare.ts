@@ -22,6 +22,12 @@ import { irreducible } from './unevaluated.ts'
 type Problems = readonly string[]
 type Choice = readonly Node[]
 
+interface Shape {
+  /** Equal for nodes that can differ only in their children. */
+  readonly id: number
+  readonly children: readonly Node[]
+}
+
 /** RE2 expands counted repetition, so a longer pattern could take long to compile. */
 const maxPatternLength = 500
 
@@ -29,6 +35,7 @@ export class JsonComparer {
   readonly #comparison: Comparison
   readonly #isLenient: boolean
   readonly #ids = new Map<unknown, number>()
+  readonly #shapes = new Map<Node, Shape>()
   readonly #patterns = new Map<string, RE2JS | undefined>()
   /** Nodes for one type or value, which keep their identity so that results can be reused. */
   readonly #cases = new Map<string, Node>()
@@ -43,6 +50,7 @@ export class JsonComparer {
     this.#comparison.spend(writers.length + settled.length)
     const key = [...writers, ...settled].map(each => this.#idOf(each)).join()
     return this.#comparison.pair(reader, key, () => {
+      if (writers.some(writer => this.#isSame(reader, writer))) return []
       const context = this.#contextOf(reader, writers)
       if (context.types.length === 0) return []
       const own = this.#compare(context, settled)
@@ -138,7 +146,7 @@ export class JsonComparer {
       }
     }
     const keyword = irreducible(this.#comparison, reader)
-    if (keyword !== undefined && !writers.some(writer => this.#isSame(reader, writer))) {
+    if (keyword !== undefined) {
       const { labels } = this.#comparison
       problems.push(
         `${reader.path} differs between ${labels.reader} and ${labels.writer}, and the effect of its "${keyword}" depends on the value. Keep it the same.`,
@@ -149,22 +157,28 @@ export class JsonComparer {
 
   /** Whether two schemas differ only in annotations. */
   #isSame(a: Node, b: Node): boolean {
-    const comparison = this.#comparison
-    const shape = ({ assertions, one, lists, maps }: Node): [string, Node[]] => {
-      const groups = [...Object.values(lists), ...Object.values(maps)]
-      const keys = [one, lists, maps].map(Object.keys)
-      const text = textOf({ comparison }, [assertions, keys, groups.map(each => [...each.keys()])])
-      return [text, [...Object.values(one), ...groups.flatMap(each => [...each.values()])]]
-    }
+    this.#comparison.spend()
+    const [one, other] = [this.#shapeOf(a), this.#shapeOf(b)]
+    if (one.id !== other.id) return false
+    const isSame = (child: Node, index: number): boolean =>
+      this.#isSame(child, other.children[index] ?? child)
     return isEmpty(
-      comparison.pair(a, b, () => {
-        const [[text, children], [otherText, others]] = [shape(a), shape(b)]
-        const isSame =
-          text === otherText &&
-          children.every((child, i) => this.#isSame(child, others[i] ?? child))
-        return isSame ? [] : ['differs']
-      }),
+      this.#comparison.pair(a, b, () => (one.children.every(isSame) ? [] : ['differs'])),
     )
+  }
+
+  #shapeOf(node: Node): Shape {
+    const known = this.#shapes.get(node)
+    if (known !== undefined) return known
+    const { assertions, one, lists, maps } = node
+    const groups = [...Object.values(lists), ...Object.values(maps)]
+    const keys = [...[one, lists, maps].map(Object.keys), ...groups.map(each => [...each.keys()])]
+    const shape = {
+      id: this.#idOf(textOf({ comparison: this.#comparison }, [assertions, keys])),
+      children: [...Object.values(one), ...groups.flatMap(each => [...each.values()])],
+    }
+    this.#shapes.set(node, shape)
+    return shape
   }
 
   #contextOf(reader: Node, writers: readonly Node[]): Context {
