@@ -2,4 +2,4 @@
 
 export { createConsole, type WebConsole } from './server/console.ts'
 export { type ConsoleServer, type ConsoleServerOptions, startConsole } from './server/listen.ts'
-export type { ConsoleOptions } from './server/options.ts'
+export type { ConsoleOptions, ConsoleRegistryOptions } from './server/options.ts'

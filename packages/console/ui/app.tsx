@@ -27,6 +27,8 @@ import { OverviewScreen } from './screens/overview.tsx'
 import { JobScreen } from './screens/queues/job.tsx'
 import { QueueScreen } from './screens/queues/queue.tsx'
 import { QueuesScreen } from './screens/queues/queues.tsx'
+import { SchemasScreen } from './screens/schemas/schemas.tsx'
+import { SubjectScreen } from './screens/schemas/subject.tsx'
 import { SecurityScreen } from './screens/security/security.tsx'
 import { TopicScreen } from './screens/topics/topic.tsx'
 import { TopicsScreen } from './screens/topics/topics.tsx'
@@ -36,6 +38,7 @@ const sections = [
   { id: 'topics', label: 'Topics', Screen: TopicsScreen },
   { id: 'groups', label: 'Groups', Screen: GroupsScreen },
   { id: 'queues', label: 'Queues', Screen: QueuesScreen },
+  { id: 'schemas', label: 'Schemas', Screen: SchemasScreen },
   { id: 'operations', label: 'Operations', Screen: OperationsScreen },
   { id: 'security', label: 'Users and ACLs', Screen: SecurityScreen },
   { id: 'faults', label: 'Faults', Screen: FaultsScreen },
@@ -114,6 +117,7 @@ function Screen({ path: [id = 'overview', name, ...rest] }: { path: readonly str
     // Validate the name, because it is inserted into API URLs. A name such as `..` would send the
     // request to a different route.
     if (id === 'topics' && isPathSegment(name)) return <TopicScreen topic={name} />
+    if (id === 'schemas') return <SubjectScreen subject={name} />
     if (id === 'brokers' && /^\d+$/.test(name)) return <BrokerScreen id={name} />
     if (id === 'queues') return <QueueScreen name={name} />
   }

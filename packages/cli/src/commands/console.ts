@@ -10,10 +10,11 @@ import { warn } from '../config-file.ts'
 import { connect } from '../connect.ts'
 import { clientOptionsOf, type GlobalOptions } from '../options.ts'
 import { write } from '../output.ts'
+import { type RegistryOption, registryOption, withoutCredentials } from '../schema/open-registry.ts'
 import { stopSignal } from '../stop-signal.ts'
 import { atTarget } from '../target.ts'
 
-interface ConsoleOptions extends GlobalOptions {
+interface ConsoleOptions extends GlobalOptions, RegistryOption {
   readonly host: string
   readonly port?: number
   readonly readOnly?: true
@@ -21,6 +22,7 @@ interface ConsoleOptions extends GlobalOptions {
   readonly token: boolean
   readonly allowedHost?: readonly string[]
   readonly metricsUrl?: readonly string[]
+  readonly schemaRegistryLogin?: true
 }
 
 /** The SASL mechanisms for console logins, in order of preference. */
@@ -28,7 +30,7 @@ const mechanisms = ['scram-sha-512', 'scram-sha-256', 'plain'] as const
 
 export function consoleCommand(): Command {
   const repeated = (text: string, others: readonly string[] = []) => [...others, text]
-  return new Command('console')
+  return withoutCredentials(new Command('console'))
     .description('serve the web console for a cluster and stay in the foreground')
     .option('--host <address>', 'the address to listen on', '127.0.0.1')
     .option(
@@ -60,6 +62,11 @@ export function consoleCommand(): Command {
         'KLAMM_METRICS_TOKEN; may be repeated',
       repeated,
     )
+    .addOption(registryOption('the schema registry that decodes records'))
+    .option(
+      '--schema-registry-login',
+      "send each user's own name and password to the schema registry, as Klamm's expects them",
+    )
     .action((_options, command: Command) => atTarget(command, serve))
 }
 
@@ -74,6 +81,10 @@ async function serve(options: ConsoleOptions): Promise<void> {
   if (!options.token && login === undefined) {
     throw new ConfigError('--no-token needs --login: otherwise any visitor could use the cluster')
   }
+  const { schemaRegistry: url, schemaRegistryLogin } = options
+  if (schemaRegistryLogin && (!url || login === undefined)) {
+    throw new ConfigError('--schema-registry-login needs --schema-registry, and users who log in')
+  }
   const isStopping = stopSignal(process, nodeClock.monotonicMs)
   await using server = await startConsole({
     kafka,
@@ -83,6 +94,7 @@ async function serve(options: ConsoleOptions): Promise<void> {
     readOnly,
     token: options.token && (process.env.KLAMM_CONSOLE_TOKEN || undefined),
     allowedHosts: options.allowedHost,
+    schemaRegistry: url ? { url, auth: schemaRegistryLogin && 'login' } : undefined,
     metricsUrls: options.metricsUrl,
     metricsToken: process.env.KLAMM_METRICS_TOKEN || undefined,
   })

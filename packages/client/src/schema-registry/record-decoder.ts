@@ -35,6 +35,16 @@ export class RecordDecoder {
     const id = schemaIdIn(bytes)
     if (id === undefined) return undefined
     const schema = this.#registry[shared].cache.get(id) ?? (await this.#load(id))
+    return this.#decodeWith(id, schema, bytes)
+  }
+
+  /** Resolves with a function that decodes the bytes that start with this id. Never rejects. */
+  async forId(id: number): Promise<(bytes: Uint8Array) => DecodedRecord> {
+    const schema = this.#registry[shared].cache.get(id) ?? (await this.#load(id))
+    return bytes => this.#decodeWith(id, schema, bytes)
+  }
+
+  #decodeWith(id: number, schema: LoadedSchema | DecodeFailure, bytes: Uint8Array): DecodedRecord {
     if ('error' in schema) return schema
     try {
       const codec = this.#codecs.get(schema) ?? schema.format.codec(schema.source)

@@ -5,13 +5,16 @@ import type { ErrorResponse, Offset } from './common.ts'
 
 export type Format = 'json' | 'text' | 'msgpack' | 'hex'
 
+/** The formats that only `auto` finds: by a schema id, or in __consumer_offsets. */
+export type DecodedFormat = 'avro' | 'protobuf' | 'json-schema' | 'group-record'
+
 /** A key, a value or a header value, as text. */
 export interface Payload {
   /** `hex` if the bytes are not valid in the requested format; `problem` then gives the reason. */
-  readonly format: Format
+  readonly format: Format | DecodedFormat
   /**
-   * JSON is shown exactly as produced, and msgpack is converted to JSON. Hex is lower case without
-   * spaces.
+   * JSON is shown exactly as produced, and the other formats but text and hex are converted to
+   * JSON. Hex is lower case without spaces.
    */
   readonly text: string
   readonly sizeBytes: number
@@ -21,6 +24,7 @@ export interface Payload {
    */
   readonly isTruncated: boolean
   readonly problem?: string
+  readonly schemaId?: number
 }
 
 export interface Message {
@@ -43,8 +47,8 @@ export interface Message {
 export interface Filter {
   readonly field: 'key' | 'value' | 'header'
   /**
-   * If `field` is 'header', this is the name of the header. Otherwise it is a path into the JSON or
-   * msgpack data of the key or value, such as `items.0.price`.
+   * If `field` is 'header', this is the name of the header. Otherwise it is a path into the key or
+   * value as JSON, such as `items.0.price`.
    */
   readonly path?: string
   /**
@@ -58,7 +62,7 @@ export interface Filter {
 }
 
 export interface FormatQuery {
-  /** Default: `auto`, which tries JSON, text, msgpack and hex, in that order. */
+  /** Default: `auto`, which tries a schema, JSON, text, msgpack and hex, in that order. */
   readonly keyFormat?: Format | 'auto'
   readonly valueFormat?: Format | 'auto'
 }
@@ -138,6 +142,32 @@ export interface TailEvents {
 
 // GET /api/v1/topics/:topic/messages/:partition/:offset with a `FormatQuery` returns one `Message`.
 // GET /api/v1/topics/:topic/messages/:partition/:offset/key and .../value download the raw bytes.
+
+/**
+ * GET /api/v1/topics/:topic/export with a `MessagesQuery` downloads all its results, one of these on
+ * each line. If records may be missing, the last line is `{ "incomplete": [reasons] }`.
+ */
+export interface ExportedRecord {
+  readonly partition: number
+  readonly offset: number
+  readonly timestamp: number
+  readonly transaction: TransactionMark | undefined
+  /** A string in the formats `text` and `hex`, and otherwise the JSON itself. */
+  readonly key: unknown
+  /** Undefined if there is no key. */
+  readonly keyFormat: Payload['format'] | undefined
+  readonly keySchemaId: number | undefined
+  readonly keyProblem: string | undefined
+  readonly value: unknown
+  readonly valueFormat: Payload['format'] | undefined
+  readonly valueSchemaId: number | undefined
+  readonly valueProblem: string | undefined
+  readonly headers: readonly {
+    readonly name: string
+    readonly value: string | null
+    readonly format: Payload['format'] | undefined
+  }[]
+}
 
 export interface PayloadInput {
   /**

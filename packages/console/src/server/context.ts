@@ -5,6 +5,7 @@
 import type { Clock } from '@klamm/base/env'
 import type { Admin, Kafka } from '@klamm/client'
 import type { ClientCore } from '@klamm/client/internal'
+import type { SchemaRegistryOptions } from '@klamm/client/schema-registry'
 
 /**
  * The Hono environment type of the console's API routes. Each route module exports a `new
@@ -31,6 +32,8 @@ export interface UserContext {
   /** The connections and metadata of `admin`. */
   readonly core: ClientCore
   readonly clock: Clock
+  /** How this user reaches the schema registry now; undefined if the console has none. */
+  registryOptions(): SchemaRegistryOptions | undefined
   /**
    * Returns the result of `load`, or a cached result that is at most `maxAgeMs` old. Concurrent
    * requests share one call of `load`, so `load` gets its own call options instead of those of one

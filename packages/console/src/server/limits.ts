@@ -61,3 +61,6 @@ export const tailBytes = 1024 * 1024 * 1024
  * applies to each login session, or to the whole console if logins are disabled.
  */
 export const maxTails = 8
+
+/** Maximum concurrent exports across all users. Each holds one step of its search in memory. */
+export const maxExports = 4

@@ -3,6 +3,7 @@
 import { ConfigError } from '@klamm/base/env'
 import type { ApplicationLogger } from '@klamm/base/node'
 import type { Kafka, KafkaOptions, PasswordSasl } from '@klamm/client'
+import type { SchemaRegistryAuth, SchemaRegistryOptions } from '@klamm/client/schema-registry'
 import type { Cluster, ServiceBroker } from '@klamm/cluster'
 import { checkToken, newToken } from '@klamm/http/token'
 
@@ -59,11 +60,23 @@ export interface ConsoleOptions {
   readonly metricsUrls?: readonly string[] | undefined
   /** The bearer token that `metricsUrls` require. */
   readonly metricsToken?: string | undefined
+  /**
+   * Any schema registry, as its URL or with options, to decode records and show schemas.
+   */
+  readonly schemaRegistry?: string | ConsoleRegistryOptions | undefined
   /** A logger such as pino or winston, for unexpected errors. Default: JSON on standard error. */
   readonly logger?: ApplicationLogger | undefined
 }
 
-export interface Settings extends Omit<ConsoleOptions, 'token' | 'login'> {
+/** How the console reaches a schema registry. */
+export interface ConsoleRegistryOptions
+  extends Pick<SchemaRegistryOptions, 'url' | 'ssl' | 'timeoutMs'> {
+  /** Credentials for all visitors, or `login` to send each user's own name and password. */
+  readonly auth?: SchemaRegistryAuth | 'login' | undefined
+}
+
+export interface Settings extends Omit<ConsoleOptions, 'token' | 'login' | 'schemaRegistry'> {
+  readonly schemaRegistry: ConsoleRegistryOptions | undefined
   readonly token: string | undefined
   /** The SASL mechanism for logins; undefined if the console has no login. */
   readonly login: PasswordSasl['mechanism'] | undefined
@@ -87,6 +100,7 @@ const names: readonly string[] = [
   'allowedHosts',
   'metricsUrls',
   'metricsToken',
+  'schemaRegistry',
   'logger',
 ] satisfies (keyof ConsoleOptions)[]
 
@@ -126,6 +140,7 @@ export function settingsOf(options: ConsoleOptions): Settings {
     ...options,
     token: token === false ? undefined : token,
     login,
+    schemaRegistry: checkedRegistry(options.schemaRegistry, login !== undefined),
     isOwnerByDefault: kafka === undefined && login === undefined && options.login !== false,
     basePath: basePath?.replace(/\/$/, ''),
     allowedHosts: options.allowedHosts?.map(host => host.toLowerCase()),
@@ -146,6 +161,34 @@ function checkNamesAndFlags(options: ConsoleOptions): void {
     if (value === undefined || typeof value === 'boolean') continue
     throw new ConfigError(`${name} must be true or false, got ${JSON.stringify(value)}`)
   }
+}
+
+/** Checks only what a first request would reveal too late. No message shows the URL's password. */
+function checkedRegistry(
+  given: ConsoleOptions['schemaRegistry'],
+  hasLogin: boolean,
+): ConsoleRegistryOptions | undefined {
+  if (given === undefined) return undefined
+  const options = typeof given === 'string' ? { url: given } : given
+  const urls: unknown[] =
+    typeof options?.url === 'string' ? options.url.split(/,\s*(?=https?:)/) : [options?.url].flat()
+  const isUrl = (url: unknown): boolean =>
+    typeof url === 'string' && /^https?:\/\//i.test(url) && URL.canParse(url)
+  if (urls.length === 0 || !urls.every(isUrl)) {
+    throw new ConfigError('schemaRegistry must be an HTTP(S) URL such as http://127.0.0.1:8081')
+  }
+  if (options.auth === 'login' && !hasLogin) {
+    throw new ConfigError("the schema registry cannot get users' credentials: nobody logs in")
+  }
+  return options
+}
+
+/** A user's password goes to the registry only if the options ask for that. */
+export function registryOptionsOf(
+  { schemaRegistry: given }: Settings,
+  user: SchemaRegistryAuth | undefined,
+): SchemaRegistryOptions | undefined {
+  return given && { ...given, auth: given.auth === 'login' ? user : given.auth }
 }
 
 function loginOf({ broker, cluster, kafka, login }: ConsoleOptions): Settings['login'] {

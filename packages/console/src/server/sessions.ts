@@ -4,15 +4,15 @@
 
 import { randomBytes } from 'node:crypto'
 import type { Clock, Timer } from '@klamm/base/env'
-import { Kafka, KafkaError, type KafkaOptions } from '@klamm/client'
+import { Kafka, KafkaError, type KafkaOptions, type PasswordSasl } from '@klamm/client'
 import { ApiError } from '@klamm/http/errors'
 import { hostOf } from '@klamm/http/host'
 import { hashOf, isSame } from '@klamm/http/token'
 import type { Context } from 'hono'
 import { getCookie, setCookie } from 'hono/cookie'
 import { callTimeoutMs, loginMs, maxLogins, maxLoginsPerUser, maxPendingLogins } from './limits.ts'
-import type { Settings } from './options.ts'
-import { User } from './user.ts'
+import { registryOptionsOf, type Settings } from './options.ts'
+import { type Access, User } from './user.ts'
 
 /** A request's path, split at the point where the console is mounted in the host application. */
 export interface Mount {
@@ -51,7 +51,7 @@ export class Sessions {
   constructor(settings: Settings, clock: Clock) {
     this.#settings = settings
     this.#clock = clock
-    if (settings.login === undefined) this.#shared = new User(null, () => this.#kafka(), clock)
+    if (settings.login === undefined) this.#shared = new User(null, this.#access(), clock)
   }
 
   /**
@@ -109,7 +109,7 @@ export class Sessions {
       throw new ApiError('TOO_MANY_REQUESTS', 'too many logins are in progress: try again')
     }
     const sasl = { mechanism, username, password }
-    const user = new User(username, () => this.#kafka({ sasl }), this.#clock)
+    const user = new User(username, this.#access(sasl), this.#clock)
     this.#pending.add(user)
     try {
       await user.open().context.admin.connect({ timeoutMs: callTimeoutMs })
@@ -157,6 +157,14 @@ export class Sessions {
     this.#logins.delete(key)
     login?.expiry.cancel()
     await login?.user.close()
+  }
+
+  #access(sasl?: PasswordSasl): Access {
+    const credentials = sasl && { username: sasl.username, password: sasl.password }
+    return {
+      connect: () => this.#kafka(sasl && { sasl }),
+      registryOptions: () => registryOptionsOf(this.#settings, credentials),
+    }
   }
 
   #kafka(login?: Pick<KafkaOptions, 'sasl'>): Kafka {

@@ -8,18 +8,23 @@ import { ApiError } from '@klamm/http/errors'
 import type { CallOptions, UserContext } from './context.ts'
 import { callTimeoutMs, idleMs, maxCacheEntries } from './limits.ts'
 
+/** How to reach the cluster as a user. It is a closure, because it holds their password. */
+export interface Access extends Pick<UserContext, 'registryOptions'> {
+  connect(): Kafka
+}
+
 export class User {
   /** Null if the console has no login. */
   readonly name: string | null
-  readonly #connect: () => Kafka
+  readonly #access: Access
   readonly #clock: Clock
   #clients: Clients | undefined
   #idleTimer: Timer | undefined
   #isClosed = false
 
-  constructor(name: string | null, connect: () => Kafka, clock: Clock) {
+  constructor(name: string | null, access: Access, clock: Clock) {
     this.name = name
-    this.#connect = connect
+    this.#access = access
     this.#clock = clock
   }
 
@@ -38,7 +43,7 @@ export class User {
   }
 
   #newClients(): Clients {
-    const clients = new Clients(this.#connect(), this.#clock)
+    const clients = new Clients(this.#access, this.#clock)
     // An embedded cluster closes its clients when it stops, so cancel the idle timer then too.
     clients.context.core.scope.signal.addEventListener('abort', () => {
       this.#idleTimer?.cancel()
@@ -61,13 +66,15 @@ class Clients {
   readonly #cache = new Map<string, Entry>()
   readonly #states = new Map<unknown, unknown>()
 
-  constructor(kafka: Kafka, clock: Clock) {
+  constructor({ connect, registryOptions }: Access, clock: Clock) {
+    const kafka = connect()
     const core = kafka.core()
     this.context = {
       kafka,
       core,
       admin: new Admin(core),
       clock,
+      registryOptions,
       cached: (key, maxAgeMs, load) => this.#cached(key, maxAgeMs, load),
       state: <T>(create: (user: UserContext, closed: AbortSignal) => T): T => {
         if (!this.#states.has(create)) {

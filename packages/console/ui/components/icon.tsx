@@ -7,6 +7,8 @@ const paths = {
   topics: 'M4 6h16M4 12h16M4 18h10',
   groups: 'M9 5a3 3 0 1 0 0 6 3 3 0 0 0 0-6M3 20a6 5 0 0 1 12 0M16 5a3 3 0 0 1 0 6M18 15q3 1 3 5',
   queues: 'M3 13l3-8h12l3 8v6H3zM3 13h5l1 3h6l1-3h5',
+  schemas: 'M9 4Q6 4 6 7v2q0 3-3 3 3 0 3 3v2q0 3 3 3M15 4q3 0 3 3v2q0 3 3 3-3 0-3 3v2q0 3-3 3',
+  download: 'M12 4v11M7 11l5 5 5-5M5 20h14',
   operations: 'M4 8h15l-4-4M20 16H5l4 4',
   security: 'M12 3l8 3v6q0 6-8 9-8-3-8-9V6z',
   faults: 'M13 3L5 14h6l-1 7 9-11h-6z',

@@ -28,6 +28,8 @@ export interface ScanOptions {
   /** The maximum number of records that the caller will request with `take`. */
   readonly limit: number
   readonly isMatch: (record: StoredRecord) => boolean
+  /** A batch is searched only once all its records are ready. Default: they always are. */
+  readonly isReady?: ((record: StoredRecord) => boolean) | undefined
   /** Running totals of the records and bytes scanned. The scan adds to them. */
   readonly scanned: { records: number; bytes: number }
   readonly warn: (message: string) => void
@@ -146,11 +148,18 @@ export class PartitionScan {
     this.#start = this.#end
   }
 
-  decodeBatch(): void {
-    const batch = this.#batches.pop()
-    if (batch === undefined) return
-    const { isBackwards, limit } = this.#options
+  /** Returns false, and keeps the batch for the next call, if one of its records is not ready. */
+  decodeBatch(): boolean {
+    const batch = this.#batches.at(-1)
+    if (batch === undefined) return true
+    const { isBackwards, limit, scanned } = this.#options
+    const scannedBefore = { ...scanned }
     const found = this.#matchesIn(batch)
+    if (found === undefined) {
+      Object.assign(scanned, scannedBefore)
+      return false
+    }
+    this.#batches.pop()
     const before = this.#batches.at(-1)?.nextOffset ?? this.#windowStart
     const boundary = isBackwards
       ? Math.min(before, batch.header?.baseOffset ?? before)
@@ -158,6 +167,7 @@ export class PartitionScan {
     this.#offsetAfterMatches = found.length >= limit ? undefined : boundary
     this.#matches = isBackwards ? found.slice(-limit) : found.reverse()
     if (found.length === 0) this.#moveTo(boundary)
+    return true
   }
 
   take(): MarkedRecord | undefined {
@@ -176,14 +186,15 @@ export class PartitionScan {
   /**
    * Returns the records of the batch that match the search. A forward scan returns at most the
    * first `limit` matches. A backward scan returns the last `limit` matches, and may include
-   * earlier matches too.
+   * earlier matches too. Undefined if a record is not ready.
    */
-  #matchesIn({ bytes, header, transaction }: MarkedBatch): MarkedRecord[] {
-    const { isBackwards, limit, isMatch, scanned, warn } = this.#options
+  #matchesIn({ bytes, header, transaction }: MarkedBatch): MarkedRecord[] | undefined {
+    const { isBackwards, limit, isMatch, isReady, scanned, warn } = this.#options
     let found: MarkedRecord[] = []
     if (bytes === undefined || header === undefined) return found
     const batch = `the batch at offset ${header.baseOffset} of partition ${this.partition}`
     let headerCount = 0
+    let isWaiting = false
     try {
       const body = openedBytes(bytes, header)
       // Count the decompressed size toward the search's byte limit. Even a single matching record
@@ -200,7 +211,8 @@ export class PartitionScan {
         const record = { offset, timestamp, key, value, headers, transaction }
         scanned.records += 1
         scanned.bytes += objectBytes * (1 + headers.length)
-        if (isMatch(record)) found.push(record)
+        if (isReady?.(record) === false) isWaiting = true
+        if (!isWaiting && isMatch(record)) found.push(record)
         if (found.length > 2 * limit) found = found.slice(-limit)
       }
     } catch (error) {
@@ -208,6 +220,6 @@ export class PartitionScan {
       warn(`${batch} is unreadable: ${error.message}`)
     }
     if (headerCount > maxHeaders) warn(`${batch} has too many headers; some are not shown`)
-    return found
+    return isWaiting ? undefined : found
   }
 }

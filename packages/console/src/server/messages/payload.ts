@@ -4,6 +4,7 @@ import { Buffer, isUtf8 } from 'node:buffer'
 import { ApiError } from '@klamm/http/errors'
 import { Packr } from 'msgpackr'
 import type { Format, Payload, PayloadInput } from '../../api/messages.ts'
+import type { Decoding } from './decoder.ts'
 import { msgpackAsJson } from './msgpack.ts'
 
 /**
@@ -16,11 +17,17 @@ export const maxParsedBytes = 4 * 1024 * 1024
 export class Decoded {
   readonly bytes: Buffer
   readonly #requested: Format | 'auto'
-  #result: { readonly format: Format; readonly text: string; readonly data?: unknown } | undefined
+  /** Set until it has been asked. */
+  #decode: (() => Decoding | undefined) | undefined
+  #answer: Decoding | undefined
+  #data: unknown
+  #result: (Pick<Payload, 'format' | 'text'> & { readonly data?: unknown }) | undefined
 
-  constructor(bytes: Uint8Array, format: Format | 'auto') {
+  /** `decode` has the first say about the format, unless one is requested. */
+  constructor(bytes: Uint8Array, format: Format | 'auto', decode?: () => Decoding | undefined) {
     this.bytes = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength)
     this.#requested = format
+    this.#decode = format === 'auto' ? decode : undefined
   }
 
   /**
@@ -28,6 +35,8 @@ export class Decoded {
    * parse JSON.
    */
   get searchText(): string {
+    const decoding = this.#decoding
+    if (decoding !== undefined && 'text' in decoding) return decoding.text
     const isText = this.#requested !== 'hex' && this.#requested !== 'msgpack' && isUtf8(this.bytes)
     if (isText) return this.bytes.toString()
     const { format, text } = this.#decoded
@@ -36,9 +45,28 @@ export class Decoded {
     return format === 'hex' && this.#requested === 'auto' ? this.bytes.toString() : text
   }
 
-  /** The parsed JSON or msgpack; undefined in other formats. */
+  /** The parsed JSON, with large integers as strings; undefined for text and hex. */
   get data(): unknown {
-    return this.#decoded.data
+    const { format, text, data } = this.#decoded
+    if (format === 'text' || format === 'hex') return undefined
+    this.#data ??= tryParse(() =>
+      /\d{16}/.test(text) ? JSON.parse(withExactIntegers(text)) : (data ?? JSON.parse(text)),
+    )
+    return this.#data
+  }
+
+  /** Why the decoder failed, if it has been asked. */
+  get problem(): string | undefined {
+    return this.#answer !== undefined && 'problem' in this.#answer
+      ? this.#answer.problem
+      : undefined
+  }
+
+  /** Nothing is truncated, however large. */
+  whole(): Payload {
+    const payload = this.payload(Number.POSITIVE_INFINITY)
+    const isCut = payload.format === 'hex' && this.bytes.length > maxParsedBytes
+    return isCut ? { ...payload, text: this.bytes.toString('hex') } : payload
   }
 
   payload(maxChars: number): Payload {
@@ -50,6 +78,8 @@ export class Decoded {
       text: truncate(text, maxChars),
       sizeBytes: this.bytes.length,
       isTruncated: text.length > maxChars,
+      ...(this.#answer?.schemaId !== undefined && { schemaId: this.#answer.schemaId }),
+      ...(this.problem !== undefined && { problem: this.problem }),
       ...(!isAsRequested && {
         problem: isTooLarge
           ? 'too large to parse'
@@ -58,8 +88,16 @@ export class Decoded {
     }
   }
 
+  get #decoding(): Decoding | undefined {
+    if (this.#decode !== undefined) this.#answer = this.#decode()
+    this.#decode = undefined
+    return this.#answer
+  }
+
   get #decoded() {
-    this.#result ??= decode(this.bytes, this.#requested)
+    const decoding = this.#decoding
+    if (decoding !== undefined && 'text' in decoding) this.#result ??= decoding
+    this.#result ??= decode(this.bytes, decoding === undefined ? this.#requested : 'hex')
     return this.#result
   }
 }
@@ -91,6 +129,13 @@ function decode(bytes: Buffer, format: Format | 'auto') {
       return { format: 'msgpack', text: json, data: JSON.parse(json) } as const
   }
   return { format: 'hex', text: bytes.toString('hex', 0, maxParsedBytes) } as const
+}
+
+/** Quotes the integers that `JSON.parse` would round, so that a filter can tell 64-bit ids apart. */
+function withExactIntegers(json: string): string {
+  return json.replaceAll(/"[^"\\]*(?:\\.[^"\\]*)*"|[\d.eE+-]+/g, token =>
+    /^-?\d{16,}$/.test(token) && !Number.isSafeInteger(Number(token)) ? `"${token}"` : token,
+  )
 }
 
 /** Undefined if the parser rejects its input. */

@@ -1,4 +1,4 @@
-// Runs message searches and live tails against the cluster, and stores the search cursors.
+// Runs message searches, exports and live tails against the cluster, and stores the search cursors.
 
 import { randomBytes } from 'node:crypto'
 import type { TopicInfo } from '@klamm/client/internal'
@@ -9,9 +9,13 @@ import type { Messages } from '../../api/messages.ts'
 import type { RequestContext } from '../context.ts'
 import { ignoreKafkaError } from '../errors.ts'
 import { searchBytes, searchMs, tailBytes } from '../limits.ts'
+import { registryOf } from '../registry.ts'
 import { partitionsOf, topicOf } from '../topics.ts'
+import type { Decoder } from './decoder.ts'
+import { groupRecordDecoder, offsetsTopic } from './group-records.ts'
 import type { MarkedRecord, Remainder } from './partition-scan.ts'
 import { type Range, type RangeQuery, rangesOf } from './ranges.ts'
+import { SchemaDecoder, withoutRegistry } from './schema-records.ts'
 import { type Found, maxWarnings, type Search, search } from './search.ts'
 import { type TailEvent, tailEvents } from './tail.ts'
 import { matches, messageOf, type View } from './view.ts'
@@ -34,6 +38,8 @@ interface Cursor {
   readonly untilMs: number
 }
 
+type Start = Pick<Cursor, 'remainders' | 'warnings'>
+
 const cursorMs = 10 * 60_000
 
 /** Maximum number of search cursors per user. Beyond it, the oldest cursor is dropped. */
@@ -44,35 +50,44 @@ const newCursors = () => new Map<string, Cursor>()
 /** The byte and time limits for one poll of a live tail. */
 const poll = { maxBytes: 8 * 1024 * 1024, maxMs: 1_000 }
 
+/** An export reads this many records, or scans this many bytes, before it writes them. */
+const exportStep = { limit: 2_000, maxBytes: 16 * 1024 * 1024 }
+
+/** Adds the decoder for the topic's records. It serves one request. */
+export function withDecoder<V extends View>(
+  context: RequestContext,
+  topic: string,
+  view: V,
+): V & View {
+  const decoderOf = (): Decoder => {
+    if (topic === offsetsTopic) return groupRecordDecoder
+    const registry = registryOf(context)
+    if (registry === undefined) return withoutRegistry
+    const parts = (['key', 'value'] as const).filter(part => view[`${part}Format`] === 'auto')
+    return new SchemaDecoder(registry.decoder, context.clock, parts)
+  }
+  return { ...view, decoder: decoderOf() }
+}
+
 export async function readPage(
   context: RequestContext,
   name: string,
   query: PageQuery,
 ): Promise<Messages> {
-  const { from, limit } = query
   const topic = await topicOf(context, name)
-  const searchId = `${name} ${topic.topicId} ${from}`
+  const searchId = `${name} ${topic.topicId} ${query.from}`
   const cursors = context.state(newCursors)
-  let start: Pick<Cursor, 'remainders' | 'warnings'>
-  if (query.cursor === undefined) {
-    const offset = from === 'offset' ? query.offset : undefined
-    const time = from === 'time' ? query.time : undefined
-    const { ranges, warnings } = await rangesOf(context, topic, { ...query, offset, time })
-    start = { remainders: remaindersOf(ranges, limit), warnings }
-  } else {
+  let start: Start
+  if (query.cursor === undefined) start = await startOf(context, topic, query)
+  else {
     const cursor = cursors.get(query.cursor)
     if (cursor?.searchId !== searchId || cursor.untilMs < context.clock.monotonicMs()) {
       throw new ApiError('NOT_FOUND', 'the cursor has expired: start the search again')
     }
     start = cursor
   }
-  const { records, remainders, stoppedBy, scanned, ...found } = await search({
-    ...searchOf(context, name, query),
-    remainders: start.remainders,
-    isBackwards: from === 'newest',
-    limit,
-  })
-  const warnings = [...start.warnings, ...found.warnings].slice(0, maxWarnings)
+  const found = await step(context, name, query, start)
+  const { records, remainders, stoppedBy, scanned, warnings } = found
   const cursor = remainders.length === 0 ? null : randomBytes(12).toString('base64url')
   if (cursor !== null) {
     const untilMs = context.clock.monotonicMs() + cursorMs
@@ -83,6 +98,70 @@ export async function readPage(
   const heldBack = query.cursor === undefined ? await heldBackOf(context, topic, query) : undefined
   return { items, stoppedBy, cursor, scanned, warnings, heldBack }
 }
+
+/**
+ * Resolves with the steps of the whole search, once the first has been read. So a request that
+ * fails at once gets an error status instead of a file.
+ */
+export async function readAll(
+  context: RequestContext,
+  name: string,
+  given: PageQuery,
+): Promise<AsyncIterable<Found>> {
+  const query = { ...given, limit: exportStep.limit }
+  const topic = await topicOf(context, name)
+  const { remainders, warnings } = await startOf(context, topic, query)
+  const heldBack = await heldBackOf(context, topic, query)
+  const start = {
+    remainders,
+    warnings: heldBack === undefined ? warnings : [heldBack, ...warnings],
+  }
+  let found = await step(context, name, query, start, exportStep.maxBytes)
+  async function* steps(): AsyncGenerator<Found, void> {
+    for (yield found; found.remainders.length > 0; yield found) {
+      found = await step(context, name, query, found, exportStep.maxBytes)
+    }
+  }
+  return steps()
+}
+
+async function startOf(
+  context: RequestContext,
+  topic: TopicInfo,
+  query: PageQuery,
+): Promise<Start> {
+  const offset = query.from === 'offset' ? query.offset : undefined
+  const time = query.from === 'time' ? query.time : undefined
+  const { ranges, warnings } = await rangesOf(context, topic, { ...query, offset, time })
+  return { remainders: remaindersOf(ranges, query.limit), warnings }
+}
+
+/** The result has the warnings of `start` too. */
+async function step(
+  context: RequestContext,
+  name: string,
+  query: PageQuery,
+  start: Start,
+  maxBytes = searchBytes,
+): Promise<Found> {
+  const undecoded: string[] = []
+  const onProblem = (problem: string): void => {
+    undecoded[0] ??= `${undecodedWarning}: ${problem}`
+  }
+  const found = await search({
+    ...searchOf(context, name, query),
+    isMatch: record => matches(record, query, onProblem),
+    remainders: start.remainders,
+    isBackwards: query.from === 'newest',
+    limit: query.limit,
+    maxBytes,
+  })
+  const isWarned = start.warnings.some(warning => warning.startsWith(undecodedWarning))
+  const all = [...start.warnings, ...(isWarned ? [] : undecoded), ...found.warnings]
+  return { ...found, warnings: [...new Set(all)].slice(0, maxWarnings) }
+}
+
+const undecodedWarning = 'the search saw only the bytes of some records, and may have missed them'
 
 async function heldBackOf(
   context: RequestContext,
@@ -106,14 +185,9 @@ export async function readRecord(
   name: string,
   partition: number,
   offset: number,
+  view: View,
 ): Promise<MarkedRecord> {
-  const query = {
-    partition,
-    offset,
-    uncommitted: true,
-    keyFormat: 'auto',
-    valueFormat: 'auto',
-  } as const
+  const query = { ...view, partition, offset, uncommitted: true }
   const { ranges, warnings } = await rangesOf(context, await topicOf(context, name), query)
   const only = ranges.map(range => ({ ...range, end: Math.min(range.end, offset + 1) }))
   const remainders = remaindersOf(only, 1)
@@ -180,6 +254,7 @@ function searchOf(
     maxBytes: searchBytes,
     maxMs: searchMs,
     isMatch: record => matches(record, query),
+    loader: query.decoder?.loader,
     fetchAll: fetcherOf(context, !query.uncommitted),
     async startOf(partition) {
       const earliest = [{ topic, partition, at: 'earliest' } as const]

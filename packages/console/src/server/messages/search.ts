@@ -7,6 +7,7 @@ import { isDenied } from '@klamm/http/errors'
 import type { FetchAll } from '@klamm/inspect/state/fetch'
 import type { Messages, Scanned } from '../../api/messages.ts'
 import { ignoreKafkaError } from '../errors.ts'
+import type { Loader } from './decoder.ts'
 import {
   type MarkedRecord,
   PartitionScan,
@@ -21,6 +22,8 @@ export interface Search extends Pick<ScanOptions, 'isBackwards' | 'limit' | 'isM
   readonly maxMs: number
   readonly clock: Clock
   readonly fetchAll: FetchAll
+  /** The time that it takes does not count towards `maxMs`. It has its own limit. */
+  readonly loader?: Loader | undefined
   /** The current log start offset; undefined if it is not available. */
   readonly startOf: (partition: number) => Promise<number | undefined>
 }
@@ -41,16 +44,18 @@ export const maxWarnings = 10
 const sliceMs = 10
 
 export async function search(options: Search): Promise<Found> {
-  const { isBackwards, limit, isMatch, clock } = options
+  const { isBackwards, limit, isMatch, clock, loader } = options
   const scanned = { records: 0, bytes: 0 }
   const warnings: string[] = []
   const warn = (message: string): void => {
-    if (warnings.length < maxWarnings) warnings.push(message)
+    if (warnings.length < maxWarnings && !warnings.includes(message)) warnings.push(message)
   }
-  const scanOptions = { isBackwards, limit, isMatch, scanned, warn }
+  loader?.reset()
+  const isReady = loader?.isReady.bind(loader)
+  const scanOptions = { isBackwards, limit, isMatch, isReady, scanned, warn }
   const scans = options.remainders.map(each => new PartitionScan(each, scanOptions))
   const records: Found['records'][number][] = []
-  const endMs = clock.monotonicMs() + options.maxMs
+  let endMs = clock.monotonicMs() + options.maxMs
   let pauseAtMs = 0
   let spent: 'bytes' | 'time' | undefined
   let hasDecoded = false
@@ -67,13 +72,16 @@ export async function search(options: Search): Promise<Found> {
         ? scans.filter(scan => scan.needs === 'fetch')
         : []
     if (undecoded !== undefined) {
-      do undecoded.decodeBatch()
+      let isDecoded: boolean
+      do isDecoded = undecoded.decodeBatch()
       while (
+        isDecoded &&
         undecoded.needs === 'decode' &&
         scanned.bytes < options.maxBytes &&
         clock.monotonicMs() < pauseAtMs
       )
-      hasDecoded = true
+      if (isDecoded) hasDecoded = true
+      else endMs += await timed(clock, loader?.load())
       if (clock.monotonicMs() < pauseAtMs) continue
       await clock.sleep(0)
       pauseAtMs = clock.monotonicMs() + sliceMs
@@ -93,6 +101,13 @@ export async function search(options: Search): Promise<Found> {
     remainders.length === 0 ? 'end' : records.length === limit ? 'limit' : (spent ?? 'time')
   const skippedOffsets = scans.reduce((sum, scan) => sum + scan.skippedOffsets, 0)
   return { records, stoppedBy, remainders, skippedOffsets, scanned, warnings }
+}
+
+/** Resolves with the ms that `work` still took. */
+async function timed(clock: Clock, work: Promise<void> | undefined): Promise<number> {
+  const startMs = clock.monotonicMs()
+  await work
+  return clock.monotonicMs() - startMs
 }
 
 /**

@@ -4,6 +4,7 @@
 import type { StoredRecord } from '@klamm/protocol'
 import { z } from 'zod'
 import type { Filter, Format, Message } from '../../api/messages.ts'
+import type { Decoder, Part } from './decoder.ts'
 import type { MarkedRecord } from './partition-scan.ts'
 import { Decoded, truncate } from './payload.ts'
 
@@ -36,6 +37,7 @@ export const filtersSchema = z
 export interface View {
   readonly keyFormat: Format | 'auto'
   readonly valueFormat: Format | 'auto'
+  readonly decoder?: Decoder | undefined
   readonly search?: string | undefined
   readonly filters?: z.output<typeof filtersSchema> | undefined
 }
@@ -48,11 +50,32 @@ export const detailCharLimits = { payloadChars: 1024 * 1024, headerChars: 16_384
 
 const maxHeaders = 100
 
-export function matches(record: StoredRecord, view: View): boolean {
-  const { search = '', filters = [] } = view
-  if (search === '' && filters.length === 0) return true
-  const key = record.key && new Decoded(record.key, view.keyFormat)
-  const value = record.value && new Decoded(record.value, view.valueFormat)
+export function decodedPart(record: StoredRecord, part: Part, view: View): Decoded | null {
+  const bytes = record[part]
+  const format = part === 'key' ? view.keyFormat : view.valueFormat
+  return bytes && new Decoded(bytes, format, () => view.decoder?.decode(record, part))
+}
+
+/** `onProblem` is told if a key or value that the search looked at could not be decoded. */
+export function matches(
+  record: StoredRecord,
+  view: View,
+  onProblem?: (problem: string) => void,
+): boolean {
+  if (!view.search && !view.filters?.length) return true
+  const [key, value] = [decodedPart(record, 'key', view), decodedPart(record, 'value', view)]
+  const isMatch = meets(record, key, value, view)
+  const problem = value?.problem ?? key?.problem
+  if (problem !== undefined) onProblem?.(problem)
+  return isMatch
+}
+
+function meets(
+  record: StoredRecord,
+  key: Decoded | null,
+  value: Decoded | null,
+  { search = '', filters = [] }: View,
+): boolean {
   const headerText = (bytes: Uint8Array | null): string =>
     bytes === null ? '' : new Decoded(bytes, 'auto').searchText
   const isMet = (filter: Condition): boolean => {
@@ -118,23 +141,22 @@ function textAt(data: unknown, path: string): string | undefined {
 
 export function messageOf(
   partition: number,
-  { offset, timestamp, key, value, headers, transaction }: MarkedRecord,
+  record: MarkedRecord,
   view: View,
   { payloadChars, headerChars } = listCharLimits,
 ): Message {
-  const shown = (bytes: Uint8Array | null, format: Format | 'auto', maxChars: number) =>
-    bytes && new Decoded(bytes, format).payload(maxChars)
+  const { offset, timestamp, headers, transaction } = record
   return {
     partition,
     offset: `${offset}`,
     timestamp,
     transaction,
-    key: shown(key, view.keyFormat, payloadChars),
-    value: shown(value, view.valueFormat, payloadChars),
+    key: decodedPart(record, 'key', view)?.payload(payloadChars) ?? null,
+    value: decodedPart(record, 'value', view)?.payload(payloadChars) ?? null,
     headers: headers.slice(0, maxHeaders).map(header => {
       return {
         name: truncate(header.key, headerChars),
-        value: shown(header.value, 'auto', headerChars),
+        value: header.value && new Decoded(header.value, 'auto').payload(headerChars),
       }
     }),
     headerCount: headers.length,

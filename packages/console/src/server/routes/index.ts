@@ -16,6 +16,7 @@ import { operationRoutes } from './operations.ts'
 import { overviewRoutes } from './overview.ts'
 import { queueRoutes } from './queues.ts'
 import { quotaRoutes } from './quotas.ts'
+import { schemaRoutes } from './schemas.ts'
 import { securityRoutes } from './security.ts'
 import { startReassignmentRoutes } from './start-reassignment.ts'
 import { topicRoutes } from './topics.ts'
@@ -28,6 +29,7 @@ export function apiRoutes(settings: Settings, log: Logger): Hono<ConsoleEnv> {
     topicRoutes,
     deleteRecordsRoutes,
     messageRoutes(log),
+    schemaRoutes,
     groupRoutes,
     queueRoutes,
     jobRoutes,

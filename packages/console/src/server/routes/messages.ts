@@ -1,4 +1,4 @@
-// Reading, searching, tailing, downloading and producing records.
+// Reading, searching, tailing, exporting, downloading and producing records.
 
 import type { Logger } from '@klamm/base/env'
 import { parseJson } from '@klamm/http/body'
@@ -9,11 +9,18 @@ import { z } from 'zod'
 import type { Produced } from '../../api/messages.ts'
 import type { ConsoleEnv } from '../context.ts'
 import { bodyOf, checked, flagParameter, integerParameter, queryOf } from '../input.ts'
-import { maxSearches, maxTails, tailMs } from '../limits.ts'
+import { maxExports, maxSearches, maxTails, tailMs } from '../limits.ts'
 import { eventStream } from '../messages/event-stream.ts'
+import { exportLimits, exportStream } from '../messages/export.ts'
 import { encode } from '../messages/payload.ts'
-import { readPage, readRecord, readTail } from '../messages/read.ts'
-import { detailCharLimits, filtersSchema, maxFilterChars, messageOf } from '../messages/view.ts'
+import { readAll, readPage, readRecord, readTail, withDecoder } from '../messages/read.ts'
+import {
+  detailCharLimits,
+  filtersSchema,
+  maxFilterChars,
+  messageOf,
+  type View,
+} from '../messages/view.ts'
 import { topicOf } from '../topics.ts'
 
 const formats = ['json', 'text', 'msgpack', 'hex'] as const
@@ -77,23 +84,27 @@ export function messageRoutes(log: Logger) {
       searches -= 1
     })
   }
-  const recordAt = async (c: Context<ConsoleEnv>) => {
+  const recordAt = async (c: Context<ConsoleEnv>, view: View) => {
     const at = checked(position, c.req.param(), 'the path')
-    const read = () => readRecord(c.var.context, at.topic, at.partition, at.offset)
+    const read = () => readRecord(c.var.context, at.topic, at.partition, at.offset, view)
     return { ...at, record: await limited(read) }
   }
+  const exports = { count: 0 }
   return new Hono<ConsoleEnv>()
     .get('/topics/:topic/messages', async c => {
-      const query = queryOf(c, messagesQuery)
+      const query = viewIn(c, messagesQuery)
       return c.json(await limited(() => readPage(c.var.context, c.req.param('topic'), query)))
     })
     .get('/topics/:topic/messages/:partition/:offset', async c => {
-      const view = queryOf(c, formatQuery)
-      const { partition, record } = await recordAt(c)
+      const view = viewIn(c, formatQuery)
+      const { partition, record } = await recordAt(c, view)
       return c.json(messageOf(partition, record, view, detailCharLimits))
     })
     .get('/topics/:topic/messages/:partition/:offset/:part{(?:key|value)}', async c => {
-      const { topic, partition, offset, record } = await recordAt(c)
+      const { topic, partition, offset, record } = await recordAt(c, {
+        keyFormat: 'hex',
+        valueFormat: 'hex',
+      })
       const part = c.req.param('part') === 'key' ? 'key' : 'value'
       const bytes = record[part]
       if (bytes === null) throw new ApiError('NOT_FOUND', `the record has no ${part}`)
@@ -104,8 +115,49 @@ export function messageRoutes(log: Logger) {
         'content-disposition': `attachment; filename="${topic}-${partition}-${offset}-${part}.bin"`,
       })
     })
+    .get('/topics/:topic/export', c => exportSearch(c, c.req.param('topic'), exports, log))
     .get('/topics/:topic/tail', c => tail(c, c.req.param('topic'), log))
     .post('/topics/:topic/messages', async c => c.json(await produce(c, c.req.param('topic')), 201))
+}
+
+function viewIn<V extends View>(c: Context<ConsoleEnv>, schema: z.ZodType<V>): V & View {
+  return withDecoder(c.var.context, c.req.param('topic') ?? '', queryOf(c, schema))
+}
+
+async function exportSearch(
+  c: Context<ConsoleEnv>,
+  topic: string,
+  exports: { count: number },
+  log: Logger,
+): Promise<Response> {
+  const { context } = c.var
+  const view = viewIn(c, messagesQuery)
+  if (exports.count >= maxExports) {
+    const message = `${maxExports} exports are in progress; try again when one has finished`
+    throw new ApiError('TOO_MANY_REQUESTS', message)
+  }
+  exports.count += 1
+  const onEnd = (): void => {
+    exports.count -= 1
+  }
+  const steps = await readAll(context, topic, view).catch((error: unknown) => {
+    onEnd()
+    throw error
+  })
+  // The topic exists, so its name has only characters that are safe in the header.
+  const headers = {
+    'content-type': 'application/jsonl; charset=utf-8',
+    'content-disposition': `attachment; filename="${topic}.jsonl"`,
+  }
+  const { clock, core, call } = context
+  // Nobody cancels the body of a HEAD request, or of a request whose browser has already left.
+  if (c.req.method === 'HEAD') {
+    onEnd()
+    return c.body(null, 200, headers)
+  }
+  const closed = AbortSignal.any([core.scope.signal, call.signal])
+  const body = exportStream({ steps, view, limits: exportLimits, clock, closed, onEnd, log })
+  return c.body(body, 200, headers)
 }
 
 function tail(c: Context<ConsoleEnv>, topic: string, log: Logger): Response {
@@ -130,7 +182,7 @@ function tail(c: Context<ConsoleEnv>, topic: string, log: Logger): Response {
         `the limit of ${maxTails} concurrent live tails has been reached; stop one of them first`,
       )
     }
-    yield* readTail({ ...context, call: { ...call, signal } }, topic, queryOf(c, tailQuery))
+    yield* readTail({ ...context, call: { ...call, signal } }, topic, viewIn(c, tailQuery))
   }
   const onEnd = (): void => {
     tails.count -= 1

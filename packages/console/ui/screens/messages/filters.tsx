@@ -98,7 +98,8 @@ function FilterDialog({ filter, onSave }: FilterDialogProps) {
       </div>
       <Checkbox label="Show the messages that do not match" checked={not} onChange={setNot} />
       <p class="muted small">
-        A path selects a field of a JSON or msgpack payload. A message must match every filter.
+        A path selects a field of a payload that is shown as JSON. A message must match every
+        filter.
       </p>
     </Dialog>
   )

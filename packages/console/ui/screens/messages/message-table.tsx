@@ -7,7 +7,7 @@ import { CopyButton } from '../../components/copy-button.tsx'
 import { Badge } from '../../components/layout.tsx'
 import { ErrorNotice, Notice } from '../../components/states.tsx'
 import { type Column, Table } from '../../components/table.tsx'
-import { CodeBlock, Plain } from '../../components/text.tsx'
+import { CodeBlock, Plain, RowProblem } from '../../components/text.tsx'
 import { apiUrl, asError, request } from '../../lib/api.ts'
 import { bytes, count, dash, sentence, timestamp } from '../../lib/format.ts'
 import { hexDump, indentJson } from '../../lib/payload-text.ts'
@@ -15,6 +15,17 @@ import { href } from '../../lib/route.ts'
 import { setQuery, useRoute } from '../../lib/router.ts'
 
 export const formatLabels = { json: 'JSON', text: 'Text', msgpack: 'msgpack', hex: 'Hex' }
+
+const shownLabels = {
+  ...formatLabels,
+  avro: 'Avro',
+  protobuf: 'Protobuf',
+  'json-schema': 'JSON Schema',
+  'group-record': 'Group record',
+}
+
+/** The formats that are visible from the text itself, or from the topic. */
+const untagged: readonly Payload['format'][] = ['json', 'text', 'group-record']
 
 const marks = { open: 'open transaction', aborted: 'aborted', unknown: 'may be uncommitted' }
 
@@ -79,7 +90,7 @@ export function HeldBackNotice({ text }: { text: string | undefined }) {
 }
 
 function Preview({
-  payload: { format, text },
+  payload: { format, text, problem },
   maxLength = 200,
 }: {
   payload: Payload
@@ -87,7 +98,11 @@ function Preview({
 }) {
   return (
     <>
-      {(format === 'hex' || format === 'msgpack') && <span class="tag">{format}</span>}
+      {!untagged.includes(format) && (
+        <span class="tag" title={problem}>
+          {format}
+        </span>
+      )}
       <code>
         <Plain text={text} maxLength={maxLength} />
       </code>
@@ -138,7 +153,7 @@ interface PayloadProps {
 }
 
 function PayloadView({ label, payload, downloadUrl, onLoadFull }: PayloadProps) {
-  const { format, text, sizeBytes, isTruncated, problem } = payload
+  const { format, text, sizeBytes, isTruncated, problem, schemaId } = payload
   const laidOut = useMemo(() => {
     if (format === 'hex') return hexDump(text)
     return format === 'text' ? text : indentJson(text)
@@ -148,14 +163,14 @@ function PayloadView({ label, payload, downloadUrl, onLoadFull }: PayloadProps) 
       <div class="row">
         <h3>{label}</h3>
         <span class="muted small">
-          {formatLabels[format]}, {bytes(sizeBytes)}
+          {shownLabels[format]}, {bytes(sizeBytes)}
         </span>
-        {isTruncated && <Badge tone="warn">truncated</Badge>}
-        {problem !== undefined && (
-          <span class="toned warn small">
-            <Plain text={problem} />
-          </span>
+        {schemaId !== undefined && (
+          <a class="small" href={href(['schemas'], { id: schemaId })}>
+            Schema {schemaId}
+          </a>
         )}
+        {isTruncated && <Badge tone="warn">truncated</Badge>}
         <span class="row push">
           {isTruncated && onLoadFull && (
             <Button look="compact" onClick={onLoadFull}>
@@ -168,7 +183,8 @@ function PayloadView({ label, payload, downloadUrl, onLoadFull }: PayloadProps) 
           </a>
         </span>
       </div>
-      <CodeBlock label={label} text={laidOut} isJson={format === 'json' || format === 'msgpack'} />
+      <RowProblem error={problem ?? null} />
+      <CodeBlock label={label} text={laidOut} isJson={format !== 'text' && format !== 'hex'} />
     </div>
   )
 }

@@ -3,6 +3,7 @@
 import { useEffect, useState } from 'preact/hooks'
 import type { Message, Messages } from '../../../src/api/messages.ts'
 import { Button } from '../../components/button.tsx'
+import { Icon } from '../../components/icon.tsx'
 import { Empty, ErrorNotice, Loading, Notice } from '../../components/states.tsx'
 import { Plain } from '../../components/text.tsx'
 import { apiUrl, asError, request, revision } from '../../lib/api.ts'
@@ -95,6 +96,7 @@ export function Results({ topic, query, isFiltered }: ResultsProps) {
         <Button look="compact push" icon="refresh" onClick={reload}>
           Refresh
         </Button>
+        {(total > 0 || cursor !== null) && <ExportLink topic={topic} query={query} />}
         {cursor !== null && (
           <Button look="compact" onClick={() => isBusy || loadMore()}>
             {isBusy ? 'Loading…' : isOverBudget ? 'Continue search' : 'Load more'}
@@ -102,6 +104,20 @@ export function Results({ topic, query, isFiltered }: ResultsProps) {
         )}
       </div>
     </>
+  )
+}
+
+function ExportLink({ topic, query }: Omit<ResultsProps, 'isFiltered'>) {
+  return (
+    <a
+      class="button compact"
+      href={apiUrl(`topics/${topic}/export`, query)}
+      title="Download all results of this search as JSON Lines, up to 100,000"
+      download
+    >
+      <Icon name="download" />
+      Export
+    </a>
   )
 }
 

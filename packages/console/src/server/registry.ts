@@ -1,0 +1,34 @@
+// The schema registry as one user reaches it. Each user has a client and a cache of their own, so
+// nobody sees a schema that only another user may read.
+
+import { RecordDecoder } from '@klamm/client/internal/schema-registry'
+import { SchemaRegistry } from '@klamm/client/schema-registry'
+import type { UserContext } from './context.ts'
+import { optionalTimeoutMs } from './limits.ts'
+
+export interface Registry {
+  readonly client: SchemaRegistry
+  readonly decoder: RecordDecoder
+}
+
+const lastOpened = (): { urls?: string; registry?: Registry } => ({})
+
+/** Undefined if the console has no registry. */
+export function registryOf(user: UserContext): Registry | undefined {
+  const options = user.registryOptions()
+  if (options === undefined) return undefined
+  const last = user.state(lastOpened)
+  // The URLs of a cluster's own registry change as brokers are added and removed.
+  if (last.urls !== `${options.url}`) {
+    const { signal } = user.core.scope
+    const client = new SchemaRegistry({
+      timeoutMs: optionalTimeoutMs,
+      ...options,
+      retries: 0,
+      signal,
+    })
+    last.urls = `${options.url}`
+    last.registry = { client, decoder: new RecordDecoder(client) }
+  }
+  return last.registry
+}
