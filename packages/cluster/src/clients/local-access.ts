@@ -9,6 +9,7 @@ import { localHostOf, SocketNetwork } from '@klamm/base/node'
 import { type ListenerPlan, listenerValue } from '@klamm/broker/config'
 import type { KafkaOptions, PasswordSasl } from '@klamm/client'
 import { isLoopback } from '@klamm/node/config/listeners'
+import { registryAddress } from '@klamm/node/config/registry-option'
 import type { NodeOptions } from '@klamm/node/run/node-options'
 
 export interface LocalAccess {
@@ -18,6 +19,8 @@ export interface LocalAccess {
   readonly isRestricted: boolean
   /** Undefined unless a listener accepts passwords. */
   readonly login: PasswordLogin | undefined
+  /** The bind addresses of the schema registry. */
+  readonly registryUrls: readonly string[]
 }
 
 export interface PasswordLogin {
@@ -46,7 +49,19 @@ export function localAccessOf(nodes: readonly NodeOptions[]): LocalAccess {
     isLoopbackOnly: listeners.every(({ host }) => isLoopback(host)),
     isRestricted: listeners.some(authenticates) || Boolean(config.get('authorizer.class.name')),
     login: logins[0],
+    registryUrls: nodes.flatMap(localRegistryUrls),
   }
+}
+
+/** Empty if the broker has no schema registry, or has not chosen its port yet. */
+export function localRegistryUrls({
+  schemaRegistry: plan,
+  listeners,
+}: Pick<NodeOptions, 'schemaRegistry' | 'listeners'>): string[] {
+  if (plan === undefined || plan.port === 0) return []
+  const { host, isTls } = registryAddress(plan, listeners)
+  const address = addressText({ kind: 'tcp', host: localHostOf(host), port: plan.port })
+  return [`${isTls ? 'https' : 'http'}://${address}`]
 }
 
 /** Client options that connect to the brokers' bind addresses instead of the advertised ones. */

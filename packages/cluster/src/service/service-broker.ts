@@ -39,6 +39,8 @@ export interface ServiceCloseOptions {
 
 /** An instance of a service as one member of a cluster, with or without a broker of its own. */
 export class ServiceBroker implements AsyncDisposable {
+  /** @private Where the web console reaches the schema registry of this instance's broker. */
+  readonly registryUrls: readonly string[]
   readonly #member: Member
   readonly #log: Logger
   readonly #clients = new OpenClients(nodeClock)
@@ -51,7 +53,8 @@ export class ServiceBroker implements AsyncDisposable {
   #isLost = false
   #closed: Promise<void> | undefined
 
-  private constructor(member: Member, log: Logger) {
+  private constructor(member: Member, log: Logger, registryUrls: readonly string[]) {
+    this.registryUrls = registryUrls
     this.#member = member
     this.#log = log
     void member.lost.then(() => {
@@ -60,8 +63,12 @@ export class ServiceBroker implements AsyncDisposable {
   }
 
   /** @private Applications call `startBroker` instead of this method. */
-  static async start(starting: Promise<Member>, log: Logger): Promise<ServiceBroker> {
-    return new ServiceBroker(await starting, log)
+  static async start(
+    starting: Promise<Member>,
+    log: Logger,
+    registryUrls: readonly string[] = [],
+  ): Promise<ServiceBroker> {
+    return new ServiceBroker(await starting, log, registryUrls)
   }
 
   /**

@@ -144,8 +144,8 @@ export interface TailEvents {
 // GET /api/v1/topics/:topic/messages/:partition/:offset/key and .../value download the raw bytes.
 
 /**
- * GET /api/v1/topics/:topic/export with a `MessagesQuery` downloads all its results, one of these on
- * each line. If records may be missing, the last line is `{ "incomplete": [reasons] }`.
+ * GET /api/v1/topics/:topic/export with a `MessagesQuery` downloads all its results, one of these
+ * on each line. If records may be missing, the last line is `{ "incomplete": [reasons] }`.
  */
 export interface ExportedRecord {
   readonly partition: number

@@ -3,9 +3,11 @@
 
 import { nodeClock } from '@klamm/base/node'
 import { type Admin, type Kafka, UnrecoverableError } from '@klamm/client'
+import { avro, jsonSchema, protobuf, SchemaRegistry } from '@klamm/client/schema-registry'
 import { startTestCluster, type TestCluster } from '@klamm/testing'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import type { Attention } from '../api/attention.ts'
+import type { Messages } from '../api/messages.ts'
 import { type Reply, TestBrowser, type TestConsole, testConsole } from './testing/test-console.ts'
 
 let cluster: TestCluster
@@ -26,6 +28,7 @@ const t0 = nodeClock.wallMs()
 beforeAll(async () => {
   cluster = await startTestCluster({
     zones: 3,
+    schemaRegistry: true,
     logLevel: 'silent',
     users: ['root', 'bob'].map(name => ({ name, password: `secret of ${name}` })),
     config: { 'super.users': 'User:root' },
@@ -242,4 +245,34 @@ test('the overview finds groups without consumers and dying jobs, and lists sort
       /^400 cannot delete records of topic/,
     )
   }
+})
+
+test("the cluster's own registry decodes all three formats, with each user's ACLs", async () => {
+  const auth = { username: 'root', password: 'secret of root' }
+  const registry = new SchemaRegistry({ url: cluster.schemaRegistryUrl, auth })
+  const fields = [{ name: 'name', type: 'string' }]
+  const serdes = [
+    avro(registry, { subject: 'a', schema: { type: 'record', name: 'Guest', fields } }),
+    protobuf(registry, {
+      subject: 'p',
+      schema: 'syntax = "proto3"; message G { string name = 1; }',
+    }),
+    jsonSchema(registry, { subject: 'j', schema: { type: 'object' } }),
+  ]
+  await admin.createTopics({ topics: [{ topic: 'guests', numPartitions: 1 }] })
+  for (const value of serdes) {
+    await using producer = kafka.producer({ value })
+    await producer.send({ topic: 'guests', messages: [{ value: { name: 'Ada' } }] })
+  }
+  const acl = { principal: 'User:bob', permission: 'allow', operation: 'read' } as const
+  await admin.createAcls([{ ...acl, resourceType: 'topic', resourceName: 'guests' }])
+  const filters = [{ field: 'value', path: 'name', op: 'equals', value: 'Ada' }]
+  const { items } = await root.get<Messages>('/topics/guests/messages', { from: 'oldest', filters })
+  expect(items.map(({ value }) => value?.format)).toEqual(['avro', 'protobuf', 'json-schema'])
+  expect(await root.get('/schemas', { id: items[1]?.value?.schemaId })).toMatchObject({
+    items: [{ subject: 'p', latest: { schemaType: 'PROTOBUF' }, compatibility: 'BACKWARD' }],
+  })
+  expect((await root.get('/schemas')).total).toBe(3)
+  expect((await bob.get('/schemas')).total).toBe(0)
+  expect((await bob.request('GET', '/schema?subject=a')).status).toBe(403)
 })

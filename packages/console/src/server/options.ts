@@ -61,7 +61,8 @@ export interface ConsoleOptions {
   /** The bearer token that `metricsUrls` require. */
   readonly metricsToken?: string | undefined
   /**
-   * Any schema registry, as its URL or with options, to decode records and show schemas.
+   * Any schema registry, as its URL or with options, to decode records and show schemas. Default:
+   * the registry of `cluster` or `broker`, with the credentials of the user who is logged in.
    */
   readonly schemaRegistry?: string | ConsoleRegistryOptions | undefined
   /** A logger such as pino or winston, for unexpected errors. Default: JSON on standard error. */
@@ -183,12 +184,16 @@ function checkedRegistry(
   return options
 }
 
-/** A user's password goes to the registry only if the options ask for that. */
+/** A user's password goes to the cluster's own registry, and to another only if asked for. */
 export function registryOptionsOf(
-  { schemaRegistry: given }: Settings,
+  { schemaRegistry: given, cluster, broker }: Settings,
   user: SchemaRegistryAuth | undefined,
 ): SchemaRegistryOptions | undefined {
-  return given && { ...given, auth: given.auth === 'login' ? user : given.auth }
+  if (given !== undefined) return { ...given, auth: given.auth === 'login' ? user : given.auth }
+  const own = cluster?.localAccess() ?? (broker as Partial<ServiceBroker> | undefined)
+  const url = own?.registryUrls ?? []
+  // These are bind addresses on this machine, which the certificate does not name.
+  return url.length === 0 ? undefined : { url, auth: user, ssl: { rejectUnauthorized: false } }
 }
 
 function loginOf({ broker, cluster, kafka, login }: ConsoleOptions): Settings['login'] {

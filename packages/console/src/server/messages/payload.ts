@@ -131,7 +131,7 @@ function decode(bytes: Buffer, format: Format | 'auto') {
   return { format: 'hex', text: bytes.toString('hex', 0, maxParsedBytes) } as const
 }
 
-/** Quotes the integers that `JSON.parse` would round, so that a filter can tell 64-bit ids apart. */
+/** Quotes the integers that `JSON.parse` would round, so that filters can tell 64-bit ids apart. */
 function withExactIntegers(json: string): string {
   return json.replaceAll(/"[^"\\]*(?:\\.[^"\\]*)*"|[\d.eE+-]+/g, token =>
     /^-?\d{16,}$/.test(token) && !Number.isSafeInteger(Number(token)) ? `"${token}"` : token,
