@@ -21,8 +21,10 @@ const value = JSON.stringify({ text: 'a'.repeat(100) })
 const paths = [
   'overview',
   'series',
+  'brokers/1/partitions?sort=-size',
   'topics',
   'topics?sort=-name&page=2',
+  'topics?sort=-size',
   'topics?search=topic-7',
   'topics?pageSize=500',
   'topics/topic-1/partitions',

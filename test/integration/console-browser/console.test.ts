@@ -8,6 +8,7 @@ import { once } from 'node:events'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { type Admin, type Kafka, UnrecoverableError } from '@klamm/client'
+import { SchemaRegistry } from '@klamm/client/schema-registry'
 import type { Cluster } from '@klamm/cluster'
 import { type ConsoleServer, createConsole, startConsole } from '@klamm/console'
 import type { Locator, Page } from 'playwright-core'
@@ -43,7 +44,9 @@ beforeAll(async () => {
     'broker.session.timeout.ms': 6_000,
     'broker.heartbeat.interval.ms': 1_000,
   }
-  cluster = resources.use(await testCluster({ users: [owner, visitor], config }))
+  cluster = resources.use(
+    await testCluster({ users: [owner, visitor], config, schemaRegistry: true }),
+  )
   kafka = cluster.client()
   admin = kafka.admin()
   const options = { cluster, port: 0, basePath: '/admin/kafka', faults: true }
@@ -409,6 +412,63 @@ test('the Operations page lists the quorum and aborts an open transaction', asyn
   await submit('Abort')
   await page.getByText('No open transactions').waitFor()
   await expect(transaction.commit()).rejects.toThrow()
+})
+
+test('the overview leads to a group without consumers, which is deleted', async () => {
+  await topicWith('left', ['a', 'b'])
+  await admin.setOffsets({
+    groupId: 'gone',
+    topic: 'left',
+    partitions: [{ partition: 0, offset: 0 }],
+  })
+  await open('overview')
+  await page
+    .locator('.findings li', { hasText: 'no consumers' })
+    .getByRole('link', { name: 'gone' })
+    .press('Enter')
+  await button('Delete').press('Enter')
+  await submit('Delete')
+  expect((await admin.listGroups()).map(({ groupId }) => groupId)).not.toContain('gone')
+})
+
+test("a broker's partition is moved, and its records are deleted, each after a preview", async () => {
+  await topicWith('cargo', ['a', 'b'])
+  const replicas = async () => (await admin.describeTopics(['cargo']))[0]?.partitions[0]?.replicas
+  const [from = 0] = (await replicas()) ?? []
+  const to = (from % 3) + 1
+  await open(`brokers/${from}?search=cargo`)
+  await button('Move cargo-0').press('Enter')
+  await field('Brokers').fill(`${to}`)
+  await page.keyboard.press('Enter')
+  await submit('Start reassignment')
+  await expect.poll(replicas).toEqual([to])
+  await open('topics/cargo?tab=configs')
+  await button('Delete records').press('Enter')
+  await button('Preview').press('Enter')
+  await submit('Delete records', { "Type the topic's name to confirm": 'cargo' })
+  expect(await admin.fetchTopicOffsets('cargo')).toMatchObject([{ low: 2 }])
+})
+
+test('a quota is added and deleted', async () => {
+  await open('operations?tab=quotas')
+  await button('Add quota').press('Enter')
+  await submit('Save', { User: 'etl', Produce: '5000000' })
+  await texts(column('Quotas', 2)).toEqual(['5 MB/s'])
+  await button('Delete the quota of user etl').press('Enter')
+  await submit('Delete')
+  await page.getByText('No quotas').waitFor()
+})
+
+test('two versions of a schema are compared, and its name and text stay text', async () => {
+  const auth = { username: owner.name, password: owner.password }
+  const registry = new SchemaRegistry({ url: cluster.schemaRegistryUrl, auth, timeoutMs: 60_000 })
+  for (const doc of ['first', markup]) {
+    await registry.register(markup, { schema: { type: 'record', name: 'R', doc, fields: [] } })
+  }
+  await open('schemas')
+  await link(markup).press('Enter')
+  await page.getByLabel('Compare with').selectOption('1')
+  await texts(page.locator('.diff .added')).toEqual([`+   "doc": ${JSON.stringify(markup)},`])
 })
 
 test('users and ACLs are added and deleted', async () => {

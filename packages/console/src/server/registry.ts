@@ -4,7 +4,7 @@
 import { RecordDecoder } from '@klamm/client/internal/schema-registry'
 import { SchemaRegistry } from '@klamm/client/schema-registry'
 import type { UserContext } from './context.ts'
-import { optionalTimeoutMs } from './limits.ts'
+import { callTimeoutMs } from './limits.ts'
 
 export interface Registry {
   readonly client: SchemaRegistry
@@ -22,7 +22,7 @@ export function registryOf(user: UserContext): Registry | undefined {
   if (last.urls !== `${options.url}`) {
     const { signal } = user.core.scope
     const client = new SchemaRegistry({
-      timeoutMs: optionalTimeoutMs,
+      timeoutMs: callTimeoutMs / 2,
       ...options,
       retries: 0,
       signal,

@@ -32,7 +32,7 @@ export function BrokerScreen({ id }: { id: string }) {
   const path = `brokers/${id}`
   const detail = useApi<BrokerDetail>(apiUrl(path))
   const { address = null, zone = null } = detail.data ?? {}
-  const place = [address, zone && `zone ${zone}`].filter(each => each !== null).join(', ')
+  const place = [address, zone].filter(each => each !== null).join(' in ')
   return (
     <>
       <PageHeader

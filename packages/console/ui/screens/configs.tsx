@@ -115,6 +115,7 @@ function ConfigDialog({ path, ownSource, config }: Owner & { config: Config }) {
         defaultValue={value ?? ''}
         disabled={isReset}
       />
+      {ownSource === 'dynamic-broker' && <p class="muted small">This changes only this broker.</p>}
       {source === ownSource && (
         <Checkbox label="Reset to the cluster's default" checked={isReset} onChange={setReset} />
       )}

@@ -33,11 +33,11 @@ export function allGroups({ admin, cached }: UserContext): Promise<GroupOverview
 
 const newSweep = ({ clock }: UserContext) => new Sweep<SweptGroup>(clock)
 
-/** Reads as many of the `wanted` groups as the time allows. */
+/** Reads as many of the `wanted` groups as the time allows. Only a verdict needs `isProbing`. */
 export async function sweepGroups(
   user: UserContext,
   wanted: readonly GroupOverview[],
-  budgetMs: number,
+  { budgetMs, isProbing = false }: { readonly budgetMs: number; readonly isProbing?: boolean },
   call: CallOptions,
 ): Promise<Pick<Sweep<SweptGroup>, 'get'>> {
   const sweep = user.state(newSweep)
@@ -58,7 +58,7 @@ export async function sweepGroups(
       room -= progress?.behind.length ?? 0
       return { summary, topics, progress }
     })
-    return await withProbes(user, swept, call)
+    return isProbing ? await withProbes(user, swept, call) : swept
   }
   await sweep.advance({ names: [...byId.keys()], budgetMs, chunkSize, read })
   return sweep
@@ -76,7 +76,7 @@ function progressOf(
   const partitions = all.filter(each => !assigned?.size || assigned.has(keyOf(each)))
   if (partitions.some(({ lag, maxLag }) => (lag ?? maxLag) === undefined)) return undefined
   const members = summary.members ?? Number(summary.state !== 'Empty')
-  return progressAfter(before, { atMs, members, partitions })
+  return progressAfter(before, { atMs, members, isShare: summary.type === 'share', partitions })
 }
 
 /** A consumer that has read everything keeps a small lag if transaction markers follow. */

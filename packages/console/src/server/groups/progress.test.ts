@@ -11,7 +11,12 @@ function verdicts(...steps: readonly Step[]): string[] {
       const lag = offset === undefined ? { lag: undefined, maxLag: end } : { lag: end - offset }
       return { topic: 't', partition, offset, end, ...lag }
     })
-    progress = progressAfter(progress, { atMs: seconds * 1000, members, partitions })
+    progress = progressAfter(progress, {
+      atMs: seconds * 1000,
+      members,
+      isShare: false,
+      partitions,
+    })
     const verdict = verdictOf(progress)
     return typeof verdict === 'string' ? verdict : `${verdict.kind} ${verdict.lag}`
   })
@@ -55,4 +60,16 @@ test('members that never commit are not called stuck', () => {
     'watching',
     'uncommitted 3',
   ])
+})
+
+test.each([
+  [true, 'watching'],
+  [false, { kind: 'stuck' }],
+])('a lag that shrinks at one offset is progress only in a share group: %s', (isShare, verdict) => {
+  const seen = (atMs: number, lag: number) => {
+    const partitions = [{ topic: 't', partition: 0, offset: 0, end: 9, lag }]
+    return { atMs, members: 1, isShare, partitions }
+  }
+  const found = verdictOf(progressAfter(progressAfter(undefined, seen(0, 9)), seen(60_000, 5)))
+  expect({ found }).toMatchObject({ found: verdict })
 })

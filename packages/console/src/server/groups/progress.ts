@@ -26,6 +26,7 @@ export interface Progress {
 }
 
 export interface Observation extends Omit<Progress, 'behind'> {
+  readonly isShare: boolean
   readonly partitions: readonly PartitionLag[]
 }
 
@@ -41,7 +42,9 @@ export function progressAfter(before: Progress | undefined, now: Observation): P
     const at = { topic, partition, offset, end, lag, isUpperBound: rest.lag === undefined }
     const last = earlier.get(keyOf(at))
     // A share group works behind a start offset that one slow record holds, so its lag shrinks.
-    const isUnmoved = last !== undefined && last.offset === offset && lag >= last.lag
+    // That of another group shrinks without a commit only because retention deletes records.
+    const isUnmoved =
+      last !== undefined && last.offset === offset && !(now.isShare && lag < last.lag)
     const isNewLag = last?.hasRecords === false && last.end !== end
     if (isUnmoved && !hasStarted && !isNewLag) return [{ ...last, ...at }]
     const hasMoved = isRecent && (members > 0 ? !hasStarted : last?.offset !== offset && !!last)

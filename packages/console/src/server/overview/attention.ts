@@ -47,7 +47,7 @@ async function groupFindings(
     ({ groupId, groupType }) =>
       groupType.toLowerCase() !== 'share' || !isQueue.has(queueNameOf(groupId)),
   )
-  const sweep = await sweepGroups(user, groups, budgetMs, call)
+  const sweep = await sweepGroups(user, groups, { budgetMs, isProbing: true }, call)
   const tally = new Tally<GroupFinding>('group')
   for (const { groupId } of groups) {
     const swept = sweep.get(groupId)

@@ -200,7 +200,7 @@ async function listGroups(c: Context<ConsoleEnv>): Promise<Page<GroupSummary>> {
     return { ...page, items: listed.map(({ summary }) => summary) }
   }
   const wanted = matching(c, all, each => each.groupId)
-  const sweep = await sweepGroups(context, wanted, sortMs, context.call)
+  const sweep = await sweepGroups(context, wanted, { budgetMs: sortMs }, context.call)
   const rows = wanted.flatMap(overview => {
     const swept = sweep.get(overview.groupId)
     if (swept === undefined) return unread(overview)

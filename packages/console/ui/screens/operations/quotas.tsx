@@ -102,7 +102,7 @@ export function QuotasTab() {
     <PagedList
       from={usePage<Page<Quota>>('quotas')}
       label="Quotas"
-      searchLabel="Search users, client ids and addresses"
+      searchLabel="Search quotas"
       columns={columns}
       rowKey={({ entity }) => JSON.stringify(entity)}
       empty={

@@ -105,9 +105,7 @@ export function ReassignDialog({ topic = '', partition, replicas }: Partial<Plac
           required
           defaultValue={replicas?.join(', ') ?? ''}
           hint={
-            known.length === 0
-              ? 'Ids, separated by commas.'
-              : `The cluster has ${known.join('; ')}.`
+            known.length === 0 ? 'Ids, separated by commas.' : `Broker ids: ${known.join('; ')}.`
           }
         />
       </div>
@@ -123,7 +121,7 @@ const columns: readonly Column<Move>[] = [
 ]
 
 function Preview({ plan: { moves, warnings } }: { plan: ReassignmentPlan }) {
-  if (moves.length === 0) return <Notice tone="info">The partitions are already placed so.</Notice>
+  if (moves.length === 0) return <Notice tone="info">No partition has to move.</Notice>
   const total = moves.reduce((sum, { copyBytes }) => sum + (copyBytes ?? Number.NaN), 0)
   return (
     <>
