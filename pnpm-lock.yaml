@@ -321,6 +321,9 @@ importers:
       '@klamm/provision':
         specifier: workspace:^
         version: link:../provision
+      '@klamm/testing':
+        specifier: workspace:^
+        version: link:../testing
       cli-table3:
         specifier: 0.6.5
         version: 0.6.5
@@ -682,6 +685,9 @@ importers:
 
   packages/testing:
     dependencies:
+      '@hono/node-server':
+        specifier: 2.1.8
+        version: 2.1.8(hono@4.13.19)
       '@klamm/base':
         specifier: workspace:^
         version: link:../base
@@ -694,12 +700,18 @@ importers:
       '@klamm/cluster':
         specifier: workspace:^
         version: link:../cluster
+      '@klamm/http':
+        specifier: workspace:^
+        version: link:../http
       '@klamm/node':
         specifier: workspace:^
         version: link:../node
       '@klamm/sim':
         specifier: workspace:^
         version: link:../sim
+      hono:
+        specifier: 4.13.19
+        version: 4.13.19
       zod:
         specifier: 4.6.7
         version: 4.6.7

@@ -8,7 +8,7 @@ import { buildUi } from '../packages/console/src/server/ui-build.ts'
 import { bundle } from './package/bundle.ts'
 import { bundleDeclarations, emitDeclarations } from './package/declarations.ts'
 import { client, entriesOf, klamm, type Package } from './package/entries.ts'
-import { aliasManifest, manifestOf } from './package/manifests.ts'
+import { aliasManifest, controlApiFile, manifestOf } from './package/manifests.ts'
 import { notices } from './package/notices.ts'
 import { readFile } from './repository.ts'
 
@@ -56,7 +56,10 @@ async function writeCode(built: Package, output: string) {
   const directory = emptyDirectory(join(output, built.name.replace('@', '').replace('/', '-')))
   const chunks = await bundle(built, directory)
   const sources = chunks.flatMap(({ moduleIds }) => moduleIds)
-  if (built === klamm) sources.push(...(await writeConsoleUi(directory)))
+  if (built === klamm) {
+    sources.push(...(await writeConsoleUi(directory)))
+    writeFileSync(join(directory, controlApiFile), readFile(`docs/reference/${controlApiFile}`))
+  }
   writeFileSync(join(directory, 'THIRD-PARTY.txt'), notices(sources))
   writeFileSync(join(directory, 'LICENSE'), readFile('LICENSE'))
   writeManifest(directory, manifestOf(built))

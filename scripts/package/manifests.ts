@@ -11,6 +11,9 @@ import { supportedNodes } from './node-guard.ts'
  */
 const optionalPeers = { '@opentelemetry/api': '^1.9.0', '@types/node': '>=20', bullmq: '*' }
 
+/** The OpenAPI document of the control API. */
+export const controlApiFile = 'control-api.json'
+
 export function manifestOf(built: Package): object {
   const versions = new Map<string, string>()
   for (const path of globSync('packages/*', { cwd: repositoryRoot })) {
@@ -21,7 +24,12 @@ export function manifestOf(built: Package): object {
   const { name, description, entries, programs, dependencies } = built
   const hasCommand = 'klamm' in programs
   return {
-    ...common(name, description, Object.keys(entries), hasCommand ? ['klamm.js'] : []),
+    ...common(
+      name,
+      description,
+      Object.keys(entries),
+      hasCommand ? ['klamm.js', controlApiFile] : [],
+    ),
     ...(hasCommand ? { bin: { klamm: 'klamm.js' }, imports: { '#client': './client.js' } } : {}),
     dependencies: Object.fromEntries(dependencies.map(each => [each, versions.get(each)])),
     ...(hasCommand

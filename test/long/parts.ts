@@ -1,6 +1,7 @@
 // The parts of the long tier: the randomized tests of `npm test` with more seeds and states, every
 // known bug, and the upgrade from each release. All seeds are fixed.
 
+import { spawnSync } from 'node:child_process'
 import { hasCommit, releaseCommits } from '../../scripts/checkout.ts'
 import { computingFlags } from '../../scripts/computing-flags.ts'
 import { canRecord } from '../power-cuts/can-record.ts'
@@ -96,8 +97,18 @@ function tests(scaled: Scaled): Part[] {
     args: ['node_modules/vitest/vitest.mjs', 'run', path],
     env: { [variable]: `${value}` },
   })
+  const language = (
+    name: string,
+    needs: string,
+    [file = '', ...args]: readonly string[],
+  ): Part => ({
+    ...test(name, 'test/integration/other-languages.test.ts', 'WITH_LANGUAGE', name),
+    obstacle: spawnSync(file, args).status === 0 ? undefined : `the example needs ${needs}`,
+  })
   const broker = 'packages/broker/src'
   return [
+    language('go', 'Go (go)', ['go', 'version']),
+    language('python', 'Python with pip (python3)', ['python3', '-m', 'pip', '--version']),
     test('interop', 'test/integration/interop.test.ts', 'INTEROP', 'all'),
     test('failover', 'test/integration/failover.test.ts', 'FAILOVER_ROUNDS', scaled(2)),
     test('restore', 'test/integration/restore-disaster.test.ts', 'WITH_RESTORE', 'yes'),

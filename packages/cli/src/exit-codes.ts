@@ -36,8 +36,8 @@ export class Exit extends Error {
   override readonly name = 'Exit'
   readonly code: number
 
-  constructor(code: keyof typeof exitCodes) {
-    super(code)
-    this.code = exitCodes[code]
+  constructor(code: keyof typeof exitCodes | number) {
+    super(`${code}`)
+    this.code = typeof code === 'number' ? code : exitCodes[code]
   }
 }

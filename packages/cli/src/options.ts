@@ -64,7 +64,8 @@ export function addGlobalOptions(program: Command): Command {
 }
 
 /** The commands that have their own data directory or broker file, and connect to nothing. */
-const local = /^klamm (?:up|broker|recover|restore|backup (?:ls|verify)|(?:provision|msk|log) .*)$/
+const local =
+  /^klamm (?:up|test|broker|recover|restore|backup (?:ls|verify)|(?:provision|msk|log|fault) .*)$/
 
 /** Ignoring these flags would let such a command work on another directory than the user meant. */
 function rejectStrayFlags(command: Command): void {

@@ -40,6 +40,8 @@ const commands = new Map<string, () => Promise<Command>>([
   ['reassign', async () => (await import('./commands/reassign.ts')).reassignCommand()],
   ['leader', async () => (await import('./commands/leader.ts')).leaderCommand()],
   ['bench', async () => (await import('./commands/bench.ts')).benchCommand(abortOnStopSignal)],
+  ['test', async () => (await import('./commands/test.ts')).testCommand()],
+  ['fault', async () => (await import('./commands/fault.ts')).faultCommand()],
   ['backup', async () => (await import('./commands/backup.ts')).backupCommand(nowMs)],
   ['restore', async () => (await import('./commands/restore.ts')).restoreCommand(nowMs)],
   ['recover', async () => (await import('./commands/recover.ts')).recoverCommand()],

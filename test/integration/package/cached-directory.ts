@@ -59,8 +59,9 @@ function sourceHash(): string {
     ['packages', 'scripts'],
     ['.ts', '.tsx', '.json', '.css', '.html', '.svg'],
   )
+  const controlApi = 'docs/reference/control-api.json'
   const hash = createHash('sha256')
-  for (const path of [...sources, 'package.json', 'pnpm-lock.yaml']) {
+  for (const path of [...sources, 'package.json', 'pnpm-lock.yaml', controlApi]) {
     if (!path.endsWith('.test.ts')) hash.update(path).update(readFile(path))
   }
   return hash.digest('hex')

@@ -5,6 +5,7 @@ import { ConfigError } from '@klamm/base/env'
 import { type ApplicationLogger, nodeClock, standardOutput } from '@klamm/base/node'
 import { type Cluster, type ClusterSpec, startCluster } from '@klamm/cluster'
 import { type ConsoleServer, startConsole } from '@klamm/console'
+import type { ControlAccess } from '@klamm/testing'
 import { Command, InvalidArgumentError, Option } from 'commander'
 import { nonNegativeInteger, parseNameValue } from '../arguments.ts'
 import { readConfigFile, warn } from '../config-file.ts'
@@ -25,6 +26,7 @@ interface UpOptions {
   readonly schemaRegistryPort?: number
   readonly console: boolean
   readonly consolePort?: number
+  readonly control?: true | number
   readonly memory?: string
   readonly backup?: string
   readonly restoreIfEmpty?: true
@@ -75,6 +77,7 @@ export function upCommand(): Command {
       nonNegativeInteger,
     )
     .option('--no-console', 'do not serve the web console')
+    .addOption(controlOption())
     .option(
       '--slow-request-ms <ms>',
       'log requests that take longer than this',
@@ -105,6 +108,11 @@ function modeOption(): Option {
   return new Option('--mode <mode>', what)
     .choices(['inline', 'worker', 'process'])
     .default('worker')
+}
+
+function controlOption(): Option {
+  const purpose = 'serve the control API for fault injection in tests; by default on a free port'
+  return new Option('--control [port]', purpose).argParser(nonNegativeInteger)
 }
 
 /**
@@ -153,10 +161,11 @@ async function up(options: UpOptions): Promise<void> {
   try {
     await cluster.serveMetrics(options.metricsPort)
     await using web = await serveConsole(cluster, options)
+    await using control = await controlOf(cluster, options)
     const ready = await Promise.race([cluster.ready().then(() => true), isStopping])
     if (ready === true) {
       await addInitialUsers(cluster, users)
-      announce(cluster, web, options)
+      announce(cluster, web, control?.access, options)
       const loss = await Promise.race([isStopping, cluster.lost])
       if (loss instanceof Error) throw loss
     }
@@ -185,6 +194,19 @@ async function serveConsole(
   }
   const port = options.consolePort
   return await startConsole({ cluster, port, faults: isLoopbackOnly, logger: outputLogger() })
+}
+
+/** Like the console's fault injection, the control API is only for development clusters. */
+async function controlOf(cluster: Cluster, { control }: UpOptions) {
+  if (control === undefined) return undefined
+  if (!cluster.localAccess().isLoopbackOnly) {
+    throw new ConfigError('--control is for development: all listeners must be on loopback')
+  }
+  const { helpersOf } = await import('@klamm/testing/internal/test-cluster/test-cluster')
+  const { serveControl } = await import('@klamm/testing/internal/test-cluster/control/server')
+  const port = control === true ? undefined : control
+  const token = process.env.KLAMM_CONTROL_TOKEN || undefined
+  return await serveControl({ cluster, helpers: helpersOf(cluster) }, { port, token })
 }
 
 /**
@@ -223,6 +245,7 @@ function readUsers(path: string): User[] {
 function announce(
   cluster: Cluster,
   web: ConsoleServer | undefined,
+  control: ControlAccess | undefined,
   { mode, durability, data }: UpOptions,
 ): void {
   const kept = durability === 'memory' ? 'data is not persisted' : `data in ${data}`
@@ -237,5 +260,10 @@ function announce(
   if (web !== undefined) write(`console: ${web.url}`)
   const [registry] = cluster.schemaRegistryUrls
   if (registry !== undefined) write(`schema registry: ${registry}`)
+  if (control !== undefined) {
+    // A token from the environment is a secret of the user's, which must not reach a log.
+    const token = process.env.KLAMM_CONTROL_TOKEN ? '' : ` KLAMM_CONTROL_TOKEN=${control.token}`
+    write(`control: export KLAMM_CONTROL_URL=${control.url}${token}`)
+  }
   write(`ready: bootstrap servers ${cluster.bootstrapServers.join(',')}`)
 }

@@ -1,5 +1,6 @@
 // @klamm/testing: a cluster for an application's tests, under vitest, Jest or node:test.
 
+export type { ControlAccess, ControlOptions } from './control-options.ts'
 export { type FixtureSpec, type TestHooks, useTestCluster } from './fixture.ts'
 export type { SeededTopic, SeededTopics } from './seed.ts'
 export type { ClusterSnapshot } from './snapshots.ts'

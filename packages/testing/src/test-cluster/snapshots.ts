@@ -87,7 +87,7 @@ function specOfCopy(given: ClusterSpec, { inherited }: Contents): ClusterSpec {
   if (other === undefined) return { ...inherited, ...Object.fromEntries(entries), mode: 'inline' }
   throw new ConfigError(
     `${other} cannot be combined with from: a copy has the settings of its snapshot, and takes ` +
-      `only topics, ${optionsOfCopies.join(', ')}`,
+      `only topics, control, ${optionsOfCopies.join(', ')}`,
   )
 }
 

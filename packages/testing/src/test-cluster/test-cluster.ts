@@ -6,6 +6,7 @@ import { defaultCloseMs } from '@klamm/cluster/internal/clients/open-clients'
 import type { Cluster } from '@klamm/cluster/internal/cluster'
 import { helperClientId } from '@klamm/cluster/internal/faults/fault'
 import type { ClusterSpec } from '@klamm/cluster/internal/spec'
+import { type ControlHelpers, type ControlOptions, withControl } from './control-options.ts'
 import { waitForIdle, waitForJob } from './job-waits.ts'
 import { type SeededTopics, seedTopics } from './seed.ts'
 import { type ClusterSnapshot, type SnapshotHelpers, startResettable } from './snapshots.ts'
@@ -18,13 +19,15 @@ export interface TestClusterSpec extends ClusterSpec {
   readonly topics?: SeededTopics | undefined
   /**
    * Starts a copy of the cluster in this snapshot, on free ports. The only other options are then
-   * `topics`, `logLevel`, `logger`, `metricsPort` and `supervise`.
+   * `topics`, `logLevel`, `logger`, `metricsPort`, `supervise` and `control`.
    */
   readonly from?: ClusterSnapshot | undefined
+  /** Serves the control API, for tests in other processes and languages. Default: false. */
+  readonly control?: boolean | ControlOptions | undefined
 }
 
 /** @inline */
-interface TestHelpers {
+export interface TestHelpers {
   /** The time of the brokers and of their `client()`s. Throws ConfigError outside inline mode. */
   readonly clock: TestClock
   /** Like `Cluster.client`, but its consumers auto-commit every 50 ms by default. */
@@ -72,7 +75,7 @@ interface TestHelpers {
 }
 
 /** A cluster with helpers for tests. */
-export type TestCluster = Cluster & TestHelpers & SnapshotHelpers
+export type TestCluster = Cluster & TestHelpers & SnapshotHelpers & ControlHelpers
 
 /**
  * Overrides the Kafka defaults that would slow tests down: they make rebalances take seconds, and
@@ -95,7 +98,7 @@ const autoCommitIntervalMs = 50
  * they are ready and the topics are seeded. Rejects with ConfigError for an invalid option.
  */
 export async function startTestCluster(spec: TestClusterSpec = {}): Promise<TestCluster> {
-  const { topics = {}, from, ...given } = spec
+  const { topics = {}, from, control, ...given } = spec
   const { mode = 'inline', logLevel = 'error', config } = given
   const defaults = { mode, logLevel, config: { ...testConfig, ...config } }
   await using stack = new AsyncDisposableStack()
@@ -105,12 +108,13 @@ export async function startTestCluster(spec: TestClusterSpec = {}): Promise<Test
   await cluster.ready()
   await testCluster.seed(topics)
   markSeeded()
+  const controlled = await withControl(testCluster, control)
   stack.move()
-  return testCluster
+  return controlled
 }
 
 /** Also replaces the cluster's `clock`. */
-function helpersOf(cluster: Cluster, names = { count: 0 }): Omit<TestHelpers, 'clock'> {
+export function helpersOf(cluster: Cluster, names = { count: 0 }): Omit<TestHelpers, 'clock'> {
   const clock = testClockOf(cluster)
   if (clock !== undefined) Object.defineProperty(cluster, 'clock', { value: clock })
   const client = cluster.client.bind(cluster)

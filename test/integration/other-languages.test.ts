@@ -1,0 +1,44 @@
+// Runs the pytest and Go examples under `klamm test`. They install their clients first, so only the
+// long tier runs them, by setting WITH_LANGUAGE.
+
+import { execFile, spawnSync } from 'node:child_process'
+import { createHash } from 'node:crypto'
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { promisify } from 'node:util'
+import { expect, test } from 'vitest'
+import { repositoryRoot } from '../../scripts/repository.ts'
+import { bundledCommand } from './package/bundled.ts'
+import { cachedDirectory } from './package/cached-directory.ts'
+
+const execute = promisify(execFile)
+const examples = join(repositoryRoot, 'examples/tests')
+const { WITH_LANGUAGE = '' } = process.env
+
+/** Resolves with the output, which says why if the command fails. */
+async function underKlamm(folder: string, command: readonly string[], env = {}): Promise<string> {
+  const args = [bundledCommand, 'test', '--topic', 'orders', '--', ...command]
+  const options = { cwd: join(examples, folder), env: { ...process.env, ...env } }
+  const { stdout } = await execute(process.execPath, args, options).catch(error => {
+    throw new Error(`${error.message}\n${error.stdout}`)
+  })
+  return stdout
+}
+
+test.runIf(WITH_LANGUAGE === 'python')('pytest with confluent-kafka', async () => {
+  const requirements = join(examples, 'pytest/requirements.txt')
+  const hash = createHash('sha256').update(readFileSync(requirements))
+  const key = hash.update(spawnSync('python3', ['--version']).stdout).digest('hex')
+  const packages = await cachedDirectory('pytest', key, async directory => {
+    const install = ['-m', 'pip', 'install', '--quiet', '--target', directory]
+    await execute('python3', [...install, '-r', requirements])
+  })
+  const pytest = ['python3', '-B', '-m', 'pytest', '-p', 'no:cacheprovider']
+  const env = { PYTHONPATH: packages, PYTEST_DISABLE_PLUGIN_AUTOLOAD: '1' }
+  expect(await underKlamm('pytest', pytest, env)).toMatch(/= 3 passed in /)
+})
+
+test.runIf(WITH_LANGUAGE === 'go')('go test with franz-go', async () => {
+  const output = await underKlamm('go', ['go', 'test', '-v', '-count=1'])
+  expect(output.match(/^--- \w+/gm)).toEqual(['--- PASS', '--- PASS'])
+})
