@@ -24,7 +24,7 @@ const turnsPerTimer = 12
  */
 export function checkedDurationMs(duration: number | string): number {
   const ms = typeof duration === 'string' ? durationMs(duration) : duration
-  if (ms === undefined || !(ms >= 0) || ms === Number.POSITIVE_INFINITY) {
+  if (typeof ms !== 'number' || !(ms >= 0) || ms === Number.POSITIVE_INFINITY) {
     throw new ConfigError(
       `a duration must be a number of ms or a string such as 45s, 15m, 2h or 7d, got ${duration}`,
     )
