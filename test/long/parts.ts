@@ -110,6 +110,7 @@ function tests(scaled: Scaled): Part[] {
     language('go', 'Go (go)', ['go', 'version']),
     language('python', 'Python with pip (python3)', ['python3', '-m', 'pip', '--version']),
     test('interop', 'test/integration/interop.test.ts', 'INTEROP', 'all'),
+    test('schemas', 'test/integration/registry/clients.test.ts', 'INTEROP', 'all'),
     test('failover', 'test/integration/failover.test.ts', 'FAILOVER_ROUNDS', scaled(2)),
     test('restore', 'test/integration/restore-disaster.test.ts', 'WITH_RESTORE', 'yes'),
     test('pm2', 'test/integration/package/pm2.test.ts', 'WITH_PM2', 'yes'),

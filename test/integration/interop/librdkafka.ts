@@ -10,13 +10,14 @@ import { groupStory } from './group-story.ts'
 import { memberOf } from './mortal.ts'
 import type { Site } from './site.ts'
 
-const confluentKafka = 'confluent-kafka==2.16.2'
+const version = '2.16.2'
 
 /**
  * Installs the Python client in `.cache`. Resolves with the environment variables that Python needs
- * to find it.
+ * to find it. `extras` is a list such as `[avro]`.
  */
-export async function installLibrdkafka(): Promise<{ readonly PYTHONPATH: string }> {
+export async function installLibrdkafka(extras = ''): Promise<{ readonly PYTHONPATH: string }> {
+  const confluentKafka = `confluent-kafka${extras}==${version}`
   const target = join(import.meta.dirname, '../../../.cache', confluentKafka)
   const install = ['-m', 'pip', 'install', '--quiet', '--target', target, confluentKafka]
   if (!existsSync(target)) await run('python3', install)

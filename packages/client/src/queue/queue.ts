@@ -338,11 +338,13 @@ export class Queue<Data = unknown, Result = unknown> implements AsyncDisposable 
    */
   async remove(id: string): Promise<boolean> {
     checkJobId(id)
+    if (this.#unprepared !== undefined) await this.#unprepared.started
     return await this[storeFor]('remove').control.remove(id)
   }
 
   /** Deletes all waiting and delayed jobs, or those in other states. Resolves with their number. */
   async drain(options: DrainOptions = {}): Promise<number> {
+    if (this.#unprepared !== undefined) await this.#unprepared.started
     return await this[storeFor]('drain').control.drain(options)
   }
 

@@ -19,8 +19,17 @@ import {
 
 type Fields = Record<string, unknown>
 
+/** The smallest first byte of a field's tag. As a count of indexes, it would mean four of them. */
+const minTag = 8
+
 export function decodeProtobuf(file: DescFile, payload: Uint8Array): unknown {
-  return new Decoder(payload).all(file)
+  try {
+    return new Decoder(payload).all(file, undefined)
+  } catch (error) {
+    // Some JavaScript clients write no indexes. With one message in the file, none are needed.
+    if (file.messages.length !== 1 || (payload[0] ?? minTag) < minTag) throw error
+    return new Decoder(payload).all(file, file.messages[0])
+  }
 }
 
 class Decoder {
@@ -33,9 +42,10 @@ class Decoder {
     this.#valuesLeft = maxValues(payload.length)
   }
 
-  all(file: DescFile): unknown {
+  /** Without `message`, the payload starts with the indexes of one. */
+  all(file: DescFile, message: DescMessage | undefined): unknown {
     try {
-      return this.#message(this.#indexed(file), undefined, this.#reader.len)
+      return this.#message(message ?? this.#indexed(file), undefined, this.#reader.len)
     } catch (error) {
       throw error instanceof InvalidData ? error : this.#at.error((error as Error).message)
     }

@@ -190,6 +190,13 @@ describe('the codec', () => {
     expect(() => encode(value)).toThrow(message)
   })
 
+  test('a payload without indexes is read only if the file has one message', () => {
+    const single = protobuf.codec(source('message M { int32 a = 1; }'))
+    const payloads = [Uint8Array.of(8, 7), Uint8Array.of()]
+    expect(payloads.map(single.decode)).toEqual([{ a: 7 }, { a: 0 }])
+    expect(() => decode(Uint8Array.of(8, 7))).toThrow(/^Cannot decode/)
+  })
+
   test('bad payloads are refused', () => {
     expect(() => decode(Uint8Array.of(2, 18))).toThrow(/no message at the indexes \[9\]/)
     expect(() => decode(Uint8Array.of(0, 50, 99))).toThrow(/field parent: the payload ends/)
