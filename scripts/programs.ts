@@ -43,6 +43,7 @@ export const programs: Readonly<Record<string, Readonly<Record<string, Program>>
     'sim:bullmq': ['test/simulation/bullmq/main.ts', "BullMQ's backend under faults"],
     'sim:backup': ['test/simulation/backup/main.ts', 'backups and restores under faults'],
     'sim:tier': ['test/simulation/tier/main.ts', 'a tiered topic under faults'],
+    'sim:registry': ['test/simulation/registry/main.ts', 'the schema registry under faults'],
     'sim:bugs': [
       'test/simulation/mutations/main.ts',
       'whether the simulation finds each known bug',

@@ -77,6 +77,12 @@ function simulations(scaled: Scaled): Part[] {
       `${scaled(30)}`,
     ]),
     computing('tier', 'test/simulation/tier/main.ts', ['--first', '3', '--seeds', `${scaled(15)}`]),
+    computing('registry', 'test/simulation/registry/main.ts', [
+      '--first',
+      '3',
+      '--seeds',
+      `${scaled(20)}`,
+    ]),
     // Whole seeds only: a shorter warm-up leaves code to be compiled, which looks like a leak.
     { name: 'fuzz', args: ['test/fuzz/main.ts', '--frames', `${scaled(5) * 20_000}`] },
   ]

@@ -21,6 +21,7 @@ import { producerMutations } from './producers.ts'
 import { programMutations } from './programs.ts'
 import { queueMutations } from './queues.ts'
 import { recoveryMutations } from './recovery.ts'
+import { registryMutations } from './registry.ts'
 import { replicationMutations } from './replication.ts'
 import { shareGroupMutations } from './share-groups.ts'
 import { snapshotMutations } from './snapshots.ts'
@@ -47,6 +48,7 @@ export const mutations: readonly Mutation[] = [
   ...bullmqMutations,
   ...backupMutations,
   ...snapshotMutations,
+  ...registryMutations,
   ...clientMutations,
   ...accessMutations,
   ...iamMutations,

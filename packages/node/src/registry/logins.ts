@@ -28,6 +28,9 @@ interface Login {
 const rememberMs = 60_000
 const maxRemembered = 1_000
 
+/** Leaves the password checks of Kafka clients their turn. */
+const maxChecking = 64
+
 /** Slows down guessing, like `connection.failed.authentication.delay.ms`. */
 const failureDelayMs = 100
 
@@ -36,6 +39,8 @@ export class Logins {
   readonly #options: LoginOptions
   /** By the hash of the Authorization header. */
   readonly #remembered = new Map<string, Login>()
+  /** The same for the checks in progress, which concurrent requests of a client share. */
+  readonly #checking = new Map<string, Promise<Principal>>()
   /** The cluster's users when the remembered logins were checked. */
   #users: object | undefined
   readonly #certified = new WeakMap<Socket, Principal | undefined>()
@@ -57,14 +62,27 @@ export class Logins {
   }
 
   /** Rejects with RegistryError. */
-  async check({ headers: { authorization = '' } }: IncomingMessage): Promise<Principal> {
+  async check({ headers: { authorization } }: IncomingMessage): Promise<Principal> {
+    if (authorization === undefined) throw unauthenticated('send a user name and a password')
+    const key = hashOf(authorization)
+    let checking = this.#checking.get(key)
+    if (checking === undefined) {
+      if (this.#checking.size >= maxChecking) {
+        throw new RegistryError('tooManyRequests', 'Too many logins are in progress; try again')
+      }
+      checking = this.#check(authorization).finally(() => this.#checking.delete(key))
+      this.#checking.set(key, checking)
+    }
+    return await checking
+  }
+
+  async #check(authorization: string): Promise<Principal> {
     const { clock } = this.#options
     const { users } = this.#front
     const found = await this.#userOf(authorization)
     if (found === undefined) {
-      if (authorization !== '') await clock.sleep(failureDelayMs)
-      const problem = authorization === '' ? 'send a user name and a password' : 'wrong credentials'
-      throw new RegistryError('unauthenticated', `Unauthorized: ${problem}`)
+      await clock.sleep(failureDelayMs)
+      throw unauthenticated('wrong credentials')
     }
     if (this.#users !== users || this.#remembered.size >= maxRemembered) this.#remembered.clear()
     this.#users = users
@@ -99,6 +117,10 @@ export class Logins {
     }
     return this.#certified.get(socket)
   }
+}
+
+function unauthenticated(problem: string): RegistryError {
+  return new RegistryError('unauthenticated', `Unauthorized: ${problem}`)
 }
 
 function hashOf(authorization: string): string {

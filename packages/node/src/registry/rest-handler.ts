@@ -2,14 +2,19 @@
 
 import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http'
 import type { Logger } from '@klamm/base/env'
-import { RegistryError, type RegistryFront, type RestResponse } from '@klamm/broker/schema-registry'
+import {
+  type Principal,
+  RegistryError,
+  type RegistryFront,
+  type RestResponse,
+} from '@klamm/broker/schema-registry'
 import { isAllowedHostHeader } from '../metrics/http.ts'
 import type { Logins } from './logins.ts'
 
 /** Room for the largest schema, escaped as a JSON string. */
 const maxBodyBytes = 2 * 1024 * 1024
 
-/** Limits on the requests in progress. Look-ups that the cache answers do not count. */
+/** Limits on the authenticated requests in progress. Look-ups that the cache answers do not count. */
 const maxRequests = 512
 const maxBytesInProgress = 16 * 1024 * 1024
 
@@ -66,17 +71,10 @@ export class RestHandler {
   }
 
   async #serve(request: IncomingMessage, response: ServerResponse): Promise<void> {
-    const held = { bytes: 0 }
-    this.#requestCount += 1
     let answer: RestResponse
     try {
-      if (this.#requestCount > maxRequests) throw busy()
-      const { url = '/', socket } = request
-      const { remoteAddress = '' } = socket
-      const method = request.method === 'HEAD' ? 'GET' : (request.method ?? '')
       const principal = this.#logins.known(request) ?? (await this.#logins.check(request))
-      const body = await this.#readBody(request, held)
-      answer = await this.#front.request({ method, url, body, principal, remoteAddress })
+      answer = await this.#answer(request, principal)
     } catch (error) {
       if (error instanceof RegistryError) answer = error.response
       else {
@@ -85,9 +83,23 @@ export class RestHandler {
         answer = new RegistryError('internal', "The request failed; see the broker's log").response
       }
     }
-    this.#requestCount -= 1
-    this.#bytesInProgress -= held.bytes
     send(request, response, answer)
+  }
+
+  async #answer(request: IncomingMessage, principal: Principal): Promise<RestResponse> {
+    if (this.#requestCount >= maxRequests) throw busy()
+    const held = { bytes: 0 }
+    this.#requestCount += 1
+    try {
+      const { url = '/', socket } = request
+      const { remoteAddress = '' } = socket
+      const method = request.method === 'HEAD' ? 'GET' : (request.method ?? '')
+      const body = await this.#readBody(request, held)
+      return await this.#front.request({ method, url, body, principal, remoteAddress })
+    } finally {
+      this.#requestCount -= 1
+      this.#bytesInProgress -= held.bytes
+    }
   }
 
   async #readBody(request: IncomingMessage, held: { bytes: number }): Promise<Uint8Array> {

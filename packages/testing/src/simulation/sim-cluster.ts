@@ -25,6 +25,7 @@ export interface SimClusterOptions {
   /** The store to which the brokers write a backup. */
   readonly objects?: SimObjectStore
   readonly backup?: BrokerOptions['backup']
+  readonly schemaRegistry?: BrokerOptions['schemaRegistry']
   /** By broker id. */
   readonly interceptors?: ReadonlyMap<number, BrokerOptions['interceptor']>
 }
@@ -115,6 +116,7 @@ export class SimCluster {
       memory: this.#options.memory,
       storeSizes: this.#options.storeSizes,
       backup: this.#options.backup,
+      schemaRegistry: this.#options.schemaRegistry,
       interceptor: this.#options.interceptors?.get(brokerId),
       onFailure: error => this.#failed(brokerId, incarnation + 1, error),
     })

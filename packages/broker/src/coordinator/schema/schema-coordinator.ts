@@ -118,10 +118,7 @@ export class SchemaCoordinator implements AsyncDisposable {
   /** Settles only when what the response says is committed, and was the latest state (REG-3). */
   async #run(work: Work, routed: Routed, access: Access, request: SchemaRegistryRequest) {
     const { table, signal } = work
-    const runTask: RunSchemaTask = task => {
-      signal.throwIfAborted()
-      return this.#runTask(task)
-    }
+    const runTask: RunSchemaTask = task => this.#runTask(task, signal)
     const body = Buffer.from(request.body).toString()
     const decide = async (): Promise<Decision> =>
       await routed.route.run({ ...routed, table, runTask, permissions: access, body })

@@ -44,8 +44,10 @@ export type TaskOutcome<K extends TaskKind> =
   /** Why the schema is invalid. */
   | { readonly problem: string }
 
+/** A task that has not started when `signal` aborts may be dropped. */
 export type RunSchemaTask = <K extends TaskKind>(
   task: SchemaTask<K> & { readonly kind: K },
+  signal?: AbortSignal,
 ) => Promise<TaskOutcome<K>>
 
 /** Runs tasks on the caller's thread, without a time limit. `load` returns a loaded format. */

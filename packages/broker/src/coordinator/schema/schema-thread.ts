@@ -18,8 +18,11 @@ export class SchemaThread implements AsyncDisposable {
     this.#clock = clock
   }
 
-  readonly run: RunSchemaTask = task => {
-    const outcome = this.#tail.then(() => this.#run(task))
+  readonly run: RunSchemaTask = (task, signal) => {
+    const outcome = this.#tail.then(() => {
+      signal?.throwIfAborted()
+      return this.#run(task)
+    })
     this.#tail = outcome.catch(() => undefined)
     return outcome
   };

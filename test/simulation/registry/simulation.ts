@@ -1,0 +1,108 @@
+// Runs the schema registry under faults while its topic is compacted. Then every broker restarts,
+// and must serve what a replay of the whole log gives (REG-5).
+
+import { Buffer } from 'node:buffer'
+import { seededRandom } from '@klamm/base'
+import { newCluster, outcomeOf, Steps, startFaults } from '../jobs/running.ts'
+import { faultsOf } from '../jobs/scenario.ts'
+import { batchesOf } from '../log-reading.ts'
+import type { RunResult } from '../seeds.ts'
+import { demand } from '../violation.ts'
+import { History, levelOf, type Stored } from './history.ts'
+import { type Ask, Load, subjects } from './load.ts'
+import { Registries } from './site.ts'
+
+export const defaultFaultsMs = 10_000
+
+const config = {
+  'log.roll.ms': '300',
+  'log.cleaner.backoff.ms': '400',
+  'log.cleaner.min.cleanable.ratio': '0',
+}
+
+type Counts = Readonly<Record<'answers' | 'records' | 'compacted', number>>
+
+export async function simulateRegistry(
+  seed: number,
+  durationMs: number = defaultFaultsMs,
+  withText = false,
+): Promise<RunResult & Counts> {
+  const random = seededRandom(`registry ${seed}`)
+  const faults = faultsOf(random, seed, durationMs)
+  const registries = new Registries()
+  const clusterOptions = () => ({ schemaRegistry: registries.option })
+  const cluster = newCluster(faults, withText, config, { clusterOptions })
+  const { clock } = cluster.world.node('load').start()
+  const replicas = () =>
+    cluster.running.flatMap(each => each.partitions.all.filter(p => p.topicName === '_schemas'))
+  const seen = new History()
+  const history = (): History => {
+    seen.follow(replicas())
+    return seen
+  }
+  const ask: Ask = (brokerId, line, body) => {
+    const broker = cluster.broker(brokerId)
+    const isGone = () => broker === undefined || cluster.broker(brokerId) !== broker
+    return registries.ask({ clock, isGone }, brokerId, line, body)
+  }
+  const load = new Load({ clock, random: random.fork('load'), ask, history })
+  const steps = new Steps(cluster, () => {
+    if (load.failure !== undefined) throw load.failure
+    history()
+  })
+  const outcome = await outcomeOf(cluster, withText, async () => {
+    await steps.boot()
+    load.start(cluster.brokerIds)
+    await steps.runFor(1_000)
+    const { heal } = startFaults(cluster, faults)
+    await steps.runFor(durationMs)
+    heal()
+    await steps.done('LIV load', load.stop())
+    await steps.until('LIV heal', () => (cluster.isRedundant() ? undefined : 'a replica lags'))
+    await steps.runFor(2_000)
+    for (const id of cluster.brokerIds) cluster.crash(id, 'process')
+    await steps.boot()
+    await steps.done(
+      'LIV-P',
+      checkServed(ask, history, cluster.brokerIds, () => clock.sleep(100)),
+    )
+  })
+  const [replica] = replicas()
+  const left = replica === undefined ? [] : [...batchesOf(replica, 0, replica.log.logEndOffset)]
+  const compacted = seen.endOffset - left.reduce((sum, each) => sum + each.header.recordCount, 0)
+  return { ...outcome, answers: load.answers, records: seen.endOffset, compacted }
+}
+
+async function checkServed(
+  ask: Ask,
+  history: () => History,
+  brokerIds: readonly number[],
+  pause: () => Promise<void>,
+): Promise<void> {
+  const answerOf = async (...request: Parameters<Ask>) => {
+    for (; ; await pause()) {
+      const answer = await ask(...request)
+      if (answer !== undefined && answer.status < 500) return answer.body
+    }
+  }
+  const textOf = (versions: readonly Stored[]) =>
+    versions.map(v => `${v.subject} ${v.version} ${v.id} ${v.deleted === true} ${v.schema}`).join()
+  for (const id of brokerIds) {
+    const served = textOf(await answerOf(id, 'GET /schemas?deleted=true'))
+    const replayed = textOf(history().last.versions)
+    demand('REG-5', served === replayed, () => `broker ${id} has ${served}, not ${replayed}`)
+    for (const subject of subjects) {
+      const { compatibilityLevel } = await answerOf(
+        id,
+        `GET /config/${subject}?defaultToGlobal=true`,
+      )
+      demand('REG-5', compatibilityLevel === levelOf(history().last, subject), () => {
+        return `broker ${id} has the level ${compatibilityLevel} for ${subject}`
+      })
+    }
+  }
+  const schema = '{"type":"record","name":"Last","fields":[{"name":"last","type":"int"}]}'
+  const body = Buffer.from(JSON.stringify({ schema }))
+  const { id } = await answerOf(1, 'POST /subjects/last/versions', body)
+  demand('REG-3', history().meanings.has(id), () => `the last schema got the id ${id}`)
+}
