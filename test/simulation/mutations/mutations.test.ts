@@ -51,6 +51,8 @@ const quicklyFound: ReadonlySet<string> = new Set([
   'backup-misses-a-change',
   'backup-restore-drops-last-batch',
   'snap-is-written-to',
+  'reg-registers-twice',
+  'reg-reads-uncommitted',
   'acl-change-is-not-noticed',
   'acl-topic-ids-are-not-looked-up',
   'acl-forwarded-from-the-broker',

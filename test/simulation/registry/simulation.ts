@@ -9,7 +9,7 @@ import { batchesOf } from '../log-reading.ts'
 import type { RunResult } from '../seeds.ts'
 import { demand } from '../violation.ts'
 import { History, levelOf, type Stored } from './history.ts'
-import { type Ask, Load, subjects } from './load.ts'
+import { type Answer, type Ask, Load, subjects } from './load.ts'
 import { Registries } from './site.ts'
 
 export const defaultFaultsMs = 10_000
@@ -45,6 +45,12 @@ export async function simulateRegistry(
     const isGone = () => broker === undefined || cluster.broker(brokerId) !== broker
     return registries.ask({ clock, isGone }, brokerId, line, body)
   }
+  const insist: Insist = async (...request) => {
+    for (; ; await clock.sleep(100)) {
+      const answer = await ask(...request)
+      if (answer !== undefined && answer.status < 500) return answer.body
+    }
+  }
   const load = new Load({ clock, random: random.fork('load'), ask, history })
   const steps = new Steps(cluster, () => {
     if (load.failure !== undefined) throw load.failure
@@ -59,13 +65,11 @@ export async function simulateRegistry(
     heal()
     await steps.done('LIV load', load.stop())
     await steps.until('LIV heal', () => (cluster.isRedundant() ? undefined : 'a replica lags'))
+    await steps.done('LIV-P', deleteHighestId(insist))
     await steps.runFor(2_000)
     for (const id of cluster.brokerIds) cluster.crash(id, 'process')
     await steps.boot()
-    await steps.done(
-      'LIV-P',
-      checkServed(ask, history, cluster.brokerIds, () => clock.sleep(100)),
-    )
+    await steps.done('LIV-P', checkServed(insist, history, cluster.brokerIds))
   })
   const [replica] = replicas()
   const left = replica === undefined ? [] : [...batchesOf(replica, 0, replica.log.logEndOffset)]
@@ -73,36 +77,37 @@ export async function simulateRegistry(
   return { ...outcome, answers: load.answers, records: seen.endOffset, compacted }
 }
 
-async function checkServed(
-  ask: Ask,
-  history: () => History,
-  brokerIds: readonly number[],
-  pause: () => Promise<void>,
-): Promise<void> {
-  const answerOf = async (...request: Parameters<Ask>) => {
-    for (; ; await pause()) {
-      const answer = await ask(...request)
-      if (answer !== undefined && answer.status < 500) return answer.body
-    }
-  }
+/** Repeats a request until it is answered, and resolves with the body. */
+type Insist = (...request: Parameters<Ask>) => Promise<Answer['body']>
+
+function registerNew(insist: Insist, name: string): Promise<{ readonly id: number }> {
+  const schema = JSON.stringify({ type: 'record', name, fields: [{ name, type: 'int' }] })
+  return insist(1, `POST /subjects/${name}/versions`, Buffer.from(JSON.stringify({ schema })))
+}
+
+/** After compaction, no schema in the log has the highest id. */
+async function deleteHighestId(insist: Insist): Promise<void> {
+  await registerNew(insist, 'highest')
+  await insist(2, 'DELETE /subjects/highest')
+  await insist(3, 'DELETE /subjects/highest?permanent=true')
+  // Compaction skips the last batch.
+  await insist(1, 'PUT /config/highest', Buffer.from('{"compatibility":"NONE"}'))
+}
+
+async function checkServed(insist: Insist, history: () => History, brokerIds: readonly number[]) {
   const textOf = (versions: readonly Stored[]) =>
     versions.map(v => `${v.subject} ${v.version} ${v.id} ${v.deleted === true} ${v.schema}`).join()
   for (const id of brokerIds) {
-    const served = textOf(await answerOf(id, 'GET /schemas?deleted=true'))
+    const served = textOf(await insist(id, 'GET /schemas?deleted=true'))
     const replayed = textOf(history().last.versions)
     demand('REG-5', served === replayed, () => `broker ${id} has ${served}, not ${replayed}`)
     for (const subject of subjects) {
-      const { compatibilityLevel } = await answerOf(
-        id,
-        `GET /config/${subject}?defaultToGlobal=true`,
-      )
+      const { compatibilityLevel } = await insist(id, `GET /config/${subject}?defaultToGlobal=true`)
       demand('REG-5', compatibilityLevel === levelOf(history().last, subject), () => {
         return `broker ${id} has the level ${compatibilityLevel} for ${subject}`
       })
     }
   }
-  const schema = '{"type":"record","name":"Last","fields":[{"name":"last","type":"int"}]}'
-  const body = Buffer.from(JSON.stringify({ schema }))
-  const { id } = await answerOf(1, 'POST /subjects/last/versions', body)
+  const { id } = await registerNew(insist, 'last')
   demand('REG-3', history().meanings.has(id), () => `the last schema got the id ${id}`)
 }

@@ -1,0 +1,42 @@
+import { expect, test } from 'vitest'
+import { readEnvironment } from '../settings/broker-environment.ts'
+import { brokerSettings } from '../settings/broker-settings.ts'
+import { registryAddress, registryOption } from './registry-option.ts'
+
+function settingsOf(options: object, variables: Record<string, string> = {}) {
+  const environment = readEnvironment(variables)
+  return brokerSettings({ environment, options: { dataDirectory: '/data', ...options } })
+}
+
+const users = [{ name: 'a', password: 'b' }]
+
+test('the registry is off unless an option or a variable asks for it', () => {
+  const port = { KLAMM_BROKER_SCHEMA_REGISTRY_PORT: '9000' }
+  expect(settingsOf({}).schemaRegistry).toBeUndefined()
+  expect(settingsOf({ schemaRegistry: false }, port).schemaRegistry).toBeUndefined()
+  expect(settingsOf({ schemaRegistry: true }).schemaRegistry).toMatchObject({ port: 8081 })
+  expect(settingsOf({ schemaRegistry: true }, port).schemaRegistry).toMatchObject({ port: 9000 })
+})
+
+test('other hosts reach the registry only with a login, or if that is allowed', () => {
+  const schemaRegistry = { host: '0.0.0.0' }
+  expect(() => settingsOf({ schemaRegistry })).toThrow(/any host could read and change/)
+  expect(settingsOf({ schemaRegistry, users }).schemaRegistry?.needsLogin).toBe(true)
+  const open = settingsOf({ schemaRegistry, allowUnauthenticated: true })
+  expect(open.schemaRegistry?.needsLogin).toBe(false)
+})
+
+test('the registry has the addresses of the client listener', () => {
+  const clients = { listen: '0.0.0.0:9092', advertise: 'kafka-1:9092' }
+  const { schemaRegistry: plan, listeners } = settingsOf({ schemaRegistry: true, clients, users })
+  expect(plan && registryAddress(plan, listeners)).toEqual({
+    host: '0.0.0.0',
+    isTls: false,
+    url: 'http://kafka-1:8081',
+  })
+})
+
+test.each([8081, 'true', null, { port: -1 }, { host: 'a b' }, { url: 'a' }])(
+  '%j is not a valid option',
+  value => expect(registryOption.safeParse(value).success).toBe(false),
+)
