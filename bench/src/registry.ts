@@ -43,7 +43,7 @@ function requestText(line: string, body = ''): string {
 const registration = () => requestText(`POST /subjects/s${schemaCount}/versions`, nextSchema())
 
 /**
- * Sends `count` requests, one at a time on each connection, and resolves with their rate per second.
+ * Sends `count` requests, one at a time on each connection, and resolves with the rate per second.
  * It uses plain sockets, because an HTTP client would be slower than either server.
  */
 async function rate(url: string, connections: number, count: number, next: () => string) {

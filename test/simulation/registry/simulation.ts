@@ -56,6 +56,18 @@ export async function simulateRegistry(
     if (load.failure !== undefined) throw load.failure
     history()
   })
+  const whole = () =>
+    steps.until('LIV heal', () => (cluster.isRedundant() ? undefined : 'a replica lags'))
+  // Random faults rarely replace a leader without an uncommitted record to hold its reads back.
+  const cutOffLeader = async (): Promise<void> => {
+    const leader = replicas().find(each => each.leader !== undefined)?.brokerId
+    load.readOnlyBroker = leader
+    await steps.runFor(100)
+    const others = cluster.brokerIds.filter(id => id !== leader).map(id => `broker-${id}`)
+    cluster.world.network.partition([[`broker-${leader}`], others])
+    await steps.runFor(4_000)
+    cluster.world.network.heal()
+  }
   const outcome = await outcomeOf(cluster, withText, async () => {
     await steps.boot()
     load.start(cluster.brokerIds)
@@ -63,8 +75,10 @@ export async function simulateRegistry(
     const { heal } = startFaults(cluster, faults)
     await steps.runFor(durationMs)
     heal()
+    await whole()
+    await cutOffLeader()
     await steps.done('LIV load', load.stop())
-    await steps.until('LIV heal', () => (cluster.isRedundant() ? undefined : 'a replica lags'))
+    await whole()
     await steps.done('LIV-P', deleteHighestId(insist))
     await steps.runFor(2_000)
     for (const id of cluster.brokerIds) cluster.crash(id, 'process')

@@ -48,7 +48,9 @@ async function openPool(module: URL, heapMiB: number | undefined): Promise<Pisci
   return new Piscina({
     ...launchOptions('thread'),
     filename: module.href,
-    ...(heapMiB !== undefined && { resourceLimits: { maxOldGenerationSizeMb: heapMiB } }),
+    ...(heapMiB !== undefined && {
+      resourceLimits: { maxOldGenerationSizeMb: heapMiB, maxYoungGenerationSizeMb: 12 },
+    }),
     minThreads: 0,
     maxThreads: 1,
     idleTimeout: idleTimeoutMs,

@@ -3,7 +3,7 @@
 import type { Logger } from '@klamm/base/env'
 import { nodeClock } from '@klamm/base/node'
 import type { BrokerOptions, ListenerOptions } from '@klamm/broker'
-import type { ListenerPlan } from '@klamm/broker/config'
+import type { ListenerPlan, MemoryBudget } from '@klamm/broker/config'
 import { SchemaThread, schemaRegistry } from '@klamm/broker/schema-registry'
 import { isLoopback } from '../config/listeners.ts'
 import { type RegistryPlan, registryAddress } from '../config/registry-option.ts'
@@ -15,13 +15,14 @@ interface Surroundings {
   readonly plans: readonly ListenerPlan[]
   readonly listeners: readonly ListenerOptions[]
   readonly config: ReadonlyMap<string, string>
+  readonly memory: MemoryBudget
   readonly log: Logger
 }
 
 /** Returns the broker's `schemaRegistry` option. Throws ConfigError for invalid certificates. */
 export async function openRegistry(
   plan: RegistryPlan,
-  { plans, listeners, config, log }: Surroundings,
+  { plans, listeners, config, memory, log }: Surroundings,
 ): Promise<NonNullable<BrokerOptions['schemaRegistry']>> {
   const { host, isTls } = registryAddress(plan, plans)
   const { port, needsLogin, listener: name = '' } = plan
@@ -33,7 +34,7 @@ export async function openRegistry(
     log.warn('passwords are sent unencrypted to the schema registry; use a SASL_SSL listener')
   }
   return schemaRegistry({
-    tasks: new SchemaThread(nodeClock),
+    tasks: new SchemaThread(nodeClock, memory.totalBytes),
     serve(front) {
       const logins = new Logins(front, { needsLogin, listener, clock: nodeClock })
       const isLocal = !needsLogin && isLoopback(host)

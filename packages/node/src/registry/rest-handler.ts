@@ -14,7 +14,7 @@ import type { Logins } from './logins.ts'
 /** Room for the largest schema, escaped as a JSON string. */
 const maxBodyBytes = 2 * 1024 * 1024
 
-/** Limits on the authenticated requests in progress. Look-ups that the cache answers do not count. */
+/** Limits on the authenticated requests in progress, apart from those that the cache answers. */
 const maxRequests = 512
 const maxBytesInProgress = 16 * 1024 * 1024
 

@@ -99,7 +99,7 @@ async function open(
   // Set up the listeners before opening the storage, so that an invalid certificate or key file
   // does not leave the data directory locked.
   const listenerOptions = await Promise.all(listeners.map(plan => listenerOf(plan, config, log)))
-  const around = { plans: listeners, listeners: listenerOptions, config, log }
+  const around = { plans: listeners, listeners: listenerOptions, config, memory, log }
   const { backup, schemaRegistry: registry } = options
   const schemaRegistry =
     registry &&

@@ -128,7 +128,10 @@ async function identifyStored(call: Call): Promise<void> {
     try {
       fingerprint = fingerprintPrefix + resultIn(await parse(call, schema, false)).digest
     } catch (error) {
-      if (!(error instanceof RegistryError && error.reason === 'invalidSchema')) throw error
+      if (!(error instanceof RegistryError)) throw error
+      if (error.reason !== 'invalidSchema') {
+        throw new RegistryError(error.reason, `Stored schema ${schema.id}: ${error.message}`)
+      }
     }
     call.table.identify(schema, fingerprint)
   }

@@ -1,6 +1,7 @@
 import type { Clock } from '@klamm/base/env'
 import { nodeClock } from '@klamm/base/node'
 import { afterAll, expect, test } from 'vitest'
+import { minMemoryBytes } from '../../config/memory-limits.ts'
 import type { SchemaType } from './core/types.ts'
 import { fingerprintPrefix } from './schema-codec.ts'
 import { runSchemaTask } from './schema-tasks.ts'
@@ -24,14 +25,30 @@ const clock: Clock = Object.create(nodeClock, {
     },
   },
 })
-const thread = new SchemaThread(clock)
+const thread = new SchemaThread(clock, minMemoryBytes)
 afterAll(() => thread[Symbol.asyncDispose]())
 
-test('a task that takes too long is refused, and the next one runs', async () => {
+test('a task that takes too long may be tried again, and the next one runs', async () => {
   isImpatient = true
-  expect(await thread.run(parse('"int"'))).toEqual({ problem: expect.stringContaining('5 s') })
+  await expect(thread.run(parse('"int"'))).rejects.toMatchObject({ reason: 'timedOut' })
   isImpatient = false
   expect(await thread.run(parse('"int"'))).toMatchObject({ result: { text: '"int"' } })
+})
+
+test('the smallest heap holds every format and a schema of the largest size', async () => {
+  const names = Array.from({ length: 15_000 }, (_, i) => `field_${i}`)
+  const fields = names.map(name => ({ name, type: ['null', 'string'], default: null }))
+  const properties = Object.fromEntries(names.map(name => [name, { type: 'string' }]))
+  const messages = names
+    .slice(0, 6_000)
+    .map(name => `message M${name} { int32 a = 1; bool b = 2; }`)
+  for (const task of [
+    parse(`syntax = "proto3"; ${messages.join(' ')}`, 'PROTOBUF'),
+    parse(JSON.stringify({ type: 'record', name: 'A', fields })),
+    parse(JSON.stringify({ type: 'object', properties }), 'JSON'),
+  ]) {
+    expect(await thread.run(task)).not.toHaveProperty('problem')
+  }
 })
 
 test('a task whose request has ended does not run', async () => {

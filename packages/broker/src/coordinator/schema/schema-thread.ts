@@ -4,17 +4,25 @@
 import { type Clock, Deadline } from '@klamm/base/env'
 import { siblingUrl, systemCode } from '@klamm/base/node'
 import { WorkerThread } from '../../background/worker-thread.ts'
+import { moreMemoryAdvice } from '../../config/memory-limits.ts'
+import { RegistryError } from './core/errors.ts'
 import type { RunSchemaTask, SchemaTask, TaskKind, TaskOutcome } from './schema-tasks.ts'
 
 const taskLimitMs = 5_000
-const heapLimitMiB = 256
+
+/** The thread's heap is this part of the broker's memory budget, within a range. */
+const heap = { fraction: 1 / 6, minMiB: 48, maxMiB: 256 } as const
 
 export class SchemaThread implements AsyncDisposable {
-  readonly #thread = new WorkerThread(siblingUrl('schema-tasks', import.meta.url), heapLimitMiB)
+  readonly #thread: WorkerThread
+  readonly #heapMiB: number
   readonly #clock: Clock
   #tail: Promise<unknown> = Promise.resolve()
 
-  constructor(clock: Clock) {
+  constructor(clock: Clock, budgetBytes: number) {
+    const partMiB = Math.floor((budgetBytes * heap.fraction) / 2 ** 20)
+    this.#heapMiB = Math.min(Math.max(partMiB, heap.minMiB), heap.maxMiB)
+    this.#thread = new WorkerThread(siblingUrl('schema-tasks', import.meta.url), this.#heapMiB)
     this.#clock = clock
   }
 
@@ -39,10 +47,14 @@ export class SchemaThread implements AsyncDisposable {
     try {
       return await this.#thread.run('runSchemaTask', task, [], deadline.signal)
     } catch (error) {
-      const isTooLarge = systemCode(error) === 'ERR_WORKER_OUT_OF_MEMORY'
-      if (!isTooLarge && !deadline.signal.aborted) throw error
-      const limit = isTooLarge ? `${heapLimitMiB} MiB` : `${taskLimitMs / 1_000} s`
-      return { problem: `checking it takes more than ${limit}; simplify it` }
+      if (deadline.signal.aborted) {
+        // The machine may only be busy, so this is no verdict on the schema.
+        const problem = `Checking the schema took more than ${taskLimitMs / 1_000} s`
+        throw new RegistryError('timedOut', `${problem}; try again, or simplify it`)
+      }
+      if (systemCode(error) !== 'ERR_WORKER_OUT_OF_MEMORY') throw error
+      const problem = `checking it needs more than ${this.#heapMiB} MiB`
+      return { problem: `${problem}; simplify it, or ${moreMemoryAdvice}` }
     }
   }
 }

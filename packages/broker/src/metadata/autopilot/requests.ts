@@ -3,6 +3,7 @@
 
 import { replicaConfigs } from '@klamm/protocol/replica-health'
 import { autopilotConfig } from '../../config/autopilot-config.ts'
+import { isTrue } from '../../config/topic-config.ts'
 import { schemaStoreConfig } from '../controller/schema-store.ts'
 import { type ControllerState, layersOf, refused } from '../controller/state.ts'
 import { isInternalTopic } from '../controller/topic-names.ts'
@@ -48,7 +49,7 @@ export function pilotedTopic(
   const minIsr = internalMinIsr(state, name)
   if (minIsr !== undefined) configs.set('min.insync.replicas', minIsr)
   const asked =
-    isInternalTopic(name) || configs.has(schemaStoreConfig) ? -1 : topic.replicationFactor
+    isInternalTopic(name) || isTrue(configs.get(schemaStoreConfig)) ? -1 : topic.replicationFactor
   const own = assignments[0]?.brokerIds.length ?? asked
   const mustWait = own <= 0 || (own > data.length && own <= fullReplication)
   if (roles.awaited > 0 && mustWait && assignments.length === 0) {
