@@ -39,8 +39,8 @@ export interface LoadOptions {
 export class Load {
   answers = 0
   failure: unknown
-  /** The broker that gets only reads. */
-  readOnlyBroker: number | undefined
+  /** The brokers that get only reads. */
+  readOnlyBrokers: readonly number[] = []
   readonly #options: LoadOptions
   readonly #clients: Promise<void>[] = []
   #isStopped = false
@@ -68,7 +68,7 @@ export class Load {
     while (!this.#isStopped) {
       await clock.sleep(random.pick([0, 5, 200]) + random.below(20))
       const { line, body, isTrue } =
-        isReader || brokerId === this.readOnlyBroker ? this.#read() : this.#change()
+        isReader || this.readOnlyBrokers.includes(brokerId) ? this.#read() : this.#change()
       const first = history().states.length - 1
       const answer = await ask(brokerId, line, body && Buffer.from(JSON.stringify(body)))
       const detail = () => `broker ${brokerId} answered ${line} with ${JSON.stringify(answer)}`

@@ -60,9 +60,10 @@ export async function simulateRegistry(
     steps.until('LIV heal', () => (cluster.isRedundant() ? undefined : 'a replica lags'))
   // Random faults rarely replace a leader without an uncommitted record to hold its reads back.
   const cutOffLeader = async (): Promise<void> => {
-    const leader = replicas().find(each => each.leader !== undefined)?.brokerId
-    load.readOnlyBroker = leader
-    await steps.runFor(100)
+    const leader = replicas().find(each => each.leader !== undefined)?.brokerId ?? 1
+    load.readOnlyBrokers = cluster.brokerIds
+    await steps.runFor(300)
+    load.readOnlyBrokers = [leader]
     const others = cluster.brokerIds.filter(id => id !== leader).map(id => `broker-${id}`)
     cluster.world.network.partition([[`broker-${leader}`], others])
     await steps.runFor(4_000)

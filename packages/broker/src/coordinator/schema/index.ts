@@ -33,7 +33,10 @@ export function schemaRegistry({ tasks, serve }: RegistryOptions) {
     }
     return {
       name: 'schema registry',
-      publish: () => coordinator.metadataChanged(),
+      publish(changes) {
+        coordinator.metadataChanged()
+        front.metadataChanged(changes)
+      },
       leadershipChanged: (partition, leads) => coordinator.leadershipChanged(partition, leads),
       answer: (request, signal) => coordinator.answer(request, signal),
       checkIds: front.checkIds,

@@ -9,7 +9,7 @@ import {
   type SchemaRegistryResponse,
 } from '@klamm/protocol'
 import { isSchemaStore, schemaStoreConfig } from '../../metadata/controller/schema-store.ts'
-import { noLeader, schemasTopic } from '../../metadata/index.ts'
+import { type MetadataChanges, noLeader, schemasTopic } from '../../metadata/index.ts'
 import { klammVersion, schemaRegistryLevel } from '../../metadata/records/features.ts'
 import { RegistryError } from './core/errors.ts'
 import type { RegistryContext } from './registry-service.ts'
@@ -20,6 +20,8 @@ const maxRetryMs = 100
 
 export class LeaderClient {
   readonly #context: RegistryContext
+  /** The requests in flight, each with the broker that it was sent to. */
+  readonly #attempts = new Map<AbortController, number>()
   #isClosed = false
 
   constructor(context: RegistryContext) {
@@ -28,6 +30,14 @@ export class LeaderClient {
 
   close(): void {
     this.#isClosed = true
+  }
+
+  /** A leader that was cut off would keep its requests waiting long after it has been replaced. */
+  metadataChanged({ after }: MetadataChanges): void {
+    const leader = after.topics.byName(schemasTopic)?.partitions[0]?.leader
+    for (const [attempt, brokerId] of this.#attempts) {
+      if (brokerId !== leader) attempt.abort(new NetworkError('closed', 'the leader has changed'))
+    }
   }
 
   /** Rejects with RegistryError. */
@@ -51,9 +61,13 @@ export class LeaderClient {
   async #attempt(request: SchemaRegistryRequest, signal: AbortSignal) {
     const leader = this.#leader()
     if (leader === noLeader) return undefined
+    const attempt = new AbortController()
+    const abort = () => attempt.abort(signal.reason)
+    signal.addEventListener('abort', abort)
+    this.#attempts.set(attempt, leader)
     let mayHaveRun: boolean
     try {
-      const response = await this.#context.send(leader, SchemaRegistry, 0, request, signal)
+      const response = await this.#context.send(leader, SchemaRegistry, 0, request, attempt.signal)
       const error = errorNameOf(response.errorCode)
       if (error === 'NONE') return response
       if (error === 'INVALID_CONFIG') {
@@ -64,6 +78,9 @@ export class LeaderClient {
     } catch (error) {
       if (!(error instanceof NetworkError)) throw error
       mayHaveRun = error.code !== 'refused' && error.code !== 'unreachable'
+    } finally {
+      signal.removeEventListener('abort', abort)
+      this.#attempts.delete(attempt)
     }
     // Deleting the latest version twice would delete two versions.
     if (mayHaveRun && request.method === 'DELETE') throw inDoubt('The leader has changed')

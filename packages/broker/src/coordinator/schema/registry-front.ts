@@ -3,6 +3,7 @@
 
 import { Buffer } from 'node:buffer'
 import type { SchemaRegistryResponse } from '@klamm/protocol'
+import type { MetadataChanges } from '../../metadata/index.ts'
 import type { SchemaIdCheck, SchemaIdProblem } from '../../produce/schema-ids.ts'
 import { isPasswordRight } from '../../security/authentication/exchanges.ts'
 import { anonymous, brokerPrincipal, type Sender } from '../../security/principal.ts'
@@ -95,6 +96,10 @@ export class RegistryFront {
     })
     if (unknown.length === 0) return undefined
     return Promise.all(unknown.map(each => this.#checkId(each))).then(all => all.find(Boolean))
+  }
+
+  metadataChanged(changes: MetadataChanges): void {
+    this.#leader.metadataChanged(changes)
   }
 
   close(): void {

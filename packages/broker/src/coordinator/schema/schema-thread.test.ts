@@ -39,9 +39,8 @@ test('the smallest heap holds every format and a schema of the largest size', as
   const names = Array.from({ length: 15_000 }, (_, i) => `field_${i}`)
   const fields = names.map(name => ({ name, type: ['null', 'string'], default: null }))
   const properties = Object.fromEntries(names.map(name => [name, { type: 'string' }]))
-  const messages = names
-    .slice(0, 6_000)
-    .map(name => `message M${name} { int32 a = 1; bool b = 2; }`)
+  const members = names.slice(0, 9).map((name, i) => `int32 ${name} = ${i + 1};`)
+  const messages = names.slice(0, 1_900).map(name => `message M${name} { ${members.join(' ')} }`)
   for (const task of [
     parse(`syntax = "proto3"; ${messages.join(' ')}`, 'PROTOBUF'),
     parse(JSON.stringify({ type: 'record', name: 'A', fields })),
