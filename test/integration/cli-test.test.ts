@@ -5,9 +5,12 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { startTestCluster } from 'klamm/testing'
 import { afterAll, afterEach, describe, expect, test, vi } from 'vitest'
+import { ChildCommand } from '../../packages/cli/src/child-command.ts'
+import { readFile } from '../../scripts/repository.ts'
 import { eventually } from './eventually.ts'
 import { klamm } from './klamm-command.ts'
 import { finished, klammMain, type Started, startKlamm } from './klamm-process.ts'
+import { requireBundled } from './package/bundled.ts'
 
 const directory = mkdtempSync(join(tmpdir(), 'klamm-test-command-'))
 
@@ -98,9 +101,16 @@ describe('klamm test', () => {
     await expect(fetch(url)).rejects.toMatchObject({ cause: { code: 'ECONNREFUSED' } })
   })
 
+  test('after a signal during the start, the command does not run', async () => {
+    using command = new ChildCommand()
+    process.emit('SIGQUIT', 'SIGQUIT')
+    expect(await command.run(['true'], process.env)).toBe(131)
+  })
+
   test.each([
     ['true', 0, ''],
     ['no-such-program', 127, 'klamm: no-such-program: command not found\n'],
+    ['', 127, 'klamm: : command not found\n'],
     [directory, 126, `klamm: cannot run ${directory}: permission denied\n`],
   ])('the command %s exits with %d', async (command, code, err) => {
     expect(await klamm(...small, '--', command)).toEqual({ code, err, out: '' })
@@ -119,6 +129,21 @@ describe('klamm test', () => {
     const ended = await klamm('test', ...line.split(' '))
     expect(ended).toEqual({ code, out: '', err: expect.stringContaining(message) })
   })
+})
+
+const upOptions = '--mode inline --zones 1 --durability memory --port 0 --metrics-port 0'
+const up = ['up', '--control', '--no-console', ...upOptions.split(' ')]
+
+test('klamm up --control refuses a cluster that other hosts can reach', async () => {
+  const open = ['listeners=PLAINTEXT://0.0.0.0:0', 'advertised.listeners=PLAINTEXT://localhost:9']
+  const configs = open.flatMap(config => ['-c', config])
+  const { code, err } = await finished(startKlamm([...up, '--allow-unauthenticated', ...configs]))
+  expect([code, err]).toEqual([1, expect.stringContaining('all listeners must be on loopback')])
+})
+
+test('the package has the OpenAPI file', () => {
+  const documented: unknown = JSON.parse(readFile('docs/reference/control-api.json'))
+  expect(requireBundled('klamm/control-api.json')).toEqual(documented)
 })
 
 describe('klamm fault', () => {
@@ -157,8 +182,7 @@ describe('klamm fault', () => {
   })
 
   test('works on klamm up --control, whose data it cannot reset', async () => {
-    const options = '--mode inline --zones 1 --durability memory --port 0 --metrics-port 0'
-    const started = startKlamm(['up', '--control', '--no-console', ...options.split(' ')])
+    const started = startKlamm(up)
     const variables = await outputOf(started)(/^control: export (.*)\n/m)
     const [url, token] = variables.split(' ').map(each => each.split('=')[1])
     vi.stubEnv('KLAMM_CONTROL_URL', url)

@@ -72,7 +72,7 @@ export class ChildCommand implements Disposable {
 
 function failedToStart(file: string, error: unknown): number {
   const code = systemCode(error)
-  if (code !== 'ENOENT') {
+  if (code !== 'ENOENT' && file !== '') {
     printStatus(`klamm: cannot run ${file}: ${code === 'EACCES' ? 'permission denied' : error}`)
     return notExecutable
   }
