@@ -1,6 +1,6 @@
 // Tests that a consumer closes properly whatever its handlers, iterators and brokers do.
 
-import { Metadata } from '@klamm/protocol'
+import { errorCodes, Heartbeat, JoinGroup, Metadata } from '@klamm/protocol'
 import { expect, test } from 'vitest'
 import { countListeners } from '../testing/count-listeners.ts'
 import { ConsumerBench } from './testing/consumer-bench.ts'
@@ -44,6 +44,33 @@ test('close leaves the group even if a handler never returns', async () => {
   await cluster.until(() => isAtWork)
   await cluster.settle(consumer.close())
   expect(group.left).toHaveLength(1)
+})
+
+test.each([
+  { handlerMs: 3_000, closeSeconds: 3 },
+  { handlerMs: 60_000, closeSeconds: 9 },
+])('close waits $closeSeconds s for the handler of a lost partition', async given => {
+  await using bench = new ConsumerBench({ topics: { t: 1 } })
+  const { cluster } = bench
+  bench.produce(0, ['a'])
+  const consumer = bench.consumer()
+  const work = Promise.withResolvers<void>()
+  let handlerSignal: AbortSignal | undefined
+  const running = consumer.run({
+    eachMessage: (_, { signal }) => {
+      handlerSignal = signal
+      return work.promise
+    },
+  })
+  await cluster.until(() => handlerSignal !== undefined)
+  cluster.on(JoinGroup, () => 'drop')
+  cluster.once(Heartbeat, () => ({ throttleTimeMs: 0, errorCode: errorCodes.UNKNOWN_MEMBER_ID }))
+  await cluster.until(() => handlerSignal?.aborted === true)
+  const timer = cluster.env.clock.setTimer(given.handlerMs, work.resolve)
+  const startMs = cluster.nowMs
+  await cluster.settle(Promise.all([consumer.close(), running]))
+  timer.cancel()
+  expect(Math.floor((cluster.nowMs - startMs) / 1_000)).toBe(given.closeSeconds)
 })
 
 test.each(['close', 'rebalance'])('a deleted topic does not delay a %s for long', async what => {

@@ -145,13 +145,12 @@ export async function leaveAfterFailure<K, V>(engine: Engine<K, V>): Promise<voi
 }
 
 /**
- * Returns the partitions whose handlers must finish before the member leaves the group. After a
- * fatal group error, `owned` is already empty, so use the partitions that still have a running
- * handler. The coordinator does not reassign those partitions until the member leaves or its
- * session expires.
+ * Returns the partitions whose handlers must finish before the member leaves the group. A handler
+ * may still run on a partition that is no longer owned: one that was lost, or whose revocation did
+ * not wait any longer.
  */
-function partitionsToAwait<K, V>({ group, handlers, owned }: Engine<K, V>): HandledPartition[] {
-  return group?.hasFailed === true ? handlers.busyPartitions() : [...owned.values()]
+function partitionsToAwait<K, V>({ handlers, owned }: Engine<K, V>): HandledPartition[] {
+  return [...new Set([...owned.values(), ...handlers.busyPartitions()])]
 }
 
 /**

@@ -81,11 +81,6 @@ export abstract class GroupDriver<E = unknown> {
     return this.membership.state === 'stable'
   }
 
-  /** True from a fatal membership error until the member starts to leave. */
-  get hasFailed(): boolean {
-    return this.membership.state === 'failed'
-  }
-
   get commitIdentity(): MemberIdentity | undefined {
     return this.membership.commitIdentity
   }
