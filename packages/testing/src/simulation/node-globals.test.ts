@@ -3,8 +3,12 @@
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { pbkdf2, randomBytes, randomInt, randomUUID } from 'node:crypto'
 import { once } from 'node:events'
-import { readFile } from 'node:fs/promises'
+import { createWriteStream } from 'node:fs'
+import { mkdtemp, readFile, rm } from 'node:fs/promises'
 import { type AddressInfo, connect, createServer } from 'node:net'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { finished } from 'node:stream/promises'
 import { setInterval as every, scheduler, setTimeout as sleep } from 'node:timers/promises'
 import { promisify } from 'node:util'
 import { expect, onTestFinished, test, vi } from 'vitest'
@@ -186,6 +190,26 @@ test('logging is not real work', async () => {
     await sleep(1)
   })
   expect(log).toHaveBeenCalledWith('a line')
+})
+
+test('a log file needs no real(), unless simulated code waits for it', async () => {
+  const directory = await mkdtemp(join(tmpdir(), 'klamm-log-'))
+  onTestFinished(() => rm(directory, { recursive: true }))
+  const path = join(directory, 'log')
+  const shared = createWriteStream(path, { flags: 'a' })
+  await once(shared, 'ready')
+  await calmly(async world => {
+    const own = createWriteStream(path, { flags: 'a' })
+    for (const log of [shared, own]) log.write('a line\n')
+    await sleep(1)
+    await world.real(() => Promise.all([shared, own].map(log => finished(log.end()))))
+  })
+  expect(await readFile(path, 'utf8')).toBe('a line\na line\n')
+
+  const waiting = simulate({ seed: 1, brokers: 1, faults: [], limit: '1d' }, async () => {
+    await finished(createWriteStream(path).end('a line\n'))
+  })
+  await expect(waiting).rejects.toThrow('simulated code was resumed by real I/O')
 })
 
 test('a loop that waits for the clock, and an error in a timer, fail the run', async () => {

@@ -4,6 +4,7 @@
 import { AsyncLocalStorage, createHook, type HookCallbacks } from 'node:async_hooks'
 import { Buffer } from 'node:buffer'
 import crypto from 'node:crypto'
+import { WriteStream } from 'node:fs'
 import { syncBuiltinESMExports } from 'node:module'
 import { Socket } from 'node:net'
 import timers from 'node:timers'
@@ -229,10 +230,15 @@ function watchRealWork(undo: DisposableStack): void {
       return write.apply(socket, args)
     },
   })
+  const asRealCode: ProxyHandler<Callable> = {
+    apply: (original, self, args) => runAs(undefined, () => original.apply(self, args)),
+  }
   // Test runners send the output on with timers and I/O of their own.
   for (const name of Object.keys(console).filter(name => name !== 'Console')) {
-    wrap(undo, console, name, {
-      apply: (log, self, args) => runAs(undefined, () => log.apply(self, args)),
-    })
+    wrap(undo, console, name, asRealCode)
+  }
+  // A log file changes nothing in the run. Code that waits for a stream is noticed when it resumes.
+  for (const name of ['_construct', '_write', '_writev', '_destroy']) {
+    wrap(undo, WriteStream.prototype, name, asRealCode)
   }
 }
