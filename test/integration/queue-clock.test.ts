@@ -135,6 +135,20 @@ describe('advance', () => {
     expect(cluster.faults.list()).toEqual([])
   })
 
+  test('the delay of a response passes', async () => {
+    await using admin = cluster.client().admin()
+    const fault = await cluster.faults.answer({ api: 'CreateTopics', delayMs: hour })
+    const topic = cluster.uniqueName()
+    let isAnswered = false
+    const created = admin.createTopics({ topics: [{ topic }] }).then(() => (isAnswered = true))
+    await fault.hit(patient)
+    await advance('59m')
+    expect(isAnswered).toBe(false)
+    await advance('1m')
+    await created
+    expect(fault.hits).toBe(1)
+  })
+
   test('the claim of a worker that has died ends', async () => {
     const queue = await newQueue({ backoff: false })
     const killed = new AbortController()

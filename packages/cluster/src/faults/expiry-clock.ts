@@ -1,5 +1,5 @@
-// The clock by which inline brokers end sessions and transactions, and apply retention. When a test
-// cluster skips time, it is the only clock whose timers notice.
+// The clock by which inline brokers end sessions, transactions and injected delays, and apply
+// retention. When a test cluster skips time, it is the only clock whose timers notice.
 
 import { type Clock, sleepOn, type Timer } from '@klamm/base/env'
 

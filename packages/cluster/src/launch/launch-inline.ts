@@ -56,7 +56,7 @@ export class InlineLauncher implements Launcher {
     let broker: Broker | undefined
     const faults = new NodeFaults(this.#peers, {
       brokerId,
-      clock: this.clock,
+      clock: expiryClock,
       ask: async question => events.onFaultQuestion?.(question) === true,
     })
     const { peers, interceptor, disk } = faults
