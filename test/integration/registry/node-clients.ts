@@ -116,10 +116,10 @@ export async function kafkajs(site: Site): Promise<RegistryClient> {
 }
 
 export async function confluent(site: Site): Promise<RegistryClient> {
-  const require = await requireOf('@confluentinc/schemaregistry', '1.10.1')
-  const library = require('./')
-  const buf = require('@bufbuild/protobuf')
-  const { FileDescriptorProtoSchema } = require('@bufbuild/protobuf/wkt')
+  const load = await requireOf('@confluentinc/schemaregistry', '1.10.1')
+  const library = load('./')
+  const buf = load('@bufbuild/protobuf')
+  const { FileDescriptorProtoSchema } = load('@bufbuild/protobuf/wkt')
   const names = { AVRO: 'Avro', JSON: 'Json', PROTOBUF: 'Protobuf' }
   const open = () => new library.SchemaRegistryClient({ baseURLs: [site.url] })
   const records = carrier(site)

@@ -54,7 +54,10 @@ export class Load {
   start(brokerIds: readonly number[]): void {
     for (const id of [...brokerIds, ...brokerIds, ...brokerIds]) {
       const isReader = this.#clients.length < brokerIds.length
-      this.#clients.push(this.#run(id, isReader).catch(error => void (this.failure ??= error)))
+      const client = this.#run(id, isReader).catch(error => {
+        this.failure ??= error
+      })
+      this.#clients.push(client)
     }
   }
 
