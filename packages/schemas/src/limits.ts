@@ -9,7 +9,7 @@ export const limits = {
   references: 1000,
   /** Nested brackets in a schema's text. An optional Avro record in a record takes four. */
   schemaDepth: 200,
-  /** Fields and nested types of one Protobuf message. Parsing takes time by their square. */
+  /** Members of one Protobuf message. Parsing time, and so the limit, goes by their square. */
   protobufMembers: 2000,
   /** Messages, fields, enum values and other names of one Protobuf file. */
   protobufDeclarations: 20_000,
@@ -17,7 +17,7 @@ export const limits = {
   valueDepth: 200,
   /** Nested types that a comparison follows, through names and references too. */
   compareDepth: 400,
-  /** Steps of one comparison: under a second. */
+  /** Steps of one comparison: a few seconds at most. */
   compareSteps: 1_000_000,
   /** Messages of one comparison. */
   problems: 50,

@@ -6,6 +6,7 @@ import { defaultOf } from './defaults.ts'
 import { branchFor, fieldPlan, matches } from './resolution.ts'
 import {
   type AvroType,
+  branchName,
   described,
   type EnumType,
   type Field,
@@ -56,8 +57,11 @@ function compareUnion(
   writer: AvroType,
   where: string,
 ): readonly string[] {
-  for (const each of reader.branches) comparison.spend('name' in each ? 1 + each.aliases.length : 1)
   const branch = branchFor(reader, writer)
+  if (branch === undefined || branchName(branch) !== branchName(writer)) {
+    for (const each of reader.branches)
+      comparison.spend('name' in each ? 1 + each.aliases.length : 1)
+  }
   if (branch !== undefined) return compareAvro(comparison, branch, writer, where)
   const { labels } = comparison
   return [

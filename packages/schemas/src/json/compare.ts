@@ -209,9 +209,11 @@ export class JsonComparer {
   }
 
   #matches(pattern: string, text: string): boolean | undefined {
-    if (!this.#patterns.has(pattern)) this.#patterns.set(pattern, compiled(pattern))
+    const isNew = !this.#patterns.has(pattern)
+    if (isNew) this.#patterns.set(pattern, compiled(pattern))
     const regex = this.#patterns.get(pattern)
-    this.#comparison.spend(1 + Math.ceil(((regex?.programSize() ?? 0) * (1 + text.length)) / 20))
+    const size = regex?.programSize() ?? 1
+    this.#comparison.spend(1 + size * (text.length / 20 + (isNew ? 20 : 0)))
     return regex?.matcher(text).find()
   }
 

@@ -75,7 +75,8 @@ export class Documents {
 
   #add(text: string, name: string, base: string): Place {
     const json = parseSchemaJson(text)
-    const isOldDraft = !(isObject(json) && /\/draft\/20\d\d-/.test(String(json.$schema)))
+    const draft = isObject(json) ? json.$schema : undefined
+    const isOldDraft = typeof draft !== 'string' || !/\/draft\/20\d\d-/.test(draft)
     const place = this.#index({ json, path: `${shortened(name)}#`, base, isOldDraft }, false)
     this.#byUri.set(base, place)
     return place

@@ -2,6 +2,7 @@
 
 import { type DescField, type DescFile, type DescMessage, ScalarType } from '@bufbuild/protobuf'
 import type { Comparison } from '../comparison.ts'
+import { rootName } from './descriptors.ts'
 import { fieldsOf, isGroup, isRequired, methods } from './fields.ts'
 
 /** Types of one group have the same encoding. An enum is an int32. */
@@ -93,7 +94,10 @@ function compareFields(
     const [a, b] = [read.type, written.type]
     if (typeof a === 'object' && typeof b === 'object') {
       const isSame = localName(a) === localName(b) && read.isGroup === written.isGroup
-      return isSame ? compareMessages(comparison, a, b) : mismatch
+      if (!isSame) return mismatch
+      // The file's own messages are all compared by name.
+      const isOwn = a.file.proto.name === rootName && b.file.proto.name === rootName
+      return isOwn ? [] : compareMessages(comparison, a, b)
     }
     if (typeof a === 'object' || typeof b === 'object') return mismatch
     if (a !== b && !groups.some(group => group.includes(a) && group.includes(b))) return mismatch

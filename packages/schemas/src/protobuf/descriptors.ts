@@ -11,6 +11,9 @@ import {
 import { InvalidSchema } from '../format.ts'
 import { shortened } from '../values.ts'
 
+/** Text has no file name, and this is the one that Confluent's registry gives it. */
+export const rootName = 'default'
+
 export const maxFieldNumber = 2 ** 29 - 1
 
 /** By the name in `.proto` text. */

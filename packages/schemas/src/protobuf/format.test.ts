@@ -100,10 +100,21 @@ describe('parsing', () => {
     ['enum E { A = 0; B = 0; }', /allow_alias/],
     ['option java_package = 1;', /option java_package is invalid/],
     ['import "https://schemas.invalid/a.proto";', /add it as a reference/],
-    [`message M { ${fields} }`, /more than 2000 members/],
+    [`message M { ${fields} }`, /limit is 2000 in one message/],
     ['message M {'.repeat(99) + '}'.repeat(99), /max depth/],
   ])('invalid schema %# is refused', (body, message) => {
     expect(() => parse(source(body))).toThrow(message)
+  })
+
+  test('many extensions and a long chain of messages take linear time', () => {
+    const chain = Array.from(
+      { length: 1000 },
+      (_, i) =>
+        `extend M0 { optional bool e${i} = ${i + 2}; }
+      message M${i} { optional M${(i + 1) % 1000} next = 1; extensions 2 to max; }`,
+    )
+    const schema = `syntax = "proto2"; ${chain.join('')}`
+    expect(problems(schema, schema)).toEqual([])
   })
 
   test('a malformed descriptor is refused', () => {

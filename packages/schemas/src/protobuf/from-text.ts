@@ -17,11 +17,16 @@ const { LABEL, TYPE } = {
 
 type Ranges = readonly (number[] | string)[] | undefined
 
+/** A plain root looks for the target of every extension at each declaration: minutes for 9,000. */
+class UnlinkedRoot extends protobuf.Root {
+  _handleAdd(): void {}
+}
+
 export function fileFromText(source: string): wkt.FileDescriptorProto {
   const outline = outlineOf(source)
   const root = checked('The schema is not valid Protobuf', () => {
     try {
-      return protobuf.parse(outline.text, { keepCase: true }).root
+      return protobuf.parse(outline.text, new UnlinkedRoot(), { keepCase: true }).root
     } catch (error) {
       const nameOf = (whole: string, index: string): string =>
         outline.declarations[Number(index)]?.name ?? whole

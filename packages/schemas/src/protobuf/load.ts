@@ -16,7 +16,7 @@ import { InvalidSchema, type SchemaSource } from '../format.ts'
 import { limits } from '../limits.ts'
 import { inReference, referencesOf } from '../references.ts'
 import { shown } from '../values.ts'
-import { checked, messagesOf } from './descriptors.ts'
+import { checked, messagesOf, rootName } from './descriptors.ts'
 import { fileFromText } from './from-text.ts'
 import { link, Symbols } from './link.ts'
 import { allOptions, interpret } from './options.ts'
@@ -26,9 +26,6 @@ export interface ProtobufSchema {
   readonly file: DescFile
   readonly registry: Registry
 }
-
-/** Text has no file name, and this is the one that Confluent's registry gives it. */
-const rootName = 'default'
 
 export function isDescriptor(schema: string): boolean {
   return /^[A-Za-z0-9+/]{4}[A-Za-z0-9+/=\r\n]*$/.test(schema.trim())

@@ -70,6 +70,7 @@ class Outliner {
   readonly #bodies: Body[] = [{ declaration: this.#file, keyword: '', members: 0 }]
   #syntax: Outline['syntax']
   #at = 0
+  #pairs = 0
   #text = ''
   #line = 1
 
@@ -113,6 +114,7 @@ class Outliner {
     let declared: Declaration | undefined
     let previous = ''
     let keyword = ''
+    const isRange = /^(?:reserved|extensions)$/.test(this.#peek())
     for (let token = this.#peek(); token !== ''; token = this.#peek()) {
       const next = this.#peek(1)
       const isNamed =
@@ -135,7 +137,7 @@ class Outliner {
         keyword = previous
         declared = { name: token, options: [] }
         this.#copy(`N${this.#declarations.push(declared) - 1}`)
-        this.#count(body, body.keyword === 'enum' ? 0 : 1)
+        this.#count(body, body.keyword !== 'enum')
         if (keyword === 'enum' && next === '{') {
           // Aliases are checked on the descriptor.
           this.#copy('{ option allow_alias = true;')
@@ -144,7 +146,7 @@ class Outliner {
         }
       } else {
         this.#copy()
-        if (token === ',' || token === 'reserved') this.#count(body, 1)
+        if (isRange && (token === ',' || token === ';')) this.#count(body, true)
         if (token === '{') this.#bodies.push({ declaration: declared, keyword, members: 0 })
         if (token === '}') this.#bodies.pop()
         if (token === ';' || token === '{' || token === '}') return
@@ -154,12 +156,13 @@ class Outliner {
     throw this.#unexpected(';')
   }
 
-  /** The time that protobufjs takes grows with the square of a body's members. */
-  #count(body: Body, members: number): void {
-    body.members += members
-    if (body.members > limits.protobufMembers) {
+  /** protobufjs compares each new member of a body with all earlier ones. */
+  #count(body: Body, isMember: boolean): void {
+    if (this.#bodies.length > 1) this.#pairs += body.members
+    if (isMember) body.members += 1
+    if (this.#pairs > limits.protobufMembers ** 2 / 2) {
       throw new InvalidSchema(
-        `A message or file has more than ${limits.protobufMembers} members (line ${this.#line}).`,
+        `The schema has too many fields (line ${this.#line}). The limit is ${limits.protobufMembers} in one message, or 100 in each of 400.`,
       )
     }
     if (this.#declarations.length > limits.protobufDeclarations) {
