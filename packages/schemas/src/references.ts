@@ -13,9 +13,7 @@ export function referencesOf(root: SchemaSource): Reference[] {
   let length = 0
   const visit = ({ schema, references }: SchemaSource): void => {
     length += schema.length
-    if (schema.length > limits.schemaLength) {
-      throw tooLarge(`has ${schema.length} characters`, limits.schemaLength)
-    }
+    withinLength(schema)
     if (length > limits.totalLength) {
       throw tooLarge('has too many characters with its references', limits.totalLength)
     }
@@ -36,6 +34,12 @@ export function referencesOf(root: SchemaSource): Reference[] {
   }
   visit(root)
   return found
+}
+
+/** A printed schema is checked too: it can be longer than its source, and is parsed again. */
+export function withinLength(schema: string): string {
+  if (schema.length <= limits.schemaLength) return schema
+  throw tooLarge(`has ${schema.length} characters`, limits.schemaLength)
 }
 
 /** Runs `parse`, and names the reference in its error. */

@@ -6,11 +6,13 @@ import { defaultOf } from './defaults.ts'
 import { branchFor, fieldPlan, matches } from './resolution.ts'
 import {
   type AvroType,
+  aliasIn,
   branchName,
   described,
   type EnumType,
   type Field,
   type NamedType,
+  namespaceOf,
   type RecordType,
   type UnionType,
 } from './types.ts'
@@ -45,7 +47,7 @@ export function compareAvro(
   if (!matches(reader, writer)) {
     return [
       `${where} is ${described(reader)} in ${labels.reader}, but ${writer.name} in ${labels.writer}. ` +
-        `Keep the name, or list "${writer.name}" in the "aliases" of ${reader.name}.`,
+        `Keep the name, or list "${aliasIn(namespaceOf(reader.name), writer.name)}" in the "aliases" of ${reader.name}.`,
     ]
   }
   return comparison.pair(reader, writer, () => compareNamed(comparison, reader, writer))

@@ -79,6 +79,9 @@ describe('compatibility', () => {
     [true, symbols('A', { default: 'A' }), symbols('AB')],
     [false, symbols('A', { name: 'F' }), symbols('A')],
     [true, symbols('A', { name: 'F', aliases: ['E'] }), symbols('A')],
+    [true, symbols('A', { name: 'x.F', aliases: ['y.E'] }), symbols('A', { name: 'y.E' })],
+    [false, symbols('A', { name: 'x.F', aliases: ['E'] }), symbols('A')],
+    [true, symbols('A', { name: 'x.F', aliases: ['.E'] }), symbols('A')],
     [true, withField(['null', 'Order']), withField(['Order', 'null'])],
   ])('pair %# is compatible: %s', (isCompatible, reader, writer) => {
     expect(problems(reader, writer).length === 0).toBe(isCompatible)

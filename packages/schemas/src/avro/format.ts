@@ -2,6 +2,7 @@
 
 import { Comparison } from '../comparison.ts'
 import type { SchemaFormat } from '../format.ts'
+import { withinLength } from '../references.ts'
 import { compareAvro } from './compare.ts'
 import { decodeAvro } from './decode.ts'
 import { encodeAvro } from './encode.ts'
@@ -10,7 +11,7 @@ import { printAvro } from './print.ts'
 
 export const avro: SchemaFormat = {
   parse(source, { normalize }) {
-    const text = printAvro(parseAvro(source), normalize)
+    const text = withinLength(printAvro(parseAvro(source), normalize))
     return { text, identity: text }
   },
   problems(reader, writer, options) {

@@ -7,6 +7,7 @@ import { inReference, referencesOf } from '../references.ts'
 import { shown } from '../values.ts'
 import {
   type AvroType,
+  aliasIn,
   branchName,
   type EnumType,
   type Field,
@@ -166,7 +167,9 @@ function namedOf(
   if (primitives.some(each => each === name)) throw invalid(scope, `redefines the type ${name}`)
   return {
     name,
-    aliases: aliasesOf(json, scope).map(alias => qualified(alias, namespaceOf(name))),
+    aliases: aliasesOf(json, scope).map(alias =>
+      alias.includes('.') ? aliasIn(namespaceOf(name), qualified(alias, '')) : alias,
+    ),
     doc: typeof json.doc === 'string' ? json.doc : undefined,
     properties: without(json, 'type', 'name', 'namespace', 'doc', 'aliases', ...keys),
   }

@@ -5,7 +5,14 @@ import { InvalidSchema } from '../format.ts'
 import { type JsonObject, jsonText, parseJson } from '../json-text.ts'
 import { limits } from '../limits.ts'
 import type { AvroSchema } from './parse.ts'
-import { type AvroType, type Field, type NamedType, namespaceOf, simpleName } from './types.ts'
+import {
+  type AvroType,
+  type Field,
+  type NamedType,
+  nameIn,
+  namespaceOf,
+  simpleName,
+} from './types.ts'
 
 /** Imported types appear by name. Normalizing sorts properties and aliases. */
 export function printAvro({ root, imported }: AvroSchema, normalize: boolean): string {
@@ -38,7 +45,7 @@ export function printAvro({ root, imported }: AvroSchema, normalize: boolean): s
       ...(type.kind === 'enum' && { symbols: type.symbols, default: type.default }),
       ...(type.kind === 'fixed' && { size: type.size }),
       ...sorted(type.properties),
-      aliases: aliases(type.aliases.map(alias => aliasIn(namespace, alias))),
+      aliases: aliases(type.aliases),
     }
   }
   const json = (type: AvroType, namespace: string, depth: number): unknown => {
@@ -60,12 +67,4 @@ export function printAvro({ root, imported }: AvroSchema, normalize: boolean): s
     return Object.keys(properties).length === 0 ? type.kind : { type: type.kind, ...properties }
   }
   return jsonText(json(root, '', 0))
-}
-
-function nameIn(namespace: string, name: string): string {
-  return namespaceOf(name) === namespace ? simpleName(name) : name
-}
-
-function aliasIn(namespace: string, alias: string): string {
-  return namespace !== '' && !alias.includes('.') ? `.${alias}` : nameIn(namespace, alias)
 }

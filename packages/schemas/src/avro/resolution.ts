@@ -3,8 +3,10 @@
 
 import {
   type AvroType,
+  aliasIn,
   branchName,
   type Field,
+  namespaceOf,
   type RecordType,
   simpleName,
   type UnionType,
@@ -24,7 +26,8 @@ const promotions: Partial<Record<AvroType['kind'], readonly string[]>> = {
 export function matches(reader: AvroType, writer: AvroType): boolean {
   if (reader.kind !== writer.kind) return promotions[reader.kind]?.includes(writer.kind) === true
   if (!('name' in reader && 'name' in writer) || reader.name === writer.name) return true
-  return simpleName(reader.name) === simpleName(writer.name) || reader.aliases.includes(writer.name)
+  if (simpleName(reader.name) === simpleName(writer.name)) return true
+  return reader.aliases.includes(aliasIn(namespaceOf(reader.name), writer.name))
 }
 
 /** The branch of the same name, or else the first that matches. */

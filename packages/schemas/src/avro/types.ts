@@ -19,8 +19,9 @@ interface Annotated {
 }
 
 interface Named extends Annotated {
-  /** With the namespace, like the aliases. */
+  /** With the namespace. */
   readonly name: string
+  /** Those of a type are spelled by `aliasIn`. */
   readonly aliases: readonly string[]
   readonly doc: string | undefined
 }
@@ -79,4 +80,14 @@ export function simpleName(name: string): string {
 
 export function namespaceOf(name: string): string {
   return name.slice(0, Math.max(0, name.lastIndexOf('.')))
+}
+
+/** The shortest spelling of a full name inside a namespace. */
+export function nameIn(namespace: string, name: string): string {
+  return namespaceOf(name) === namespace ? simpleName(name) : name
+}
+
+/** Like `nameIn`, but a name without a namespace starts with a dot if it needs one. */
+export function aliasIn(namespace: string, name: string): string {
+  return namespace !== '' && !name.includes('.') ? `.${name}` : nameIn(namespace, name)
 }

@@ -29,6 +29,7 @@ describe('parsing', () => {
     ['7', /# must be a schema/],
     [open({ a: { type: 'text' } }), /#\/properties\/a\/type must be one or more of/],
     [{ required: 'a' }, /#\/required must be an array of names/],
+    [`{"enum":[${'1e20,'.repeat(50_000)}0]}`, /the limit is 1048576/],
     [{ minLength: -1 }, /at least 0/],
     [{ $ref: 'https://schemas.invalid/a.json' }, /never fetched/],
     [{ $ref: '#/constructor' }, /not in the schema or its references/],

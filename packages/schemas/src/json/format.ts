@@ -3,6 +3,7 @@
 import { Comparison } from '../comparison.ts'
 import type { SchemaFormat } from '../format.ts'
 import { jsonText, parseSchemaJson } from '../json-text.ts'
+import { withinLength } from '../references.ts'
 import { jsonCodec } from './codec.ts'
 import { JsonComparer } from './compare.ts'
 import { parseJsonSchema } from './parse.ts'
@@ -10,7 +11,7 @@ import { parseJsonSchema } from './parse.ts'
 export const json: SchemaFormat = {
   parse(source, { normalize }) {
     parseJsonSchema(source)
-    const text = jsonText(parseSchemaJson(source.schema), normalize)
+    const text = withinLength(jsonText(parseSchemaJson(source.schema), normalize))
     return { text, identity: text }
   },
   problems(reader, writer, options) {
