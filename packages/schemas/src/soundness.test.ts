@@ -20,7 +20,8 @@ async function check<T>(
 ): Promise<void> {
   const format = await formatOf(type)
   const counts = { read: 0, refused: 0 }
-  for (let seed = 0; seed < seeds; seed++) {
+  // Avro's are the cheapest.
+  for (let seed = 0; seed < seeds * (type === 'AVRO' ? 3 : 1); seed++) {
     const [old, fresh] = pairOf(seed, build)
     const [writer, reader] = [sourceOf(type, old), sourceOf(type, fresh)]
     const what = `seed ${seed}: ${writer.schema} => ${reader.schema}`
@@ -53,6 +54,8 @@ function avroRecord(pick: Pick, at: string): object {
 /** With a default. */
 function avroType(pick: Pick, at: string): [unknown, unknown] {
   const kinds = [
+    'number',
+    'number',
     'number',
     'text',
     'enum',
