@@ -56,6 +56,9 @@ test('a schema has one id in all subjects and spellings, and reads back from eve
   const annotated = await register('other', { ...order, metadata })
   expect(annotated).toEqual({ id: id + 1, version: 2 })
   expect(await ok('GET /subjects/other/versions/latest')).toMatchObject({ metadata })
+  const owned = 'GET /subjects/other/metadata?key=owner&value=shop'
+  expect(await ok(owned)).toMatchObject({ version: 2 })
+  expect(await code(`${owned}&key=team&value=a`)).toBe(40403)
 })
 
 test('the level of the subject, or else the global one, decides what may be registered', async () => {

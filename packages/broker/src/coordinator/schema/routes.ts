@@ -7,6 +7,7 @@ import { configOf, fieldsOf, modeOf, Query, subjectOf, versionOf } from './core/
 import { mayRead, readableSchema } from './core/permissions.ts'
 import {
   foundVersion,
+  latestWithMetadata,
   listSchemas,
   listSubjects,
   listVersions,
@@ -93,6 +94,9 @@ const routes: readonly Route[] = [
   route('DELETE /subjects/:subject', 'delete', ({ table, subject, query }) =>
     deleteSubject(table, subject, query.flag('permanent')),
   ),
+  get('/subjects/:subject/metadata', 'describe', call =>
+    formattedVersion(call, latestWithMetadata(call.table, call.subject, call.query)),
+  ),
   get('/subjects/:subject/versions', 'describe', ({ table, subject, query }) =>
     listVersions(table, subject, query),
   ),
@@ -157,7 +161,7 @@ export function routeOf(method: string, url: string): Routed {
   const scope = found.pattern.includes(':subject') ? subjectOf(segment(':subject')) : null
   return {
     route: found,
-    query: new Query(new Map(new URLSearchParams(rest.join('?')))),
+    query: new Query(new URLSearchParams(rest.join('?'))),
     isChange: found.needs !== undefined && found.needs !== 'describe',
     scope,
     subject: scope ?? '',

@@ -24,10 +24,17 @@ const maxAnnotationDepth = 16
 
 /** The query parameters of a request. */
 export class Query {
+  readonly #entries: readonly (readonly [string, string])[]
   readonly #values: ReadonlyMap<string, string>
 
-  constructor(values: ReadonlyMap<string, string>) {
-    this.#values = values
+  constructor(entries: Iterable<readonly [string, string]>) {
+    this.#entries = [...entries]
+    this.#values = new Map(this.#entries)
+  }
+
+  /** The values of a parameter that may be repeated. */
+  all(name: string): string[] {
+    return this.#entries.flatMap(([key, value]) => (key === name ? [value] : []))
   }
 
   text(name: string): string | undefined {

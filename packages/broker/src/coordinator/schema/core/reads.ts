@@ -34,6 +34,19 @@ export function foundVersion(
   return found
 }
 
+/** The latest version whose metadata has each `key` of the query, with the `value` in its place. */
+export function latestWithMetadata(table: SchemaTable, subject: string, query: Query): Version {
+  const versions = table.versionsOf(subject, query.flag('deleted'))
+  if (versions.length === 0) throw subjectNotFound(subject)
+  const [keys, values] = [query.all('key'), query.all('value')]
+  const found = versions.findLast(({ schema }) => {
+    const properties = JSON.parse(schema.annotations ?? '{}').metadata?.properties ?? {}
+    return keys.every((key, i) => properties[key] === (values[i] ?? ''))
+  })
+  if (found !== undefined) return found
+  throw new RegistryError('schemaNotFound', 'Schema not found')
+}
+
 /** A schema that is referenced twice becomes one object. */
 export function sourceOf(table: SchemaTable, root: Definition): Source {
   const resolved = new Map<Definition, Source>()
