@@ -4,11 +4,14 @@
 //   npm run bench -- registry [--quick]
 
 import { fork } from 'node:child_process'
+import { hash } from 'node:crypto'
 import { once } from 'node:events'
 import { createServer } from 'node:http'
 import { type AddressInfo, connect } from 'node:net'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
 import { type Cluster, startCluster } from '@klamm/cluster'
+import { fingerprintPrefix } from '../../packages/broker/src/coordinator/schema/schema-codec.ts'
 import {
   markdownTable,
   medianOf,
@@ -23,7 +26,7 @@ import { interleave, type RoundPlan } from './rounds.ts'
 const { values } = parseArgs({ options: { quick: { type: 'boolean' }, bare: { type: 'string' } } })
 const plan: RoundPlan = { rounds: values.quick ? 3 : 15, warmUpRounds: 2, order: 'reverse' }
 const [smallCount, largeCount] = [1_000, values.quick ? 3_000 : 100_000]
-const lookUps = { connections: 16, perTurn: 10_000, ids: 100 }
+const lookUps = { connections: 16, perTurn: 5_000, ids: 100 }
 const registrationsPerTurn = 40
 const rows: string[][] = []
 let schemaCount = 0
@@ -34,6 +37,15 @@ function nextSchema(): string {
   const fields = Array.from({ length: 12 }, (_, i) => ({ name: `field${i}`, type: 'string' }))
   const schema = { type: 'record', name: `R${schemaCount}`, fields }
   return JSON.stringify({ schema: JSON.stringify(schema) })
+}
+
+function storedSchema(id: number): { key: string; value: string } {
+  const place = { subject: `stored-${id}`, version: 1 }
+  const klammFingerprint = fingerprintPrefix + hash('sha256', `${id}`, 'base64url')
+  return {
+    key: JSON.stringify({ keytype: 'SCHEMA', ...place, magic: 1 }),
+    value: JSON.stringify({ ...place, id, ...JSON.parse(nextSchema()), klammFingerprint }),
+  }
 }
 
 function requestText(line: string, body = ''): string {
@@ -73,11 +85,25 @@ async function rate(url: string, connections: number, count: number, next: () =>
   return count / ((performance.now() - startMs) / 1_000)
 }
 
+/** Writes the topic first and lets the registry take it over, which is faster than registering. */
 async function filledRegistry(count: number): Promise<Cluster> {
   const options = { zones: 1, schemaRegistry: true, memory: '4GiB', logLevel: 'error' } as const
   const cluster = await startCluster({ ...options, mode: 'process' })
   await cluster.ready()
-  await rate(cluster.schemaRegistryUrl, 32, count, registration)
+  const topic = '_schemas'
+  const [admin, producer] = [cluster.client().admin(), cluster.client().producer()]
+  const configure = (value: string) => {
+    const configs = { 'klamm.schema.registry': value }
+    return admin.alterConfigs({ resources: [{ type: 'topic', name: topic, configs }] })
+  }
+  await fetch(`${cluster.schemaRegistryUrl}/subjects`)
+  await configure('false')
+  for (let first = 1; first <= count; first += 500) {
+    const messages = Array.from({ length: 500 }, (_, i) => storedSchema(first + i))
+    await producer.send({ topic, messages })
+  }
+  await configure('true')
+  while (!(await fetch(`${cluster.schemaRegistryUrl}/schemas/ids/${count}`)).ok) await sleep(100)
   return cluster
 }
 
@@ -85,6 +111,7 @@ async function compare(name: string, turns: readonly (() => Promise<number>)[]):
   const [reference = [], subject = []] = await interleave(turns, plan, turn => turn())
   const medians = [reference, subject].map(each => numberText(medianOf(each)))
   rows.push([name, ...medians, spreadText(spreadOf(ratiosOf(subject, reference)))])
+  console.error(rows.at(-1)?.join('  '))
 }
 
 async function measure(): Promise<void> {
