@@ -86,6 +86,9 @@ function codecOfField(
 ): Codec<unknown> {
   const nullable = version >= field.nullableSince
   if (name === 'errorMessage') return new ErrorMessageCodec(flexible, nullable)
+  if (nullable && field.tag !== undefined && field.wire.kind === 'struct') {
+    return new NullableStructCodec(structCodec(field.wire.fields, version, flexible), 1)
+  }
   return codecOfWire(field.wire, version, flexible, nullable)
 }
 
@@ -231,17 +234,19 @@ function isEqual(value: unknown, expected: unknown): boolean {
   return true
 }
 
-/** A struct prefixed with one byte: -1 for null, 1 otherwise. */
+/** A struct prefixed with one byte: -1 for null, 1 otherwise. In a tagged field, 0 is null too. */
 class NullableStructCodec implements Codec<Struct | null> {
   readonly minBytes = 1
   readonly #codec: Codec<Struct>
+  readonly #leastPresent: number
 
-  constructor(codec: Codec<Struct>) {
+  constructor(codec: Codec<Struct>, leastPresent = 0) {
     this.#codec = codec
+    this.#leastPresent = leastPresent
   }
 
   read(reader: Reader): Struct | null {
-    return reader.int8() < 0 ? null : this.#codec.read(reader)
+    return reader.int8() < this.#leastPresent ? null : this.#codec.read(reader)
   }
 
   write(writer: Writer, value: Struct | null): void {

@@ -1,6 +1,7 @@
 // Golden bytes of the keys and values in __consumer_offsets, which other brokers and tools read.
 
 import { expect, test } from 'vitest'
+import { consumerGroupRecordTypes } from './consumer-group-records.ts'
 import {
   decodeCoordinatorKey,
   decodeGroupMetadataValue,
@@ -129,4 +130,13 @@ test('a value with an unknown version is a DecodeError', () => {
 test('a member with a large subscription, which is written by reference, round-trips', () => {
   const large = { ...group, members: [{ ...member, subscription: new Uint8Array(9000).fill(7) }] }
   expect(decodeGroupMetadataValue(encodeGroupMetadataValue(large))).toEqual(large)
+})
+
+test("a member's record may have Kafka's null in the tagged field of classic members", () => {
+  // The version, empty fields, a timeout of 5 ms, and one tagged field: tag 0, with the one byte 0.
+  const bytes = Buffer.from('0000000001010100000000050001000100', 'hex')
+  expect(consumerGroupRecordTypes.memberMetadata.decodeValue(bytes)).toMatchObject({
+    rebalanceTimeoutMs: 5,
+    classicMemberMetadata: null,
+  })
 })
