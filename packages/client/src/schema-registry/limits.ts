@@ -20,3 +20,8 @@ export const maxReferences = 500
 
 /** How long tools remember that an id could not be loaded, in ms, to spare a request per record. */
 export const failureMemoryMs = 5_000
+
+/** The longest JSON text of a key or value, in which a few bytes can repeat a long name often. */
+export function maxJsonLength(bytes: number): number {
+  return Math.min(1024 * 1024 + 64 * bytes, 64 * 1024 * 1024)
+}

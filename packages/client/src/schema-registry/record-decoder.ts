@@ -3,7 +3,7 @@
 import { Buffer } from 'node:buffer'
 import type { Codec } from '@klamm/schemas'
 import { messageOf } from '../serde/apply.ts'
-import { failureMemoryMs, maxCachedSchemas } from './limits.ts'
+import { failureMemoryMs, maxCachedSchemas, maxJsonLength } from './limits.ts'
 import { type SchemaRegistry, shared } from './registry.ts'
 import type { LoadedSchema } from './schema-cache.ts'
 import { isPermanentForReaders } from './serdes.ts'
@@ -49,7 +49,7 @@ export class RecordDecoder {
     try {
       const codec = this.#codecs.get(schema) ?? schema.format.codec(schema.source)
       this.#codecs.set(schema, codec)
-      const json = exactJson(codec.decode(bytes.subarray(prefixBytes)))
+      const json = exactJson(codec.decode(bytes.subarray(prefixBytes)), maxJsonLength(bytes.length))
       return { id, schemaType: schema.source.schemaType, json }
     } catch (error) {
       return { id, error: messageOf(error), isOutage: false }
@@ -72,12 +72,31 @@ export class RecordDecoder {
 }
 
 /** `JSON.stringify` refuses a bigint, and turns NaN and the infinities into null. */
-function exactJson(value: unknown): string {
-  if (typeof value === 'bigint') return `${value}`
-  if (typeof value === 'number' && !Number.isFinite(value)) return `"${value}"`
-  if (typeof value !== 'object' || value === null) return JSON.stringify(value) ?? 'null'
-  if (value instanceof Uint8Array) return `"${Buffer.from(value).toString('base64')}"`
-  if (Array.isArray(value)) return `[${value.map(exactJson).join(',')}]`
-  const fields = Object.entries(value).filter(([, field]) => field !== undefined)
-  return `{${fields.map(([key, field]) => `${JSON.stringify(key)}:${exactJson(field)}`).join(',')}}`
+function exactJson(root: unknown, maxLength: number): string {
+  let text = ''
+  const add = (part: string): void => {
+    if (text.length + part.length > maxLength) {
+      throw new Error(`its JSON would have more than ${maxLength} characters`)
+    }
+    text += part
+  }
+  const write = (value: unknown): void => {
+    if (typeof value === 'bigint') add(`${value}`)
+    else if (typeof value === 'number' && !Number.isFinite(value)) add(`"${value}"`)
+    else if (typeof value !== 'object' || value === null) add(JSON.stringify(value) ?? 'null')
+    else if (value instanceof Uint8Array) add(`"${Buffer.from(value).toString('base64')}"`)
+    else {
+      const isList = Array.isArray(value)
+      let separator = ''
+      add(isList ? '[' : '{')
+      for (const [key, field] of isList ? value.entries() : Object.entries(value)) {
+        add(isList ? separator : `${separator}${JSON.stringify(key)}:`)
+        write(field)
+        separator = ','
+      }
+      add(isList ? ']' : '}')
+    }
+  }
+  write(root)
+  return text
 }

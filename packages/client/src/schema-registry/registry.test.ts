@@ -124,3 +124,28 @@ test('the decoder keeps longs exact, and tells an outage from an unknown id', as
   ])
   expect(await decoder.decode(Buffer.from('plain text'))).toBeUndefined()
 })
+
+test('the decoder refuses a few bytes that would become megabytes of JSON', async () => {
+  const items = { type: 'record', name: 'R', fields: [{ name: 'n'.repeat(900), type: 'null' }] }
+  const { host } = await serve(() => [200, { schema: JSON.stringify({ type: 'array', items }) }])
+  const decoder = new RecordDecoder(new SchemaRegistry({ url: `http://${host}` }))
+  const manyItems = Buffer.from('807d00', 'hex')
+  expect(await decoder.decode(framed(1, manyItems))).toMatchObject({
+    error: expect.stringContaining('its JSON would have more than'),
+  })
+})
+
+test("a fault in a consumer's own schema is retried, and condemns no record", async () => {
+  const { host } = await serve(({ url }) =>
+    url === '/schemas/ids/1' ? [200, { schema: '"int"' }] : [404, { error_code: 40401 }],
+  )
+  const registry = new SchemaRegistry({ url: `http://${host}` })
+  const references = [{ name: 'Later', subject: 'later', version: 1 }]
+  for (const options of [{ schema: '"itn"' }, { schema: '"Later"', references }]) {
+    const preparing = avro(registry, options).prepareDeserialize?.(framed(1, Buffer.of(2)), context)
+    await expect(preparing).rejects.toMatchObject({
+      retriable: true,
+      message: expect.stringContaining('the option schema'),
+    })
+  }
+})

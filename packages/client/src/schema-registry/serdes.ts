@@ -120,9 +120,7 @@ class SchemaSerde<T> implements Serde<T> {
   prepareDeserialize(bytes: Uint8Array): Promise<void> | undefined {
     const id = schemaIdIn(bytes)
     if (id === undefined || (this.#cache.get(id) && !this.#lacksReader)) return undefined
-    return this.#loadReader(id).catch((error: unknown) => {
-      throw marked(error, !isPermanentForReaders(error))
-    })
+    return this.#loadReader(id)
   }
 
   deserialize(bytes: Uint8Array): T {
@@ -147,13 +145,25 @@ class SchemaSerde<T> implements Serde<T> {
   }
 
   async #loadReader(id: number): Promise<void> {
-    if (this.#lacksReader) await this.#loadOwn()
-    if (this.#cache.get(id) === undefined) await this.#cache.load(id)
+    try {
+      if (this.#lacksReader) await this.#loadOwn()
+    } catch (error) {
+      // No record is at fault, so none may be skipped.
+      throw marked(error, true, 'the option schema cannot be used: ')
+    }
+    try {
+      if (this.#cache.get(id) === undefined) await this.#cache.load(id)
+    } catch (error) {
+      throw marked(error, !isPermanentForReaders(error))
+    }
   }
 
   async #loadOwn(): Promise<LoadedSchema | undefined> {
-    if (this.#own !== undefined) this.#ownLoaded ??= await this.#cache.resolve(this.#own)
-    return this.#ownLoaded
+    if (this.#own === undefined || this.#ownLoaded !== undefined) return this.#ownLoaded
+    const own = await this.#cache.resolve(this.#own)
+    own.format.parse(own.source, { normalize: false })
+    this.#ownLoaded = own
+    return own
   }
 
   async #loadWriter(state: SubjectState, context: SerdeContext): Promise<void> {
@@ -205,9 +215,9 @@ class SchemaSerde<T> implements Serde<T> {
 }
 
 /** An error like `error`, which tells a producer or consumer whether to try again. */
-function marked(error: unknown, retriable: boolean): SchemaRegistryError {
+function marked(error: unknown, retriable: boolean, prefix = ''): SchemaRegistryError {
   const { status, errorCode } = error instanceof SchemaRegistryError ? error : {}
-  return new SchemaRegistryError(messageOf(error), { status, errorCode, retriable })
+  return new SchemaRegistryError(prefix + messageOf(error), { status, errorCode, retriable })
 }
 
 function checkOptions(
