@@ -49,6 +49,17 @@ describe('parsing', () => {
 })
 
 describe('compatibility', () => {
+  test('a const beside an enum must be one of its values', () => {
+    expect(problems({ const: 1, enum: [1, 2] }, { const: 1 })).toEqual([])
+    expect(problems({ const: 1, enum: [2] }, { const: 1 })).toHaveLength(1)
+  })
+
+  test('a large odd integer does not pass as an even one', () => {
+    const odd = '{"const":9007199254740993}'
+    expect(problems(integer, odd)).toEqual([])
+    expect(problems({ multipleOf: 2 }, odd)).toEqual([expect.stringContaining('multipleOf')])
+  })
+
   test('a property added to an open object is refused with both remedies, unless lenient', () => {
     const [reader, writer] = [open({ a: open({ b: string }) }), open({ a: open({}) })]
     expect(problems(reader, writer)).toEqual([

@@ -1,7 +1,7 @@
 // Checks the keywords of a JSON Schema, and turns it into nodes. Without `$schema` it is draft 7.
 
 import { InvalidSchema, type SchemaSource } from '../format.ts'
-import { isObject, type JsonObject } from '../json-text.ts'
+import { isObject, type JsonObject, jsonText } from '../json-text.ts'
 import { shown } from '../values.ts'
 import { Documents, type Place } from './documents.ts'
 import {
@@ -99,9 +99,12 @@ function readAssertions(assertions: Assertions, json: JsonObject, place: Place):
     }
     assertions.type = [...new Set(types)]
   }
-  if (json.const !== undefined) assertions.enum = [json.const]
-  else if (Array.isArray(json.enum)) assertions.enum = json.enum
+  if (Array.isArray(json.enum)) assertions.enum = json.enum
   else if (json.enum !== undefined) throw wrong(place, 'enum', 'an array')
+  if (json.const !== undefined) {
+    const text = jsonText(json.const, true)
+    assertions.enum = assertions.enum?.filter(each => jsonText(each, true) === text) ?? [json.const]
+  }
   if (typeof json.pattern === 'string') assertions.pattern = json.pattern
   else if (json.pattern !== undefined) throw wrong(place, 'pattern', 'a string')
   if (typeof json.format === 'string') assertions.format = json.format

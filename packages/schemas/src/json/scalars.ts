@@ -93,13 +93,15 @@ export function compareNumbers(context: Context): string[] {
   if (context.values !== undefined) {
     return context.values
       .filter(value => allows(['number'], typeOfValue(value)))
-      .map(Number)
-      .flatMap(value =>
-        compareNumbers({
-          ...narrowed(context, { minimum: value, maximum: value, multipleOf: Math.abs(value) }),
+      .flatMap(listed => {
+        const value = Number(listed)
+        // Rounding changes the divisors of a large integer.
+        const multipleOf = typeof listed === 'bigint' ? 1 : Math.abs(value)
+        return compareNumbers({
+          ...narrowed(context, { minimum: value, maximum: value, multipleOf }),
           types: [typeOfValue(value)],
-        }),
-      )
+        })
+      })
   }
   const isInteger = !context.types.includes('number')
   const { assertions } = context.reader
