@@ -14,6 +14,8 @@ import { codeOf, type Rest, record, restAt } from './rest.ts'
 
 const patience = { timeout: 30_000 }
 const order = record('Order', 'a')
+const warnings: string[] = []
+const note = (fields: object, message: string) => warnings.push(JSON.stringify([message, fields]))
 let cluster: Cluster
 let root: Rest
 let alice: Rest
@@ -23,6 +25,8 @@ beforeAll(async () => {
   cluster = await testCluster({
     zones: 1,
     schemaRegistry: true,
+    logLevel: 'warn',
+    logger: { debug: note, info: note, warn: note, error: note },
     users: ['root', 'alice'].map(name => ({ name, password: `${name}:pw` })),
     config: {
       'super.users': 'User:root',
@@ -56,6 +60,8 @@ test('one listener that authenticates closes the registry, cached schemas includ
   for (const login of [undefined, 'alice:wrong', 'nobody:alice:pw', 'alice']) {
     expect(codeOf(await restAt(cluster.schemaRegistryUrl, login)(line))).toBe(40101)
   }
+  expect(warnings.filter(each => each.includes('authentication failed'))).toHaveLength(3)
+  expect(warnings.join()).not.toContain('alice')
 })
 
 test('a user sees and changes only the subjects of its topics', async () => {

@@ -210,6 +210,15 @@ test('a topic that requires ids takes only those of its subject, and tombstones'
   expect(await send(framed(id), null)).toMatchObject([{ offset: 0 }, { offset: 1 }])
 })
 
+test('a topic that the brokers write jobs to cannot require ids', async () => {
+  const configs = { 'confluent.key.schema.validation': 'true', 'klamm.queue.group': 'jobs' }
+  const created = cluster
+    .client()
+    .admin()
+    .createTopics({ topics: [{ topic: 'jobs', configs }] })
+  await expect(created).rejects.toThrow(/topic for jobs or dead letters/)
+})
+
 test('the registry keeps its schemas and ports when its brokers restart', async () => {
   const urls = cluster.schemaRegistryUrls
   const { id } = await register('kept', record('Kept', 'a'))

@@ -16,6 +16,7 @@ export interface Target {
   readonly maxMessageBytes: number
   readonly needsKeys: boolean
   readonly isScheduleTopic: boolean
+  readonly needsSchemaIds: boolean
 }
 
 export type Targets = Readonly<Record<JobPriority, Target>>
@@ -31,6 +32,7 @@ export function targetsOf(queue: string, image: MetadataImage, layers: BrokerLay
       maxMessageBytes: partitions.length > 0 ? config.maxMessageBytes : Number.POSITIVE_INFINITY,
       needsKeys: config.isCompacted,
       isScheduleTopic: config.scheduleTarget !== undefined,
+      needsSchemaIds: config.schemaIds !== undefined,
     }
   }
   return { high: targetOf('high'), normal: targetOf('normal'), low: targetOf('low') }
@@ -49,6 +51,8 @@ export function rejectionReasonOf(target: Target, job: NewRecord): string | unde
   const { name } = target
   if (target.partitions.length === 0) return `the target topic ${name} does not exist`
   if (target.isScheduleTopic) return `the target topic ${name} is a schedule topic itself`
+  // One job with a wrong id would fail its whole move, again and again.
+  if (target.needsSchemaIds) return `the target topic ${name} requires schema ids`
   if (target.needsKeys && job.key === null) {
     return `the target topic ${name} is compacted, so the job must have a klamm.key header`
   }

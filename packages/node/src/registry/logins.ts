@@ -4,7 +4,7 @@
 import { createHash } from 'node:crypto'
 import type { IncomingMessage } from 'node:http'
 import type { Socket } from 'node:net'
-import type { Clock } from '@klamm/base/env'
+import type { Clock, Logger } from '@klamm/base/env'
 import { verifiedSubject } from '@klamm/base/node'
 import type { ListenerOptions } from '@klamm/broker'
 import {
@@ -18,6 +18,7 @@ export interface LoginOptions {
   readonly needsLogin: boolean
   readonly listener: ListenerOptions | undefined
   readonly clock: Clock
+  readonly log: Logger
 }
 
 interface Login {
@@ -62,7 +63,7 @@ export class Logins {
   }
 
   /** Rejects with RegistryError. */
-  async check({ headers: { authorization } }: IncomingMessage): Promise<Principal> {
+  async check({ headers: { authorization }, socket }: IncomingMessage): Promise<Principal> {
     if (authorization === undefined) throw unauthenticated('send a user name and a password')
     const key = hashOf(authorization)
     let checking = this.#checking.get(key)
@@ -70,17 +71,20 @@ export class Logins {
       if (this.#checking.size >= maxChecking) {
         throw new RegistryError('tooManyRequests', 'Too many logins are in progress; try again')
       }
-      checking = this.#check(authorization).finally(() => this.#checking.delete(key))
+      checking = this.#check(authorization, socket.remoteAddress).finally(() =>
+        this.#checking.delete(key),
+      )
       this.#checking.set(key, checking)
     }
     return await checking
   }
 
-  async #check(authorization: string): Promise<Principal> {
-    const { clock } = this.#options
+  async #check(authorization: string, remote: string | undefined): Promise<Principal> {
+    const { clock, log } = this.#options
     const { users } = this.#front
     const found = await this.#userOf(authorization)
     if (found === undefined) {
+      log.warn('authentication failed', { remote, reason: 'wrong credentials', mechanism: 'HTTP' })
       await clock.sleep(failureDelayMs)
       throw unauthenticated('wrong credentials')
     }

@@ -36,7 +36,7 @@ export async function openRegistry(
   return schemaRegistry({
     tasks: new SchemaThread(nodeClock, memory.totalBytes),
     serve(front) {
-      const logins = new Logins(front, { needsLogin, listener, clock: nodeClock })
+      const logins = new Logins(front, { needsLogin, listener, clock: nodeClock, log })
       const isLocal = !needsLogin && isLoopback(host)
       return listen({ host, port, tls }, new RestHandler(front, logins, { isLocal, log }).handle)
     },

@@ -75,10 +75,11 @@ export class RegistryFront {
   async request(request: RestRequest): Promise<RestResponse> {
     const { method, url, principal } = request
     try {
-      routeOf(method, url)
+      const { query } = routeOf(method, url)
       const key = method === 'GET' ? cacheKey(url) : undefined
       const response = await (key === undefined ? this.#send(request) : this.#lookUp(key, request))
-      if (method === 'DELETE') this.#cache.clear()
+      const isRemoval = method === 'DELETE' && response.status === 200 && query.flag('permanent')
+      if (isRemoval) this.#cache.clear()
       if (response.status !== 403 || principal !== anonymous) return response
       throw new RegistryError('unauthenticated', 'Unauthorized: send a user name and a password')
     } catch (error) {

@@ -2,7 +2,7 @@
 // is an ordinary topic, which another registry can own, unless it has `schemaStoreConfig`.
 
 import { topicValue } from '../../config/effective.ts'
-import { isTrue } from '../../config/topic-config.ts'
+import { isTrue, nameOf } from '../../config/topic-config.ts'
 import type { MetadataImage } from '../image/image.ts'
 import { klammVersion, schemaRegistryLevel } from '../records/features.ts'
 import { type ControllerState, layersOf, refused } from './state.ts'
@@ -59,8 +59,11 @@ function validationProblem(topic: string, values: Values): string | undefined {
   if (isInternalTopic(topic) || topic === schemasTopic) {
     return `${name} cannot be set on the internal topic ${topic}`
   }
-  if (!isTrue(values.get('klamm.queue.store'))) return undefined
-  return `${name} cannot be set on the topic of a queue, whose jobs are not added as records`
+  const isOfQueue =
+    nameOf(values.get('klamm.queue.group')) !== undefined ||
+    isTrue(values.get('errors.deadletterqueue.group.enable'))
+  if (!isOfQueue) return undefined
+  return `${name} cannot be set on a topic for jobs or dead letters, which the brokers write too`
 }
 
 function storeProblem(
