@@ -210,3 +210,8 @@ test.each([
 ])('the listeners %s with %j are rejected', (listeners, more, message) => {
   expect(() => checkProvision(withAccess(listeners, more))).toThrow(message)
 })
+
+test('schemaRegistry gives every broker a registry on port 8081', () => {
+  const spec = checkProvision({ ...least, schemaRegistry: true })
+  expect(checkSpec(startSpec(spec, 'data')).schemaRegistry).toMatchObject({ port: 8081 })
+})
