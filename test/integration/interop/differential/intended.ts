@@ -81,6 +81,11 @@ export const intended: readonly Intended[] = [
     reason: "Klamm's own config",
   },
   {
+    what: /^topic configs: confluent\.(key|value)\.schema\.validation/,
+    klamm: /^(|type 1, value false)$/,
+    reason: "Confluent's config, which Apache Kafka does not have",
+  },
+  {
     what: /^broker configs: (allowed\.connections|log\.dir\.m|max\.\w+gress|max\.partitions|sasl\.iam\.|transaction\.max\.producer\.epoch)/,
     klamm: /^type/,
     reason: "Klamm's own config",
