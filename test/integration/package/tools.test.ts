@@ -51,7 +51,7 @@ test('TypeScript 5 checks all declarations, and compiles a service for Node 20',
   const tsc = join(await tool('typescript', '5.9.3'), 'bin', 'tsc')
   // The declarations of `klamm/bullmq` need BullMQ; see bullmq.test.ts.
   const subpaths = Object.keys(klamm.entries).filter(name => name !== 'index' && name !== 'bullmq')
-  const imports = subpaths.map(name => `export * as ${name} from 'klamm/${name}'\n`)
+  const imports = subpaths.map((name, i) => `export * as entry${i} from 'klamm/${name}'\n`)
   writeFileSync(join(directory, 'entries.mts'), imports.join(''))
   const compile = (options: object) => {
     const compilerOptions = { target: 'es2022', lib: ['es2022'], strict: true, ...options }
