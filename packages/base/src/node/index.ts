@@ -12,6 +12,7 @@ export { tryLockExclusive, tryLockShared } from './file-lock.ts'
 export { lookupHost } from './host-lookup.ts'
 export { exchange, type HttpResponse } from './http-exchange.ts'
 export { isBun } from './is-bun.ts'
+export { isLateResult } from './late-result.ts'
 export { launchOptions } from './launch-options.ts'
 export { loadModule } from './load-module.ts'
 export {

@@ -2,7 +2,7 @@
 // and exits after being idle for a while. Most brokers never need the thread, so piscina is loaded
 // only when the thread starts.
 
-import { launchOptions } from '@klamm/base/node'
+import { isLateResult, launchOptions } from '@klamm/base/node'
 import type { Piscina } from 'piscina'
 
 const idleTimeoutMs = 30_000
@@ -11,6 +11,8 @@ export class WorkerThread implements AsyncDisposable {
   readonly #module: URL
   readonly #heapMiB: number | undefined
   #pool: Promise<Piscina> | undefined
+  /** Why a pool was destroyed, for the tasks that were waiting in it. */
+  readonly #failures = new WeakMap<Piscina, unknown>()
   #isDisposed = false
 
   /** A thread that needs more than `heapMiB` is ended, and its task fails. */
@@ -31,15 +33,31 @@ export class WorkerThread implements AsyncDisposable {
     signal?: AbortSignal,
   ): Promise<T> {
     if (this.#isDisposed) throw new Error('the worker thread has been stopped')
-    this.#pool ??= openPool(this.#module, this.#heapMiB)
+    this.#pool ??= this.#open()
     const pool = await this.#pool
-    return pool.run(task, { name, transferList, ...(signal && { signal }) })
+    try {
+      return await pool.run(task, { name, transferList, ...(signal && { signal }) })
+    } catch (error) {
+      throw this.#failures.get(pool) ?? error
+    }
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     this.#isDisposed = true
     const pool = await this.#pool
     await pool?.destroy()
+  }
+
+  async #open(): Promise<Piscina> {
+    const pool = await openPool(this.#module, this.#heapMiB)
+    // An error outside a task, as when the thread cannot start. Without a listener it would end
+    // the process, and the pool would never run the tasks that are waiting.
+    return pool.on('error', error => {
+      if (isLateResult(error) || this.#failures.has(pool)) return
+      this.#failures.set(pool, error)
+      this.#pool = undefined
+      void pool.destroy()
+    })
   }
 }
 

@@ -6,7 +6,7 @@ import { isAbsolute } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { MessageChannel, receiveMessageOnPort, type Worker } from 'node:worker_threads'
 import { type Clock, Deadline, type Timer } from '@klamm/base/env'
-import { launchOptions, siblingUrl } from '@klamm/base/node'
+import { isLateResult, launchOptions, siblingUrl } from '@klamm/base/node'
 import type { Piscina } from 'piscina'
 import { invalid, KafkaError } from '../../errors.ts'
 import { within } from '../../network/with-timeout.ts'
@@ -161,7 +161,9 @@ export class ThreadPool implements AsyncDisposable {
       atomics: 'disabled',
       recordTiming: false,
     })
-    return pool.on('error', this.#onError)
+    return pool.on('error', error => {
+      if (!isLateResult(error)) this.#onError(error)
+    })
   }
 
   #task({ job }: JobRun<unknown, unknown>, port: ThreadTask['port']): ThreadTask {

@@ -1,0 +1,14 @@
+// The tasks of the test of WorkerThread.
+
+export function echo(value: unknown): unknown {
+  return value
+}
+
+/** Waits for the first flag, and sets the second after the reply has been sent. */
+export function signalAfterReply(flags: Int32Array): void {
+  Atomics.wait(flags, 0, 0)
+  setTimeout(() => {
+    Atomics.store(flags, 1, 1)
+    Atomics.notify(flags, 1)
+  }, 20)
+}
