@@ -9,3 +9,8 @@ test.each([1, 2, 3, 5])('a cluster goes on from a restore point with seed %i', a
   expect(failure).toBeUndefined()
   expect(restores).toBe(1)
 })
+
+test('a manifest that arrives after a newer one lets the one before it expire', async () => {
+  const { failure } = await simulateBackup(scenarioOf(98100747651179, 10_000))
+  expect(failure).toBeUndefined()
+})

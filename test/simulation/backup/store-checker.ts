@@ -51,12 +51,16 @@ export async function checkedPoints(
 ): Promise<Point[]> {
   const objects = new Map<string, Uint8Array>()
   const points: Point[] = []
+  /** Points that arrived whole, but after a newer one. */
+  const late = new Set<Point>()
   const logChecks = new Map<string, ReadonlySet<string>>()
   for (const [index, { key, bytes, event, wallMs }] of changes.entries()) {
     if (bytes === undefined) {
       objects.delete(key)
-      const listed = points.filter(point => objects.has(point.key) || point.key === key)
-      mustBeUnneeded(key, listed, retentionMs === 0 ? Infinity : wallMs - retentionMs)
+      const listed = [...points, ...late]
+        .filter(point => objects.has(point.key) || point.key === key)
+        .sort((a, b) => compareRounds(a.name, b.name))
+      mustBeUnneeded(key, listed, late, retentionMs === 0 ? Infinity : wallMs - retentionMs)
       continue
     }
     objects.set(key, bytes)
@@ -69,9 +73,10 @@ export async function checkedPoints(
     )
     try {
       const found = await checked({ objects, history, name, timeline, logChecks })
-      if (isLate) continue
       const to = Math.min(found.to, event)
-      points.push({ ...found, key, history, name, changeCount: index + 1, to })
+      const point = { ...found, key, history, name, changeCount: index + 1, to }
+      if (isLate) late.add(point)
+      else points.push(point)
     } catch (error) {
       if (!(error instanceof ObjectStoreError)) throw error
       if (!isLate || name.timeMs > wallMs - retentionMs) {
@@ -82,12 +87,19 @@ export async function checkedPoints(
   return points
 }
 
-function mustBeUnneeded(key: string, listed: readonly Point[], oldestMs: number): void {
+function mustBeUnneeded(
+  key: string,
+  listed: readonly Point[],
+  late: ReadonlySet<Point>,
+  oldestMs: number,
+): void {
   for (const [i, point] of listed.entries()) {
     if (!point.needs.has(key)) continue
     const next = listed.slice(i + 1).find(each => each.history === point.history)
     const isExpired = next !== undefined && next.name.timeMs <= oldestMs
-    demand('BAK-3', key === point.key && isExpired, () => `${point.key} needs the deleted ${key}`)
+    // A point is deleted before its data, unless it arrived after the collection had begun.
+    const isInTurn = key === point.key || late.has(point)
+    demand('BAK-3', isInTurn && isExpired, () => `${point.key} needs the deleted ${key}`)
   }
 }
 

@@ -257,6 +257,7 @@ export class BackupController implements AsyncDisposable {
     const collection = {
       history: manifests.history,
       term: term.term,
+      basis: manifests.basis,
       oldestMs: clock.wallMs() - settings.retentionMs,
       seed: random.below(2 ** 31),
       confirm: () => this.#confirm(term),

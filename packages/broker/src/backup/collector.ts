@@ -21,6 +21,8 @@ import type { History, Manifest } from './history.ts'
 export interface Collection {
   readonly history: History
   readonly term: number
+  /** The manifest that this controller's next one is derived from, if any. */
+  readonly basis: Round | undefined
   /** A restore to this time must stay possible. */
   readonly oldestMs: number
   readonly seed: number
@@ -32,7 +34,7 @@ const parallelDeletes = 8
 
 /** Resolves with the oldest manifest that is left. */
 export async function collect(
-  { history, term, oldestMs, seed, confirm }: Collection,
+  { history, term, basis, oldestMs, seed, confirm }: Collection,
   signal: AbortSignal,
 ): Promise<Round | undefined> {
   const { store, id } = history
@@ -43,7 +45,9 @@ export async function collect(
   if (next !== undefined && !isTakeOver(next)) throw takenOver(history)
   // A later controller now sees at least these manifests, so it builds on none that is deleted.
   await confirm()
-  const first = firstRetained(own, oldestMs)
+  // A manifest that arrived after the basis need not name the objects that the next one will.
+  const known = own.filter(name => basis === undefined || compareRounds(name, basis) <= 0)
+  const first = firstRetained(known, oldestMs)
   const oldest = own[first]
   if (oldest === undefined || !oldest.isFull) return oldest
   const named = new NamedObjects(seed)

@@ -92,6 +92,11 @@ export class ManifestWriter {
     return this.#isChanged
   }
 
+  /** The manifest that the catalogue is derived from. */
+  get basis(): Round | undefined {
+    return this.#written?.name
+  }
+
   /** The time after which the oldest chain can expire. */
   get expiryMs(): number {
     return (this.#fulls[1]?.timeMs ?? Number.POSITIVE_INFINITY) + this.#settings.retentionMs
