@@ -1,4 +1,3 @@
-import { setImmediate as turn } from 'node:timers/promises'
 import { expect, test } from 'vitest'
 import { WorkerThread } from './worker-thread.ts'
 
@@ -10,7 +9,8 @@ test('a result that arrives after its task was aborted is dropped', async () => 
   const flags = new Int32Array(new SharedArrayBuffer(8))
   const abort = new AbortController()
   const aborted = thread.run('signalAfterReply', flags, [], abort.signal)
-  await turn()
+  // The task is sent in a microtask, while Node is still reading the port's messages.
+  await Promise.resolve()
   Atomics.store(flags, 0, 1)
   Atomics.notify(flags, 0)
   // This thread reads no message while it waits, so the result is in its queue.
