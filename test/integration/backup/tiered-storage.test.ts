@@ -4,9 +4,11 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
+import { startCluster } from '@klamm/cluster'
 import { Kafka, logLevel } from 'kafkajs'
 import { afterAll, describe, expect, test } from 'vitest'
 import { guardAws } from '../aws/guard.ts'
+import { klamm } from '../klamm-command.ts'
 import { testCluster } from '../test-cluster.ts'
 import { hasS3Server, startS3Server } from './s3-server.ts'
 
@@ -17,7 +19,7 @@ const topic = 'history'
 const patience = { timeout: 60_000 }
 
 describe('KafkaJS reads committed records that are only in the store, and finds them by time', () => {
-  test('in a directory', () => expectTieredReads(pathToFileURL(root).href), 180_000)
+  test('in a directory', () => expectTieredReads(pathToFileURL(join(root, 'read')).href), 180_000)
 
   test.skipIf(!hasS3Server)('in S3', { timeout: 300_000 }, async () => {
     await using _guard = await guardAws()
@@ -25,6 +27,47 @@ describe('KafkaJS reads committed records that are only in the store, and finds 
     await expectTieredReads(server.urlOf('tiered'))
   })
 })
+
+test('klamm restore --continue-history leaves the tier in the store', async () => {
+  const url = pathToFileURL(join(root, 'continued')).href
+  const backup = { url, intervalMs: 200 }
+  const keys = Array.from({ length: 400 }, (_, i) => `${i}`)
+  {
+    await using cluster = await testCluster({ mode: 'inline', backup })
+    const admin = cluster.client().admin()
+    const configs = { 'remote.storage.enable': 'true', 'local.retention.bytes': '100000' }
+    await admin.createTopics({ topics: [{ topic, numPartitions: 1, configs }] })
+    const producer = cluster.client().producer()
+    for (const key of keys) {
+      await producer.send({ topic, messages: [{ key, value: Buffer.alloc(10_000, key) }] })
+    }
+    const sizes = async () =>
+      (await admin.describeLogDirs({ partitions: [{ topic, partition: 0 }] })).map(
+        each => each.logDirs[0]?.replicas[0]?.sizeBytes ?? 0,
+      )
+    await expect.poll(async () => Math.max(...(await sizes())), patience).toBeLessThan(500_000)
+  }
+  const restore = (name: string, ...flags: string[]) =>
+    klamm('restore', url, '--data', join(root, name), '--format', 'json', ...flags)
+  expect((await restore('old', '--continue-history', '--at', '0s')).code).toBe(2)
+  const { code, out, err } = await restore('one', '--continue-history', '--zones', '1')
+  expect(code, err).toBe(0)
+  expect(JSON.parse(out).newHistory).toBe('original')
+  expect(JSON.parse(out).bytes).toBeLessThan(1_000_000)
+  expect((await restore('copy')).err).toContain('--continue-history leaves them in the store')
+
+  const dataDirectory = join(root, 'one')
+  await using cluster = await startCluster({ dataDirectory, zones: 1, backup, logLevel: 'error' })
+  const partitions = [{ topic, partition: 0 }]
+  const [broker] = await cluster.client().admin().describeLogDirs({ partitions })
+  expect(broker?.logDirs[0]?.replicas[0]?.sizeBytes).toBeLessThan(1_000_000)
+  await using consumer = cluster.client().consumer({ partitions, fromBeginning: true })
+  const found: string[] = []
+  for await (const { key } of consumer.messages()) {
+    if (found.push(`${key}`) === keys.length) break
+  }
+  expect(found).toEqual(keys)
+}, 180_000)
 
 async function expectTieredReads(url: string): Promise<void> {
   const backup = { url, intervalMs: 200 }

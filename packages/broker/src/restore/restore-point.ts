@@ -1,7 +1,7 @@
 // One restore point of a backup: its metadata, and where its logs are.
 
 import { type ObjectStore, ObjectStoreError } from '@klamm/base/env'
-import type { Catalogue } from '../backup/core/catalogue.ts'
+import { type Catalogue, clipped } from '../backup/core/catalogue.ts'
 import { compareRounds, type ManifestName, manifestText } from '../backup/core/names.ts'
 import { sizeOf } from '../backup/core/upload-plan.ts'
 import { type BackupState, History, type StoredImage } from '../backup/history.ts'
@@ -32,6 +32,8 @@ export class RestorePoint {
   readonly catalogue: Catalogue
   /** The size of one replica of everything. */
   readonly sizeBytes: number
+  /** About how much of that is in tiers, and not on the brokers' disks. */
+  readonly tieredBytes: number
   readonly #listing: Listing
   readonly #logs: readonly (WantedLog & { readonly tierEnd: number })[]
 
@@ -52,6 +54,11 @@ export class RestorePoint {
       }),
     )
     this.sizeBytes = this.#logs.reduce((sum, { stored }) => sum + sizeOf(stored.extents), 0)
+    this.tieredBytes = sizeOf(
+      this.#logs.flatMap(({ stored, tierEnd }) =>
+        stored.extents.filter(({ from }) => from < tierEnd).map(each => clipped(each, tierEnd)),
+      ),
+    )
   }
 
   /** `name` asks for exactly that point. Rejects with RestoreError or ObjectStoreError. */
@@ -90,14 +97,15 @@ export class RestorePoint {
     skipsTiers = false,
   ): AsyncGenerator<LogPart> {
     const logs = skipsTiers ? this.#logs.map(log => after(log, log.tierEnd)) : this.#logs
+    const totalBytes = this.sizeBytes - (skipsTiers ? this.tieredBytes : 0)
     let doneBytes = 0
     for await (const part of download(this.history, logs, signal)) {
       yield part
       doneBytes += part.sizeBytes
-      onProgress(doneBytes, this.sizeBytes)
+      onProgress(Math.min(doneBytes, totalBytes), totalBytes)
     }
     // An index page counts the extents before the start of its log too, which are not read.
-    onProgress(this.sizeBytes, this.sizeBytes)
+    onProgress(totalBytes, totalBytes)
   }
 
   /** Reads and checks all that a restore would. Resolves with the number of batches. */

@@ -22,6 +22,7 @@ interface RestoreOptions extends PointOptions {
   readonly brokersPerZone?: number
   readonly ids?: readonly number[]
   readonly voters?: readonly number[]
+  readonly continueHistory?: boolean
 }
 
 /** Each broker's storage has threads and buffers of its own. */
@@ -44,6 +45,12 @@ export function restoreCommand(nowMs: () => number): Command {
         .conflicts(['zones', 'brokersPerZone']),
     )
     .option('--voters <list>', 'the ids of the voters; by default spread over the zones', idList)
+    .addOption(
+      new Option(
+        '--continue-history',
+        'replace a cluster that has ended: write to its history, and leave tiered records in the store',
+      ).conflicts('at'),
+    )
     .action((url: string, options: RestoreOptions, command: Command) =>
       explaining(() => restore(url, options, command.optsWithGlobals<GlobalOptions>(), nowMs)),
     )
@@ -62,7 +69,7 @@ async function restore(
   globals: GlobalOptions,
   nowMs: () => number,
 ): Promise<void> {
-  const { data: path } = options
+  const { data: path, continueHistory: continuesHistory = false } = options
   if (path === '') throw new InvalidArgumentError('--data must name a directory')
   const wanted = await wantedLayout(options)
   const { checkRestorable, restoreDirectory } = await import(
@@ -72,23 +79,27 @@ async function restore(
   checkRestorable(path)
   const point = await openPoint(url, options)
   const brokers = layoutOf(point.image, wanted)
+  if (!continuesHistory && point.tieredBytes > 0) printStatus(tierNotice(point))
   let newHistory: string
   {
     using progress = progressOf('MiB restored', `nothing starts on ${path}: run the command again`)
-    const onProgress = inMebibytes(progress)
-    newHistory = await restoreDirectory(point, { path, brokers, onProgress }, signal)
+    const target = { path, brokers, continuesHistory, onProgress: inMebibytes(progress) }
+    newHistory = await restoreDirectory(point, target, signal)
   }
   printFields(globals, {
     clusterId: point.clusterId,
     history: point.history.id,
     point: point.timeText,
     topics: point.image.topics.size,
-    bytes: point.sizeBytes,
+    bytes: point.sizeBytes - (continuesHistory ? point.tieredBytes : 0),
     brokers: brokers.map(each => each.brokerId),
     voters: brokers.filter(each => each.isVoter).map(each => each.brokerId),
     newHistory,
   })
-  printStatus([...nextSteps(path, brokers), ...expiryWarning(point, nowMs())].join('\n'))
+  const needsStore = continuesHistory ? ['Give the brokers the same backup URL.'] : []
+  printStatus(
+    [...nextSteps(path, brokers), ...needsStore, ...expiryWarning(point, nowMs())].join('\n'),
+  )
 }
 
 async function wantedLayout(options: RestoreOptions): Promise<WantedLayout> {
@@ -98,6 +109,13 @@ async function wantedLayout(options: RestoreOptions): Promise<WantedLayout> {
   const spec = checkSpec({ zones, brokersPerZone })
   const length = spec.zones.length * spec.brokersPerZone
   return { zones: spec.zones, brokerIds: Array.from({ length }, (_, i) => i + 1), voterIds }
+}
+
+function tierNotice({ tieredBytes }: RestorePoint): string {
+  return [
+    `Each replica also gets its tiered records: about ${Math.ceil(tieredBytes / 2 ** 20)} MiB in all.`,
+    'If the old cluster has ended for good, --continue-history leaves them in the store.',
+  ].join('\n')
 }
 
 function nextSteps(path: string, brokers: readonly PlannedBroker[]): string[] {
