@@ -1,6 +1,7 @@
 // What a backup costs producers, and how fast a restore and a read of tiered records are.
 //
 //   npm run bench -- backup [--quick] [--only produce|restore|tier] [--url s3://bucket/prefix]
+//     [--interval-ms 1000]
 
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -22,10 +23,17 @@ import { latencyMs, produce, readSeconds, tierTopic } from './loads.ts'
 import { dataKeys, downloadSeconds, listMs, openedKiB, restoreSeconds } from './stored.ts'
 
 const { values } = parseArgs({
-  options: { quick: { type: 'boolean' }, only: { type: 'string' }, url: { type: 'string' } },
+  options: {
+    quick: { type: 'boolean' },
+    only: { type: 'string' },
+    url: { type: 'string' },
+    'interval-ms': { type: 'string', default: '1000' },
+  },
 })
+const intervalMs = Number(values['interval-ms'])
 const turnMiB = values.quick ? 4 : 64
-const latencyTurnMs = values.quick ? 500 : 4_000
+/** Every turn includes a restore point. */
+const latencyTurnMs = values.quick ? 500 : Math.max(4_000, intervalMs)
 const plan: RoundPlan = { rounds: values.quick ? 1 : 5, warmUpRounds: 1, order: 'reverse' }
 const root = mkdtempSync(join(tmpdir(), 'klamm-bench-backup-'))
 const base = values.url ?? `file://${root}/store`
@@ -43,7 +51,7 @@ async function start(name: string, zones: number, isBackedUp: boolean): Promise<
     dataDirectory: join(root, name),
     logLevel: 'error',
     config: { 'log.retention.check.interval.ms': 1_000 },
-    backup: isBackedUp ? { url: urlOf(name), intervalMs: 1_000 } : undefined,
+    backup: isBackedUp ? { url: urlOf(name), intervalMs } : undefined,
   })
   await cluster.ready()
   const topics = [{ topic: 'load', numPartitions: 6 }]
