@@ -88,6 +88,33 @@ describe('parsing', () => {
     })
   })
 
+  test.each([
+    ['// a\u2028 b\r c\n message M {}', 'message M {}'],
+    [
+      `package a . b; message M { map<string, a.\n b.M> m = 1; repeated .a.b\n .M r = 2; }
+      service S { rpc Call (a.b\n .M) returns (stream .a.b.M); }`,
+      `package a.b; message M { map<string, M> m = 1; repeated M r = 2; }
+      service S { rpc Call (M) returns (stream M); }`,
+    ],
+    [
+      `import "google/protobuf/" 'compiler/plugin.proto';`,
+      'import "google/protobuf/compiler/plugin.proto";',
+    ],
+    [
+      'message map {} enum service { A = 0; } message M { map m = 1; service s = 2; }',
+      'message map {} enum service { A = 0; } message M { .map m = 1; .service s = 2; }',
+    ],
+  ])('spelling %# has the identity of the usual one', (unusual, usual) => {
+    expect(parse(source(unusual)).identity).toBe(parse(source(usual)).identity)
+  })
+
+  test('any name can be reserved, and the numbers beside a reserved range can be used', () => {
+    const gases = 'enum Gas { reserved "N2", "N3"; reserved 1 to 2; AIR = 0; HELIUM = 3; }'
+    expect(parse(source(gases)).identity).toContain('reserved "N2";')
+    const edition = 'edition = "2023"; message M { reserved max, N2; reserved 2; bool a = 3; }'
+    expect(descriptorOf(source(edition)).messageType[0]?.reservedName).toEqual(['max', 'N2'])
+  })
+
   const fields = Array.from({ length: 2001 }, (_, i) => `int32 f${i} = ${i + 1};`).join('')
   test.each([
     ['message M {\n int32 a = ; }', /illegal id ';' \(line 2\)/],
@@ -95,6 +122,12 @@ describe('parsing', () => {
     ['message M { int32 a = 1; int32 a = 2; }', /M.a is defined twice/],
     ['message M { N a = 1; }', /Field M.a has the unknown type "N"/],
     ['message M { int32 a = 19000; }', /has the number 19000/],
+    ['message M { int32 a = 7; reserved 2, 1 to 7, 9; }', /M.a has the reserved number 7/],
+    ['message M { reserved a; }', /expected a name in quotes, found "a"/],
+    ['package a; package b;', /only one package/],
+    ['message M {} syntax = "proto2";', /only one syntax/],
+    ['message M { service S {} }', /expected a field, found "service"/],
+    ['service S { message M {} }', /expected rpc, found "message"/],
     ['message M {', /as many } as {/],
     ['enum E { A = 1; }', /must be 0/],
     ['enum E { A = 0; B = 0; }', /allow_alias/],
@@ -118,6 +151,11 @@ describe('parsing', () => {
   })
 
   test('a malformed descriptor is refused', () => {
+    const nameless = create(wkt.FileDescriptorProtoSchema, {
+      name: 'a.proto',
+      options: { uninterpretedOption: [{}] },
+    })
+    expect(() => parse(sourceOf('PROTOBUF', asBase64(nameless)))).toThrow(/option has no name/)
     const file = create(wkt.FileDescriptorProtoSchema, {
       messageType: [{ name: 'A {} message B' }],
     })

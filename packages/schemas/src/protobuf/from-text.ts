@@ -156,7 +156,7 @@ class Converter {
   }
 
   #field(field: protobuf.Field): wkt.FieldDescriptorProto {
-    const { name, options } = this.#declared(field)
+    const { name, options, type = field.type } = this.#declared(field)
     // protobufjs names a group's field after the group, in lower case.
     const isGroup = field.name.startsWith('n')
     const { rule } = field as { rule?: string }
@@ -174,7 +174,7 @@ class Converter {
             : LABEL.OPTIONAL,
       ...(isGroup
         ? { type: TYPE.GROUP, typeName: name }
-        : typeOf(field.map ? entryNameOf(name) : field.type)),
+        : typeOf(field.map ? entryNameOf(name) : type)),
       ...(field.extend && { extendee: field.extend }),
       ...(isSynthetic(field) && { proto3Optional: true }),
       ...(jsonName && { jsonName: unquoted(jsonName) }),
@@ -247,7 +247,7 @@ function rangesOf(ranges: Ranges, endOffset: 0 | 1): { start: number; end: numbe
 }
 
 function namesOf(ranges: Ranges): string[] {
-  return (ranges ?? []).filter(range => typeof range === 'string')
+  return (ranges ?? []).filter(range => typeof range === 'string').map(name => name.slice(1))
 }
 
 function visibilityOf(type: object): { visibility?: wkt.SymbolVisibility } {

@@ -88,7 +88,7 @@ export function link(file: wkt.FileDescriptorProto, symbols: Symbols): void {
   for (const [name, message] of messagesOf(file)) {
     for (const field of [...message.field, ...message.extension]) linkField(field, name)
     for (const each of message.enumType) checkEnum(each, name, file)
-    checkReserved(name, message.field, message.reservedName)
+    checkReserved(name, message.field, message, 1)
     const used = new Set(
       message.field.filter(each => has(each, 'oneofIndex')).map(each => each.oneofIndex),
     )
@@ -120,15 +120,28 @@ function checkEnum(
       `Enum ${name} uses a number twice. Set "option allow_alias = true" if that is meant.`,
     )
   }
-  checkReserved(name, type.value, type.reservedName)
+  checkReserved(name, type.value, type, 0)
 }
 
+/** The end of a message's range is exclusive, and that of an enum's inclusive. */
 function checkReserved(
   owner: string,
-  members: readonly { name: string }[],
-  names: readonly string[],
+  members: readonly { name: string; number: number }[],
+  { reservedName, reservedRange }: wkt.DescriptorProto | wkt.EnumDescriptorProto,
+  endOffset: 0 | 1,
 ): void {
-  const reserved = new Set(names)
+  const ranges = reservedRange.toSorted((a, b) => b.start - a.start)
+  let last = Number.NEGATIVE_INFINITY
+  for (const { name, number } of members.toSorted((a, b) => a.number - b.number)) {
+    for (let range = ranges.at(-1); range && range.start <= number; range = ranges.at(-1)) {
+      last = Math.max(last, range.end - endOffset)
+      ranges.pop()
+    }
+    if (number <= last) {
+      throw new InvalidSchema(`${owner}.${name} has the reserved number ${number}.`)
+    }
+  }
+  const reserved = new Set(reservedName)
   const member = members.find(({ name }) => reserved.has(name))
   if (member !== undefined) throw new InvalidSchema(`${owner}.${member.name} has a reserved name.`)
 }

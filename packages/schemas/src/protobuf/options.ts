@@ -107,6 +107,7 @@ export function interpret(
 ): void {
   const bracketed = (name: string): string => `[${resolve(name) ?? name}]`
   options.uninterpretedOption = options.uninterpretedOption.filter(option => {
+    if (option.name.length === 0) throw new InvalidSchema('An option has no name.')
     const path = option.name.map(part =>
       part.isExtension ? bracketed(part.namePart) : part.namePart,
     )

@@ -16,6 +16,8 @@ export interface OptionText {
 export interface Declaration {
   readonly name: string
   readonly options: OptionText[]
+  /** A field's type, if protobufjs would take it for a keyword. */
+  readonly type?: string | undefined
 }
 
 export interface Outline {
@@ -40,18 +42,34 @@ interface Body {
 }
 
 const tokenPattern =
-  /(\s+|\/\/.*|\/\*[\s\S]*?\*\/)|"[^"\\\n]*(?:\\.[^"\\\n]*)*"|'[^'\\\n]*(?:\\.[^'\\\n]*)*'|-?[\w.]+(?:(?<=[\d.][eE])[+-]\d+)?|\/\*|[\s\S]/g
+  /(\s+|\/\/[^\n]*|\/\*[\s\S]*?\*\/)|"[^"\\\n]*(?:\\.[^"\\\n]*)*"|'[^'\\\n]*(?:\\.[^'\\\n]*)*'|-?[\w.]+(?:(?<=[\d.][eE])[+-]\d+)?|\/\*|[\s\S]/g
 
 function tokensOf(source: string): Token[] {
   const tokens: Token[] = []
   let line = 1
+  let previous = ''
   for (const [text, skipped] of source.matchAll(tokenPattern)) {
     if (text === '/*' || text === '"' || text === "'")
       throw malformed(`${text} is not closed`, line)
-    if (skipped === undefined) tokens.push({ text, line })
-    else line += skipped.split('\n').length - 1
+    if (skipped !== undefined) {
+      line += skipped.split('\n').length - 1
+      continue
+    }
+    const joint = jointOf(previous, text)
+    const start = joint === undefined ? undefined : tokens.pop()
+    tokens.push(start ? { text: start.text + joint + text, line: start.line } : { text, line })
+    previous = text
   }
   return tokens
+}
+
+/** Defined if both are parts of one string, or of a name that a formatter has broken at a dot. */
+function jointOf(previous: string, text: string): string | undefined {
+  if (/^["']/.test(previous)) return /^["']/.test(text) ? ' ' : undefined
+  const isName = (word: string): boolean => /^(?:\.?[A-Za-z_]|\.$)/.test(word)
+  if (!(previous.endsWith('.') || text.startsWith('.'))) return undefined
+  const isBeforeType = /^(?:optional|required|repeated|stream|extend)$/.test(previous)
+  return isName(previous) && isName(text) && !isBeforeType ? '' : undefined
 }
 
 function malformed(problem: string, line: number): InvalidSchema {
@@ -94,11 +112,13 @@ class Outliner {
           : ''
         this.#imports.push({ modifier, literal: this.#take(/^["']/, 'a path in quotes') })
         this.#expect(';')
-      } else if (isTop && first === 'package' && this.#file.name === '') {
+      } else if (isTop && first === 'package') {
+        if (this.#file.name !== '') throw this.#unexpected('only one package')
         this.#at += 1
         this.#file.name = this.#take(/^\w+(?:\.\w+)*$/, 'the name of a package')
         this.#expect(';')
       } else if (isTop && (first === 'syntax' || first === 'edition')) {
+        if (this.#syntax !== undefined) throw this.#unexpected('only one syntax or edition')
         this.#syntax = { keyword: first, literal: this.#peek(2) }
         for (let i = 0; i < 4; i++) this.#copy()
       } else if (first === ';') this.#at += 1
@@ -114,7 +134,12 @@ class Outliner {
     let declared: Declaration | undefined
     let previous = ''
     let keyword = ''
-    const isRange = /^(?:reserved|extensions)$/.test(this.#peek())
+    const first = this.#peek()
+    const isRange = first === 'reserved' || first === 'extensions'
+    const isField = this.#peek(2) === '='
+    const type = isField && /^(?:service|map|export|local)$/.test(first) ? first : undefined
+    if (type !== undefined) this.#copy('T')
+    else this.#checkPlace(body, first)
     for (let token = this.#peek(); token !== ''; token = this.#peek()) {
       const next = this.#peek(1)
       const isNamed =
@@ -135,7 +160,7 @@ class Outliner {
           )
         }
         keyword = previous
-        declared = { name: token, options: [] }
+        declared = { name: token, options: [], type }
         this.#copy(`N${this.#declarations.push(declared) - 1}`)
         this.#count(body, body.keyword !== 'enum')
         if (keyword === 'enum' && next === '{') {
@@ -145,7 +170,8 @@ class Outliner {
           return
         }
       } else {
-        this.#copy()
+        const isReserved = first === 'reserved' && (previous === first || previous === ',')
+        this.#copy(isReserved ? this.#reserved(token) : token)
         if (isRange && (token === ',' || token === ';')) this.#count(body, true)
         if (token === '{') this.#bodies.push({ declaration: declared, keyword, members: 0 })
         if (token === '}') this.#bodies.pop()
@@ -154,6 +180,24 @@ class Outliner {
       previous = token
     }
     throw this.#unexpected(';')
+  }
+
+  /** protobufjs accepts a service in a message and the reverse, which no descriptor can hold. */
+  #checkPlace({ keyword }: Body, first: string): void {
+    if (keyword === 'service' && first !== 'rpc' && first !== '}') throw this.#unexpected('rpc')
+    if (keyword === 'message' && first === 'service') throw this.#unexpected('a field')
+  }
+
+  /** A reserved name gets a `_` in front, so that it differs from every `N<index>`. */
+  #reserved(token: string): string {
+    const isQuoted = /^["']/.test(token)
+    if (!isQuoted && !/^[A-Za-z_]/.test(token)) return token
+    if (this.#syntax?.keyword === 'edition') {
+      if (!/^\w+$/.test(token)) throw this.#unexpected('a name without quotes')
+      return `_${token}`
+    }
+    if (!isQuoted) throw this.#unexpected('a name in quotes')
+    return `"_" ${token}`
   }
 
   /** protobufjs compares each new member of a body with all earlier ones. */

@@ -7,6 +7,7 @@ export const compiledFiles: ReadonlyMap<string, wkt.FileDescriptorProto> = new M
   [
     wkt.file_google_protobuf_any,
     wkt.file_google_protobuf_api,
+    wkt.file_google_protobuf_compiler_plugin,
     wkt.file_google_protobuf_cpp_features,
     wkt.file_google_protobuf_descriptor,
     wkt.file_google_protobuf_duration,
