@@ -30,6 +30,11 @@ interface Version {
   readonly ruleSet?: unknown
 }
 
+type Config = Readonly<Record<string, unknown>>
+
+/** Ends the paging of a source whose list never ends. */
+const maxSubjects = 1_000_000
+
 interface Listed {
   readonly all: readonly number[]
   readonly live: readonly number[]
@@ -70,7 +75,9 @@ export class RegistryImport {
   async run(): Promise<ImportResult> {
     const result = this.#result
     try {
-      for (const name of await this.#source.subjects({ deleted: true })) await this.#list(name)
+      for (const name of await allSubjects(this.#source)) {
+        await this.#tolerating(name, () => this.#list(name))
+      }
       for (const [subject, { source }] of this.#subjects) {
         for (const version of source.all) await this.#copy(subject, version)
       }
@@ -117,7 +124,10 @@ export class RegistryImport {
     const known = this.#visited.get(key)
     if (known !== undefined || state === undefined || this.#stopped.aborted) return known ?? false
     this.#visited.set(key, false)
-    const given = await fullVersion(this.#source, subject, version)
+    const given = await fullVersion(this.#source, subject, version).catch(error =>
+      this.#noteRefusal(key, error),
+    )
+    if (given === undefined) return false
     for (const reference of given.references ?? []) {
       if (await this.#copy(reference.subject, reference.version)) continue
       const missing = keyOf(reference.subject, reference.version)
@@ -191,31 +201,76 @@ export class RegistryImport {
   async #copyConfig(subject: string | undefined): Promise<void> {
     if (this.#stopped.aborted) return
     const path = subject === undefined ? '/config' : `/config/${encodeURIComponent(subject)}`
-    const [given, present] = await Promise.all([
-      configAt(this.#source, path),
-      configAt(this.#target, path),
-    ])
-    const entries = Object.entries(given)
-    if (entries.every(([name, value]) => isDeepStrictEqual(present[name], value))) return
-    const { compatibilityLevel: compatibility, ...others } = given
-    await this.#tolerating(subject ? `the config of ${subject}` : 'the global config', async () => {
-      await this.#target.request('PUT', path, { compatibility, ...others })
-      this.#result.changedConfigs += 1
+    const what = subject === undefined ? 'the global config' : `the config of ${subject}`
+    const given = await configAt(this.#source, path).catch(error => {
+      if (!isUnserved(error)) return this.#noteRefusal(what, error)
+      if (subject === undefined) this.#result.problems.push(`the configs: ${error.message}`)
+      return undefined
     })
+    if (given !== undefined) await this.#tolerating(what, () => this.#putConfig(what, path, given))
   }
 
-  /** A refusal becomes one of the problems. An outage or a wrong password ends the import. */
+  async #putConfig(what: string, path: string, given: Config): Promise<void> {
+    const before = await configAt(this.#target, path)
+    const entries = Object.entries(given)
+    if (entries.every(([name, value]) => isDeepStrictEqual(before[name], value))) return
+    const { compatibilityLevel: compatibility, ...others } = given
+    const put = async (config: Config): Promise<void> => {
+      await this.#target.request('PUT', path, { compatibility, ...config })
+    }
+    if (!(await this.#tolerating(what, () => put(others))) && compatibility !== undefined) {
+      // One setting that the target lacks must not cost the subject its level.
+      const { compatibilityPolicy, normalize } = others
+      await put({ compatibilityPolicy, normalize }).catch(error => {
+        if (!isRefusal(error)) throw error
+      })
+    }
+    // The target ignores settings that it does not know, so they differ in every run.
+    const isChanged = !isDeepStrictEqual(before, await configAt(this.#target, path))
+    if (isChanged) this.#result.changedConfigs += 1
+  }
+
   async #tolerating(what: string, work: () => Promise<void>): Promise<boolean> {
     try {
       await work()
       return true
     } catch (error) {
-      const isRefusal = error instanceof SchemaRegistryError && !error.retriable
-      if (!isRefusal || error.status === 401) throw error
-      this.#result.problems.push(`${what}: ${error.message}`)
+      this.#noteRefusal(what, error)
       return false
     }
   }
+
+  /** A refusal becomes one of the problems. An outage or a wrong password ends the import. */
+  #noteRefusal(what: string, error: unknown): undefined {
+    if (!isRefusal(error)) throw error
+    this.#result.problems.push(`${what}: ${error.message}`)
+  }
+}
+
+function isRefusal(error: unknown): error is SchemaRegistryError {
+  return error instanceof SchemaRegistryError && !error.retriable && error.status !== 401
+}
+
+/** Whether the registry has no such endpoint. */
+function isUnserved(error: unknown): error is SchemaRegistryError {
+  return error instanceof SchemaRegistryError && [404, 405, 501].includes(error.status ?? 0)
+}
+
+/** A registry may limit a list without saying so, and may ignore or refuse `offset`. */
+async function allSubjects(registry: SchemaRegistry): Promise<Set<string>> {
+  const names = new Set(await registry.subjects({ deleted: true }))
+  for (let count = 0; names.size > count; ) {
+    count = names.size
+    if (count > maxSubjects) {
+      throw new SchemaRegistryError(`the source lists more than ${maxSubjects} subjects`)
+    }
+    const path = `/subjects?deleted=true&offset=${count}`
+    const page = await registry.request('GET', path).catch(error => {
+      if (![400, 422].includes(error.status)) throw error
+    })
+    if (Array.isArray(page)) for (const name of page) names.add(name)
+  }
+  return names
 }
 
 async function listed(registry: SchemaRegistry, subject: string): Promise<Listed> {
@@ -234,7 +289,7 @@ async function fullVersion(
   return { ...((await registry.request('GET', path)) as Version), subject, version }
 }
 
-async function configAt(registry: SchemaRegistry, path: string): Promise<Record<string, unknown>> {
+async function configAt(registry: SchemaRegistry, path: string): Promise<Config> {
   const config = (await unlessMissing(registry.request('GET', path))) ?? {}
   return Object.fromEntries(Object.entries(config).filter(([, value]) => value !== null))
 }
