@@ -74,6 +74,8 @@ export type FromNode =
   | { readonly kind: 'ready' }
   /** The ids of a broker of `startBroker`. Sent before `started` if they are known by then. */
   | { readonly kind: 'ids'; readonly ids: HostIds }
+  /** The port of its schema registry. Sent before `ready`. */
+  | { readonly kind: 'registryPort'; readonly port: number }
   /**
    * One line of log output. `unread` counts the characters that the parent has not read yet. The
    * counter is in shared memory, so it is present only if the broker runs in a thread.

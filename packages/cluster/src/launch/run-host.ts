@@ -15,6 +15,7 @@ async function open(parent: NodeParent, settings: BrokerSettings): Promise<Serve
   const log = nodeLogger(settings, parent.log)
   const broker = await HostBroker.start(settings, { log, mode: 'worker' })
   broker.onIds(ids => parent.post({ kind: 'ids', ids }))
+  broker.onRegistryPort(port => parent.post({ kind: 'registryPort', port }))
   let maxHandOverMs = Number.POSITIVE_INFINITY
   const leaving = new AbortController()
   const leave = (): Promise<void> =>

@@ -24,6 +24,7 @@ const waitingMs = { attempt: 5_000, pause: 200, firstLog: 3_000, nextLog: 30_000
 const portRetryMs = 1_000
 
 export class DisklessMember implements Member {
+  readonly registry = 'it runs no broker; use the URL of an instance with a data directory'
   readonly name = 'the instance'
   readonly id = -1
   readonly lost = new Promise<Error>(() => {})

@@ -20,6 +20,7 @@ export interface HostEvents {
   /** Receives each log entry as a line of JSON. */
   readonly onLog: (line: string) => void
   readonly onIds: (ids: HostIds) => void
+  readonly onRegistryPort: (port: number) => void
   /** Called once if the broker crashes, after it has released its ports and its directory. */
   readonly onFailure: (error: Error) => void
 }
@@ -78,6 +79,7 @@ async function inThread(host: BrokerSettings, events: HostEvents): Promise<HostH
   )
   worker.on('message', (message: FromNode) => {
     if (message.kind === 'ids') events.onIds(message.ids)
+    if (message.kind === 'registryPort') events.onRegistryPort(message.port)
     if (message.kind !== 'state') return
     asked?.resolve(message.state)
     asked = undefined
@@ -139,6 +141,7 @@ async function inline(settings: BrokerSettings, events: HostEvents): Promise<Hos
   })
   const broker = await HostBroker.start(settings, { log })
   broker.onIds(events.onIds)
+  broker.onRegistryPort(events.onRegistryPort)
   const stop = (ms: number): Promise<void> => waitForEnd(broker.stop(ms), ms + flushLimitMs, log)
   void broker.failure.then(async error => {
     // Ignore errors from stopping the broker. They only follow from `error`, which is reported

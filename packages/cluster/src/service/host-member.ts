@@ -7,6 +7,7 @@ import { brokerName } from '@klamm/node/metrics/health'
 import {
   type BrokerStatus,
   type Member,
+  type RegistryUrls,
   type Route,
   type ServiceHealth,
   type StopOptions,
@@ -89,6 +90,16 @@ export class HostMember implements Member {
   get route(): Route {
     this.#route ??= hostRoute(this.#options.settings, () => this.#status, this.#options.log)
     return this.#route
+  }
+
+  get registry(): RegistryUrls | string {
+    const { registry, phase } = this.#status
+    if (registry !== undefined) return registry
+    if (this.#options.settings.schemaRegistry === undefined)
+      return 'start it with schemaRegistry: true'
+    return phase === 'ready'
+      ? 'the process that runs it has no schemaRegistry option'
+      : 'it has not chosen its port yet; await ready() first'
   }
 
   get lost(): Promise<Error> {
@@ -248,6 +259,7 @@ export class HostMember implements Member {
       hasBeenReady: status.hasBeenReady || before.hasBeenReady,
       ids: status.ids ?? before.ids,
       addresses: status.addresses ?? before.addresses,
+      registry: status.phase === 'opening' ? (status.registry ?? before.registry) : status.registry,
     }
     if (status.phase === 'lost' && this.#owned === undefined)
       this.#loss.resolve(new Error(status.error))

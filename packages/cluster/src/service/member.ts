@@ -50,6 +50,12 @@ export interface Route {
   readonly network: Network
 }
 
+export interface RegistryUrls {
+  readonly advertised: readonly string[]
+  /** With the bind address. */
+  readonly local: readonly string[]
+}
+
 export interface Member {
   /** What messages call it, such as `broker 2`. */
   readonly name: string
@@ -57,6 +63,8 @@ export interface Member {
   readonly clusterId: string
   readonly lost: Promise<Error>
   readonly route: Route
+  /** The URLs of the schema registry of the host's broker, or why there are none. */
+  readonly registry: RegistryUrls | string
   /** Rejects with `signal.reason`, which the caller must abort before it calls `stop`. */
   ready(signal: AbortSignal): Promise<void>
   /** Never rejects, and takes at most 2 s. */
@@ -79,6 +87,8 @@ export interface BrokerStatus {
   readonly ids?: HostIds | undefined
   /** Known when `opening` ends. Without `join` and `voters`, each owner has another port. */
   readonly addresses?: PeerAddresses | undefined
+  /** Undefined without a schema registry, and until one with port 0 has chosen its port. */
+  readonly registry?: RegistryUrls | undefined
 }
 
 /** A host's broker, in this process or in another. */

@@ -3,11 +3,13 @@
 
 import type { Logger } from '@klamm/base/env'
 import { createLogger, nodeClock, systemRandom } from '@klamm/base/node'
+import { registryAddress } from '@klamm/node/config/registry-option'
 import { withOwnAddress } from '@klamm/node/join/own-address'
 import { brokerHealth, clusterHealth, type NodeState } from '@klamm/node/metrics/health'
 import { ObserveServer } from '@klamm/node/metrics/http'
 import type { BrokerSettings } from '@klamm/node/settings/broker-settings'
 import { Supervisor } from '../auto-restart/supervisor.ts'
+import { localRegistryUrls } from '../clients/local-access.ts'
 import { reportTimeoutMs } from '../launch/node-state.ts'
 import type { BrokerMode, HostHandle } from './host-launch.ts'
 import type { BrokerStatus, BrokerView, ServiceHealth, StopOptions } from './member.ts'
@@ -166,9 +168,11 @@ export class OwnBroker implements BrokerView {
     }
     // Imported here, because a process that only uses the host's broker does not need it.
     const { launchHost } = await import('./host-launch.ts')
+    this.#registryIsAt(settings, settings.schemaRegistry?.port)
     const host = await launchHost(mode, settings, {
       onLog,
       onIds: ids => this.#update({ ids }),
+      onRegistryPort: port => this.#registryIsAt(settings, port),
       onFailure: error => this.#crashed(error),
     })
     this.#host = host
@@ -180,6 +184,15 @@ export class OwnBroker implements BrokerView {
         // Nothing to do: either the broker was closed, or it crashed and `onFailure` handles that.
       },
     )
+  }
+
+  #registryIsAt({ schemaRegistry: plan, listeners }: BrokerSettings, port = 0): void {
+    const schemaRegistry = plan && port !== 0 ? { ...plan, port } : undefined
+    const registry = schemaRegistry && {
+      advertised: [registryAddress(schemaRegistry, listeners).url],
+      local: localRegistryUrls({ schemaRegistry, listeners }),
+    }
+    this.#update({ registry })
   }
 
   #crashed(error: Error): void {

@@ -39,8 +39,6 @@ export interface ServiceCloseOptions {
 
 /** An instance of a service as one member of a cluster, with or without a broker of its own. */
 export class ServiceBroker implements AsyncDisposable {
-  /** @private Where the web console reaches the schema registry of this instance's broker. */
-  readonly registryUrls: readonly string[]
   readonly #member: Member
   readonly #log: Logger
   readonly #clients = new OpenClients(nodeClock)
@@ -53,8 +51,7 @@ export class ServiceBroker implements AsyncDisposable {
   #isLost = false
   #closed: Promise<void> | undefined
 
-  private constructor(member: Member, log: Logger, registryUrls: readonly string[]) {
-    this.registryUrls = registryUrls
+  private constructor(member: Member, log: Logger) {
     this.#member = member
     this.#log = log
     void member.lost.then(() => {
@@ -63,12 +60,8 @@ export class ServiceBroker implements AsyncDisposable {
   }
 
   /** @private Applications call `startBroker` instead of this method. */
-  static async start(
-    starting: Promise<Member>,
-    log: Logger,
-    registryUrls: readonly string[] = [],
-  ): Promise<ServiceBroker> {
-    return new ServiceBroker(await starting, log, registryUrls)
+  static async start(starting: Promise<Member>, log: Logger): Promise<ServiceBroker> {
+    return new ServiceBroker(await starting, log)
   }
 
   /**
@@ -82,6 +75,30 @@ export class ServiceBroker implements AsyncDisposable {
   /** The id of the cluster. With `join`, it may be empty until `ready` has resolved. */
   get clusterId(): string {
     return this.#member.clusterId
+  }
+
+  /** `schemaRegistryUrl` in a list, or an empty list if there is none. */
+  get schemaRegistryUrls(): readonly string[] {
+    const { registry } = this.#member
+    return typeof registry === 'string' ? [] : registry.advertised
+  }
+
+  /**
+   * The URL of this broker's schema registry, such as `http://127.0.0.1:8081`. With port 0, it is
+   * known once `ready` has resolved, and changes when the broker restarts. Throws ConfigError if
+   * there is none.
+   */
+  get schemaRegistryUrl(): string {
+    const [url] = this.schemaRegistryUrls
+    if (url !== undefined) return url
+    const { name, registry: reason } = this.#member
+    throw new ConfigError(`${name} has no schema registry URL: ${reason}`)
+  }
+
+  /** @private Where the web console reaches the schema registry of this instance's broker. */
+  get registryUrls(): readonly string[] {
+    const { registry } = this.#member
+    return typeof registry === 'string' ? [] : registry.local
   }
 
   /**

@@ -9,7 +9,6 @@ import type { SchemaRegistryOptions } from '@klamm/node/config/registry-option'
 import { readEnvironment, type Variables } from '@klamm/node/settings/broker-environment'
 import { brokerSettings } from '@klamm/node/settings/broker-settings'
 import { disklessSettings } from '@klamm/node/settings/diskless-settings'
-import { localRegistryUrls } from '../clients/local-access.ts'
 import type { BrokerMode } from './host-launch.ts'
 import { isInNext, reusedBroker } from './reused-brokers.ts'
 import { ServiceBroker } from './service-broker.ts'
@@ -184,5 +183,5 @@ async function start(given: Omit<BrokerOptions, 'reuse'>): Promise<ServiceBroker
   }
   const { HostMember } = await import('./host-member.ts')
   const starting = HostMember.start({ mode, settings, onLog, log })
-  return await ServiceBroker.start(starting, log, localRegistryUrls(settings))
+  return await ServiceBroker.start(starting, log)
 }

@@ -95,6 +95,15 @@ export class HostBroker {
     else this.#opened.then(tellIds, tellIds)
   }
 
+  /** Calls `tell` when the schema registry listens, which is before the broker is ready. */
+  onRegistryPort(tell: (port: number) => void): void {
+    const tellPort = (): void => {
+      const port = this.#broker?.schemaRegistryPort
+      if (port !== undefined) tell(port)
+    }
+    this.#opened.then(tellPort, tellPort)
+  }
+
   /** Resolves on a fatal error. The caller must then stop the broker. */
   get failure(): Promise<Error> {
     return this.#failure.promise
