@@ -12,6 +12,7 @@ import { freePorts } from './free-ports.ts'
 import { klamm } from './klamm-command.ts'
 import { finished, startKlamm } from './klamm-process.ts'
 import { requireBundled } from './package/bundled.ts'
+import { record, restAt } from './registry/rest.ts'
 
 const { ProvisionedCluster, parseProvision } = requireBundled('klamm/provision') as typeof Provision
 
@@ -20,7 +21,7 @@ let port: number
 
 beforeEach(async () => {
   home = mkdtempSync(join(tmpdir(), 'klamm-home-'))
-  port = await freePorts(1)
+  port = await freePorts(2)
 })
 
 afterEach(async () => {
@@ -63,7 +64,8 @@ async function texts(): Promise<string[]> {
 }
 
 test('creates a cluster from its spec file, and recovers after its processes are killed', async () => {
-  write(`topics: [{ name: orders, partitions: 6 }]`)
+  const registry = `schemaRegistry: { port: ${port + 1} }\n`
+  write(`${registry}topics: [{ name: orders, partitions: 6 }]`)
   expect(JSON.parse((await provision('plan')).out)[0]).toBe('the cluster is made')
   expect(await provision('apply')).toMatchObject({ code: 0 })
   const made = await status()
@@ -72,10 +74,13 @@ test('creates a cluster from its spec file, and recovers after its processes are
   expect(await provision('plan')).toMatchObject({ out: '[]\n' })
   await using producer = new Kafka({ brokers: `127.0.1.1:${port}` }).producer()
   await producer.send({ topic: 'orders', messages: [{ value: 'one' }, { value: 'two' }] })
+  expect(made.schemaRegistryUrls).toEqual([1, 2, 3].map(n => `http://127.0.${n}.1:${port + 1}`))
+  await restAt(`http://127.0.1.1:${port + 1}`)('POST /subjects/a/versions', record('A'))
 
   // Change a config that brokers read only at startup, and kill the supervisor during the resulting
   // rolling restart.
-  write(`topics: [{ name: orders, partitions: 8 }]\nconfig: { connections.max.reauth.ms: 60000 }`)
+  const config = 'config: { connections.max.reauth.ms: 60000 }'
+  write(`${registry}topics: [{ name: orders, partitions: 8 }]\n${config}`)
   const cluster = new ProvisionedCluster(home, 'lab')
   const cut = cluster.apply(parseProvision(read()))
   const isRolling = async () => (await cluster.status())?.state === 'REBOOTING_BROKER' || undefined
@@ -97,6 +102,7 @@ test('creates a cluster from its spec file, and recovers after its processes are
   expect(await provision('plan')).toMatchObject({ out: '[]\n' })
   expect(await status()).toMatchObject({ state: 'ACTIVE', clusterId: made.clusterId })
   expect(await texts()).toEqual(['one', 'two'])
+  expect((await restAt(`http://127.0.3.1:${port + 1}`)('GET /subjects')).body).toEqual(['a'])
 
   const { pid = 0 } = await status()
   const destroyed = provision('destroy', '--yes')

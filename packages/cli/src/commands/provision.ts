@@ -71,8 +71,10 @@ function apply(): Command {
       if (operation === undefined && showsProgress)
         printStatus('no changes: the cluster is up to date')
       const now = await cluster.status()
-      if (!showsProgress) printJson({ operation, brokers: now?.brokers })
-      else write(`bootstrap servers ${serversOf(now?.brokers ?? [])}`)
+      const { brokers, schemaRegistryUrls } = now ?? {}
+      if (!showsProgress) return printJson({ operation, brokers, schemaRegistryUrls })
+      write(`bootstrap servers ${serversOf(brokers ?? [])}`)
+      if (schemaRegistryUrls !== undefined) write(`schema registry ${schemaRegistryUrls.join()}`)
     })
 }
 
@@ -92,7 +94,8 @@ function status(): Command {
         return
       }
       const { state, version } = found
-      printFields(options, { state, version, bootstrap: serversOf(found.brokers) })
+      const registry = found.schemaRegistryUrls && { registry: found.schemaRegistryUrls.join() }
+      printFields(options, { state, version, bootstrap: serversOf(found.brokers), ...registry })
       printRows(options, found.brokers, [
         { title: 'BROKER', cell: ({ brokerId }) => brokerId },
         { title: 'ZONE', cell: ({ zone }) => zone },

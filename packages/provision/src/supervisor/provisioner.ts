@@ -47,6 +47,8 @@ export interface ProvisionStatus {
   readonly state: ClusterState
   readonly clusterId: string | undefined
   readonly brokers: Cluster['brokers']
+  /** The URLs of the running brokers' schema registries. Undefined if there are none. */
+  readonly schemaRegistryUrls?: readonly string[] | undefined
   /** The history of provisioning operations, oldest first. */
   readonly operations: readonly Operation[]
   /** The last applied spec, without passwords. */
@@ -124,12 +126,14 @@ export class Provisioner implements AsyncDisposable {
 
   status(): ProvisionStatus {
     const { operations, facts } = this.#journal
+    const registryUrls = this.#cluster?.schemaRegistryUrls ?? []
     return {
       pid: process.pid,
       version: this.#version,
       state: stateOf(operations, this.#cluster !== undefined),
       clusterId: this.#cluster?.clusterId,
       brokers: this.#cluster?.brokers ?? [],
+      schemaRegistryUrls: registryUrls.length === 0 ? undefined : registryUrls,
       operations,
       spec: facts.spec,
       expandedBytes: facts.grownBytes,
