@@ -1,8 +1,13 @@
-// The registry of a cluster with users: passwords, certificates, ACLs and the audit log.
+// The registry of a cluster with users: passwords, tokens, certificates, ACLs and the audit log.
 
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { get } from 'node:https'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { pathToFileURL } from 'node:url'
 import type { Acl } from '@klamm/client'
 import type { Cluster } from '@klamm/cluster'
+import { exportJWK, generateKeyPair, SignJWT } from 'jose'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import {
   presenting,
@@ -12,6 +17,7 @@ import {
 import { testCluster } from '../test-cluster.ts'
 import { codeOf, type Rest, record, restAt } from './rest.ts'
 
+const directory = mkdtempSync(join(tmpdir(), 'klamm-registry-'))
 const patience = { timeout: 30_000 }
 const order = record('Order', 'a')
 const warnings: string[] = []
@@ -52,7 +58,10 @@ beforeAll(async () => {
   }
 })
 
-afterAll(() => cluster.close())
+afterAll(async () => {
+  await cluster?.close()
+  rmSync(directory, { recursive: true })
+})
 
 test('one listener that authenticates closes the registry, cached schemas included', async () => {
   const line = `GET /schemas/ids/${ids.orders}`
@@ -143,4 +152,49 @@ test("with mutual TLS the registry has the listener's certificate, and requires 
   expect(await statusWith(presenting('alice.pem'))).toBe(200)
   await expect(statusWith(presenting('bob.pem'))).rejects.toThrow()
   await expect(statusWith({})).rejects.toThrow()
+})
+
+test('a bearer token logs its user in, if the listener accepts it', async () => {
+  const [issuer, stranger] = [await generateKeyPair('ES256'), await generateKeyPair('ES256')]
+  const keys = join(directory, 'keys.json')
+  writeFileSync(keys, JSON.stringify({ keys: [await exportJWK(issuer.publicKey)] }))
+  await using secured = await testCluster({
+    zones: 1,
+    schemaRegistry: true,
+    config: {
+      listeners: 'SASL_PLAINTEXT://127.0.0.1:0',
+      'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+      'super.users': 'User:root',
+      'sasl.enabled.mechanisms': 'OAUTHBEARER',
+      'sasl.oauthbearer.jwks.endpoint.url': pathToFileURL(keys).href,
+      'sasl.oauthbearer.expected.issuer': 'issuer',
+      'sasl.oauthbearer.expected.audience': 'klamm',
+    },
+  })
+  const tokenOf = (claims: object, { privateKey } = issuer) =>
+    new SignJWT({ sub: 'root', iss: 'issuer', aud: 'klamm', exp: 2 ** 32, ...claims })
+      .setProtectedHeader({ alg: 'ES256' })
+      .sign(privateKey)
+  const statusWith = async (token: string | Promise<string>) => {
+    const headers = { authorization: `Bearer ${await token}` }
+    const response = await fetch(`${secured.schemaRegistryUrl}/config`, { headers })
+    await response.text()
+    return response.status
+  }
+  expect(await statusWith(tokenOf({}))).toBe(200)
+  expect(await statusWith(tokenOf({ sub: 'alice' }))).toBe(403)
+  const wrong = [tokenOf({ exp: 1 }), tokenOf({ aud: 'other' }), tokenOf({}, stranger), 'a.b.c', '']
+  expect(await Promise.all(wrong.map(statusWith))).toEqual(wrong.map(() => 401))
+})
+
+test('allowed.connections applies to the port of the registry', async () => {
+  await using closed = await testCluster({
+    zones: 1,
+    schemaRegistry: true,
+    config: { 'allowed.connections': '127.0.0.1:1' },
+  })
+  expect((await restAt(closed.schemaRegistryUrl)('GET /subjects')).body).toEqual({
+    error_code: 40301,
+    message: 'Your address is not in allowed.connections',
+  })
 })

@@ -13,7 +13,7 @@ const avro = await formatOf('AVRO')
 const runTask = schemaTaskRunner(() => avro)
 
 /** Longer than a broker takes to give up. */
-const clientTimeoutMs = 20_000
+const clientTimeoutMs = 35_000
 
 interface Port {
   readonly front: RegistryFront

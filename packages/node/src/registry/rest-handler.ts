@@ -1,12 +1,13 @@
 // Turns HTTP requests into calls of the schema registry, within limits on their size and number.
 
 import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http'
-import type { Logger } from '@klamm/base/env'
+import type { Socket } from 'node:net'
+import { addressText, type Logger } from '@klamm/base/env'
 import {
-  type Principal,
   RegistryError,
   type RegistryFront,
   type RestResponse,
+  type Sender,
 } from '@klamm/broker/schema-registry'
 import { isAllowedHostHeader } from '../metrics/http.ts'
 import type { Logins } from './logins.ts'
@@ -14,7 +15,7 @@ import type { Logins } from './logins.ts'
 /** Room for the largest schema, escaped as a JSON string. */
 const maxBodyBytes = 2 * 1024 * 1024
 
-/** Limits on the authenticated requests in progress, apart from those that the cache answers. */
+/** Limits on the requests in progress, apart from logins and what the cache answers. */
 const maxRequests = 512
 const maxBytesInProgress = 16 * 1024 * 1024
 
@@ -30,6 +31,8 @@ export class RestHandler {
   readonly #front: RegistryFront
   readonly #logins: Logins
   readonly #options: HandlerOptions
+  /** The `host:port` of each connection that `allowed.connections` has admitted. */
+  readonly #admitted = new WeakMap<Socket, string>()
   #requestCount = 0
   #bytesInProgress = 0
 
@@ -51,7 +54,6 @@ export class RestHandler {
       const problem = 'An open registry on loopback answers only to localhost and IP addresses'
       return new RegistryError('forbidden', problem)
     }
-    if (!this.#front.isOpen) return new RegistryError('unavailable', 'This broker is starting')
     if (method === 'GET' || method === 'HEAD') return undefined
     // A browser sends a form to any address, with the credentials that it has for it.
     if (headers.origin !== undefined) {
@@ -65,16 +67,33 @@ export class RestHandler {
 
   #cached(request: IncomingMessage): RestResponse | undefined {
     const { method, url = '/', socket } = request
-    const principal = method === 'GET' ? this.#logins.known(request) : undefined
-    const { remoteAddress = '' } = socket
+    const remoteAddress = method === 'GET' && this.#front.isOpen ? this.#admit(socket) : undefined
+    if (remoteAddress === undefined) return undefined
+    const principal = this.#logins.known(request)
     return principal && this.#front.cached(url, { principal, remoteAddress })
+  }
+
+  /** The client's address, if it may connect. Only a broker that has caught up knows that. */
+  #admit(socket: Socket): string | undefined {
+    const known = this.#admitted.get(socket)
+    if (known !== undefined) return known
+    const { remoteAddress: host = '', remotePort: port = 0, localPort = 0 } = socket
+    if (!this.#front.mayConnect(host, localPort)) return undefined
+    const address = addressText({ kind: 'tcp', host, port })
+    this.#admitted.set(socket, address)
+    return address
   }
 
   async #serve(request: IncomingMessage, response: ServerResponse): Promise<void> {
     let answer: RestResponse
     try {
+      if (!this.#front.isOpen) await this.#counted(() => this.#front.whenOpen())
+      const remoteAddress = this.#admit(request.socket)
+      if (remoteAddress === undefined) {
+        throw new RegistryError('forbidden', 'Your address is not in allowed.connections')
+      }
       const principal = this.#logins.known(request) ?? (await this.#logins.check(request))
-      answer = await this.#answer(request, principal)
+      answer = await this.#counted(() => this.#answer(request, { principal, remoteAddress }))
     } catch (error) {
       if (error instanceof RegistryError) answer = error.response
       else {
@@ -86,18 +105,24 @@ export class RestHandler {
     send(request, response, answer)
   }
 
-  async #answer(request: IncomingMessage, principal: Principal): Promise<RestResponse> {
+  async #counted<T>(work: () => Promise<T>): Promise<T> {
     if (this.#requestCount >= maxRequests) throw busy()
-    const held = { bytes: 0 }
     this.#requestCount += 1
     try {
-      const { url = '/', socket } = request
-      const { remoteAddress = '' } = socket
-      const method = request.method === 'HEAD' ? 'GET' : (request.method ?? '')
-      const body = await this.#readBody(request, held)
-      return await this.#front.request({ method, url, body, principal, remoteAddress })
+      return await work()
     } finally {
       this.#requestCount -= 1
+    }
+  }
+
+  async #answer(request: IncomingMessage, sender: Sender): Promise<RestResponse> {
+    const held = { bytes: 0 }
+    try {
+      const { url = '/' } = request
+      const method = request.method === 'HEAD' ? 'GET' : (request.method ?? '')
+      const body = await this.#readBody(request, held)
+      return await this.#front.request({ method, url, body, ...sender })
+    } finally {
       this.#bytesInProgress -= held.bytes
     }
   }

@@ -2,6 +2,7 @@
 // the leader of `_schemas`.
 
 import { Buffer } from 'node:buffer'
+import { Deadline } from '@klamm/base/env'
 import type { SchemaRegistryResponse } from '@klamm/protocol'
 import type { MetadataChanges } from '../../metadata/index.ts'
 import type { SchemaIdCheck, SchemaIdProblem } from '../../produce/schema-ids.ts'
@@ -11,7 +12,7 @@ import { RegistryError } from './core/errors.ts'
 import { mayRead } from './core/permissions.ts'
 import { type CachedSchema, IdCache } from './id-cache.ts'
 import { LeaderClient } from './leader-client.ts'
-import { cacheFraction, requestTimeoutMs } from './limits.ts'
+import { cacheFraction, firstRequestTimeoutMs, requestTimeoutMs, startWaitMs } from './limits.ts'
 import type { RegistryContext } from './registry-service.ts'
 import { routeOf } from './routes.ts'
 
@@ -43,6 +44,7 @@ export class RegistryFront {
   readonly #cache: IdCache
   /** The look-ups of `checkIds` that are in progress in the background. */
   readonly #refreshing = new Set<string>()
+  #firstRequestMs: number | undefined
 
   constructor(context: RegistryContext) {
     this.#context = context
@@ -63,6 +65,19 @@ export class RegistryFront {
   /** Until the broker has caught up, it knows neither the users nor the ACLs. */
   get isOpen(): boolean {
     return this.#context.isOpen()
+  }
+
+  /** Rejects with RegistryError if the broker does not catch up soon. */
+  async whenOpen(): Promise<void> {
+    const { env, whenOpen } = this.#context
+    using deadline = new Deadline(env.clock, startWaitMs, 'the start of the broker')
+    await whenOpen(deadline.signal).catch(() => {
+      throw new RegistryError('unavailable', 'This broker is starting')
+    })
+  }
+
+  mayConnect(host: string, port: number): boolean {
+    return this.#context.mayConnect(host, port)
   }
 
   /** The response to a GET of `url`, if it is known without asking the leader. */
@@ -134,7 +149,7 @@ export class RegistryFront {
 
   async #lookUp(key: string, request: RestRequest): Promise<RestResponse> {
     const known = this.#readable(key, request)
-    if (known === undefined) return await this.#fetch(key, request, requestTimeoutMs)
+    if (known === undefined) return await this.#fetch(key, request, this.#timeoutMs())
     if (this.#isFresh(known)) return known.response
     try {
       return await this.#fetch(key, request, refreshTimeoutMs)
@@ -157,11 +172,18 @@ export class RegistryFront {
     return answer
   }
 
-  #send(request: RestRequest, timeoutMs = requestTimeoutMs): Promise<SchemaRegistryResponse> {
+  #send(request: RestRequest, timeoutMs = this.#timeoutMs()): Promise<SchemaRegistryResponse> {
     const { method, url, body, remoteAddress, principal } = request
     const { type: principalType, name: user, alias = null } = principal
     const message = { method, url, body, principalType, user, alias, remoteAddress }
     return this.#leader.send(message, timeoutMs)
+  }
+
+  /** Requests that follow the first one closely wait for the same work. */
+  #timeoutMs(): number {
+    const nowMs = this.#context.env.clock.monotonicMs()
+    this.#firstRequestMs ??= nowMs
+    return Math.max(requestTimeoutMs, this.#firstRequestMs + firstRequestTimeoutMs - nowMs)
   }
 
   #readable(key: string | undefined, sender: Sender): CachedSchema | undefined {

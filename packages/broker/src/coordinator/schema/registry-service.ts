@@ -18,6 +18,10 @@ export interface RegistryContext extends CoordinatorContext {
   readonly send: SendToBroker
   /** Whether the broker's metadata is recent enough to serve clients. */
   readonly isOpen: () => boolean
+  /** Rejects with the signal's reason if it aborts before `isOpen` is true. */
+  readonly whenOpen: (signal: AbortSignal) => Promise<void>
+  /** Whether `allowed.connections` admits a client's address to a port. */
+  readonly mayConnect: (host: string, port: number) => boolean
   readonly confirmNotFenced: (signal: AbortSignal) => Promise<boolean>
   readonly createTopic: () => void
   readonly accessOf: (sender: Sender) => Access

@@ -3,11 +3,12 @@
 import type { CoordinatorContext } from '../../coordinator/runtime/coordinator-runtime.ts'
 import type { RegistryService } from '../../coordinator/schema/registry-service.ts'
 import { schemasTopic } from '../../metadata/index.ts'
+import { connectionLimits, mayConnect } from '../../network/connection-limits.ts'
 import type { SendToBroker } from '../../network/peer-channels.ts'
 import type { WiringContext } from './context.ts'
 
 export function createSchemaRegistry(
-  { env, options, later, confirmNotFenced }: WiringContext,
+  { env, options, layers, later, confirmNotFenced }: WiringContext,
   shared: CoordinatorContext,
   send: SendToBroker,
 ): RegistryService | undefined {
@@ -18,6 +19,8 @@ export function createSchemaRegistry(
     send,
     confirmNotFenced,
     isOpen: () => later.startGate.isOpen,
+    whenOpen: signal => later.startGate.whenOpen(signal),
+    mayConnect: (host, port) => mayConnect(connectionLimits(layers()), host, port),
     createTopic: () => later.topicsOnDemand.ensure(schemasTopic),
     accessOf: sender => later.accessControl.of(sender),
     audit: event => later.auditLog.add(event),
