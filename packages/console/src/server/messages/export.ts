@@ -5,6 +5,7 @@ import { Buffer } from 'node:buffer'
 import { type Clock, Deadline, type Logger, TimeoutError } from '@klamm/base/env'
 import { failureOf } from '@klamm/http/errors'
 import type { ExportedRecord, Payload } from '../../api/messages.ts'
+import { Pacer } from './pacer.ts'
 import type { MarkedRecord } from './partition-scan.ts'
 import { Decoded } from './payload.ts'
 import type { Found } from './search.ts'
@@ -18,7 +19,7 @@ export const exportLimits = {
   ms: 10 * 60_000,
 }
 
-/** Lines are sent in pieces of about this many characters, to let brokers on this thread run. */
+/** Lines are sent in pieces of about this many characters. */
 const chunkChars = 256 * 1024
 
 export interface Export {
@@ -77,6 +78,7 @@ export function exportStream(options: Export): ReadableStream<Uint8Array> {
 
 /** Yields whole lines, at least once for each step. Returns why the export is incomplete. */
 async function* chunksOf({ steps, view, limits, clock }: Export): AsyncGenerator<string, string[]> {
+  const pacer = new Pacer(clock)
   const gaps = new Set<string>()
   const used = { records: 0, writtenBytes: 0, scannedBytes: 0 }
   const exceeded = (): string | undefined => {
@@ -93,6 +95,7 @@ async function* chunksOf({ steps, view, limits, clock }: Export): AsyncGenerator
         yield chunk
         return [...gaps, limit]
       }
+      if (pacer.isDue) await pacer.pause()
       const line = lineOf(partition, record, view)
       used.records += 1
       used.writtenBytes += Buffer.byteLength(line)
@@ -100,7 +103,6 @@ async function* chunksOf({ steps, view, limits, clock }: Export): AsyncGenerator
       if (chunk.length < chunkChars) continue
       yield chunk
       chunk = ''
-      await clock.sleep(0)
     }
     yield chunk
     used.scannedBytes += scanned.bytes

@@ -9,6 +9,7 @@
 import type { Fetched } from '@klamm/inspect/state/fetch'
 import type { MarkedBatch } from '@klamm/inspect/state/transaction-marks'
 import { openedBytes, RecordCursor, RecordsError, type StoredRecord } from '@klamm/protocol'
+import type { Pacer } from './pacer.ts'
 
 export interface MarkedRecord extends StoredRecord, Pick<MarkedBatch, 'transaction'> {}
 
@@ -30,6 +31,8 @@ export interface ScanOptions {
   readonly isMatch: (record: StoredRecord) => boolean
   /** A batch is searched only once all its records are ready. Default: they always are. */
   readonly isReady?: ((record: StoredRecord) => boolean) | undefined
+  /** One batch can have millions of records, so the scan pauses between them. */
+  readonly pacer: Pacer
   /** Running totals of the records and bytes scanned. The scan adds to them. */
   readonly scanned: { records: number; bytes: number }
   readonly warn: (message: string) => void
@@ -148,13 +151,13 @@ export class PartitionScan {
     this.#start = this.#end
   }
 
-  /** Returns false, and keeps the batch for the next call, if one of its records is not ready. */
-  decodeBatch(): boolean {
+  /** False if one of the batch's records is not ready. The batch is then kept for the next call. */
+  async decodeBatch(): Promise<boolean> {
     const batch = this.#batches.at(-1)
     if (batch === undefined) return true
     const { isBackwards, limit, scanned } = this.#options
     const scannedBefore = { ...scanned }
-    const found = this.#matchesIn(batch)
+    const found = await this.#matchesIn(batch)
     if (found === undefined) {
       Object.assign(scanned, scannedBefore)
       return false
@@ -188,8 +191,12 @@ export class PartitionScan {
    * first `limit` matches. A backward scan returns the last `limit` matches, and may include
    * earlier matches too. Undefined if a record is not ready.
    */
-  #matchesIn({ bytes, header, transaction }: MarkedBatch): MarkedRecord[] | undefined {
-    const { isBackwards, limit, isMatch, isReady, scanned, warn } = this.#options
+  async #matchesIn({
+    bytes,
+    header,
+    transaction,
+  }: MarkedBatch): Promise<MarkedRecord[] | undefined> {
+    const { isBackwards, limit, isMatch, isReady, pacer, scanned, warn } = this.#options
     let found: MarkedRecord[] = []
     if (bytes === undefined || header === undefined) return found
     const batch = `the batch at offset ${header.baseOffset} of partition ${this.partition}`
@@ -202,6 +209,7 @@ export class PartitionScan {
       scanned.bytes += Math.max(0, body.length - bytes.length)
       const cursor = new RecordCursor(body, header, bytes)
       while (cursor.next()) {
+        if (pacer.isDue) await pacer.pause()
         const offset = header.baseOffset + cursor.offsetDelta
         if (offset < this.#start) continue
         if (offset >= this.#end || (!isBackwards && found.length === limit)) break

@@ -13,6 +13,7 @@ import { registryOf } from '../registry.ts'
 import { partitionsOf, topicOf } from '../topics.ts'
 import type { Decoder } from './decoder.ts'
 import { groupRecordDecoder, offsetsTopic } from './group-records.ts'
+import { Pacer } from './pacer.ts'
 import type { MarkedRecord, Remainder } from './partition-scan.ts'
 import { type Range, type RangeQuery, rangesOf } from './ranges.ts'
 import { SchemaDecoder, withoutRegistry } from './schema-records.ts'
@@ -94,7 +95,8 @@ export async function readPage(
     const [oldest = ''] = cursors.set(cursor, { searchId, remainders, warnings, untilMs }).keys()
     if (cursors.size > maxCursors) cursors.delete(oldest)
   }
-  const items = records.map(({ partition, record }) => messageOf(partition, record, query))
+  const pacer = new Pacer(context.clock, context.call.signal)
+  const items = await pacer.map(records, each => messageOf(each.partition, each.record, query))
   const heldBack = query.cursor === undefined ? await heldBackOf(context, topic, query) : undefined
   return { items, stoppedBy, cursor, scanned, warnings, heldBack }
 }
@@ -251,6 +253,7 @@ function searchOf(
   return {
     topic,
     clock,
+    signal: call.signal,
     maxBytes: searchBytes,
     maxMs: searchMs,
     isMatch: record => matches(record, query),

@@ -1,5 +1,5 @@
-// Decodes Avro, Protobuf and JSON Schema records by the schema id at their start. A search is
-// synchronous within a batch, so the schemas of a batch are loaded before it is searched.
+// Decodes Avro, Protobuf and JSON Schema records by the schema id at their start. Decoding is
+// synchronous, so the schemas of a batch are loaded before it is searched.
 
 import type { Clock } from '@klamm/base/env'
 import { type RecordDecoder, schemaIdIn } from '@klamm/client/internal/schema-registry'

@@ -5,6 +5,7 @@ import { fetchedRecords } from '@klamm/client/internal'
 import type { FetchAll } from '@klamm/inspect/state/fetch'
 import { BatchBuilder, readBatchHeader } from '@klamm/protocol'
 import { expect, test } from 'vitest'
+import { sliceMs } from './pacer.ts'
 import type { Remainder } from './partition-scan.ts'
 import { type Search, search } from './search.ts'
 
@@ -112,6 +113,49 @@ test('a search without matches stops at its budget', async () => {
   expect(byBytes.stoppedBy).toBe('bytes')
   expect(byBytes.scanned.bytes).toBeLessThan(5_000)
   expect(await read({ isMatch, maxMs: 25 })).toMatchObject({ stoppedBy: 'time', records: [] })
+})
+
+/** A clock on which only `work` takes time, 1 ms each. It notes the longest time without a pause. */
+function busyClock() {
+  const time = { nowMs: 0, pausedAtMs: 0, longestMs: 0 }
+  const sleep = async (_ms: number, signal?: AbortSignal) => {
+    signal?.throwIfAborted()
+    time.pausedAtMs = time.nowMs
+  }
+  const work = () => {
+    time.longestMs = Math.max(time.longestMs, ++time.nowMs - time.pausedAtMs)
+  }
+  return { time, work, clock: { monotonicMs: () => time.nowMs, sleep } as Partial<Clock> as Clock }
+}
+
+test.each([false, true])(
+  'a search pauses within a batch, and finishes it after its time is up (backwards: %s)',
+  async isBackwards => {
+    const { time, work, clock } = busyClock()
+    const isMatch: Search['isMatch'] = ({ offset }) => {
+      work()
+      return offset % 400 === 0
+    }
+    const read = searchIn([[batchAt(0, 1_000, 1)]])
+    const remainders = [{ partition: 0, start: 0, end: 1_000, window: 1_000, fetchBytes: 100 }]
+    const found = await read({ clock, isMatch, isBackwards, remainders, maxMs: 100 })
+    const offsets = found.records.map(({ record }) => record.offset)
+    expect(offsets).toEqual(isBackwards ? [800, 400, 0] : [0, 400, 800])
+    expect([found.stoppedBy, time.longestMs]).toEqual(['end', sliceMs])
+  },
+)
+
+test('a search ends within a batch when the browser has left', async () => {
+  const { time, work, clock } = busyClock()
+  const left = new AbortController()
+  const isMatch = () => {
+    work()
+    left.abort(new Error('left'))
+    return false
+  }
+  const read = searchIn([[batchAt(0, 1_000, 1)]])
+  await expect(read({ clock, isMatch, signal: left.signal })).rejects.toThrow('left')
+  expect(time.nowMs).toBe(sliceMs)
 })
 
 test('a search skips offsets that retention deleted, and reports a corrupt batch', async () => {

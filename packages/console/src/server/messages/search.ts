@@ -8,6 +8,7 @@ import type { FetchAll } from '@klamm/inspect/state/fetch'
 import type { Messages, Scanned } from '../../api/messages.ts'
 import { ignoreKafkaError } from '../errors.ts'
 import type { Loader } from './decoder.ts'
+import { Pacer } from './pacer.ts'
 import {
   type MarkedRecord,
   PartitionScan,
@@ -21,6 +22,7 @@ export interface Search extends Pick<ScanOptions, 'isBackwards' | 'limit' | 'isM
   readonly maxBytes: number
   readonly maxMs: number
   readonly clock: Clock
+  readonly signal?: AbortSignal | undefined
   readonly fetchAll: FetchAll
   /** The time that it takes does not count towards `maxMs`. It has its own limit. */
   readonly loader?: Loader | undefined
@@ -40,9 +42,6 @@ export interface Found {
 
 export const maxWarnings = 10
 
-/** Decoding yields after this many ms, because brokers may run on the same event loop. */
-const sliceMs = 10
-
 export async function search(options: Search): Promise<Found> {
   const { isBackwards, limit, isMatch, clock, loader } = options
   const scanned = { records: 0, bytes: 0 }
@@ -52,14 +51,15 @@ export async function search(options: Search): Promise<Found> {
   }
   loader?.reset()
   const isReady = loader?.isReady.bind(loader)
-  const scanOptions = { isBackwards, limit, isMatch, isReady, scanned, warn }
+  const pacer = new Pacer(clock, options.signal)
+  const scanOptions = { isBackwards, limit, isMatch, isReady, pacer, scanned, warn }
   const scans = options.remainders.map(each => new PartitionScan(each, scanOptions))
   const records: Found['records'][number][] = []
   let endMs = clock.monotonicMs() + options.maxMs
-  let pauseAtMs = 0
   let spent: 'bytes' | 'time' | undefined
   let hasDecoded = false
   while (records.length < limit) {
+    if (pacer.isDue) await pacer.pause()
     // Until one batch has been decoded, ignore the byte limit and double the time limit. Otherwise
     // the search could stop at the offsets where it started, and a request for the next page would
     // start at those same offsets again.
@@ -73,18 +73,16 @@ export async function search(options: Search): Promise<Found> {
         : []
     if (undecoded !== undefined) {
       let isDecoded: boolean
-      do isDecoded = undecoded.decodeBatch()
+      do isDecoded = await undecoded.decodeBatch()
       while (
         isDecoded &&
         undecoded.needs === 'decode' &&
         scanned.bytes < options.maxBytes &&
-        clock.monotonicMs() < pauseAtMs
+        clock.monotonicMs() < endMs &&
+        !pacer.isDue
       )
       if (isDecoded) hasDecoded = true
       else endMs += await timed(clock, loader?.load())
-      if (clock.monotonicMs() < pauseAtMs) continue
-      await clock.sleep(0)
-      pauseAtMs = clock.monotonicMs() + sliceMs
     } else if (empty.length > 0) {
       const before = scanned.bytes
       await refill(empty, options)

@@ -5,6 +5,7 @@
 
 import type { Clock } from '@klamm/base/env'
 import type { Message, TailEvents } from '../../api/messages.ts'
+import { Pacer } from './pacer.ts'
 import type { Range } from './ranges.ts'
 import type { Found } from './search.ts'
 import { messageOf, type View } from './view.ts'
@@ -72,7 +73,9 @@ export async function* tailEvents(tail: Tail): AsyncGenerator<TailEvent, void> {
       return position < end ? [{ partition, start: Math.max(start, position), end }] : []
     })
     const found = await tail.newest(ranges, maxItemsPerEvent)
-    items = found.records.map(each => messageOf(each.partition, each.record, view)).reverse()
+    items = await new Pacer(clock, signal).map(found.records.toReversed(), each =>
+      messageOf(each.partition, each.record, view),
+    )
     scanned.records += found.scanned.records
     scanned.bytes += found.scanned.bytes
     skipped += found.skippedOffsets
