@@ -431,6 +431,19 @@ test('the overview leads to a group without consumers, which is deleted', async 
   expect((await admin.listGroups()).map(({ groupId }) => groupId)).not.toContain('gone')
 })
 
+test("deleting a group's last offsets leads to the list of groups", async () => {
+  await topicWith('spent', ['a'])
+  const partitions = [{ partition: 0, offset: 1 }]
+  await admin.setOffsets({ groupId: 'finished', topic: 'spent', partitions })
+  await open('groups/finished')
+  await button('Delete offsets').press('Enter')
+  await submit('Delete offsets')
+  await texts(page.getByRole('heading', { level: 1 })).toEqual(['Groups'])
+  expect(await admin.fetchOffsets({ groupId: 'finished' })).toEqual([])
+  // The page may have refreshed itself while the offsets were being deleted.
+  expect(problems.splice(0).filter(each => !each.startsWith('404 GET group'))).toEqual([])
+})
+
 test("a broker's partition is moved, and its records are deleted, each after a preview", async () => {
   await topicWith('cargo', ['a', 'b'])
   const replicas = async () => (await admin.describeTopics(['cargo']))[0]?.partitions[0]?.replicas
@@ -444,7 +457,10 @@ test("a broker's partition is moved, and its records are deleted, each after a p
   await expect.poll(replicas).toEqual([to])
   await open('topics/cargo?tab=configs')
   await button('Delete records').press('Enter')
+  await field('Delete').selectOption('Before an offset')
+  await field('Offset').fill('3')
   await button('Preview').press('Enter')
+  await dialog().getByText('The offset is past the end of 1 partition').waitFor()
   await submit('Delete records', { "Type the topic's name to confirm": 'cargo' })
   expect(await admin.fetchTopicOffsets('cargo')).toMatchObject([{ low: 2 }])
 })
@@ -452,9 +468,9 @@ test("a broker's partition is moved, and its records are deleted, each after a p
 test('a quota is added and deleted', async () => {
   await open('operations?tab=quotas')
   await button('Add quota').press('Enter')
-  await submit('Save', { User: 'etl', Produce: '5000000' })
+  await submit('Save', { User: 'etl ', Produce: '5000000' })
   await texts(column('Quotas', 2)).toEqual(['5 MB/s'])
-  await button('Delete the quota of user etl').press('Enter')
+  await button('Delete the quota of user "etl "').press('Enter')
   await submit('Delete')
   await page.getByText('No quotas').waitFor()
 })

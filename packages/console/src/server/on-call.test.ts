@@ -276,3 +276,21 @@ test("the cluster's own registry decodes all three formats, with each user's ACL
   expect((await bob.get('/schemas')).total).toBe(0)
   expect((await bob.request('GET', '/schema?subject=a')).status).toBe(403)
 })
+
+test('the overview says so if it cannot tell when the dead jobs of a queue died', async () => {
+  await using queue = await kafka.queue('sealed', { legacy: true })
+  await using _worker = queue.worker(() => Promise.reject(new UnrecoverableError('no')))
+  await queue.add('send', {})
+  const acl = { principal: 'User:bob', permission: 'allow', resourceName: '*' } as const
+  const acls = (['topic', 'group'] as const).flatMap(resourceType =>
+    (['describe', 'describeConfigs'] as const).map(operation => ({
+      ...acl,
+      resourceType,
+      operation,
+    })),
+  )
+  await admin.createAcls(acls)
+  await expect
+    .poll(async () => (await bob.get<Attention>('/attention')).queues.unchecked)
+    .toContainEqual(expect.stringMatching(/may be recent .*sealed/))
+})

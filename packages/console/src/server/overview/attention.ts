@@ -76,6 +76,9 @@ async function queueFindings(
     else if (finding === undefined && swept.summary.error !== null) {
       tally.skip(name, 'that could not be read')
     } else tally.add(finding)
+    if (KafkaError.is(swept?.lastDeath)) {
+      tally.skip(name, 'whose dead jobs could not be read, and may be recent')
+    }
   }
   const rank = ({ kind }: QueueFinding): number => queueKinds.indexOf(kind)
   return tally.result((a, b) => rank(a) - rank(b) || b.dead - a.dead || b.waiting - a.waiting)

@@ -56,10 +56,14 @@ export function DeleteGroupDialog({ group }: { group: GroupDetail }) {
 }
 
 export function DeleteOffsetsDialog({ group }: { group: GroupDetail }) {
-  const { groupId, topicLags } = group
+  const { groupId, members, topicLags } = group
   const remove = async (form: FormData): Promise<string> => {
     const topic = textOf(form, 'topic')
-    await change('DELETE', apiUrl('group/offsets', { groupId, topic }))
+    const url = apiUrl('group/offsets', { groupId, topic })
+    // Brokers may delete a group without members together with its last offsets.
+    const isLast = !members && topicLags.length === 1
+    await (isLast ? request : change)('DELETE', url)
+    if (isLast) navigate(href(['groups']))
     return `Deleted the offsets in ${topic}`
   }
   return (

@@ -41,7 +41,7 @@ const columns: readonly Column<Message>[] = [
   },
   {
     title: 'Value',
-    look: 'fill',
+    look: 'fill tight',
     cell: ({ value, transaction }) => (
       <>
         {transaction !== undefined && (

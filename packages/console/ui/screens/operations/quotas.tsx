@@ -56,7 +56,9 @@ function describe(entity: QuotaEntity): string {
   const named = (Object.keys(parts) as (keyof QuotaEntity)[]).flatMap(part => {
     const name = entity[part]
     if (name === undefined) return []
-    return name === null ? `default ${parts[part]}` : `${parts[part]} ${name || '""'}`
+    if (name === null) return `default ${parts[part]}`
+    // A pasted space makes the quota apply to nobody, so it must show.
+    return `${parts[part]} ${/^$|^\s|\s$/.test(name) ? `"${name}"` : name}`
   })
   return named.join(', ')
 }

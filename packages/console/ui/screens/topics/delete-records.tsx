@@ -20,17 +20,25 @@ const columns: readonly Column<PartitionDeletion>[] = [
   { title: 'Kept', look: 'number', cell: ({ kept }) => count(kept) },
 ]
 
+interface Deletion extends RecordsDeletion {
+  /** The number of partitions that end before the offset that the user typed. */
+  readonly shorter: number
+}
+
 export function DeleteRecordsDialog({ topic }: { topic: string }) {
   const [before, setBefore] = useState<keyof typeof limits>('end')
   const path = `topics/${topic}/delete-records`
-  const load = async (form: FormData): Promise<readonly PartitionDeletion[]> => {
+  const load = async (form: FormData): Promise<Deletion> => {
     const text = textOf(form, 'value')
     const value = before === 'time' ? new Date(text).getTime() : text
     const partitions = numbersOf(textOf(form, 'partitions'), 'Partitions').join()
     const url = apiUrl(path, { before, value, partitions })
-    return (await request<RecordsDeletion>('GET', url)).partitions.filter(each => each.deleted > 0)
+    const preview = await request<RecordsDeletion>('GET', url)
+    const trimmed = preview.partitions.filter(each => each.deleted > 0)
+    const shorter = trimmed.filter(each => before === 'offset' && Number(each.offset) < Number(text))
+    return { partitions: trimmed, shorter: shorter.length }
   }
-  const apply = async (partitions: readonly PartitionDeletion[], form: FormData) => {
+  const apply = async ({ partitions }: Deletion, form: FormData) => {
     if (textOf(form, 'name') !== topic) throw new Error(`Type ${topic} to delete the records.`)
     await change('POST', apiUrl(path), { partitions })
     return `Deleted records in ${plural(partitions.length, 'partition')} of ${topic}`
@@ -40,8 +48,8 @@ export function DeleteRecordsDialog({ topic }: { topic: string }) {
       title="Delete records"
       action="Delete records"
       load={load}
-      show={partitions => <Preview partitions={partitions} />}
-      canApply={partitions => partitions.length > 0}
+      show={deletion => <Preview {...deletion} />}
+      canApply={({ partitions }) => partitions.length > 0}
       apply={apply}
     >
       <div class="fields">
@@ -56,11 +64,16 @@ export function DeleteRecordsDialog({ topic }: { topic: string }) {
   )
 }
 
-function Preview({ partitions }: { partitions: readonly PartitionDeletion[] }) {
+function Preview({ partitions, shorter }: Deletion) {
   if (partitions.length === 0) return <Notice tone="info">There are no such records.</Notice>
   const total = partitions.reduce((sum, { deleted }) => sum + deleted, 0)
   return (
     <>
+      {shorter > 0 && (
+        <Notice tone="warn">
+          The offset is past the end of {plural(shorter, 'partition')}, which would lose all records.
+        </Notice>
+      )}
       <Notice tone="warn">
         This deletes up to {plural(total, 'record')}, even those that a group has not read. It
         cannot be undone.
