@@ -115,7 +115,7 @@ test('a search without matches stops at its budget', async () => {
   expect(await read({ isMatch, maxMs: 25 })).toMatchObject({ stoppedBy: 'time', records: [] })
 })
 
-/** A clock on which only `work` takes time, 1 ms each. It notes the longest time without a pause. */
+/** A clock on which only `work` takes time, 1 ms each. It notes the longest unpaused time. */
 function busyClock() {
   const time = { nowMs: 0, pausedAtMs: 0, longestMs: 0 }
   const sleep = async (_ms: number, signal?: AbortSignal) => {

@@ -35,7 +35,9 @@ export function DeleteRecordsDialog({ topic }: { topic: string }) {
     const url = apiUrl(path, { before, value, partitions })
     const preview = await request<RecordsDeletion>('GET', url)
     const trimmed = preview.partitions.filter(each => each.deleted > 0)
-    const shorter = trimmed.filter(each => before === 'offset' && Number(each.offset) < Number(text))
+    const shorter = trimmed.filter(
+      each => before === 'offset' && Number(each.offset) < Number(text),
+    )
     return { partitions: trimmed, shorter: shorter.length }
   }
   const apply = async ({ partitions }: Deletion, form: FormData) => {
@@ -71,7 +73,8 @@ function Preview({ partitions, shorter }: Deletion) {
     <>
       {shorter > 0 && (
         <Notice tone="warn">
-          The offset is past the end of {plural(shorter, 'partition')}, which would lose all records.
+          The offset is past the end of {plural(shorter, 'partition')}, which would lose all
+          records.
         </Notice>
       )}
       <Notice tone="warn">
