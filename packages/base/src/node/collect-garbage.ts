@@ -1,6 +1,6 @@
 // Requests a full garbage collection. It pauses the thread, so it is only for Klamm's own threads.
 
-import { setFlagsFromString } from 'node:v8'
+import { getHeapStatistics, setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 import { isBun } from './is-bun.ts'
 
@@ -32,4 +32,24 @@ export function collectOnceQuiet(): () => void {
     collectGarbage({ shrinks: true })
   }, quietMs).unref()
   return () => void timer?.refresh()
+}
+
+const growth = { bytes: 3 * 1024 * 1024, checkEvery: 64 } as const
+
+/**
+ * For a thread with a small heap whose garbage holds native memory, of which V8 knows nothing. Call
+ * the returned function after each task: it collects whenever the heap has grown a little.
+ */
+export function collectAfterGrowth(): () => void {
+  let count = 0
+  let floorBytes = getHeapStatistics().used_heap_size
+  return () => {
+    count = (count + 1) % growth.checkEvery
+    if (count > 0) return
+    const usedBytes = getHeapStatistics().used_heap_size
+    floorBytes = Math.min(floorBytes, usedBytes)
+    if (usedBytes - floorBytes < growth.bytes) return
+    collectGarbage({ shrinks: false })
+    floorBytes = getHeapStatistics().used_heap_size
+  }
 }
