@@ -14,7 +14,7 @@ import { nodeReport } from '../metrics/node-report.ts'
 import { Fence } from '../peers/fence.ts'
 import { type PeerNetworkOptions, peerNetwork, peerSockets } from '../peers/peer-network.ts'
 import { listenError } from '../run/listen-error.ts'
-import type { MemoryPlacement } from '../run/memory-budget.ts'
+import { type MemoryPlacement, memoryBudget, thisMachine } from '../run/memory-budget.ts'
 import type { NodeOptions } from '../run/node-options.ts'
 import { openNode, openStorage, operatorError } from '../run/open-node.ts'
 import type { BrokerSettings } from '../settings/broker-settings.ts'
@@ -241,7 +241,8 @@ async function membershipOf(
     })
   }
   const sockets = await peerSockets(settings.peers, options)
-  const storage = await openStorage(settings, log)
+  const { totalBytes } = memoryBudget(placementOf(settings, mode), thisMachine())
+  const storage = await openStorage(settings, log, totalBytes)
   return new Membership({
     join: settings.join,
     expect: settings.mayBootstrap === false ? undefined : settings.expect,
@@ -330,6 +331,10 @@ function nodeOptions(
     slowRequestMs: settings.slowRequestMs,
     backup: settings.backup,
     schemaRegistry: settings.schemaRegistry,
-    memory: { bytes: settings.memoryBytes, mode, brokerCount: 1 },
+    memory: placementOf(settings, mode),
   }
+}
+
+function placementOf(settings: BrokerSettings, mode: MemoryPlacement['mode']): MemoryPlacement {
+  return { bytes: settings.memoryBytes, mode, brokerCount: 1 }
 }

@@ -106,7 +106,8 @@ async function open(
     (await (await import('../registry/open-registry.ts')).openRegistry(registry, around))
   const objects =
     backup && (await import('../objects/open-object-store.ts')).openObjectStore(backup)
-  const engine = storage ?? (await retryWhileLocked(() => openStorage(options, log), lockTimeoutMs))
+  const openOwn = (): Promise<StorageEngine> => openStorage(options, log, memory.totalBytes)
+  const engine = storage ?? (await retryWhileLocked(openOwn, lockTimeoutMs))
   const broker = await openBroker(
     {
       clock,
@@ -252,10 +253,11 @@ async function retryWhileLocked<T>(openIt: () => Promise<T>, lockTimeoutMs: numb
 export async function openStorage(
   { dataDirectory, durability }: Pick<NodeOptions, 'dataDirectory' | 'durability'>,
   log: Logger,
+  budgetBytes?: number,
 ): Promise<StorageEngine> {
   if (dataDirectory === undefined) return new MemoryEngine()
   mkdirSync(dataDirectory, { recursive: true, mode: 0o700 })
-  return openLmdbEngine({ directory: dataDirectory, durability, log })
+  return openLmdbEngine({ directory: dataDirectory, durability, log, budgetBytes })
 }
 
 const replicatedCorruptionAdvice =

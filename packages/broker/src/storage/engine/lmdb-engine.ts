@@ -33,6 +33,8 @@ export interface LmdbEngineOptions {
    */
   readonly durability: Durability
   readonly log?: Logger
+  /** The broker's memory budget. A large one lets more pages stay mapped. */
+  readonly budgetBytes?: number | undefined
   /** Overrides the boot id of the operating system; for tests. */
   readonly bootId?: string
   /** The maximum number of append-only LMDB environments that are open at once; for tests. */
@@ -80,7 +82,7 @@ class Engine implements StorageEngine {
     this.durability = durability
     this.#log = log
     this.#clock = clock
-    this.#files = new OpenFiles(options.maxOpenFiles)
+    this.#files = new OpenFiles(options.maxOpenFiles, options.budgetBytes)
     this.#direct = durability === 'os' ? new DirectCommits(clock) : undefined
     using stack = new DisposableStack()
     // First, so that the thread starts while the directory recovers.

@@ -6,11 +6,11 @@
 const defaultMaxOpen = 256
 
 /**
- * Files are closed after this many bytes have been read from them. Their mapped pages are only page
- * cache, but count as resident memory, which would otherwise grow with every byte that a lagging
- * follower or consumer reads.
+ * Files are closed after this part of the memory budget has been read from them. Their mapped pages
+ * are only page cache, but count as resident memory, which would otherwise grow with every byte
+ * that a lagging follower or consumer reads. A low limit costs CPU time for reopening.
  */
-const maxMappedBytes = 64 * 1024 * 1024
+const mappedLimit = { fraction: 1 / 16, minBytes: 64 * 2 ** 20, maxBytes: 256 * 2 ** 20 } as const
 
 export interface Suspendable {
   /** Closes the file, unless a write or a flush is unfinished. Returns true if the file closed. */
@@ -19,6 +19,7 @@ export interface Suspendable {
 
 export class OpenFiles {
   readonly #maxOpen: number
+  readonly #maxMappedBytes: number
   /** Least recently used first. */
   readonly #open = new Set<Suspendable>()
   #newest: Suspendable | undefined
@@ -26,8 +27,10 @@ export class OpenFiles {
   readonly #mapped = new Set<Suspendable>()
   #mappedBytes = 0
 
-  constructor(maxOpen = defaultMaxOpen) {
+  constructor(maxOpen = defaultMaxOpen, budgetBytes = 0) {
+    const { fraction, minBytes, maxBytes } = mappedLimit
     this.#maxOpen = maxOpen
+    this.#maxMappedBytes = Math.min(Math.max(budgetBytes * fraction, minBytes), maxBytes)
   }
 
   /** Closes the least recently used files to stay within the limit. Call before opening a file. */
@@ -47,7 +50,7 @@ export class OpenFiles {
 
   /** Call before reading a value. May close any file, including this one. */
   willRead(file: Suspendable, bytes: number): void {
-    if (this.#mappedBytes >= maxMappedBytes) {
+    if (this.#mappedBytes >= this.#maxMappedBytes) {
       this.#mappedBytes = 0
       for (const mapped of this.#mapped) if (mapped.suspend()) this.closed(mapped)
     }
