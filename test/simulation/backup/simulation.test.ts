@@ -14,3 +14,8 @@ test('a manifest that arrives after a newer one lets the one before it expire', 
   const { failure } = await simulateBackup(scenarioOf(98100747651179, 10_000))
   expect(failure).toBeUndefined()
 })
+
+test('a leader that stops may apply a deletion that the backup has deferred', async () => {
+  const { failure } = await simulateBackup(scenarioOf(101765680097903, 10_000))
+  expect(failure).toBeUndefined()
+})
