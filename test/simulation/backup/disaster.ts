@@ -44,13 +44,14 @@ export class Disaster extends WatchedBackup {
     for (const [key, bytes] of objectsAfter(changes)) this.bucket.objects.set(key, bytes)
 
     const env = { ...world.node('restorer').start(), log: silentLogger }
-    const wanted = { history: point.history, name: point.name }
-    const opened = await RestorePoint.open(this.bucket.view(env.clock), wanted, signal)
+    // The machines are taken at once, so that no pending restart finds one of them down.
     const brokers = brokerIds.map(brokerId => {
       const { storage } = cluster.node(brokerId).start()
       const directoryId = uuidFrom(env.random)
       return { brokerId, zone: `zone-${brokerId}`, directoryId, isVoter: true, storage }
     })
+    const wanted = { history: point.history, name: point.name }
+    const opened = await RestorePoint.open(this.bucket.view(env.clock), wanted, signal)
     const { image } = await restore(opened, env, { brokers, continuesHistory }, signal)
     this.restoredOffset = image.position.offset
     for (const id of brokerIds) {

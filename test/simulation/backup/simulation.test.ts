@@ -19,3 +19,8 @@ test('a leader that stops may apply a deletion that the backup has deferred', as
   const { failure } = await simulateBackup(scenarioOf(101765680097903, 10_000))
   expect(failure).toBeUndefined()
 })
+
+test('a broker that was due to restart stays down during the restore', async () => {
+  const { failure, restores } = await simulateBackup(scenarioOf(6068467888474, 10_000))
+  expect([failure, restores]).toEqual([undefined, 1])
+})
