@@ -333,11 +333,7 @@ export class Checkers {
         const fall = `from ${seen.logStartOffset} to ${logStartOffset}`
         return `broker ${broker.brokerId}, ${nameOf(replica)}: the log start fell ${fall}`
       })
-      // A leader that stops applies the deletions that a backup has deferred, in the same event.
-      const hasStoppedLeading = seen.isrSize > 0 && replica.follower === undefined
-      const isLeader = replica.leader !== undefined || hasStoppedLeading
-      const { wallMs } = cluster.node(broker.brokerId)
-      seen.checker.startMoved(broker.brokerId, replica, wallMs, isLeader)
+      seen.checker.startMoved(broker.brokerId, replica, cluster.node(broker.brokerId).wallMs)
       seen.logStartOffset = logStartOffset
     }
   }

@@ -133,8 +133,8 @@ export class PartitionChecker {
    * Checks an increase of the log start offset. Only a leader may be the first to delete records,
    * and only because of retention, a DeleteRecords request or finished queue jobs.
    */
-  startMoved(broker: number, replica: Replica, wallMs: number, isLeader: boolean): void {
-    const { log, highWatermark, config } = replica
+  startMoved(broker: number, replica: Replica, wallMs: number): void {
+    const { log, highWatermark, config, leader } = replica
     const { logStartOffset: start, sizeBytes } = log
     if (start <= this.#committed.start) return
     demand('REP-16', start <= Math.min(highWatermark, this.#committed.end), () => {
@@ -146,7 +146,7 @@ export class PartitionChecker {
     const isTooOld =
       isDeleted && retentionMs >= 0 && this.#committed.isOlder(start, wallMs - retentionMs)
     const isAsked = this.#options.isQueue || start <= this.#deletion.askedBefore
-    demand('REP-16', isLeader && (isAsked || isTooMuch || isTooOld), () => {
+    demand('REP-16', leader !== undefined && (isAsked || isTooMuch || isTooOld), () => {
       return `${this.#where(broker)} starts at ${start} without retention or DeleteRecords`
     })
     this.#committed.deletedBefore(start)

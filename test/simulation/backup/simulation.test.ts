@@ -15,7 +15,7 @@ test('a manifest that arrives after a newer one lets the one before it expire', 
   expect(failure).toBeUndefined()
 })
 
-test('a leader that stops may apply a deletion that the backup has deferred', async () => {
+test('a broker that stops does not apply a deletion that the backup has deferred', async () => {
   const { failure } = await simulateBackup(scenarioOf(101765680097903, 10_000))
   expect(failure).toBeUndefined()
 })

@@ -99,7 +99,7 @@ export class Backups implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     this.#stopping.abort(new RoundFailed('the broker is stopping'))
-    this.#participant.endRound()
+    this.#participant.stop()
     await this.#controller[Symbol.asyncDispose]()
   }
 

@@ -63,6 +63,12 @@ export class Participant {
     }
   }
 
+  /** Ends the round without deleting records, because the broker is giving up its partitions. */
+  stop(): void {
+    for (const log of this.#pins?.logs.values() ?? []) log.forgetDeletion()
+    this.endRound()
+  }
+
   endRound(): void {
     const pins = this.#pins
     this.#pins = undefined

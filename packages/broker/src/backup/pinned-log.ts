@@ -56,6 +56,11 @@ export class PinnedLog implements LogPin {
     return true
   }
 
+  /** Drops the deferred deletion. The next leader decides it again. */
+  forgetDeletion(): void {
+    this.#deferredOffset = 0
+  }
+
   release(): void {
     const { partition } = this
     if (partition.pin !== this) return
