@@ -57,7 +57,13 @@ test('a group loses no commit when each broker fails in turn, including its coor
   const committed = async (): Promise<number> => {
     const admin = kafka('admin').admin()
     await admin.connect()
-    const [offsets] = await admin.fetchOffsets({ groupId, topics: [topic] })
+    // KafkaJS's admin client does not retry this call while the coordinator moves or loads.
+    const fetchOffsets = () =>
+      admin.fetchOffsets({ groupId, topics: [topic] }).catch(error => {
+        if (!error.retriable) throw error
+        return undefined
+      })
+    const [offsets] = await eventually(fetchOffsets, 'committed offsets')
     await admin.disconnect()
     return (offsets?.partitions ?? []).reduce((sum, { offset }) => sum + Number(offset), 0)
   }

@@ -37,6 +37,7 @@ export function startKlamm(args: readonly string[]): Started {
 }
 
 export async function finished({ child, err, code }: Started, input: string | Buffer = '') {
-  child.stdin.end(input)
+  // The command may have exited already, which closes its input.
+  child.stdin.on('error', () => {}).end(input)
   return { out: await buffer(child.stdout), code: await code, err: err() }
 }

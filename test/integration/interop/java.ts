@@ -37,7 +37,7 @@ export async function runTool(
 ): Promise<string> {
   const child = start(tool, ['--bootstrap-server', brokers.join(','), ...args])
   const exited = new Promise(resolve => child.once('close', resolve))
-  child.stdin.end(input)
+  child.stdin.on('error', () => {}).end(input)
   const [out, errors] = await Promise.all([text(child.stdout), text(child.stderr), exited])
   if (child.exitCode !== 0) throw new Error(`${tool} ${args.join(' ')}: ${out}${errors}`)
   return out

@@ -29,7 +29,8 @@ export function openKcat(brokers: readonly string[]): InteropClient {
   const run = async (args: readonly string[], input = ''): Promise<string> => {
     const child = spawn('kcat', [...bootstrap, ...args])
     const exited = new Promise(resolve => child.once('close', resolve))
-    child.stdin.end(input)
+    // A consumer reads no input, and may have exited already. The exit code reports failures.
+    child.stdin.on('error', () => {}).end(input)
     const [out, errors] = await Promise.all([text(child.stdout), text(child.stderr), exited])
     if (child.exitCode !== 0) throw new Error(`kcat ${args.join(' ')}: ${errors}`)
     return out
