@@ -171,8 +171,13 @@ export class PartitionChecker {
   }
 
   /** The replica's high watermark or last stable offset has changed. */
-  stableOffsetIs(broker: number, replica: Replica): void {
-    this.transactions.checkStableOffset(this.#where(broker), replica)
+  stableOffsetIs(broker: number, { lastStableOffset, highWatermark, log }: Replica): void {
+    const offsets = { lastStableOffset, highWatermark, logStartOffset: log.logStartOffset }
+    const end = Math.max(this.#committed.end, this.#unseenEnd)
+    const check = (): void => this.transactions.checkStableOffset(this.#where(broker), offsets, end)
+    // A committed marker that could not be read yet may have ended a transaction.
+    if (this.hasUnseen) this.#deferred.push(check)
+    else check()
   }
 
   /** Checks an increase of a replica's high watermark: all replicas must agree below it. */

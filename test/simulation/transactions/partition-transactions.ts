@@ -27,6 +27,12 @@ interface Span {
   outcome: Outcome | undefined
 }
 
+interface ReplicaOffsets {
+  readonly logStartOffset: number
+  readonly lastStableOffset: number
+  readonly highWatermark: number
+}
+
 export interface PartitionTransactionsOptions {
   /** The partition's name, in the form `topic-index`. */
   readonly name: string
@@ -129,17 +135,17 @@ export class PartitionTransactions {
     coordinators.markerCommitted(name, producerId, outcome)
   }
 
-  /** Call when the replica's high watermark or last stable offset has changed. */
-  checkStableOffset(who: string, { lastStableOffset, highWatermark, log }: Replica): void {
+  /** Checks the offsets that a replica had when the log was committed up to `committedEnd`. */
+  checkStableOffset(who: string, offsets: ReplicaOffsets, committedEnd: number): void {
+    const { lastStableOffset, highWatermark, logStartOffset } = offsets
     let [least, most] = [highWatermark, highWatermark]
-    for (const { firstOffset, markerOffset } of this.#spans) {
+    for (const { firstOffset, markerOffset, batches } of this.#spans) {
       if (markerOffset >= highWatermark) least = Math.min(least, firstOffset)
+      if (markerOffset < committedEnd) continue
+      const first = batches.find(({ endOffset }) => endOffset > logStartOffset)
+      if (first !== undefined) most = Math.min(most, Math.max(first.baseOffset, logStartOffset))
     }
-    for (const { batches } of this.#open.values()) {
-      const first = batches.find(({ endOffset }) => endOffset > log.logStartOffset)
-      if (first !== undefined) most = Math.min(most, Math.max(first.baseOffset, log.logStartOffset))
-    }
-    least = Math.min(highWatermark, Math.max(least, log.logStartOffset))
+    least = Math.min(highWatermark, Math.max(least, logStartOffset))
     demand('TXN-3', least <= lastStableOffset && lastStableOffset <= most, () => {
       return `${who}: the last stable offset is ${lastStableOffset}, not within ${least} to ${most}`
     })
