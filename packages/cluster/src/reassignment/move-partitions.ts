@@ -17,6 +17,9 @@ const maxConcurrentMoves = 20
 /** Interval between polls of the reassignments in progress, in ms. */
 const pollMs = 100
 
+/** How long a broker may take to show a completed reassignment, in ms. */
+const metadataLagMs = 5_000
+
 /** Options of the functions that move partitions. */
 export interface MoveOptions {
   /** Progress callback: `done` of `total` partitions have moved. */
@@ -169,16 +172,35 @@ async function moveOnlinePartitions(
   await admin.electLeaders({ partitions: moves }, { failures: 'return' })
 }
 
+/** The controller reports that the moves have ended, but the broker that is asked may be behind. */
 async function throwIfCancelled(admin: Admin, moves: readonly PlacedPartition[]): Promise<void> {
+  const endMs = nodeClock.monotonicMs() + metadataLagMs
+  for (;;) {
+    const missed = await firstMissed(admin, moves)
+    if (missed === undefined) return
+    if (nodeClock.monotonicMs() >= endMs) {
+      const { topic, partition, replicas } = missed
+      throw new ConfigError(
+        `the reassignment of ${topic}-${partition} was cancelled: ` +
+          `its replicas are on brokers ${replicas}`,
+      )
+    }
+    await nodeClock.sleep(pollMs)
+  }
+}
+
+/** The current placement of the first partition that is not where its move should have put it. */
+async function firstMissed(
+  admin: Admin,
+  moves: readonly PlacedPartition[],
+): Promise<PlacedPartition | undefined> {
   const names = [...new Set(moves.map(({ topic }) => topic))]
   const topics = await admin.describeTopics(names, { failures: 'return' })
   for (const { topic, partition, replicas } of moves) {
     // Skip topics that were deleted in the meantime.
     const found = topics.find(({ key }) => key === topic)?.value?.partitions[partition]
     if (found === undefined || `${found.replicas}` === `${replicas}`) continue
-    const name = `${topic}-${partition}`
-    throw new ConfigError(
-      `the reassignment of ${name} was cancelled: its replicas are on brokers ${found.replicas}`,
-    )
+    return { topic, partition, replicas: found.replicas }
   }
+  return undefined
 }
