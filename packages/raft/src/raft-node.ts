@@ -242,6 +242,11 @@ export class RaftNode {
     return this.#core.leader
   }
 
+  /** The index of the last entry in the log, committed or not. */
+  get lastIndex(): LogIndex {
+    return this.#core.log.lastIndex
+  }
+
   status(): Status {
     return statusOf(this.#core, this.#unreadable)
   }

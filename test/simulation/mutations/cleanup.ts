@@ -7,13 +7,7 @@ import { PartitionFollower } from '../../../packages/broker/src/partition/core/p
 import { PartitionLeader } from '../../../packages/broker/src/partition/core/partition-leader.ts'
 import { StoredLog } from '../../../packages/broker/src/storage/segments/stored-log.ts'
 import { runCutAfterDeletion } from '../cut-after-deletion.ts'
-import { Violation } from '../violation.ts'
-import { getter, type Mutation, method } from './mutation.ts'
-
-function violationOf(error: unknown): Error {
-  if (error instanceof Violation) return error
-  throw error
-}
+import { getter, type Mutation, method, violationOf } from './mutation.ts'
 
 export const cleanupMutations: readonly Mutation[] = [
   {

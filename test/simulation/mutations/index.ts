@@ -16,6 +16,7 @@ import { injectionMutations } from './injection.ts'
 import { javascriptMutations } from './javascript.ts'
 import { jobStoreMutations } from './job-stores.ts'
 import { joiningMutations } from './joining.ts'
+import { metadataMutations } from './metadata.ts'
 import type { Mutation } from './mutation.ts'
 import { producerMutations } from './producers.ts'
 import { programMutations } from './programs.ts'
@@ -36,6 +37,7 @@ export const mutations: readonly Mutation[] = [
   ...storageMutations,
   ...diskMutations,
   ...consensusMutations,
+  ...metadataMutations,
   ...recoveryMutations,
   ...joiningMutations,
   ...cleanupMutations,

@@ -3,6 +3,7 @@
 
 import { type LoadName, loadOf, scenarioOf, swarmOf, withoutTransactions } from '../scenario.ts'
 import { simulate } from '../simulation.ts'
+import { Violation } from '../violation.ts'
 import type { Undo } from './patching.ts'
 
 export { getter, method, together, type Undo } from './patching.ts'
@@ -24,6 +25,12 @@ export interface Mutation {
   readonly hunt?: (seed: number) => Promise<Error | undefined>
   /** Whether the machine has what `hunt` needs. Default: yes. */
   readonly canRun?: () => boolean
+}
+
+/** For a `hunt`: returns a broken invariant, and rethrows any other error. */
+export function violationOf(error: unknown): Error {
+  if (error instanceof Violation) return error
+  throw error
 }
 
 export interface Search {

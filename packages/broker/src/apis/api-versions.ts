@@ -18,6 +18,7 @@ const softwareName = /^[a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])?$/
 export const apiVersions: Handler<Needs, typeof ApiVersions> = handler({
   schema: ApiVersions,
   versions: [0, 5],
+  readsMetadata: true,
   handle({ advertisedApis, metadata, clusterId, brokerId }: Needs, context, request) {
     const { clientSoftwareName, clientSoftwareVersion } = request
     if (context.apiVersion >= 3) {

@@ -23,6 +23,7 @@ const matchAny = 2
 export const describeClientQuotas = handler({
   schema: DescribeClientQuotas,
   versions: [0, 1],
+  readsMetadata: true,
   handle(
     { metadata }: Needs,
     _context,

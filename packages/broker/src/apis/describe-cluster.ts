@@ -22,6 +22,7 @@ const controllerEndpoints = 2
 export const describeCluster = handler({
   schema: DescribeCluster,
   versions: [0, 2],
+  readsMetadata: true,
   handle(
     { brokerId, clusterId, metadata, quorumStatus }: Needs,
     { access, listenerName }: RequestContext,

@@ -40,6 +40,7 @@ type Found =
 export const describeConfigs = handler({
   schema: DescribeConfigs,
   versions: [1, 4],
+  readsMetadata: true,
   handle(needs: Needs, _context, request: DescribeConfigsRequest): DescribeConfigsResponse {
     const resources = deduplicate(request.resources, ({ configurationKeys, ...resource }) => {
       return JSON.stringify([resource.resourceType, resource.resourceName, configurationKeys ?? []])

@@ -31,6 +31,7 @@ type Topic = DescribeTopicPartitionsResponse['topics'][number]
 export const describeTopicPartitions = handler({
   schema: DescribeTopicPartitions,
   versions: [0, 0],
+  readsMetadata: true,
   handle(
     needs: Needs,
     { access },

@@ -18,6 +18,7 @@ type Result = DescribeUserScramCredentialsResponse['results'][number]
 export const describeUserScramCredentials = handler({
   schema: DescribeUserScramCredentials,
   versions: [0, 0],
+  readsMetadata: true,
   handle(
     { metadata }: Needs,
     _context,

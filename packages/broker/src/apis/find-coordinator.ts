@@ -53,6 +53,7 @@ const shareKey = /^(.+):[\w-]{22}:\d{1,10}$/s
 export const findCoordinator = handler({
   schema: FindCoordinator,
   versions: [0, 6],
+  readsMetadata: true,
   handle(
     needs: Needs,
     { apiVersion, listenerName }: RequestContext,

@@ -20,6 +20,7 @@ const clientMetrics = 16
 export const listConfigResources = handler({
   schema: ListConfigResources,
   versions: [0, 1],
+  readsMetadata: true,
   handle(
     { metadata }: Needs,
     { apiVersion },

@@ -47,6 +47,7 @@ type RequestedTopic = NonNullable<MetadataRequest['topics']>[number]
 export const metadata = handler({
   schema: Metadata,
   versions: [0, 13],
+  readsMetadata: true,
   handle(
     needs: Needs,
     { apiVersion, access, listenerName },

@@ -8,6 +8,7 @@ import { type Handler, handler } from '../request/handler.ts'
 export const saslHandshake: Handler<unknown, typeof SaslHandshake> = handler({
   schema: SaslHandshake,
   versions: [0, 1],
+  readsMetadata: true,
   handle: (_needs: unknown, { sasl, apiVersion }, { mechanism }) =>
     sasl === undefined
       ? refused(errorCodes.ILLEGAL_SASL_STATE)

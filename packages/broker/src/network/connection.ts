@@ -86,7 +86,7 @@ export interface IdleLimits {
 }
 
 /**
- * How fault injection stops a connection from starting further requests:
+ * How a connection is stopped from starting further requests:
  * - `briefly` also stops reading, so requests that were sent before a disconnect still run.
  * - `indefinitely` reads on a little, so that the client's disconnect is noticed.
  * - `silently` is like `indefinitely`, and keeps the responses back too.

@@ -176,6 +176,11 @@ export class Quorum implements MetadataService, AsyncDisposable {
     return this.#raft.node.status()
   }
 
+  /** The offset of the last entry in the local metadata log, committed or not. */
+  get lastOffset(): number {
+    return this.#raft.node.lastIndex
+  }
+
   /** Append, fetch and commit metrics of the metadata log. */
   get rates(): RaftRates {
     return this.#raft.rates

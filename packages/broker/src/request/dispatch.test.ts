@@ -80,6 +80,7 @@ function dispatching(
     handlers,
     services: undefined,
     isController: () => true,
+    pendingMetadata: { isWorthWaiting: false, whenApplied: async () => {} },
     clock: new TestClock(),
     log: silentLogger,
     accessOf: () => unrestricted,

@@ -39,6 +39,7 @@ import {
 } from './handler.ts'
 import { InterceptedRequest } from './intercepted-request.ts'
 import type { Interceptor } from './interception.ts'
+import type { PendingMetadata } from './pending-metadata.ts'
 import { maxMatchedClientIdLength, type SubjectLookup } from './request-subjects.ts'
 
 interface Interception {
@@ -57,6 +58,7 @@ export interface DispatchOptions<Services> {
     context: RequestContext,
     handler: Pick<Handler<Services>, 'isIdempotent'>,
   ) => Promise<Uint8Array>
+  readonly pendingMetadata: Pick<PendingMetadata, 'isWorthWaiting' | 'whenApplied'>
   readonly clock: Clock
   readonly log: Logger
   /** Returns a client's permissions, by principal and address. */
@@ -284,6 +286,10 @@ export class Dispatch<Services> {
     if (!isServed || (handler.allowedCallers === 'peer' && connection.listener !== 'peer')) {
       return Promise.resolve(this.#unsupported(header))
     }
+    const mayWait = handler.readsMetadata && connection.listener === 'client'
+    if (mayWait && injectedError === undefined && this.#options.pendingMetadata.isWorthWaiting) {
+      return this.#handleWhenApplied(connection, handler, header, frame)
+    }
     const context = this.#contextOf(connection, header, frame)
     if (handler.runsOn === 'controller' && !this.#options.isController()) {
       // Inter-broker requests are not forwarded: brokers find the controller themselves.
@@ -294,6 +300,19 @@ export class Dispatch<Services> {
     }
     const given = injectedError === undefined ? context : { ...context, injectedError }
     return this.#handle(connection, handler, header, frame, given)
+  }
+
+  async #handleWhenApplied(
+    connection: Connection,
+    handler: Handler<Services>,
+    header: RequestHeader,
+    frame: Uint8Array,
+  ): Promise<ResponseChunks> {
+    // The connection's later requests must not start before this one.
+    using _suspension = connection.suspend('briefly')
+    await this.#options.pendingMetadata.whenApplied(connection.signal)
+    const context = this.#contextOf(connection, header, frame)
+    return this.#handle(connection, handler, header, frame, context)
   }
 
   async #handle(

@@ -73,6 +73,8 @@ export interface Handler<Needs, S extends ServedSchema = ServedSchema> {
   readonly isIdempotent: boolean
   /** `peer`: inter-broker only; neither advertised nor accepted on client listeners. */
   readonly allowedCallers: 'anyone' | 'peer'
+  /** If true, a client's request first waits for the metadata changes that are being applied. */
+  readonly readsMetadata: boolean
   handle(
     needs: Needs,
     context: RequestContext,
@@ -98,13 +100,14 @@ interface Definition<Needs, S extends ServedSchema> {
   readonly runsOn?: 'broker' | 'controller'
   readonly allowedCallers?: 'anyone' | 'peer'
   readonly isIdempotent?: boolean
+  readonly readsMetadata?: boolean
   readonly handle: Handler<Needs, S>['handle']
   readonly refuse: Handler<Needs, S>['refuse']
 }
 
 /**
- * Defines a handler. By default, `runsOn` is 'broker', `allowedCallers` is 'anyone' and
- * `isIdempotent` is true.
+ * Defines a handler. By default, `runsOn` is 'broker', `allowedCallers` is 'anyone',
+ * `isIdempotent` is true and `readsMetadata` is false.
  */
 export function handler<Needs, S extends ServedSchema>(
   definition: Definition<Needs, S>,
@@ -115,5 +118,11 @@ export function handler<Needs, S extends ServedSchema>(
     known <= first && first <= last && last <= newest,
     'a handler must support only versions that its schema defines',
   )
-  return { runsOn: 'broker', allowedCallers: 'anyone', isIdempotent: true, ...definition }
+  return {
+    runsOn: 'broker',
+    allowedCallers: 'anyone',
+    isIdempotent: true,
+    readsMetadata: false,
+    ...definition,
+  }
 }

@@ -26,6 +26,7 @@ import { RecordWork } from '../records/record-work.ts'
 import { simulatedRecordWorker } from '../records/record-worker.ts'
 import type { Replication } from '../replication/replication.ts'
 import type { Dispatch } from '../request/dispatch.ts'
+import type { PendingMetadata } from '../request/pending-metadata.ts'
 import type { StartGate } from '../request/start-gate.ts'
 import type { Schedules } from '../schedule/schedules.ts'
 import type { AuditLog } from '../security/audit/audit-log.ts'
@@ -73,6 +74,7 @@ import {
   createDispatch,
   createFetchSessions,
   createInternalProducer,
+  createPendingMetadata,
   createStartGate,
   createTransactionVerifier,
 } from './wiring/requests.ts'
@@ -121,6 +123,7 @@ export class BrokerComponents implements AsyncDisposable {
   readonly #stopping = new AbortController()
   readonly #all = new AsyncDisposableStack()
   readonly #replication: Replication
+  readonly #pendingMetadata: PendingMetadata
 
   constructor(env: Env, options: BrokerOptions, stores: BrokerStores, broker: BrokerContext) {
     this.#options = options
@@ -162,6 +165,7 @@ export class BrokerComponents implements AsyncDisposable {
     this.schedules = all.use(schedules)
     this.jobStores = all.use(jobStores)
     this.startGate = createStartGate(context)
+    this.#pendingMetadata = createPendingMetadata(context)
     this.readiness = new AutopilotReadiness(options.brokerId, this.partitions)
     const publishers = [
       ...replication.publishers,
@@ -177,6 +181,7 @@ export class BrokerComponents implements AsyncDisposable {
       this.uncleanElections,
       this.readiness,
       this.startGate,
+      this.#pendingMetadata,
       journalSwitch(context, stores),
     ]
     this.quorum = all.use(
@@ -250,6 +255,7 @@ export class BrokerComponents implements AsyncDisposable {
       listeners,
       controllerChannel,
       partitions,
+      pendingMetadata: this.#pendingMetadata,
       producerMemory,
       quorum,
       auditLog,

@@ -27,6 +27,7 @@ import type { Quorum } from '../../quorum/quorum.ts'
 import type { Replication } from '../../replication/replication.ts'
 import { advertised } from '../../request/advertised-versions.ts'
 import { Dispatch } from '../../request/dispatch.ts'
+import { PendingMetadata } from '../../request/pending-metadata.ts'
 import type { SubjectLookup } from '../../request/request-subjects.ts'
 import { StartGate } from '../../request/start-gate.ts'
 import { auditEvents } from '../../security/audit/audit-events.ts'
@@ -99,6 +100,14 @@ export function createStartGate({ env, options, later }: WiringContext): StartGa
   })
 }
 
+export function createPendingMetadata({ env, image, later }: WiringContext): PendingMetadata {
+  return new PendingMetadata({
+    clock: env.clock,
+    receivedOffset: () => later.quorum.lastOffset,
+    appliedOffset: () => image().position.offset,
+  })
+}
+
 export function createAccessControl({ options, image }: WiringContext): AccessControl {
   return new AccessControl({ image, layersOf: current => clusterLayers(current, options.config) })
 }
@@ -108,6 +117,7 @@ interface DispatchDependencies {
   readonly listeners: BrokerListeners
   readonly controllerChannel: ControllerChannel
   readonly partitions: PartitionManager
+  readonly pendingMetadata: PendingMetadata
   readonly producerMemory: ProducerMemory
   readonly quorum: Quorum
   readonly auditLog: AuditLog
@@ -148,6 +158,7 @@ export function createDispatch(
     handlers,
     services: createServices(context, dependencies),
     isController: () => quorum.controller.isActive,
+    pendingMetadata: dependencies.pendingMetadata,
     clock: env.clock,
     log: env.log,
     accountOf: ({ name, alias }, id) => listeners.quotas.accountOf(name, id, alias),
