@@ -121,6 +121,7 @@ test.each([
   ['computed the assignment', false, [0], true],
   ['rejoins with an incomplete assignment', true, [0], true],
   ['rejoins with a complete assignment', true, [0, 1], false],
+  ['rejoins and cannot read the assignment', true, undefined, true],
 ])('a leader that %s starts the second cooperative round only if needed', async (...row) => {
   const [, isBack, assigned, joinsAgain] = row
   await using bench = new ConsumerBench({ topics: { t: 2 } })
@@ -135,9 +136,10 @@ test.each([
   cluster.on(DescribeGroups, ({ groups: [groupId = ''] }) => {
     const client = { clientId: 'c', clientHost: 'h', memberMetadata: new Uint8Array() }
     const member = { memberId: 'other', groupInstanceId: 'o', ...client }
-    const members = [{ ...member, memberAssignment: assignment(assigned) }]
+    const members = [{ ...member, memberAssignment: assignment(assigned ?? []) }]
     const state = { groupState: 'Stable', protocolType: 'consumer', protocolData: '' }
-    const group = { errorCode: 0, errorMessage: null, groupId, ...state, members }
+    const errorCode = assigned === undefined ? errorCodes.NOT_COORDINATOR : 0
+    const group = { errorCode, errorMessage: null, groupId, ...state, members }
     return { throttleTimeMs: 0, groups: [{ ...group, authorizedOperations: 0 }] }
   })
   const consumer = bench.consumer({ groupInstanceId: 'i', rebalanceTimeoutMs: 20_000 })

@@ -171,7 +171,8 @@ export class ClassicDriver extends GroupDriver<ClassicEffect> {
     if (!isCooperative(this.#options.assignors)) return
     await this.#ensureSecondRound(signal, async () => {
       const assigned = await this.#requests.assigned(signal)
-      if (assigned === undefined) return true
+      // A needless cooperative rebalance stops no partition, so rebalance when in doubt.
+      if (assigned === undefined) return false
       return [...counts].every(([topic, count]) => (assigned.get(topic)?.length ?? 0) >= count)
     })
   }
