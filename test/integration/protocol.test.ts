@@ -228,6 +228,10 @@ test('returns the offset and metadata committed with each OffsetCommit version',
   const name = 'noted'
   const topicId = await newTopic(name)
   using coordinator = await coordinatorOf('notes')
+  await eventually(async () => {
+    const known = await coordinator.ask(Metadata, 12, { topics: [{ topicId, name: null }] })
+    return known.topics[0]?.partitions[0]
+  }, `the coordinator to know ${name}`)
   for (let version = 2; version <= 10; version++) {
     const noted = { committedOffset: version, committedMetadata: `note ${version}` }
     const partitions = [{ partitionIndex: 0, committedLeaderEpoch: 0, ...noted }]
