@@ -142,3 +142,20 @@ test('an import keeps ids, versions, references, deletions and configs, and can 
   const conflict = /version 5 of gaps: id \d+ is another schema/
   expect(await run()).toMatchObject({ code: 1, problems: 1, err: expect.stringMatching(conflict) })
 })
+
+test('the topic of the registry is protected until it is given up', async () => {
+  await using own = await start()
+  const topic = (...args: string[]) => klamm('-b', own.bootstrapServers.join(','), 'topic', ...args)
+  await new SchemaRegistry({ url: own.schemaRegistryUrl }).register('a', { schema: recordOf('A') })
+  const giveUp = 'klamm.schema.registry=false'
+  expect((await topic('delete', '_schemas', '--yes')).err).toContain(`alter _schemas -c ${giveUp}`)
+  expect((await topic('alter', '_schemas', '-c', giveUp)).code).toBe(0)
+  expect((await topic('delete', '_schemas', '--yes')).code).toBe(0)
+})
+
+test('without a registry, _schemas is an ordinary topic', async () => {
+  await using plain = await testCluster({ zones: 1, durability: 'memory' })
+  const topic = (...args: string[]) => klamm('-b', `${plain.bootstrapServers}`, 'topic', ...args)
+  expect(await topic('create', '_schemas')).toMatchObject({ code: 0 })
+  expect(await topic('delete', '_schemas', '--yes')).toMatchObject({ code: 0 })
+})

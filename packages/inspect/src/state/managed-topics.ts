@@ -30,6 +30,10 @@ export interface ManagedTopic {
 
 const auditTopic = '__audit_log'
 
+/** An ordinary topic, which another registry can own, unless it has `schemaStoreConfig`. */
+const schemasTopic = '_schemas'
+const schemaStoreConfig = 'klamm.schema.registry'
+
 const internalTopics = new Map([
   [
     '__consumer_offsets',
@@ -57,6 +61,13 @@ const internalTopics = new Map([
     {
       holds: 'the audit log',
       advice: `to keep less of it, run \`klamm topic alter ${auditTopic} -c retention.ms=MS\``,
+    },
+  ],
+  [
+    schemasTopic,
+    {
+      holds: 'the schemas of the schema registry',
+      advice: `to give them up, first run \`klamm topic alter ${schemasTopic} -c ${schemaStoreConfig}=false\``,
     },
   ],
 ])
@@ -128,7 +139,12 @@ export async function findManagedTopic(
   topic: string,
   options?: AdminCallOptions,
 ): Promise<ManagedTopic | undefined> {
-  if (internalTopics.has(topic)) return { topic, role: 'internal', isMissing: false }
+  if (
+    internalTopics.has(topic) &&
+    (topic !== schemasTopic || (await isSchemaStore(core, options)))
+  ) {
+    return { topic, role: 'internal', isMissing: false }
+  }
   const { queue, role } = placeOf(topic)
   if (!/^([a-zA-Z0-9][\w.-]{0,199}|_[a-zA-Z0-9-]{1,236})$/.test(queue)) return undefined
   const states = await topicStates({ core, name: queue, topics: topicsOf(queue) }, options)
@@ -148,6 +164,15 @@ export async function findManagedTopic(
   return isOwned ? { ...managed, isGuess: configs === undefined && !isQueue } : undefined
 }
 
+async function isSchemaStore(core: ClientCore, options?: AdminCallOptions): Promise<boolean> {
+  const resource = { type: 'topic', name: schemasTopic } as const
+  const [configs] = await readableConfigs(core, [resource], options?.signal).catch(error => {
+    if (KafkaError.is(error) && error.code === 'UNKNOWN_TOPIC_OR_PARTITION') return []
+    throw error
+  })
+  return configs?.get(schemaStoreConfig)?.value === 'true'
+}
+
 /** Why the change is refused, and what to do instead; undefined if it is allowed. */
 export function refusalOf(managed: ManagedTopic, change: TopicChange): string | undefined {
   const { topic, queue = '', role, isMissing } = managed
@@ -164,6 +189,8 @@ export function refusalOf(managed: ManagedTopic, change: TopicChange): string | 
 
 export function configRefusalOf(managed: ManagedTopic, config: string): string | undefined {
   const { topic, queue = '', role, isMissing } = managed
+  // The brokers refuse the configs that would lose schemas.
+  if (topic === schemasTopic) return undefined
   const isRetention = config.startsWith('retention.')
   const mayExpire = topic === auditTopic || role === 'events'
   if (isMissing || harmlessConfigs.test(config) || (isRetention && mayExpire)) return undefined
