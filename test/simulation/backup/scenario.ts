@@ -7,7 +7,7 @@ import type { BackupSettings } from '../../../packages/broker/src/backup/core/se
 import type { Extension } from '../extension.ts'
 import { scenarioOf as jobsScenarioOf } from '../jobs/scenario.ts'
 import { simulateJobs } from '../jobs/simulation.ts'
-import { brokerIds, scenarioOf as clusterScenarioOf } from '../scenario.ts'
+import { brokerIds, scenarioOf as clusterScenarioOf, withoutTransactions } from '../scenario.ts'
 import type { RunResult } from '../seeds.ts'
 import { longBackoffMs } from '../share/share-options.ts'
 import { simulate } from '../simulation.ts'
@@ -54,6 +54,30 @@ export function scenarioOf(seed: number, durationMs: number = defaultFaultsMs): 
   // The load ends a long back-off by setting the brokers' clocks ahead.
   const hasClockJumps = weights.skewClock > 0 || share?.queue?.backoffMs === longBackoffMs
   return { ...common, hasClockJumps, run: (more, withText) => simulate(cluster, withText, more) }
+}
+
+/**
+ * Uploads of a compacted topic that take long enough for the cleaner to run meanwhile, which random
+ * scenarios rarely produce. Undefined if the seed's topic is not compacted.
+ */
+export function slowUploadScenarioOf(seed: number): Scenario | undefined {
+  const drawn = withoutTransactions(clusterScenarioOf(seed, defaultFaultsMs, { mayShare: false }))
+  if (!drawn.swarm.cleanup.isCompacted) return undefined
+  const cluster = { ...drawn, faults: [], clientFaults: [] }
+  const sizes = {
+    objectBytes: 100,
+    extentBytes: 100,
+    pageExtents: 32,
+    chainLength: 4,
+    pinMs: 60_000,
+  }
+  return {
+    seed,
+    settings: { intervalMs: 2_000, retentionMs: 600_000, sizes },
+    storeFaults: [{ atMs: 0, faults: { delayMs: 1_000 }, unreachableFrom: [] }],
+    hasClockJumps: false,
+    run: (more, withText) => simulate(cluster, withText, more),
+  }
 }
 
 function faultOf(random: Random, durationMs: number): StoreFault {

@@ -1,13 +1,17 @@
 // A few seeds of the backup simulation. `npm run suite -- sim:backup` runs more.
 
 import { expect, test } from 'vitest'
-import { scenarioOf } from './scenario.ts'
-import { simulateBackup } from './simulation.ts'
+import { scenarioOf, slowUploadScenarioOf } from './scenario.ts'
+import { checkPoints, simulateBackup } from './simulation.ts'
 
 test.each([1, 2, 3, 5])('a cluster goes on from a restore point with seed %i', async seed => {
   const { failure, restores } = await simulateBackup(scenarioOf(seed))
   expect(failure).toBeUndefined()
   expect(restores).toBe(1)
+})
+
+test('a compacted log is not cleaned between a cut and its slow upload', async () => {
+  expect((await checkPoints(slowUploadScenarioOf(12))).failure).toBeUndefined()
 })
 
 test('a manifest that arrives after a newer one lets the one before it expire', async () => {

@@ -5,18 +5,20 @@ import { HeldCommits } from '../../../packages/broker/src/backup/held-commits.ts
 import { ObjectWriter } from '../../../packages/broker/src/backup/object-writer.ts'
 import { PinnedLog } from '../../../packages/broker/src/backup/pinned-log.ts'
 import { BrokerDisk } from '../../../packages/broker/src/restore/broker-disk.ts'
-import { scenarioOf } from '../backup/scenario.ts'
+import { scenarioOf, slowUploadScenarioOf } from '../backup/scenario.ts'
 import { checkPoints, simulateBackup } from '../backup/simulation.ts'
+import type { RunResult } from '../seeds.ts'
 import { Violation } from '../violation.ts'
-import { type Mutation, method, type Undo } from './mutation.ts'
+import { getter, type Mutation, method, together, type Undo } from './mutation.ts'
+
+function violationOf(invariant: RegExp, { failure }: RunResult): Error | undefined {
+  return failure instanceof Violation && invariant.test(failure.invariant) ? failure : undefined
+}
 
 function bug(invariant: RegExp, name: string, what: string, apply: () => Undo): Mutation {
-  const hunt = async (seed: number): Promise<Error | undefined> => {
-    const { failure } = await (name.startsWith('restore') ? simulateBackup : checkPoints)(
-      scenarioOf(seed),
-    )
-    return failure instanceof Violation && invariant.test(failure.invariant) ? failure : undefined
-  }
+  const run = name.startsWith('restore') ? simulateBackup : checkPoints
+  const hunt = async (seed: number): Promise<Error | undefined> =>
+    violationOf(invariant, await run(scenarioOf(seed)))
   return { name: `backup-${name}`, what, apply, hunt }
 }
 
@@ -32,6 +34,28 @@ export const backupMutations: readonly Mutation[] = [
       }
     }),
   ),
+  {
+    name: 'backup-cleans-during-upload',
+    what: 'compaction goes on between a cut and its upload',
+    async hunt(seed) {
+      const scenario = slowUploadScenarioOf(seed)
+      return scenario && violationOf(/BAK-2|REP-16/, await checkPoints(scenario))
+    },
+    apply: () =>
+      together(
+        getter(PinnedLog.prototype, 'released', () => {
+          return async function () {
+            this.partition.pin = undefined
+          }
+        }),
+        method(PinnedLog.prototype, 'check', original => {
+          return function (offset) {
+            const { log, pin } = this.partition
+            if (pin === this || log.logStartOffset > offset) original.call(this, offset)
+          }
+        }),
+      ),
+  },
   bug(/BAK-3/, 'names-unstored-object', 'a point names an object whose upload failed', () =>
     method(ObjectWriter.prototype, 'isStored', () => () => true),
   ),
