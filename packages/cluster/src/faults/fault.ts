@@ -55,6 +55,8 @@ export type FaultQuestion =
   | { readonly kind: 'giveBack'; readonly ruleId: number }
   /** May the rule act now? A yes counts as a hit. */
   | { readonly kind: 'hit'; readonly ruleId: number; readonly request?: LoggedRequest | undefined }
+  /** Hits of which a blocked owner was not told one by one. The answer is ignored. */
+  | { readonly kind: 'hits'; readonly ruleId: number; readonly count: number }
   /** Describes a request that does not match. The answer is ignored. */
   | { readonly kind: 'miss'; readonly ruleId: number; readonly text: string }
 

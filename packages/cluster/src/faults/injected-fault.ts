@@ -114,7 +114,8 @@ export class InjectedFault implements Fault {
     if (question.kind === 'select') return this.#tally?.select(brokerId) === true
     if (question.kind === 'giveBack') this.#tally?.giveBack()
     else if (question.kind === 'miss') this.#missed(question.text)
-    else this.#count(question.request)
+    else if (question.kind === 'hits') this.#count(question.count)
+    else this.#count(1, question.request)
     return true
   }
 
@@ -178,8 +179,8 @@ export class InjectedFault implements Fault {
     return this.#removal
   }
 
-  #count(request: LoggedRequest | undefined): void {
-    this.#hits += 1
+  #count(hits: number, request?: LoggedRequest): void {
+    this.#hits += hits
     if (request !== undefined) this.#requests.push(request)
     const limit = ('limit' in this.rule ? this.rule.limit : undefined) ?? defaultLogLimit
     if (this.#requests.length > limit) this.#requests.shift()

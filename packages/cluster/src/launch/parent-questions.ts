@@ -1,7 +1,7 @@
 // Asks the parent of a broker's thread or process about injected faults.
 
 import type { Clock } from '@klamm/base/env'
-import type { AskOwner } from '../faults/fault.ts'
+import type { AskOwner, FaultQuestion } from '../faults/fault.ts'
 import type { FromNode } from './control-messages.ts'
 
 /**
@@ -10,11 +10,17 @@ import type { FromNode } from './control-messages.ts'
  */
 export const blockedParentMs = 1_000
 
+/** A blocked parent is told of this many hits one by one. Further hits are only counted. */
+export const maxUnansweredHits = 10_000
+
 export class ParentQuestions {
   readonly #post: (message: FromNode) => void
   readonly #clock: Clock
   readonly #waiting = new Map<number, (isYes: boolean) => void>()
+  /** By rule id. */
+  readonly #unreportedHits = new Map<number, number>()
   #lastTicket = 0
+  #lastAnsweredTicket = 0
   #isParentBlocked = false
 
   constructor(post: (message: FromNode) => void, clock: Clock) {
@@ -23,10 +29,13 @@ export class ParentQuestions {
   }
 
   readonly ask: AskOwner = (question, isOptional = false) => {
-    this.#lastTicket += 1
-    const ticket = this.#lastTicket
-    this.#post({ kind: 'faultQuestion', ticket, question })
-    if (isOptional && this.#isParentBlocked) return Promise.resolve(true)
+    if (isOptional && this.#isParentBlocked) {
+      const { ruleId } = question
+      if (this.#lastTicket - this.#lastAnsweredTicket < maxUnansweredHits) this.#send(question)
+      else this.#unreportedHits.set(ruleId, (this.#unreportedHits.get(ruleId) ?? 0) + 1)
+      return Promise.resolve(true)
+    }
+    const ticket = this.#send(question)
     return new Promise(resolve => {
       const giveUp = (): void => {
         this.#isParentBlocked = true
@@ -45,5 +54,14 @@ export class ParentQuestions {
     this.#isParentBlocked = false
     this.#waiting.get(ticket)?.(isYes)
     this.#waiting.delete(ticket)
+    this.#lastAnsweredTicket = ticket
+    for (const [ruleId, count] of this.#unreportedHits) this.#send({ kind: 'hits', ruleId, count })
+    this.#unreportedHits.clear()
+  }
+
+  #send(question: FaultQuestion): number {
+    this.#lastTicket += 1
+    this.#post({ kind: 'faultQuestion', ticket: this.#lastTicket, question })
+    return this.#lastTicket
   }
 }
