@@ -102,13 +102,19 @@ export class History {
     this.#demand('BULL-1', job, sources[to].includes(from), `went from ${from} to ${to}`)
     let isFirst = plan.opts.lifo === true && from !== 'delayed' && !plan.opts.priority
     if (from === 'active') isFirst = this.#ended(job, isStall ? 'stalled' : to, fields) ?? isFirst
-    if (from === 'waiting-children') isFirst = !plan.opts.priority
+    // As on Redis, a child that fails its parent also ends the parent's delay.
+    const isFailedByChild =
+      from === 'delayed' &&
+      fields.prev === 'waiting-children' &&
+      plan.children.some(child => hasFailedWith(child, 'failParentOnFailure'))
+    if (from === 'waiting-children' || isFailedByChild) isFirst = !plan.opts.priority
     if (to === 'active') this.#started(job, ms)
     else if (to === 'removed') {
       const mayBe = plan.mayBeRemoved === true || (from === 'delayed' && isReplaceable(plan))
       this.#demand('BULL-1', job, mayBe, 'was removed, although nobody has asked for that')
     } else if (from === 'delayed') {
-      this.#demand('JOB-5', job, this.#options.nowMs() >= job.dueAt, 'was promoted early')
+      const isDue = this.#options.nowMs() >= job.dueAt
+      this.#demand('JOB-5', job, isDue || isFailedByChild, 'was promoted early')
     } else if (from === 'added') {
       const isBlocked = to === 'waiting-children'
       this.#demand('BULL-2', job, isBlocked === (plan.addsChildren === 'flow'), `began as ${to}`)

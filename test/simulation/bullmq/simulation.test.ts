@@ -9,3 +9,8 @@ test.each([1, 2, 3, 4])('locks, flows and events hold under faults with seed %i'
   expect(failure).toBeUndefined()
   expect(jobs).toBeGreaterThan(0)
 })
+
+test('a child that fails its parent ends the backoff of that parent', async () => {
+  const { failure } = await simulateBullmq(scenarioOf(135618646406224, 6_000))
+  expect(failure).toBeUndefined()
+})
