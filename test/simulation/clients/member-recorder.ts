@@ -32,6 +32,8 @@ interface Reading {
   next: number | undefined
   /** The messages that the program is processing. */
   work: Work | undefined
+  /** The lowest offset that the program has sought in the current generation. */
+  soughtOffset?: number | undefined
 }
 
 /** Messages of one partition that were delivered together. */
@@ -139,6 +141,7 @@ export class MemberRecorder {
     const reading = this.#readings.get(partition)
     if (reading === undefined) return
     reading.next = offset
+    reading.soughtOffset = Math.min(offset, reading.soughtOffset ?? offset)
     if (reading.work !== undefined) reading.work.isOld = true
     this.#options.ghost.sought(this.#generation, partition, offset)
   }
@@ -200,6 +203,12 @@ export class MemberRecorder {
     })
     ghost.assigned({ memberId, groupInstanceId, generation: generationId }, partitions)
     for (const partition of this.#added) ghost.ownership?.acquired(memberId, partition)
+    // A member that has kept a partition may commit its seek only in the new generation.
+    for (const [partition, reading] of this.#readings) {
+      if (reading.soughtOffset === undefined) continue
+      ghost.sought(generationId, partition, reading.soughtOffset)
+      reading.soughtOffset = undefined
+    }
   }
 
   #committed({ offsets, error }: ConsumerEvents['commit']): void {
