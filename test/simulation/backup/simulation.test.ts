@@ -1,5 +1,6 @@
 // A few seeds of the backup simulation. `npm run suite -- sim:backup` runs more.
 
+import { present } from '@klamm/base'
 import { expect, test } from 'vitest'
 import { scenarioOf, slowUploadScenarioOf } from './scenario.ts'
 import { checkPoints, simulateBackup } from './simulation.ts'
@@ -11,7 +12,8 @@ test.each([1, 2, 3, 5])('a cluster goes on from a restore point with seed %i', a
 })
 
 test('a compacted log is not cleaned between a cut and its slow upload', async () => {
-  expect((await checkPoints(slowUploadScenarioOf(12))).failure).toBeUndefined()
+  const scenario = present(slowUploadScenarioOf(12), 'the seed has a compacted topic')
+  expect((await checkPoints(scenario)).failure).toBeUndefined()
 })
 
 test('a manifest that arrives after a newer one lets the one before it expire', async () => {

@@ -1,7 +1,10 @@
 import { TestClock } from '@klamm/base/testing'
 import { expect, test } from 'vitest'
 import { InjectedFault } from '../faults/injected-fault.ts'
+import type { FromNode } from './control-messages.ts'
 import { blockedParentMs, maxUnansweredHits, ParentQuestions } from './parent-questions.ts'
+
+type Asked = Extract<FromNode, { kind: 'faultQuestion' }>
 
 test('a blocked parent delays only the first optional question, and still gets them all', async () => {
   const clock = new TestClock()
@@ -20,8 +23,8 @@ test('a blocked parent delays only the first optional question, and still gets t
 
 test('the messages to a blocked parent are bounded, and it still counts every hit', () => {
   const clock = new TestClock()
-  const posted = []
-  const questions = new ParentQuestions(message => posted.push(message), clock)
+  const posted: Asked[] = []
+  const questions = new ParentQuestions(message => posted.push(message as Asked), clock)
   const hit = { kind: 'hit', ruleId: 1 } as const
   void questions.ask(hit, true)
   clock.advance(blockedParentMs)
