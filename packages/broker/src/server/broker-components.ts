@@ -26,6 +26,7 @@ import { RecordWork } from '../records/record-work.ts'
 import { simulatedRecordWorker } from '../records/record-worker.ts'
 import type { Replication } from '../replication/replication.ts'
 import type { Dispatch } from '../request/dispatch.ts'
+import type { MetadataPublisher } from '../metadata/publisher.ts'
 import type { PendingMetadata } from '../request/pending-metadata.ts'
 import type { StartGate } from '../request/start-gate.ts'
 import type { Schedules } from '../schedule/schedules.ts'
@@ -177,11 +178,7 @@ export class BrokerComponents implements AsyncDisposable {
       shareCoordinator,
       ...registry,
       { name: 'shares', publish: (each: MetadataChanges) => this.sharePartitions.publish(each) },
-      listeners.quotas,
-      this.uncleanElections,
-      this.readiness,
-      this.startGate,
-      this.#pendingMetadata,
+      ...this.#lastPublishers,
       journalSwitch(context, stores),
     ]
     this.quorum = all.use(
@@ -196,6 +193,12 @@ export class BrokerComponents implements AsyncDisposable {
     this.topicsOnDemand = served.topicsOnDemand
     this.auditLog = served.auditLog
     all.defer(() => this.#stopping.abort(new Error('the broker is stopping')))
+  }
+
+  /** These see a change after the partitions and coordinators, and let waiting requests go on. */
+  get #lastPublishers(): readonly MetadataPublisher[] {
+    const { listeners, uncleanElections, readiness, startGate } = this
+    return [listeners.quotas, uncleanElections, readiness, startGate, this.#pendingMetadata]
   }
 
   /** Tells the components when a replica comes or goes, and when its leadership changes. */
