@@ -59,8 +59,11 @@ export async function explain(scenario: Scenario): Promise<SimulationResult> {
   const result = await simulate(scenario)
   if (result.failure === undefined) return result
   const again = await simulate(scenario, true)
-  const isSame = again.traceHash === result.traceHash && again.failure !== undefined
-  if (isSame) return again
+  // A failed job's stack trace is sent to the broker, and only the run with text has stack traces.
+  const isSame =
+    again.traceHash === result.traceHash ||
+    (await simulate(scenario)).traceHash === result.traceHash
+  if (isSame && again.failure !== undefined) return again
   const message = `a second run had a different trace; the first failed: ${text(result.failure)}`
   return { ...again, failure: new Violation('determinism', message) }
 }
