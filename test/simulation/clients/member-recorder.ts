@@ -32,7 +32,7 @@ interface Reading {
   next: number | undefined
   /** The messages that the program is processing. */
   work: Work | undefined
-  /** The lowest offset that the program has sought in the current generation. */
+  /** The lowest offset sought in this generation, until the member's position is committed. */
   soughtOffset?: number | undefined
 }
 
@@ -216,6 +216,8 @@ export class MemberRecorder {
       const last = this.#readings.has(partition) ? undefined : this.#lastGenerations.get(partition)
       const generation = last ?? this.#generation
       this.#options.ghost.committed(generation, partition, offset, error === undefined)
+      const reading = this.#readings.get(partition)
+      if (error === undefined && reading?.next === offset) reading.soughtOffset = undefined
     }
   }
 
