@@ -36,6 +36,8 @@ export const pushReplicationLevel = 4
 /** The minimum `klammVersion` level at which a broker puts a journal in front of its segments. */
 export const journalLevel = 4
 
+// Level 5 is that of release 0.4.0. Each of its features has a constant below.
+
 /**
  * Level 1 enables transactions, and level 2 the newer transaction protocol (KIP-890), which clients
  * then use. Unlike in Kafka, level 0 disables transactions: brokers without the feature do not
@@ -58,7 +60,7 @@ const metadataVersion = { name: 'metadata.version', minLevel: 25, maxLevel: 25 }
 
 /** The levels that this release supports. New clusters start at the highest. */
 export const supportedFeatures: readonly FeatureRange[] = [
-  { name: klammVersion, minLevel: 0, maxLevel: 4 },
+  { name: klammVersion, minLevel: 0, maxLevel: 5 },
   { name: transactionVersion, minLevel: 0, maxLevel: 2 },
   { name: groupVersion, minLevel: 0, maxLevel: 1 },
   { name: shareVersion, minLevel: 0, maxLevel: 2 },
