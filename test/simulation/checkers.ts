@@ -17,7 +17,7 @@ import { checkDerivedState } from './derived-state.ts'
 import { DurableBatches } from './durable-batches.ts'
 import type { Ghost } from './ghost.ts'
 import { checkIdlePartitions } from './idle-partitions.ts'
-import type { Replica } from './log-reading.ts'
+import type { ReadBatch, Replica } from './log-reading.ts'
 import { MetadataChecker } from './metadata-checker.ts'
 import { PartitionChecker } from './partition-checker.ts'
 import { indexProblem } from './schedule/index-checker.ts'
@@ -48,6 +48,7 @@ interface Seen {
   /** The members of the ISR, plus the replicas that the leader has proposed to add. */
   maximalIsr: readonly number[]
   logStartOffset: number
+  logEndOffset: number
   cleanEndOffset: number
 }
 
@@ -190,6 +191,7 @@ export class Checkers {
         partitionEpoch: -1,
         maximalIsr: noMembers,
         logStartOffset: 0,
+        logEndOffset: replica.log.logEndOffset,
         cleanEndOffset: 0,
       }
       this.#seen.set(replica, seen)
@@ -209,8 +211,16 @@ export class Checkers {
     topicName: string,
     partitionIndex: number,
   ): PartitionChecker['committedBatches'] {
-    const topicId = this.#firstTopicIds.get(topicName)
-    return this.#partitions.get(`${topicId}-${partitionIndex}`)?.committedBatches ?? []
+    return this.#ofFirstTopic(topicName, partitionIndex)?.committedBatches ?? []
+  }
+
+  /** For one of `committedBatches`. See `PartitionChecker.isRetryOfSkippedBatch`. */
+  isRetryOfSkippedBatch(topicName: string, partitionIndex: number, batch: ReadBatch): boolean {
+    return this.#ofFirstTopic(topicName, partitionIndex)?.isRetryOfSkippedBatch(batch) === true
+  }
+
+  #ofFirstTopic(topicName: string, partitionIndex: number): PartitionChecker | undefined {
+    return this.#partitions.get(`${this.#firstTopicIds.get(topicName)}-${partitionIndex}`)
   }
 
   /**
@@ -267,7 +277,7 @@ export class Checkers {
       seen.leaderEpoch = leaderEpoch
       if (leader !== undefined) {
         const { incarnation } = this.#options.cluster.node(broker.brokerId)
-        checker.elected(`${broker.brokerId}/${incarnation}`, replica)
+        checker.elected(broker.brokerId, incarnation, replica)
         this.onElected?.(broker.brokerId)
       }
     }
@@ -326,8 +336,10 @@ export class Checkers {
 
   #lookAtLogStart(broker: Broker, seen: Seen): void {
     const { replica } = seen
-    const { logStartOffset } = replica.log
+    const { logStartOffset, logEndOffset } = replica.log
     const { cluster } = this.#options
+    if (logStartOffset > seen.logEndOffset) seen.checker.skipped(broker.brokerId, logStartOffset)
+    seen.logEndOffset = logEndOffset
     if (logStartOffset !== seen.logStartOffset) {
       demand('REP-12', logStartOffset > seen.logStartOffset, () => {
         const fall = `from ${seen.logStartOffset} to ${logStartOffset}`

@@ -58,6 +58,10 @@ export class PartitionChecker {
   readonly #lastOrder = new Map<string, number>()
   /** Leader by epoch: broker and incarnation. */
   readonly #leaders = new Map<number, string>()
+  /** By broker: the offset at which its replica last started anew, without earlier batches. */
+  readonly #skippedTo = new Map<number, number>()
+  /** By leader epoch: `#skippedTo` of its leader. */
+  readonly #leaderSkippedTo = new Map<number, number>()
   #newestLeaderEpoch = -1
   #clientHighWatermark = 0
   /** The high watermark of a leader that stopped before the checker could read up to it. */
@@ -112,8 +116,10 @@ export class PartitionChecker {
   }
 
   /** Checks that a new leader is the only one of its epoch and holds all committed records. */
-  elected(identity: string, replica: Replica): void {
+  elected(broker: number, incarnation: number, replica: Replica): void {
+    const identity = `${broker}/${incarnation}`
     const epoch = replica.leader?.leaderEpoch ?? -1
+    this.#leaderSkippedTo.set(epoch, this.#skippedTo.get(broker) ?? 0)
     const before = this.#leaders.get(epoch)
     demand('REP-5', before === undefined || before === identity, () => {
       return `two leaders of ${this.#options.name} in epoch ${epoch}: ${before} and ${identity}`
@@ -127,6 +133,27 @@ export class PartitionChecker {
       const start = `starts at ${replica.log.logStartOffset} after deletion up to ${deletedBefore}`
       return `${this.#options.name} of leader ${identity} ${start}`
     })
+  }
+
+  /** The broker's replica has started anew at its leader's log start offset. */
+  skipped(broker: number, logStartOffset: number): void {
+    this.#skippedTo.set(broker, logStartOffset)
+  }
+
+  /**
+   * Whether a committed batch is a retry that its leader could not recognize: the original had been
+   * deleted before that leader's replica started (decision 8).
+   */
+  isRetryOfSkippedBatch({ header }: ReadBatch): boolean {
+    const skippedTo = this.#leaderSkippedTo.get(header.partitionLeaderEpoch) ?? 0
+    if (header.producerId < 0 || skippedTo === 0) return false
+    return this.#committed.batches.some(
+      ({ header: original, endOffset }) =>
+        endOffset <= skippedTo &&
+        original.producerId === header.producerId &&
+        original.producerEpoch === header.producerEpoch &&
+        original.baseSequence === header.baseSequence,
+    )
   }
 
   /**

@@ -80,7 +80,8 @@ function checkEnqueued({ ghost, records, maxSkewMs }: QueueHistory): void {
     const where = `${name} is at ${placeKey(record)}`
     // Jobs that share a `jobId` count as one.
     const copy = `${id} after ${earlierAttempts} attempts`
-    demand('QUE-4', !places.has(copy), () => `${where}, and ${copy} is at ${places.get(copy)}`)
+    const isOnce = !places.has(copy) || record.isStoredAgain
+    demand('QUE-4', isOnce, () => `${where}, and ${copy} is at ${places.get(copy)}`)
     places.set(copy, placeKey(record))
     demand('QUE-2', timestamp >= dueMs - maxSkewMs, () => `${where}, ${dueMs - timestamp} ms early`)
     const added = ghost.added.get(name)
@@ -117,6 +118,7 @@ function checkTicks({ records }: QueueHistory): void {
 
 function checkDeliveries({ ghost, records, events, attempts }: QueueHistory): void {
   const byPlace = new Map(records.map(record => [placeKey(record), record]))
+  const twice = storedTwice(records)
   for (const [i, event] of events.entries()) {
     if (event.type !== 'deliver') continue
     const record = byPlace.get(placeKey(event))
@@ -126,15 +128,17 @@ function checkDeliveries({ ghost, records, events, attempts }: QueueHistory): vo
     // `LockChecker` checks that a delivery beyond the limit is made alone.
     demand('SHR-3', attempt <= attempts + 1, () => `${what} for attempt ${attempt} of ${attempts}`)
     const isAfter = i >= (ghost.confirmedAt.get(record.name) ?? Number.POSITIVE_INFINITY)
-    demand('QUE-3', !isAfter, () => `${what}, after its completion was confirmed`)
+    const isFinal = !isAfter || twice.has(record.name)
+    demand('QUE-3', isFinal, () => `${what}, after its completion was confirmed`)
   }
 }
 
-function checkDeadLetters({ ghost, deadLetters, attempts }: QueueHistory): void {
+function checkDeadLetters({ ghost, records, deadLetters, attempts }: QueueHistory): void {
+  const twice = storedTwice(records)
   for (const { name, deliveryCount } of deadLetters) {
     demand(
       'QUE-3',
-      !ghost.confirmedAt.has(name),
+      !ghost.confirmedAt.has(name) || twice.has(name),
       () => `${name} is a dead letter, although its completion was confirmed`,
     )
     demand('QUE-1', deliveryCount >= attempts || ghost.unrecoverable.has(name), () => {
@@ -144,7 +148,8 @@ function checkDeadLetters({ ghost, deadLetters, attempts }: QueueHistory): void 
 }
 
 function checkOrderOfAdding({ ghost, records }: QueueHistory): void {
-  const byName = new Map(records.map(record => [record.name, record]))
+  const originals = records.filter(({ isStoredAgain }) => !isStoredAgain)
+  const byName = new Map(originals.map(record => [record.name, record]))
   const last = new Map<string, LoggedJob>()
   for (const { data, sequence, result } of ghost.added.values()) {
     const record = byName.get(data)
@@ -186,6 +191,11 @@ function checkOrderOfDelivery({ records, events, deadLetters }: QueueHistory): v
 /** The tick time of a job from the cron schedule. Undefined for other jobs. */
 export function tickOf({ name, id }: LoggedJob): number | undefined {
   return name === id && id.includes(':') ? Number(id.split(':').at(-1)) : undefined
+}
+
+/** The jobs of which a second copy may run after the first has ended. */
+function storedTwice(records: readonly LoggedJob[]): Set<string> {
+  return new Set(records.filter(({ isStoredAgain }) => isStoredAgain).map(({ name }) => name))
 }
 
 function isCommitted({ transaction }: LoggedJob): boolean {

@@ -29,6 +29,8 @@ export interface LoggedJob extends RecordPlace {
   readonly dueMs: number
   /** The delivery count of a dead letter; 0 for other records. */
   readonly deliveryCount: number
+  /** Whether a leader that never had the original has stored a retry of it (decision 8). */
+  readonly isStoredAgain: boolean
   transaction: 'committed' | 'open' | 'aborted'
 }
 
@@ -51,7 +53,8 @@ export class JobLog {
   update(): void {
     const { topic, partition } = this
     const batches = this.#checkers.committedBatches(topic, partition)
-    for (const { bytes, header } of batches.slice(this.#readBatches)) {
+    for (const batch of batches.slice(this.#readBatches)) {
+      const { bytes, header } = batch
       const open = this.#open.get(header.producerId) ?? []
       this.#open.set(header.producerId, open)
       if (isControlBatch(header)) {
@@ -59,6 +62,7 @@ export class JobLog {
         for (const job of open.splice(0)) job.transaction = transaction
         continue
       }
+      const isStoredAgain = this.#checkers.isRetryOfSkippedBatch(topic, partition, batch)
       for (const { offset, timestamp, key, value, headers } of readRecords(bytes, header)) {
         const id = headerText(headers, jobHeaders.id) ?? ''
         const job: LoggedJob = {
@@ -72,6 +76,7 @@ export class JobLog {
           timestamp,
           dueMs: headerInteger(headers, jobHeaders.at) ?? 0,
           deliveryCount: headerInteger(headers, '__dlq.errors.delivery.count') ?? 0,
+          isStoredAgain,
           transaction: isTransactionalBatch(header) ? 'open' : 'committed',
         }
         this.jobs.push(job)
