@@ -13,7 +13,8 @@ export const folderOrder: Readonly<Record<string, string>> = {
   'schemas/src': 'avro json protobuf',
   'broker/src': `background config size-limits.ts metadata quota metrics storage records security
     network request quorum log partition backup produce fetch retention tier compaction
-    replication coordinator schedule share jobs inspect disaster restore apis server`,
+    replication coordinator retry cron log-index schedule share jobs inspect disaster restore apis
+    server`,
   'client/src': `network metadata options.ts default-env.ts core.ts client-owner.ts serde admin
     consumer producer pipeline share queue kafka.ts kafkajs bullmq opentelemetry schema-registry
     internal.ts`,

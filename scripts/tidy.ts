@@ -43,7 +43,7 @@ const bannedGlobals: readonly Rule[] = [
   // Log entries, messages, AWS signatures and two libraries need a Date, built from the Clock.
   banned('new Date(', 'Clock.wallMs', [
     'packages/broker/src/restore/core/choice.ts',
-    'packages/broker/src/schedule/cron.ts',
+    'packages/broker/src/cron/cron.ts',
     'packages/client/src/kafkajs/logger.ts',
     'packages/node/src/security/iam/{connect-request,sigv4}.ts',
     'packages/node/src/security/oauth-validation/bearer-tokens.ts',

@@ -2,7 +2,7 @@
 
 import { StorageError } from '@klamm/base/env'
 import { isControlBatch, readRecords } from '@klamm/protocol'
-import { StoreLeader } from '../../../packages/broker/src/jobs/store-leader.ts'
+import { StoreLeader } from '../../../packages/broker/src/jobs/serving/store-leader.ts'
 import type { SimCluster } from '../../../packages/testing/src/simulation/sim-cluster.ts'
 import { changesOf, numberIn } from '../jobs/stored-rows.ts'
 import { batchesOf, type ReadBatch, type Replica } from '../log-reading.ts'

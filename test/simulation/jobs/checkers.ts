@@ -3,7 +3,7 @@
 
 import { StorageError } from '@klamm/base/env'
 import { headerText, isControlBatch, readRecords } from '@klamm/protocol'
-import { StoreLeader } from '../../../packages/broker/src/jobs/store-leader.ts'
+import { StoreLeader } from '../../../packages/broker/src/jobs/serving/store-leader.ts'
 import { StoreReplica } from '../../../packages/broker/src/jobs/store-replica.ts'
 import type { SimCluster } from '../../../packages/testing/src/simulation/sim-cluster.ts'
 import { batchesOf, type ReadBatch, type Replica } from '../log-reading.ts'

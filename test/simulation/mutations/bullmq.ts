@@ -2,9 +2,9 @@
 // the given invariant fails.
 
 import { type BullmqCommand, noToken } from '@klamm/protocol/bullmq'
-import { kinds } from '../../../packages/broker/src/jobs/core/keys.ts'
-import { Rows } from '../../../packages/broker/src/jobs/core/rows.ts'
-import { StoreLeader } from '../../../packages/broker/src/jobs/store-leader.ts'
+import { StoreLeader } from '../../../packages/broker/src/jobs/serving/store-leader.ts'
+import { kinds } from '../../../packages/broker/src/jobs/state/keys.ts'
+import { Rows } from '../../../packages/broker/src/jobs/table/core/rows.ts'
 import { Link } from '../../../packages/client/src/bullmq/link.ts'
 import { Session } from '../../../packages/client/src/bullmq/session.ts'
 import { scenarioOf } from '../bullmq/scenario.ts'

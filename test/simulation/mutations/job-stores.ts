@@ -1,13 +1,13 @@
 // Bugs of job stores. The job store simulation looks for them, and a seed counts only if the
 // checker of the given invariant fails.
 
-import { ClaimRequests } from '../../../packages/broker/src/jobs/claim-requests.ts'
-import { kinds } from '../../../packages/broker/src/jobs/core/keys.ts'
-import { Rows } from '../../../packages/broker/src/jobs/core/rows.ts'
-import type { Store } from '../../../packages/broker/src/jobs/core/store.ts'
-import { Workers } from '../../../packages/broker/src/jobs/core/workers.ts'
-import { Reclaimer } from '../../../packages/broker/src/jobs/reclaimer.ts'
-import { StoreLeader } from '../../../packages/broker/src/jobs/store-leader.ts'
+import { ClaimRequests } from '../../../packages/broker/src/jobs/serving/claim-requests.ts'
+import { Reclaimer } from '../../../packages/broker/src/jobs/serving/reclaimer.ts'
+import { StoreLeader } from '../../../packages/broker/src/jobs/serving/store-leader.ts'
+import { kinds } from '../../../packages/broker/src/jobs/state/keys.ts'
+import type { Store } from '../../../packages/broker/src/jobs/state/store.ts'
+import { Workers } from '../../../packages/broker/src/jobs/state/workers.ts'
+import { Rows } from '../../../packages/broker/src/jobs/table/core/rows.ts'
 import { scenarioOf } from '../jobs/scenario.ts'
 import { simulateJobs } from '../jobs/simulation.ts'
 import { upgradeUnderLoad } from '../jobs/upgrade-load.ts'

@@ -24,7 +24,7 @@ import {
   isolationOf,
 } from '../fetch/fetch-reader.ts'
 import { watchIfIdle } from '../fetch/idle-partitions.ts'
-import { isOldJobListing } from '../jobs/old-listing.ts'
+import { isOldJobListing } from '../jobs/old-clients/old-listing.ts'
 import { diskFullFetchBytes, freeRequestBytesPerConnection } from '../limits.ts'
 import { type Handler, handler, type RequestContext } from '../request/handler.ts'
 import { leaderEndpoints, leaderHint } from './leader-hints.ts'

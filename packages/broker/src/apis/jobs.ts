@@ -21,9 +21,9 @@ import {
   jobLimits,
 } from '@klamm/protocol/jobs'
 import { isTrue } from '../config/topic-config.ts'
-import { withClaimedJob } from '../jobs/core/bullmq/queries.ts'
-import { alterJobs as alter } from '../jobs/core/operations.ts'
-import { answer, summaryOf } from '../jobs/core/queries.ts'
+import { withClaimedJob } from '../jobs/bullmq/core/queries.ts'
+import { alterJobs as alter } from '../jobs/rules/operations.ts'
+import { answer, summaryOf } from '../jobs/rules/queries.ts'
 import {
   alterShape,
   claimNameShape,
@@ -31,8 +31,8 @@ import {
   operationShape,
   outcomeShape,
   queryShape,
-} from '../jobs/core/requests.ts'
-import { refusalOf, type Shape } from '../jobs/core/shapes.ts'
+} from '../jobs/serving/core/requests.ts'
+import { refusalOf, type Shape } from '../jobs/serving/core/shapes.ts'
 import type { Leading, StoreReplica } from '../jobs/store-replica.ts'
 import { handler, type RequestContext } from '../request/handler.ts'
 import { mayAddJobs, mayAlter, mayQuery, mayWork } from '../security/authorization/job-access.ts'

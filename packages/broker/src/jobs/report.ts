@@ -2,8 +2,8 @@
 
 import { KafkaError } from '@klamm/protocol'
 import type { JobStoreReport } from '../metrics/report.ts'
-import { summaryOf } from './core/queries.ts'
-import type { Store } from './core/store.ts'
+import { summaryOf } from './rules/queries.ts'
+import type { Store } from './state/store.ts'
 import type { StoreReplica } from './store-replica.ts'
 
 export function reportOf({ partition, leading }: StoreReplica): JobStoreReport {

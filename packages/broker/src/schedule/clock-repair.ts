@@ -4,9 +4,9 @@
 // time that a producer has set is never changed.
 
 import { type NewRecord, parseJobSchedule } from '@klamm/protocol'
-import { clockToleranceMs, resumedTick } from './core/cron-ticks.ts'
+import { clockToleranceMs, resumedTick } from '../cron/core/cron-ticks.ts'
+import { ticksOf } from '../cron/cron.ts'
 import type { ListPosition } from './core/schedule-index.ts'
-import { ticksOf } from './cron.ts'
 import { appendOwnRecords, type DueJobsOptions } from './due-jobs.ts'
 import { type ReadEntry, readEntries } from './log-reads.ts'
 import { roundLimits } from './move-plan.ts'

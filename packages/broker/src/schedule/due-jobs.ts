@@ -16,10 +16,11 @@ import {
   KafkaError,
   type NewRecord,
 } from '@klamm/protocol'
+import { IndexMismatchError } from '../log-index/core/index-mismatch.ts'
 import type { Partition } from '../partition/partition.ts'
 import { appendProduced } from '../produce/append.ts'
 import type { InternalProducer } from '../produce/internal-producer.ts'
-import { IndexMismatchError, type ListedEntry } from './core/schedule-index.ts'
+import type { ListedEntry } from './core/schedule-index.ts'
 import type { LogIndexer } from './log-indexer.ts'
 import { readEntries, readEntry } from './log-reads.ts'
 import { MovePlan, roundLimits } from './move-plan.ts'

@@ -4,12 +4,13 @@
 // memory and read the log again from where the index on disk ends.
 
 import { isControlBatch, isTransactionalBatch, readBatchHeader } from '@klamm/protocol'
+import type { IndexStore, IndexTable } from '../log-index/index-store.ts'
+import { batchAt, batchesFrom } from '../log-index/log-batches.ts'
 import type { Partition } from '../partition/partition.ts'
 import { type ChangeCount, type Changes, LayeredTable } from './core/layered-table.ts'
 import { pack, unpack } from './core/packed.ts'
 import { isListKey, type ScheduleCounts, ScheduleIndex } from './core/schedule-index.ts'
-import type { IndexStore, IndexTable } from './index-store.ts'
-import { batchAt, batchesFrom, readCostOf, visitRecords } from './log-reads.ts'
+import { readCostOf, visitRecords } from './log-reads.ts'
 import { idOf, indexedRecordOf } from './schedule-records.ts'
 
 /**

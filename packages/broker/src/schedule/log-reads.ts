@@ -2,18 +2,18 @@
 // read sequentially to build the topic's index, and by offset to produce the due jobs to their
 // target topic.
 
-import { StorageError } from '@klamm/base/env'
 import {
   type BatchHeader,
   compressionOf,
   openRecords,
   RecordsError,
   readBatchHeader,
-  splitBatches,
 } from '@klamm/protocol'
+import { IndexMismatchError } from '../log-index/core/index-mismatch.ts'
+import { batchAt, batchesFrom } from '../log-index/log-batches.ts'
 import type { Partition } from '../partition/partition.ts'
 import type { BatchInfo } from '../storage/segments/store-api.ts'
-import { IndexMismatchError, type ListedEntry } from './core/schedule-index.ts'
+import type { ListedEntry } from './core/schedule-index.ts'
 import {
   idOf,
   indexedRecordOf,
@@ -43,21 +43,6 @@ export interface ReadEntry {
   readonly record: KeyedRecord
   /** Whether a job before this one in the list was not read, because the read limit was reached. */
   readonly followsSkippedEntry: boolean
-}
-
-/**
- * Reads whole batches, starting with the one that contains `offset`. Returns at least one batch
- * unless the log has none.
- */
-export function batchesFrom(partition: Partition, offset: number, maxBytes: number): Uint8Array[] {
-  const read = partition.read(offset, maxBytes, partition.log.logEndOffset, true)
-  if (read === undefined) throw new StorageError('corrupt', `the log ${partition.key} is corrupt`)
-  return read.chunks.flatMap(splitBatches)
-}
-
-export function batchAt({ log }: Partition, offset: number): BatchInfo | undefined {
-  const [batch] = offset < log.logStartOffset ? [] : log.batches(offset, offset + 1)
-  return batch
 }
 
 /**

@@ -8,13 +8,13 @@
 
 import { assert, murmur2, partitionOfHash } from '@klamm/base'
 import { batchHeaderBytes, type NewRecord, parseJobSchedule } from '@klamm/protocol'
+import { decideTick } from '../cron/core/cron-ticks.ts'
+import { ticksOf } from '../cron/cron.ts'
 import { noLeader } from '../metadata/index.ts'
-import { decideTick } from './core/cron-ticks.ts'
+import { batchBytesOf } from '../produce/batch-size.ts'
 import type { ListedEntry } from './core/schedule-index.ts'
-import { ticksOf } from './cron.ts'
 import type { ReadEntry } from './log-reads.ts'
 import {
-  batchBytesOf,
   cronRecord,
   type Destination,
   dedupRecord,

@@ -21,11 +21,11 @@ import {
   readRecords,
   reservedSchedulePrefix,
 } from '@klamm/protocol'
+import { firstTick, type PendingTick, resumedTick } from '../cron/core/cron-ticks.ts'
+import { type TickAfter, ticksOf } from '../cron/cron.ts'
 import type { BatchRejection, Partition } from '../partition/partition.ts'
 import { BatchAdmission } from './core/batch-admission.ts'
-import { firstTick, type PendingTick, resumedTick } from './core/cron-ticks.ts'
 import type { ScheduleIndex } from './core/schedule-index.ts'
-import { type TickAfter, ticksOf } from './cron.ts'
 import { readEntry } from './log-reads.ts'
 import {
   cronRecord,

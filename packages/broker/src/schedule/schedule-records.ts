@@ -11,7 +11,6 @@ import { Buffer } from 'node:buffer'
 import { createHash } from 'node:crypto'
 import {
   BatchBuilder,
-  batchHeaderBytes,
   headerBytes,
   headerInteger,
   headerText,
@@ -32,7 +31,7 @@ import {
   type StoredRecord,
   textHeader,
 } from '@klamm/protocol'
-import { clockToleranceMs, type PendingTick, type Span } from './core/cron-ticks.ts'
+import { clockToleranceMs, type PendingTick, type Span } from '../cron/core/cron-ticks.ts'
 import { type IndexedRecord, maxIdLength } from './core/schedule-index.ts'
 
 export interface KeyedRecord extends StoredRecord {
@@ -136,13 +135,6 @@ export function movedJobOf(record: KeyedRecord, { key, cron, atMs }: JobSchedule
     headers.push({ key: jobHeaders.id, value: record.key })
   }
   return { key, value: record.value, headers, timestamp: 0 }
-}
-
-const emptyBatch = new BatchBuilder({ initialBytes: 0 })
-
-/** The size of a batch that has only this record. */
-export function batchBytesOf(record: NewRecord): number {
-  return batchHeaderBytes + emptyBatch.sizeOf(record)
 }
 
 export function tombstone(key: Uint8Array): NewRecord {

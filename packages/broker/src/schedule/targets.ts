@@ -6,7 +6,7 @@ import { type JobPriority, type NewRecord, priorityTopicOf } from '@klamm/protoc
 import type { BrokerLayers } from '../config/effective.ts'
 import { topicConfig } from '../config/topic-config.ts'
 import type { MetadataImage, TopicImage } from '../metadata/index.ts'
-import { batchBytesOf } from './schedule-records.ts'
+import { batchBytesOf } from '../produce/batch-size.ts'
 
 export interface Target {
   readonly name: string

@@ -2,7 +2,7 @@
 // This file tells what must be awaited before a jump, and ends the locks that do not outlive it.
 
 import { KafkaError } from '@klamm/protocol'
-import { type PendingWork, pendingWork } from '../jobs/core/pending-work.ts'
+import { type PendingWork, pendingWork } from '../jobs/rules/pending-work.ts'
 import type { StoreReplica } from '../jobs/store-replica.ts'
 import type { Partition } from '../partition/partition.ts'
 import type { BrokerComponents } from './broker-components.ts'

@@ -11,18 +11,23 @@ import { type NewRecord, priorityTopicOf, type RecordCursor } from '@klamm/proto
 import { shareBrokerConfig } from '../config/share-group-config.ts'
 import { topicConfig } from '../config/topic-config.ts'
 import type { Partition } from '../partition/partition.ts'
-import type { SharePartitionState } from './core/share-partition-state.ts'
-import { copyBatchLimits, maxDecodedHeaders } from './limits.ts'
 import {
-  backoffJob,
   type DeadLetterContent,
   deadLetter,
   type FailedRecord,
   omissionOf,
-} from './record-copies.ts'
+} from '../retry/dead-letter.ts'
+import type { RecordRange } from './core/record-ranges.ts'
+import type { SharePartitionState } from './core/share-partition-state.ts'
+import { copyBatchLimits, maxDecodedHeaders } from './limits.ts'
+import { backoffJob } from './retry-copy.ts'
 import type { ShareContext } from './share-context.ts'
 import type { ShareGroup } from './share-group.ts'
 import { ShareLogReader } from './share-log-reader.ts'
+
+interface FailedShareRecord extends FailedRecord {
+  readonly lastDelivery: RecordRange
+}
 
 export interface CopierOptions {
   /** This copier handles only the records that are in this delivery state. */
@@ -40,7 +45,7 @@ export interface CopierOptions {
  */
 interface Work {
   readonly state: SharePartitionState
-  readonly records: readonly FailedRecord[]
+  readonly records: readonly FailedShareRecord[]
   readonly signal: AbortSignal
 }
 
@@ -106,7 +111,7 @@ export class RecordCopier {
     const reader = new ShareLogReader(partition, this.#context.openedBatches, false)
     const { topicName: topic, topicId, partitionIndex } = partition
     const origin = { groupId: group.id, topic, topicId, partition: partitionIndex }
-    const records: FailedRecord[] = []
+    const records: FailedShareRecord[] = []
     let bytes = 0
     const isFull = () => {
       return (
@@ -122,7 +127,7 @@ export class RecordCopier {
         if (reader.loadedEnd(offset) === offset) break
         const record = reader.record(offset)
         const content = 'problem' in record ? record.problem : contentOf(record)
-        records.push({ ...origin, offset, range, content })
+        records.push({ ...origin, offset, lastDelivery: range, content })
         bytes += ('problem' in record ? 0 : record.sizeInBytes) + (range.error?.length ?? 0)
       }
     }
@@ -176,10 +181,10 @@ export class RecordCopier {
     const priority = this.#priorityIn(topic)
     const byPartition = new Map<
       number,
-      { readonly record: FailedRecord; readonly job: NewRecord }[]
+      { readonly record: FailedShareRecord; readonly job: NewRecord }[]
     >()
     for (const record of records) {
-      const delayMs = Math.max(0, record.range.dueMs - clock.monotonicMs())
+      const delayMs = Math.max(0, record.lastDelivery.dueMs - clock.monotonicMs())
       const job = priority && backoffJob(record, priority, delayMs, clock.wallMs())
       if (job === undefined) {
         state.cancelCopy(spanOf(record))
@@ -249,7 +254,7 @@ export class RecordCopier {
     return topicConfig(image().configs.of('topic', topic), layers())
   }
 
-  #reportOmission(record: FailedRecord, form: DeadLetterContent): void {
+  #reportOmission(record: FailedShareRecord, form: DeadLetterContent): void {
     const problem = omissionOf(record, form)
     if (problem === undefined) return
     this.incompleteCopies += 1
@@ -261,11 +266,11 @@ export class RecordCopier {
   }
 }
 
-function spanOf({ offset }: FailedRecord) {
+function spanOf({ offset }: FailedShareRecord) {
   return { first: offset, end: offset + 1 }
 }
 
-function contentOf(record: RecordCursor): FailedRecord['content'] {
+function contentOf(record: RecordCursor): FailedShareRecord['content'] {
   const { key, value, headerCount } = record
   if (headerCount <= maxDecodedHeaders) return { key, value, headers: record.headers() }
   return `it has ${headerCount} headers, and the limit is ${maxDecodedHeaders}`

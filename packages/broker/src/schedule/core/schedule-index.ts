@@ -6,6 +6,7 @@
 // - `<letter from listKeys><due time><offset>` holds a job id. These keys sort jobs by due time.
 // - `s` holds the checkpoint of `LogIndexer`.
 
+import { IndexMismatchError } from '../../log-index/core/index-mismatch.ts'
 import type { LayeredTable } from './layered-table.ts'
 import { pack, packedLength, unpack } from './packed.ts'
 
@@ -67,11 +68,6 @@ export interface ScheduleCounts {
   readonly jobs: number
   readonly cron: number
   readonly blocked: number
-}
-
-/** Thrown when a schedule topic's index is inconsistent with itself or with the partition's log. */
-export class IndexMismatchError extends Error {
-  override readonly name = 'IndexMismatchError'
 }
 
 /**

@@ -1,11 +1,11 @@
 // Decides what happens to a record whose delivery failed: it is redelivered immediately or after a
 // back-off, written to the dead letter topic (KIP-1191), or discarded.
 
-import type { Random } from '@klamm/base'
 import { type Suspicion, suspicions } from '@klamm/protocol/suspicion'
-import type { BackoffConfig } from '../../config/share-group-config.ts'
+import type { Failure } from '../../retry/core/failure.ts'
+import { longestDelayMs, retryDelayMs } from '../../retry/core/retry-delay.ts'
 import { errorSummary } from './recent-outcomes.ts'
-import { type Failure, never, type RecordRange, recordRange } from './record-ranges.ts'
+import { never, type RecordRange, recordRange } from './record-ranges.ts'
 import type { ShareInputs } from './share-inputs.ts'
 
 /**
@@ -83,17 +83,6 @@ export function suspicionOf(range: RecordRange, { rules, isQueue }: ShareInputs)
   if (range.failure !== undefined) return range.suspicion
   const isLast = range.deliveryCount >= Math.max(2, rules.deliveryLimit - (isQueue ? 0 : 1))
   return isLast ? suspicions.alone : suspicions.none
-}
-
-/** The delay after `attempts` failed attempts. Jitter shortens it by up to the jitter fraction. */
-export function retryDelayMs(backoff: BackoffConfig, attempts: number, random: Random): number {
-  if (backoff.type === 'none') return 0
-  return Math.ceil(longestDelayMs(backoff, attempts) * (1 - backoff.jitter * random.float()))
-}
-
-function longestDelayMs({ type, delayMs, maxDelayMs }: BackoffConfig, attempts: number): number {
-  if (type !== 'exponential') return type === 'fixed' ? delayMs : 0
-  return Math.min(maxDelayMs, delayMs * 2 ** Math.min(attempts - 1, 64))
 }
 
 /**

@@ -3,6 +3,7 @@
 // oldest and newest records are far apart.
 
 import { type Suspicion, suspicions } from '@klamm/protocol/suspicion'
+import type { Failure } from '../../retry/core/failure.ts'
 
 /**
  * The delivery state of a range of records. Three states differ from Kafka's:
@@ -12,9 +13,6 @@ import { type Suspicion, suspicions } from '@klamm/protocol/suspicion'
  * - `finished`: acknowledged or archived. The range is forgotten once this state is persisted.
  */
 export type RangeState = 'available' | 'acquired' | 'deadLettering' | 'rescheduling' | 'finished'
-
-/** How a delivery failed. `disconnected`: the member's session ended. */
-export type Failure = 'released' | 'rejected' | 'expired' | 'disconnected'
 
 export interface Span {
   readonly first: number

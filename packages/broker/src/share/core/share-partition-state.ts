@@ -8,12 +8,12 @@
 
 import type { Suspicion } from '@klamm/protocol/suspicion'
 import type { ShareState } from '../../coordinator/share/core/share-state.ts'
+import type { Failure } from '../../retry/core/failure.ts'
 import type { Acknowledgement, ShareError } from './acknowledgements.ts'
 import { type AcquireLimits, AcquisitionPlan } from './acquisition-plan.ts'
 import { afterFailure, limitedDueMs, suspicionOf } from './failed-delivery.ts'
 import {
   appendSpan,
-  type Failure,
   type RecordRange,
   type RecordRanges,
   recordRange,

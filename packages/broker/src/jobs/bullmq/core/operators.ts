@@ -1,0 +1,79 @@
+// What the console, the CLI and Klamm's own client do to the jobs of a BullMQ queue. It follows
+// BullMQ's rules, so that parents, deduplication keys and listeners learn of it.
+
+import { noToken } from '@klamm/protocol/bullmq'
+import type { JobOperation, JobOperations, JobRefusal, JobRules } from '@klamm/protocol/jobs'
+import { findJob } from '../../state/ids.ts'
+import { isFinal, type Job } from '../../state/job.ts'
+import { moveJob } from '../../state/states.ts'
+import type { Store } from '../../state/store.ts'
+import { endJob, revive } from './attempts.ts'
+import { promote } from './claiming.ts'
+import { pause } from './commands.ts'
+import { applyMessages } from './messages.ts'
+import { fieldsOf } from './moves.ts'
+import { isPendingIteration } from './relations.ts'
+import { discard } from './removal.ts'
+import { removeScheduler } from './schedulers.ts'
+
+type Result = JobOperations[keyof JobOperations][1] | JobRefusal
+
+/** Returns undefined for an operation that works as in any queue. */
+export function applyAsBullmq(store: Store, operation: JobOperation): Result | undefined {
+  const { op } = operation
+  if (op === 'setGroup' || op === 'setScheduler' || op === 'importDead' || op === 'signal') {
+    const message = `${op} does not work on a BullMQ queue; use BullMQ's API`
+    return { refused: 'INVALID_REQUEST', message }
+  }
+  if (op === 'add') return refusalOfRules(operation.job.rules)
+  if (op === 'update') return refusalOfRules(operation.rules)
+  if (op === 'removeScheduler') return removeScheduler(store, operation.id)
+  if (op === 'pause') {
+    pause(store, operation.isPaused)
+    return true
+  }
+  if (op !== 'cancel' && op !== 'remove' && op !== 'promote') return undefined
+  const job = findJob(store, operation.id)
+  if (job === undefined) return op === 'cancel' ? null : false
+  const { id, state } = job
+  if (op === 'promote') {
+    if (state === 'delayed') promote(store, job)
+    return state === 'delayed'
+  }
+  if (isPendingIteration(store, job) && !isFinal(state)) {
+    const message = `job ${id} is the next one of a scheduler; remove the scheduler instead`
+    return { refused: 'INVALID_RECORD_STATE', message }
+  }
+  if (op === 'remove') return undefined
+  // BullMQ has no cancelled jobs.
+  if (!isFinal(state)) {
+    const failure = { reason: 'the job was cancelled' }
+    fieldsOf(job).lock = undefined
+    // With the attempt that this uses, a delayed job would leave its list as a retry.
+    if (state === 'delayed') moveJob(store, job, 'blocked')
+    endJob(store, job, { id, token: noToken, now: store.nowMs, failure, attempts: 0 })
+    applyMessages(store)
+  }
+  return state
+}
+
+/** BullMQ's workers would not follow them. */
+function refusalOfRules(rules: JobRules = {}): JobRefusal | undefined {
+  if ((rules.attempts ?? rules.backoff ?? rules.timeoutMs) === undefined) return undefined
+  const message =
+    "a job of a BullMQ queue takes its attempts, back-off and timeout only from BullMQ's API"
+  return { refused: 'INVALID_REQUEST', message }
+}
+
+/** Returns false for a job that must stay. */
+export function removeAsBullmq(store: Store, job: Job): boolean {
+  if (isPendingIteration(store, job) && !isFinal(job.state)) return false
+  discard(store, job, 'removed')
+  applyMessages(store)
+  return true
+}
+
+export function retryAsBullmq(store: Store, job: Job): void {
+  revive(store, job, { resetsMade: true, resetsStarted: true })
+  applyMessages(store)
+}

@@ -1,0 +1,208 @@
+// The shapes and limits of the requests in protocol/bullmq.ts.
+
+import { bullmqStates, childSets, bullmqLimits as limits } from '@klamm/protocol/bullmq'
+import { jobLimits } from '@klamm/protocol/jobs'
+import {
+  base64,
+  boolean,
+  integer,
+  list,
+  number,
+  object,
+  oneOf,
+  optional,
+  or,
+  pair,
+  type Shape,
+  tagged,
+  text,
+} from '../../serving/core/shapes.ts'
+
+/** The last ms of the year 9999. */
+const time = number(0, 253_402_300_799_999)
+/** BullMQ accepts any number of ms, also a fraction. */
+const ms = number(0, Number.MAX_SAFE_INTEGER)
+const count = integer(0, Number.MAX_SAFE_INTEGER)
+const flag = optional(boolean)
+const label = text(jobLimits.labelLength)
+const id = text(4 * jobLimits.labelLength, 1)
+const token = text(4 * jobLimits.labelLength)
+const key = text(8 * jobLimits.labelLength)
+const topic = text(249, 1)
+const payload = base64(jobLimits.payloadBytes)
+const options = text(limits.optionsLength)
+const priority = integer(0, jobLimits.priority)
+const cursor = optional(text(4_096))
+const finished = ['completed', 'failed']
+
+const failure = optional(
+  object({
+    reason: optional(text(limits.reasonLength)),
+    stacktrace: optional(text(limits.stacktraceLength)),
+  }),
+)
+
+const jobFields = {
+  name: label,
+  data: payload,
+  options,
+  timestamp: time,
+  delay: optional(ms),
+  priority: optional(priority),
+  lifo: flag,
+  deduplication: optional(
+    object({
+      ...{ id, ttl: optional(ms), extend: flag },
+      ...{ replace: flag, reschedule: flag, keepLastIfActive: flag },
+    }),
+  ),
+  schedulerId: optional(id),
+  parent: optional(
+    object({
+      ...{ topic, id, queue: id, childQueue: id },
+      onFailure: optional(oneOf(['fail', 'continue', 'ignore', 'remove'])),
+    }),
+  ),
+  mayAdopt: flag,
+  lostParent: optional(key),
+}
+
+const once = { token: key, keepMs: integer(1, 3_155_760_000_000) }
+const child = object({
+  ...{ set: oneOf(childSets), topic, queue: id, id },
+  value: optional(text(2 * jobLimits.payloadBytes)),
+})
+
+const past = object({
+  ...once,
+  attemptsMade: count,
+  attemptsStarted: count,
+  progress: optional(payload),
+  failure,
+  processedOn: optional(time),
+  failedOn: optional(time),
+  dueAt: optional(time),
+  stalls: optional(count),
+  deferredFailure: optional(text(limits.reasonLength)),
+  logs: optional(list(text(limits.logLineLength), limits.logLines)),
+  children: optional(list(child, limits.flowJobs)),
+  waitsForChildren: flag,
+  isPending: flag,
+})
+
+const claimer = object({
+  worker: text(jobLimits.labelLength, 1),
+  name: optional(label),
+  token,
+  lockMs: ms,
+  limiter: optional(object({ max: ms, duration: number(-(2 ** 40), 2 ** 40) })),
+})
+
+const schedulerFields = {
+  id: text(3 * jobLimits.labelLength, 1),
+  name: label,
+  data: payload,
+  options,
+  pattern: optional(label),
+  tz: optional(label),
+  every: optional(number(1, 3_155_760_000_000)),
+  offset: optional(time),
+  limit: optional(ms),
+  startDate: optional(integer(0, 253_402_300_799_999)),
+  endDate: optional(ms),
+}
+
+const wholeTime = integer(0, 253_402_300_799_999)
+const next = object({ options, priority: optional(priority), lifo: flag, at: optional(wholeTime) })
+const ending = { id, token, now: time, failure, claimer: optional(claimer) }
+const node = object({ topic, job: object({ ...jobFields, id }), hasChildren: flag })
+
+export const commandShape: Shape = tagged('do', {
+  add: { job: object({ ...jobFields, id: optional(id) }), past: optional(past) },
+  flow: { nodes: list(node, limits.flowJobs, 1) },
+  claim: { now: time, claimer },
+  finish: {
+    ...ending,
+    result: optional(payload),
+    attempts: ms,
+    keep: optional(object({ count: optional(ms), age: optional(ms), limit: optional(ms) })),
+    dataPoints: optional(integer(1, limits.dataPoints)),
+  },
+  delay: { ...ending, delay: ms },
+  retry: { ...ending, lifo: flag },
+  release: { id, token },
+  waitForChildren: { id, token, child: optional(key) },
+  extend: { locks: list(object({ id, token }), jobLimits.items), ms },
+  sweep: { maxStalls: ms, intervalMs: ms, cursor },
+  revive: { id, state: oneOf(finished), lifo: flag, resetsMade: flag, resetsStarted: flag },
+  reviveAll: { state: oneOf([...finished, 'delayed']), count: integer(1, 2 ** 31), until: ms },
+  promote: { id },
+  changeDelay: { id, now: time, delay: ms },
+  changePriority: { id, priority, lifo: boolean },
+  updateData: { id, data: payload },
+  progress: { id, value: payload },
+  log: { id, text: optional(text(limits.logLineLength)), keep: optional(count) },
+  remove: { id, children: oneOf(['keep', 'remove', 'ask']) },
+  removeUnprocessedChildren: { id },
+  detach: { id },
+  clean: {
+    state: oneOf(bullmqStates),
+    until: optional(number(Number.MIN_SAFE_INTEGER, Number.MAX_SAFE_INTEGER)),
+    limit: integer(1, Number.MAX_SAFE_INTEGER),
+    cursor,
+  },
+  obliterate: { force: boolean },
+  pause: { isPaused: boolean },
+  setMeta: { fields: list(pair(label, or(null, label)), 100) },
+  holdLimiter: { ms },
+  removeDeduplication: { id, jobId: optional(id) },
+  setScheduler: { now: wholeTime, scheduler: object(schedulerFields), next },
+  advanceScheduler: { now: wholeTime, id, after: id, next },
+  importScheduler: {
+    ...once,
+    scheduler: object({ ...schedulerFields, next: wholeTime, jobId: id, iterations: count }),
+  },
+  removeScheduler: { id },
+  publish: { fields: list(text(limits.eventLength), jobLimits.items), keep: optional(ms) },
+  trimEvents: { keep: ms },
+  listen: {},
+})
+
+const slice = { skip: integer(0, 2 ** 40), limit: integer(1, jobLimits.items) }
+/** An id that no job can have is not found, and is not an error. */
+const anyId = text(64 * 1024)
+
+export const bullmqQueryShape: Shape = tagged('get', {
+  job: { id: anyId },
+  state: { id: anyId },
+  overview: {},
+  outbox: {},
+  priority: { priority },
+  range: {
+    ...slice,
+    state: oneOf([...bullmqStates, 'schedulers']),
+    isBack: flag,
+    before: optional(count),
+    cursor,
+  },
+  logs: { ...slice, id: anyId },
+  children: { ...slice, id: anyId, set: oneOf(childSets), key: optional(key) },
+  deduplicated: { id: anyId },
+  scheduler: { id: anyId },
+  metrics: { state: oneOf(finished) },
+})
+
+const waiter = { client: label, waitMs: number(0, jobLimits.waitMs) }
+const eventId: Shape = value =>
+  typeof value === 'string' && /^\d{1,16}(-\d{1,16})?$/.test(value)
+    ? undefined
+    : { path: '', text: 'must be the id of an event, such as 1700000000000-1' }
+const client = object({ id: label, name: key, concurrency: optional(ms) })
+
+export const bullmqWaitShape: Shape = tagged('for', {
+  job: { ...waiter, before: ms },
+  events: { ...waiter, after: eventId },
+  delivery: { ...waiter, sequence: count, topics: list(topic, limits.flowJobs) },
+  present: { process: label, clients: list(client, jobLimits.items) },
+  clients: {},
+})

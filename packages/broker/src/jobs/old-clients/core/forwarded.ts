@@ -1,0 +1,142 @@
+// Applies what clients before 0.3.0 have written to the queue's other topics. The leader of each of
+// those partitions sends its records. The store keeps its position in each, in the commit that
+// applies them, so a record takes effect once (invariant JOB-9).
+
+import type { ShareState } from '../../../coordinator/share/core/share-state.ts'
+import { addProduced, adoptShareState, type ProducedJob } from '../../rules/arrivals.ts'
+import { cancelJob, deleteJob } from '../../rules/endings.ts'
+import { readNote, writeNote } from '../../state/id-facts.ts'
+import { findJob } from '../../state/ids.ts'
+import { extrasOf, isFinal, type Job, readJob, saveJob, writeOwned } from '../../state/job.ts'
+import { detailKey, kinds, quoted } from '../../state/keys.ts'
+import { payloadOf } from '../../state/states.ts'
+import type { Store } from '../../state/store.ts'
+import { shareWorkerPrefix } from '../../state/workers.ts'
+import { addedAtOf, expectOldClients, isCancelled, noteCancellation } from './events.ts'
+
+export interface FedEvent {
+  readonly is: 'cancelled' | 'redriven' | 'completed' | 'progress'
+  readonly offset: number
+  readonly id: string
+  readonly addedAt: number | undefined
+  readonly appendedAt: number
+  readonly value: string | undefined
+  readonly error: string | undefined
+}
+
+export type FedItem =
+  | FedEvent
+  | (ProducedJob & { readonly is: 'job' })
+  | {
+      readonly is: 'window'
+      readonly offset: number
+      readonly id: string
+      readonly untilMs: number
+    }
+  | {
+      readonly is: 'retry'
+      readonly offset: number
+      readonly id: string
+      readonly key: string
+      readonly untilMs: number
+    }
+
+/** With `end` 0 and no `state`, it only asks for the position. */
+export interface Feed {
+  /** The sender's leader epoch, and an offset up to which its log is that of earlier leaders. */
+  readonly epoch: number
+  readonly epochStart: number
+  /** The items are those from the store's position up to this offset. */
+  readonly end: number
+  readonly items: readonly FedItem[]
+  /** For the first feed of a priority topic that the share group has consumed. */
+  readonly state?: ShareState | undefined
+  /** A client is reading `Q.job-events`. */
+  readonly isRead?: boolean | undefined
+}
+
+type Position = [offset: number, epoch: number]
+
+function keyOf(source: string): string {
+  return `${kinds.inbox}f${quoted(source)}`
+}
+
+export function positionIn({ rows }: Store, source: string): number {
+  return rows.read<Position>(keyOf(source))?.[0] ?? 0
+}
+
+/** Returns the offset of the next record that the store needs; null if it has had none. */
+export function applyFeed(store: Store, source: string, feed: Feed): number | null {
+  const { epoch, items, state } = feed
+  if (feed.isRead === true) expectOldClients(store)
+  const stored = store.rows.read<Position>(keyOf(source))
+  if (stored === undefined && state === undefined && feed.end === 0) return null
+  let [position, storedEpoch] = stored ?? [state?.startOffset ?? 0, -1]
+  if (epoch < storedEpoch) return position
+  // After an unclean election, new records can have offsets that the store has seen.
+  if (epoch > storedEpoch) position = Math.min(position, feed.epochStart)
+  if (stored === undefined && state !== undefined) adoptShareState(store, source, state)
+  const isEarly = store.meta.upgrade === 'state' && items.some(({ is }) => is === 'job')
+  if (!isEarly) {
+    for (const item of items) if (item.offset >= position) applyItem(store, source, item)
+    position = Math.max(position, feed.end)
+  }
+  if (position !== stored?.[0] || epoch !== storedEpoch)
+    store.rows.write(keyOf(source), [position, epoch])
+  return position
+}
+
+function applyItem(store: Store, source: string, item: FedItem): void {
+  if (item.is === 'job') addProduced(store, source, item)
+  else if (item.is === 'window') writeNote(store, 'window', item.id, true, item.untilMs)
+  else if (item.is === 'retry') writeNote(store, 'retry', item.id, item.key, item.untilMs)
+  else if (item.is === 'cancelled') cancel(store, item)
+  else if (item.is === 'redriven') removeRedriven(store, item)
+  else report(store, item)
+}
+
+/** The latest job with the id, and the one before it if that had not finished or is dead. */
+function jobsWith(store: Store, id: string): Job[] {
+  const earlier = readNote(store, 'earlier', id)
+  const jobs = [findJob(store, id), earlier === undefined ? earlier : readJob(store.rows, earlier)]
+  return jobs.filter(
+    (job, i): job is Job => job !== undefined && (i === 0 || job.number !== jobs[0]?.number),
+  )
+}
+
+function addedAt(store: Store, job: Job): number | undefined {
+  return addedAtOf(store, payloadOf(store, job).headers)
+}
+
+function cancel(store: Store, { id, addedAt = 0, appendedAt }: FedEvent): void {
+  noteCancellation(store, id, addedAt, appendedAt)
+  for (const job of jobsWith(store, id)) {
+    if (!isFinal(job.state) && isCancelled(store, job)) cancelJob(store, job)
+  }
+}
+
+/** The dead job lives on as a new one, which has the time of the event. */
+function removeRedriven(store: Store, event: FedEvent): void {
+  for (const job of jobsWith(store, event.id)) {
+    const isOlder = job.at <= event.appendedAt && (addedAt(store, job) ?? 0) < (event.addedAt ?? 0)
+    if (job.state === 'dead' && isOlder) deleteJob(store, job)
+  }
+}
+
+/** A result is held until the worker accepts the job, which it does next. */
+function report(store: Store, event: FedEvent): void {
+  const { id, value, error } = event
+  const jobs = jobsWith(store, id).filter(
+    ({ number }) => store.workers.of(number)?.id.startsWith(shareWorkerPrefix) === true,
+  )
+  const job = jobs.find(each => addedAt(store, each) === event.addedAt) ?? jobs[0]
+  if (job === undefined) return
+  if (event.is === 'completed') {
+    store.workers.results.set(job.number, { result: value, error })
+    return
+  }
+  extrasOf(job)
+  writeOwned(store.rows, job, detailKey(job.number, 'progress'), value ?? '')
+  saveJob(store.rows, job)
+  store.watchers.emit({ id, state: 'active', progress: value ?? '' }, false)
+}

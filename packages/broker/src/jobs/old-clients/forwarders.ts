@@ -1,0 +1,281 @@
+// Sends a store what clients before 0.3.0 write to the other topics of its queue: jobs with a
+// priority, deduplication windows, cancellations, results and progress. It runs on the leaders of
+// those topics, and does nothing while they get no records.
+
+import { Buffer } from 'node:buffer'
+import { Backoff } from '@klamm/base'
+import {
+  type Clock,
+  Deadline,
+  NetworkError,
+  Notifier,
+  StorageError,
+  TaskScope,
+  TimeoutError,
+} from '@klamm/base/env'
+import { AlterJobs, KafkaError, queueTopicConfigs } from '@klamm/protocol'
+import { isTrue, nameOf } from '../../config/topic-config.ts'
+import type { ShareState } from '../../coordinator/share/core/share-state.ts'
+import type { PartitionId } from '../../coordinator/share/core/types.ts'
+import {
+  type MetadataChanges,
+  type MetadataImage,
+  noLeader,
+  type TopicImage,
+} from '../../metadata/index.ts'
+import type { PartitionLeader } from '../../partition/core/partition-leader.ts'
+import type { Partition } from '../../partition/partition.ts'
+import { MetadataReaders } from '../serving/metadata-readers.ts'
+import type { SenderServices } from '../serving/outbox-sender.ts'
+import type { Feed } from './core/forwarded.ts'
+import { type FeedKind, feedKinds, readFeed } from './old-records.ts'
+
+export interface FeedServices
+  extends Pick<SenderServices, 'random' | 'image' | 'send' | 'onFailure' | 'release'> {
+  readonly clock: Clock
+  /** Stops the share partition of the queue's group, and resolves with its last state. */
+  readonly handOver: (partition: Partition, signal: AbortSignal) => Promise<ShareState>
+}
+
+const feedName = new RegExp(`^(.+)\\.(${feedKinds.join('|')})$`)
+const responseTimeoutMs = 30_000
+const retryBackoff = { initialMs: 20, maxMs: 500 }
+/** Each deletion costs a storage transaction. */
+const deletionIntervalMs = 1_000
+/** How often a store is told that its events have a reader. */
+const readerNoticeMs = 60_000
+
+export function sourceOf({ topicId, partition }: PartitionId): string {
+  return `${topicId}:${partition}`
+}
+
+function hasJobs(kind: FeedKind): boolean {
+  return kind === 'high' || kind === 'low'
+}
+
+/** The partitions of the topic that feed a partition of the store, and none of a foreign topic. */
+export function feedsOf(
+  image: MetadataImage,
+  store: { readonly topic: string; readonly partition: number },
+  kind: FeedKind,
+): PartitionId[] {
+  const topic = image.topics.byName(`${store.topic}.${kind}`)
+  const count = image.topics.byName(store.topic)?.partitions.length
+  if (topic === undefined || count === undefined) return []
+  const groupOf = (name: string) =>
+    nameOf(image.configs.of('topic', name).get(queueTopicConfigs.queueGroup))
+  if (!hasJobs(kind)) return [{ topicId: topic.id, partition: 0 }]
+  if (groupOf(topic.name) !== groupOf(store.topic)) return []
+  const own = [...topic.partitions.keys()].filter(index => index % count === store.partition)
+  return own.map(partition => ({ topicId: topic.id, partition }))
+}
+
+export class Feeders implements AsyncDisposable {
+  readonly #services: FeedServices
+  /** The local replicas whose names fit. */
+  readonly #candidates = new Set<Partition>()
+  readonly #feeders = new Map<Partition, Feeder>()
+  readonly #readers = new MetadataReaders<Partition>()
+  readonly #changed = new Set<Partition>()
+  #isClosed = false
+
+  constructor(services: FeedServices) {
+    this.#services = services
+  }
+
+  /** The offset up to which the store has the records of a priority topic, as far as is known. */
+  positionOf(partition: Partition): number {
+    return Math.max(partition.log.logStartOffset, this.#feeders.get(partition)?.position ?? 0)
+  }
+
+  /** Call when a replica is opened or removed, and when its role changes. */
+  onReplica(partition: Partition, exists = this.#candidates.has(partition)): void {
+    const store = feedName.exec(partition.topicName)?.[1]
+    if (store === undefined) return
+    this.#readers.set(partition, exists ? [store, partition.topicName] : [])
+    if (exists) this.#candidates.add(partition)
+    else this.#candidates.delete(partition)
+    // New metadata becomes current only after all publishers have returned.
+    if (this.#changed.size === 0) void Promise.resolve().then(() => this.#update())
+    this.#changed.add(partition)
+  }
+
+  metadataChanged(changes: MetadataChanges): void {
+    this.#readers.changed(changes)
+    for (const partition of this.#readers.takeOutdated()) this.onReplica(partition)
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.#isClosed = true
+    await Promise.all([...this.#feeders.values()].map(each => each[Symbol.asyncDispose]()))
+  }
+
+  #update(): void {
+    for (const partition of this.#changed) {
+      this.#changed.delete(partition)
+      if (this.#isClosed) continue
+      const route = this.#candidates.has(partition) ? this.#routeOf(partition) : undefined
+      const before = this.#feeders.get(partition)
+      const isSame =
+        route?.leader === before?.route.leader &&
+        route?.store.id === before?.route.store.id &&
+        route?.targets.join() === before?.route.targets.join()
+      if (isSame) continue
+      before?.stop()
+      if (before !== undefined) this.#services.release(before)
+      if (route === undefined) this.#feeders.delete(partition)
+      else this.#feeders.set(partition, new Feeder(partition, route, this.#services).start())
+    }
+  }
+
+  #routeOf({ leader, topicName, partitionIndex }: Partition): Route | undefined {
+    if (leader === undefined) return undefined
+    const image = this.#services.image()
+    const [, topic = '', suffix] = feedName.exec(topicName) ?? []
+    const kind = suffix as FeedKind
+    const store = image.topics.byName(topic)
+    const configs = image.configs.of('topic', topic)
+    if (store === undefined || !isTrue(configs.get(queueTopicConfigs.store))) return undefined
+    const targets = [...store.partitions.keys()].filter(partition =>
+      feedsOf(image, { topic, partition }, kind).some(each => each.partition === partitionIndex),
+    )
+    const inherits = hasJobs(kind) && isTrue(configs.get(queueTopicConfigs.upgraded))
+    return targets.length === 0 ? undefined : { leader, kind, store, targets, inherits }
+  }
+}
+
+interface Route {
+  readonly leader: PartitionLeader
+  readonly kind: FeedKind
+  readonly store: Pick<TopicImage, 'id' | 'name'>
+  /** The partitions of the store. */
+  readonly targets: readonly number[]
+  /** Whether the share group may have finished some of the records. */
+  readonly inherits: boolean
+}
+
+/** One partition, for one leader epoch. */
+class Feeder implements AsyncDisposable {
+  readonly route: Route
+  /** The latest position that a store has reported. */
+  position = 0
+  readonly #partition: Partition
+  readonly #services: FeedServices
+  readonly #scope: TaskScope
+  readonly #news: Notifier
+  readonly #epochStart: number
+  #unsubscribe: (() => void) | undefined
+  #readMs = Number.NEGATIVE_INFINITY
+  #deletionMs = 0
+
+  constructor(partition: Partition, route: Route, services: FeedServices) {
+    this.route = route
+    this.#partition = partition
+    this.#services = services
+    this.#news = new Notifier(services.clock)
+    this.#epochStart = partition.log.logEndOffset
+    // A corrupt log has closed its replica.
+    this.#scope = new TaskScope((_task, error) => {
+      if (!(error instanceof StorageError && error.code === 'corrupt')) services.onFailure(error)
+    })
+  }
+
+  start(): this {
+    this.#unsubscribe = this.#partition.subscribe('consumer', () => this.#news.notify())
+    if (this.route.kind === 'job-events') this.#partition.onFetched = () => this.#noteReader()
+    for (const target of this.route.targets) {
+      this.#scope.spawn('feed a job store', signal => this.#run(target, signal))
+    }
+    return this
+  }
+
+  stop(): void {
+    this.#unsubscribe?.()
+    this.#partition.onFetched = undefined
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.#scope[Symbol.asyncDispose]()
+  }
+
+  #noteReader(): void {
+    const nowMs = this.#services.clock.monotonicMs()
+    if (nowMs < this.#readMs + readerNoticeMs) return
+    this.#readMs = nowMs
+    this.#news.notify()
+  }
+
+  async #run(target: number, signal: AbortSignal): Promise<void> {
+    const partition = this.#partition
+    const { clock, random, handOver } = this.#services
+    const { leader, kind, inherits } = this.route
+    const backoff = new Backoff(retryBackoff, random)
+    /** Undefined until the store has been asked. */
+    let position: number | null | undefined
+    let state: ShareState | undefined
+    let toldMs = Number.NEGATIVE_INFINITY
+    while (partition.leader === leader) {
+      signal.throwIfAborted()
+      const readMs = this.#readMs
+      const deletesInMs = this.#deleteFed()
+      if ((position ?? 0) >= partition.lastStableOffset && readMs === toldMs) {
+        await this.#news.wait(deletesInMs, signal)
+        continue
+      }
+      const needsState = position === null && inherits
+      if (needsState) state ??= await handOver(partition, signal)
+      if (partition.leader !== leader) return
+      const page =
+        position === undefined || needsState
+          ? { items: [], end: 0, state }
+          : readFeed(partition, kind, position ?? 0)
+      const next = await this.#send(target, { ...page, isRead: readMs !== toldMs }, signal)
+      if (next === undefined || (next ?? 0) < page.end) await clock.sleep(backoff.failed(), signal)
+      else backoff.succeeded()
+      if (next === undefined) continue
+      position = next
+      toldMs = readMs
+      this.position = next ?? 0
+    }
+  }
+
+  /** Deletes the jobs that the store has. Returns the time after which to do that, if not now. */
+  #deleteFed(): number | undefined {
+    const partition = this.#partition
+    const offset = Math.min(this.position, partition.highWatermark)
+    if (!hasJobs(this.route.kind) || offset <= partition.log.logStartOffset) return undefined
+    const nowMs = this.#services.clock.monotonicMs()
+    if (nowMs < this.#deletionMs) return Math.ceil(this.#deletionMs - nowMs)
+    this.#deletionMs = nowMs + deletionIntervalMs
+    partition.startAt(this.route.leader, offset)
+    return undefined
+  }
+
+  /** Resolves with the store's position, or with undefined after a failure. */
+  async #send(
+    partitionIndex: number,
+    part: Omit<Feed, 'epoch' | 'epochStart'>,
+    signal: AbortSignal,
+  ): Promise<number | null | undefined> {
+    const { clock, image, send } = this.#services
+    const { store, leader } = this.route
+    const brokerId = image().topics.byId(store.id)?.partitions[partitionIndex]?.leader ?? noLeader
+    if (brokerId === noLeader) return undefined
+    const feed: Feed = { ...part, epoch: leader.leaderEpoch, epochStart: this.#epochStart }
+    const { topicId, partitionIndex: partition } = this.#partition
+    const source = sourceOf({ topicId, partition })
+    const operations = [{ op: 'feed', source, message: JSON.stringify(feed) }]
+    const body = Buffer.from(JSON.stringify({ operations }))
+    using deadline = new Deadline(clock, responseTimeoutMs, `feeding ${store.name}`, signal)
+    try {
+      const request = { topic: store.name, partitionIndex, body }
+      const response = await send(brokerId, AlterJobs, 0, request, deadline.signal)
+      if (response.errorCode !== 0) return undefined
+      return (JSON.parse(Buffer.from(response.body).toString()) as [number | null])[0]
+    } catch (error) {
+      const types = [KafkaError, NetworkError, TimeoutError]
+      if (types.some(type => error instanceof type)) return undefined
+      throw error
+    }
+  }
+}

@@ -1,0 +1,113 @@
+// Lets a store's leader wait until it has what was written to the queue's other topics, and runs
+// the upgrade of a queue that was a share group (invariant JOB-9):
+// 1. `state`: the store gets the cancellations, and the share partition stops and hands over its
+//    state. No record becomes a job.
+// 2. `jobs`: the unfinished records of the log and of the priority topics become jobs.
+// Both are stored in the meta row, and a new leader repeats the current one. Clients wait for the
+// end.
+
+import { Notifier, TaskScope } from '@klamm/base/env'
+import { KafkaError } from '@klamm/protocol'
+import { LogOffsets, latest } from '../../coordinator/share/log-offsets.ts'
+import { adoptShareState, ownLog } from '../rules/arrivals.ts'
+import type { LeaderPart, StoreLeader } from '../serving/store-leader.ts'
+import { kinds } from '../state/keys.ts'
+import type { Store } from '../state/store.ts'
+import { expectOldClients } from './core/events.ts'
+import { positionIn } from './core/forwarded.ts'
+import { type FeedServices, feedsOf, sourceOf } from './forwarders.ts'
+import type { FeedKind } from './old-records.ts'
+
+const retryMs = 20
+/** The offsets are looked up again after this time, in case a topic was deleted or truncated. */
+const upgradeWaitMs = 30_000
+
+export class FeedProgress implements LeaderPart {
+  readonly #leader: StoreLeader
+  readonly #services: FeedServices
+  readonly #scope: TaskScope
+  readonly #changed: Notifier
+  #isUpgrading = false
+
+  constructor(leader: StoreLeader, services: FeedServices) {
+    this.#leader = leader
+    this.#services = services
+    this.#changed = new Notifier(services.clock)
+    // A leader that has gone throws KafkaError.
+    this.#scope = new TaskScope((_task, error) => {
+      if (!(error instanceof KafkaError)) services.onFailure(error)
+    })
+  }
+
+  /** Resolves with whether the store has got all that the topics hold now. Never rejects. */
+  async caughtUp(topics: readonly FeedKind[], timeoutMs: number): Promise<boolean> {
+    const { clock, image } = this.#services
+    const leader = this.#leader
+    const { signal } = this.#scope
+    const endMs = clock.monotonicMs() + timeoutMs
+    const feeds = topics.flatMap(kind => feedsOf(image(), leader.store.address, kind))
+    try {
+      const options = { isReadCommitted: true, signal }
+      const ends = await new LogOffsets(this.#services).at(feeds, () => latest, options)
+      if (ends.includes(undefined)) return false
+      const hasAll = (store: Store): boolean =>
+        feeds.every((feed, i) => positionIn(store, sourceOf(feed)) >= (ends[i] ?? 0))
+      while (!leader.view(hasAll)) {
+        const leftMs = Math.ceil(endMs - clock.monotonicMs())
+        if (leftMs <= 0) return false
+        await this.#changed.wait(leftMs, signal)
+      }
+      return true
+    } catch (error) {
+      if (!(signal.aborted || error instanceof KafkaError)) this.#services.onFailure(error)
+      return false
+    }
+  }
+
+  beforeCommit(): void {
+    this.#changed.notify()
+  }
+
+  step(): undefined {
+    if (this.#isUpgrading || this.#leader.store.meta.upgrade === undefined) return
+    this.#isUpgrading = true
+    this.#scope.spawn('upgrade a queue', signal => this.#upgrade(signal))
+  }
+
+  close(): void {
+    this.#services.release(this.#scope)
+  }
+
+  async #upgrade(signal: AbortSignal): Promise<void> {
+    const { partition, store } = this.#leader
+    const { meta, rows } = store
+    const until = async (isDone: () => boolean | Promise<boolean>): Promise<void> => {
+      while (!(await isDone())) await this.#services.clock.sleep(retryMs, signal)
+    }
+    const change = (work: () => boolean): Promise<void> =>
+      until(() => this.#leader.writeError() === undefined && this.#leader.change(work))
+    if (meta.upgrade === 'state') {
+      const state = await this.#services.handOver(partition, signal)
+      await until(() => this.caughtUp(['job-control'], upgradeWaitMs))
+      await change(() => {
+        adoptShareState(store, ownLog, state)
+        meta.intakeOffset = Math.min(state.startOffset, meta.completeFrom)
+        // A member may still acknowledge an offset, which must not be the number of another job.
+        meta.job = Math.max(meta.job, partition.log.logEndOffset)
+        meta.upgrade = 'jobs'
+        expectOldClients(store)
+        rows.write(kinds.meta, meta)
+        return true
+      })
+    }
+    await until(() => this.caughtUp(['high', 'low', 'later'], upgradeWaitMs))
+    await change(() => {
+      if (meta.intakeOffset < partition.log.logEndOffset) return false
+      rows.deleteAll(kinds.shared)
+      meta.upgrade = undefined
+      rows.write(kinds.meta, meta)
+      return true
+    })
+    this.#leader.callAt(0)
+  }
+}

@@ -1,0 +1,125 @@
+// The records that clients before 0.3.0 exchange through a queue's other topics: reads them for the
+// store, and builds those that the store writes for them.
+
+import { Buffer } from 'node:buffer'
+import {
+  headerInteger,
+  headerText,
+  isControlBatch,
+  jobHeaders,
+  maxJobIdBytes,
+  type NewRecord,
+  openRecords,
+  RecordsError,
+  readBatchHeader,
+  reservedSchedulePrefix,
+  retryKeyPrefix,
+  textHeader,
+} from '@klamm/protocol'
+import { batchesFrom } from '../../log-index/log-batches.ts'
+import type { Partition } from '../../partition/partition.ts'
+import { indexedRecordOf } from '../../schedule/schedule-records.ts'
+import { type ProducedRecord, producedJobOf, unreadableBatch } from '../serving/produced-jobs.ts'
+import type { JobNotice } from '../state/outbox.ts'
+import { addedHeader } from './core/events.ts'
+import type { FedItem, Feed } from './core/forwarded.ts'
+
+/** The suffixes of the topics. Of the last three, partition 0 is read. */
+export const feedKinds = ['high', 'low', 'later', 'job-control', 'job-events'] as const
+export type FeedKind = (typeof feedKinds)[number]
+
+const typeHeader = 'klamm.event'
+/** Marks the store's own events. */
+const storeHeader = 'klamm.store'
+const pageBytes = 256 * 1024
+const pageRecords = 1_000
+/** Their deduplication windows are not for the ids of jobs. */
+const otherKeys = [reservedSchedulePrefix, 'redrive:', 'scheduler:']
+/** How long a retry may stay in the schedule topic after its time. */
+const lateRetryMs = 86_400_000
+
+export function eventRecord(message: string, timestamp: number): NewRecord {
+  const { type, id, addedAt, value, error } = JSON.parse(message) as JobNotice
+  const headers = [textHeader(typeHeader, type), textHeader(addedHeader, addedAt)]
+  headers.push(textHeader(storeHeader, ''))
+  if (error !== undefined) headers.push(textHeader(jobHeaders.error, error))
+  const bytes = value === undefined ? null : Buffer.from(value, 'base64')
+  return { key: Buffer.from(id), value: bytes, headers, timestamp }
+}
+
+/** Reads a bounded number of committed records. Throws StorageError if the log is corrupt. */
+export function readFeed(
+  partition: Partition,
+  kind: FeedKind,
+  from: number,
+): Pick<Feed, 'items' | 'end'> {
+  const { lastStableOffset, log } = partition
+  const items: FedItem[] = []
+  let [end, bytes, count] = [Math.max(from, log.logStartOffset), 0, 0]
+  const add = (record: ProducedRecord): void => {
+    const item = itemOf(partition, kind, record)
+    if (item !== undefined) items.push(item)
+    bytes += (record.key?.length ?? 0) + (record.value?.length ?? 0)
+    for (const { key, value } of record.headers) bytes += key.length + (value?.length ?? 0)
+    count += 1
+  }
+  const isFull = (): boolean => bytes >= pageBytes || count >= pageRecords
+  while (end < lastStableOffset && !isFull()) {
+    const [info] = log.batches(end, lastStableOffset)
+    if (info === undefined) return { items, end: lastStableOffset }
+    const isSkipped = isControlBatch(info) || info.isAborted === true
+    const [batch] = isSkipped ? [] : batchesFrom(partition, Math.max(end, info.baseOffset), 0)
+    count += 1
+    try {
+      const cursor = batch && openRecords(batch, readBatchHeader(batch))
+      for (let isFirst = true; cursor?.next(); ) {
+        const offset = info.baseOffset + cursor.offsetDelta
+        if (offset < end) continue
+        if (!isFirst && isFull()) return { items, end: offset }
+        isFirst = false
+        const { key, value, timestamp } = cursor
+        add({ offset, key, value, timestamp, headers: cursor.headers() })
+        end = offset + 1
+      }
+    } catch (error) {
+      if (!(error instanceof RecordsError) || batch === undefined) throw error
+      add(unreadableBatch(batch, Math.min(end, info.lastOffset), error))
+    }
+    end = info.lastOffset + 1
+  }
+  return { items, end }
+}
+
+function itemOf(partition: Partition, kind: FeedKind, record: ProducedRecord): FedItem | undefined {
+  const { offset, key, value, headers, timestamp } = record
+  if (kind === 'high' || kind === 'low') {
+    const ranked = { ...record, headers: [...headers, textHeader(jobHeaders.priority, kind)] }
+    return { is: 'job', ...producedJobOf(partition, ranked, false) }
+  }
+  if (key === null || key.length > maxJobIdBytes) return undefined
+  const id = Buffer.from(key).toString()
+  if (kind === 'later') {
+    if (otherKeys.some(prefix => id.startsWith(prefix))) return undefined
+    const { kind: entry, dueMs, dedupEndMs } = indexedRecordOf(id, { ...record, key })
+    if (id.startsWith(retryKeyPrefix)) {
+      const jobId = headerText(headers, jobHeaders.id)
+      if (entry !== 'job' || jobId === undefined || jobId.length > maxJobIdBytes) return undefined
+      return { is: 'retry', offset, id: jobId, key: id, untilMs: dueMs + lateRetryMs }
+    }
+    return { is: 'window', offset, id, untilMs: dedupEndMs && Math.max(dedupEndMs, dueMs) }
+  }
+  const types = kind === 'job-control' ? (['cancelled'] as const) : reportTypes
+  const is = types.find(each => each === headerText(headers, typeHeader))
+  if (is === undefined || headers.some(header => header.key === storeHeader)) return undefined
+  return {
+    is,
+    offset,
+    id,
+    addedAt: headerInteger(headers, addedHeader) || undefined,
+    appendedAt: Math.max(0, timestamp),
+    value: value === null ? undefined : Buffer.from(value).toString('base64'),
+    error: headerText(headers, jobHeaders.error)?.slice(0, 1_000),
+  }
+}
+
+const reportTypes = ['completed', 'progress', 'redriven'] as const

@@ -1,0 +1,173 @@
+// Chooses the jobs that a worker gets next, within the limits of the queue and of each group
+// (invariants JOB-5 and JOB-6).
+
+import { present } from '@klamm/base'
+import { type ClaimedJob, jobLimits, type StoreSummary } from '@klamm/protocol/jobs'
+import { suspicions } from '@klamm/protocol/suspicion'
+import {
+  endTurn,
+  groupHeldBy,
+  isOrderKey,
+  openGroup,
+  rateOf,
+  settleGroup,
+} from '../state/groups.ts'
+import { type Job, readJob } from '../state/job.ts'
+import { digitCount, end, kinds, numberAt } from '../state/keys.ts'
+import { allowedStarts, countStart, nextFreeMs } from '../state/rate-window.ts'
+import { moveJob, payloadOf, waitingPrefix } from '../state/states.ts'
+import { dueAt, type Group, type Store } from '../state/store.ts'
+import type { Worker } from '../state/workers.ts'
+import { stepsOf } from './steps.ts'
+
+/** A response may exceed this by one job. */
+const maxResponseLength = 2 * 1024 * 1024
+/** How many jobs and groups one claim passes over, when they hold suspects that it cannot take. */
+const maxSkipped = 200
+/** With `preventsStarvation`, one claim in this many goes to a lower priority. */
+const lowPriorityTurn = 11
+
+interface Claiming {
+  readonly worker: Worker
+  readonly jobs: ClaimedJob[]
+  room: number
+  length: number
+  skipped: number
+}
+
+/** Why no job may start now, whatever its group. */
+export function queueHeldBy(store: Store): StoreSummary['heldBy'] {
+  const { meta, rules } = store
+  if (meta.isPaused) return 'pause'
+  if (rules.concurrency > 0 && meta.counts.active >= rules.concurrency) return 'concurrency'
+  return allowedStarts(meta.starts, rules.rate, store.nowMs) === 0 ? 'rate' : undefined
+}
+
+/** Whether some worker could get a job now. */
+export function hasClaimable(store: Store): boolean {
+  if (store.meta.counts.waiting === 0) return false
+  const heldBy = queueHeldBy(store)
+  if (heldBy === 'rate') dueAt(store, nextFreeMs(store.meta.starts, store.rules.rate) ?? 0)
+  return heldBy === undefined && store.rows.first(kinds.turn) !== undefined
+}
+
+/** The jobs may exceed `maxLength` by one of them. */
+export function claimJobs(
+  store: Store,
+  worker: Worker,
+  maxLength: number = maxResponseLength,
+): ClaimedJob[] {
+  const { meta, rules, rows } = store
+  // Only BullMQ's workers follow the rules of its queues.
+  if (store.bullmq !== undefined) return []
+  if (worker.claims.size >= worker.capacity || !hasClaimable(store)) return []
+  const room = Math.min(
+    jobLimits.items,
+    worker.capacity - worker.claims.size,
+    (rules.concurrency || Number.POSITIVE_INFINITY) - meta.counts.active,
+    allowedStarts(meta.starts, rules.rate, store.nowMs),
+  )
+  const length = Math.max(0, maxResponseLength - maxLength)
+  const claiming: Claiming = { worker, jobs: [], room, length, skipped: 0 }
+  while (claiming.room > 0 && claiming.skipped < maxSkipped) {
+    const [first, second] = rows.under(kinds.turn, 2)
+    if (first === undefined) break
+    const group = openGroup(store, JSON.parse(first[1]) as string)
+    const before = claiming.jobs.length
+    // A change of the rules reaches the groups in the rotation only gradually.
+    if (groupHeldBy(store, group) !== undefined) settleGroup(store, group)
+    else takeTurn(store, claiming, group, second === undefined ? claiming.room : 1)
+    const isIdle = claiming.jobs.length === before
+    if (isIdle) claiming.skipped += 1
+    if (second !== undefined) endTurn(store, group)
+    else if (isIdle) break
+  }
+  return claiming.jobs
+}
+
+/** Takes some of the cancelled jobs that no worker has been told of. Undefined if there is none. */
+export function takeSkipped(store: Store): ClaimedJob[] | undefined {
+  const { rows } = store
+  const jobs: ClaimedJob[] = []
+  let length = 0
+  for (const [key] of rows.under(kinds.skipped, jobLimits.items)) {
+    if (length >= maxResponseLength) break
+    const job = present(readJob(rows, numberAt(key)), 'a cancelled job must have a row')
+    rows.delete(key)
+    jobs.push(claimedJobOf(store, job))
+    length += job.length
+  }
+  return jobs.length === 0 ? undefined : jobs
+}
+
+/** Starts up to `count` of the group's jobs. */
+function takeTurn(store: Store, claiming: Claiming, group: Group, count: number): void {
+  const { rows, rules, meta } = store
+  const prefix = waitingPrefix(group.name)
+  const isOrdered = isOrderKey(store, group.name)
+  const sharesTurns = rules.preventsStarvation && !isOrdered
+  const untilLowTurn = lowPriorityTurn - 1 - (meta.claims % lowPriorityTurn)
+  const low = sharesTurns && untilLowTurn === 0 ? oldestOfLowerPriority(store, prefix) : undefined
+  if (low !== undefined && startJob(store, claiming, group, low)) return
+  let left = sharesTurns ? Math.min(count, Math.max(1, untilLowTurn)) : count
+  const { suspects, maxSuspicion } = claiming.worker
+  const maySkip = suspects > 0 || maxSuspicion < suspicions.alone || claiming.skipped > 0
+  const lookahead = isOrdered ? 1 : left + (maySkip ? maxSkipped : 0)
+  for (const [, value] of rows.under(prefix, lookahead)) {
+    if (startJob(store, claiming, group, numberAt(value))) left -= 1
+    else claiming.skipped += 1
+    if (left === 0 || claiming.room === 0 || group.turn === 0) return
+  }
+}
+
+/** The job that has waited longest among the first of the second and the third priority. */
+function oldestOfLowerPriority({ rows }: Store, prefix: string): number | undefined {
+  const next = (key: string | undefined) =>
+    key === undefined ? undefined : rows.first(prefix, key.slice(0, -digitCount) + end)
+  const second = next(rows.first(prefix)?.[0])
+  const third = next(second?.[0])
+  if (second === undefined) return undefined
+  const isThirdOlder = third !== undefined && numberAt(third[0]) < numberAt(second[0])
+  return numberAt((isThirdOlder ? third : second)[1])
+}
+
+/** Returns false if the worker must not get this job now (invariant QUE-8). */
+function startJob(store: Store, claiming: Claiming, group: Group, number: number): boolean {
+  const { meta, nowMs } = store
+  const { worker, jobs } = claiming
+  const job = present(readJob(store.rows, number), 'a waiting job must have a row')
+  const { suspicion } = job
+  const isAlone = suspicion === suspicions.alone
+  if (suspicion > (worker.hasAlone ? suspicions.none : worker.maxSuspicion)) return false
+  if (isAlone && (worker.suspects > 0 || jobs.length > 0)) return false
+  job.start += 1
+  job.startedAt = nowMs
+  meta.claims += 1
+  store.tally.delivered += 1
+  countStart(meta.starts, store.rules.rate, nowMs)
+  countStart(group.starts, rateOf(store, group), nowMs)
+  store.workers.claimed(worker, [number, job.start], suspicion)
+  moveJob(store, job, 'active')
+  jobs.push(claimedJobOf(store, job))
+  claiming.length += job.length
+  claiming.room = isAlone || claiming.length >= maxResponseLength ? 0 : claiming.room - 1
+  return true
+}
+
+function claimedJobOf(store: Store, job: Job): ClaimedJob {
+  const { data, key, headers } = payloadOf(store, job)
+  return {
+    claim: [job.number, job.start],
+    id: job.id,
+    name: job.name,
+    data,
+    key,
+    headers,
+    rules: job.rules,
+    timestamp: job.timestamp,
+    attemptsMade: job.attemptsMade,
+    suspicion: job.suspicion || undefined,
+    steps: stepsOf(store, job),
+    hasDependencies: job.extras?.pending === undefined ? undefined : true,
+  }
+}

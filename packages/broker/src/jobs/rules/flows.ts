@@ -1,0 +1,156 @@
+// Jobs that depend on others. A flow is stored by one commit: its jobs in this partition at once,
+// and the others as messages in the outbox.
+
+import {
+  type FlowLink,
+  type FlowNode,
+  type JobDependency,
+  type JobRefusal,
+  jobLimits,
+  type NewJob,
+} from '@klamm/protocol/jobs'
+import { findDependent, findJob, nameDependent } from '../state/ids.ts'
+import { extrasOf, type Job, saveJob, writeOwned } from '../state/job.ts'
+import { detailKey, kinds, quoted } from '../state/keys.ts'
+import { type Ending, isLocal, type Links, post } from '../state/outbox.ts'
+import { listJob, moveJob } from '../state/states.ts'
+import { type Store, setTimer } from '../state/store.ts'
+import { newJob, sizeRefusal } from './adding.ts'
+import { killJob } from './endings.ts'
+
+/**
+ * How long the end of a dependency is kept for a job that is not here. The job may have been
+ * removed, or may still be in the outbox of a partition that is offline.
+ */
+const earlyEndingMs = 14 * 86_400_000
+/** A job takes copies of results up to this length. Deleting it reads all its rows at once. */
+const maxDependentLength = 16 * 1024 * 1024
+
+export function addFlow(store: Store, id: string, nodes: readonly FlowNode[]): true | JobRefusal {
+  const refusal = flowRefusal(store, nodes)
+  if (refusal !== undefined) return refusal
+  const all = nodes.map(({ ref, topic, partition, job }) => ({ ref, topic, partition, id: job.id }))
+  const dependents = nodes.map((): FlowLink[] => [])
+  for (const [i, { dependsOn }] of nodes.entries()) {
+    for (const earlier of dependsOn) dependents[earlier]?.push(all[i] as FlowLink)
+  }
+  for (const [i, node] of nodes.entries()) {
+    const { ref, job, dependsOn, runsAfterFailure } = node
+    const dependencies = dependsOn.map(earlier => all[earlier] as FlowLink)
+    const links = { flow: { id, ref }, dependencies, dependents: dependents[i], runsAfterFailure }
+    if (isLocal(store, node)) addLinkedJob(store, job, links)
+    else post(store, node, { kind: 'job', job, links })
+  }
+  return true
+}
+
+function flowRefusal(store: Store, nodes: readonly FlowNode[]): JobRefusal | undefined {
+  const invalid = (message: string): JobRefusal => ({ refused: 'INVALID_REQUEST', message })
+  const [refs, ids] = [new Set<string>(), new Set<string>()]
+  let edges = 0
+  for (const [i, node] of nodes.entries()) {
+    const { ref, job, dependsOn } = node
+    if (refs.has(ref)) return invalid(`the flow has two jobs with the ref ${quoted(ref)}`)
+    const isTaken = ids.has(job.id) || (isLocal(store, node) && findJob(store, job.id))
+    if (isTaken || job.dedup !== undefined) {
+      return invalid(`job ${quoted(ref)} of the flow must have a new id and no deduplication`)
+    }
+    if (dependsOn.some(each => each >= i) || new Set(dependsOn).size < dependsOn.length) {
+      return invalid(`job ${quoted(ref)} of the flow must depend on distinct, earlier jobs`)
+    }
+    const tooLarge = sizeRefusal(store, job)
+    if (tooLarge !== undefined) return tooLarge
+    refs.add(ref)
+    ids.add(job.id)
+    edges += dependsOn.length
+  }
+  if (edges <= jobLimits.flowEdges) return undefined
+  const message = `the flow has ${edges} dependencies, but the limit is ${jobLimits.flowEdges}`
+  return { refused: 'MESSAGE_TOO_LARGE', message }
+}
+
+/** Adds a job of a flow, or the child of a step. */
+export function addLinkedJob(store: Store, given: NewJob, links: Links): void {
+  const { rows } = store
+  const { flow, parent, dependencies = [], dependents = [], runsAfterFailure } = links
+  const job = newJob(store, given)
+  job.extras = { flow, parent, runsAfterFailure, pending: dependencies.length || undefined }
+  if (dependents.length > 0) writeOwned(rows, job, detailKey(job.number, 'dependents'), dependents)
+  for (const each of dependencies) writeOwned(rows, job, dependencyKey(job, each.ref), each)
+  if (dependencies.length > 0) job.state = 'blocked'
+  listJob(store, job)
+  if (dependencies.length === 0) return
+  nameDependent(store, job)
+  for (const [key, value] of rows.under(kinds.early + quoted(job.id))) {
+    const [ref, ending] = JSON.parse(value) as [string, Ending]
+    rows.delete(key)
+    dependencyEnded(store, job.id, ref, ending)
+  }
+}
+
+export function dependencyEnded(store: Store, id: string, ref: string, ending: Ending): void {
+  const { rows } = store
+  const job = findDependent(store, id)
+  if (job === undefined) {
+    const key = kinds.early + quoted(id) + quoted(ref)
+    const isRepeated = ending.deleted === 'later'
+    if (isRepeated && rows.get(key) === undefined) return
+    rows.write(key, [ref, ending])
+    if (!isRepeated) setTimer(store, store.nowMs + earlyEndingMs, key)
+    return
+  }
+  const key = dependencyKey(job, ref)
+  const before = rows.read<JobDependency>(key)
+  // A dependency that is retried ends again. A dead or cancelled job needs its end for a retry.
+  if (before === undefined || job.state === 'completed') return
+  const { topic, partition } = before
+  const { length } = job
+  const fits = ending.result === undefined || length + ending.result.length <= maxDependentLength
+  const { deleted, ...end } = ending
+  const whole = { ...end, isDeleted: deleted && true }
+  const copy = fits ? whole : { state: ending.state, isResultOmitted: true }
+  writeOwned(rows, job, key, { ref, topic, partition, id: before.id, ...copy })
+  if (job.state === 'cancelled') store.meta.historyLength += job.length - length
+  const extras = extrasOf(job)
+  if (job.state !== 'blocked') saveJob(rows, job)
+  else if (ending.state !== 'completed' && extras.runsAfterFailure !== true) {
+    const reason = ending.error === undefined ? '' : `: ${ending.error}`
+    const what = ending.state === 'dead' ? 'is a dead letter' : 'was cancelled'
+    killJob(store, job, 'rejected', { error: `dependency ${quoted(ref)} ${what}${reason}` })
+  } else {
+    if (before.state === undefined) extras.pending = (extras.pending ?? 1) - 1
+    // The time of the add is in the future too, if a clock was ahead.
+    const isDelayed = !job.isAnnounced && job.timestamp > Math.max(job.addedAt, store.nowMs)
+    if (extras.pending !== 0) saveJob(rows, job)
+    else if (isDelayed) moveJob(store, job, 'delayed', job.timestamp)
+    else moveJob(store, job, 'waiting')
+  }
+}
+
+/** The ref of a dependency that a retry of the job would wait for in vain. */
+export function deletedDependency({ rows }: Store, { number, extras }: Job): string | undefined {
+  if (extras?.pending === undefined || extras.runsAfterFailure) return undefined
+  return rows.readAll<JobDependency>(detailKey(number, 'dependency')).find(each => each.isDeleted)
+    ?.ref
+}
+
+/**
+ * Prepares a finished job for a retry: it waits again for the dependencies that have failed or not
+ * ended. Returns how many those are.
+ */
+export function reopenDependencies({ rows }: Store, job: Job): number {
+  const { extras } = job
+  if (extras?.pending === undefined) return 0
+  extras.pending = 0
+  for (const each of rows.readAll<JobDependency>(detailKey(job.number, 'dependency'))) {
+    const { ref, topic, partition, id, state } = each
+    if (state === 'completed' || (state !== undefined && extras.runsAfterFailure)) continue
+    writeOwned(rows, job, dependencyKey(job, ref), { ref, topic, partition, id })
+    extras.pending += 1
+  }
+  return extras.pending
+}
+
+function dependencyKey({ number }: Job, ref: string): string {
+  return detailKey(number, 'dependency', quoted(ref))
+}

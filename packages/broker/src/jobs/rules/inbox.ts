@@ -1,0 +1,46 @@
+// Applies the messages of outboxes, this partition's own included.
+
+import { bounceMessage, receiveMessage } from '../bullmq/core/messages.ts'
+import { kinds, quoted } from '../state/keys.ts'
+import { delivered, type Message, messagesFor, type Outgoing, postEnding } from '../state/outbox.ts'
+import { commitLength, hasRoom, type Store } from '../state/store.ts'
+import { addLinkedJob, dependencyEnded } from './flows.ts'
+import { childEnded } from './steps.ts'
+
+export function receive(store: Store, source: string, { sequence, message }: Outgoing): void {
+  const key = kinds.inbox + quoted(source)
+  if (sequence <= (store.rows.read<number>(key) ?? 0)) return
+  store.rows.write(key, sequence)
+  apply(store, message)
+}
+
+/** Returns true if messages may be left. */
+export function receiveOwn(store: Store): boolean {
+  while (store.meta.outbox > 0) {
+    const messages = messagesFor(store, store.address, commitLength)
+    if (messages.length === 0) return false
+    for (const each of messages) {
+      if (!hasRoom(store)) return true
+      delivered(store, store.address, each)
+      apply(store, each.message)
+    }
+  }
+  return false
+}
+
+/** Handles a message whose target does not exist: a job in it counts as dead for the others. */
+export function bounce(store: Store, topic: string, text: string): void {
+  const message = JSON.parse(text) as Message
+  if (message.kind === 'bullmq') bounceMessage(store, message.message)
+  if (message.kind !== 'job') return
+  const error = `the queue with the topic ${topic} does not exist, or is not a job store`
+  postEnding(store, message.job.id, message.links, { state: 'dead', error, deleted: 'now' })
+}
+
+function apply(store: Store, text: string): void {
+  const message = JSON.parse(text) as Message
+  if (message.kind === 'job') addLinkedJob(store, message.job, message.links)
+  else if (message.kind === 'bullmq') receiveMessage(store, message.message)
+  else if (message.kind === 'child') childEnded(store, message)
+  else dependencyEnded(store, message.id, message.ref, message.end)
+}

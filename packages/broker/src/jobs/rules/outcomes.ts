@@ -1,0 +1,176 @@
+// Ends attempts: by a worker's outcome, or because the worker is gone. Only the current claim of a
+// job can end its attempt (invariant JOB-3).
+
+import {
+  type Claim,
+  type ClaimJobsResult,
+  type JobAttempt,
+  type JobOutcome,
+  jobLimits,
+} from '@klamm/protocol/jobs'
+import { suspicions } from '@klamm/protocol/suspicion'
+import { retryDelayMs } from '../../retry/core/retry-delay.ts'
+import { openGroup, rateOf } from '../state/groups.ts'
+import { deleteOwned, extrasOf, groupOf, type Job, readJob, writeOwned } from '../state/job.ts'
+import { detailKey, digits, kinds, numberAt } from '../state/keys.ts'
+import { uncountStart } from '../state/rate-window.ts'
+import { moveJob } from '../state/states.ts'
+import { hasRoom, type Store } from '../state/store.ts'
+import type { Worker } from '../state/workers.ts'
+import { completeJob, type JobError, killJob, setError } from './endings.ts'
+import { suspendJob, waitsRefusal } from './steps.ts'
+
+/** The job, if the claim is its current one. */
+export function claimedJob({ rows }: Store, [number, start]: Claim): Job | undefined {
+  const job = readJob(rows, number)
+  return job?.state === 'active' && job.start === start ? job : undefined
+}
+
+export function applyOutcome(
+  store: Store,
+  worker: Worker,
+  outcome: JobOutcome,
+): ClaimJobsResult['outcomes'][number] {
+  const [number, start] = outcome.claim
+  const job = readJob(store.rows, number)
+  if (job === undefined) return 'stale'
+  if (worker.claims.get(number) !== start) return job.settled === start ? job.state : 'stale'
+  const refusal = outcome.is === 'suspended' ? waitsRefusal(store, job, outcome.waits) : undefined
+  if (refusal !== undefined) return refusal
+  job.settled = start
+  if (outcome.is === 'released') {
+    if (outcome.isUnstarted === true) {
+      const group = openGroup(store, groupOf(job))
+      uncountStart(store.meta.starts, store.rules.rate, job.startedAt)
+      uncountStart(group.starts, rateOf(store, group), job.startedAt)
+    }
+    moveJob(store, job, 'waiting')
+    return job.state
+  }
+  if (outcome.is === 'failed') {
+    store.tally[outcome.isFinal === true ? 'rejected' : 'released'] += 1
+    recordFailure(store, job, outcome)
+  }
+  setSuspicion(store, job, suspicions.none)
+  if (outcome.is === 'completed') completeJob(store, job, outcome)
+  else if (outcome.is === 'suspended') suspendJob(store, job, outcome.waits)
+  else if (outcome.isFinal === true) killJob(store, job, 'rejected', outcome)
+  else if (job.attemptsMade >= attemptsOf(store, job)) killJob(store, job, 'released', outcome)
+  else backOff(store, job)
+  return job.state
+}
+
+/**
+ * Compares the claims that a worker says it has with those that it does have. Returns the others to
+ * the queue without using an attempt, and notes those that it has lost. `spill` is called between
+ * the jobs, of which there can be too many for one commit.
+ */
+export function reconcile(
+  store: Store,
+  worker: Worker,
+  held: readonly Claim[],
+  spill?: () => void,
+): void {
+  const known = new Set<number>()
+  for (const [number, start] of held) {
+    if (worker.claims.get(number) === start) known.add(number)
+    else {
+      const job = readJob(store.rows, number)
+      const isCancelled = job?.state === 'cancelled' && job.start === start
+      worker.revoked.push([number, start, isCancelled ? 'cancelled' : 'lost'])
+    }
+  }
+  if (known.size === worker.claims.size) return
+  for (const claim of [...worker.claims]) {
+    const job = known.has(claim[0]) ? undefined : claimedJob(store, claim)
+    if (job !== undefined) moveJob(store, job, 'waiting')
+    spill?.()
+  }
+}
+
+/** Registers the claims of earlier leaders, each with a full lease. */
+export function loadClaims(store: Store): void {
+  const { rows, workers } = store
+  for (const [key, value] of rows.under(kinds.active)) {
+    const [id, label] = JSON.parse(value) as [string, string]
+    const worker = workers.open(id, label, store.monotonicMs + store.rules.lockMs)
+    const job = readJob(rows, numberAt(key))
+    if (job !== undefined) workers.claimed(worker, [job.number, job.start], job.suspicion)
+  }
+}
+
+/** Ends the attempts of a worker whose lease has ended. Returns false if some are left. */
+export function dropWorker(store: Store, worker: Worker): boolean {
+  if (store.bullmq !== undefined && worker.claims.size > 0) {
+    // Each of its jobs has a lock of its own, and BullMQ's workers look for those that have ended.
+    worker.isDisconnected = true
+    worker.expiresMs = store.monotonicMs + store.rules.lockMs
+    return false
+  }
+  const isOnlyOne = worker.claims.size === 1
+  for (const claim of worker.claims) {
+    if (!hasRoom(store)) return false
+    const job = claimedJob(store, claim)
+    store.workers.revoke(claim, 'lost')
+    if (job !== undefined) loseAttempt(store, job, worker, isOnlyOne)
+  }
+  store.workers.byId.delete(worker.id)
+  return true
+}
+
+/** Follows `afterFailure` of share groups: only a job that ran alone is blamed for a crash. */
+export function loseAttempt(store: Store, job: Job, worker: Worker, isOnlyOne: boolean): void {
+  const isGone = worker.isDisconnected || !worker.hasCalled
+  const error = isGone
+    ? 'the worker disconnected during the attempt; its process may have crashed'
+    : 'the lock expired: the worker did not renew it, for example because its event loop was blocked'
+  const wasAlone = job.suspicion === suspicions.alone
+  store.tally[isGone ? 'disconnected' : 'expired'] += 1
+  recordFailure(store, job, { error })
+  const [made, limit] = [job.attemptsMade, Math.max(2, attemptsOf(store, job))]
+  if (made > limit || (made === limit && wasAlone)) {
+    setSuspicion(store, job, suspicions.none)
+    killJob(store, job, isGone ? 'disconnected' : 'expired', { error })
+    return
+  }
+  const isNextAlone = made + 1 >= limit && (made > 1 || isOnlyOne)
+  setSuspicion(store, job, isNextAlone ? suspicions.alone : suspicions.suspect)
+  if (isGone || made === limit) moveJob(store, job, 'waiting')
+  else backOff(store, job)
+}
+
+/** The worker's count of suspects goes by the suspicion under which the job was claimed. */
+function setSuspicion({ workers }: Store, job: Job, suspicion: number): void {
+  if (job.suspicion === suspicion) return
+  workers.ended(job.number, job.suspicion)
+  job.suspicion = suspicion
+}
+
+function attemptsOf({ rules }: Store, job: Job): number {
+  return job.rules?.attempts ?? rules.attempts
+}
+
+function backOff(store: Store, job: Job): void {
+  const own = job.rules?.backoff
+  const backoff = own ? { ...own, type: 'exponential' as const } : store.rules.backoff
+  const delayMs = retryDelayMs({ ...backoff, topic: undefined }, job.attemptsMade, store.random)
+  extrasOf(job).backoffMs = delayMs
+  if (delayMs > 0) moveJob(store, job, 'delayed', store.nowMs + delayMs)
+  else moveJob(store, job, 'waiting')
+}
+
+export function recordFailure(store: Store, job: Job, { error, stack }: JobError): void {
+  const { rows, meta, nowMs } = store
+  const { number, start, startedAt } = job
+  const worker = store.workers.of(number)?.label ?? ''
+  const attempt: JobAttempt = { startedAt, endedAt: nowMs, worker, error, stack }
+  job.attemptsMade += 1
+  setError(store, job, attempt)
+  writeOwned(rows, job, detailKey(number, 'attempt', digits(start)), attempt)
+  if (start > jobLimits.keptAttempts) {
+    const kept = rows.under(detailKey(number, 'attempt'))
+    for (const [key] of kept.slice(0, -jobLimits.keptAttempts)) deleteOwned(rows, job, key)
+  }
+  meta.totals.failed += 1
+  meta.lastError = { at: nowMs, error: error.split('\n', 1)[0]?.slice(0, 200) ?? '' }
+}

@@ -1,0 +1,61 @@
+// What a store is doing now, and when its jobs next need it. A test cluster's clock asks this, to
+// skip only the time in which nothing happens.
+
+import { never, readJob } from '../state/job.ts'
+import { digitCount, kinds, numberAt } from '../state/keys.ts'
+import { nextFreeMs } from '../state/rate-window.ts'
+import type { Store } from '../state/store.ts'
+import { queueHeldBy } from './claiming.ts'
+
+export interface PendingWork {
+  /** One phrase for each thing that is under way. It changes only when that makes progress. */
+  readonly underWay: readonly string[]
+  /** The next wall time at which a job can start or be added. It may have passed. */
+  readonly dueMs: number | undefined
+}
+
+/** The timers of the other kinds only delete rows. */
+const jobTimers: readonly string[] = [kinds.scheduler, kinds.job, kinds.group]
+const maxTimersRead = 1_000
+const maxListedJobs = 100
+
+export function pendingWork(store: Store): PendingWork {
+  // BullMQ's workers decide by their own clock what is due.
+  if (store.bullmq !== undefined) return { underWay: [], dueMs: undefined }
+  const { meta, rows, rules } = store
+  const delayed = rows.first(kinds.delayed)?.[0]
+  const isLimited = meta.counts.waiting > 0 && queueHeldBy(store) === 'rate'
+  const dueMs = Math.min(
+    delayed === undefined ? never : numberAt(delayed, 1),
+    nextTimerMs(store),
+    (isLimited ? nextFreeMs(meta.starts, rules.rate) : undefined) ?? never,
+  )
+  return { underWay: underWay(store), dueMs: dueMs < never ? dueMs : undefined }
+}
+
+/** May be too early, but never too late. */
+function nextTimerMs({ rows }: Store): number {
+  const timers = rows.under(kinds.timer, maxTimersRead)
+  const found = timers.find(([key]) => jobTimers.includes(key.charAt(1 + digitCount)))
+  const [key] = found ?? timers[maxTimersRead - 1] ?? []
+  return key === undefined ? never : numberAt(key, 1)
+}
+
+function underWay(store: Store): string[] {
+  const { meta, rows, workers } = store
+  const phrases: string[] = []
+  const connected = [...workers.byId.values()].filter(({ isDisconnected }) => !isDisconnected)
+  // The newest claims show the progress, if there are too many to list.
+  const claims = connected.flatMap(({ claims }) => [...claims].slice(-maxListedJobs))
+  for (const [number, start] of claims) {
+    phrases.push(`job ${readJob(rows, number)?.id} is running (start ${start})`)
+  }
+  const mayStart = queueHeldBy(store) === undefined && rows.first(kinds.turn) !== undefined
+  if (mayStart && connected.some(({ capacity, claims }) => claims.size < capacity)) {
+    phrases.push(`a free worker has not taken any of ${meta.counts.waiting} waiting job(s)`)
+  }
+  if (meta.outbox > 0) {
+    phrases.push(`${meta.outbox} of ${meta.message} message(s) to other queues are not delivered`)
+  }
+  return phrases
+}

@@ -1,0 +1,259 @@
+// The queries of DescribeJobs. They change no row.
+
+import type { StoredScheduler } from '@klamm/protocol/bullmq'
+import {
+  type DescribedGroup,
+  type DescribedJob,
+  type FlowLink,
+  type JobAttempt,
+  type JobDependency,
+  type JobEvent,
+  type JobPart,
+  type JobQueries,
+  type JobQuery,
+  jobLimits,
+  type Page,
+  type PageQuery,
+  type StoreSummary,
+} from '@klamm/protocol/jobs'
+import { own } from '../bullmq/core/lists.ts'
+import {
+  answerAll,
+  asKlammScheduler,
+  bullmqHeldBy,
+  bullmqLimitsOf,
+  childrenAsDependencies,
+} from '../bullmq/core/queries.ts'
+import { groupHeldBy } from '../state/groups.ts'
+import { readNote } from '../state/id-facts.ts'
+import { findDependent, findJob, isReserved } from '../state/ids.ts'
+import { groupOf, isFinal, type Job, readJob } from '../state/job.ts'
+import { detailKey, end, kinds, numberAt, quoted } from '../state/keys.ts'
+import { listed } from '../state/listing.ts'
+import { payloadOf, resultOf } from '../state/states.ts'
+import type { Group, Store } from '../state/store.ts'
+import type { Watcher } from '../state/watchers.ts'
+import { after } from '../table/core/rows.ts'
+import { queueHeldBy } from './claiming.ts'
+import { errorOf, eventOf } from './endings.ts'
+import { describeScheduler, type Scheduler } from './schedulers.ts'
+import { stepsOf } from './steps.ts'
+
+/** What one request may read. It may exceed the length by one job. */
+const maxRead = { jobs: 4_000, length: 2 * 1024 * 1024 }
+/** An error, and what else a description has without its parts. */
+const briefLength = jobLimits.errorLength + jobLimits.stackLength
+
+export type ImmediateQuery = Exclude<keyof JobQueries, 'watch' | 'bullmqWait'>
+
+export function answer<N extends ImmediateQuery>(
+  store: Store,
+  query: JobQuery<N>,
+): JobQueries[N][1] {
+  return answerers[query.op](store, query)
+}
+
+const answerers: {
+  readonly [N in ImmediateQuery]: (store: Store, query: JobQueries[N][0]) => JobQueries[N][1]
+} = {
+  summary: summaryOf,
+  find(store, { ids, parts = [] }) {
+    const found: (DescribedJob | null)[] = []
+    let length = 0
+    for (const id of ids) {
+      const job = findJob(store, id)
+      found.push(job === undefined ? null : describe(store, job, parts))
+      length += job === undefined ? 0 : costOf(job, parts.length > 0)
+      if (length >= maxRead.length) break
+    }
+    return found
+  },
+  reserved: (store, { ids }) => ids.map(id => isReserved(store, id, false)),
+  retryKey: (store, { id }) => readNote(store, 'retry', id) ?? null,
+  list: listJobs,
+  dependencies(store, query) {
+    const job = findDependent(store, query.id)
+    return job ? pageOf<JobDependency>(store, detailKey(job.number, 'dependency'), query) : noItems
+  },
+  groups(store, query) {
+    const prefix = kinds.group + (query.group === undefined ? '' : quoted(query.group))
+    const { items, cursor } = pageOf<Group>(store, prefix, query)
+    const isShown = ({ waiting, active, holding, rules }: Group): boolean =>
+      waiting + active + holding > 0 || rules !== undefined
+    const described = (group: Group) => ({
+      ...describeGroup(store, group),
+      cursor: quoted(group.name),
+    })
+    return { items: items.filter(isShown).map(described), cursor }
+  },
+  bullmq: (store, { queries }) => answerAll(store, queries),
+  schedulers(store, query) {
+    if (store.bullmq !== undefined) {
+      const { items, cursor } = pageOf<StoredScheduler>(store, own.scheduler, query)
+      return { items: items.map(asKlammScheduler), cursor }
+    }
+    const { items, cursor } = pageOf<Scheduler>(store, kinds.scheduler, query)
+    return { items: items.map(describeScheduler), cursor }
+  },
+}
+
+const noItems = { items: [] }
+
+export function summaryOf(store: Store): StoreSummary {
+  const { meta, rows } = store
+  const [oldest] = listed(store, { state: 'waiting' }, 1)
+  const nextDue = rows.first(kinds.delayed)?.[0]
+  const nextDueAt = nextDue === undefined ? undefined : numberAt(nextDue, 1)
+  let oldestWaitingAt = oldest && readJob(rows, oldest.number)?.at
+  // A BullMQ job that is due waits for a worker like any other, although it is still delayed.
+  if (store.bullmq && nextDueAt !== undefined && nextDueAt < (oldestWaitingAt ?? store.nowMs)) {
+    oldestWaitingAt = nextDueAt
+  }
+  const heldBy = queueHeldBy(store) ?? (store.bullmq && bullmqHeldBy(store))
+  const isHeldByGroups = meta.counts.waiting > 0 && rows.first(kinds.turn) === undefined
+  const workers = [...store.workers.byId.values()].filter(
+    ({ hasCalled, isDisconnected, claims }) => (hasCalled && !isDisconnected) || claims.size > 0,
+  )
+  return {
+    counts: { ...meta.counts },
+    retrying: meta.retrying,
+    oldestWaitingAt,
+    nextDueAt,
+    isPaused: meta.isPaused,
+    isBullmq: store.bullmq && true,
+    limits: store.bullmq && bullmqLimitsOf(store),
+    heldBy: heldBy ?? (isHeldByGroups ? 'groups' : undefined),
+    schedulers: meta.schedulers,
+    outbox: meta.outbox,
+    totals: { ...meta.totals },
+    lastError: meta.lastError,
+    bytes: rows.tree.root.length,
+    workers: workers
+      .slice(0, jobLimits.items)
+      .map(({ label, capacity, claims }) => ({ label, capacity, active: claims.size })),
+  }
+}
+
+/** Takes a watcher's events, and the current states that it is owed. */
+export function takeEvents(store: Store, watcher: Watcher): JobEvent[] {
+  const { events } = watcher
+  let length = watcher.eventsLength
+  Object.assign(watcher, { events: [], eventsLength: 0 })
+  for (const id of watcher.stale) {
+    if (length >= maxRead.length) break
+    const job = findJob(store, id)
+    events.push(job === undefined ? { id, state: null } : eventOf(store, job))
+    length += 200 + (job?.length ?? 0)
+    if (job !== undefined && isFinal(job.state)) store.watchers.remove(watcher, id)
+    else watcher.stale.delete(id)
+  }
+  return events
+}
+
+function listJobs(store: Store, query: JobQueries['list'][0]): JobQueries['list'][1] {
+  const { limit, name, group, search, parts = [] } = query
+  const isFiltered = (name ?? group ?? search) !== undefined
+  const count = isFiltered ? maxRead.jobs : limit + 1
+  const candidates = listed(store, query, count)
+  const items: (DescribedJob & { cursor: string })[] = []
+  let length = 0
+  for (const [i, { number, cursor }] of candidates.entries()) {
+    const job = readJob(store.rows, number) as Job
+    const isKept = (name ?? job.name) === job.name && (group ?? groupOf(job)) === groupOf(job)
+    const isFound = isKept && (search === undefined || contains(store, job, search))
+    if (isFound) items.push({ ...describe(store, job, parts), cursor })
+    if (isKept) length += costOf(job, parts.length > 0 || search !== undefined)
+    const isFull = items.length >= limit || length >= maxRead.length
+    if (i + 1 === count || (isFull && i + 1 < candidates.length)) return { items, cursor }
+  }
+  return { items }
+}
+
+function costOf({ length }: Job, readsParts: boolean): number {
+  return readsParts ? length : Math.min(length, briefLength)
+}
+
+function contains(store: Store, job: Job, text: string): boolean {
+  if (job.id.includes(text) || job.name.includes(text)) return true
+  if (errorOf(store, job)?.error.includes(text)) return true
+  return store.textOf(payloadOf(store, job).data ?? '').includes(text)
+}
+
+function describe(store: Store, job: Job, parts: readonly JobPart[]): DescribedJob {
+  const { rows } = store
+  const { number, id, name, state, rules, addedAt, timestamp, attemptsMade, extras } = job
+  const has = (part: JobPart): boolean => extras !== undefined && parts.includes(part)
+  const all = <T>(part: JobPart, detail: 'attempt' | 'log' | 'dependency'): T[] | undefined => {
+    const values = has(part) ? rows.readAll<T>(detailKey(number, detail)) : []
+    return values.length > 0 ? values : undefined
+  }
+  const parent =
+    extras?.parent ?? (extras?.bullmq?.parent && { ...extras.bullmq.parent, partition: 0 })
+  return {
+    id,
+    name,
+    state,
+    rules,
+    addedAt,
+    timestamp,
+    attemptsMade,
+    runAt: state === 'delayed' ? job.at : undefined,
+    startedAt: job.start > 0 ? job.startedAt : undefined,
+    finishedAt: isFinal(state) ? job.at : undefined,
+    worker: store.workers.of(number)?.label,
+    ...errorOf(store, job),
+    flow: extras?.flow,
+    parent: parent && { topic: parent.topic, partition: parent.partition, id: parent.id },
+    bullmqOptions:
+      store.bullmq && parts.includes('dependencies')
+        ? (extras?.bullmq?.options ?? '{}')
+        : undefined,
+    payload: parts.includes('data') ? payloadOf(store, job) : undefined,
+    result: parts.includes('result') ? resultOf(store, job) : undefined,
+    progress: has('progress') ? rows.read<string>(detailKey(number, 'progress')) : undefined,
+    attempts: all<JobAttempt>('attempts', 'attempt'),
+    log: all<[number, string]>('log', 'log'),
+    steps: has('steps') ? stepsOf(store, job) : undefined,
+    dependencies: has('dependencies') ? briefDependencies(store, job) : undefined,
+    dependents: has('dependents')
+      ? rows.read<FlowLink[]>(detailKey(number, 'dependents'))
+      : undefined,
+  }
+}
+
+function briefDependencies(store: Store, job: Job): JobDependency[] | undefined {
+  if (job.extras?.bullmq?.children !== undefined) return childrenAsDependencies(store, job)
+  const { rows } = store
+  const prefix = detailKey(job.number, 'dependency')
+  const dependencies: JobDependency[] = []
+  rows.tree.scan(prefix, prefix + end, (_, value) => {
+    // Cut the result out first: a thousand of them can hold a gigabyte.
+    const brief = value.replace(/,"result":"[^"]*"/, '')
+    return dependencies.push(JSON.parse(brief) as JobDependency) > 0
+  })
+  return dependencies.length > 0 ? dependencies : undefined
+}
+
+function describeGroup(store: Store, group: Group): DescribedGroup {
+  const { name, waiting, active, rules } = group
+  const heldBy = waiting > 0 ? groupHeldBy(store, group) : undefined
+  return { group: name, waiting, active, rules, heldBy }
+}
+
+function pageOf<T>({ rows }: Store, prefix: string, { limit, cursor }: PageQuery): Page<T> {
+  const items: T[] = []
+  let [length, last, hasMore] = [0, '', false]
+  rows.tree.scan(
+    cursor === undefined ? prefix : after(prefix + cursor),
+    prefix + end,
+    (key, value) => {
+      hasMore = items.length >= limit || length >= maxRead.length
+      if (hasMore) return false
+      items.push(JSON.parse(value) as T)
+      length += value.length
+      last = key
+      return true
+    },
+  )
+  return { items, cursor: hasMore ? last.slice(prefix.length) : undefined }
+}

@@ -1,0 +1,84 @@
+// Makes a table consistent that lacks some rows. That happens only when a replica that had not
+// caught up is elected in an unclean election, or survives alone: its log then ends before all rows
+// were logged again. The jobs that have their rows and payloads are kept, and listed anew.
+
+import { jobStates } from '@klamm/protocol/jobs'
+import { own } from '../bullmq/core/lists.ts'
+import { newGroup, openGroup } from '../state/groups.ts'
+import { nameDependent, nameJob } from '../state/ids.ts'
+import { type Job, readJob } from '../state/job.ts'
+import { end, kinds, numberAt, quoted } from '../state/keys.ts'
+import { listJob } from '../state/states.ts'
+import { commitLength, type Group, noCounts, type Store, setTimer } from '../state/store.ts'
+import { after, type Row } from '../table/core/rows.ts'
+import type { Scheduler } from './schedulers.ts'
+
+const rowsPerStep = 500
+const derived: readonly string[] = [
+  ...jobStates.map(each => kinds[each]),
+  kinds.arrival,
+  kinds.turn,
+  kinds.dependent,
+  kinds.skipped,
+  kinds.priority,
+]
+const owned: readonly string[] = [kinds.payload, kinds.result, kinds.detail]
+
+/** The first pass over all keys deletes what is derived, and the second one rebuilds it. */
+const passes = { clear: '1', rebuild: '2' }
+
+export function startRepair({ meta }: Store, builtFrom: number): void {
+  Object.assign(meta, { counts: noCounts(), retrying: 0, schedulers: 0, outbox: 0 })
+  Object.assign(meta, { historyLength: 0, relog: undefined, repair: passes.clear })
+  if (meta.bullmq !== undefined) meta.bullmq.prioritized = 0
+  meta.completeFrom = builtFrom
+  meta.repairedFrom = builtFrom
+}
+
+export function repairStep(store: Store, position: string): void {
+  const [pass, from] = [position.slice(0, 1), position.slice(1)]
+  const rows: Row[] = []
+  let [length, hasMore] = [0, false]
+  store.rows.tree.scan(from, end, (key, value) => {
+    length += value.length
+    hasMore = rows.push([key, value]) >= rowsPerStep || length >= commitLength
+    return !hasMore
+  })
+  for (const row of rows) (pass === passes.clear ? clear : rebuild)(store, row)
+  const last = hasMore ? rows.at(-1)?.[0] : undefined
+  if (last !== undefined) store.meta.repair = pass + after(last)
+  else store.meta.repair = pass === passes.clear ? passes.rebuild : undefined
+  store.hasNewMessages = true
+  store.rows.write(kinds.meta, store.meta)
+}
+
+function clear(store: Store, [key, value]: Row): void {
+  const { rows } = store
+  const kind = key.slice(0, 1)
+  const has = (other: string): boolean => rows.get(other + key.slice(1, 9)) !== undefined
+  if (derived.includes(kind)) rows.delete(key)
+  else if (kind === kinds.job && !has(kinds.payload)) rows.delete(key)
+  else if (owned.includes(kind) && !has(kinds.job)) rows.delete(key)
+  else if (kind === kinds.group) {
+    const { name, rules } = JSON.parse(value) as Group
+    Object.assign(openGroup(store, name), newGroup(name), { rules })
+  }
+}
+
+function rebuild(store: Store, [key, value]: Row): void {
+  const { rows, meta } = store
+  if (key[0] === kinds.outbox) meta.outbox += 1
+  else if (key.startsWith(own.scheduler)) meta.schedulers += 1
+  else if (key[0] === kinds.session) setTimer(store, store.nowMs, key)
+  else if (key[0] === kinds.scheduler) {
+    meta.schedulers += 1
+    setTimer(store, (JSON.parse(value) as Scheduler).tick.tickMs, key)
+  } else if (key[0] === kinds.job) {
+    const job = readJob(rows, numberAt(key)) as Job
+    if (job.state === 'active') job.state = 'waiting'
+    const isNamed = rows.get(kinds.id + quoted(job.id)) !== undefined
+    if (!isNamed) nameJob(store, job, undefined)
+    nameDependent(store, job)
+    listJob(store, job)
+  }
+}

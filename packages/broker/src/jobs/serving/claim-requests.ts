@@ -1,0 +1,225 @@
+// Serves ClaimJobs on a store's leader: outcomes, the workers' leases, and requests that wait for
+// jobs. A new job reaches a waiting request in the commit that adds it.
+
+import type { Timer } from '@klamm/base/env'
+import { KafkaError } from '@klamm/protocol'
+import type {
+  Claim,
+  ClaimedJob,
+  ClaimJobsBody,
+  ClaimJobsResult,
+  JobOutcome,
+  JobRefusal,
+} from '@klamm/protocol/jobs'
+import { claimJobs, hasClaimable, takeSkipped } from '../rules/claiming.ts'
+import { applyOutcome, dropWorker, reconcile } from '../rules/outcomes.ts'
+import { shareWorkerPrefix, type Worker } from '../state/workers.ts'
+import type { LeaderPart, StoreLeader } from './store-leader.ts'
+
+/** An outcome that is invalid has been replaced by its refusal, with its claim if it names one. */
+export interface ClaimRequest extends Omit<ClaimJobsBody, 'outcomes'> {
+  readonly outcomes: readonly (JobOutcome | (JobRefusal & { readonly claim?: Claim | undefined }))[]
+}
+
+/** How long a worker has to come back on a new connection. */
+const reconnectMs = 5_000
+/** A response without jobs may rest on a confirmation of the leader that is this old. */
+const idleConfirmationMs = 2_000
+/** If the broker itself was blocked for this long, renewals may be waiting to be read. */
+const stallMs = 1_000
+/** How long a worker has to renew its lease after a test has skipped time. */
+const renewalAfterSkipMs = 2_000
+const maxWorkers = 10_000
+
+interface Waiting {
+  readonly resolve: (jobs: readonly ClaimedJob[]) => void
+  readonly timer: Timer
+}
+
+export class ClaimRequests implements LeaderPart {
+  readonly #leader: StoreLeader
+  /** In the order of their arrival. */
+  readonly #waiting = new Map<Worker, Waiting>()
+  readonly #connections = new Map<Worker, readonly [AbortSignal, onClose: () => void]>()
+  #expectedMs = Number.POSITIVE_INFINITY
+
+  constructor(leader: StoreLeader) {
+    this.#leader = leader
+  }
+
+  /** `signal` aborts when the connection closes. Rejects with KafkaError. */
+  async handle(request: ClaimRequest, signal: AbortSignal): Promise<ClaimJobsResult> {
+    const leader = this.#leader
+    const { workers } = leader.store
+    if (workers.byId.size >= maxWorkers && !workers.byId.has(request.worker)) {
+      const message = `a partition of a queue may have at most ${maxWorkers} workers`
+      throw new KafkaError('GROUP_MAX_SIZE_REACHED', message)
+    }
+    const worker = leader.view(() => this.#renew(request, signal))
+    const { lockMs } = leader.store.rules
+    if (worker === undefined) throw new KafkaError('REQUEST_TIMED_OUT', 'the request was overtaken')
+    const writeError = leader.writeError()
+    if (writeError && (request.outcomes.length > 0 || request.leaves === true)) throw writeError
+    let mark = leader.mark
+    let { outcomes, jobs, skipped } = writeError
+      ? nothing
+      : leader.change(() => this.#apply(worker, request))
+    const { waitMs = 0, leaves } = request
+    const hasNews = outcomes.length + jobs.length + worker.revoked.length > 0 || skipped
+    if (!hasNews && waitMs > 0 && !leaves) {
+      const waiting = this.#wait(
+        worker,
+        worker.claims.size > 0 ? Math.min(waitMs, lockMs / 2) : waitMs,
+      )
+      jobs = await waiting
+      if (jobs.length === 0) mark = leader.mark
+    }
+    const revoked = worker.revoked.splice(0)
+    await leader.settled(mark, outcomes.length > 0 ? 0 : idleConfirmationMs)
+    return { outcomes, jobs, revoked, skipped, lockMs }
+  }
+
+  beforeCommit(): void {
+    const { store } = this.#leader
+    for (const worker of this.#waiting.keys()) {
+      if (!hasClaimable(store)) break
+      const jobs = claimJobs(store, worker)
+      if (jobs.length === 0) continue
+      this.#extend(worker)
+      this.#answer(worker, jobs)
+      this.#leader.spill()
+    }
+    const { notified } = store.workers
+    if (notified.size === 0) return
+    for (const worker of notified) this.#answer(worker)
+    notified.clear()
+  }
+
+  step(mayChange: boolean): number | undefined {
+    const { store } = this.#leader
+    const { monotonicMs, workers } = store
+    const hasStalled = monotonicMs - this.#expectedMs > stallMs
+    let nextMs = Number.POSITIVE_INFINITY
+    for (const worker of workers.byId.values()) {
+      if (worker.expiresMs <= monotonicMs) {
+        const isIdle = worker.claims.size === 0
+        if (isIdle && this.#waiting.has(worker)) this.#extend(worker)
+        else if (!isIdle && (hasStalled || !mayChange)) worker.expiresMs = monotonicMs + stallMs
+        else if (dropWorker(store, worker)) {
+          this.#disconnect(worker)
+          continue
+        }
+      }
+      nextMs = Math.min(nextMs, worker.expiresMs)
+    }
+    // A worker that was given time because of a stall must not get it again for that reason.
+    this.#expectedMs = hasStalled ? Number.POSITIVE_INFINITY : nextMs
+    return Number.isFinite(nextMs) ? nextMs : undefined
+  }
+
+  /**
+   * After a test has skipped `ms`, the leases are that much shorter. But a connected worker gets
+   * time to renew its lease, which it does as soon as its waiting request is answered.
+   */
+  timeSkipped(ms: number): void {
+    const { store, clock } = this.#leader
+    const nowMs = clock.monotonicMs()
+    store.jumpedMs = nowMs
+    if (store.bullmq !== undefined) return
+    for (const worker of store.workers.byId.values()) {
+      if (worker.claims.size === 0 || worker.id.startsWith(shareWorkerPrefix)) continue
+      const leastMs = worker.isDisconnected ? nowMs : nowMs + renewalAfterSkipMs
+      worker.expiresMs = Math.min(worker.expiresMs, Math.max(leastMs, worker.expiresMs - ms))
+      this.#answer(worker)
+    }
+  }
+
+  close(): void {
+    for (const worker of this.#waiting.keys()) this.#answer(worker)
+    for (const worker of this.#connections.keys()) this.#disconnect(worker)
+  }
+
+  #apply(worker: Worker, request: ClaimRequest): Applied {
+    const { store } = this.#leader
+    const outcomes = request.outcomes.map(outcome => {
+      this.#leader.spill()
+      if ('refused' in outcome) return { refused: outcome.refused, message: outcome.message }
+      return applyOutcome(store, worker, outcome)
+    })
+    const held = request.leaves === true ? [] : request.held
+    if (held !== undefined) {
+      worker.revoked = []
+      // The worker sends another outcome for a job whose outcome was refused.
+      const refused = request.outcomes.filter((_, i) => typeof outcomes[i] === 'object')
+      const kept = request.leaves ? [] : refused.flatMap(({ claim }) => (claim ? [claim] : []))
+      reconcile(store, worker, [...held, ...kept], () => this.#leader.spill())
+    }
+    if (request.leaves !== true) {
+      const skipped = worker.wantsSkipped ? takeSkipped(store) : undefined
+      return { outcomes, jobs: claimJobs(store, worker), skipped }
+    }
+    // It stays until its lease ends, so that a request which this one has overtaken does nothing.
+    worker.capacity = 0
+    worker.isDisconnected = true
+    this.#disconnect(worker)
+    return { outcomes, jobs: [] }
+  }
+
+  /** Returns undefined if a later request has arrived first. */
+  #renew(request: ClaimRequest, signal: AbortSignal): Worker | undefined {
+    const { worker: id, label = '', sequence, capacity } = request
+    const worker = this.#leader.store.workers.open(id, label, 0)
+    if (sequence <= worker.sequence) return undefined
+    Object.assign(worker, { sequence, capacity, hasCalled: true, isDisconnected: false })
+    worker.maxSuspicion = request.maxSuspicion ?? Number.POSITIVE_INFINITY
+    worker.wantsSkipped = request.wantsSkipped === true
+    this.#answer(worker)
+    this.#extend(worker)
+    if (this.#connections.get(worker)?.[0] === signal) return worker
+    this.#disconnect(worker)
+    const onClose = (): void => {
+      const nowMs = this.#leader.clock.monotonicMs()
+      this.#leader.store.monotonicMs = nowMs
+      worker.isDisconnected = true
+      worker.expiresMs = Math.min(worker.expiresMs, nowMs + reconnectMs)
+      this.#answer(worker)
+      this.#leader.callAt(worker.expiresMs)
+    }
+    this.#connections.set(worker, [signal, onClose])
+    if (signal.aborted) onClose()
+    else signal.addEventListener('abort', onClose)
+    return worker
+  }
+
+  #extend(worker: Worker): void {
+    const { monotonicMs, rules } = this.#leader.store
+    worker.expiresMs = monotonicMs + rules.lockMs
+    this.#leader.callAt(worker.expiresMs)
+  }
+
+  #disconnect(worker: Worker): void {
+    const [signal, onClose] = this.#connections.get(worker) ?? []
+    if (onClose !== undefined) signal?.removeEventListener('abort', onClose)
+    this.#connections.delete(worker)
+  }
+
+  #wait(worker: Worker, waitMs: number): Promise<readonly ClaimedJob[]> {
+    if (worker.isDisconnected) return Promise.resolve([])
+    return new Promise(resolve => {
+      const timer = this.#leader.clock.setTimer(Math.ceil(waitMs), () => this.#answer(worker))
+      this.#waiting.set(worker, { resolve, timer })
+    })
+  }
+
+  #answer(worker: Worker, jobs: readonly ClaimedJob[] = []): void {
+    const waiting = this.#waiting.get(worker)
+    if (waiting === undefined) return
+    this.#waiting.delete(worker)
+    waiting.timer.cancel()
+    waiting.resolve(jobs)
+  }
+}
+
+type Applied = Pick<ClaimJobsResult, 'outcomes' | 'jobs' | 'skipped'>
+
+const nothing: Applied = { outcomes: [], jobs: [] }

@@ -1,0 +1,198 @@
+// The shapes and limits of the requests in protocol/jobs.ts.
+
+import { jobParts, jobStates, jobLimits as limits } from '@klamm/protocol/jobs'
+import { bullmqQueryShape, bullmqWaitShape, commandShape } from '../../bullmq/core/requests.ts'
+import {
+  base64,
+  boolean,
+  integer,
+  list,
+  number,
+  object,
+  oneOf,
+  optional,
+  or,
+  pair,
+  type Shape,
+  tagged,
+  text,
+} from './shapes.ts'
+
+/** The last ms of the year 9999. */
+const time = integer(0, 253_402_300_799_999)
+/** A century. */
+const duration = integer(0, 3_155_760_000_000)
+const count = integer(0, 2 ** 31 - 1)
+const counter = integer(0, 2 ** 48 - 1)
+const label = text(limits.labelLength)
+const name = text(limits.labelLength, 1)
+const id = text(4 * limits.labelLength, 1)
+const payload = base64(limits.payloadBytes)
+const claim = pair(counter, count)
+const state = oneOf(jobStates)
+const cursor = optional(text(4_096))
+const anything: Shape = () => undefined
+
+const changeableRules = {
+  priority: optional(integer(-limits.priority, limits.priority)),
+  attempts: optional(integer(1, limits.attempts)),
+  backoff: optional(object({ delayMs: duration, maxDelayMs: duration, jitter: number(0, 1) })),
+  timeoutMs: optional(duration),
+}
+
+export const claimNameShape: Shape = claim
+export const rulesShape: Shape = object({ ...changeableRules, group: optional(label) })
+
+const job = object({
+  id,
+  name: label,
+  data: or(null, payload),
+  key: optional(payload),
+  headers: optional(list(pair(label, or(null, payload)), limits.items)),
+  rules: optional(rulesShape),
+  runAt: optional(time),
+  dedup: optional(or('finished', time)),
+  once: optional(pair(name, duration)),
+})
+
+const target = { topic: text(249, 1), partition: count }
+
+const flowNode = object({
+  ...target,
+  ref: name,
+  job,
+  dependsOn: list(count, limits.flowJobs),
+  runsAfterFailure: optional(boolean),
+})
+
+const scheduler = object({
+  id: name,
+  pattern: optional(name),
+  timeZone: optional(name),
+  everyMs: optional(integer(1, 3_155_760_000_000)),
+  missed: oneOf(['skip', 'once', 'all']),
+  skipsOverlap: optional(boolean),
+  name: label,
+  data: or(null, payload),
+  rules: optional(rulesShape),
+})
+
+const groupRules = object({
+  concurrency: optional(count),
+  rate: optional(object({ max: count, windowMs: integer(1, 3_155_760_000_000) })),
+  isPaused: optional(boolean),
+})
+
+export const operationShape: Shape = tagged('op', {
+  add: { job, partitions: optional(count) },
+  hold: { id, token: name, target: optional(count) },
+  flow: { id, nodes: list(flowNode, limits.flowJobs, 1) },
+  cancel: { id },
+  remove: { id, only: optional(state) },
+  retry: { id, only: optional(state) },
+  promote: { id },
+  update: {
+    id,
+    data: optional(payload),
+    rules: optional(object(changeableRules)),
+    runAt: optional(time),
+  },
+  bulk: {
+    action: oneOf(['remove', 'retry']),
+    state: oneOf(jobStates.filter(each => each !== 'active')),
+    group: optional(label),
+    until: optional(time),
+    cursor,
+  },
+  pause: { isPaused: boolean },
+  setGroup: {
+    group: label,
+    rules: groupRules,
+    keeps: optional(list(oneOf(['concurrency', 'rate', 'isPaused']), 3)),
+  },
+  setScheduler: { scheduler },
+  removeScheduler: { id: name },
+  signal: { id, name, value: payload },
+  progress: { claim, value: payload },
+  log: { claim, text: text(limits.logLineLength) },
+  step: { claim, name, value: payload, startedAt: time },
+  importDead: {
+    source: name,
+    offset: counter,
+    job,
+    attemptsMade: count,
+    failedAt: time,
+    error: text(limits.errorLength),
+    stack: optional(text(limits.stackLength)),
+  },
+  bullmq: { command: commandShape },
+  feed: { source: name, message: text(Number.POSITIVE_INFINITY) },
+  deliver: { source: name, sequence: counter, message: text(Number.POSITIVE_INFINITY) },
+})
+
+/** The operations are checked one by one, so that an invalid one does not fail the others. */
+export const alterShape: Shape = object({
+  session: optional(name),
+  sequence: optional(counter),
+  operations: list(anything, limits.items, 1),
+})
+
+const wait = tagged('kind', {
+  sleep: { name, ms: duration },
+  event: { name, ms: optional(duration) },
+  invoke: { name, ...target, job },
+})
+
+export const outcomeShape: Shape = tagged('is', {
+  completed: { claim, result: optional(payload), error: optional(text(limits.errorLength)) },
+  failed: {
+    claim,
+    error: text(limits.errorLength),
+    stack: optional(text(limits.stackLength)),
+    isFinal: optional(boolean),
+  },
+  released: { claim, isUnstarted: optional(boolean) },
+  suspended: { claim, waits: list(wait, limits.steps, 1) },
+})
+
+const waitMs = number(0, limits.waitMs)
+
+/** The outcomes are checked one by one. */
+export const claimShape: Shape = object({
+  worker: name,
+  sequence: counter,
+  label: optional(label),
+  outcomes: optional(list(anything, limits.items)),
+  capacity: integer(0, limits.capacity),
+  maxSuspicion: optional(count),
+  waitMs: optional(waitMs),
+  held: optional(list(claim, limits.capacity)),
+  wantsSkipped: optional(boolean),
+  leaves: optional(boolean),
+})
+
+const ids = list(id, limits.items)
+const page = { limit: integer(1, limits.items), cursor }
+const parts = optional(list(oneOf(jobParts), jobParts.length))
+
+export const queryShape: Shape = tagged('op', {
+  summary: {},
+  find: { ids, parts },
+  reserved: { ids },
+  retryKey: { id },
+  list: {
+    ...page,
+    state: optional(state),
+    order: optional(oneOf(['oldest', 'newest', 'run'])),
+    name: optional(label),
+    group: optional(label),
+    search: optional(text(4 * limits.labelLength)),
+    parts,
+  },
+  dependencies: { ...page, id },
+  groups: { ...page, group: optional(label) },
+  schedulers: page,
+  bullmq: { queries: list(bullmqQueryShape, limits.items, 1) },
+  bullmqWait: { wait: bullmqWaitShape },
+  watch: { watcher: name, add: optional(ids), remove: optional(ids), waitMs },
+})

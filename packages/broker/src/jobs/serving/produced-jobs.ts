@@ -1,0 +1,112 @@
+// Turns a record that a Kafka producer has sent to a store's topic into a job. A record that cannot
+// be one becomes a dead job with the reason, because its producer has been told that it is stored.
+
+import { Buffer } from 'node:buffer'
+import { murmur2 } from '@klamm/base'
+import {
+  headerInteger,
+  headerText,
+  jobHeaders,
+  maxJobIdBytes,
+  type RecordHeader,
+} from '@klamm/protocol'
+import { type JobHeader, type JobRules, jobLimits, namedPriorities } from '@klamm/protocol/jobs'
+import type { Partition } from '../../partition/partition.ts'
+import type { ProducedJob } from '../rules/arrivals.ts'
+import { rulesShape } from './core/requests.ts'
+import { refusalOf } from './core/shapes.ts'
+
+export interface ProducedRecord {
+  readonly offset: number
+  readonly key: Uint8Array | null
+  readonly value: Uint8Array | null
+  readonly headers: readonly RecordHeader[]
+  readonly timestamp: number
+  readonly problem?: string
+}
+
+const interpreted: ReadonlySet<string> = new Set([
+  jobHeaders.id,
+  jobHeaders.name,
+  jobHeaders.rules,
+  jobHeaders.priority,
+  jobHeaders.attempts,
+])
+
+/** Only a compressed batch or a raised `max.message.bytes` allows such a record. */
+const maxRecordBytes = 16 * 1024 * 1024
+
+/** Only a topic that does not validate records can hold such a batch. */
+export function unreadableBatch(value: Uint8Array, offset: number, error: Error): ProducedRecord {
+  const problem = `the record batch cannot be read: ${error.message}`
+  return { offset, key: null, value, timestamp: -1, headers: [], problem }
+}
+
+export function producedJobOf(
+  { topicName, partitionIndex }: Partition,
+  record: ProducedRecord,
+  isOrdered: boolean,
+): ProducedJob {
+  const { offset, key, value, headers, timestamp, problem } = record
+  const givenId = headerText(headers, jobHeaders.id)
+  const isIdValid = givenId !== undefined && givenId !== '' && givenId.length <= maxJobIdBytes
+  const rules = rulesOf(record, isOrdered)
+  let bytes = (key?.length ?? 0) + (value?.length ?? 0)
+  for (const header of headers) bytes += header.key.length + (header.value?.length ?? 0) + 8
+  const fits = bytes <= maxRecordBytes
+  const others = fits ? headers.filter(header => !interpreted.has(header.key)) : []
+  const job = {
+    id: isIdValid ? givenId : `${topicName}-${partitionIndex}-${offset}`,
+    name: headerText(headers, jobHeaders.name)?.slice(0, jobLimits.labelLength) ?? '',
+    rules: typeof rules === 'string' ? undefined : rules,
+    data: fits ? base64Of(value) : null,
+    key: (fits && base64Of(key)) || undefined,
+    headers: others.length > 0 ? others.map(headerOf) : undefined,
+  }
+  const tooLarge = `the record has ${bytes} bytes, but a job may have ${maxRecordBytes}`
+  const error = problem ?? (fits ? rules : tooLarge)
+  return {
+    job,
+    offset,
+    attemptsMade: Math.min(headerInteger(headers, jobHeaders.attempts) || 0, jobLimits.attempts),
+    timestamp,
+    error: typeof error === 'string' ? error : undefined,
+    isFromOldClient: isIdValid && !headers.some(header => header.key === jobHeaders.rules),
+  }
+}
+
+function rulesOf(
+  { key, headers }: ProducedRecord,
+  isOrdered: boolean,
+): JobRules | string | undefined {
+  const text = headerText(headers, jobHeaders.rules)
+  let rules: JobRules | undefined
+  if (text !== undefined) {
+    try {
+      rules = JSON.parse(text) as JobRules
+    } catch {
+      return `header ${jobHeaders.rules} must be JSON`
+    }
+    const refusal = refusalOf(rulesShape, rules, `header ${jobHeaders.rules}`)
+    if (refusal !== undefined) return refusal.message
+  }
+  const named = headerText(headers, jobHeaders.priority)
+  if (named === 'high' || named === 'low') rules = { priority: namedPriorities[named], ...rules }
+  if (isOrdered && key !== null) rules = { group: orderKeyOf(key), ...rules }
+  return rules
+}
+
+/** Keys that are not short texts get a hash. Two that collide merely wait for each other. */
+function orderKeyOf(key: Uint8Array): string {
+  const text = Buffer.from(key.buffer, key.byteOffset, key.length).toString()
+  const isPlain = text !== '' && text.length <= jobLimits.labelLength && !text.includes('\ufffd')
+  return isPlain ? text : `${text.slice(0, 100)}#${(murmur2(key) >>> 0).toString(16)}`
+}
+
+function headerOf({ key, value }: RecordHeader): JobHeader {
+  return [key, base64Of(value)]
+}
+
+function base64Of(bytes: Uint8Array | null): string | null {
+  return bytes && Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('base64')
+}

@@ -1,0 +1,71 @@
+// Keeps a store's log in proportion to its rows (invariant JOB-8). Once the log is much larger than
+// the table, the leader logs every row again, a part in each commit, and then deletes the log
+// before the first part. No tombstone or compaction is needed: a replica that starts there gets
+// every row that exists.
+
+import type { PartitionLeader } from '../../partition/core/partition-leader.ts'
+import type { Partition } from '../../partition/partition.ts'
+import { kinds } from '../state/keys.ts'
+import type { Store } from '../state/store.ts'
+import type { TableReplica } from '../table/table-replica.ts'
+import { firstNeededOffset } from './intake.ts'
+
+/** The log may be this many times as large as the table, plus `slackBytes`. */
+const growthFactor = 3
+const slackBytes = 512 * 1024
+const partLength = 128 * 1024
+/**
+ * The log is deleted this long after the rows were logged again, so that followers have a newer
+ * checkpoint. One that has none must rebuild its table after a restart.
+ */
+const deletionDelayMs = 3_000
+
+export class Reclaimer {
+  readonly #partition: Partition
+  readonly #table: TableReplica
+  /** Set while the log before `Meta.completeFrom` waits for its deletion. */
+  #pending: { readonly endOffset: number; readonly atMs: number } | undefined
+
+  constructor(partition: Partition, table: TableReplica) {
+    this.#partition = partition
+    this.#table = table
+  }
+
+  /** Adds a part to the coming commit if that is due. Returns true if more parts follow. */
+  relog({ meta, rows }: Store): boolean {
+    const { log } = this.#partition
+    if (meta.relog === undefined) {
+      const isDue = log.sizeBytes > growthFactor * rows.tree.root.length + slackBytes
+      if (!isDue || log.logStartOffset < meta.completeFrom) return false
+      meta.relog = { from: log.logEndOffset, key: '' }
+    }
+    const { relog } = meta
+    // A part is at least as large as the other changes, so that it ends under any load.
+    const next = rows.relog(relog.key, Math.max(partLength, rows.changedLength))
+    if (next !== undefined) {
+      relog.key = next
+      return true
+    }
+    meta.completeFrom = relog.from
+    meta.relog = undefined
+    rows.write(kinds.meta, meta)
+    return false
+  }
+
+  /** Call between commits. Returns the monotonic time at which to call it again, if any. */
+  deleteLog(store: Store, leader: PartitionLeader): number | undefined {
+    const { completeFrom } = store.meta
+    const { log } = this.#partition
+    if (log.logStartOffset >= completeFrom) return undefined
+    const { monotonicMs } = store
+    this.#pending ??= { endOffset: log.logEndOffset, atMs: monotonicMs + deletionDelayMs }
+    const { endOffset, atMs } = this.#pending
+    if (monotonicMs < atMs) return atMs
+    const isSafe =
+      this.#partition.highWatermark >= endOffset && this.#table.storedOffset >= endOffset
+    if (isSafe) this.#partition.startAt(leader, Math.min(completeFrom, firstNeededOffset(store)))
+    const isDone = log.logStartOffset >= completeFrom
+    this.#pending = isDone ? undefined : { endOffset, atMs: monotonicMs + deletionDelayMs }
+    return this.#pending?.atMs
+  }
+}

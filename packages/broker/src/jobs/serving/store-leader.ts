@@ -1,0 +1,306 @@
+// Runs a job store for one leader epoch: it changes the table, appends the changes to the log in
+// the same tick, and tells when a response may leave.
+
+import { Buffer } from 'node:buffer'
+import type { Random } from '@klamm/base'
+import type { Clock, Logger, Timer } from '@klamm/base/env'
+import { type ErrorName, KafkaError, patchBatchStart } from '@klamm/protocol'
+import { clockToleranceMs } from '../../cron/core/cron-ticks.ts'
+import type { PartitionLeader } from '../../partition/core/partition-leader.ts'
+import type { Partition } from '../../partition/partition.ts'
+import type { Appender } from '../../storage/disk/disk-space.ts'
+import { loadClaims } from '../rules/outcomes.ts'
+import { repairStep, startRepair } from '../rules/repair.ts'
+import { rulesChanged, upkeep } from '../rules/upkeep.ts'
+import { saveGroups } from '../state/groups.ts'
+import { never } from '../state/job.ts'
+import { kinds } from '../state/keys.ts'
+import {
+  firstMeta,
+  hasRoom,
+  type Meta,
+  newStore,
+  type Store,
+  type StoreRules,
+} from '../state/store.ts'
+import { Rows } from '../table/core/rows.ts'
+import { announcementBatches, isStateBatch, stateBatch } from '../table/state-batches.ts'
+import type { TableReplica } from '../table/table-replica.ts'
+import { takeIn } from './intake.ts'
+import { Reclaimer } from './reclaimer.ts'
+import { schedulerTicks } from './store-rules.ts'
+
+export interface LeaderOptions {
+  readonly clock: Clock
+  readonly random: Random
+  readonly log: Logger
+  readonly partition: Partition
+  readonly table: TableReplica
+  readonly rules: StoreRules
+  /** Whether the controller has confirmed this broker within the last `maxAgeMs`. */
+  readonly confirm: (maxAgeMs: number) => Promise<boolean>
+  /** Requests a call of `step`. */
+  readonly wake: () => void
+  /** Called after each change, with the wall time at which `step` is next needed. */
+  readonly onChanged: (dueMs: number | undefined) => void
+  /** Handles an unexpected error, and closes this leader. */
+  readonly onError: (error: unknown) => void
+}
+
+/** A part of the leader that acts within its commits. */
+export interface LeaderPart {
+  /** Called before each commit. May change the store. */
+  beforeCommit(): void
+  /** Called by `step`. Returns the monotonic time at which it is needed again, if any. */
+  step(mayChange: boolean): number | undefined
+  close(): void
+}
+
+const commitTimeoutMs = 15_000
+/** How often a leader that cannot append checks whether it can again. */
+const blockedRetryMs = 500
+
+export class StoreLeader {
+  readonly store: Store
+  readonly partition: Partition
+  readonly clock: Clock
+  readonly parts: LeaderPart[] = []
+  readonly #options: LeaderOptions
+  readonly #leader: PartitionLeader
+  readonly #reclaimer: Reclaimer
+  /** The wall clock less the monotonic one. At first, the wall time is that of the last commit. */
+  #clockOffsetMs: number
+  #commitCount = 0
+  #isClosed = false
+  #isChanging = false
+  #timer: { readonly atMs: number; readonly timer: Timer } | undefined
+
+  /** The table must be current. */
+  constructor(options: LeaderOptions, leader: PartitionLeader) {
+    const { partition, table, clock, random, rules } = options
+    this.partition = partition
+    this.clock = clock
+    this.#options = options
+    this.#leader = leader
+    this.#reclaimer = new Reclaimer(partition, table)
+    const rows = new Rows(table.tree)
+    const { logStartOffset, logEndOffset } = partition.log
+    const upgrade = partition.config.isUpgradedQueue ? 'state' : undefined
+    const meta: Meta = rows.read<Meta>(kinds.meta) ?? {
+      ...firstMeta(logStartOffset, logEndOffset),
+      upgrade,
+    }
+    const address = { topic: partition.topicName, partition: partition.partitionIndex }
+    const tools = { ticksOf: schedulerTicks, textOf }
+    this.store = newStore({ rows, meta, rules, address, random, ...tools })
+    this.#clockOffsetMs = meta.clockMs - clock.monotonicMs()
+    this.#readClock()
+    if (meta.completeFrom < table.builtFrom) {
+      const message = 'the job store has lost rows with its last complete replica; repairing it'
+      options.log.warn(message, address)
+      startRepair(this.store, table.builtFrom)
+    }
+    if (meta.repair === undefined) loadClaims(this.store)
+    rulesChanged(this.store)
+  }
+
+  get isLeading(): boolean {
+    return !this.#isClosed && this.partition.leader === this.#leader
+  }
+
+  /** False while a request would have to wait. */
+  get isReady(): boolean {
+    return this.mayBeFed && this.store.meta.upgrade === undefined
+  }
+
+  /** Like `isReady`, for the records that an upgrade waits for. */
+  get mayBeFed(): boolean {
+    return this.store.meta.repair === undefined && !this.#options.table.isFull
+  }
+
+  /** Increases with each append. Pass it to `settled`. */
+  get mark(): number {
+    return this.#commitCount
+  }
+
+  /** Whether the log has records that the store has not looked at. */
+  get hasNews(): boolean {
+    const { intakeOffset, upgrade } = this.store.meta
+    return (
+      !this.#isChanging && upgrade !== 'state' && intakeOffset < this.partition.log.logEndOffset
+    )
+  }
+
+  /** Why the store cannot be changed now. Only new jobs count as a client's for a full disk. */
+  writeError(appender: Appender = 'coordinator'): KafkaError | undefined {
+    if (!this.isLeading) return notLeading()
+    if (!this.#leader.minIsrSatisfied) {
+      return new KafkaError('NOT_ENOUGH_REPLICAS', 'the ISR is below min.insync.replicas')
+    }
+    const refusal = this.partition.diskRejection(appender)
+    return refusal === undefined ? undefined : new KafkaError('KAFKA_STORAGE_ERROR', refusal)
+  }
+
+  setRules(rules: StoreRules): void {
+    if (JSON.stringify(rules) === JSON.stringify(this.store.rules)) return
+    this.store.rules = rules
+    rulesChanged(this.store)
+    this.#options.wake()
+  }
+
+  /** Runs `work`, and appends its changes with those that are due. `writeError` must allow it. */
+  change<T>(work: (store: Store) => T): T {
+    return this.view(store => {
+      this.#isChanging = true
+      const isTakenIn = takeIn(store, this.partition)
+      const hasMore = upkeep(store)
+      const result = work(store)
+      const isDone = !upkeep(store) && !hasMore && isTakenIn
+      for (const part of this.parts) part.beforeCommit()
+      saveGroups(store)
+      const isRelogging = this.#reclaimer.relog(store)
+      this.#commit()
+      this.#isChanging = false
+      if (!isDone || isRelogging) this.#options.wake()
+      this.callAt(this.#reclaimer.deleteLog(store, this.#leader))
+      this.#options.onChanged(store.nextDueMs >= never ? undefined : store.nextDueMs)
+      return result
+    })
+  }
+
+  /** Runs `work`, which must change no row. Throws KafkaError if the store has failed. */
+  view<T>(work: (store: Store) => T): T {
+    if (!this.isLeading) throw notLeading()
+    try {
+      this.#readClock()
+      return work(this.store)
+    } catch (error) {
+      if (this.isLeading) this.#options.onError(error)
+      throw notLeading()
+    }
+  }
+
+  /** Within `change`: appends the changes so far if they are large. */
+  spill(): void {
+    if (!hasRoom(this.store)) this.#commit()
+  }
+
+  /** Does the work that is due. */
+  step(): void {
+    const mayChange = this.writeError() === undefined && !this.#options.table.isFull
+    const stepParts = (): void => {
+      for (const part of this.parts) this.callAt(part.step(mayChange))
+    }
+    const { repair } = this.store.meta
+    if (!mayChange) {
+      this.view(stepParts)
+      this.callAt(this.store.monotonicMs + blockedRetryMs)
+    } else if (repair === undefined) this.change(stepParts)
+    else {
+      this.view(store => repairStep(store, repair))
+      this.#commit()
+      this.#options.onChanged(undefined)
+      this.#options.wake()
+    }
+    // The last change is followed by a checkpoint, and that by a step.
+    if (!this.#options.table.hasUnstoredChanges) this.store.rows.shrink()
+  }
+
+  /** Requests a call of `step` at a monotonic time, or earlier. */
+  callAt(atMs: number | undefined): void {
+    if (atMs === undefined || this.#isClosed || (this.#timer && this.#timer.atMs <= atMs)) return
+    this.#timer?.timer.cancel()
+    const timer = this.clock.setTimer(Math.max(0, Math.ceil(atMs - this.store.monotonicMs)), () => {
+      this.#timer = undefined
+      this.#options.wake()
+    })
+    this.#timer = { atMs, timer }
+  }
+
+  /**
+   * Resolves when the store's present state is committed, and this broker is known to have led it
+   * since `mark`, or at most `maxAgeMs` ago. A replaced leader would report old state. Rejects with
+   * a retriable KafkaError.
+   */
+  async settled(mark: number, maxAgeMs = 0): Promise<void> {
+    if (this.#commitCount > mark) return await this.committed()
+    await this.committed(true)
+    if (this.#leader.partition.replicas.length === 1) return
+    if (!(await this.#options.confirm(maxAgeMs))) {
+      // Without a controller, the followers can tell.
+      const error = this.writeError()
+      if (error !== undefined) throw error
+      this.change(({ rows, meta }) => rows.write(kinds.meta, meta))
+      await this.committed()
+    }
+    if (!this.isLeading) throw notLeading()
+  }
+
+  /** Resolves when the store's present state is committed; rejects with a retriable KafkaError. */
+  committed(isRead = false): Promise<void> {
+    const { promise, resolve, reject } = Promise.withResolvers<void>()
+    let timer: Timer | undefined
+    let isSettled = false
+    const settle = (error: ErrorName): void => {
+      isSettled = true
+      timer?.cancel()
+      if (error === 'NONE' || (isRead && error === 'NOT_ENOUGH_REPLICAS_AFTER_APPEND')) resolve()
+      else reject(new KafkaError(error, 'the change of the job store may not be committed'))
+    }
+    if (!this.isLeading) return Promise.reject(notLeading())
+    const cancel = this.partition.whenCommitted(this.partition.log.logEndOffset, settle)
+    if (isSettled) return promise
+    timer = this.clock.setTimer(commitTimeoutMs, () => {
+      cancel()
+      settle('REQUEST_TIMED_OUT')
+    })
+    return promise
+  }
+
+  close(): void {
+    this.#isClosed = true
+    this.#timer?.timer.cancel()
+    for (const part of this.parts) part.close()
+  }
+
+  #readClock(): void {
+    const { store, clock } = this
+    store.nowMs = Math.floor(clock.wallMs())
+    store.monotonicMs = clock.monotonicMs()
+    const offsetMs = store.nowMs - store.monotonicMs
+    if (offsetMs > this.#clockOffsetMs + clockToleranceMs) store.jumpedMs = store.monotonicMs
+    this.#clockOffsetMs = offsetMs
+  }
+
+  #commit(): void {
+    const { store, partition } = this
+    const { rows, meta, announcements, nowMs } = store
+    const { log } = partition
+    saveGroups(store)
+    if (rows.changedLength === 0) return
+    const isTakenIn = meta.intakeOffset === log.logEndOffset
+    const append = (batch: Uint8Array): void => {
+      const header = patchBatchStart(batch, log.logEndOffset, this.#leader.leaderEpoch)
+      log.append(batch, header)
+      partition.traffic.appended(isStateBatch(header) ? 0 : header.recordCount, batch.byteLength)
+    }
+    // The records come first. If a leader change keeps only them, the client adds the jobs again.
+    if (announcements.length > 0)
+      announcementBatches(announcements.splice(0), nowMs).forEach(append)
+    if (isTakenIn) meta.intakeOffset = log.logEndOffset + 1
+    meta.clockMs = Math.max(meta.clockMs, nowMs)
+    rows.write(kinds.meta, meta)
+    append(stateBatch(rows.takeChanges(), nowMs))
+    this.#commitCount += 1
+    this.#options.table.logged()
+    partition.leaderAppended(this.#leader)
+  }
+}
+
+export function notLeading(): KafkaError {
+  return new KafkaError('NOT_LEADER_OR_FOLLOWER', 'this broker does not lead the job store')
+}
+
+function textOf(base64: string): string {
+  return Buffer.from(base64, 'base64').toString()
+}

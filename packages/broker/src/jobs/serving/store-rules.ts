@@ -1,0 +1,88 @@
+// Reads the settings of a store from the configs of its topic, group and dead letter topic.
+
+import type { JobRate, SchedulerDefinition } from '@klamm/protocol/jobs'
+import { type BrokerLayers, topicValue } from '../../config/effective.ts'
+import { groupConfigs } from '../../config/group-configs.ts'
+import { shareGroupConfig } from '../../config/share-group-config.ts'
+import { numberOf } from '../../config/topic-config.ts'
+import { type TickAfter, ticksOf } from '../../cron/cron.ts'
+import type { MetadataImage } from '../../metadata/index.ts'
+import type { Partition } from '../../partition/partition.ts'
+import { never } from '../state/job.ts'
+import type { StoreRules } from '../state/store.ts'
+
+const defaultDeadMs = 14 * 86_400_000
+
+export function storeRules(
+  { config, topicId, partitionIndex }: Partition,
+  image: MetadataImage,
+  layers: BrokerLayers,
+): StoreRules {
+  const values = image.configs.of('group', config.queueGroup ?? '')
+  const group = shareGroupConfig(values, layers)
+  const number = (name: keyof typeof groupConfigs): number =>
+    numberOf(values.get(name) ?? groupConfigs[name].default)
+  const count = image.topics.byId(topicId)?.partitions.length ?? 1
+  const part = (limit: number): number =>
+    Math.floor(limit / count) + (partitionIndex < limit % count ? 1 : 0)
+  const rateOf = ({ max, windowMs }: JobRate): JobRate =>
+    max >= count
+      ? { max: part(max), windowMs }
+      : { max: 1, windowMs: windowMs * Math.ceil(count / max) }
+  const [concurrency, groupMax] = [number('klamm.concurrency'), number('klamm.groups.rate.max')]
+  const dead = image.topics.byName(group.deadLetterTopic ?? '')?.name
+  const deadMs = dead && topicValue('retention.ms', image.configs.of('topic', dead), layers)
+  const rules: StoreRules = {
+    attempts: group.deliveryLimit,
+    backoff: group.backoff,
+    lockMs: group.lockDurationMs,
+    isOrdered: group.isOrdered,
+    preventsStarvation: group.priorityTopics.length > 0,
+    concurrency: concurrency && Math.max(1, part(concurrency)),
+    rate: group.rateLimit && rateOf(group.rateLimit),
+    groups: {
+      concurrency: number('klamm.groups.concurrency'),
+      rate: groupMax
+        ? { max: groupMax, windowMs: number('klamm.groups.rate.window.ms') }
+        : undefined,
+    },
+    history: {
+      ms: number('klamm.history.ms'),
+      jobs: part(number('klamm.history.jobs')),
+      bytes: part(number('klamm.history.bytes')),
+    },
+    deadMs: !deadMs ? defaultDeadMs : numberOf(deadMs) < 0 ? never : numberOf(deadMs),
+    deadLetterTopic: dead,
+    maxRecordBytes: config.maxMessageBytes,
+    partitionCount: count,
+  }
+  if (!config.isBullmqQueue) return rules
+  // BullMQ keeps finished jobs until their options say otherwise, or an operator sets a limit.
+  const limit = (name: keyof typeof groupConfigs): number =>
+    values.has(name) ? number(name) : never
+  const history = {
+    ms: limit('klamm.history.ms'),
+    jobs: limit('klamm.history.jobs'),
+    bytes: limit('klamm.history.bytes'),
+  }
+  return { ...rules, isBullmq: true, history, deadMs: never, deadLetterTopic: undefined }
+}
+
+/** The topics and the group that `storeRules` reads. */
+export function ruleSources(
+  { config, topicName }: Partition,
+  image: MetadataImage,
+  layers: BrokerLayers,
+): string[] {
+  const group = config.queueGroup ?? ''
+  const { deadLetterTopic = '' } = shareGroupConfig(image.configs.of('group', group), layers)
+  return [topicName, group, deadLetterTopic]
+}
+
+export function schedulerTicks(scheduler: SchedulerDefinition): TickAfter | string {
+  const { pattern = '', timeZone = 'UTC', everyMs, missed } = scheduler
+  if (everyMs !== undefined) return ms => (Math.floor(ms / everyMs) + 1) * everyMs
+  const ticks = ticksOf({ pattern, timeZone, missed })
+  if (typeof ticks !== 'string') return ticks
+  return ticks.replace('header klamm.cron', 'pattern').replace('header klamm.tz', 'tz')
+}

@@ -1,0 +1,120 @@
+// Finds jobs by id, and reserves the ids that users choose.
+
+import type { JobOperations } from '@klamm/protocol/jobs'
+import { deleteNote, readNote, writeNote } from './id-facts.ts'
+import { isFinal, type Job, never, readJob } from './job.ts'
+import { digits, kinds, quoted } from './keys.ts'
+import { type Store, setTimer } from './store.ts'
+
+/** A reservation outlasts its job. The job number of a token is 0. */
+type IdRow = [job: number, window?: number | 'finished', sinceMs?: number]
+
+function keyOf(id: string): string {
+  return kinds.id + quoted(id)
+}
+
+/** The latest job with the id. */
+export function findJob({ rows }: Store, id: string): Job | undefined {
+  const row = rows.read<IdRow>(keyOf(id))
+  return row === undefined ? undefined : readJob(rows, row[0])
+}
+
+/** The job with the id that has dependencies, even if it is not the latest one. */
+export function findDependent({ rows }: Store, id: string): Job | undefined {
+  const number = rows.read<number>(kinds.dependent + quoted(id))
+  return number === undefined ? undefined : readJob(rows, number)
+}
+
+export function nameDependent({ rows }: Store, job: Job): void {
+  if (job.extras?.pending !== undefined) rows.write(kinds.dependent + quoted(job.id), job.number)
+}
+
+/** Longer than a client waits for its turn, and then repeats its request. */
+const holdMs = 300_000
+
+/** Keeps two clients from adding one id to different partitions at the same time. */
+export function holdId(store: Store, { id, token, target }: JobOperations['hold'][0]): boolean {
+  const [heldFor = target, holder = token] = readNote(store, 'hold', id) ?? []
+  if (heldFor !== target && holder !== token) return false
+  if (target === undefined) deleteNote(store, 'hold', id)
+  else writeNote(store, 'hold', id, [target, token], store.nowMs + holdMs)
+  return true
+}
+
+export function nameJob(store: Store, job: Job, window: number | 'finished' | undefined): void {
+  if (window) store.rows.write(keyOf(job.id), [job.number, window, store.nowMs])
+  else store.rows.set(keyOf(job.id), `[${job.number}]`)
+}
+
+/** With `corrects`, a window that a clock which was ahead has begun starts now. */
+export function isReserved(store: Store, id: string, corrects: boolean): boolean {
+  const { rows, nowMs } = store
+  if (readNote(store, 'window', id)) return true
+  const [number = 0, window, sinceMs = 0] = rows.read<IdRow>(keyOf(id)) ?? []
+  if (window === undefined) return false
+  if (corrects && sinceMs > nowMs) rows.write(keyOf(id), [number, window, nowMs])
+  if (window !== 'finished' && nowMs < sinceMs + window) return true
+  const job = readJob(rows, number)
+  if (job === undefined || isFinal(job.state)) return false
+  return window === 'finished' || !job.isAnnounced
+}
+
+export function endReservation(store: Store, id: string): void {
+  const { rows } = store
+  deleteNote(store, 'window', id)
+  const row = rows.read<IdRow>(keyOf(id))
+  if (row?.[1] === undefined) return
+  if (hasJob(store, row)) rows.write(keyOf(id), [row[0]])
+  else rows.delete(keyOf(id))
+}
+
+function tokenKey(token: string): string {
+  return `${kinds.id}!${quoted(token)}`
+}
+
+export function hasToken({ rows }: Store, token: string): boolean {
+  return rows.get(tokenKey(token)) !== undefined
+}
+
+/** Reserves the token of an `add` like an id that no job can have. False if it is reserved. */
+export function takeToken(store: Store, token: string, windowMs: number): boolean {
+  const key = tokenKey(token)
+  if (store.rows.get(key) !== undefined) return false
+  const row: IdRow = [0, windowMs, store.nowMs]
+  store.rows.write(key, row)
+  keepIfReserved(store, key, row)
+  return true
+}
+
+/** Call when a job is deleted. A reservation outlasts the job. */
+export function forgetName(store: Store, job: Job): void {
+  const key = keyOf(job.id)
+  if (job.extras?.pending !== undefined) store.rows.delete(kinds.dependent + quoted(job.id))
+  const endMs = Math.min(job.addedAt + job.reservedMs, never)
+  if (job.state === 'completed' && job.reservedMs > 0 && endMs > store.nowMs) {
+    // Ids are in random order, so this touches neither the id's row nor a timer named after it.
+    setTimer(store, endMs, kinds.id + digits(job.number), key)
+    return
+  }
+  const text = store.rows.get(key)
+  if (text === undefined) return
+  // Most ids are not reserved, and parsing is slow.
+  const row: IdRow = text.includes(',') ? JSON.parse(text) : [Number(text.slice(1, -1))]
+  if (row[0] === job.number) keepIfReserved(store, key, row)
+}
+
+/** Handles a timer whose value is the key of an id row. */
+export function expireReservation(store: Store, key: string): void {
+  const row = store.rows.read<IdRow>(key)
+  if (row !== undefined && !hasJob(store, row)) keepIfReserved(store, key, row)
+}
+
+function hasJob({ rows }: Store, [number]: IdRow): boolean {
+  return rows.get(kinds.job + digits(number)) !== undefined
+}
+
+function keepIfReserved(store: Store, key: string, [, window, sinceMs = 0]: IdRow): void {
+  const endMs = typeof window === 'number' ? Math.min(sinceMs + window, never) : 0
+  if (endMs <= store.nowMs) store.rows.delete(key)
+  else setTimer(store, endMs, key, key)
+}

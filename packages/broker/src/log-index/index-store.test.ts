@@ -1,0 +1,39 @@
+// The index store on LMDB.
+
+import { mkdtempSync, rmSync, statSync, truncateSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { expect, onTestFinished, test } from 'vitest'
+import { pack } from '../schedule/core/packed.ts'
+import { openLmdbEngine } from '../storage/engine/lmdb-engine.ts'
+import { IndexStore, scheduleFormat } from './index-store.ts'
+
+test('a table survives a restart, and a truncated file is reported and replaced', async () => {
+  const directory = mkdtempSync(join(tmpdir(), 'klamm-schedule-'))
+  onTestFinished(() => rmSync(directory, { recursive: true }))
+  const withStore = async (use: (store: IndexStore) => unknown): Promise<void> => {
+    const engine = openLmdbEngine({ directory, durability: 'fsync' })
+    try {
+      await use(new IndexStore(engine, scheduleFormat))
+    } finally {
+      await engine.close()
+    }
+  }
+  const rows = new Map(Array.from({ length: 1_000 }, (_, i) => [`w${pack(i)}`, `\xff${i}`]))
+  await withStore(store => store.commit(new Map([[store.table('log'), rows]])))
+  await withStore(store => {
+    const found = new Map<string, string>()
+    store.table('log').visit('w', 'x', (key, value) => found.set(key, value).size > 0)
+    expect(found).toEqual(rows)
+    expect(store.table('other').get(`w${pack(1)}`)).toBeUndefined()
+  })
+  const file = join(directory, 'schedule-1', 'data.mdb')
+  truncateSync(file, statSync(file).size - 8_192)
+  await withStore(async store => {
+    expect(() => store.table('log')).toThrow(expect.objectContaining({ code: 'corrupt' }))
+    store.discard()
+    const table = store.table('log')
+    await store.commit(new Map([[table, new Map([['a', 'b']])]]))
+    expect([table.get('a'), table.get(`w${pack(1)}`)]).toEqual(['b', undefined])
+  })
+})

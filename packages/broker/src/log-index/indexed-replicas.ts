@@ -1,0 +1,250 @@
+// The replicas of one kind that each derive an index from their log. They share one store for the
+// indexes, one timer and one queue of work, so an idle one has no timer, task or file of its own.
+
+import {
+  type Clock,
+  type Logger,
+  NextTurn,
+  Notifier,
+  type StorageEngine,
+  StorageError,
+  TaskScope,
+} from '@klamm/base/env'
+import type { Partition } from '../partition/partition.ts'
+import { IndexMismatchError } from './core/index-mismatch.ts'
+import { DueTimes } from './due-times.ts'
+import { type IndexChanges, type IndexFormat, IndexStore, type IndexTable } from './index-store.ts'
+
+export interface IndexServices {
+  readonly clock: Clock
+  readonly log: Logger
+  readonly storage: StorageEngine
+  /** Whether the broker has opened the replicas that the metadata assigns to it. */
+  readonly hasReplicas: () => boolean
+  readonly hasDiskSpace: () => boolean
+  readonly onFailure: (error: unknown) => void
+}
+
+interface Index<Value> {
+  readonly hasUnstoredChanges: boolean
+  /** The changes that are ready for the disk. `stored` is called after the write. */
+  takeChanges(): readonly [IndexTable<Value>, IndexChanges<Value>] | undefined
+  stored(): void
+}
+
+export interface ReplicaKind<Replica, Value> {
+  /** For the log. */
+  readonly name: string
+  readonly format: IndexFormat<Value>
+  /** The work after which a turn of the event loop ends, in the unit of `step`. */
+  readonly workPerTurn: number
+  open(partition: Partition, store: IndexStore<Value>): Replica
+  close(replica: Replica): void
+  indexOf(replica: Replica): Index<Value>
+  /** Does a bounded amount of work, and returns it. */
+  step(replica: Replica): number
+  /** Whether so many changes are in memory that they should be written now. */
+  isUrgent(): boolean
+  /** Called after a write, with the replicas that it has covered and those that still wait. */
+  onStored(stored: readonly Replica[], unstored: ReadonlySet<Replica>): void
+  /** Called when the stored indexes have been discarded, before the replicas are opened again. */
+  onDiscarded?(): void
+}
+
+/** Changes are written this often, unless that is urgent. */
+const storeIntervalMs = 2_000
+/** A write can stay urgent, because the changes of uncommitted records must wait. */
+const urgentIntervalMs = 10
+
+export class IndexedReplicas<Replica extends { readonly partition: Partition }, Value>
+  implements AsyncDisposable
+{
+  readonly scope: TaskScope
+  /** When each replica is next woken. */
+  readonly dueTimes: DueTimes<Replica>
+  readonly #services: IndexServices
+  readonly #kind: ReplicaKind<Replica, Value>
+  readonly #store: IndexStore<Value>
+  /** By log id. */
+  readonly #replicas = new Map<string, Replica>()
+  readonly #runnable = new Set<Replica>()
+  readonly #nextTurn: NextTurn
+  readonly #unstored = new Set<Replica>()
+  readonly #storeNow: Notifier
+  #isStoring = false
+  #hasDeletedStrays = false
+
+  constructor(services: IndexServices, kind: ReplicaKind<Replica, Value>) {
+    const { clock, storage, onFailure } = services
+    this.#services = services
+    this.#kind = kind
+    this.#store = new IndexStore(storage, kind.format)
+    this.scope = new TaskScope((_task, error) => onFailure(error))
+    this.#nextTurn = new NextTurn(clock, () => this.#run())
+    this.dueTimes = new DueTimes(clock, replica => this.wake(replica))
+    this.#storeNow = new Notifier(clock)
+  }
+
+  of(partition: Partition): Replica | undefined {
+    return this.#replicas.get(partition.key)
+  }
+
+  all(): Iterable<Replica> {
+    return this.#replicas.values()
+  }
+
+  isOpen(replica: Replica): boolean {
+    return this.of(replica.partition) === replica
+  }
+
+  /** Opens the partition's replica, or closes it and deletes its index. */
+  set(partition: Partition, isWanted: boolean): void {
+    if (this.scope.signal.aborted) return
+    const replica = this.of(partition)
+    if (isWanted && replica === undefined) this.#guarded(() => this.#open(partition), partition)
+    if (isWanted || replica === undefined) return
+    this.#close(replica)
+    this.#store.delete(partition.key)
+    this.#storeLater()
+  }
+
+  /** Once the broker has its replicas, deletes the indexes of those that it has lost meanwhile. */
+  deleteStrays(): void {
+    if (this.#hasDeletedStrays || !this.#services.hasReplicas()) return
+    this.#hasDeletedStrays = true
+    this.#guarded(() => this.#store.deleteOthers(logId => this.#replicas.has(logId)))
+    this.#storeLater()
+  }
+
+  /** Requests a call of `step`. */
+  wake(replica: Replica | undefined): void {
+    if (replica === undefined || !this.isOpen(replica)) return
+    this.#runnable.add(replica)
+    this.#nextTurn.schedule()
+  }
+
+  /** Call when the replica's index may have changed. */
+  changed(replica: Replica): void {
+    const isUnstored = this.isOpen(replica) && this.#kind.indexOf(replica).hasUnstoredChanges
+    if (isUnstored) this.#unstored.add(replica)
+    this.#storeLater()
+  }
+
+  /** Disposes of a part of a replica in the background. */
+  release(owned: AsyncDisposable): void {
+    this.scope.spawn(`stop a part of ${this.#kind.name}`, async () => owned[Symbol.asyncDispose]())
+  }
+
+  /** Any error but corruption is fatal. That rebuilds all indexes, because they share a store. */
+  handleError(error: unknown, opening?: Partition): void {
+    const isCorruption =
+      error instanceof IndexMismatchError ||
+      (error instanceof StorageError && error.code === 'corrupt')
+    if (!isCorruption) {
+      this.closeAll()
+      this.#services.onFailure(error)
+      return
+    }
+    this.#services.log.warn(`${this.#kind.name} is corrupt; rebuilding it from the logs`, { error })
+    this.rebuildAll(opening)
+  }
+
+  rebuildAll(opening?: Partition): void {
+    const replicas = [...this.#replicas.values()]
+    this.closeAll()
+    this.#store.discard()
+    this.#kind.onDiscarded?.()
+    for (const { partition } of replicas) this.#open(partition)
+    if (opening !== undefined) this.#open(opening)
+    this.#storeLater()
+  }
+
+  closeAll(): void {
+    for (const replica of [...this.#replicas.values()]) this.#close(replica)
+  }
+
+  /** Stops without writing the changes. The next start reads the end of each log again. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.closeAll()
+    this.dueTimes.stop()
+    await this.scope[Symbol.asyncDispose]()
+    await this.#store[Symbol.asyncDispose]()
+  }
+
+  #open(partition: Partition): void {
+    const replica = this.#kind.open(partition, this.#store)
+    this.#replicas.set(partition.key, replica)
+    this.wake(replica)
+  }
+
+  #close(replica: Replica): void {
+    this.#replicas.delete(replica.partition.key)
+    for (const each of [this.#runnable, this.#unstored]) each.delete(replica)
+    this.dueTimes.set(replica, undefined)
+    this.#kind.close(replica)
+  }
+
+  #run(): void {
+    let work = 0
+    this.dueTimes.noteTime()
+    for (const replica of [...this.#runnable]) {
+      if (work >= this.#kind.workPerTurn) break
+      if (!this.#runnable.delete(replica)) continue
+      try {
+        work += this.#kind.step(replica)
+      } catch (error) {
+        // A read that finds the log corrupt has closed the replica and handled the error.
+        if (this.isOpen(replica)) this.handleError(error)
+      }
+    }
+    if (this.#runnable.size > 0) this.#nextTurn.schedule()
+  }
+
+  #storeLater(): void {
+    const isUrgent = (): boolean => this.#kind.isUrgent() || this.#store.needsCommit
+    if (isUrgent()) this.#storeNow.notify()
+    if (this.#isStoring || (this.#unstored.size === 0 && !this.#store.needsCommit)) return
+    this.#isStoring = true
+    this.scope.spawn(`store ${this.#kind.name}`, async signal => {
+      const { clock, hasDiskSpace } = this.#services
+      while (this.#unstored.size > 0 || this.#store.needsCommit) {
+        if (isUrgent()) await clock.sleep(urgentIntervalMs, signal)
+        else await this.#storeNow.wait(storeIntervalMs, signal)
+        // A storage commit that fails on a full disk stops the broker.
+        if (hasDiskSpace() || this.#replicas.size === 0) await this.#storeChanges()
+        else await clock.sleep(storeIntervalMs, signal)
+      }
+      this.#isStoring = false
+    })
+  }
+
+  async #storeChanges(): Promise<void> {
+    const changed = new Map<IndexTable<Value>, IndexChanges<Value>>()
+    const replicas: Replica[] = []
+    try {
+      for (const replica of this.#unstored) {
+        const taken = this.#kind.indexOf(replica).takeChanges()
+        if (taken === undefined) continue
+        changed.set(...taken)
+        replicas.push(replica)
+      }
+      if (changed.size > 0 || this.#store.needsCommit) await this.#store.commit(changed)
+    } catch (error) {
+      this.handleError(error)
+      return
+    }
+    for (const replica of replicas) this.#kind.indexOf(replica).stored()
+    for (const replica of this.#unstored) {
+      if (!this.#kind.indexOf(replica).hasUnstoredChanges) this.#unstored.delete(replica)
+    }
+    this.#kind.onStored(replicas, this.#unstored)
+  }
+
+  #guarded(work: () => void, opening?: Partition): void {
+    try {
+      work()
+    } catch (error) {
+      this.handleError(error, opening)
+    }
+  }
+}

@@ -1,0 +1,21 @@
+// Reads the batches of a replica's log, committed or not, for an index that is derived from it.
+
+import { StorageError } from '@klamm/base/env'
+import { splitBatches } from '@klamm/protocol'
+import type { Partition } from '../partition/partition.ts'
+import type { BatchInfo } from '../storage/segments/store-api.ts'
+
+/**
+ * Reads whole batches, starting with the one that contains `offset`. Returns at least one batch
+ * unless the log has none.
+ */
+export function batchesFrom(partition: Partition, offset: number, maxBytes: number): Uint8Array[] {
+  const read = partition.read(offset, maxBytes, partition.log.logEndOffset, true)
+  if (read === undefined) throw new StorageError('corrupt', `the log ${partition.key} is corrupt`)
+  return read.chunks.flatMap(splitBatches)
+}
+
+export function batchAt({ log }: Partition, offset: number): BatchInfo | undefined {
+  const [batch] = offset < log.logStartOffset ? [] : log.batches(offset, offset + 1)
+  return batch
+}
