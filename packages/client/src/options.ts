@@ -7,6 +7,7 @@ import type { ClientEnv } from './env.ts'
 import { invalid } from './errors.ts'
 import { defaultRetry } from './network/retry.ts'
 import { checkSasl, type SaslOptions } from './network/sasl-options.ts'
+import { positiveMs } from './option-checks.ts'
 
 /** Options of the `Kafka` constructor, which all of its clients share. */
 export interface KafkaOptions {
@@ -82,19 +83,19 @@ export function resolveOptions(options: KafkaOptions): ResolvedOptions {
   if (typeof clientId !== 'string')
     throw invalid(`clientId must be a string, got ${typeof clientId}`)
   if (options.sasl !== undefined) checkSasl(options.sasl)
-  const initialMs = positive('retry.initialMs', retry.initialMs, defaultRetry.initialMs)
-  const maxMs = positive('retry.maxMs', retry.maxMs, Math.max(initialMs, defaultRetry.maxMs))
+  const initialMs = positiveMs('retry.initialMs', retry.initialMs, defaultRetry.initialMs)
+  const maxMs = positiveMs('retry.maxMs', retry.maxMs, Math.max(initialMs, defaultRetry.maxMs))
   if (maxMs < initialMs)
     throw invalid(`retry.maxMs must be at least retry.initialMs (${initialMs}), got ${maxMs}`)
-  const requestTimeoutMs = positive('requestTimeoutMs', options.requestTimeoutMs, 30_000)
+  const requestTimeoutMs = positiveMs('requestTimeoutMs', options.requestTimeoutMs, 30_000)
   return {
     clientId,
     bootstrap: texts.map(parseAddress),
     sasl: options.sasl,
-    connectionTimeoutMs: positive('connectionTimeoutMs', options.connectionTimeoutMs, 10_000),
+    connectionTimeoutMs: positiveMs('connectionTimeoutMs', options.connectionTimeoutMs, 10_000),
     requestTimeoutMs: Math.min(requestTimeoutMs, maxRequestTimeoutMs),
     retry: { initialMs, maxMs },
-    metadataMaxAgeMs: positive('metadataMaxAgeMs', options.metadataMaxAgeMs, 300_000),
+    metadataMaxAgeMs: positiveMs('metadataMaxAgeMs', options.metadataMaxAgeMs, 300_000),
     signal: options.signal,
   }
 }
@@ -135,11 +136,4 @@ export function parseAddress(text: string): Address {
   const problem = hostProblem(host, port)
   if (problem !== undefined) throw invalid(`brokers: invalid address '${shown}': ${problem}`)
   return { kind: 'tcp', host, port: port ?? defaultPort }
-}
-
-/** Returns the value, or the default if it is undefined. Throws unless it is a positive number. */
-export function positive(name: string, value: number | undefined, otherwise: number): number {
-  if (value === undefined) return otherwise
-  if (typeof value === 'number' && value > 0 && value <= Number.MAX_SAFE_INTEGER) return value
-  throw invalid(`${name} must be a positive number of ms, got ${value}`)
 }

@@ -5,6 +5,7 @@ import { type Random, uuidFrom } from '@klamm/base'
 import { ConfigError, type Logger, silentLogger } from '@klamm/base/env'
 import { removeTree, systemRandom, systemSecrets } from '@klamm/base/node'
 import type { UserCredential } from '@klamm/broker'
+import { tuningOf } from '@klamm/broker/config'
 import { withPortOffset } from '@klamm/node/config/listeners'
 import { markFirstStart } from '@klamm/node/directory/first-start'
 import { brokerDirectory, isRestorable, readRestored } from '@klamm/node/directory/restored'
@@ -101,7 +102,7 @@ export class Members {
   options(): NodeOptions[] {
     const { path } = this.#storage
     const { clusterId, brokers } = this.#record
-    const { listeners, durability, config, logLevel, slowRequestMs, heapMiB } = this.#spec
+    const { listeners, durability, config, logLevel, heapMiB } = this.#spec
     const { mode, memoryBytes: bytes, schemaRegistry: registry } = this.#spec
     const voters = brokers
       .filter(({ isVoter }) => isVoter)
@@ -122,7 +123,7 @@ export class Members {
       durability,
       config: [...config],
       logLevel,
-      slowRequestMs,
+      ...tuningOf(this.#spec),
       heapMiB,
       backup: this.#spec.backup,
       schemaRegistry:

@@ -3,7 +3,7 @@
 
 import { ConfigError } from '@klamm/base/env'
 import type { ApplicationLogger } from '@klamm/base/node'
-import type { ListenerPlan } from '@klamm/broker/config'
+import { type ListenerPlan, type OptionalTuning, tuningOf } from '@klamm/broker/config'
 import { levelOf } from '@klamm/node/config/application-logger'
 import { type BackupOptions, backupOption } from '@klamm/node/config/backup-option'
 import { defaultConfig } from '@klamm/node/config/config-defaults'
@@ -17,6 +17,7 @@ import {
   registryOption,
 } from '@klamm/node/config/registry-option'
 import { areOverlapping, firstAddress, sizeOf } from '@klamm/node/config/subnet'
+import { optionalTuning } from '@klamm/node/config/tuning-options'
 import type { Durability } from '@klamm/node/run/node-options'
 import { z } from 'zod'
 
@@ -74,11 +75,7 @@ const specSchema = z.strictObject({
   logger: z.custom<ApplicationLogger>().optional(),
   /** The loopback port for metrics and health over HTTP; 0 picks a free port. Default: disabled. */
   metricsPort: z.number().int().min(0).max(65_535).optional(),
-  /**
-   * Client requests that take longer than this are logged, with the time spent in each processing
-   * stage. Default: disabled.
-   */
-  slowRequestMs: z.number().positive().optional(),
+  ...optionalTuning,
   /**
    * The memory budget of each broker, such as `512MiB`. Default: half of the container's memory,
    * divided among the brokers.
@@ -106,7 +103,7 @@ export type ClusterSpec = z.input<typeof specSchema>
 export type { Durability }
 
 /** A validated spec with all defaults filled in. */
-export interface CheckedSpec {
+export interface CheckedSpec extends OptionalTuning {
   readonly mode: ClusterMode
   readonly zones: readonly string[]
   readonly brokersPerZone: number
@@ -123,7 +120,6 @@ export interface CheckedSpec {
   readonly config: ReadonlyMap<string, string>
   readonly logLevel: 'debug' | 'info' | 'warn' | 'error' | 'silent'
   readonly metricsPort: number | undefined
-  readonly slowRequestMs: number | undefined
   readonly memoryBytes: number | undefined
   readonly heapMiB: number | undefined
   readonly backup: BackupOptions | undefined
@@ -166,7 +162,7 @@ export function checkSpec(spec: ClusterSpec): CheckedSpec {
     config: new Map([...defaultConfig(brokers), ...said]),
     logLevel: data.logLevel ?? levelOf(data.logger) ?? 'warn',
     metricsPort: data.metricsPort,
-    slowRequestMs: data.slowRequestMs,
+    ...tuningOf(data),
     memoryBytes: data.memory,
     heapMiB: data.heapMiB,
     backup: data.backup,

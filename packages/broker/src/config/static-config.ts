@@ -94,3 +94,4 @@ export function isLiveConfig(name: string): boolean {
   return update === 'clusterWide' || update === 'clusterOnly'
 }
 export { type MemoryBudget, memoryLimits, minMemoryBytes } from './memory-limits.ts'
+export { type OptionalTuning, type Tuning, tuningOf, tuningSettings } from './tuning.ts'

@@ -6,6 +6,7 @@
 
 import type { Clock, Logger } from '@klamm/base/env'
 import { apiNameOf, peekRequestHeader, SaslAuthenticate } from '@klamm/protocol'
+import type { OptionalTuning } from '../config/tuning.ts'
 import { SlidingWindow } from './sliding-window.ts'
 
 /** Timestamps of one request, in ms of the monotonic clock. */
@@ -50,11 +51,9 @@ export interface ApiTimes {
   readonly recentBuckets: readonly number[]
 }
 
-export interface RequestMeterOptions {
+export interface RequestMeterOptions extends OptionalTuning {
   readonly clock: Clock
   readonly log: Logger
-  /** Requests that take at least this long are logged; Infinity disables the log. */
-  readonly slowRequestMs: number
 }
 
 /**
@@ -145,7 +144,7 @@ export class RequestMeter {
    */
   answered(times: RequestTimes, frame: Uint8Array): void {
     times.answeredMs = this.#options.clock.monotonicMs()
-    const { slowRequestMs } = this.#options
+    const { slowRequestMs = Number.POSITIVE_INFINITY } = this.#options
     if (times.answeredMs - times.receivedMs < slowRequestMs) return
     const waitsByDesign = waitingByDesign.has(apiNameOf(times.apiKey) ?? '')
     const endMs = waitsByDesign ? times.returnedMs : times.answeredMs

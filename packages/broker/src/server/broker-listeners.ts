@@ -2,6 +2,7 @@
 
 import type { Address, ByteStream, Env, Network } from '@klamm/base/env'
 import type { BrokerLayers } from '../config/effective.ts'
+import type { OptionalTuning } from '../config/tuning.ts'
 import { maxPeerFrameBytes } from '../limits.ts'
 import type { BrokerMemory } from '../metrics/memory-refusals.ts'
 import type { BrokerReport } from '../metrics/report.ts'
@@ -37,8 +38,7 @@ export interface BrokerListenersOptions {
   readonly memory: BrokerMemory
   /** Maximum size of one client request. */
   readonly maxRequestBytes: number
-  /** Client requests that take longer than this are logged, in ms. */
-  readonly slowRequestMs: number
+  readonly tuning: OptionalTuning
   /** The quota window: this many seconds' worth of quota can be used in one burst. */
   readonly quotaWindowSeconds: number
   /** The quota window of controller_mutation_rate. */
@@ -71,9 +71,9 @@ export class BrokerListeners implements AsyncDisposable {
       options.mutationWindowSeconds,
     )
     this.#meters = {
-      client: new RequestMeter({ clock, log, slowRequestMs: options.slowRequestMs }),
+      client: new RequestMeter({ ...options.tuning, clock, log }),
       // Never log inter-broker requests as slow: long waits are normal for them.
-      peer: new RequestMeter({ clock, log, slowRequestMs: Number.POSITIVE_INFINITY }),
+      peer: new RequestMeter({ clock, log }),
     }
   }
 

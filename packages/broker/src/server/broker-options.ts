@@ -8,6 +8,7 @@ import { brokerValue, staticLayers } from '../config/effective.ts'
 import { peerListener, type SecurityProtocol, securityProtocols } from '../config/listeners.ts'
 import type { MemoryBudget } from '../config/memory-limits.ts'
 import { isTrue, numberOf } from '../config/topic-config.ts'
+import type { OptionalTuning } from '../config/tuning.ts'
 import type { RegistryContext, RegistryService } from '../coordinator/schema/registry-service.ts'
 import type { Resumption, UserCredential } from '../metadata/index.ts'
 import type { RecordWorker } from '../records/record-worker.ts'
@@ -33,7 +34,7 @@ export interface ListenerOptions extends TokenChecks {
   readonly userOf?: (subject: UserNames) => UserNames | undefined
 }
 
-export interface BrokerOptions extends StoresOptions {
+export interface BrokerOptions extends StoresOptions, OptionalTuning {
   /** Kafka's broker.rack. */
   readonly zone: string
   /** The brokers to contact in order to discover the quorum leader. Default: the initial voters. */
@@ -62,8 +63,6 @@ export interface BrokerOptions extends StoresOptions {
    * inter-broker network needs only a broker id to connect.
    */
   readonly peerEndpoint?: { readonly host: string; readonly port: number } | undefined
-  /** Client requests slower than this are logged, in ms. Default: none are logged. */
-  readonly slowRequestMs?: number | undefined
   /** Applies if the Env has an object store. */
   readonly backup?: BackupSettings | undefined
   /** Constructs the schema registry; see `coordinator/schema/index.ts`. Default: none. */

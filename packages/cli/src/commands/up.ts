@@ -3,6 +3,7 @@
 import { collectByAllMemory } from '@klamm/base/collector'
 import { ConfigError } from '@klamm/base/env'
 import { type ApplicationLogger, nodeClock, standardOutput } from '@klamm/base/node'
+import { type Tuning, tuningOf } from '@klamm/broker/config'
 import { type Cluster, type ClusterSpec, startCluster } from '@klamm/cluster'
 import { type ConsoleServer, startConsole } from '@klamm/console'
 import type { ControlAccess } from '@klamm/testing'
@@ -14,7 +15,7 @@ import { stopSignal } from '../stop-signal.ts'
 import { differences, parseUsersFile, type User } from '../users-file.ts'
 import { setPassword } from './user.ts'
 
-interface UpOptions {
+interface UpOptions extends Readonly<Tuning> {
   readonly data: string
   readonly port: number
   readonly zones: number
@@ -31,7 +32,6 @@ interface UpOptions {
   readonly backup?: string
   readonly restoreIfEmpty?: true
   readonly backupHistory?: string
-  readonly slowRequestMs: number
   readonly config?: Readonly<Record<string, string>>
   readonly users?: string
   readonly allowUnauthenticated?: true
@@ -148,7 +148,7 @@ async function up(options: UpOptions): Promise<void> {
     logger: outputLogger(),
     memory: options.memory,
     backup: url === undefined ? undefined : { url, restoreIfEmpty, history },
-    slowRequestMs: options.slowRequestMs,
+    ...tuningOf(options),
     schemaRegistry: options.schemaRegistryPort !== undefined && {
       port: options.schemaRegistryPort,
     },

@@ -3,6 +3,7 @@
 import type { Buffer } from 'node:buffer'
 import { invalid } from '../errors.ts'
 import { isReadCommitted } from '../isolation-level.ts'
+import { checkNonEmpty, checkOneOf, positiveInt32 } from '../option-checks.ts'
 import type { Deserializer } from '../serde/serde.ts'
 import {
   isRecordErrorAction,
@@ -220,17 +221,13 @@ function checkGroupProtocol<K, V>(options: ConsumerOptions<K, V>): GroupProtocol
     if (assignor === undefined) return groupProtocol
     throw invalid(`groupRemoteAssignor requires groupProtocol 'consumer', got '${groupProtocol}'`)
   }
-  if (groupProtocol !== 'consumer') {
-    throw invalid(`groupProtocol must be 'classic' or 'consumer', got '${groupProtocol}'`)
-  }
+  checkOneOf('groupProtocol', groupProtocol, ['classic', 'consumer'])
   for (const [name, advice] of Object.entries(classicOnly)) {
     if (options[name as keyof typeof classicOnly] === undefined) continue
     throw invalid(`${name} must not be set with groupProtocol 'consumer': ${advice} instead`)
   }
   for (const name of ['groupRemoteAssignor', 'groupInstanceId', 'rackId'] as const) {
-    const value = options[name]
-    if (value === undefined || (typeof value === 'string' && value !== '')) continue
-    throw invalid(`${name} must be a non-empty string, got '${value}'`)
+    if (options[name] !== undefined) checkNonEmpty(name, options[name])
   }
   return groupProtocol
 }
@@ -255,9 +252,7 @@ function positive(
   name: NumberName,
   otherwise: number,
 ): number {
-  const value = options[name] ?? otherwise
-  if (Number.isSafeInteger(value) && value > 0 && value < 2 ** 31) return value
-  throw invalid(`${name} must be an integer between 1 and 2^31 - 1, got ${value}`)
+  return positiveInt32(name, options[name] ?? otherwise)
 }
 
 function resolveAssignors(

@@ -3,6 +3,7 @@
 import type { Random } from '@klamm/base'
 import { type CompressionName, compressionNames } from '@klamm/protocol'
 import { invalid } from '../errors.ts'
+import { integerAtLeast, mustBe } from '../option-checks.ts'
 import type { Acks, BatchSettings } from './accumulator/batch.ts'
 import type { SendSettings } from './messages.ts'
 import { partitionerNamed } from './partitioners/named.ts'
@@ -54,14 +55,14 @@ export function resolveProducerOptions<K, V>(
       `a producer with a transactionalId must be idempotent with acks 'all', got ${given}`,
     )
   }
-  const maxInFlight = integer('maxInFlight', options.maxInFlight ?? 5, 1)
+  const maxInFlight = integerAtLeast('maxInFlight', options.maxInFlight ?? 5, 1)
   if (isIdempotent && maxInFlight > maxIdempotentInFlight) {
     throw invalid(
       `maxInFlight must be at most ${maxIdempotentInFlight} when idempotence is enabled, ` +
         `got ${maxInFlight}`,
     )
   }
-  const batchBytes = integer('batchBytes', options.batchBytes ?? 1024 * 1024, 1)
+  const batchBytes = integerAtLeast('batchBytes', options.batchBytes ?? 1024 * 1024, 1)
   const { onFull = 'wait' } = options
   if (onFull !== 'wait' && onFull !== 'throw') {
     throw invalid(`onFull must be 'wait' or 'throw', got ${String(onFull)}`)
@@ -72,7 +73,11 @@ export function resolveProducerOptions<K, V>(
     lingerMs: milliseconds('lingerMs', options.lingerMs ?? 5, 0),
     lingersWhenIdle: options.lingerMs !== undefined,
     batchBytes,
-    maxBufferedBytes: integer('maxBufferedBytes', options.maxBufferedBytes ?? 64 * 1024 * 1024, 1),
+    maxBufferedBytes: integerAtLeast(
+      'maxBufferedBytes',
+      options.maxBufferedBytes ?? 64 * 1024 * 1024,
+      1,
+    ),
     onFull,
     deliveryTimeoutMs: milliseconds('deliveryTimeoutMs', options.deliveryTimeoutMs ?? 120_000, 1),
     maxInFlight,
@@ -117,12 +122,7 @@ function partitionerOf(
   )
 }
 
-function integer(name: string, value: number, least: number): number {
-  if (Number.isSafeInteger(value) && value >= least) return value
-  throw invalid(`${name} must be an integer of at least ${least}, got ${String(value)}`)
-}
-
 function milliseconds(name: string, value: number, least: number): number {
   if (typeof value === 'number' && value >= least) return value
-  throw invalid(`${name} must be a number, at least ${least} ms, got ${String(value)}`)
+  throw mustBe(name, `a number, at least ${least} ms`, value)
 }

@@ -1,7 +1,7 @@
 // The public `DeadLetters` class. It validates arguments and delegates to the queue's backend.
 
 import { invalid } from '../errors.ts'
-import { formatValue } from './errors.ts'
+import { formatValue } from '../option-checks.ts'
 import { limitOf } from './options.ts'
 import type { DeadLetter, ListOptions } from './types.ts'
 

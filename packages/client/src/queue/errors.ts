@@ -79,15 +79,3 @@ export function hasCode(error: unknown, ...codes: KafkaError['code'][]): error i
 export function isDenied(error: unknown): error is KafkaError {
   return KafkaError.is(error) && error.code.endsWith('_AUTHORIZATION_FAILED')
 }
-
-/** Formats a value for use in an error message. */
-export function formatValue(value: unknown): string {
-  if (typeof value === 'string') return `'${value.length > 60 ? `${value.slice(0, 60)}…` : value}'`
-  if (typeof value === 'function') return 'a function'
-  if (typeof value !== 'object' || value === null || value instanceof Date) return String(value)
-  try {
-    return JSON.stringify(value).slice(0, 200)
-  } catch {
-    return 'an object'
-  }
-}

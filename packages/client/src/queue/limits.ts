@@ -2,6 +2,7 @@
 
 const hourMs = 3_600_000
 const dayMs = 24 * hourMs
+export const yearMs = 365 * dayMs
 
 /**
  * The maximum size of a job's data, result or progress value. Even with its headers, the record

@@ -5,35 +5,19 @@ import { Buffer } from 'node:buffer'
 import { maxJobIdBytes, maxScheduleTimeMs } from '@klamm/protocol'
 import { jobLimits } from '@klamm/protocol/jobs'
 import { invalid } from '../errors.ts'
-import { formatValue } from './errors.ts'
-import { defaultWaitMs, maxLabelLength, maxListed, maxTimerMs } from './limits.ts'
+import { checkInteger, checkNumber, checkOneOf, formatValue } from '../option-checks.ts'
+import { defaultWaitMs, maxLabelLength, maxListed, maxTimerMs, yearMs } from './limits.ts'
 import { quotedTable } from './outbox/table.ts'
+import { checkBackoff, checkSettings, settingNames } from './settings.ts'
 import type {
-  GroupLimits,
   JobOptions,
   JobRunOptions,
   JobTemplate,
   ListOptions,
   QueueOptions,
   RepeatOptions,
-  SettingOptions,
   WaitOptions,
 } from './types.ts'
-
-/** The settings that only a job store has. */
-export const storeSettingNames = ['concurrency', 'groups', 'history'] as const
-
-const settingNames = [
-  'attempts',
-  'backoff',
-  'limiter',
-  'ordered',
-  'priorities',
-  'partitions',
-  'replicationFactor',
-  'deadLetterRetention',
-  ...storeSettingNames,
-] as const
 
 export const runOptionNames = ['priority', 'attempts', 'backoff', 'timeout'] as const
 
@@ -100,18 +84,8 @@ export function checkNames(where: string, options: unknown, known: readonly stri
   }
 }
 
-export function checkInteger(name: string, value: unknown, min: number, max: number): void {
-  if (Number.isInteger(value) && (value as number) >= min && (value as number) <= max) return
-  throw invalid(`${name} must be an integer from ${min} to ${max}, got ${formatValue(value)}`)
-}
-
 export function checkDuration(name: string, value: unknown): void {
   checkNumber(name, value, 100 * yearMs, ' of ms')
-}
-
-function checkNumber(name: string, value: unknown, max: number, unit = ''): void {
-  if (typeof value === 'number' && value >= 0 && value <= max) return
-  throw invalid(`${name} must be a number${unit} from 0 to ${max}, got ${formatValue(value)}`)
 }
 
 export function checkLabel(name: string, value: unknown): void {
@@ -131,13 +105,6 @@ export function checkJobId(id: unknown): void {
   )
 }
 
-export function checkOneOf(name: string, value: unknown, allowed: readonly unknown[]): void {
-  if (value === undefined || allowed.includes(value)) return
-  throw invalid(
-    `${name} must be ${allowed.map(formatValue).join(' or ')}, got ${formatValue(value)}`,
-  )
-}
-
 export function checkQueueOptions<D, R>(options: QueueOptions<D, R>): void {
   const isObject = typeof options === 'object' && options !== null
   checkNames('a queue', isObject ? { ...options, legacy: undefined } : options, [
@@ -149,9 +116,7 @@ export function checkQueueOptions<D, R>(options: QueueOptions<D, R>): void {
     'signal',
   ])
   if (options.outboxTable !== undefined) quotedTable('outboxTable', options.outboxTable)
-  for (const name of ['ordered', 'priorities', 'create'] as const) {
-    checkOneOf(name, options[name], [true, false])
-  }
+  checkOneOf('create', options.create, [true, false])
   for (const name of ['data', 'result'] as const) {
     const serde = options[name]
     if (serde === undefined) continue
@@ -165,60 +130,7 @@ export function checkQueueOptions<D, R>(options: QueueOptions<D, R>): void {
     const reason = 'the queue then keeps its existing settings'
     throw invalid(`${given} must not be set with create: false, because ${reason}`)
   }
-  checkSettings(options)
-}
-
-const yearMs = 365 * 86_400_000
-
-function checkSettings(options: SettingOptions): void {
-  const ranges = {
-    attempts: 1_000,
-    partitions: 1_000,
-    replicationFactor: 100,
-    deadLetterRetention: 100 * yearMs,
-  }
-  for (const [name, max] of Object.entries(ranges)) {
-    const value = options[name as keyof typeof ranges]
-    if (value !== undefined) checkInteger(name, value, 1, max)
-  }
-  const { backoff, groups, history } = options
-  checkLimits('', options)
-  checkBackoff(backoff)
-  if (groups !== undefined) {
-    checkNames('groups', groups, ['concurrency', 'limiter'])
-    checkLimits('groups.', groups)
-  }
-  if (history === undefined) return
-  const most = { age: 100 * yearMs, count: maxTimerMs, bytes: Number.MAX_SAFE_INTEGER }
-  checkNames('history', history, Object.keys(most))
-  for (const name of ['age', 'count', 'bytes'] as const) {
-    if (history[name] !== undefined) checkInteger(`history.${name}`, history[name], 0, most[name])
-  }
-}
-
-export function checkLimits(prefix: string, { concurrency, limiter }: GroupLimits): void {
-  if (concurrency !== undefined && concurrency !== false) {
-    checkInteger(`${prefix}concurrency`, concurrency, 1, maxTimerMs)
-  }
-  if (limiter === undefined || limiter === false) return
-  checkNames(`${prefix}limiter`, limiter, ['max', 'duration'])
-  checkInteger(`${prefix}limiter.max`, limiter.max, 1, maxTimerMs)
-  checkInteger(`${prefix}limiter.duration`, limiter.duration, 1, maxTimerMs)
-}
-
-function checkBackoff(backoff: JobRunOptions['backoff']): void {
-  if (backoff === undefined || backoff === false) return
-  if (typeof backoff !== 'object' || backoff === null) {
-    const forms = "{ type: 'fixed' | 'exponential', delay } or false"
-    throw invalid(`backoff must be ${forms}, got ${formatValue(backoff)}`)
-  }
-  const { type, delay, maxDelay, jitter } = backoff
-  checkOneOf('backoff.type', type ?? null, ['fixed', 'exponential'])
-  const cap = type === 'fixed' ? [] : ['maxDelay']
-  checkNames(`a backoff of type ${type}`, backoff, ['type', 'delay', ...cap, 'jitter'])
-  checkInteger('backoff.delay', delay, 0, maxTimerMs)
-  if (maxDelay !== undefined) checkInteger('backoff.maxDelay', maxDelay, delay, maxTimerMs)
-  if (jitter !== undefined) checkNumber('backoff.jitter', jitter, 1)
+  checkSettings(options, checkNames)
 }
 
 /**
@@ -252,7 +164,7 @@ function checkRunOptions({ priority, attempts, backoff, timeout }: JobRunOptions
   else if (priority !== undefined) checkOneOf('priority', priority, ['high', 'normal', 'low'])
   if (attempts !== undefined) checkInteger('attempts', attempts, 1, jobLimits.attempts)
   if (timeout !== undefined) checkInteger('timeout', timeout, 1, maxTimerMs)
-  checkBackoff(backoff)
+  checkBackoff(backoff, checkNames)
 }
 
 /** The broker, not the client, validates the cron pattern and the time zone. */

@@ -4,11 +4,12 @@ import { once } from '@klamm/base/env'
 import type { ClientOwner } from '../client-owner.ts'
 import { invalid } from '../errors.ts'
 import { within } from '../network/with-timeout.ts'
+import { checkInteger, formatValue } from '../option-checks.ts'
 import { Producer } from '../producer/producer.ts'
 import { WaitingWrites } from '../serde/waiting-writes.ts'
 import type { JobReceipt, QueueBackend, QueueParts } from './backend.ts'
 import { DeadLetters } from './dead-letters.ts'
-import { closedError, formatValue, hasCode, needsStore } from './errors.ts'
+import { closedError, hasCode, needsStore } from './errors.ts'
 import { LegacyQueue } from './legacy/legacy-queue.ts'
 import { deliveryMs, maxBatchSize, maxTimerMs, minFlushMs } from './limits.ts'
 import type {
@@ -23,7 +24,6 @@ import type {
   QueueSummary,
 } from './lookup-types.ts'
 import {
-  checkInteger,
   checkJobId,
   checkJobOptions,
   checkLabel,

@@ -3,7 +3,7 @@
 import { type ClientOwner, ownedClient, requireOpenOwner } from '../client-owner.ts'
 import type { ClientCore } from '../core.ts'
 import { invalid } from '../errors.ts'
-import { formatValue } from './errors.ts'
+import { formatValue } from '../option-checks.ts'
 import type { QueueReference } from './flow-types.ts'
 import { minFlushMs } from './limits.ts'
 import { checkQueueOptions } from './options.ts'

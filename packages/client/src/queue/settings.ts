@@ -1,41 +1,157 @@
-// Translates between the settings of a queue and the configs of its share group and topics.
+// The settings of a queue. Each has one row, which checks it, turns it into configs of the queue's
+// share group, and reads it back.
 //
 // If the user omits a setting, the client writes nothing and the broker applies the default.
 // Writing the default could overwrite a value that another process is setting at the same time.
 
-import { queueGroupConfigs as klamm, queueTopicConfigs } from '@klamm/protocol'
+import { queueGroupConfigs as klamm } from '@klamm/protocol'
 import type { JobBackoff } from '@klamm/protocol/jobs'
 import type { ConfigValue } from '../admin/config-value.ts'
 import type { ConfigEntry } from '../admin/configs.ts'
 import { invalid } from '../errors.ts'
+import { checkInteger, checkNumber, checkOneOf, mustBe } from '../option-checks.ts'
 import { needsKlamm } from './errors.ts'
-import {
-  controlRetentionMs,
-  defaultDeadLetterRetentionMs,
-  eventRetentionBytes,
-  eventRetentionMs,
-  maxCopyBytes,
-} from './limits.ts'
+import { maxTimerMs, yearMs } from './limits.ts'
 import type { QueueTopics } from './topics.ts'
-import type { BackoffOptions, QueueSettings, SettingOptions } from './types.ts'
+import type {
+  BackoffOptions,
+  GroupLimits,
+  QueueSettings,
+  RateLimit,
+  SettingOptions,
+} from './types.ts'
 
 export type Configs = Record<string, ConfigValue>
 export type StoredConfigs = ReadonlyMap<string, ConfigEntry>
 
-const deliveryLimit = 'share.delivery.count.limit'
-export const deadLetterTopicConfig = 'errors.deadletterqueue.group.enable'
+/** What the cluster has stored about a queue. */
+export interface StoredSettings {
+  readonly group: StoredConfigs
+  readonly deadLetters: StoredConfigs
+  /** The replicas of each partition. */
+  readonly partitions: readonly (readonly number[])[]
+  readonly hasPriorityTopics: boolean
+}
 
-/** The group configs that every queue has. */
-export function baseGroupConfigs(topics: QueueTopics, isKlamm: boolean): Configs {
-  const kafka = {
-    'share.auto.offset.reset': 'earliest',
-    'share.isolation.level': 'read_committed',
-    'errors.deadletterqueue.topic.name': topics.dead,
-    'errors.deadletterqueue.copy.record.enable': true,
-  }
-  if (!isKlamm) return kafka
-  // A fixed back-off is stored as an exponential back-off whose maximum equals its initial delay.
-  return { ...kafka, [klamm.backoffType]: 'exponential', [klamm.backoffTopic]: topics.later }
+/** Throws for an unknown option. It is passed in, because its advice names the settings. */
+type CheckNames = (where: string, options: unknown, known: readonly string[]) => void
+
+interface Setting<Value> {
+  /** Without `klamm`, the setting can only be false. Without a `store`, it cannot be given. */
+  readonly needs?: 'klamm' | 'store'
+  check(name: string, value: Value, checkNames: CheckNames): void
+  /** Undefined configs are left unchanged. `setup.ts` applies the settings that concern topics. */
+  write?(value: Value, topics: QueueTopics, isKlamm: boolean): Partial<Configs>
+  /** Undefined if the setting is optional, and the queue has no value of its own. */
+  read(stored: StoredSettings): Value | undefined
+}
+
+const deliveryLimit = 'share.delivery.count.limit'
+const historyLimits = { age: 100 * yearMs, count: maxTimerMs, bytes: Number.MAX_SAFE_INTEGER }
+
+const settings: {
+  readonly [Name in keyof Required<QueueSettings>]: Setting<Required<QueueSettings>[Name]>
+} = {
+  attempts: {
+    check: upTo(1_000),
+    write: (attempts, _, isKlamm) => ({ [isKlamm ? klamm.attempts : deliveryLimit]: attempts }),
+    read: ({ group }) => attemptsOf(group),
+  },
+  backoff: {
+    needs: 'klamm',
+    check: (_, backoff, checkNames) => checkBackoff(backoff, checkNames),
+    write: backoffConfigs,
+    read: ({ group }) => backoffOf(group),
+  },
+  limiter: {
+    needs: 'klamm',
+    check: (_, limiter, checkNames) => checkLimits('', { limiter }, checkNames),
+    write: limiter => rateConfigs(limiter, klamm.rateMax, klamm.rateWindowMs),
+    read: ({ group }) => rateOf(group, klamm.rateMax, klamm.rateWindowMs),
+  },
+  ordered: {
+    needs: 'klamm',
+    check: checkBoolean,
+    write: ordered => ({ [klamm.ordered]: ordered }),
+    read: ({ group }) => isOrdered(group),
+  },
+  priorities: {
+    needs: 'klamm',
+    check: checkBoolean,
+    write: (isOn, { high, normal, low }) =>
+      isOn ? { [klamm.priorityTopics]: `${high},${normal},${low}` } : {},
+    read: stored => stored.hasPriorityTopics,
+  },
+  partitions: { check: upTo(1_000), read: ({ partitions }) => partitions.length },
+  replicationFactor: { check: upTo(100), read: ({ partitions }) => partitions[0]?.length ?? 0 },
+  deadLetterRetention: {
+    check: upTo(100 * yearMs),
+    read: ({ deadLetters }) => Number(deadLetters.get('retention.ms')?.value),
+  },
+  concurrency: {
+    needs: 'store',
+    check: (_, concurrency, checkNames) => checkLimits('', { concurrency }, checkNames),
+    write: concurrency => ({ [klamm.concurrency]: concurrency || 0 }),
+    read: ({ group }) => concurrencyOf(group),
+  },
+  groups: {
+    needs: 'store',
+    check(name, limits, checkNames) {
+      checkNames(name, limits, ['concurrency', 'limiter'])
+      checkLimits(`${name}.`, limits, checkNames)
+    },
+    write: ({ concurrency, limiter }) => ({
+      [klamm.groupConcurrency]: concurrency === false ? 0 : concurrency,
+      ...rateConfigs(limiter, klamm.groupRateMax, klamm.groupRateWindowMs),
+    }),
+    read({ group }) {
+      if (!hasOwn(group, klamm.groupConcurrency, klamm.groupRateMax)) return undefined
+      return {
+        concurrency: numberOf(group, klamm.groupConcurrency) || false,
+        limiter: rateOf(group, klamm.groupRateMax, klamm.groupRateWindowMs),
+      }
+    },
+  },
+  history: {
+    needs: 'store',
+    check(name, history, checkNames) {
+      checkNames(name, history, Object.keys(historyLimits))
+      for (const [limit, max] of Object.entries(historyLimits)) {
+        const value = history[limit as keyof typeof historyLimits]
+        if (value !== undefined) checkInteger(`${name}.${limit}`, value, 0, max)
+      }
+    },
+    write: ({ age, count, bytes }) => ({
+      [klamm.historyMs]: age,
+      [klamm.historyJobs]: count,
+      [klamm.historyBytes]: bytes,
+    }),
+    read({ group }) {
+      if (!hasOwn(group, klamm.historyMs, klamm.historyJobs, klamm.historyBytes)) return undefined
+      return {
+        age: numberOf(group, klamm.historyMs),
+        count: numberOf(group, klamm.historyJobs),
+        bytes: numberOf(group, klamm.historyBytes),
+      }
+    },
+  },
+}
+
+export const settingNames = Object.keys(settings) as readonly (keyof QueueSettings)[]
+
+/** The settings that `options` has a value for, each with its row. */
+function given(options: SettingOptions): [string, unknown, Setting<unknown>][] {
+  const names = settingNames.filter(name => options[name] !== undefined)
+  return names.map(name => [name, options[name], settings[name]])
+}
+
+export function checkSettings(options: SettingOptions, checkNames: CheckNames): void {
+  for (const [name, value, setting] of given(options)) setting.check(name, value, checkNames)
+}
+
+/** The name of a given setting that only a job store has, if there is one. */
+export function storeOnlySetting(options: SettingOptions): string | undefined {
+  return given(options).find(([, , { needs }]) => needs === 'store')?.[0]
 }
 
 /**
@@ -47,34 +163,53 @@ export function givenGroupConfigs(
   options: SettingOptions,
   isKlamm: boolean,
 ): Configs {
-  const { attempts, backoff, limiter, ordered, priorities } = options
-  if (!isKlamm) {
-    const name = (['backoff', 'limiter', 'ordered', 'priorities'] as const).find(n => options[n])
-    if (name !== undefined) throw needsKlamm(`the queue option ${name}`)
-    return attempts === undefined ? {} : { [deliveryLimit]: attempts }
-  }
-  const configs: Configs = backoff === undefined ? {} : backoffConfigs(backoff)
-  if (attempts !== undefined) configs[klamm.attempts] = attempts
-  if (limiter !== undefined) configs[klamm.rateMax] = limiter === false ? 0 : limiter.max
-  if (limiter) configs[klamm.rateWindowMs] = limiter.duration
-  if (ordered !== undefined) configs[klamm.ordered] = ordered
-  if (priorities) configs[klamm.priorityTopics] = `${topics.high},${topics.normal},${topics.low}`
-  return { ...configs, ...storeConfigs(options) }
+  const configs = given(options).flatMap(([name, value, { needs, write }]) => {
+    if (isKlamm || needs === undefined) return Object.entries(write?.(value, topics, isKlamm) ?? {})
+    if (needs === 'klamm' && value) throw needsKlamm(`the queue option ${name}`)
+    return []
+  })
+  return Object.fromEntries(configs.filter(([, value]) => value !== undefined)) as Configs
 }
 
-function storeConfigs({ concurrency, groups = {}, history = {} }: SettingOptions): Configs {
-  const limit = (value: number | false | undefined) => (value === false ? 0 : value)
-  const { limiter } = groups
-  const configs = {
-    [klamm.concurrency]: limit(concurrency),
-    [klamm.groupConcurrency]: limit(groups.concurrency),
-    [klamm.groupRateMax]: limiter ? limiter.max : limit(limiter),
-    [klamm.groupRateWindowMs]: limiter ? limiter.duration : undefined,
-    [klamm.historyMs]: history.age,
-    [klamm.historyJobs]: history.count,
-    [klamm.historyBytes]: history.bytes,
+export function settingsOf(stored: StoredSettings): QueueSettings {
+  const entries = settingNames.map(name => [name, settings[name].read(stored)])
+  return Object.fromEntries(entries.filter(([, value]) => value !== undefined))
+}
+
+function upTo(max: number): Setting<number>['check'] {
+  return (name, value) => checkInteger(name, value, 1, max)
+}
+
+function checkBoolean(name: string, value: boolean): void {
+  checkOneOf(name, value, [true, false])
+}
+
+export function checkLimits(
+  prefix: string,
+  { concurrency, limiter }: GroupLimits,
+  checkNames: CheckNames,
+): void {
+  if (concurrency !== undefined && concurrency !== false) {
+    checkInteger(`${prefix}concurrency`, concurrency, 1, maxTimerMs)
   }
-  return Object.fromEntries(Object.entries(configs).filter(([, n]) => n !== undefined)) as Configs
+  if (limiter === undefined || limiter === false) return
+  checkNames(`${prefix}limiter`, limiter, ['max', 'duration'])
+  checkInteger(`${prefix}limiter.max`, limiter.max, 1, maxTimerMs)
+  checkInteger(`${prefix}limiter.duration`, limiter.duration, 1, maxTimerMs)
+}
+
+export function checkBackoff(backoff: SettingOptions['backoff'], checkNames: CheckNames): void {
+  if (backoff === undefined || backoff === false) return
+  if (typeof backoff !== 'object' || backoff === null) {
+    throw mustBe('backoff', "{ type: 'fixed' | 'exponential', delay } or false", backoff)
+  }
+  const { type, delay, maxDelay, jitter } = backoff
+  checkOneOf('backoff.type', type ?? null, ['fixed', 'exponential'])
+  const cap = type === 'fixed' ? [] : ['maxDelay']
+  checkNames(`a backoff of type ${type}`, backoff, ['type', 'delay', ...cap, 'jitter'])
+  checkInteger('backoff.delay', delay, 0, maxTimerMs)
+  if (maxDelay !== undefined) checkInteger('backoff.maxDelay', maxDelay, delay, maxTimerMs)
+  if (jitter !== undefined) checkNumber('backoff.jitter', jitter, 1)
 }
 
 export function backoffRules(backoff: BackoffOptions | false): JobBackoff {
@@ -93,51 +228,38 @@ function backoffConfigs(backoff: BackoffOptions | false): Configs {
   }
 }
 
-/** The configs with which each topic is created. */
-export function topicConfigs(
-  topics: QueueTopics,
-  isKlamm: boolean,
-): Record<keyof QueueTopics, Configs> {
-  const deleted = { 'cleanup.policy': 'delete' }
-  // Unlike Klamm, Apache Kafka cannot delete records as soon as their jobs have finished, so on
-  // Apache Kafka the job topics use the default retention.
-  const jobs = isKlamm
-    ? {
-        ...deleted,
-        'retention.ms': -1,
-        'retention.bytes': -1,
-        [queueTopicConfigs.queueGroup]: topics.normal,
-      }
-    : deleted
-  const searchedByTime = { ...deleted, 'message.timestamp.type': 'LogAppendTime' }
-  const smallSegments = isKlamm ? {} : { 'segment.bytes': eventRetentionBytes / 4 }
-  return {
-    high: jobs,
-    normal: jobs,
-    low: jobs,
-    later: { [queueTopicConfigs.scheduleTarget]: topics.normal, 'max.message.bytes': maxCopyBytes },
-    dead: {
-      ...searchedByTime,
-      [deadLetterTopicConfig]: true,
-      'retention.ms': defaultDeadLetterRetentionMs,
-      'max.message.bytes': maxCopyBytes,
-    },
-    events: {
-      ...searchedByTime,
-      ...smallSegments,
-      'retention.ms': eventRetentionMs,
-      'retention.bytes': eventRetentionBytes,
-    },
-    control: { ...searchedByTime, 'retention.ms': controlRetentionMs },
-  }
+function backoffOf(group: StoredConfigs): BackoffOptions | false {
+  const type = group.get(klamm.backoffType)?.value ?? 'none'
+  const delay = numberOf(group, klamm.backoffMs)
+  if (type === 'none' || delay === 0) return false
+  const maxDelay = numberOf(group, klamm.backoffMaxMs)
+  const jitter = numberOf(group, klamm.backoffJitter)
+  return type === 'fixed' || maxDelay === delay
+    ? { type: 'fixed', delay, jitter }
+    : { type: 'exponential', delay, maxDelay, jitter }
 }
 
-/**
- * Returns the retention time of a queue's control topic. That topic stores which dead letters were
- * redriven, so its records must outlive the dead letters.
- */
-export function controlRetentionFor(deadLetterRetentionMs: number): number {
-  return Math.max(controlRetentionMs, 2 * deadLetterRetentionMs)
+function rateConfigs(
+  limiter: GroupLimits['limiter'],
+  maxConfig: string,
+  windowConfig: string,
+): Configs {
+  if (limiter) return { [maxConfig]: limiter.max, [windowConfig]: limiter.duration }
+  return limiter === false ? { [maxConfig]: 0 } : {}
+}
+
+function rateOf(group: StoredConfigs, maxConfig: string, windowConfig: string): RateLimit | false {
+  const max = numberOf(group, maxConfig)
+  return max > 0 && { max, duration: numberOf(group, windowConfig) }
+}
+
+export function attemptsOf(group: StoredConfigs): number {
+  return numberOf(group, klamm.attempts) || numberOf(group, deliveryLimit)
+}
+
+export function concurrencyOf(group: StoredConfigs): QueueSettings['concurrency'] {
+  if (!hasOwn(group, klamm.concurrency)) return undefined
+  return numberOf(group, klamm.concurrency) || false
 }
 
 export function isOrdered(group: StoredConfigs): boolean {
@@ -150,45 +272,11 @@ export function checkOrderOrPriorities(queue: string, ordered: boolean, prioriti
   throw invalid(`queue ${queue} cannot enable both 'ordered' and 'priorities': ${problem}`)
 }
 
-type GroupSettings = Pick<QueueSettings, 'attempts' | 'backoff' | 'limiter' | 'ordered'>
-
-export function groupSettings(group: StoredConfigs): GroupSettings {
-  const number = (name: string): number => Number(group.get(name)?.value ?? 0)
-  const [type, delay] = [group.get(klamm.backoffType)?.value ?? 'none', number(klamm.backoffMs)]
-  const [maxDelay, jitter] = [number(klamm.backoffMaxMs), number(klamm.backoffJitter)]
-  const backoff: BackoffOptions =
-    type === 'fixed' || maxDelay === delay
-      ? { type: 'fixed', delay, jitter }
-      : { type: 'exponential', delay, maxDelay, jitter }
-  const max = number(klamm.rateMax)
-  return {
-    attempts: number(klamm.attempts) || number(deliveryLimit),
-    backoff: type !== 'none' && delay > 0 && backoff,
-    limiter: max > 0 && { max, duration: number(klamm.rateWindowMs) },
-    ordered: isOrdered(group),
-  }
+function numberOf(configs: StoredConfigs, name: string): number {
+  return Number(configs.get(name)?.value ?? 0)
 }
 
-/** The settings of a job store. Each is present only if the queue has a value of its own for it. */
-export function storeSettings(
-  group: StoredConfigs,
-): Pick<QueueSettings, 'concurrency' | 'groups' | 'history'> {
-  const number = (name: string): number => Number(group.get(name)?.value ?? 0)
-  const isSet = (...names: string[]): boolean => names.some(n => group.get(n)?.source === 'group')
-  const max = number(klamm.groupRateMax)
-  const groups = {
-    concurrency: number(klamm.groupConcurrency) || false,
-    limiter: max > 0 && { max, duration: number(klamm.groupRateWindowMs) },
-  } as const
-  const { historyMs, historyJobs, historyBytes } = klamm
-  const history = {
-    age: number(historyMs),
-    count: number(historyJobs),
-    bytes: number(historyBytes),
-  }
-  return {
-    ...(isSet(klamm.concurrency) && { concurrency: number(klamm.concurrency) || false }),
-    ...(isSet(klamm.groupConcurrency, klamm.groupRateMax) && { groups }),
-    ...(isSet(historyMs, historyJobs, historyBytes) && { history }),
-  }
+/** Whether the group has a value of its own for one of these configs. */
+function hasOwn(group: StoredConfigs, ...names: string[]): boolean {
+  return names.some(name => group.get(name)?.source === 'group')
 }

@@ -16,19 +16,22 @@ import { fetchTopicOffsets } from '../admin/topic-offsets.ts'
 import { createPartitions, createTopics, deleteTopics, type NewTopic } from '../admin/topics.ts'
 import type { ClientCore } from '../core.ts'
 import { invalid, KafkaError } from '../errors.ts'
-import { formatValue, hasCode, isDenied, needsStore } from './errors.ts'
-import { storeSettingNames } from './options.ts'
+import { formatValue } from '../option-checks.ts'
 import {
   baseGroupConfigs,
-  type Configs,
-  checkOrderOrPriorities,
   controlRetentionFor,
   deadLetterTopicConfig,
+  topicConfigs,
+} from './base-configs.ts'
+import { hasCode, isDenied, needsStore } from './errors.ts'
+import {
+  type Configs,
+  checkOrderOrPriorities,
+  concurrencyOf,
   givenGroupConfigs,
   isOrdered,
   type StoredConfigs,
-  storeSettings,
-  topicConfigs,
+  storeOnlySetting,
 } from './settings.ts'
 import { copyRules, isJobStore, summariesOf } from './store/upkeep.ts'
 import {
@@ -118,7 +121,7 @@ export async function setUp(context: QueueContext, options: SetupOptions): Promi
   const config = configs.normal?.get(queueTopicConfigs.store)?.value === 'true'
   let isStore = isNew ? wantsStore(context, options) : config
   if (!isNew && configs.normal === undefined) isStore = await isJobStore(context, signal)
-  const setting = storeSettingNames.find(each => options[each] !== undefined)
+  const setting = storeOnlySetting(options)
   if (setting !== undefined && !isStore) throw needsStore(context, `the queue option ${setting}`)
   if (create) await apply(context, stored, given, { ...options, isStore })
   if (!isKlamm) {
@@ -256,7 +259,7 @@ function checkPartitions(queue: string, { normal }: TopicStates, wanted: number 
 /** Each partition runs at least one job at a time. */
 function checkConcurrency(queue: string, { states, configs }: Stored, options: Changes): void {
   if (options.concurrency === undefined && options.partitions === undefined) return
-  const { concurrency = configs.group && storeSettings(configs.group).concurrency } = options
+  const { concurrency = configs.group && concurrencyOf(configs.group) } = options
   const { partitions = exists(states.normal) ? states.normal.length : 1 } = options
   if (!concurrency || concurrency >= partitions) return
   const problem = `its concurrency of ${concurrency} cannot be divided among ${partitions} partitions`

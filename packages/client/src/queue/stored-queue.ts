@@ -10,7 +10,7 @@ import { type AdminCallOptions, settleOne } from '../admin/retry-loop.ts'
 import type { ClientCore } from '../core.ts'
 import { KafkaError } from '../errors.ts'
 import { hasCode, isDenied } from './errors.ts'
-import { groupSettings, type StoredConfigs, storeSettings } from './settings.ts'
+import { type StoredConfigs, settingsOf } from './settings.ts'
 import {
   escapedTopicOf,
   isPlainName,
@@ -148,14 +148,12 @@ export async function readSettings(context: QueueContext): Promise<QueueSettings
   const [group, dead] = await describeConfigs(core, { resources })
   const { normal, high } = await topicStates(context)
   if (!exists(normal)) throw notFound(name)
-  return {
-    ...groupSettings(group?.configs ?? new Map()),
-    ...storeSettings(group?.configs ?? new Map()),
-    priorities: context.isKlamm && exists(high),
-    partitions: normal.length,
-    replicationFactor: normal[0]?.length ?? 0,
-    deadLetterRetention: Number(dead?.configs.get('retention.ms')?.value),
-  }
+  return settingsOf({
+    group: group?.configs ?? new Map(),
+    deadLetters: dead?.configs ?? new Map(),
+    partitions: normal,
+    hasPriorityTopics: context.isKlamm && exists(high),
+  })
 }
 
 export function notFound(queue: string): KafkaError {

@@ -3,7 +3,7 @@
 import { Buffer } from 'node:buffer'
 import { deadLetterTopicOf, priorityTopicOf, scheduleTopicOf } from '@klamm/protocol'
 import { invalid } from '../errors.ts'
-import { formatValue } from './errors.ts'
+import { formatValue } from '../option-checks.ts'
 import type { JobPriority } from './types.ts'
 
 export interface QueueTopics {

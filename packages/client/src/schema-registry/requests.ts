@@ -2,10 +2,10 @@
 
 import { Buffer } from 'node:buffer'
 import { exchange, nodeClock, systemCode, systemRandom } from '@klamm/base/node'
-import { abortedError, invalid } from '../errors.ts'
+import { abortedError } from '../errors.ts'
 import { retrying } from '../network/retry.ts'
 import { within } from '../network/with-timeout.ts'
-import { positive } from '../options.ts'
+import { checkNonNegativeInteger, positiveMs } from '../option-checks.ts'
 import { messageOf } from '../serde/apply.ts'
 import { SchemaRegistryError } from './errors.ts'
 import { maxMessageLength, maxResponseBytes } from './limits.ts'
@@ -31,10 +31,8 @@ export class Requests {
   constructor(options: SchemaRegistryOptions) {
     this.endpoints = endpointsOf(options)
     const { retries = 2, signal = new AbortController().signal, ssl } = options
-    if (!Number.isSafeInteger(retries) || retries < 0) {
-      throw invalid(`retries must be a non-negative integer, got ${retries}`)
-    }
-    const timeoutMs = Math.min(positive('timeoutMs', options.timeoutMs, 10_000), 2 ** 31 - 1)
+    checkNonNegativeInteger('retries', retries)
+    const timeoutMs = Math.min(positiveMs('timeoutMs', options.timeoutMs, 10_000), 2 ** 31 - 1)
     const limits = { maxResponseBytes, idleMs: timeoutMs, totalMs: timeoutMs, tls: ssl }
     this.#timeoutMs = timeoutMs
     this.#retries = retries

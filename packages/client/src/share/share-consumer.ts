@@ -6,12 +6,12 @@ import type { SignalOptions } from '../consumer/consumer.ts'
 import { EventHub } from '../consumer/events.ts'
 import type { ClientCore } from '../core.ts'
 import { abortedError, invalid, KafkaError } from '../errors.ts'
+import { positiveInt32 } from '../option-checks.ts'
 import { ShareEngine } from './share-engine.ts'
 import type { ShareConsumerEvents } from './share-events.ts'
 import type { ShareMessage } from './share-message.ts'
 import {
   checkCloseTimeout,
-  positiveInteger,
   resolveRunOptions,
   resolveShareOptions,
   type ShareConsumerOptions,
@@ -139,7 +139,7 @@ export class ShareConsumer<K = Buffer, V = Buffer> implements AsyncDisposable {
     if (!this.#isConsuming || this.#isIterated) {
       throw invalid('setConcurrency() must be called after run(); it does not apply to messages()')
     }
-    this.#engine.slots.setConcurrency(positiveInteger('concurrency', concurrency))
+    this.#engine.slots.setConcurrency(positiveInt32('concurrency', concurrency))
     this.#engine.wake()
   }
 

@@ -2,6 +2,7 @@
 
 import type { Buffer } from 'node:buffer'
 import { invalid } from '../errors.ts'
+import { checkNonEmpty, checkOneOf, formatValue, mustBe, positiveInt32 } from '../option-checks.ts'
 import type { Deserializer } from '../serde/serde.ts'
 import type { ShareMessage } from './share-message.ts'
 
@@ -77,14 +78,15 @@ export function resolveShareOptions<K, V>(
   options: ShareConsumerOptions<K, V>,
 ): ResolvedShareOptions<K, V> {
   const { groupId, topics, rackId, onRecordError = 'release', renewLocks = true } = options
-  if (!isName(groupId)) throw mustBe('groupId', 'a non-empty string', groupId)
+  checkNonEmpty('groupId', groupId)
   if (!Array.isArray(topics) || topics.length === 0 || !topics.every(isName)) {
-    throw mustBe('topics', 'a non-empty array of topic names', topics)
+    const got = Array.isArray(topics)
+      ? `[${topics.map(formatValue).join(', ')}]`
+      : formatValue(topics)
+    throw invalid(`topics must be a non-empty array of topic names, got ${got}`)
   }
-  if (rackId !== undefined && !isName(rackId)) throw mustBe('rackId', 'a non-empty string', rackId)
-  if (onRecordError !== 'release' && onRecordError !== 'reject') {
-    throw mustBe('onRecordError', "'release' or 'reject'", onRecordError)
-  }
+  if (rackId !== undefined) checkNonEmpty('rackId', rackId)
+  checkOneOf('onRecordError', onRecordError, ['release', 'reject'])
   if (typeof renewLocks !== 'boolean') throw mustBe('renewLocks', 'a boolean', renewLocks)
   for (const name of ['key', 'value'] as const) {
     if (options[name] === undefined || typeof options[name]?.deserialize === 'function') continue
@@ -102,8 +104,8 @@ export function resolveShareOptions<K, V>(
     topics: [...new Set<string>(topics)],
     onRecordError,
     renewLocks,
-    maxWaitMs: positiveInteger('maxWaitMs', options.maxWaitMs ?? 500),
-    maxBytes: positiveInteger('maxBytes', options.maxBytes ?? 8 * 1024 * 1024),
+    maxWaitMs: positiveInt32('maxWaitMs', options.maxWaitMs ?? 500),
+    maxBytes: positiveInt32('maxBytes', options.maxBytes ?? 8 * 1024 * 1024),
   }
 }
 
@@ -112,7 +114,7 @@ export function resolveRunOptions<K, V>(options: ShareRunOptions<K, V>): Resolve
   const { eachMessage, concurrency = 1, autoAccept = true } = options
   if (typeof autoAccept !== 'boolean') throw mustBe('autoAccept', 'a boolean', autoAccept)
   if (typeof eachMessage !== 'function') throw mustBe('eachMessage', 'a function', eachMessage)
-  return { eachMessage, concurrency: positiveInteger('concurrency', concurrency), autoAccept }
+  return { eachMessage, concurrency: positiveInt32('concurrency', concurrency), autoAccept }
 }
 
 /** Throws ERR_INVALID_ARGUMENT. */
@@ -121,20 +123,6 @@ export function checkCloseTimeout(timeoutMs: number): void {
   throw mustBe('timeoutMs', 'a non-negative number', timeoutMs)
 }
 
-export function positiveInteger(name: string, value: number): number {
-  if (Number.isInteger(value) && value > 0 && value < 2 ** 31) return value
-  throw mustBe(name, 'an integer between 1 and 2^31 - 1', value)
-}
-
 function isName(value: unknown): boolean {
   return typeof value === 'string' && value !== ''
-}
-
-function mustBe(name: string, rule: string, value: unknown): Error {
-  return invalid(`${name} must be ${rule}, got ${shown(value)}`)
-}
-
-function shown(value: unknown): string {
-  if (Array.isArray(value)) return `[${value.map(shown).join(', ')}]`
-  return typeof value === 'string' ? `'${value}'` : String(value)
 }

@@ -3,6 +3,7 @@
 import { resolve } from 'node:path'
 import { ConfigError } from '@klamm/base/env'
 import { type ApplicationLogger, checkRuntime, createLogger, type LogLevel } from '@klamm/base/node'
+import type { OptionalTuning } from '@klamm/broker/config'
 import { levelOf, logWriter } from '@klamm/node/config/application-logger'
 import type { BackupOptions } from '@klamm/node/config/backup-option'
 import type { SchemaRegistryOptions } from '@klamm/node/config/registry-option'
@@ -21,6 +22,7 @@ type Optional<T> = { readonly [K in keyof T]?: T[K] | undefined }
  * `logger`, `reuse` and `env`. Each may also come from an environment variable. With only
  * `dataDirectory`, the instance is a cluster of its own. Instances find each other through `join`,
  * or through `id`, `cluster` and `voters`.
+ * @interface
  */
 export type BrokerOptions = Optional<{
   /**
@@ -106,7 +108,6 @@ export type BrokerOptions = Optional<{
   metricsToken: string
   /** The broker's memory budget, such as `512MiB`. Default: half of the container's memory. */
   memory: string
-  slowRequestMs: number
   /** Backs the cluster up continuously, to `s3://bucket/prefix` or `file:///path`. */
   backup: string | (Omit<BackupOptions, 'url'> & { readonly url?: string | undefined })
   /** Serves Confluent's Schema Registry API, by default on port 8081. Set it on all instances. */
@@ -127,7 +128,8 @@ export type BrokerOptions = Optional<{
    * over these variables. Default: `process.env`.
    */
   env: Variables
-}>
+}> &
+  OptionalTuning
 
 /**
  * Starts a broker inside your application. The brokers of all instances of the application form one

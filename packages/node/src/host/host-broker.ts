@@ -4,6 +4,7 @@ import { accessSync, constants, mkdirSync } from 'node:fs'
 import { ConfigError, type Logger, type StorageEngine, type Timer } from '@klamm/base/env'
 import { nodeClock, SocketNetwork, systemRandom, systemSecrets } from '@klamm/base/node'
 import { type Broker, newUsers } from '@klamm/broker'
+import { tuningOf } from '@klamm/broker/config'
 import { warnOfIgnoredConfigs } from '../config/ignored-configs.ts'
 import { isUnused } from '../directory/first-start.ts'
 import { generationFile } from '../directory/generation.ts'
@@ -328,7 +329,7 @@ function nodeOptions(
     durability: settings.durability,
     config: [...settings.config],
     logLevel: settings.logLevel,
-    slowRequestMs: settings.slowRequestMs,
+    ...tuningOf(settings),
     backup: settings.backup,
     schemaRegistry: settings.schemaRegistry,
     memory: placementOf(settings, mode),

@@ -2,13 +2,13 @@
 // a thread or process.
 
 import type { UserCredential } from '@klamm/broker'
-import type { ListenerPlan } from '@klamm/broker/config'
+import type { ListenerPlan, OptionalTuning } from '@klamm/broker/config'
 import type { VoterId } from '@klamm/raft'
 import type { BackupOptions } from '../config/backup-option.ts'
 import type { RegistryPlan } from '../config/registry-option.ts'
 import type { MemoryPlacement } from './memory-budget.ts'
 
-export interface NodeOptions {
+export interface NodeOptions extends OptionalTuning {
   readonly brokerId: number
   readonly clusterId: string
   /**
@@ -35,8 +35,6 @@ export interface NodeOptions {
   readonly durability: Durability
   /** Kafka's broker configs, as [name, value] pairs. */
   readonly config: readonly (readonly [string, string])[]
-  /** Client requests that take longer than this are logged; undefined disables this logging. */
-  readonly slowRequestMs?: number | undefined
   readonly backup?: BackupOptions | undefined
   readonly schemaRegistry?: RegistryPlan | undefined
   /** Determines the memory budget. */

@@ -30,7 +30,7 @@ import {
   type Resumption,
   type TokenChecks,
 } from '@klamm/broker'
-import { type ListenerPlan, listenerValue, memoryLimits } from '@klamm/broker/config'
+import { type ListenerPlan, listenerValue, memoryLimits, tuningOf } from '@klamm/broker/config'
 import { iamSettingsOf, mechanismsOf } from '../config/iam-listeners.ts'
 import { cleartextMechanisms } from '../config/listeners.ts'
 import { clearFirstStartMarker, isFirstStart } from '../directory/first-start.ts'
@@ -134,7 +134,7 @@ async function open(
       resumption: env.resumption,
       firstUsers,
       peerEndpoint: options.peerEndpoint,
-      slowRequestMs: options.slowRequestMs,
+      ...tuningOf(options),
       backup: { intervalMs: backup?.intervalMs, retentionMs: backup?.retentionMs },
       interceptor,
       schemaRegistry,

@@ -7,6 +7,7 @@ import { z } from 'zod'
 import { backupInFile, backupOption } from '../config/backup-option.ts'
 import { memoryOption } from '../config/memory-option.ts'
 import { registrySettings } from '../config/registry-option.ts'
+import { defaultedTuning } from '../config/tuning-options.ts'
 import { configs } from '../config/yaml/configs.ts'
 
 export type TcpAddress = Address & { readonly kind: 'tcp' }
@@ -210,11 +211,7 @@ export const brokerSchema = z.strictObject({
       "The broker's memory budget, such as `512MiB`. Default for `klamm broker`: the " +
         "container's memory. Default for `startBroker`: half of it.",
     ),
-  slowRequestMs: z
-    .number()
-    .positive()
-    .default(1_000)
-    .describe('Client requests that take longer than this many milliseconds are logged.'),
+  ...defaultedTuning,
   backup: backupOption.optional(),
   schemaRegistry: registrySettings
     .extend({

@@ -3,7 +3,7 @@
 
 import { addressText, ConfigError } from '@klamm/base/env'
 import type { LogLevel } from '@klamm/base/node'
-import type { ListenerPlan } from '@klamm/broker/config'
+import { type ListenerPlan, type Tuning, tuningOf } from '@klamm/broker/config'
 import type { BackupOptions } from '../config/backup-option.ts'
 import { replicationDefaults, serviceDefaults } from '../config/config-defaults.ts'
 import { checkedConfig } from '../config/config-names.ts'
@@ -43,7 +43,7 @@ export interface JoinSettings extends CommonSettings {
 
 export type PeerCredentials = Pick<CommonSettings['peers'], 'tls' | 'secrets'>
 
-interface CommonSettings {
+interface CommonSettings extends Readonly<Tuning> {
   /** Default: true. */
   readonly mayBootstrap?: boolean
   /** Default: a zone of its own. */
@@ -67,7 +67,6 @@ interface CommonSettings {
   readonly metrics: TcpAddress | undefined
   readonly metricsToken: string | undefined
   readonly memoryBytes?: number | undefined
-  readonly slowRequestMs: number
   readonly backup?: BackupOptions | undefined
   readonly schemaRegistry?: RegistryPlan | undefined
   readonly config: ReadonlyMap<string, string>
@@ -124,7 +123,7 @@ export function brokerSettings(sources: BrokerSources): BrokerSettings {
     metrics: data.metrics,
     metricsToken: data.metricsToken,
     memoryBytes: data.memory,
-    slowRequestMs: data.slowRequestMs,
+    ...tuningOf(data),
     backup: data.backup,
     schemaRegistry: registryOf(data, config, listeners),
     config: new Map([...withAutopilot(defaults, data, config), ...config]),

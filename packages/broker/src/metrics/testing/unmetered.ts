@@ -4,8 +4,4 @@ import { silentLogger } from '@klamm/base/env'
 import { TestClock } from '@klamm/base/testing'
 import { RequestMeter } from '../request-meter.ts'
 
-export const unmetered = new RequestMeter({
-  clock: new TestClock(),
-  log: silentLogger,
-  slowRequestMs: Number.POSITIVE_INFINITY,
-})
+export const unmetered = new RequestMeter({ clock: new TestClock(), log: silentLogger })

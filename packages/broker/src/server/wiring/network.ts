@@ -1,6 +1,7 @@
 // Constructs the broker's connections: listeners for clients, and channels to the other brokers.
 
 import { peerListener } from '../../config/listeners.ts'
+import { tuningOf } from '../../config/tuning.ts'
 import { ControllerChannel } from '../../network/controller-channel.ts'
 import { PeerChannels, type SendToBroker } from '../../network/peer-channels.ts'
 import { Authenticator } from '../../security/authentication/authenticator.ts'
@@ -10,7 +11,6 @@ import type { WiringContext } from './context.ts'
 export function createListeners(context: WiringContext): BrokerListeners {
   const { env, options, times, sizes, image, layers } = context
   const { brokerId, listeners, inProcessNetwork, config } = options
-  const { slowRequestMs = Number.POSITIVE_INFINITY } = options
   const { clock, log, secrets } = env
   return new BrokerListeners({
     env,
@@ -30,7 +30,7 @@ export function createListeners(context: WiringContext): BrokerListeners {
     }),
     layers,
     memory: context.memory,
-    slowRequestMs,
+    tuning: tuningOf(options),
     maxRequestBytes: sizes.requestBytes,
     quotaWindowSeconds: times.quotaWindowSeconds,
     mutationWindowSeconds: times.mutationWindowSeconds,

@@ -6,8 +6,9 @@
 // 4. The reset policy.
 
 import type { ClientCore } from '../../core.ts'
-import { invalid, KafkaError } from '../../errors.ts'
+import { KafkaError } from '../../errors.ts'
 import { isOtherTopic } from '../../metadata/topic-info.ts'
+import { checkNonNegativeInteger } from '../../option-checks.ts'
 import type { PartitionProgress } from '../commit/auto-commit.ts'
 import { actionFor, type GroupError } from '../group/core/error-actions.ts'
 import type { OwnedPartition } from '../owned-partition.ts'
@@ -185,9 +186,7 @@ function isFatalLookupError(error: KafkaError, failures: number): boolean {
 export function checkTarget(target: SeekTarget): void {
   const place = 'timestamp' in target ? target.timestamp : target.offset
   if (place === 'beginning' || place === 'end') return
-  if (Number.isSafeInteger(place) && place >= 0) return
-  const name = 'timestamp' in target ? 'timestamp' : 'offset'
-  throw invalid(`${name} must be a non-negative integer, got ${place}`)
+  checkNonNegativeInteger('timestamp' in target ? 'timestamp' : 'offset', place)
 }
 
 export function applySeek(fetch: FetchPartition, target: SeekTarget): void {

@@ -2,6 +2,7 @@
 
 import { maxStringBytes } from '@klamm/protocol'
 import { invalid } from '../../errors.ts'
+import { checkNonEmpty, positiveInt32 } from '../../option-checks.ts'
 import type { TransactionVersion } from './core/transaction-machine.ts'
 
 /**
@@ -31,16 +32,11 @@ export function transactionSettingsOf(
 ): TransactionSettings | undefined {
   const { transactionalId, transactionTimeoutMs: timeoutMs = 60_000 } = given
   if (transactionalId === undefined) return undefined
-  if (typeof transactionalId !== 'string' || transactionalId === '') {
-    throw invalid(`transactionalId must be a non-empty string, got '${String(transactionalId)}'`)
-  }
+  checkNonEmpty('transactionalId', transactionalId)
   const { length } = new TextEncoder().encode(transactionalId)
   if (length > maxStringBytes) {
     throw invalid(`transactionalId must have at most ${maxStringBytes} bytes, got ${length}`)
   }
-  if (!Number.isInteger(timeoutMs) || timeoutMs < 1 || timeoutMs >= 2 ** 31) {
-    const rule = 'must be an integer between 1 and 2^31 - 1'
-    throw invalid(`transactionTimeoutMs ${rule}, got ${String(timeoutMs)}`)
-  }
+  positiveInt32('transactionTimeoutMs', timeoutMs)
   return { transactionalId, timeoutMs, maxVersion: given[maxTransactionVersion] ?? 2 }
 }

@@ -3,7 +3,7 @@
 // cursor, because row ids are committed out of order.
 
 import { invalid } from '../../errors.ts'
-import { formatValue } from '../errors.ts'
+import { formatValue } from '../../option-checks.ts'
 import type { OutboxCounts, Queryable, RejectedJob } from './types.ts'
 
 export const defaultOutboxTable = 'klamm_outbox'

@@ -3,7 +3,8 @@
 
 import { type JobOperation, type JobOutcome, jobLimits } from '@klamm/protocol/jobs'
 import { invalid, KafkaError } from '../../errors.ts'
-import { formatValue, isUnrecoverable, lockLostError } from '../errors.ts'
+import { formatValue } from '../../option-checks.ts'
+import { isUnrecoverable, lockLostError } from '../errors.ts'
 import { errorFields, errorText, stackText } from '../thrown.ts'
 import type { Job } from '../types.ts'
 import { encodeResult, reportedResult } from '../worker/job-result.ts'

@@ -4,7 +4,7 @@ import { once, type Timer } from '@klamm/base/env'
 import { within } from '../../network/with-timeout.ts'
 import { minBrokerCloseMs } from '../../share/core/limits.ts'
 import { randomId } from '../records.ts'
-import { groupSettings } from '../settings.ts'
+import { attemptsOf } from '../settings.ts'
 import { readableConfigs } from '../stored-queue.ts'
 import type { JobSource, WorkerParts } from '../worker/job-source.ts'
 import { type ClaimOwner, ClaimSession } from './claim-session.ts'
@@ -141,7 +141,7 @@ export class ClaimSource<Data, Result> implements JobSource {
   async #readAttempts(): Promise<void> {
     const { core, topics } = this.#store.context
     const [group] = await readableConfigs(core, [{ type: 'group', name: topics.normal }])
-    if (group !== undefined) this.#slots.queueAttempts = groupSettings(group).attempts
+    if (group !== undefined) this.#slots.queueAttempts = attemptsOf(group)
   }
 
   readonly #stop = once(async () => {

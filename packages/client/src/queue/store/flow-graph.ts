@@ -2,15 +2,9 @@
 
 import { jobLimits } from '@klamm/protocol/jobs'
 import { invalid } from '../../errors.ts'
-import { formatValue } from '../errors.ts'
+import { checkOneOf, formatValue } from '../../option-checks.ts'
 import type { FlowJob } from '../flow-types.ts'
-import {
-  checkJobOptions,
-  checkLabel,
-  checkNames,
-  checkOneOf,
-  unnamedJobOptionNames,
-} from '../options.ts'
+import { checkJobOptions, checkLabel, checkNames, unnamedJobOptionNames } from '../options.ts'
 
 export interface SortedJob {
   readonly job: FlowJob

@@ -2,8 +2,10 @@
 // move to another partition when partitions are added.
 
 import { type DescribedGroup, type GroupRules, jobLimits } from '@klamm/protocol/jobs'
+import { checkOneOf } from '../../option-checks.ts'
 import type { GroupInfo, GroupOptions, GroupPage, PageOptions } from '../lookup-types.ts'
-import { checkLabel, checkLimits, checkNames, checkOneOf, limitOf } from '../options.ts'
+import { checkLabel, checkNames, limitOf } from '../options.ts'
+import { checkLimits } from '../settings.ts'
 import type { RateLimit } from '../types.ts'
 import type { Leaders } from './leaders.ts'
 import { mergedPage } from './merged-pages.ts'
@@ -23,7 +25,11 @@ export class Groups {
   async set(group: string, options: GroupOptions): Promise<void> {
     checkNames('a group', options, ['concurrency', 'limiter', 'paused'])
     const { concurrency, limiter, paused } = options
-    checkLimits('', { concurrency: concurrency ?? undefined, limiter: limiter ?? undefined })
+    checkLimits(
+      '',
+      { concurrency: concurrency ?? undefined, limiter: limiter ?? undefined },
+      checkNames,
+    )
     checkOneOf('paused', paused, [true, false])
     const rules: GroupRules = {
       concurrency: concurrency === false ? 0 : (concurrency ?? undefined),

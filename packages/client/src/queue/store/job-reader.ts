@@ -11,9 +11,10 @@ import {
   type StoreSummary,
 } from '@klamm/protocol/jobs'
 import { invalid } from '../../errors.ts'
-import { endError, formatValue } from '../errors.ts'
+import { checkOneOf, formatValue } from '../../option-checks.ts'
+import { endError } from '../errors.ts'
 import type { JobDetails, JobFilter, JobPage, JobState, QueueSummary } from '../lookup-types.ts'
-import { checkLabel, checkOneOf, limitOf } from '../options.ts'
+import { checkLabel, limitOf } from '../options.ts'
 import { whenPrepared } from '../preparing.ts'
 import { describeSchedule } from '../schedule.ts'
 import type { DeadLetter, DelayedJob, JobCounts, JobStatus, WaitingJob } from '../types.ts'

@@ -3,7 +3,7 @@
 import { Buffer } from 'node:buffer'
 import type { Page } from '@klamm/protocol/jobs'
 import { invalid } from '../../errors.ts'
-import { formatValue } from '../errors.ts'
+import { formatValue } from '../../option-checks.ts'
 import { maxPageRounds } from '../limits.ts'
 
 /** Fetches a page. An item's cursor continues after the item. */

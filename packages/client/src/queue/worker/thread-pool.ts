@@ -10,7 +10,7 @@ import { isLateResult, launchOptions, siblingUrl } from '@klamm/base/node'
 import type { Piscina } from 'piscina'
 import { invalid, KafkaError } from '../../errors.ts'
 import { within } from '../../network/with-timeout.ts'
-import { formatValue } from '../errors.ts'
+import { formatValue } from '../../option-checks.ts'
 import {
   abortGraceMs,
   maxThreadInterruptions,

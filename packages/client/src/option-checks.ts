@@ -1,0 +1,63 @@
+// The checks that the options of all clients are made of. Each throws ERR_INVALID_ARGUMENT with the
+// option's name, its rule and the value received, so none of them is for a secret.
+
+import { invalid, type KafkaError } from './errors.ts'
+
+export function mustBe(name: string, rule: string, value: unknown): KafkaError {
+  return invalid(`${name} must be ${rule}, got ${formatValue(value)}`)
+}
+
+export function checkInteger(name: string, value: unknown, min: number, max: number): void {
+  if (Number.isInteger(value) && (value as number) >= min && (value as number) <= max) return
+  throw mustBe(name, `an integer from ${min} to ${max}`, value)
+}
+
+/** For a value that is sent in one of Kafka's 32-bit fields. */
+export function positiveInt32(name: string, value: number): number {
+  if (Number.isInteger(value) && value > 0 && value < 2 ** 31) return value
+  throw mustBe(name, 'an integer between 1 and 2^31 - 1', value)
+}
+
+export function integerAtLeast(name: string, value: number, least: number): number {
+  if (Number.isSafeInteger(value) && value >= least) return value
+  throw mustBe(name, `an integer of at least ${least}`, value)
+}
+
+export function checkNonNegativeInteger(name: string, value: number): void {
+  if (!Number.isSafeInteger(value) || value < 0) throw mustBe(name, 'a non-negative integer', value)
+}
+
+export function checkNumber(name: string, value: unknown, max: number, unit = ''): void {
+  if (typeof value === 'number' && value >= 0 && value <= max) return
+  throw mustBe(name, `a number${unit} from 0 to ${max}`, value)
+}
+
+/** Returns `otherwise` for undefined. */
+export function positiveMs(name: string, value: number | undefined, otherwise: number): number {
+  if (value === undefined) return otherwise
+  if (typeof value === 'number' && value > 0 && value <= Number.MAX_SAFE_INTEGER) return value
+  throw mustBe(name, 'a positive number of ms', value)
+}
+
+export function checkNonEmpty(name: string, value: unknown): void {
+  if (typeof value !== 'string' || value === '') throw mustBe(name, 'a non-empty string', value)
+}
+
+/** Accepts undefined. */
+export function checkOneOf(name: string, value: unknown, allowed: readonly unknown[]): void {
+  if (value === undefined || allowed.includes(value)) return
+  throw mustBe(name, allowed.map(formatValue).join(' or '), value)
+}
+
+/** Formats a value for use in an error message. */
+export function formatValue(value: unknown): string {
+  if (typeof value === 'string') return `'${value.length > 60 ? `${value.slice(0, 60)}…` : value}'`
+  if (typeof value === 'function') return 'a function'
+  const hasText = value instanceof Date || value instanceof RegExp
+  if (typeof value !== 'object' || value === null || hasText) return String(value)
+  try {
+    return JSON.stringify(value).slice(0, 200)
+  } catch {
+    return 'an object'
+  }
+}
