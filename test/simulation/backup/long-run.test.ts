@@ -11,7 +11,7 @@ import { SimCluster } from '../../../packages/testing/src/simulation/sim-cluster
 const limitMs = 1_000_000
 const { signal } = new AbortController()
 
-async function started(maxObjects = Number.POSITIVE_INFINITY) {
+async function started(maxObjects = Number.POSITIVE_INFINITY, retentionMs = 20_000) {
   const world = new SimWorld({ seed: 1 })
   const objects = new SimObjectStore(world.scheduler, world.random('objects'))
   const view = objects.view.bind(objects)
@@ -24,7 +24,7 @@ async function started(maxObjects = Number.POSITIVE_INFINITY) {
     }
     return store
   }
-  const backup = { intervalMs: 1_000, retentionMs: 20_000 }
+  const backup = { intervalMs: 1_000, retentionMs }
   const cluster = new SimCluster({ world, brokerIds: [1], config: new Map(), objects, backup })
   cluster.start(1)
   await world.scheduler.runUntilTrue(() => cluster.isReady(), limitMs)
@@ -61,7 +61,7 @@ async function started(maxObjects = Number.POSITIVE_INFINITY) {
     await settle(env.clock.sleep(1_000))
     await settle(next.stop(2, 5_000))
   }
-  return { cluster, failDeploy, objects, wait, write, restorableRecords }
+  return { cluster, failDeploy, objects, settle, wait, write, restorableRecords }
 }
 
 test('an idle cluster uploads nothing, and keeps its last point beyond the retention', async () => {
@@ -72,6 +72,23 @@ test('an idle cluster uploads nothing, and keeps its last point beyond the reten
   await wait(200)
   expect(objects.counts.put).toBe(put)
   expect(await restorableRecords()).toEqual([3])
+})
+
+test('an idle cluster lists nothing, and a close makes the same requests for any number of points', async () => {
+  const closes = []
+  for (const points of [3, 100]) {
+    const { cluster, objects, settle, wait, write } = await started(undefined, 3_600_000)
+    objects.pageSize = 10
+    await write(points)
+    await wait(2)
+    const { list } = objects.counts
+    await wait(600)
+    expect(objects.counts.list).toBe(list)
+    const before = { ...objects.counts }
+    await settle(cluster.stop(1, 5_000))
+    closes.push({ list: objects.counts.list - list, put: objects.counts.put - before.put })
+  }
+  expect(closes).toEqual([0, 1].map(() => ({ list: 0, put: 1 })))
 })
 
 test('the small objects of a chain are merged into one', async () => {

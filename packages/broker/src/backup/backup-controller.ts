@@ -1,6 +1,6 @@
 // Runs rounds and collections while this broker is the active controller.
 
-import { Backoff, type Random, uuidFrom } from '@klamm/base'
+import { assert, Backoff, type Random, uuidFrom } from '@klamm/base'
 import {
   type Clock,
   type Logger,
@@ -19,7 +19,7 @@ import type { Round } from './core/names.ts'
 import type { ResolvedSettings } from './core/settings.ts'
 import { History } from './history.ts'
 import { ManifestWriter } from './manifest-writer.ts'
-import { RivalWatch } from './rival-watch.ts'
+import { OwnerWatch } from './owner-watch.ts'
 import { type Ask, Rounds, servingBrokers } from './rounds.ts'
 
 export interface BackupControllerOptions {
@@ -34,6 +34,8 @@ export interface BackupControllerOptions {
   readonly activeTerm: () => number | undefined
   /** Resolves to whether a majority still follows this broker. */
   readonly leads: () => Promise<boolean>
+  /** Set for a single instance that may write to its history only while it holds the lease. */
+  readonly lease?: { readonly isValid: boolean } | undefined
   readonly ask: Ask
   readonly status: () => RoundStatus
   readonly onStatus: (status: RoundStatus) => void
@@ -49,24 +51,33 @@ const maxUnreadable = 3
 /** How often the controller checks that the prefix was not emptied, in ms. */
 const claimCheckMs = 60_000
 
+/** What a controller knows during one Raft term. */
 interface Term {
   readonly term: number
+  /** The last round that has begun. It never goes back, because objects are named by it. */
   round: number
+  /** How often the newest manifest could not be read. */
   unreadableCount: number
+  /** Both are unset until the newest manifest has been read. */
   rounds?: Rounds | undefined
-  readonly rivals: RivalWatch
+  owners?: OwnerWatch | undefined
   /** The monotonic time from which the claim is to be read again. */
   claimMs: number
   /** Set once the prefix has lost what this term had stored. */
   wasEmptied?: boolean
   /** The monotonic time before which no collection starts. */
   collectMs: number
+  /** The term of the oldest manifest when the lease markers of earlier terms were last deleted. */
+  oldestTerm?: number
   /** Set for good once another copy of the cluster has continued the history. */
   takenOver?: ObjectStoreError
 }
 
+/** A caller of `now`. */
 interface Waiter {
+  /** The rounds that began after the call, and failed. */
   attempts: number
+  readonly isLast: boolean
   readonly resolve: () => void
 }
 
@@ -77,7 +88,6 @@ export class BackupController implements AsyncDisposable {
   readonly #waiters = new Set<Waiter>()
   #term: Term | undefined
   #loggedProblem: string | undefined
-  #isLast = false
 
   constructor(options: BackupControllerOptions) {
     this.#options = options
@@ -89,11 +99,14 @@ export class BackupController implements AsyncDisposable {
     this.#scope.spawn('backup', signal => this.#run(signal))
   }
 
-  /** Resolves after a new point, or when several attempts have failed. */
-  async now(signal: AbortSignal): Promise<void> {
+  /**
+   * Resolves after a new point, or when several attempts have failed. If it may be the cluster's
+   * last, its round also looks for other owners of the history.
+   */
+  async now(isLast: boolean, signal: AbortSignal): Promise<void> {
     signal.throwIfAborted()
     const { promise, resolve, reject } = Promise.withResolvers<void>()
-    const waiter = { attempts: 0, resolve }
+    const waiter = { attempts: 0, isLast, resolve }
     const onAbort = (): void => reject(signal.reason)
     signal.addEventListener('abort', onAbort)
     this.#waiters.add(waiter)
@@ -104,11 +117,6 @@ export class BackupController implements AsyncDisposable {
       signal.removeEventListener('abort', onAbort)
       this.#waiters.delete(waiter)
     }
-  }
-
-  /** Makes every further round look for other owners of the history, since it may be the last. */
-  watchEveryRound(): void {
-    this.#isLast = true
   }
 
   /** Undefined until this broker, as the active controller, has read the newest manifest. */
@@ -129,7 +137,8 @@ export class BackupController implements AsyncDisposable {
       const waiters = [...this.#waiters]
       const beganMs = clock.monotonicMs()
       const term = this.#currentTerm()
-      const isDone = term !== undefined && (await this.#round(term, signal))
+      const isLast = waiters.some(waiter => waiter.isLast)
+      const isDone = term !== undefined && (await this.#round(term, isLast, signal))
       if (isDone || term === undefined) backoff.succeeded()
       for (const waiter of waiters) {
         waiter.attempts += 1
@@ -150,27 +159,30 @@ export class BackupController implements AsyncDisposable {
     const term = this.#options.activeTerm()
     if (term === undefined) this.#term = undefined
     else if (term !== this.#term?.term) {
-      const rivals = new RivalWatch(this.#options.clock)
-      this.#term = { term, rivals, round: 0, unreadableCount: 0, claimMs: 0, collectMs: 0 }
+      assert(term > (this.#term?.term ?? -1), 'terms only rise')
+      this.#term = { term, round: 0, unreadableCount: 0, claimMs: 0, collectMs: 0 }
     }
     return this.#term
   }
 
   /** Resolves to whether the newest point is now current. */
-  async #round(term: Term, signal: AbortSignal): Promise<boolean> {
-    const { clock, ask, image, status, onStatus, log } = this.#options
+  async #round(term: Term, isLast: boolean, signal: AbortSignal): Promise<boolean> {
+    const { clock, ask, image, status, onStatus, log, lease } = this.#options
     term.round += 1
     const round: Round = { term: term.term, round: term.round }
     const beganMs = clock.monotonicMs()
     let isDone = false
     try {
       if (term.takenOver !== undefined) throw term.takenOver
+      this.#requireLease()
       await this.#checkClaim(term, signal)
       term.rounds ??= await this.#open(term, signal)
       const { manifests } = term.rounds
-      if (this.#isLast || term.rivals.isDue) await term.rivals.check(manifests, round, signal)
+      term.owners ??= new OwnerWatch(clock, manifests, lease !== undefined)
+      await term.owners.beforeRound(round, isLast, signal)
       await term.rounds.run(round, signal)
-      if (term.rivals.isContested) throw takenOver(manifests.history)
+      await term.owners.afterRound(signal)
+      if (term.owners.isContested(round)) throw takenOver(manifests.history)
       const pointMs = term.rounds.manifests.point?.timeMs
       onStatus({ pointMs, ageMs: clock.monotonicMs() - beganMs, problem: undefined })
       if (this.#loggedProblem !== undefined) log.info('the backup makes restore points again')
@@ -211,6 +223,7 @@ export class BackupController implements AsyncDisposable {
       if (claim === undefined) {
         log.error('the backup was deleted from its store')
         term.rounds = undefined
+        term.owners = undefined
         term.wasEmptied = true
         term.unreadableCount = maxUnreadable
       } else if (claim.clusterId === clusterId) term.rounds.storeId = claim.storeId
@@ -220,13 +233,14 @@ export class BackupController implements AsyncDisposable {
   }
 
   async #open(term: Term, signal: AbortSignal): Promise<Rounds> {
-    const { clusterId, store, random, image, settings, log } = this.#options
+    const { clusterId, store, random, image, settings, log, lease } = this.#options
     if (image().cluster.brokers.size === 0) throw new RoundFailed('the cluster is starting')
     if (image().featureLevel(klammVersion) < backupLevel) {
       throw new RoundFailed(`a backup needs ${klammVersion} ${backupLevel}: finish the upgrade`)
     }
     const { storeId } = await ensureClaim(store, { clusterId, storeId: uuidFrom(random) }, signal)
     const history = new History(store, historyOf(image()))
+    if (lease !== undefined) await history.markLeased(term.term, signal)
     // The records of a tier cannot be uploaded again.
     const startsOver = term.unreadableCount >= maxUnreadable && !hasTiers(image())
     if (startsOver) log.error('the newest restore point is unreadable: uploading everything again')
@@ -246,10 +260,17 @@ export class BackupController implements AsyncDisposable {
   async #confirm({ term }: Term): Promise<void> {
     const { leads, activeTerm } = this.#options
     if (!(await leads()) || activeTerm() !== term) throw new RoundFailed('the controller changed')
+    this.#requireLease()
+  }
+
+  /** A successor may have restored the newest point, so this instance must add or delete none. */
+  #requireLease(): void {
+    if (this.#options.lease?.isValid !== false) return
+    throw new RoundFailed('this instance does not hold the lease of the backup')
   }
 
   #collectIfDue(term: Term): void {
-    const { clock, random, settings, log } = this.#options
+    const { clock, random, settings, log, lease } = this.#options
     const manifests = term.rounds?.manifests
     if (manifests === undefined || clock.wallMs() < manifests.expiryMs) return
     if (clock.monotonicMs() < term.collectMs) return
@@ -266,6 +287,10 @@ export class BackupController implements AsyncDisposable {
       try {
         const oldest = await collect(collection, signal)
         if (oldest !== undefined) manifests.expiredBefore(oldest)
+        if (lease !== undefined && oldest !== undefined && oldest.term !== term.oldestTerm) {
+          await manifests.history.deleteOldMarkers(signal)
+          term.oldestTerm = oldest.term
+        }
       } catch (error) {
         if (!(error instanceof RoundFailed || error instanceof ObjectStoreError)) throw error
         if (error instanceof ObjectStoreError && error.code === 'foreign') term.takenOver = error

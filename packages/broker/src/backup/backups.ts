@@ -61,8 +61,12 @@ export class Backups implements AsyncDisposable {
    * Rejects with KafkaError NOT_CONTROLLER on any broker but the active controller.
    */
   async now(signal: AbortSignal): Promise<BackupStatus> {
+    return await this.#makePoint(false, signal)
+  }
+
+  async #makePoint(isLast: boolean, signal: AbortSignal): Promise<BackupStatus> {
     this.#requireController()
-    await this.#controller.now(signal)
+    await this.#controller.now(isLast, signal)
     if (this.#known.problem !== undefined) this.#requireController()
     return this.status()
   }
@@ -81,8 +85,7 @@ export class Backups implements AsyncDisposable {
    * point, also because a successor has been restored while this cluster was still running.
    */
   async makeLastPoint(signal: AbortSignal): Promise<string | undefined> {
-    this.#controller.watchEveryRound()
-    return (await this.now(signal)).problem
+    return (await this.#makePoint(true, signal)).problem
   }
 
   /** Whether no other broker could make a point after this one has stopped. */

@@ -1,11 +1,14 @@
-// The object that says which cluster a prefix belongs to, and the format of the objects under it.
+// A cluster claims its prefix with one object, `klamm-backup.json`, before it stores anything else
+// there. The claim says which cluster the prefix belongs to, and the format of its objects.
 
 import { type ObjectStore, ObjectStoreError } from '@klamm/base/env'
 import { claimKey } from './core/names.ts'
 
+/** Rises only if an earlier release would restore wrong data, not for objects that it ignores. */
 const format = 1
 
 export interface Claim {
+  /** A restore keeps it, so all histories under the prefix have this id. */
   readonly clusterId: string
   /** Random. Brokers that read the same value use the same store. */
   readonly storeId: string
@@ -44,6 +47,7 @@ export async function ensureClaim(
   if (claim === undefined) {
     const text = `${JSON.stringify({ format, ...wanted })}\n`
     await store.putIfAbsent(claimKey, new TextEncoder().encode(text), signal)
+    // Another cluster may have been first.
     claim = await readClaim(store, signal)
   }
   if (claim === undefined) {

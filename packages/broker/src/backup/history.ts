@@ -1,6 +1,7 @@
 // Reads one history of a backup: its manifests, and the pieces that they name. Everything that is
 // read is checked, and a failure is an ObjectStoreError that names the object.
 
+import { assert } from '@klamm/base'
 import { type ObjectRange, type ObjectStore, ObjectStoreError } from '@klamm/base/env'
 import { crc32c } from '@klamm/protocol'
 import type { LogPosition } from '../metadata/index.ts'
@@ -17,28 +18,35 @@ import {
 import {
   compareRounds,
   dataFolder,
+  leaseMarkerText,
   type ManifestName,
   manifestFolder,
   manifestText,
   parseManifest,
   type Round,
+  termOfLeaseMarker,
 } from './core/names.ts'
 
 export interface StoredImage {
+  /** The last record of the metadata log that the image includes. */
   readonly position: LogPosition
   /** From `encodeImage`. */
   readonly data: Uint8Array
 }
 
 export interface Manifest extends CatalogueChanges {
-  /** Undefined in a full manifest. */
+  /** The name of the manifest that these changes apply to. Undefined in a full manifest. */
   readonly parent: string | undefined
-  /** The manifest whose catalogue this one was derived from; term -1 if there was none. */
+  /**
+   * The manifest whose catalogue this one was derived from; term -1 if there was none. A full
+   * manifest has one too: it tells the collector that older objects may be named here.
+   */
   readonly basis: Round
-  /** Undefined if it is the parent's. */
+  /** The cluster's metadata. Undefined if it is the parent's. */
   readonly image: StoredImage | undefined
 }
 
+/** A chain of manifests, applied up to `name`. */
 export interface BackupState {
   readonly name: ManifestName
   readonly image: StoredImage
@@ -60,21 +68,32 @@ export class History {
 
   /** Oldest first. Reads no object. */
   async manifests(signal: AbortSignal): Promise<ManifestName[]> {
-    const names: ManifestName[] = []
-    for await (const page of this.store.list(manifestFolder(this.id), signal)) {
-      for (const text of page) {
-        const name = parseManifest(text)
-        if (name !== undefined) names.push(name)
-      }
-    }
-    return names.sort(compareRounds)
+    return (await this.#list(signal)).names
   }
 
-  /** Reads the chain that ends with `name`. `listed` is the result of `manifests`. */
+  /** Call it before the term's first manifest is written. */
+  async markLeased(term: number, signal: AbortSignal): Promise<void> {
+    await this.store.put(manifestFolder(this.id) + leaseMarkerText(term), new Uint8Array(), signal)
+  }
+
+  /** Deletes the markers of terms whose manifests have all expired. */
+  async deleteOldMarkers(signal: AbortSignal): Promise<void> {
+    const { names, leasedTerms } = await this.#list(signal)
+    for (const term of leasedTerms) {
+      if (term >= (names[0]?.term ?? 0)) continue
+      await this.store.delete(manifestFolder(this.id) + leaseMarkerText(term), signal)
+    }
+  }
+
+  /**
+   * Reads the chain that ends with `name`. `listed` is the result of `manifests`. If `known` is in
+   * that chain, only the manifests after it are read.
+   */
   async load(
     name: ManifestName,
     listed: readonly ManifestName[],
     signal: AbortSignal,
+    known?: BackupState,
   ): Promise<BackupState> {
     // The list only says what to read ahead. Each manifest names its parent.
     const earlier = listed.filter(each => compareRounds(each, name) <= 0)
@@ -82,7 +101,9 @@ export class History {
     const likely = earlier.slice(Math.max(0, first)).map(manifestText)
     const ahead = new Map<string, Promise<Manifest>>()
     const chain: Manifest[] = []
-    for (let text: string | undefined = manifestText(name); text !== undefined; ) {
+    const knownText = known && manifestText(known.name)
+    let text: string | undefined = manifestText(name)
+    while (text !== undefined && text !== knownText) {
       while (ahead.size < chain.length + parallelReads && likely.length > 0) {
         const next = likely.pop() as string
         const reading = this.manifest(next, signal)
@@ -91,22 +112,24 @@ export class History {
       }
       const manifest: Manifest = await (ahead.get(text) ?? this.manifest(text, signal))
       chain.push(manifest)
+      assert(manifest.parent === undefined || manifest.parent < text, 'a parent is older')
       text = manifest.parent
     }
-    const catalogue = new Map<string, StoredLog>()
+    const base = text === undefined ? undefined : known
+    const catalogue = new Map<string, StoredLog>(base?.catalogue)
     for (const manifest of chain.toReversed()) applyChanges(catalogue, manifest)
-    const image = chain.find(manifest => manifest.image !== undefined)?.image
-    if (image === undefined) throw this.#corrupt(manifestFolder(this.id) + manifestText(name))
+    const image = chain.find(manifest => manifest.image !== undefined)?.image ?? base?.image
+    if (image === undefined) throw corrupt(this.store, manifestFolder(this.id) + manifestText(name))
     return { name, image, catalogue }
   }
 
   async manifest(text: string, signal: AbortSignal): Promise<Manifest> {
-    return decode(await this.#checked(manifestFolder(this.id) + text, undefined, unsealed, signal))
+    return decode(await readSealed(this.store, manifestFolder(this.id) + text, signal))
   }
 
   read({ object, position, length, crc }: Piece, signal: AbortSignal): Promise<Uint8Array> {
     const check = (bytes: Uint8Array) => (crc32c(bytes) === crc ? bytes : undefined)
-    return this.#checked(dataFolder(this.id) + object, { position, length }, check, signal)
+    return checked(this.store, dataFolder(this.id) + object, { position, length }, check, signal)
   }
 
   /** The extents in an index page. */
@@ -128,20 +151,46 @@ export class History {
     }
   }
 
-  async #checked(
-    key: string,
-    range: ObjectRange | undefined,
-    check: (bytes: Uint8Array) => Uint8Array | undefined,
-    signal: AbortSignal,
-  ): Promise<Uint8Array> {
-    for (let attempt = 0; attempt < readAttempts; attempt++) {
-      const bytes = check(await this.store.get(key, range, signal))
-      if (bytes !== undefined) return bytes
+  async #list(signal: AbortSignal): Promise<{ names: ManifestName[]; leasedTerms: Set<number> }> {
+    const found: ManifestName[] = []
+    const leasedTerms = new Set<number>()
+    for await (const page of this.store.list(manifestFolder(this.id), signal)) {
+      for (const text of page) {
+        const [name, term] = [parseManifest(text), termOfLeaseMarker(text)]
+        if (name !== undefined) found.push(name)
+        if (term !== undefined) leasedTerms.add(term)
+      }
     }
-    throw this.#corrupt(key)
+    const names = found.map(name =>
+      leasedTerms.has(name.term) ? { ...name, isLeased: true } : name,
+    )
+    return { names: names.sort(compareRounds), leasedTerms }
   }
+}
 
-  #corrupt(key: string): ObjectStoreError {
-    return new ObjectStoreError('corrupt', `the object ${key} in ${this.store.location} is corrupt`)
+/** Reads an object that was stored with `sealed`, and resolves with its contents. */
+export function readSealed(
+  store: ObjectStore,
+  key: string,
+  signal: AbortSignal,
+): Promise<Uint8Array> {
+  return checked(store, key, undefined, unsealed, signal)
+}
+
+async function checked(
+  store: ObjectStore,
+  key: string,
+  range: ObjectRange | undefined,
+  check: (bytes: Uint8Array) => Uint8Array | undefined,
+  signal: AbortSignal,
+): Promise<Uint8Array> {
+  for (let attempt = 0; attempt < readAttempts; attempt++) {
+    const bytes = check(await store.get(key, range, signal))
+    if (bytes !== undefined) return bytes
   }
+  throw corrupt(store, key)
+}
+
+function corrupt({ location }: ObjectStore, key: string): ObjectStoreError {
+  return new ObjectStoreError('corrupt', `the object ${key} in ${location} is corrupt`)
 }

@@ -35,8 +35,6 @@ export class ManifestWriter {
   readonly history: History
   /** The newest point, also if an earlier controller made it. */
   point: ManifestName | undefined
-  /** The last manifest of any owner when this term began. */
-  readonly lastListed: ManifestName | undefined
   readonly #settings: ResolvedSettings
   readonly #catalogue: Map<string, StoredLog>
   /** The full manifests that have not been deleted, oldest first. */
@@ -50,10 +48,8 @@ export class ManifestWriter {
     history: History,
     settings: ResolvedSettings,
     names: readonly ManifestName[],
-    lastListed: ManifestName | undefined,
     written: Written | undefined,
   ) {
-    this.lastListed = lastListed
     this.history = history
     this.#settings = settings
     this.#fulls = names.filter(name => name.isFull)
@@ -78,13 +74,10 @@ export class ManifestWriter {
     }
     const newest = names.at(-1)
     if (newest === undefined || options.startsOver) {
-      return new ManifestWriter(history, options.settings, names, listed.at(-1), undefined)
+      return new ManifestWriter(history, options.settings, names, undefined)
     }
     const { catalogue } = await history.load(newest, names, signal)
-    return new ManifestWriter(history, options.settings, names, listed.at(-1), {
-      name: newest,
-      catalogue,
-    })
+    return new ManifestWriter(history, options.settings, names, { name: newest, catalogue })
   }
 
   /** Whether the catalogue has changed since the last manifest. */

@@ -5,6 +5,7 @@ import { encode, sealed } from '../backup/codec.ts'
 import { changesBetween } from '../backup/core/catalogue.ts'
 import { manifestFolder, manifestText } from '../backup/core/names.ts'
 import type { Manifest } from '../backup/history.ts'
+import { reportTakeOver } from '../backup/owner-watch.ts'
 import type { MetadataImage } from '../metadata/index.ts'
 import { logIdOf } from '../partition/replica-id.ts'
 import { encodeImage } from '../quorum/metadata-codec.ts'
@@ -76,7 +77,7 @@ export async function restore(
     for (const disk of holders) await disk.makeRoom(signal)
   }
   for (const disk of disks) await disk.flush(image, voters, signal)
-  if (continuesHistory) await takeOver(point, image, signal)
+  if (continuesHistory) await takeOver(point, image, false, signal)
   signal.throwIfAborted()
   for (const disk of disks) {
     await disk.finish(present(image.cluster.broker(disk.brokerId), 'it is registered').epoch)
@@ -99,18 +100,23 @@ function replicasByLog({ topics }: MetadataImage): Map<string, readonly number[]
  * not on a later, unfinished upload, and the next restore jumps past this one's counters even if
  * this cluster never makes a point.
  */
-async function takeOver(
-  { history: { store, id }, name: basis, catalogue }: RestorePoint,
+export async function takeOver(
+  { history, name: basis, catalogue }: RestorePoint,
   image: MetadataImage,
+  isLeased: boolean,
   signal: AbortSignal,
 ): Promise<void> {
   const { position } = image
-  const name = { ...basis, term: position.epoch, round: 0, isFull: true }
+  const name = { ...basis, term: position.epoch, round: 0, isFull: true, isLeased }
   const manifest: Manifest = {
     ...changesBetween(new Map(), catalogue),
     parent: undefined,
     basis,
     image: { position, data: encodeImage(image) },
   }
-  await store.put(manifestFolder(id) + manifestText(name), sealed(encode(manifest)), signal)
+  if (isLeased) await history.markLeased(name.term, signal)
+  const key = manifestFolder(history.id) + manifestText(name)
+  await history.store.put(key, sealed(encode(manifest)), signal)
+  // A previous holder of the lease has stopped already.
+  if (!isLeased || basis.isLeased !== true) await reportTakeOver(history, name, signal)
 }

@@ -3,7 +3,10 @@
 import type { ConfigRecord, MetadataImage } from '../../metadata/index.ts'
 import { firstHistory } from './names.ts'
 
-/** A config of a broker resource that no request can name. */
+/**
+ * It is stored as a config of a broker resource that no request can name: that needs no new kind of
+ * record, and no user can change it.
+ */
 const resourceName = 'backup'
 
 export function historyRecord(history: string): ConfigRecord {

@@ -1,8 +1,13 @@
 // The keys of a backup's objects. A manifest's name says all that a list of restore points shows.
 //
-//   klamm-backup.json            which cluster the prefix belongs to
-//   HISTORY/points/TERM-ROUND-TIME-KIND
-//   HISTORY/data/TERM-ROUND-BROKER-NUMBER
+//   klamm-backup.json                       which cluster the prefix belongs to
+//   HISTORY/points/TERM-ROUND-TIME-KIND     a manifest
+//   HISTORY/points/TERM-leased              empty: that term's controller held the lease
+//   HISTORY/data/TERM-ROUND-BROKER-NUMBER   batches and index pages
+//   HISTORY/lease/NUMBER                    which single instance may serve
+//   HISTORY/owners/NUMBER                   the points that owners without a lease report
+//
+// Terms and rounds are padded, so that a tool that lists the names shows them in order.
 
 export const claimKey = 'klamm-backup.json'
 
@@ -13,6 +18,7 @@ export const firstHistory = 'original'
 export interface Round {
   /** The Raft term of the controller. */
   readonly term: number
+  /** Counts the attempts of the term from 1. Round 0 is a restore's take-over manifest. */
   readonly round: number
 }
 
@@ -23,6 +29,8 @@ export interface ManifestName extends Round {
   readonly isFull: boolean
   /** False if the manifest only records the progress of a long upload. */
   readonly isPoint: boolean
+  /** Whether its writer held the history's lease. Not part of the name: see `leaseMarkerText`. */
+  readonly isLeased?: boolean
 }
 
 export function compareRounds(a: Round, b: Round): number {
@@ -35,6 +43,24 @@ export function manifestFolder(history: string): string {
 
 export function dataFolder(history: string): string {
   return `${history}/data/`
+}
+
+export function leaseFolder(history: string): string {
+  return `${history}/lease/`
+}
+
+export function ownersFolder(history: string): string {
+  return `${history}/owners/`
+}
+
+/** An object beside the manifests, so that one listing has both. Release 0.3.0 ignores it. */
+export function leaseMarkerText(term: number): string {
+  return `${padded(term)}-leased`
+}
+
+/** Undefined for any other object. */
+export function termOfLeaseMarker(text: string): number | undefined {
+  return /^\d{10}-leased$/.test(text) ? Number.parseInt(text, 10) : undefined
 }
 
 export function manifestText(name: ManifestName): string {
@@ -67,5 +93,9 @@ export function roundOfData(text: string): Round | undefined {
 }
 
 function roundText({ term, round }: Round): string {
-  return `${`${term}`.padStart(10, '0')}-${`${round}`.padStart(10, '0')}`
+  return `${padded(term)}-${padded(round)}`
+}
+
+function padded(number: number): string {
+  return `${number}`.padStart(10, '0')
 }

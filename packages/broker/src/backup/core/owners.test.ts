@@ -23,6 +23,14 @@ test.each([
   expect(newestPoint(names)).toMatchObject({ term, timeMs })
 })
 
+test('a late point of a holder of the lease never wins over the next holder, whatever its time', () => {
+  const names = history([10, 20, 99], [20, 5])
+  const leased = (...terms: number[]) =>
+    names.map(name => ({ ...name, isLeased: terms.includes(name.term) }))
+  const times = [leased(0, 1), leased(0), leased(1)].map(each => newestPoint(each)?.timeMs)
+  expect(times).toEqual([5, 99, 99])
+})
+
 test('a time selects among the points of both owners of a fork', () => {
   const names = history([10, 20, 40], [10, 30, 50])
   const times = [9, 25, 35, 45].map(atMs => newestPoint(names, atMs)?.timeMs)

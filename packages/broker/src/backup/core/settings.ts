@@ -38,6 +38,7 @@ export function resolvedSettings(settings: BackupSettings = {}): ResolvedSetting
     extentBytes: 1024 * 1024,
     pageExtents: 32,
     chainLength: 360,
+    // A chain expires as a whole, so a long one would keep points far beyond their retention.
     chainMs: Math.min(3_600_000, retentionMs / 4),
     pinMs: 60_000,
     ...settings.sizes,
