@@ -1,7 +1,7 @@
 // Builds a cluster from its spec: the launcher for the spec's mode (inline, worker or process), the
 // brokers, and the supervisor that restarts them.
 
-import type { Logger } from '@klamm/base/env'
+import { type Logger, waitAtMost } from '@klamm/base/env'
 import { checkRuntime, createLogger, nodeClock, systemRandom } from '@klamm/base/node'
 import { logWriter } from '@klamm/node/config/application-logger'
 import { warnOfIgnoredConfigs } from '@klamm/node/config/ignored-configs'
@@ -104,9 +104,7 @@ function loggingTo(onLog: (line: string) => void, launcher: Launcher): Launcher 
 async function sweep(stack: AsyncDisposableStack): Promise<void> {
   const swept = sweepTemporaryDirectories()
   stack.defer(() => swept)
-  const late = Promise.withResolvers<void>()
-  const timer = nodeClock.setTimer(sweepWaitMs, late.resolve)
-  await Promise.race([swept, late.promise]).finally(() => timer.cancel())
+  await waitAtMost(swept, nodeClock, sweepWaitMs)
 }
 
 /**

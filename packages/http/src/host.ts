@@ -1,6 +1,6 @@
 // The check of the Host header.
 
-import { isIP } from 'node:net'
+import { hostNameOf, isFixedHost } from '@klamm/base/node'
 import type { Context, MiddlewareHandler } from 'hono'
 import { ApiError } from './errors.ts'
 
@@ -9,17 +9,13 @@ export function hostOf(c: Pick<Context, 'req'>): string {
   return (c.req.header('host') ?? new URL(c.req.url).host).toLowerCase()
 }
 
-/**
- * Rejects requests for unknown host names, to prevent DNS rebinding. In that attack, a malicious
- * site makes its own host name resolve to this machine. The browser still sends the malicious
- * site's name in the Host header, which gives the attack away.
- */
+/** Rejects requests for unknown host names, to prevent DNS rebinding. */
 export function checkHost(allowedHosts: readonly string[], advice: string): MiddlewareHandler {
   return async (c, next) => {
     const host = hostOf(c)
-    const name = host.replace(/:\d+$/, '')
-    const isOwn = name === 'localhost' || isIP(name.replace(/^\[(.*)\]$/, '$1')) !== 0
-    if (isOwn || allowedHosts.includes(name) || allowedHosts.includes(host)) return await next()
+    const name = hostNameOf(host)
+    const isAllowed = allowedHosts.includes(name) || allowedHosts.includes(host)
+    if (isAllowed || isFixedHost(host)) return await next()
     throw new ApiError('FORBIDDEN', `the host name '${name}' is not allowed: ${advice}`)
   }
 }

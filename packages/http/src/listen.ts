@@ -1,10 +1,8 @@
-// An HTTP listener that can share a process with brokers.
+// The listener of the console and of the control API, which fall back on a free port.
 
-import { once } from 'node:events'
-import type { RequestListener, Server } from 'node:http'
-import type { AddressInfo } from 'node:net'
+import type { RequestListener } from 'node:http'
 import { addressText, ConfigError } from '@klamm/base/env'
-import { localHostOf, nodeModule, systemCode, tcpListenOptions } from '@klamm/base/node'
+import { listenHttp, localHostOf } from '@klamm/base/node'
 
 export interface ListenOptions {
   /** Names the server in errors, such as `the console`. */
@@ -34,39 +32,14 @@ export async function listen(handler: RequestListener, options: ListenOptions): 
   if (port !== undefined && !(Number.isInteger(port) && port >= 0 && port <= 65_535)) {
     throw new ConfigError(`${name} port must be an integer from 0 to 65535, got ${port}`)
   }
-  const server = nodeModule('http').createServer(handler)
-  server.maxConnections = maxConnections
-  let error = await bind(server, host, port ?? defaultPort)
-  if (error !== undefined && port === undefined) error = await bind(server, host, 0)
-  if (error !== undefined) {
-    const reason = systemCode(error) === 'EADDRINUSE' ? 'the port is in use' : error.message
-    const message = `${name} cannot listen on ${host}:${port ?? defaultPort}: ${reason}`
-    throw new ConfigError(message, { cause: error })
-  }
-  // Ignore errors such as a failed accept(): they must not crash the process, which may also run
-  // brokers.
-  server.on('error', () => {})
-  const address = addressText({
-    kind: 'tcp',
-    host: localHostOf(host),
-    port: (server.address() as AddressInfo).port,
+  const open = (port: number) => listenHttp(handler, { name, host, port, maxConnections })
+  const server = await open(port ?? defaultPort).catch((error: unknown) => {
+    if (port !== undefined) throw error
+    // If a free port fails too, the cause is the host, and the first error names the expected port.
+    return open(0).catch(() => Promise.reject(error))
   })
-  const closed = new Promise(resolve => server.once('close', resolve))
   return {
-    origin: `http://${address}`,
-    async close() {
-      server.close()
-      server.closeAllConnections()
-      await closed
-    },
+    origin: `http://${addressText({ kind: 'tcp', host: localHostOf(host), port: server.port })}`,
+    close: async () => await server[Symbol.asyncDispose](),
   }
-}
-
-/** Resolves with the error if the server cannot listen. */
-function bind(server: Server, host: string, port: number): Promise<Error | undefined> {
-  server.listen(tcpListenOptions(host, port))
-  return once(server, 'listening').then(
-    () => undefined,
-    (error: Error) => error,
-  )
 }

@@ -40,3 +40,4 @@ export type {
 export { flushesEachCommit } from './storage.ts'
 export { TaskScope } from './task-scope.ts'
 export { beginsWithTls, tlsMismatchAlert } from './tls-mismatch.ts'
+export { untilAborted, waitAtMost } from './waits.ts'

@@ -2,11 +2,10 @@
 // independently: offsets do not change, so replication is unaffected.
 
 import { assert, concatBytes } from '@klamm/base'
-import { type Clock, type Logger, TaskScope } from '@klamm/base/env'
+import { type Clock, type Logger, TaskScope, untilAborted } from '@klamm/base/env'
 import { readBatchHeader, splitBatches } from '@klamm/protocol'
 import { pause } from '../background/pause.ts'
 import { batchTimeOf, withAppendTime } from '../log/core/append-time.ts'
-import { untilAborted } from '../network/until-aborted.ts'
 import type { Partition } from '../partition/partition.ts'
 import type { BatchInfo, StoredBatch } from '../storage/segments/segment-store.ts'
 import { type Cleaner, type CleanResult, trackRemainingBatches } from './cleaner.ts'

@@ -2,7 +2,14 @@
 // request's deadline.
 
 import { Backoff, ByteBudget, type Random } from '@klamm/base'
-import { type Clock, Deadline, NetworkError, Notifier, TimeoutError } from '@klamm/base/env'
+import {
+  type Clock,
+  Deadline,
+  NetworkError,
+  Notifier,
+  TimeoutError,
+  untilAborted,
+} from '@klamm/base/env'
 import {
   type ApiSchema,
   Envelope,
@@ -16,7 +23,6 @@ import { maxForwardedBytes } from '../limits.ts'
 import type { Sender } from '../security/principal.ts'
 import { toEnvelope } from './envelope-sender.ts'
 import type { PeerChannels } from './peer-channels.ts'
-import { untilAborted } from './until-aborted.ts'
 
 export interface ControllerChannelOptions {
   readonly brokerId: number

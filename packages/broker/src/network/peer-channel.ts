@@ -3,8 +3,17 @@
 // pinged, and disconnected if the ping gets no response.
 
 import { assert, int32At } from '@klamm/base'
-import type { ByteStream, Clock, Logger, Network, Timer } from '@klamm/base/env'
-import { Deadline, NetworkError, TimeoutError } from '@klamm/base/env'
+import {
+  type ByteStream,
+  type Clock,
+  Deadline,
+  type Logger,
+  type Network,
+  NetworkError,
+  TimeoutError,
+  type Timer,
+  untilAborted,
+} from '@klamm/base/env'
 import {
   type ApiSchema,
   ApiVersions,
@@ -23,7 +32,6 @@ import {
   peerDeadMs,
   peerSilenceMs,
 } from '../limits.ts'
-import { untilAborted } from './until-aborted.ts'
 
 export interface PeerChannelOptions {
   readonly brokerId: number

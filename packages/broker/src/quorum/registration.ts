@@ -9,6 +9,7 @@ import {
   Notifier,
   TaskScope,
   TimeoutError,
+  untilAborted,
 } from '@klamm/base/env'
 import {
   BrokerHeartbeat,
@@ -23,7 +24,6 @@ import {
 } from '@klamm/protocol'
 import type { HandOver, Intent } from '../metadata/index.ts'
 import type { ControllerChannel } from '../network/controller-channel.ts'
-import { untilAborted } from '../network/until-aborted.ts'
 
 export interface RegistrationOptions {
   readonly clock: Clock

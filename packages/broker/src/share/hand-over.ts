@@ -1,8 +1,8 @@
 // Ends the share partition of a queue that has become a job store, and reads its last state.
 
+import { untilAborted } from '@klamm/base/env'
 import { KafkaError } from '@klamm/protocol'
 import type { ShareState } from '../coordinator/share/core/share-state.ts'
-import { untilAborted } from '../network/until-aborted.ts'
 import type { Partition } from '../partition/partition.ts'
 import type { ShareContext } from './share-context.ts'
 import type { SharePartition } from './share-partition.ts'

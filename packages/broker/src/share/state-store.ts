@@ -3,9 +3,9 @@
 // also renews the `DeliveryLease`, without which this leader may not deliver records.
 
 import { Backoff } from '@klamm/base'
+import { untilAborted } from '@klamm/base/env'
 import { type ErrorName, KafkaError } from '@klamm/protocol'
 import type { LoadedShareState, SharePartitionKey } from '../coordinator/share/share-persister.ts'
-import { untilAborted } from '../network/until-aborted.ts'
 import { DeliveryLease, leaseWaitMs } from './core/delivery-lease.ts'
 import { type ShareEvents, SharePartitionState } from './core/share-partition-state.ts'
 import type { Moment } from './core/stored-ranges.ts'

@@ -7,10 +7,10 @@ import {
   ObjectStoreError,
   type TaskScope,
   TimeoutError,
+  untilAborted,
 } from '@klamm/base/env'
 import { KafkaError } from '@klamm/protocol'
 import { History } from '../backup/history.ts'
-import { untilAborted } from '../network/until-aborted.ts'
 import type { PartitionLeader } from '../partition/core/partition-leader.ts'
 import type { Partition } from '../partition/partition.ts'
 import type { RemoteBlock, RemoteLog } from '../partition/remote-log.ts'

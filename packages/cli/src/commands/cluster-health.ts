@@ -1,5 +1,6 @@
 // klamm cluster health and accept-loss.
 
+import { Deadline } from '@klamm/base/env'
 import { nodeClock } from '@klamm/base/node'
 import type { Admin, AdminCallOptions, Kafka } from '@klamm/client'
 import type { HealthPage } from '@klamm/cluster'
@@ -96,8 +97,7 @@ async function examine(admin: Admin, page: string, limit: () => AdminCallOptions
  * Only the process that supervises the brokers, such as `klamm up`, has this information.
  */
 async function crashReasons(clusterId: string, page: string): Promise<Map<number, string>> {
-  const late = new AbortController()
-  const timer = nodeClock.setTimer(healthEndpointTimeoutMs, () => late.abort())
+  using late = new Deadline(nodeClock, healthEndpointTimeoutMs, 'the health endpoint')
   try {
     const response = await fetch(page, { signal: late.signal })
     const told = (await response.json()) as HealthPage
@@ -106,8 +106,6 @@ async function crashReasons(clusterId: string, page: string): Promise<Map<number
   } catch {
     // Nothing listens at this URL, or the server is not a Klamm health endpoint.
     return new Map()
-  } finally {
-    timer.cancel()
   }
 }
 

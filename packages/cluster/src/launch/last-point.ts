@@ -1,6 +1,6 @@
 // Makes a last restore point before all brokers of a cluster stop together.
 
-import { type Clock, Deadline } from '@klamm/base/env'
+import { type Clock, waitAtMost } from '@klamm/base/env'
 import type { NodeHandle } from './launcher.ts'
 
 /** In ms. Attempts go on for long enough to elect a controller. A broker limits its own upload. */
@@ -11,9 +11,6 @@ export async function makeLastPoint(
   nodes: readonly Pick<NodeHandle, 'closeBackup'>[],
   clock: Clock,
 ): Promise<string | undefined> {
-  using limit = new Deadline(clock, times.limitMs, 'the last restore point')
-  const late = Promise.withResolvers<string>()
-  limit.signal.addEventListener('abort', () => late.resolve('a broker does not respond'))
   async function attempts(): Promise<string | undefined> {
     const endMs = clock.monotonicMs() + times.attemptsMs
     await Promise.all(nodes.map(node => node.closeBackup?.('closeClients')))
@@ -25,5 +22,5 @@ export async function makeLastPoint(
       await clock.sleep(times.pauseMs)
     }
   }
-  return await Promise.race([attempts(), late.promise])
+  return await waitAtMost(attempts(), clock, times.limitMs, () => 'a broker does not respond')
 }

@@ -1,6 +1,6 @@
 // Asks one broker for the data behind its metrics and health. Times out if the broker hangs.
 
-import type { Clock } from '@klamm/base/env'
+import { type Clock, waitAtMost } from '@klamm/base/env'
 import type { NodeState } from '@klamm/node/metrics/health'
 import type { NodeHandle } from './launcher.ts'
 
@@ -14,10 +14,7 @@ export async function requestNodeState(
   clock: Clock,
 ): Promise<NodeState> {
   if (node === undefined) return { brokerId, report: undefined }
-  const { promise: late, resolve } = Promise.withResolvers<undefined>()
-  const timer = clock.setTimer(reportTimeoutMs, () => resolve(undefined))
   // If the broker exits during the request, its report is undefined, as after a timeout.
-  const report = await Promise.race([node.report().catch(() => undefined), late])
-  timer.cancel()
-  return { brokerId, report }
+  const report = node.report().catch(() => undefined)
+  return { brokerId, report: await waitAtMost(report, clock, reportTimeoutMs) }
 }

@@ -1,7 +1,7 @@
 // Runs a node in a worker thread.
 
 import type { Worker } from 'node:worker_threads'
-import type { Clock } from '@klamm/base/env'
+import { type Clock, waitAtMost } from '@klamm/base/env'
 import type { FromNode, FromThread, ToThread } from './control-messages.ts'
 import { markRead } from './log-backlog.ts'
 import type { NodeHost } from './remote-node.ts'
@@ -56,10 +56,8 @@ export class ThreadHost implements NodeHost {
   }
 
   async end(): Promise<void> {
-    const late = Promise.withResolvers<void>()
-    const timer = this.#clock.setTimer(exitLimitMs, late.resolve)
-    await Promise.race([this.#worker.terminate().then(() => this.#exited.promise), late.promise])
-    timer.cancel()
+    const exited = this.#worker.terminate().then(() => this.#exited.promise)
+    await waitAtMost(exited, this.#clock, exitLimitMs)
   }
 
   /**

@@ -2,7 +2,7 @@
 // to a hung disk never completes, and an inline broker, unlike a thread or a process, cannot be
 // terminated.
 
-import type { Logger } from '@klamm/base/env'
+import { type Logger, waitAtMost } from '@klamm/base/env'
 import { nodeClock } from '@klamm/base/node'
 
 /** Waits for `ending`. If it has not settled after `limitMs`, logs an error and resolves. */
@@ -11,16 +11,9 @@ export async function waitForEnd(
   limitMs: number,
   log: Logger,
 ): Promise<void> {
-  const { promise: limit, resolve } = Promise.withResolvers<void>()
-  const timer = nodeClock.setTimer(limitMs, () => {
+  await waitAtMost(ending, nodeClock, limitMs, () => {
     const message =
       'the broker has not stopped in time and may still hold its files and ports; check its disk'
     log.error(message, { limitMs })
-    resolve()
   })
-  try {
-    await Promise.race([ending, limit])
-  } finally {
-    timer.cancel()
-  }
 }

@@ -1,7 +1,14 @@
 // An instance without a disk. It runs no broker: its clients are guests of the cluster behind
 // `join`.
 
-import { addressText, ConfigError, type Logger, LogThrottle, type Timer } from '@klamm/base/env'
+import {
+  addressText,
+  ConfigError,
+  type Logger,
+  LogThrottle,
+  type Timer,
+  untilAborted,
+} from '@klamm/base/env'
 import { nodeClock, nodeModule } from '@klamm/base/node'
 import type { ClusterNetwork } from '@klamm/node/join/cluster-network'
 import type { ObserveServer } from '@klamm/node/metrics/http'
@@ -12,7 +19,6 @@ import { ClusterWatch } from './cluster-watch.ts'
 import { type Member, type Route, type ServiceHealth, unknownHealth } from './member.ts'
 import { clientSockets, clusterNetwork } from './routes.ts'
 import { serviceClient } from './service-client.ts'
-import { untilAborted } from './until-aborted.ts'
 
 /** `health()` promises to take at most 2 s. */
 const healthTimeoutMs = 1_800

@@ -1,7 +1,7 @@
 // The broker that this process runs for its host: starts it, restarts it after a crash, reports its
 // health and metrics, and stops it.
 
-import type { Logger } from '@klamm/base/env'
+import { type Logger, untilAborted } from '@klamm/base/env'
 import { createLogger, nodeClock, systemRandom } from '@klamm/base/node'
 import { registryAddress } from '@klamm/node/config/registry-option'
 import { withOwnAddress } from '@klamm/node/join/own-address'
@@ -13,7 +13,6 @@ import { localRegistryUrls } from '../clients/local-access.ts'
 import { reportTimeoutMs } from '../launch/node-state.ts'
 import type { BrokerMode, HostHandle } from './host-launch.ts'
 import type { BrokerStatus, BrokerView, ServiceHealth, StopOptions } from './member.ts'
-import { untilAborted } from './until-aborted.ts'
 
 export interface HostOptions {
   readonly mode: BrokerMode

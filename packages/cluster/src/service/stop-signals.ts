@@ -2,11 +2,10 @@
 // clients, the application's last step, and the exit.
 
 import { Server } from 'node:net'
-import { type Clock, ConfigError, Deadline, type Logger } from '@klamm/base/env'
+import { type Clock, ConfigError, Deadline, type Logger, untilAborted } from '@klamm/base/env'
 import type { Variables } from '@klamm/node/settings/broker-environment'
 import { checkPositive } from '../faults/checks.ts'
 import type { CloseLimits } from './member.ts'
-import { untilAborted } from './until-aborted.ts'
 
 /** Options of `ServiceBroker.closeOnSignal`. */
 export interface CloseOnSignalOptions {

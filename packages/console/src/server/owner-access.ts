@@ -5,8 +5,7 @@
 // The console asks a broker whether ACLs are enforced. The cluster's start-up options are not
 // enough, because a dynamic config or users stored in the cluster can also turn on enforcement.
 
-import { once } from 'node:events'
-import { Deadline } from '@klamm/base/env'
+import { waitAtMost } from '@klamm/base/env'
 import { KafkaError } from '@klamm/client'
 import { ApiError } from '@klamm/http/errors'
 import type { CallOptions, UserContext } from './context.ts'
@@ -52,10 +51,7 @@ export function ownerAccessCheck(
   return async owner => {
     const asking = owner.cached('owner access', maxAgeMs, call => ask(owner, call))
     if (isEnforced === undefined) await asking
-    else {
-      using deadline = new Deadline(owner.clock, refreshWaitMs, 'checking for ACLs')
-      await Promise.race([asking, once(deadline.signal, 'abort')])
-    }
+    else await waitAtMost(asking, owner.clock, refreshWaitMs)
     if (isEnforced) throw new ApiError('FORBIDDEN', refusals[source])
   }
 }

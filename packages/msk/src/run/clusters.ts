@@ -1,6 +1,6 @@
 // Runs all stored clusters. Each cluster has one `ClusterRunner` and one block of ports.
 
-import { TaskScope } from '@klamm/base/env'
+import { TaskScope, waitAtMost } from '@klamm/base/env'
 import { notFound } from '../errors.ts'
 import { stateOf } from '../model/operations.ts'
 import type { ClusterRecord, State } from '../model/state.ts'
@@ -38,9 +38,7 @@ export class Clusters implements AsyncDisposable {
       void this.#ports.reserve(cluster.firstPort)
       await this.#run(cluster).reconcile()
     })
-    const late = Promise.withResolvers<void>()
-    const timer = clock.setTimer(startWaitMs, late.resolve)
-    await Promise.race([Promise.all(started), late.promise]).finally(() => timer.cancel())
+    await waitAtMost(Promise.all(started), clock, startWaitMs)
   }
 
   /**

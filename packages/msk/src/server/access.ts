@@ -2,6 +2,7 @@
 // must be valid. Otherwise any local program is allowed, but requests from web pages are rejected,
 // because a browser can reach loopback addresses too.
 
+import { hostNameOf } from '@klamm/base/node'
 import { isLoopback } from '@klamm/node/config/listeners'
 import { type AccessKeys, readSignature, type SignedRequest, verifyRequest } from '@klamm/node/iam'
 import { ApiError, badRequest, quoted } from '../errors.ts'
@@ -45,11 +46,7 @@ function rejectWebPages({ headers }: SignedRequest): void {
   // treats the page's requests as same-origin, and may omit the headers checked above. But the Host
   // header still names the page's host, so check that header too.
   const host = `${headers.host ?? ''}`
-  const name = host
-    .toLowerCase()
-    .replace(/:\d+$/, '')
-    .replace(/^\[(.*)\]$/, '$1')
-  if (isLoopback(name)) return
+  if (isLoopback(hostNameOf(host))) return
   const rule = 'must be localhost or a loopback address unless the server was started with --keys'
   throw new ApiError('ForbiddenException', `the Host header ${rule}, got ${quoted(host)}`)
 }

@@ -1,13 +1,11 @@
 // Starts the HTTP server that listens on the API's port.
 
-import { once } from 'node:events'
-import { createServer, type RequestListener } from 'node:http'
-import type { AddressInfo } from 'node:net'
-import { ConfigError } from '@klamm/base/env'
-import { systemCode } from '@klamm/base/node'
+import type { RequestListener } from 'node:http'
+import { addressText } from '@klamm/base/env'
+import { listenHttp } from '@klamm/base/node'
 import { maxConnections, requestTimeoutMs } from '../limits.ts'
 
-export interface HttpServer extends AsyncDisposable {
+export interface ApiServer extends AsyncDisposable {
   readonly endpoint: string
 }
 
@@ -16,24 +14,18 @@ export async function listen(
   host: string,
   port: number,
   listener: RequestListener,
-): Promise<HttpServer> {
-  const timeouts = { requestTimeout: requestTimeoutMs, headersTimeout: requestTimeoutMs }
-  const server = createServer(timeouts, listener)
-  server.maxConnections = maxConnections
-  try {
-    await once(server.listen(port, host), 'listening')
-  } catch (error) {
-    const code = systemCode(error)
-    const reason = code === 'EADDRINUSE' ? 'it is in use; choose another with --port' : code
-    throw new ConfigError(`cannot open port ${port} on ${host}: ${reason}`, { cause: error })
-  }
-  const name = host.includes(':') ? `[${host}]` : host
+): Promise<ApiServer> {
+  const server = await listenHttp(listener, {
+    name: 'the MSK API',
+    host,
+    port,
+    advice: 'choose another with --port',
+    keepsIpFamily: true,
+    maxConnections,
+    timeouts: { requestTimeout: requestTimeoutMs, headersTimeout: requestTimeoutMs },
+  })
   return {
-    endpoint: `http://${name}:${(server.address() as AddressInfo).port}`,
-    async [Symbol.asyncDispose]() {
-      const closed = once(server, 'close')
-      server.close().closeAllConnections()
-      await closed
-    },
+    endpoint: `http://${addressText({ kind: 'tcp', host, port: server.port })}`,
+    [Symbol.asyncDispose]: () => server[Symbol.asyncDispose](),
   }
 }

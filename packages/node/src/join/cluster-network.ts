@@ -10,6 +10,7 @@ import {
   type Listener,
   type Network,
   NetworkError,
+  untilAborted,
 } from '@klamm/base/env'
 import { networkError } from '@klamm/base/node'
 import { generationInMemory } from '../directory/generation.ts'
@@ -82,15 +83,10 @@ export class ClusterNetwork implements Network {
   async #addressesOf(entry: TcpAddress, signal: AbortSignal | undefined): Promise<TcpAddress[]> {
     const { resolve, random } = this.#options
     signal?.throwIfAborted()
-    const aborted = Promise.withResolvers<never>()
-    const onAbort = (): void => aborted.reject(signal?.reason)
-    signal?.addEventListener('abort', onAbort)
     const found = resolve(entry.host).catch((error: unknown) => {
       throw networkError(error, `looking up ${addressText(entry)}`, 'unreachable')
     })
-    const hosts = await Promise.race([found, aborted.promise]).finally(() =>
-      signal?.removeEventListener('abort', onAbort),
-    )
+    const hosts = await untilAborted(found, signal)
     if (hosts.length === 0) throw new NetworkError('unreachable', `${entry.host} has no address`)
     return hosts
       .map(host => ({ host, order: random.float() }))

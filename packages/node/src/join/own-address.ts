@@ -2,7 +2,7 @@
 
 import { BlockList, isIPv6 } from 'node:net'
 import { type NetworkInterfaceInfo, networkInterfaces } from 'node:os'
-import { ConfigError } from '@klamm/base/env'
+import { ConfigError, waitAtMost } from '@klamm/base/env'
 import { isWildcard, nodeClock, SocketNetwork } from '@klamm/base/node'
 import type { TcpAddress } from '../peers/guest.ts'
 import type { BrokerSettings } from '../settings/broker-settings.ts'
@@ -23,10 +23,7 @@ export async function withOwnAddress(settings: BrokerSettings): Promise<BrokerSe
     return { ...settings, peers: { ...peers, listen: address, advertised: address } }
   }
   if (!isWildcard(peers.advertised.host)) return settings
-  const late = Promise.withResolvers<TcpAddress[]>()
-  const timer = nodeClock.setTimer(lookupMs, () => late.resolve([]))
-  const others = await Promise.race([currentAddresses(join), late.promise])
-  timer.cancel()
+  const others = (await waitAtMost(currentAddresses(join), nodeClock, lookupMs)) ?? []
   const own = Object.values(networkInterfaces()).flatMap(each => each ?? [])
   const host = ownHost(
     own,

@@ -1,6 +1,13 @@
 // Asks the instances behind `join` what they are.
 
-import { addressText, type Clock, Deadline, type Network, NetworkError } from '@klamm/base/env'
+import {
+  addressText,
+  type Clock,
+  Deadline,
+  type Network,
+  NetworkError,
+  untilAborted,
+} from '@klamm/base/env'
 import { type GuestReply, type GuestRequest, type TcpAddress, visit } from '../peers/guest.ts'
 import { isUnknownName, type ResolveAll } from './addresses.ts'
 import type { NoAnswer, Sighting } from './core/formation.ts'
@@ -92,12 +99,9 @@ async function hostsOf(
   signal: AbortSignal,
 ): Promise<readonly string[] | NoAnswer> {
   using deadline = new Deadline(clock, answerMs, 'the DNS lookup', signal)
-  const late = new Promise<never>((_resolve, reject) => {
-    deadline.signal.addEventListener('abort', () => reject(deadline.signal.reason))
-  })
   try {
     deadline.signal.throwIfAborted()
-    return await Promise.race([resolve(host), late])
+    return await untilAborted(resolve(host), deadline.signal)
   } catch (error) {
     if (isUnknownName(error)) return { kind: 'absent', problem: 'the name has no address' }
     return { kind: 'silent', problem: textOf(error) }

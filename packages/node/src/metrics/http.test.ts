@@ -1,8 +1,10 @@
 // Access control for metrics: local programs are allowed, web pages in a local browser are not.
 
-import { request } from 'node:http'
-import { expect, test } from 'vitest'
-import { ObserveServer } from './http.ts'
+import { once } from 'node:events'
+import http, { request } from 'node:http'
+import { connect } from 'node:net'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { limits, ObserveServer } from './http.ts'
 
 function statusFor(url: string, host: string, method = 'GET'): Promise<number | undefined> {
   const { promise, resolve, reject } = Promise.withResolvers<number | undefined>()
@@ -45,4 +47,30 @@ test('if a token is configured, requests without that token get a 401', async ()
   expect(await statusWith()).toBe(401)
   expect(await statusWith('Bearer another token')).toBe(401)
   expect(await statusWith(`Bearer ${token}`)).toBe(200)
+})
+
+test('keeps serving after a failed accept', async () => {
+  using created = vi.spyOn(http, 'createServer')
+  await using server = await ObserveServer.open({ host: '127.0.0.1', port: 0 }, async () => [])
+  created.mock.results[0]?.value.emit('error', new Error('accept ENOBUFS'))
+  expect(created).toHaveBeenCalledOnce()
+  expect(await statusFor(`${server.url}/livez`, 'localhost')).toBe(200)
+})
+
+test('closes the connections beyond its limit, and serves again when others have ended', async () => {
+  using created = vi.spyOn(http, 'createServer')
+  await using server = await ObserveServer.open({ host: '127.0.0.1', port: 0 }, async () => [])
+  const dropped = once(created.mock.results[0]?.value, 'drop')
+  const sockets = Array.from({ length: limits.maxConnections + 1 }, () =>
+    connect(Number(new URL(server.url).port), '127.0.0.1').on('error', () => {}),
+  )
+  const closeAll = () => {
+    for (const socket of sockets) socket.destroy()
+  }
+  onTestFinished(closeAll)
+  await dropped
+  closeAll()
+  await expect
+    .poll(() => statusFor(`${server.url}/livez`, 'localhost'), { timeout: 20_000 })
+    .toBe(200)
 })

@@ -2,11 +2,9 @@
 // loopback or a trusted network, or require a token.
 
 import { createHash, timingSafeEqual } from 'node:crypto'
-import { once } from 'node:events'
-import type { IncomingMessage, Server, ServerResponse } from 'node:http'
-import { type AddressInfo, isIP } from 'node:net'
-import { ConfigError } from '@klamm/base/env'
-import { bindAddressOf, nodeModule, tcpListenOptions } from '@klamm/base/node'
+import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http'
+import { addressText, ConfigError } from '@klamm/base/env'
+import { type HttpServer, isAllowedHostHeader, listenHttp, systemCode } from '@klamm/base/node'
 import { type Observed, responseFor } from './routes.ts'
 
 /** The conventional port of metrics exporters for Kafka brokers. */
@@ -20,13 +18,24 @@ export interface HttpAddress {
   readonly token?: string | undefined
 }
 
-export class ObserveServer implements AsyncDisposable {
-  readonly #server: Server
-  readonly #host: string
+/**
+ * Scrapers and probes need a few connections each, and send their requests at once. The timeouts,
+ * in ms, keep silent clients from holding all connections and so failing the probes.
+ */
+export const limits = {
+  maxConnections: 256,
+  timeouts: { headersTimeout: 10_000, requestTimeout: 10_000 },
+  silenceMs: 60_000,
+} as const
 
-  private constructor(server: Server, host: string) {
+export class ObserveServer implements AsyncDisposable {
+  /** The base URL, such as `http://127.0.0.1:9404`. */
+  readonly url: string
+  readonly #server: HttpServer
+
+  private constructor(server: HttpServer, host: string) {
     this.#server = server
-    this.#host = host
+    this.url = `http://${addressText({ kind: 'tcp', host, port: server.port })}`
   }
 
   /** Rejects with ConfigError when the port is in use. */
@@ -34,18 +43,11 @@ export class ObserveServer implements AsyncDisposable {
     { host, port, token }: HttpAddress,
     observed: Observed,
   ): Promise<ObserveServer> {
-    const server = nodeModule('http').createServer((request, response) => {
+    const handle: RequestListener = (request, response) => {
       if (isAllowed(request, token)) void respond(request, response, observed)
       else response.writeHead(401, { 'www-authenticate': 'Bearer' }).end()
-    })
-    server.listen(tcpListenOptions(await bindAddressOf(host), port))
-    try {
-      await once(server, 'listening')
-    } catch (error) {
-      throw new ConfigError(`metrics cannot be served on ${host}:${port}: ${reasonOf(error)}`, {
-        cause: error,
-      })
     }
+    const server = await listenHttp(handle, { name: 'the metrics endpoint', host, port, ...limits })
     return new ObserveServer(server, host)
   }
 
@@ -54,22 +56,13 @@ export class ObserveServer implements AsyncDisposable {
     try {
       return await ObserveServer.open(at, observed)
     } catch (error) {
-      if (error instanceof ConfigError && isInUse(error.cause)) return undefined
+      if (error instanceof ConfigError && systemCode(error.cause) === 'EADDRINUSE') return undefined
       throw error
     }
   }
 
-  /** The base URL, such as `http://127.0.0.1:9404`. */
-  get url(): string {
-    const { port } = this.#server.address() as AddressInfo
-    return `http://${isIP(this.#host) === 6 ? `[${this.#host}]` : this.#host}:${port}`
-  }
-
   async [Symbol.asyncDispose](): Promise<void> {
-    const closed = once(this.#server, 'close')
-    this.#server.close()
-    this.#server.closeAllConnections()
-    await closed
+    await this.#server[Symbol.asyncDispose]()
   }
 }
 
@@ -98,31 +91,7 @@ async function respond(
     response.writeHead(status, { 'content-type': type, 'cache-control': 'no-store' })
     response.end(method === 'HEAD' ? undefined : body)
   } catch (error) {
-    response.writeHead(500, { 'content-type': 'text/plain' }).end(`${reasonOf(error)}\n`)
+    const reason = error instanceof Error ? error.message : String(error)
+    response.writeHead(500, { 'content-type': 'text/plain' }).end(`${reason}\n`)
   }
-}
-
-/**
- * Checks the Host header to prevent DNS rebinding. In that attack, a web page points its own host
- * name at this machine, in order to read endpoints that are meant for local programs. The browser
- * still sends the page's host name as the Host header. So a request on a loopback connection must
- * name `localhost` or an IP address.
- */
-export function isAllowedHostHeader(
-  host: string | undefined,
-  localAddress: string | undefined,
-): boolean {
-  const isLoopback = localAddress === '::1' || /^(::ffff:)?127\./.test(localAddress ?? '')
-  if (!isLoopback || host === undefined) return true
-  const name = host.replace(/:\d+$/, '')
-  return name === 'localhost' || isIP(name.replace(/^\[(.*)\]$/, '$1')) !== 0
-}
-
-function isInUse(error: unknown): boolean {
-  return error instanceof Error && 'code' in error && error.code === 'EADDRINUSE'
-}
-
-function reasonOf(error: unknown): string {
-  if (isInUse(error)) return 'the port is in use'
-  return error instanceof Error ? error.message : String(error)
 }

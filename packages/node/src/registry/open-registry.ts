@@ -1,7 +1,7 @@
 // Puts the schema registry of a real broker together: its worker thread and its HTTP server.
 
 import type { Logger } from '@klamm/base/env'
-import { nodeClock } from '@klamm/base/node'
+import { listenHttp, nodeClock } from '@klamm/base/node'
 import type { BrokerOptions, ListenerOptions } from '@klamm/broker'
 import type { ListenerPlan, MemoryBudget } from '@klamm/broker/config'
 import { SchemaThread, schemaRegistry } from '@klamm/broker/schema-registry'
@@ -9,7 +9,13 @@ import { isLoopback } from '../config/listeners.ts'
 import { type RegistryPlan, registryAddress } from '../config/registry-option.ts'
 import { Logins } from './logins.ts'
 import { RestHandler } from './rest-handler.ts'
-import { listen } from './rest-server.ts'
+
+/** The connections leave file descriptors for Kafka clients. Times are in ms. */
+const limits = {
+  maxConnections: 2_048,
+  timeouts: { headersTimeout: 10_000, requestTimeout: 30_000, keepAliveTimeout: 30_000 },
+  silenceMs: 60_000,
+}
 
 interface Surroundings {
   readonly plans: readonly ListenerPlan[]
@@ -38,7 +44,8 @@ export async function openRegistry(
     serve(front) {
       const logins = new Logins(front, { needsLogin, listener, clock: nodeClock, log })
       const isLocal = !needsLogin && isLoopback(host)
-      return listen({ host, port, tls }, new RestHandler(front, logins, { isLocal, log }).handle)
+      const { handle } = new RestHandler(front, logins, { isLocal, log })
+      return listenHttp(handle, { name: 'the schema registry', host, port, tls, ...limits })
     },
   })
 }

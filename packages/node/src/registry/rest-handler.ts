@@ -3,13 +3,13 @@
 import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
 import { addressText, type Logger } from '@klamm/base/env'
+import { isAllowedHostHeader } from '@klamm/base/node'
 import {
   RegistryError,
   type RegistryFront,
   type RestResponse,
   type Sender,
 } from '@klamm/broker/schema-registry'
-import { isAllowedHostHeader } from '../metrics/http.ts'
 import type { Logins } from './logins.ts'
 
 /** Room for the largest schema, escaped as a JSON string. */

@@ -5,7 +5,7 @@
 // - Once that broker has stopped, its next start uses the new version.
 // - If that start fails, the old supervisor is asked to start the broker with the old version.
 
-import { type Clock, TimeoutError } from '@klamm/base/env'
+import { type Clock, TimeoutError, waitAtMost } from '@klamm/base/env'
 import type { Launcher, NodeEvents, NodeHandle } from '@klamm/cluster/internal/launch/launcher'
 import type { NodeOptions } from '@klamm/node/run/node-options'
 import type { ProcessStarter } from './broker-processes.ts'
@@ -79,22 +79,15 @@ export class UpgradeLauncher implements ProcessStarter {
    */
   async #launchUntilReady(options: NodeOptions, events: NodeEvents): Promise<NodeHandle> {
     const node = await this.#launcher.launch(options, events)
-    const late = Promise.withResolvers<never>()
-    const timer = this.#clock.setTimer(readyTimeoutMs, () => {
-      late.reject(
-        new TimeoutError(
-          `broker ${options.brokerId} did not become ready within ${readyTimeoutMs} ms`,
-        ),
-      )
-    })
     try {
-      await Promise.race([node.ready(), late.promise])
+      await waitAtMost(node.ready(), this.#clock, readyTimeoutMs, () => {
+        const problem = `did not become ready within ${readyTimeoutMs} ms`
+        throw new TimeoutError(`broker ${options.brokerId} ${problem}`)
+      })
       return node
     } catch (error) {
       await node.kill()
       throw error
-    } finally {
-      timer.cancel()
     }
   }
 

@@ -83,6 +83,8 @@ export class ControlServer implements AsyncDisposable {
     await rm(path, { force: true })
     server.listen(path)
     await once(server, 'listening')
+    // A failed accept() must not end the supervisor.
+    server.on('error', () => {})
     return new ControlServer(server, ended.promise)
   }
 

@@ -1,7 +1,7 @@
 // Waits for a queue to be idle, and for a job to reach a state. On a timeout, the error shows the
 // jobs that were still there, and what held them up.
 
-import { ConfigError } from '@klamm/base/env'
+import { ConfigError, untilAborted } from '@klamm/base/env'
 import { nodeClock } from '@klamm/base/node'
 import type { JobDetails, JobInfo, JobState, Kafka, Queue, QueueSummary } from '@klamm/client'
 import { QueueInspector } from '@klamm/client/internal'
@@ -94,10 +94,8 @@ async function withClient<T>(
   const closed = new AbortController()
   try {
     return await withDeadline(nodeClock, options, describe, signal => {
-      const aborted = Promise.withResolvers<never>()
-      signal.addEventListener('abort', () => aborted.reject(signal.reason))
       const sleep = (): Promise<void> => nodeClock.sleep(pollMs, closed.signal)
-      return Promise.race([wait(tools.client(closed.signal), sleep), aborted.promise])
+      return untilAborted(wait(tools.client(closed.signal), sleep), signal)
     })
   } finally {
     closed.abort()

@@ -1,6 +1,7 @@
 // Waits until the inline brokers and their workers have done all that they can do at the present
 // time. Every wait is bounded, because a handler may be waiting for the test itself.
 
+import { waitAtMost } from '@klamm/base/env'
 import { nodeClock } from '@klamm/base/node'
 import type { ReplicaWork } from '@klamm/broker'
 
@@ -49,11 +50,9 @@ export class WorkWatch {
 
   /** Waits for the workers that are starting, such as those that load a module in a thread. */
   async started(workers: Promise<unknown>, waitMs: number): Promise<void> {
-    const late = Promise.withResolvers<boolean>()
-    const timer = nodeClock.setTimer(waitMs, () => late.resolve(true))
-    const isLate = await Promise.race([workers.then(() => false), late.promise])
-    timer.cancel()
-    if (isLate && waitMs > 0) warnOfWait(waitMs, ['a worker is still starting'])
+    await waitAtMost(workers, nodeClock, waitMs, () => {
+      if (waitMs > 0) warnOfWait(waitMs, ['a worker is still starting'])
+    })
   }
 
   /** For one `advance`. `next` waits for the work, and resolves with the next due time. */

@@ -2,12 +2,11 @@
 // is the leader and only replica of partition 0. Broker 2 leads partition 1.
 
 import { seededRandom } from '@klamm/base'
-import { type Clock, silentLogger } from '@klamm/base/env'
+import { type Clock, silentLogger, untilAborted } from '@klamm/base/env'
 import { type ErrorName, errorCodes } from '@klamm/protocol'
 import { FetchSessionCache } from '../../fetch/core/fetch-session-cache.ts'
 import { ParkedFetches } from '../../fetch/parked-fetches.ts'
 import { ResponseMemory } from '../../network/response-memory.ts'
-import { untilAborted } from '../../network/until-aborted.ts'
 import { PartitionLookup } from '../../partition/lookup.ts'
 import { brokers, openReplica, partitionImage, topicId } from '../../partition/testing/replica.ts'
 import { unthrottled } from '../../partition/testing/unthrottled.ts'

@@ -2,13 +2,12 @@
 // with the real fetcher. The fixture counts how many partitions each side visits.
 
 import { seededRandom } from '@klamm/base'
-import { NetworkError, silentLogger } from '@klamm/base/env'
+import { NetworkError, silentLogger, untilAborted } from '@klamm/base/env'
 import type { FetchRequest } from '@klamm/protocol'
 import { FetchSessionCache } from '../../fetch/core/fetch-session-cache.ts'
 import { ParkedFetches } from '../../fetch/parked-fetches.ts'
 import type { PeerChannel } from '../../network/peer-channel.ts'
 import { ResponseMemory } from '../../network/response-memory.ts'
-import { untilAborted } from '../../network/until-aborted.ts'
 import { PartitionLookup } from '../../partition/lookup.ts'
 import type { Partition } from '../../partition/partition.ts'
 import { batchOf, brokers, partitionImage, topicId } from '../../partition/testing/replica.ts'

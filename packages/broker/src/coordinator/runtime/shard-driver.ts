@@ -2,8 +2,7 @@
 // their records, waits for commits and timers, and sends responses and outgoing requests.
 
 import { present } from '@klamm/base'
-import type { Clock, Logger, Timer } from '@klamm/base/env'
-import { TaskScope } from '@klamm/base/env'
+import { type Clock, type Logger, TaskScope, type Timer, untilAborted } from '@klamm/base/env'
 import {
   isControlBatch,
   isTransactionalBatch,
@@ -12,7 +11,6 @@ import {
   readMarker,
 } from '@klamm/protocol'
 import type { MetadataChanges } from '../../metadata/index.ts'
-import { untilAborted } from '../../network/until-aborted.ts'
 import { coordinatorError, loadInProgress, notCoordinator } from './coordinator-errors.ts'
 import type { CoordinatorLimit, Instant, Marker, ReplyTo } from './core/outcome.ts'
 import { type AnyOperation, type Machine, Shard } from './core/shard.ts'

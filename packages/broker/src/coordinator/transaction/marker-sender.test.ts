@@ -1,11 +1,10 @@
 // How markers are packed into requests, and what is retried when one partition is slow.
 
-import { silentLogger } from '@klamm/base/env'
+import { silentLogger, untilAborted } from '@klamm/base/env'
 import { errorCodes, type WriteTxnMarkersRequest } from '@klamm/protocol'
 import { expect, test } from 'vitest'
 import { metadataOf } from '../../apis/testing/metadata.ts'
 import { markerTimeoutMs } from '../../limits.ts'
-import { untilAborted } from '../../network/until-aborted.ts'
 import { settled } from '../../testing/turns.ts'
 import { ManualClock } from '../runtime/testing/manual-clock.ts'
 import { MarkerSender } from './marker-sender.ts'

@@ -2,7 +2,7 @@
 // queues. It adds the jobs and then deletes the rows. Each job carries its row's token, and the
 // brokers drop a job whose token they have seen, so sending a row again is harmless.
 
-import { once } from '@klamm/base/env'
+import { once, waitAtMost } from '@klamm/base/env'
 import { ownedClient } from '../../client-owner.ts'
 import { EventHub } from '../../consumer/events.ts'
 import type { ClientCore } from '../../core.ts'
@@ -123,10 +123,7 @@ export class Outbox implements AsyncDisposable {
     const { timeoutMs = defaultCloseMs } = options
     checkInteger('timeoutMs', timeoutMs, 0, maxTimerMs)
     this.#closing.abort()
-    const timeout = Promise.withResolvers<void>()
-    const timer = this.#core.env.clock.setTimer(timeoutMs, timeout.resolve)
-    await Promise.race([Promise.all(this.#sending.values()), timeout.promise])
-    timer.cancel()
+    await waitAtMost(Promise.all(this.#sending.values()), this.#core.env.clock, timeoutMs)
     await this.#destroy()
   }
 

@@ -1,6 +1,6 @@
 // Fault injection on a development cluster.
 
-import { Deadline, type Logger } from '@klamm/base/env'
+import { type Logger, waitAtMost } from '@klamm/base/env'
 import type { Cluster, Fault } from '@klamm/cluster'
 import { ApiError } from '@klamm/http/errors'
 import { Hono } from 'hono'
@@ -54,9 +54,7 @@ export function faultRoutes(settings: Settings, events: ChartEvent[], log: Logge
       done.catch((error: unknown) => log.warn(`the console failed to ${label}`, { error }))
       // Limit the wait: a restart finishes only once the controller quorum is available, and for
       // that the user may have to restart other brokers first.
-      using deadline = new Deadline(clock, optionalTimeoutMs, label)
-      const late = new Promise(resolve => deadline.signal.addEventListener('abort', resolve))
-      await Promise.race([done, late])
+      await waitAtMost(done, clock, optionalTimeoutMs)
       return c.json({ brokers: allowed.brokers, events } satisfies Faults)
     })
 }

@@ -1,7 +1,7 @@
 // The HTTP application of the control API: the checks of every request, in order, and a route for
 // each operation.
 
-import { Deadline, type Logger, TimeoutError } from '@klamm/base/env'
+import { Deadline, type Logger, TimeoutError, untilAborted } from '@klamm/base/env'
 import { nodeClock } from '@klamm/base/node'
 import { parseJson, readBody } from '@klamm/http/body'
 import { ApiError, failureOf } from '@klamm/http/errors'
@@ -90,11 +90,10 @@ function limitedWaits(): Runner {
 /** A change to the cluster cannot be stopped halfway, so only the request ends at the deadline. */
 const act: Runner = async (operation, call, body) => {
   using deadline = new Deadline(nodeClock, operationMs, operation.name, call.signal)
-  const late = new Promise((_, reject) => {
+  return await untilAborted(Promise.resolve(operation.run(call, body)), deadline.signal, () => {
     const message =
       `${operation.name} has not finished after ${operationMs / 1_000} s, and continues; ` +
       'it may be waiting for a broker that is down, paused or isolated'
-    deadline.signal.addEventListener('abort', () => reject(new TimeoutError(message)))
+    return new TimeoutError(message)
   })
-  return await Promise.race([operation.run(call, body), late])
 }
