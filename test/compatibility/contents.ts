@@ -177,7 +177,7 @@ export async function contentsOf(kafka: Kafka): Promise<unknown> {
   }
 }
 
-async function recordsOf(kafka: Kafka, topic: string): Promise<string[]> {
+export async function recordsOf(kafka: Kafka, topic: string): Promise<string[]> {
   const records: string[] = []
   const consumer = kafka.consumer({ topics: [topic], partitions: 'all', fromBeginning: true })
   const running = consumer.run({

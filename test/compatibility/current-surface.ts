@@ -1,7 +1,11 @@
 // Everything that the code offers to programs and scripts: exports and options, commands and flags,
 // exit codes, keys of the broker file, configs, HTTP routes, metrics and Kafka API versions.
 
+import { mkdtempDisposableSync, readFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { pathToFileURL } from 'node:url'
 import { createLogger } from '@klamm/base/node'
 import { startCluster } from '@klamm/cluster'
 import { ApiVersions } from '@klamm/protocol'
@@ -11,6 +15,7 @@ import {
   staticConfigNames,
   topicConfigNames,
 } from '../../packages/broker/src/config/static-config.ts'
+import { routes as schemaRoutes } from '../../packages/broker/src/coordinator/schema/routes.ts'
 import { exitCodes } from '../../packages/cli/src/exit-codes.ts'
 import { newProgram } from '../../packages/cli/src/program.ts'
 import { apiRoutes } from '../../packages/console/src/server/routes/index.ts'
@@ -38,6 +43,8 @@ export async function currentSurface(released?: Surface): Promise<Surface> {
       'MSK operations',
       leaves(Object.entries(mskRoutes).map(([name, [route]]) => `${name} ${route}`)),
     ],
+    ['control API', controlSurface()],
+    ['schema registry routes', registryRoutes()],
     ['Auto Scaling operations', leaves(Object.keys(autoScalingHandlers))],
     ...(await servedSurface(released?.get('metrics'))),
   ])
@@ -64,6 +71,29 @@ function consoleRoutes(): Surface {
   return leaves(routes.map(({ method, path }) => `${method} /api/v1${path.replace(/:\w+/g, ':')}`))
 }
 
+function registryRoutes(): Surface {
+  const path = (segments: readonly string[]): string => segments.join('/').replace(/:\w+/g, ':')
+  return leaves(schemaRoutes.map(({ method, pattern }) => `${method} /${path(pattern)}`))
+}
+
+/** The operations of the test cluster's HTTP API, with the fields of their requests. */
+function controlSurface(): Surface {
+  const file = new URL('../../docs/reference/control-api.json', import.meta.url)
+  const { paths, components } = JSON.parse(readFileSync(file, 'utf8'))
+  const fieldsIn = (part: unknown): string[] => {
+    if (typeof part !== 'object' || part === null) return []
+    const { $ref, properties = {} } = part as Schema & { readonly $ref?: string }
+    if ($ref !== undefined) return fieldsIn(components.schemas[`${$ref.split('/').at(-1)}`])
+    return [...Object.keys(properties), ...Object.values(part).flatMap(fieldsIn)]
+  }
+  const operations = Object.entries<object>(paths).flatMap(([path, methods]) =>
+    Object.entries(methods).map(([method, { requestBody }]) => {
+      return [`${method.toUpperCase()} ${path}`, leaves(fieldsIn(requestBody))] as const
+    }),
+  )
+  return new Map(operations)
+}
+
 interface Schema {
   readonly properties?: Readonly<Record<string, Schema>>
   readonly items?: Schema
@@ -79,7 +109,10 @@ function schemaSurface(schema: object): Surface {
 
 /** The routes, metrics and Kafka APIs of a running cluster that uses every feature. */
 async function servedSurface(releasedMetrics: Surface = new Map()): Promise<Surface> {
-  await using cluster = await startCluster({ mode: 'inline', metricsPort: 0, logLevel: 'error' })
+  using store = mkdtempDisposableSync(join(tmpdir(), 'klamm-surface-'))
+  const backup = pathToFileURL(store.path).href
+  const spec = { mode: 'inline', metricsPort: 0, logLevel: 'error', backup } as const
+  await using cluster = await startCluster(spec)
   await cluster.ready()
   await using admin = cluster.client().admin()
   await admin.createTopics({ topics: [{ topic: 't' }] })

@@ -2,19 +2,32 @@
 // Usage: npm run suite -- record-release VERSION. The files go to
 // test/compatibility/releases/VERSION.
 
-import { execFileSync } from 'node:child_process'
-import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import assert from 'node:assert/strict'
+import { execFileSync, spawnSync } from 'node:child_process'
+import {
+  existsSync,
+  globSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Kafka } from '@klamm/client'
 import { startCluster } from '@klamm/cluster'
 import { ProvisionedCluster } from '@klamm/cluster/provision'
 import { freePorts } from '../integration/free-ports.ts'
+import { writeBackup, writeRecovered } from './backup-contents.ts'
 import { clusterSpec, contentsOf, fill, provisionSpec, users } from './contents.ts'
 import { coordinatorConfig, coordinatorContents, fillCoordinators } from './coordinator-contents.ts'
 import { currentSurface } from './current-surface.ts'
 import { fillMsk, mskContents, withMsk } from './msk-contents.ts'
+import { outboxStatements } from './outbox-contents.ts'
 import { fillQueues, queueContents } from './queue-contents.ts'
+import { instanceNames } from './service-contents.ts'
 import { surfaceText } from './surface.ts'
 
 const [name = ''] = process.argv.slice(2)
@@ -22,6 +35,9 @@ const release = join(import.meta.dirname, 'releases', name)
 if (!/^\w[\w.-]*$/.test(name) || existsSync(release)) {
   throw new Error(`the argument must name a release that is not recorded yet, got '${name}'`)
 }
+
+// Failed jobs store their stack traces, which would name this machine's paths.
+Error.stackTraceLimit = 0
 
 const scratch = mkdtempSync(join(tmpdir(), 'klamm-release-'))
 try {
@@ -37,7 +53,11 @@ try {
       await fillMsk(clients)
       return await mskContents(clients)
     }),
+    service: writeService(),
+    backup: await writeBackup(join(scratch, 'backup')),
+    outbox: await outboxStatements(),
   }
+  writeRecovered(join(scratch, 'service', instanceNames[0]), join(scratch, 'recovered'))
   mkdirSync(release, { recursive: true })
   writeFileSync(join(release, 'surface.txt'), surfaceText(await currentSurface()))
   writeFileSync(join(release, 'contents.json'), `${JSON.stringify(contents, null, 2)}\n`)
@@ -50,7 +70,7 @@ try {
     '-C',
     scratch,
   ]
-  execFileSync('tar', ['-czf', join(release, 'data.tar.gz'), ...options, ...Object.keys(contents)])
+  execFileSync('tar', ['-czf', join(release, 'data.tar.gz'), ...options, ...readdirSync(scratch)])
 } finally {
   rmSync(scratch, { recursive: true, force: true })
 }
@@ -81,6 +101,26 @@ async function writeFeatures(): Promise<unknown> {
   const coordinators = await coordinatorContents(kafka)
   await Promise.all([1, 2, 3].map(brokerId => cluster.kill(brokerId)))
   return { recordedAtMs: Date.now(), jobIds, queues, coordinators }
+}
+
+function writeService(): unknown {
+  const directory = join(scratch, 'service')
+  const args = [
+    '--stack-trace-limit=0',
+    join(import.meta.dirname, 'service-contents.ts'),
+    directory,
+  ]
+  const { stdout, signal } = spawnSync(process.execPath, args, { stdio: ['ignore', 'pipe', 2] })
+  assert.equal(signal, 'SIGKILL')
+  for (const name of instanceNames) {
+    const filesWith = (pattern: string): string[] =>
+      globSync(join(directory, name, pattern)).filter(path =>
+        readFileSync(path).includes('small-19'),
+      )
+    assert.equal(filesWith('segment-*/journal-*').length, 1, 'the last record must be in a journal')
+    assert.deepEqual(filesWith('segment-*/*.mdb'), [], 'the journal must not be applied')
+  }
+  return JSON.parse(`${stdout}`)
 }
 
 async function writeHome(): Promise<unknown> {

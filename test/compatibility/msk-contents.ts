@@ -44,6 +44,8 @@ export async function fillMsk({ msk, scaling }: Clients): Promise<void> {
   await msk.batchAssociateScramSecret({ ClusterArn, SecretArnList: [secret] })
   const count = { ...(await current(msk, ClusterArn)), TargetNumberOfBrokerNodes: 4 }
   await completed(msk, await msk.updateBrokerCount(count))
+  const tiered = { ...(await current(msk, ClusterArn)), StorageMode: 'TIERED' } as const
+  await completed(msk, await msk.updateStorage(tiered))
   const target = { ...scalable, ResourceId: ClusterArn }
   await scaling.registerScalableTarget({ ...target, MinCapacity: 1, MaxCapacity: 2_000 })
   await scaling.putScalingPolicy({

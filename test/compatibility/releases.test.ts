@@ -1,14 +1,12 @@
 // The two compatibility promises, for every recorded release: what it offered is still offered, and
 // what it stored opens whole. The files under releases/ are never edited.
 
-import { execFileSync } from 'node:child_process'
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { basename, join } from 'node:path'
+import { readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { Kafka, string } from '@klamm/client'
 import { startCluster } from '@klamm/cluster'
 import { ProvisionedCluster } from '@klamm/cluster/provision'
-import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { freePorts } from '../integration/free-ports.ts'
 import { klamm } from '../integration/klamm-command.ts'
 import { clusterSpec, contentsOf, provisionSpec, users } from './contents.ts'
@@ -22,24 +20,11 @@ import {
 import { currentSurface } from './current-surface.ts'
 import { mskContents, withMsk } from './msk-contents.ts'
 import { drain, queueContents } from './queue-contents.ts'
+import { readRecorded, releaseNames, timeFrom, unpack } from './release-files.ts'
 import { missingFrom, parseSurface } from './surface.ts'
-
-const releases = join(import.meta.dirname, 'releases')
 
 function clientOf(brokers: readonly string[], { name, password }: (typeof users)[number]): Kafka {
   return new Kafka({ brokers, sasl: { mechanism: 'scram-sha-512', username: name, password } })
-}
-
-/** Makes the data look as it does after a reboot, also on the machine that recorded it. */
-function replaceBootIds(directory: string): void {
-  const files = readdirSync(directory, { recursive: true, encoding: 'utf8' })
-  const withBootId = files.filter(file => ['.lock', '.unsynced'].includes(basename(file)))
-  expect(withBootId).toContain(join('os', 'broker-1', '.unsynced'))
-  for (const file of withBootId) {
-    const path = join(directory, file)
-    const stored: object = JSON.parse(readFileSync(path, 'utf8'))
-    writeFileSync(path, JSON.stringify({ ...stored, bootId: 'an earlier boot' }))
-  }
 }
 
 /** The stored passwords and ACLs apply, and the log continues where it ended. */
@@ -57,8 +42,7 @@ async function openAt(
   startMs: number,
   use: (kafka: Kafka) => Promise<void>,
 ): Promise<void> {
-  const offsetMs = startMs - performance.now()
-  using _ = vi.spyOn(Date, 'now').mockImplementation(() => Math.floor(performance.now() + offsetMs))
+  using _ = timeFrom(startMs)
   const spec = clusterSpec(directory, 'fsync')
   const config = { ...spec.config, ...coordinatorConfig }
   await using cluster = await startCluster({ ...spec, config, mode: 'inline' })
@@ -92,15 +76,13 @@ async function expectCoordinatorsContinue(kafka: Kafka): Promise<void> {
   expect(await offsetsOf(kafka, 'auditors')).toEqual(['images-0 0'])
 }
 
-describe.each(readdirSync(releases))('release %s', release => {
-  const read = (name: string): string => readFileSync(join(releases, release, name), 'utf8')
+describe.each(releaseNames)('release %s', release => {
+  const read = (name: string): string => readRecorded(release, name)
   const contents = JSON.parse(read('contents.json'))
   let scratch: string
 
   beforeAll(() => {
-    scratch = mkdtempSync(join(tmpdir(), 'klamm-release-'))
-    execFileSync('tar', ['-xzf', join(releases, release, 'data.tar.gz'), '-C', scratch])
-    replaceBootIds(scratch)
+    scratch = unpack(release)
   })
 
   afterAll(() => rmSync(scratch, { recursive: true, force: true }))

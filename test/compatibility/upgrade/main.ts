@@ -27,6 +27,7 @@ import { Site } from '../../integration/interop/site.ts'
 import { QueueLoad } from './queue-load.ts'
 import { rollBackAndUpgrade } from './rollback.ts'
 import { hasJournal, watchPushes } from './small-writes.ts'
+import { StepLoad } from './step-load.ts'
 
 const cli = join(import.meta.dirname, '../../../packages/cli/src/main.ts')
 const topics = { topic: 'upgrade', transactional: 'transactions', copies: 'copies' }
@@ -84,16 +85,18 @@ async function run(directory: string, checkout: string): Promise<void> {
   const load = new MixedLoad({ ...common, ...pace, topic: topics.topic })
   const { transactional: topic, copies: copyTopic } = topics
   const transactions = new TransactionalLoad({ ...common, topic, copyTopic })
+  const options = { brokers: bootstrapServers, logger: 'error' } as const
   const startFeatures = async (clients: readonly (typeof Kafka)[]): Promise<QueueLoad> => {
     transactions.start()
-    const options = { brokers: bootstrapServers, logger: 'error' } as const
     return await QueueLoad.start(clients.map(Client => new Client(options)))
   }
   load.start()
   const features = await site.admin.describeFeatures()
   const hasFeatures = features.some(({ name, level }) => name === 'share.version' && level > 0)
+  const hasStores = features.some(({ name, level }) => name === 'klamm.version' && level >= 4)
   const released = await import(join(checkout, 'packages/client/src/index.ts'))
   let jobs = hasFeatures ? await startFeatures([released.Kafka, Kafka]) : undefined
+  const steps = hasStores ? await StepLoad.start(new released.Kafka(options)) : undefined
   await progress(load, jobs)
   for (const host of hosts) {
     // While a broker without these features is running, they must stay disabled.
@@ -104,10 +107,12 @@ async function run(directory: string, checkout: string): Promise<void> {
     host.checkout = undefined
     assert.ok(await brokers.start(host.brokerId), `broker ${host.brokerId} must start`)
     await klamm('cluster', 'health', '--wait', '--timeout', '120')
+    if (host.brokerId === 1) await steps?.addClient(new Kafka(options))
     await progress(load, jobs)
     console.log(`broker ${host.brokerId} is upgraded; ${load.ackedCount} records so far`)
   }
-  assert.deepEqual([...pushes.senders, ...journaled()], [], 'both must wait for the feature level')
+  const early = hasStores ? [] : [...pushes.senders, ...journaled()]
+  assert.deepEqual(early, [], 'pushes and journals must wait for their feature level')
   await klamm('cluster', 'upgrade')
   jobs ??= await startFeatures([Kafka])
   await progress(load, jobs)
@@ -118,6 +123,7 @@ async function run(directory: string, checkout: string): Promise<void> {
   for (const scenario of Object.values(queueScenarios)) await scenario(site)
   await Promise.all([load.stop(), transactions.stop()])
   assert.deepEqual(await jobs.finish(), [])
+  await steps?.finish()
   const recordCount = await load.readAll()
   await transactions.readAll()
   recorder.flush()

@@ -68,7 +68,7 @@ const schemaOf = ({ table, permissions, id }: Call & Segments): Schema =>
 const versionIn = ({ table, subject, version, query }: Call & Segments): Version =>
   foundVersion(table, subject, versionOf(version), query.flag('deleted'))
 
-const routes: readonly Route[] = [
+export const routes: readonly Route[] = [
   get('/', undefined, () => ({})),
   get('/contexts', undefined, () => ['.']),
   get('/schemas', undefined, call => listSchemas(call.table, call.permissions, call.query)),
