@@ -159,7 +159,7 @@ const nodeImporters: readonly Permission[] = [
   },
   { files: ['packages/cluster/src/clients/process-socket.ts'], why: 'KafkaJS needs Node streams' },
   {
-    files: ['packages/client/src/bullmq/{connection,version}.ts'],
+    files: ['packages/client/src/bullmq/{backend,connection,queue-context,version}.ts'],
     why: "BullMQ's events and version",
   },
   {

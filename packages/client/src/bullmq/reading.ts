@@ -1,4 +1,4 @@
-// The layer of the backend that reads: jobs, lists, counts, children, schedulers and metrics.
+// The part of the backend that reads: jobs, lists, counts, children, schedulers and metrics.
 
 import {
   type BullmqChild,
@@ -12,9 +12,9 @@ import {
 import { jobLimits } from '@klamm/protocol/jobs'
 import type { IQueueBackend, JobJson, JobState } from 'bullmq'
 import { childrenOf } from './children.ts'
-import { BackendConnection } from './connection.ts'
 import { decoded, jobJsonOf } from './job-json.ts'
 import { splitLast } from './names.ts'
+import type { QueueContext } from './queue-context.ts'
 
 type List = BullmqState | 'schedulers'
 type Returned<N extends keyof IQueueBackend> = IQueueBackend[N] extends (...args: never) => infer R
@@ -44,18 +44,24 @@ function keyOf({ queue, id }: BullmqChild): string {
   return `${queue}:${id}`
 }
 
-export class BackendReading extends BackendConnection {
+export class Reading {
+  readonly #queue: QueueContext
+
+  constructor(queue: QueueContext) {
+    this.#queue = queue
+  }
+
   async #overview(): Promise<BullmqOverview> {
-    return await this.link.query({ get: 'overview' })
+    return await this.#queue.link.query({ get: 'overview' })
   }
 
   async getJobData(id: string): Promise<JobJson | undefined> {
-    const job = await this.link.query({ get: 'job', id: `${id}` })
+    const job = await this.#queue.link.query({ get: 'job', id: `${id}` })
     return job === null ? undefined : jobJsonOf(job)
   }
 
   async getState(id: string): Promise<JobState | 'unknown'> {
-    const state = (await this.link.query({ get: 'state', id: `${id}` }))?.state
+    const state = (await this.#queue.link.query({ get: 'state', id: `${id}` }))?.state
     return state === 'wait' ? 'waiting' : (state ?? 'unknown')
   }
 
@@ -67,16 +73,16 @@ export class BackendReading extends BackendConnection {
 
   /** 0 for a job that has not finished, 1 if completed, 2 if failed, and -1 if unknown. */
   async isFinished(id: string, withValue = false): Promise<number | [number, string]> {
-    const job = await this.link.query({ get: 'job', id: `${id}` })
+    const job = await this.#queue.link.query({ get: 'job', id: `${id}` })
     let answer: [number, string] = [0, '']
-    if (job === null) answer = [-1, `Missing key for job ${this.toKey(id)}. isFinished`]
+    if (job === null) answer = [-1, `Missing key for job ${this.#queue.toKey(id)}. isFinished`]
     else if (job.state === 'completed') answer = [1, decoded(job.result ?? '') || 'null']
     else if (job.state === 'failed') answer = [2, job.failure?.reason ?? '']
     return withValue ? answer : answer[0]
   }
 
   async getDeduplicationJobId(id: string): Promise<string | null> {
-    return await this.link.query({ get: 'deduplicated', id: `${id}` })
+    return await this.#queue.link.query({ get: 'deduplicated', id: `${id}` })
   }
 
   async getJobLogs(
@@ -86,7 +92,12 @@ export class BackendReading extends BackendConnection {
     asc: boolean,
   ): Promise<Returned<'getJobLogs'>> {
     const read = (skip: number, limit: number) =>
-      this.link.query({ get: 'logs', id: `${id}`, skip, limit: Math.min(limit, jobLimits.items) })
+      this.#queue.link.query({
+        get: 'logs',
+        id: `${id}`,
+        skip,
+        limit: Math.min(limit, jobLimits.items),
+      })
     const { count } = await read(0, 1)
     const [from, wanted] = await sliceOf(start, end, async () => count)
     const limit = Math.min(wanted, count - from)
@@ -115,7 +126,7 @@ export class BackendReading extends BackendConnection {
       Number.isInteger(each) && each >= 0 && each <= jobLimits.priority
     return await Promise.all(
       priorities.map(priority =>
-        isValid(priority) ? this.link.query({ get: 'priority', priority }) : 0,
+        isValid(priority) ? this.#queue.link.query({ get: 'priority', priority }) : 0,
       ),
     )
   }
@@ -145,7 +156,14 @@ export class BackendReading extends BackendConnection {
     let [skipped, cursor] = [0, undefined as string | undefined]
     while (ids.length < wanted) {
       const slice = { skip: skip - skipped, limit: Math.min(wanted - ids.length, jobLimits.items) }
-      const page = await this.link.query({ get: 'range', state, isBack, before, cursor, ...slice })
+      const page = await this.#queue.link.query({
+        get: 'range',
+        state,
+        isBack,
+        before,
+        cursor,
+        ...slice,
+      })
       ids.push(...page.ids)
       skipped += page.skipped
       cursor = page.cursor
@@ -155,12 +173,12 @@ export class BackendReading extends BackendConnection {
   }
 
   async getDependencyCounts(id: string, types: string[]): Promise<number[]> {
-    const counts = (await this.link.query({ get: 'state', id: `${id}` }))?.children
+    const counts = (await this.#queue.link.query({ get: 'state', id: `${id}` }))?.children
     return types.map(type => counts?.[childSets.find(each => each === type) ?? 'failed'] ?? 0)
   }
 
   async #children(id: string, set: ChildSet, skip = 0, limit = all) {
-    const page = await childrenOf(this.link, `${id}`, set, skip, limit)
+    const page = await childrenOf(this.#queue.link, `${id}`, set, skip, limit)
     const entryOf = async (child: BullmqChild): Promise<[string, string]> => {
       const value = child.value ?? (await this.#omittedValue(child, set))
       return [keyOf(child), set === 'processed' ? decoded(value) || 'null' : value]
@@ -172,7 +190,7 @@ export class BackendReading extends BackendConnection {
 
   /** For a child whose parent had no room for a copy. */
   async #omittedValue(child: BullmqChild, set: ChildSet): Promise<string> {
-    const job = await this.session.link(child.queue).query({ get: 'job', id: child.id })
+    const job = await this.#queue.session.link(child.queue).query({ get: 'job', id: child.id })
     const value = set === 'processed' ? job?.result : job?.failure?.reason
     if (value !== undefined) return value
     const problem = `the child ${keyOf(child)} is gone, and its parent had no room for its result`
@@ -214,14 +232,15 @@ export class BackendReading extends BackendConnection {
     key: string,
     { start, end, fetchJobs }: Parameters<IQueueBackend['paginate']>[1],
   ): Promise<Returned<'paginate'>> {
-    const [id, type] = splitLast(key.slice(this.qualifiedName.length + 1))
+    const [id, type] = splitLast(key.slice(this.#queue.qualifiedName.length + 1))
     const set = type === 'processed' ? type : 'unprocessed'
     const page = await this.#children(id, set, start, end < 0 ? all : end - start + 1)
     const items =
       set === 'processed'
         ? page.entries.map(([id, value]) => ({ id, v: JSON.parse(value) as unknown }))
         : page.keys.map(id => ({ id }))
-    const read = ({ queue, id }: BullmqChild) => this.session.link(queue).query({ get: 'job', id })
+    const read = ({ queue, id }: BullmqChild) =>
+      this.#queue.session.link(queue).query({ get: 'job', id })
     const jobs = fetchJobs ? await Promise.all(page.items.map(read)) : []
     // Like Redis, keep the place of a child that has been removed.
     const empty = { data: '{}', opts: {} } as JobJson
@@ -234,7 +253,7 @@ export class BackendReading extends BackendConnection {
   }
 
   async #scheduler(id: string): Promise<StoredScheduler | null> {
-    return await this.link.query({ get: 'scheduler', id: `${id}` })
+    return await this.#queue.link.query({ get: 'scheduler', id: `${id}` })
   }
 
   async isJobScheduler(id: string): Promise<boolean> {
@@ -298,7 +317,7 @@ export class BackendReading extends BackendConnection {
     start = 0,
     end = -1,
   ): Promise<Returned<'getMetrics'>> {
-    const metrics = await this.link.query({ get: 'metrics', state })
+    const metrics = await this.#queue.link.query({ get: 'metrics', state })
     const { count = 0, lastMs = 0, lastCount = 0, points = [] } = metrics ?? {}
     const [skip, limit] = await sliceOf(start, end, async () => points.length)
     const data = points.slice(skip, skip + limit).map(String)
@@ -307,8 +326,8 @@ export class BackendReading extends BackendConnection {
 
   /** BullMQ parses the form of Redis's `CLIENT LIST`. */
   async getClientList(): Promise<string[]> {
-    const { signal } = this.link.core.scope
-    const clients = await this.link.wait(() => ({ for: 'clients' }), 0, signal)
+    const { signal } = this.#queue.link.core.scope
+    const clients = await this.#queue.link.wait(() => ({ for: 'clients' }), 0, signal)
     const word = (text: string): string => text.replace(/\s/g, '_')
     return [clients.map(({ id, name }) => `id=${word(id)} name=${word(name)}`).join('\n')]
   }

@@ -1,4 +1,4 @@
-// The layer of the backend for workers: claiming jobs, their locks, and the ends of attempts.
+// The part of the backend for workers: claiming jobs, their locks, and the ends of attempts.
 
 import {
   type BullmqCommand,
@@ -11,10 +11,10 @@ import { jobLimits } from '@klamm/protocol/jobs'
 import type { IQueueBackend, KeepJobs, MinimalJob } from 'bullmq'
 import { KafkaError } from '../errors.ts'
 import { within } from '../network/with-timeout.ts'
-import type { BackendOptions } from './connection.ts'
+import type { Connection } from './connection.ts'
 import { asOutage } from './errors.ts'
 import { encoded, failureOf, nextJobOf, positive } from './job-json.ts'
-import { BackendReading } from './reading.ts'
+import type { QueueContext } from './queue-context.ts'
 import type { Result } from './session.ts'
 
 type Keep = boolean | number | KeepJobs | undefined
@@ -26,7 +26,9 @@ type Ending = 'finish' | 'delay' | 'retry' | 'release' | 'waitForChildren'
 
 const defaultLockMs = 30_000
 
-export class BackendWorking extends BackendReading {
+export class Working {
+  readonly #queue: QueueContext
+  readonly #connection: Connection
   /** The ids of the jobs that this worker has claimed and not yet reported on. */
   readonly #held = new Set<string>()
   /** The claims under way. */
@@ -34,13 +36,15 @@ export class BackendWorking extends BackendReading {
   /** Set once the client's embedded broker is closing. It is called when no job is held. */
   #onIdle: (() => void) | undefined
 
-  constructor(given: BackendOptions) {
-    super(given)
+  constructor(queue: QueueContext, connection: Connection) {
+    this.#queue = queue
+    this.#connection = connection
+    const { given, events } = queue
     const { owner } = given.session.links
     if (given.role !== 'worker' || owner === undefined || owner.isClosed) return
     const closed = new AbortController()
-    const destroy = (): Promise<void> => this.close(true)
-    this.once('close', () => closed.abort())
+    const destroy = (): Promise<void> => connection.close(true)
+    events.once('close', () => closed.abort())
     owner.adopt({ isConsumer: true, closed: closed.signal, close: ms => this.#drain(ms), destroy })
   }
 
@@ -49,22 +53,22 @@ export class BackendWorking extends BackendReading {
     const { promise, resolve } = Promise.withResolvers<void>()
     this.#onIdle = resolve
     this.#noteIfIdle()
-    if (this.closing === undefined) {
-      const { clock } = this.link.core.env
+    if (this.#queue.closing === undefined) {
+      const { clock } = this.#queue.link.core.env
       await within(promise, clock, timeoutMs, 'finishing jobs', {}).catch(() => {})
     }
-    await this.close()
+    await this.#connection.close()
   }
 
   #noteIfIdle(): void {
     if (this.#held.size + this.#claiming === 0) this.#onIdle?.()
   }
 
-  #claimer(token: string | undefined, name = this.given.options.name): Claimer | undefined {
-    if (this.#onIdle !== undefined || this.closing !== undefined) return undefined
-    const { lockDuration: lockMs = defaultLockMs, limiter } = this.given.options
+  #claimer(token: string | undefined, name = this.#queue.given.options.name): Claimer | undefined {
+    if (this.#onIdle !== undefined || this.#queue.closing !== undefined) return undefined
+    const { lockDuration: lockMs = defaultLockMs, limiter } = this.#queue.given.options
     const limit = limiter && { max: limiter.max, duration: limiter.duration }
-    return { worker: this.id, name, token: token ?? '', lockMs, limiter: limit }
+    return { worker: this.#queue.id, name, token: token ?? '', lockMs, limiter: limit }
   }
 
   #next({ claimed }: Result<'claim'>): unknown[] {
@@ -73,13 +77,13 @@ export class BackendWorking extends BackendReading {
   }
 
   moveToActive(token: string, name?: string): Promise<unknown[]> {
-    return this.looping(async () => {
+    return this.#queue.looping(async () => {
       const claimer = this.#claimer(token, name)
       // A rate limit makes the worker wait quietly.
       if (claimer === undefined) return nextJobOf({ limitedMs: 1_000 })
       this.#claiming += 1
       try {
-        return this.#next(await this.run({ do: 'claim', now: this.now(), claimer }))
+        return this.#next(await this.#queue.run({ do: 'claim', now: this.#queue.now(), claimer }))
       } finally {
         this.#claiming -= 1
         this.#noteIfIdle()
@@ -91,7 +95,7 @@ export class BackendWorking extends BackendReading {
   async #end<N extends Ending>(given: BullmqCommand<N> & { readonly do: N }, command: string) {
     const { id } = given as BullmqCommand<Ending>
     try {
-      const result = await this.run<N>(given, { command, id, state: 'active' })
+      const result = await this.#queue.run<N>(given, { command, id, state: 'active' })
       if (result.value !== false) this.#held.delete(id)
       const next = this.#next(result as Result<'claim'>)
       const hasNews = given.do === 'finish' ? next.some(Boolean) : next[0] !== null
@@ -113,7 +117,7 @@ export class BackendWorking extends BackendReading {
     fetchNext: boolean,
   ): Finished {
     const result = encoded(JSON.stringify(value) ?? 'null')
-    const kept = keepOf(keep ?? this.given.options.removeOnComplete)
+    const kept = keepOf(keep ?? this.#queue.given.options.removeOnComplete)
     return await this.#finish(job, token, fetchNext, result, undefined, kept)
   }
 
@@ -126,7 +130,7 @@ export class BackendWorking extends BackendReading {
     fields?: Record<string, unknown>,
   ): Finished {
     const failure = failureOf({ ...fields, failedReason })
-    const kept = keepOf(keep ?? this.given.options.removeOnFail)
+    const kept = keepOf(keep ?? this.#queue.given.options.removeOnFail)
     return await this.#finish(job, token, fetchNext, undefined, failure, kept)
   }
 
@@ -138,8 +142,8 @@ export class BackendWorking extends BackendReading {
     failure: BullmqCommands['finish'][0]['failure'],
     keep: BullmqCommands['finish'][0]['keep'],
   ): Finished {
-    const now = this.now()
-    const points = positive(this.given.options.metrics?.maxDataPoints)
+    const now = this.#queue.now()
+    const points = positive(this.#queue.given.options.metrics?.maxDataPoints)
     const command = {
       do: 'finish',
       id: `${job.id}`,
@@ -174,7 +178,7 @@ export class BackendWorking extends BackendReading {
   async retryJob(...[id, lifo, token = noToken, options]: Argument<'retryJob'>): Promise<void> {
     const failure = failureOf(options?.fieldsToUpdate)
     await this.#end(
-      { do: 'retry', id, token, now: this.now(), lifo: Boolean(lifo), failure },
+      { do: 'retry', id, token, now: this.#queue.now(), lifo: Boolean(lifo), failure },
       'retryJob',
     )
   }
@@ -199,7 +203,11 @@ export class BackendWorking extends BackendReading {
     const locks = ids.map((id, i) => ({ id, token: tokens[i] ?? '' }))
     const lost: string[] = []
     for (let i = 0; i < locks.length; ) {
-      const part = await this.ask({ do: 'extend', locks: locks.slice(i, i + jobLimits.items), ms })
+      const part = await this.#queue.ask({
+        do: 'extend',
+        locks: locks.slice(i, i + jobLimits.items),
+        ms,
+      })
       lost.push(...part.lost)
       i += part.count
     }
@@ -208,12 +216,12 @@ export class BackendWorking extends BackendReading {
 
   moveStalledJobsToWait(): Promise<string[]> {
     const { maxStalledCount: maxStalls = 1, stalledInterval: intervalMs = 30_000 } =
-      this.given.options
-    return this.looping(async () => {
+      this.#queue.given.options
+    return this.#queue.looping(async () => {
       const stalled: string[] = []
       let cursor: string | undefined
       do {
-        const batch = await this.ask({ do: 'sweep', maxStalls, intervalMs, cursor })
+        const batch = await this.#queue.ask({ do: 'sweep', maxStalls, intervalMs, cursor })
         stalled.push(...batch.ids)
         cursor = batch.cursor
       } while (cursor !== undefined)

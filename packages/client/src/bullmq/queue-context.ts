@@ -1,0 +1,94 @@
+// What the parts of one backend share: its queue, its options, and the way to send commands.
+
+import type { EventEmitter } from 'node:events'
+import type { BullmqCommand, BullmqCommands } from '@klamm/protocol/bullmq'
+import type { WorkerOptions } from 'bullmq'
+import { randomId } from '../queue/records.ts'
+import { asOutage, closedConnection, type Subject } from './errors.ts'
+import type { Link } from './link.ts'
+import { defaultPrefix } from './names.ts'
+import type { Result, Session } from './session.ts'
+
+export interface BackendOptions {
+  /** Empty for a `FlowProducer`. */
+  readonly name: string
+  /** The options of the BullMQ object. Only a worker has all of them. */
+  readonly options: Partial<Omit<WorkerOptions, 'connection'>>
+  readonly session: Session
+  /** A `sibling` borrows the session of another backend. */
+  readonly role: 'worker' | 'sibling' | 'other'
+}
+
+export class QueueContext {
+  readonly given: BackendOptions
+  readonly session: Session
+  /** The backend, on which BullMQ listens. */
+  readonly events: EventEmitter
+  readonly prefix: string
+  readonly qualifiedName: string
+  /** Set by `Connection` when it starts to close. */
+  closing: Promise<void> | undefined
+  #id: string | undefined
+  #lastProblem: string | undefined
+
+  constructor(given: BackendOptions, events: EventEmitter) {
+    this.given = given
+    this.session = given.session
+    this.events = events
+    this.prefix = given.options.prefix ?? defaultPrefix
+    this.qualifiedName = `${this.prefix}:${given.name}`
+  }
+
+  toKey(type: string): string {
+    return `${this.qualifiedName}:${type}`
+  }
+
+  get link(): Link {
+    return this.session.link(this.qualifiedName)
+  }
+
+  /** Unique, and shown as the name of a worker. */
+  get id(): string {
+    const { env, clientId } = this.link.core
+    const name = (this.given.options.name ?? clientId).slice(0, 200)
+    this.#id ??= `${name}-${randomId(env.random, 8)}`
+    return this.#id
+  }
+
+  now(): number {
+    return Math.floor(this.session.links.clock.wallMs())
+  }
+
+  run<N extends keyof BullmqCommands>(
+    command: BullmqCommand<N> & { readonly do: N },
+    subject?: Subject,
+  ): Promise<Result<N>> {
+    return this.session.run<N>(this.qualifiedName, command, subject)
+  }
+
+  /** Sends a command, and returns only its value. */
+  async ask<N extends keyof BullmqCommands>(
+    command: BullmqCommand<N> & { readonly do: N },
+    subject?: Subject,
+  ): Promise<BullmqCommands[N][1]> {
+    return (await this.run<N>(command, subject)).value
+  }
+
+  /**
+   * For the calls that BullMQ makes in a loop. It would repeat them at once after most errors, so a
+   * problem is reported one time, and then counts as an outage.
+   */
+  async looping<T>(call: () => Promise<T>): Promise<T> {
+    try {
+      const result = await call()
+      this.#lastProblem = undefined
+      return result
+    } catch (error) {
+      if (this.session.isClosed) throw closedConnection()
+      const { message } = error as Error
+      if (message !== this.#lastProblem) this.events.emit('error', error)
+      this.#lastProblem = message
+      throw asOutage(error as Error)
+    }
+  }
+}
