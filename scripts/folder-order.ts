@@ -1,11 +1,12 @@
 // The order of the folders inside each package, which scripts/layers.ts checks.
 
-import { dirname, join } from 'node:path'
+import { dirname, join, matchesGlob } from 'node:path'
 
 /**
  * The entries of each source directory, lowest first. An entry may import those before it, type
  * imports included. Files that are not listed lie below all folders, and may import each other. The
- * exception is `index.ts`, which lies above everything. A directory without folders needs no row.
+ * exception is `index.ts`, which lies above everything. A directory without folders needs no row,
+ * and a folder has one only if its own entries are ordered.
  */
 export const folderOrder: Readonly<Record<string, string>> = {
   'base/src': 'env node',
@@ -15,6 +16,8 @@ export const folderOrder: Readonly<Record<string, string>> = {
     network request quorum log partition backup produce fetch retention tier compaction
     replication coordinator retry cron log-index schedule share jobs inspect disaster restore apis
     server`,
+  'broker/src/jobs': `table state rules serving bullmq old-clients share-consumers store-replica.ts
+    report.ts job-stores.ts`,
   'client/src': `network metadata options.ts default-env.ts core.ts client-owner.ts serde admin
     consumer producer pipeline share queue kafka.ts kafkajs bullmq opentelemetry schema-registry
     internal.ts`,
@@ -31,29 +34,42 @@ export const folderOrder: Readonly<Record<string, string>> = {
   'cli/src': 'bench consume produce queue schema commands program.ts run.ts main.ts',
 }
 
-/** Checks an import between two entries of one source directory. */
+/** Folders that are lower than a directory's entries, but that these must not import either. */
+const keptOut: readonly { readonly of: string; readonly imports: string; readonly why: string }[] =
+  [
+    {
+      of: 'packages/broker/src/jobs/{table,state,rules,serving,bullmq}/**',
+      imports: 'packages/broker/src/{schedule,share}/**',
+      why: 'only the adapters of a job store for old clients and share consumers know those',
+    },
+  ]
+
+/** Checks an import between two entries of the innermost ordered directory that holds both. */
 export function problemWithOrder(path: string, specifier: string): string | undefined {
   if (!specifier.startsWith('.')) return undefined
-  const from = entryOf(path)
-  const to = entryOf(join(dirname(path), specifier))
-  if (from === undefined || from.directory !== to?.directory) return undefined
-  const order = [...(folderOrder[from.directory]?.split(/\s+/) ?? []), 'index.ts']
-  const where = `folderOrder['${from.directory}'] in scripts/folder-order.ts`
+  const target = join(dirname(path), specifier)
+  const rule = keptOut.find(each => matchesGlob(path, each.of) && matchesGlob(target, each.imports))
+  if (rule !== undefined) return `${specifier} must not be imported here: ${rule.why}`
+  const directory = directoriesOf(path).findLast(each => directoriesOf(target).includes(each))
+  if (directory === undefined) return undefined
+  const [from, to] = [entryOf(directory, path), entryOf(directory, target)]
+  const order = [...(folderOrder[directory]?.split(/\s+/) ?? []), 'index.ts']
+  const where = `folderOrder['${directory}'] in scripts/folder-order.ts`
   const unlisted = [from, to].find(({ name, isFolder }) => isFolder && !order.includes(name))
   if (unlisted !== undefined) return `add ${unlisted.name} to ${where}`
   if (order.indexOf(to.name) <= order.indexOf(from.name)) return undefined
   return `${from.name} must not import ${to.name}, which is higher in ${where}`
 }
 
-interface Entry {
-  /** A key of `folderOrder`. */
-  readonly directory: string
-  readonly name: string
-  readonly isFolder: boolean
+/** The source directory of a file, and the directories in it that have a row, outermost first. */
+function directoriesOf(path: string): string[] {
+  const source = /^packages\/([^/]+\/(?:src|ui))\//.exec(path)?.[1]
+  if (source === undefined) return []
+  const ordered = Object.keys(folderOrder).filter(each => path.startsWith(`packages/${each}/`))
+  return [source, ...ordered].sort((a, b) => a.length - b.length)
 }
 
-function entryOf(path: string): Entry | undefined {
-  const [, directory, name, slash] = /^packages\/([^/]+\/(?:src|ui))\/([^/]+)(\/)?/.exec(path) ?? []
-  if (directory === undefined || name === undefined) return undefined
-  return { directory, name, isFolder: slash !== undefined }
+function entryOf(directory: string, path: string): { name: string; isFolder: boolean } {
+  const [name = '', ...rest] = path.slice(`packages/${directory}/`.length).split('/')
+  return { name, isFolder: rest.length > 0 }
 }

@@ -168,6 +168,10 @@ test.each([
   ['provision/src/plan/settings.ts', '../spec.ts', 'plan must not import spec.ts'],
   ['msk/src/server/app.ts', '../index.ts', 'server must not import index.ts'],
   ['console/ui/lib/api.ts', '../screens/overview.tsx', 'lib must not import screens'],
+  ['broker/src/jobs/rules/a.ts', '../bullmq/core/fields.ts', 'rules must not import bullmq'],
+  ['broker/src/jobs/table/core/a.ts', '../../state/job.ts', 'table must not import state'],
+  ['broker/src/jobs/serving/a.ts', '../../share/limits.ts', 'only the adapters'],
+  ['broker/src/jobs/serving/a.ts', '../../apis/jobs.ts', 'jobs must not import apis'],
   ['broker/src/newcomer/a.ts', '../limits.ts', 'add newcomer'],
   ['sim/src/index.ts', './newcomer/a.ts', 'add newcomer'],
 ])('a type import against the order of folders is rejected: %s', (path, specifier, message) => {
@@ -175,12 +179,13 @@ test.each([
   expect(problems).toMatchObject([{ message: expect.stringContaining(message) }])
 })
 
-test.each(['Broker', 'Client', 'Node', 'Cluster', 'Console'])(
+test.each(['Broker', 'Job stores', 'Client', 'Node', 'Cluster', 'Console'])(
   'ARCHITECTURE.md lists the folders in their order: %s',
   title => {
     const section = readFile('ARCHITECTURE.md').split(`\n### ${title}\n`)[1]?.split('\n#')[0] ?? ''
     const listed = [...section.matchAll(/^\| `([\w-]+)\/`/gm)].map(([, name]) => name)
-    const entries = folderOrder[`${title.toLowerCase()}/src`]?.split(/\s+/)
+    const directory = title === 'Job stores' ? 'broker/src/jobs' : `${title.toLowerCase()}/src`
+    const entries = folderOrder[directory]?.split(/\s+/)
     expect(listed.filter(name => name !== 'testing')).toEqual(
       entries?.filter(name => !name.endsWith('.ts')),
     )

@@ -12,25 +12,22 @@ import {
   KafkaError,
 } from '@klamm/protocol'
 import {
-  type AlterJobsBody,
-  type ClaimJobsBody,
   type JobOperation,
   type JobOutcome,
-  type JobQuery,
   type JobRefusal,
   jobLimits,
 } from '@klamm/protocol/jobs'
 import { isTrue } from '../config/topic-config.ts'
-import { withClaimedJob } from '../jobs/bullmq/core/queries.ts'
-import { alterJobs as alter } from '../jobs/rules/operations.ts'
+import { bullmqQueryShape, bullmqWaitShape, commandShape } from '../jobs/bullmq/core/requests.ts'
 import { answer, summaryOf } from '../jobs/rules/queries.ts'
+import { alterJobs as alter } from '../jobs/rules/sessions.ts'
 import {
   alterShape,
   claimNameShape,
   claimShape,
-  operationShape,
+  operationShapeWith,
   outcomeShape,
-  queryShape,
+  queryShapeWith,
 } from '../jobs/serving/core/requests.ts'
 import { refusalOf, type Shape } from '../jobs/serving/core/shapes.ts'
 import type { Leading, StoreReplica } from '../jobs/store-replica.ts'
@@ -41,6 +38,8 @@ import type { BrokerServices } from './services.ts'
 type Needs = Pick<BrokerServices, 'jobStores' | 'metadata' | 'partitions'>
 type Serve = (needs: Needs, context: RequestContext, request: JobsRequest) => Promise<unknown>
 
+const operationShape = operationShapeWith(commandShape)
+const queryShape = queryShapeWith(bullmqQueryShape, bullmqWaitShape)
 const noBody = new Uint8Array(0)
 
 function refuse(_request: JobsRequest, errorCode: number): JobsResponse {
@@ -73,7 +72,7 @@ export const alterJobs = handler({
   refuse,
   handle: handlerOf(async (needs, context, request) => {
     const { access, listener } = context
-    const body = parse<AlterJobsBody>(request, alterShape, listener === 'peer')
+    const body = parse(request, alterShape, listener === 'peer')
     if (body.session !== undefined && body.sequence === undefined) {
       throw new KafkaError('INVALID_REQUEST', 'a request with a session must have a sequence')
     }
@@ -91,17 +90,13 @@ export const alterJobs = handler({
         throw denied(request)
     }
     const replica = replicaOf(needs, request)
-    const isFeed = valid[0]?.op === 'feed'
-    const { leader } = readyIn(replica) ?? (await replica.whenLeading(isFeed))
+    const isForwarded = valid[0]?.op === 'feed'
+    const { leader } = readyIn(replica) ?? (await replica.whenLeading(isForwarded))
     const adds = valid.some(isAdd)
     const error = leader.writeError(adds ? 'client' : 'coordinator')
     if (error !== undefined) throw error
     const { mark } = leader
-    const results = leader.change(store => {
-      const stored = alter(store, { ...body, operations })
-      if (store.bullmq === undefined) return stored
-      return stored?.map((each, i) => withClaimedJob(store, each, operations[i]))
-    })
+    const results = leader.change(store => alter(store, { ...body, operations }))
     if (results === undefined)
       throw new KafkaError('REQUEST_TIMED_OUT', 'the request was overtaken')
     await leader.settled(mark)
@@ -121,7 +116,7 @@ export const claimJobs = handler({
       throw new KafkaError('GROUP_AUTHORIZATION_FAILED', message)
     }
     checkAccess()
-    const body = parse<ClaimJobsBody>(request, claimShape)
+    const body = parse(request, claimShape)
     const refusalFor = (outcome: JobOutcome): JobRefusal | undefined => {
       const invalid = refusalOf(outcomeShape, outcome, 'outcome')
       if (invalid !== undefined || outcome.is !== 'suspended') return invalid
@@ -152,7 +147,7 @@ export const describeJobs = handler({
   versions: [0, 0],
   refuse,
   handle: handlerOf(async (needs, { access, signal }, request) => {
-    const query = parse<JobQuery>(request, queryShape)
+    const query = parse(request, queryShape)
     if (!mayQuery(access, request.topic, query)) throw denied(request)
     const replica = replicaOf(needs, request)
     const { leader, watches, bullmq } = readyIn(replica) ?? (await replica.whenLeading())
@@ -184,7 +179,7 @@ function isAdd(operation: JobOperation): boolean {
   return name === 'add' || name === 'flow'
 }
 
-function parse<T>({ body }: JobsRequest, shape: Shape, isUnlimited = false): T {
+function parse<T>({ body }: JobsRequest, shape: Shape<T>, isUnlimited = false): T {
   const { requestLength } = jobLimits
   const bytes = Buffer.from(body.buffer, body.byteOffset, body.length)
   const text = isUnlimited || body.length <= 3 * requestLength ? bytes.toString() : undefined

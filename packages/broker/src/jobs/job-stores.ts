@@ -9,7 +9,8 @@ import type { MetadataChanges } from '../metadata/index.ts'
 import type { MetadataPublisher } from '../metadata/publisher.ts'
 import type { JobStoreReport } from '../metrics/report.ts'
 import type { Partition } from '../partition/partition.ts'
-import { Feeders, type FeedServices } from './old-clients/forwarders.ts'
+import { bullmqRules } from './bullmq/store-rules.ts'
+import { Forwarders, type ForwardingServices } from './old-clients/forwarders.ts'
 import { reportOf } from './report.ts'
 import { MetadataReaders } from './serving/metadata-readers.ts'
 import type { SenderServices } from './serving/outbox-sender.ts'
@@ -21,7 +22,7 @@ import { TableReplica, tableFormat } from './table/table-replica.ts'
 export interface JobStoresOptions
   extends IndexServices,
     Omit<SenderServices, 'warnings' | 'release' | keyof IndexServices> {
-  readonly handOver: FeedServices['handOver']
+  readonly handOver: ForwardingServices['handOver']
   readonly layers: () => BrokerLayers
   /** For the pages of all tables. */
   readonly cacheBytes: number
@@ -36,7 +37,7 @@ const shrinking = { peakLength: 64 * 1024 * 1024, factor: 8, logBytes: 128 * 102
 
 export class JobStores implements MetadataPublisher, AsyncDisposable {
   readonly name = 'job stores'
-  readonly feeders: Feeders
+  readonly forwarders: Forwarders
   readonly #options: JobStoresOptions
   readonly #replicas: IndexedReplicas<StoreReplica, Uint8Array>
   readonly #cache: PageCache
@@ -80,7 +81,10 @@ export class JobStores implements MetadataPublisher, AsyncDisposable {
         this.#file.peakLength = 0
       },
     })
-    this.feeders = new Feeders({ ...options, release: owned => this.#replicas.release(owned) })
+    this.forwarders = new Forwarders({
+      ...options,
+      release: owned => this.#replicas.release(owned),
+    })
   }
 
   /** Undefined unless the partition is a job store. */
@@ -101,19 +105,19 @@ export class JobStores implements MetadataPublisher, AsyncDisposable {
   /** Call when a replica is opened or removed, and when its config changes. */
   onReplica(partition: Partition, exists: boolean): void {
     if (this.#replicas.scope.signal.aborted) return
-    this.feeders.onReplica(partition, exists)
+    this.forwarders.onReplica(partition, exists)
     this.#replicas.set(partition, exists && partition.config.isJobStore)
   }
 
   leadershipChanged(partition: Partition): void {
-    this.feeders.onReplica(partition)
+    this.forwarders.onReplica(partition)
     this.#replicas.wake(this.replicaOf(partition))
   }
 
   /** Must be called after the partition manager has received the same changes. */
   publish(changes: MetadataChanges): void {
     this.#replicas.deleteStrays()
-    this.feeders.metadataChanged(changes)
+    this.forwarders.metadataChanged(changes)
     // The new metadata becomes current only after all publishers have returned.
     if (this.#readers.changed(changes)) this.#rereadRules.schedule()
   }
@@ -134,7 +138,7 @@ export class JobStores implements MetadataPublisher, AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     this.#replicas.closeAll()
-    await this.feeders[Symbol.asyncDispose]()
+    await this.forwarders[Symbol.asyncDispose]()
     await this.#replicas[Symbol.asyncDispose]()
   }
 
@@ -148,7 +152,8 @@ export class JobStores implements MetadataPublisher, AsyncDisposable {
       warnings: this.#warnings,
       rules: () => {
         this.#readers.set(replica, ruleSources(partition, image(), layers()))
-        return storeRules(partition, image(), layers())
+        const rules = storeRules(partition, image(), layers())
+        return partition.config.isBullmqQueue ? bullmqRules(rules, partition, image()) : rules
       },
       confirm: maxAgeMs => this.#confirm(maxAgeMs),
       wake: () => replicas.wake(replica),

@@ -25,7 +25,7 @@ function jobsOf(store: Store): NonNullable<JobStoreReport['jobs']> {
     ...{ counts, retrying, isPaused, outbox, totals, bytes },
     heldBy: counts.waiting > 0 ? heldBy : undefined,
     oldestWaitingMs: Math.max(0, nowMs - oldestWaitingAt),
-    overdueMs: summary.isBullmq ? 0 : Math.max(0, nowMs - nextDueAt),
+    overdueMs: store.kind.hasOwnWorkers ? 0 : Math.max(0, nowMs - nextDueAt),
     workers: summary.workers.length,
     deliveries: { ...store.tally },
   }

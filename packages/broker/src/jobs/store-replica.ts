@@ -1,22 +1,31 @@
-// One replica of a job store. It follows the log, and runs the store while it is the leader.
+// One replica of a job store. It follows the log, and runs the store while it is the leader. This
+// is where the adapters are connected to the store.
 
 import { Notifier } from '@klamm/base/env'
 import { KafkaError } from '@klamm/protocol'
 import type { Partition } from '../partition/partition.ts'
+import { bullmqQueueOf } from './bullmq/core/bullmq-queue.ts'
+import { isBullmq } from './bullmq/core/fields.ts'
 import { BullmqWaits } from './bullmq/waits.ts'
-import type { FeedServices } from './old-clients/forwarders.ts'
-import { FeedProgress } from './old-clients/forwarding-progress.ts'
+import { oldClients } from './old-clients/core/old-clients.ts'
+import { sendEvents } from './old-clients/event-sender.ts'
+import type { ForwardingServices } from './old-clients/forwarders.ts'
+import { ForwardingProgress } from './old-clients/forwarding-progress.ts'
+import { klammQueue } from './rules/klamm-queue.ts'
 import { ClaimRequests } from './serving/claim-requests.ts'
 import { OutboxSender, type SenderServices } from './serving/outbox-sender.ts'
 import { type LeaderOptions, notLeading, StoreLeader } from './serving/store-leader.ts'
 import { WatchRequests } from './serving/watch-requests.ts'
 import { ShareBridge } from './share-consumers/share-bridge.ts'
-import { kinds } from './state/keys.ts'
-import type { Meta, StoreRules } from './state/store.ts'
+import { type Meta, readMeta } from './state/meta.ts'
+import type { StoreRules } from './state/store.ts'
 import { Rows } from './table/core/rows.ts'
 import type { TableReplica } from './table/table-replica.ts'
 
-export interface ReplicaOptions extends Omit<LeaderOptions, 'rules'>, SenderServices, FeedServices {
+export interface ReplicaOptions
+  extends Omit<LeaderOptions, 'rules' | 'kindOf' | 'oldClients'>,
+    SenderServices,
+    ForwardingServices {
   readonly rules: () => StoreRules
 }
 
@@ -63,12 +72,13 @@ export class StoreReplica {
   }
 
   /** Waits until the store can serve a request. Rejects with a retriable KafkaError. */
-  async whenLeading(isFeed = false): Promise<Leading> {
+  async whenLeading(isForwarded = false): Promise<Leading> {
     const { clock, wake } = this.#options
     const endMs = clock.monotonicMs() + maxWaitMs
     for (;;) {
       if (this.#isClosed || this.partition.leader === undefined) throw notLeading()
-      if (this.leading?.leader[isFeed ? 'mayBeFed' : 'isReady'] === true) return this.leading
+      if (this.leading?.leader[isForwarded ? 'takesForwarded' : 'isReady'] === true)
+        return this.leading
       const leftMs = Math.ceil(endMs - clock.monotonicMs())
       if (leftMs <= 0) {
         const message =
@@ -90,7 +100,7 @@ export class StoreReplica {
     const mark = leader?.mark
     leader?.step()
     if (leader === undefined && !table.isCurrent && !table.isFull) this.#options.wake()
-    if (leader?.mayBeFed === true || partition.leader === undefined) this.#progress.notify()
+    if (leader?.takesForwarded === true || partition.leader === undefined) this.#progress.notify()
     return bytes + (leader?.mark === mark ? 0 : bytesPerStep / 4)
   }
 
@@ -110,18 +120,20 @@ export class StoreReplica {
     const { table, partition } = this
     if (partition.leader === undefined) return
     // This table may have rows that the replica which repaired the store never had.
-    const repairedFrom = new Rows(table.tree).read<Meta>(kinds.meta)?.repairedFrom ?? 0
+    const repairedFrom = readMeta(new Rows(table.tree))?.repairedFrom ?? 0
     if (repairedFrom > table.builtFrom) {
       table.rebuild(repairedFrom)
       return
     }
-    const options = { ...this.#options, rules: this.#options.rules() }
+    const kindOf = (meta: Meta) => bullmqQueueOf(meta, partition.config.isBullmqQueue) ?? klammQueue
+    const options = { ...this.#options, rules: this.#options.rules(), kindOf, oldClients }
     const leader = new StoreLeader(options, partition.leader)
     const [claims, watches] = [new ClaimRequests(leader), new WatchRequests(leader)]
-    const feeds = new FeedProgress(leader, this.#options)
-    const shares = new ShareBridge(leader, feeds)
-    leader.parts.push(claims, watches, shares, feeds, new OutboxSender(leader, this.#options))
-    const bullmq = leader.store.bullmq && new BullmqWaits(leader)
+    const forwarding = new ForwardingProgress(leader, this.#options)
+    const shares = new ShareBridge(leader, forwarding)
+    const sender = new OutboxSender(leader, this.#options, sendEvents)
+    leader.parts.push(claims, watches, shares, forwarding, sender)
+    const bullmq = isBullmq(leader.store) ? new BullmqWaits(leader) : undefined
     if (bullmq !== undefined) leader.parts.push(bullmq)
     this.#leading = { leader, claims, watches, shares, bullmq }
   }

@@ -1,5 +1,6 @@
 // Serves the requests of BullMQ's backend that wait, and knows the queue's workers and listeners.
 
+import { assert } from '@klamm/base'
 import type { Timer } from '@klamm/base/env'
 import { KafkaError } from '@klamm/protocol'
 import { type BullmqClient, type BullmqWait, bullmqLimits } from '@klamm/protocol/bullmq'
@@ -8,7 +9,8 @@ import type { LeaderPart, StoreLeader } from '../serving/store-leader.ts'
 import { messagesFor } from '../state/outbox.ts'
 import type { Store } from '../state/store.ts'
 import { isMaxed, nextDueAt } from './core/claiming.ts'
-import { eventsAfter, metaOf, pendingOf, saveEvents } from './core/events.ts'
+import { eventsAfter, saveEvents } from './core/events.ts'
+import { metaOf, pendingOf } from './core/fields.ts'
 
 type Wait = BullmqWait<'job' | 'events' | 'delivery'>
 
@@ -128,6 +130,7 @@ export class BullmqWaits implements LeaderPart {
     stopListening?.()
     this.#processes.delete(process)
     this.#clientCount -= clients.length
+    assert(this.#clientCount >= 0, 'a process must be forgotten once')
     for (const { id } of clients) {
       const worker = this.#leader.store.workers.byId.get(id)
       if (worker !== undefined) Object.assign(worker, { isDisconnected: true, capacity: 0 })

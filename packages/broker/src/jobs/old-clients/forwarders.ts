@@ -27,17 +27,17 @@ import type { PartitionLeader } from '../../partition/core/partition-leader.ts'
 import type { Partition } from '../../partition/partition.ts'
 import { MetadataReaders } from '../serving/metadata-readers.ts'
 import type { SenderServices } from '../serving/outbox-sender.ts'
-import type { Feed } from './core/forwarded.ts'
-import { type FeedKind, feedKinds, readFeed } from './old-records.ts'
+import type { Forwarded } from './core/forwarded.ts'
+import { type OldTopic, oldTopics, readItems } from './old-records.ts'
 
-export interface FeedServices
+export interface ForwardingServices
   extends Pick<SenderServices, 'random' | 'image' | 'send' | 'onFailure' | 'release'> {
   readonly clock: Clock
   /** Stops the share partition of the queue's group, and resolves with its last state. */
   readonly handOver: (partition: Partition, signal: AbortSignal) => Promise<ShareState>
 }
 
-const feedName = new RegExp(`^(.+)\\.(${feedKinds.join('|')})$`)
+const oldTopicName = new RegExp(`^(.+)\\.(${oldTopics.join('|')})$`)
 const responseTimeoutMs = 30_000
 const retryBackoff = { initialMs: 20, maxMs: 500 }
 /** Each deletion costs a storage transaction. */
@@ -49,15 +49,15 @@ export function sourceOf({ topicId, partition }: PartitionId): string {
   return `${topicId}:${partition}`
 }
 
-function hasJobs(kind: FeedKind): boolean {
+function hasJobs(kind: OldTopic): boolean {
   return kind === 'high' || kind === 'low'
 }
 
-/** The partitions of the topic that feed a partition of the store, and none of a foreign topic. */
-export function feedsOf(
+/** The partitions of the topic whose records go to a store's partition; none of a foreign topic. */
+export function sourcesOf(
   image: MetadataImage,
   store: { readonly topic: string; readonly partition: number },
-  kind: FeedKind,
+  kind: OldTopic,
 ): PartitionId[] {
   const topic = image.topics.byName(`${store.topic}.${kind}`)
   const count = image.topics.byName(store.topic)?.partitions.length
@@ -70,27 +70,27 @@ export function feedsOf(
   return own.map(partition => ({ topicId: topic.id, partition }))
 }
 
-export class Feeders implements AsyncDisposable {
-  readonly #services: FeedServices
+export class Forwarders implements AsyncDisposable {
+  readonly #services: ForwardingServices
   /** The local replicas whose names fit. */
   readonly #candidates = new Set<Partition>()
-  readonly #feeders = new Map<Partition, Feeder>()
+  readonly #forwarders = new Map<Partition, Forwarder>()
   readonly #readers = new MetadataReaders<Partition>()
   readonly #changed = new Set<Partition>()
   #isClosed = false
 
-  constructor(services: FeedServices) {
+  constructor(services: ForwardingServices) {
     this.#services = services
   }
 
   /** The offset up to which the store has the records of a priority topic, as far as is known. */
   positionOf(partition: Partition): number {
-    return Math.max(partition.log.logStartOffset, this.#feeders.get(partition)?.position ?? 0)
+    return Math.max(partition.log.logStartOffset, this.#forwarders.get(partition)?.position ?? 0)
   }
 
   /** Call when a replica is opened or removed, and when its role changes. */
   onReplica(partition: Partition, exists = this.#candidates.has(partition)): void {
-    const store = feedName.exec(partition.topicName)?.[1]
+    const store = oldTopicName.exec(partition.topicName)?.[1]
     if (store === undefined) return
     this.#readers.set(partition, exists ? [store, partition.topicName] : [])
     if (exists) this.#candidates.add(partition)
@@ -107,7 +107,7 @@ export class Feeders implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     this.#isClosed = true
-    await Promise.all([...this.#feeders.values()].map(each => each[Symbol.asyncDispose]()))
+    await Promise.all([...this.#forwarders.values()].map(each => each[Symbol.asyncDispose]()))
   }
 
   #update(): void {
@@ -115,7 +115,7 @@ export class Feeders implements AsyncDisposable {
       this.#changed.delete(partition)
       if (this.#isClosed) continue
       const route = this.#candidates.has(partition) ? this.#routeOf(partition) : undefined
-      const before = this.#feeders.get(partition)
+      const before = this.#forwarders.get(partition)
       const isSame =
         route?.leader === before?.route.leader &&
         route?.store.id === before?.route.store.id &&
@@ -123,21 +123,21 @@ export class Feeders implements AsyncDisposable {
       if (isSame) continue
       before?.stop()
       if (before !== undefined) this.#services.release(before)
-      if (route === undefined) this.#feeders.delete(partition)
-      else this.#feeders.set(partition, new Feeder(partition, route, this.#services).start())
+      if (route === undefined) this.#forwarders.delete(partition)
+      else this.#forwarders.set(partition, new Forwarder(partition, route, this.#services).start())
     }
   }
 
   #routeOf({ leader, topicName, partitionIndex }: Partition): Route | undefined {
     if (leader === undefined) return undefined
     const image = this.#services.image()
-    const [, topic = '', suffix] = feedName.exec(topicName) ?? []
-    const kind = suffix as FeedKind
+    const [, topic = '', suffix] = oldTopicName.exec(topicName) ?? []
+    const kind = suffix as OldTopic
     const store = image.topics.byName(topic)
     const configs = image.configs.of('topic', topic)
     if (store === undefined || !isTrue(configs.get(queueTopicConfigs.store))) return undefined
     const targets = [...store.partitions.keys()].filter(partition =>
-      feedsOf(image, { topic, partition }, kind).some(each => each.partition === partitionIndex),
+      sourcesOf(image, { topic, partition }, kind).some(each => each.partition === partitionIndex),
     )
     const inherits = hasJobs(kind) && isTrue(configs.get(queueTopicConfigs.upgraded))
     return targets.length === 0 ? undefined : { leader, kind, store, targets, inherits }
@@ -146,7 +146,7 @@ export class Feeders implements AsyncDisposable {
 
 interface Route {
   readonly leader: PartitionLeader
-  readonly kind: FeedKind
+  readonly kind: OldTopic
   readonly store: Pick<TopicImage, 'id' | 'name'>
   /** The partitions of the store. */
   readonly targets: readonly number[]
@@ -155,12 +155,12 @@ interface Route {
 }
 
 /** One partition, for one leader epoch. */
-class Feeder implements AsyncDisposable {
+class Forwarder implements AsyncDisposable {
   readonly route: Route
   /** The latest position that a store has reported. */
   position = 0
   readonly #partition: Partition
-  readonly #services: FeedServices
+  readonly #services: ForwardingServices
   readonly #scope: TaskScope
   readonly #news: Notifier
   readonly #epochStart: number
@@ -168,7 +168,7 @@ class Feeder implements AsyncDisposable {
   #readMs = Number.NEGATIVE_INFINITY
   #deletionMs = 0
 
-  constructor(partition: Partition, route: Route, services: FeedServices) {
+  constructor(partition: Partition, route: Route, services: ForwardingServices) {
     this.route = route
     this.#partition = partition
     this.#services = services
@@ -184,7 +184,7 @@ class Feeder implements AsyncDisposable {
     this.#unsubscribe = this.#partition.subscribe('consumer', () => this.#news.notify())
     if (this.route.kind === 'job-events') this.#partition.onFetched = () => this.#noteReader()
     for (const target of this.route.targets) {
-      this.#scope.spawn('feed a job store', signal => this.#run(target, signal))
+      this.#scope.spawn('forward to a job store', signal => this.#run(target, signal))
     }
     return this
   }
@@ -217,7 +217,7 @@ class Feeder implements AsyncDisposable {
     while (partition.leader === leader) {
       signal.throwIfAborted()
       const readMs = this.#readMs
-      const deletesInMs = this.#deleteFed()
+      const deletesInMs = this.#deleteForwarded()
       if ((position ?? 0) >= partition.lastStableOffset && readMs === toldMs) {
         await this.#news.wait(deletesInMs, signal)
         continue
@@ -228,7 +228,7 @@ class Feeder implements AsyncDisposable {
       const page =
         position === undefined || needsState
           ? { items: [], end: 0, state }
-          : readFeed(partition, kind, position ?? 0)
+          : readItems(partition, kind, position ?? 0)
       const next = await this.#send(target, { ...page, isRead: readMs !== toldMs }, signal)
       if (next === undefined || (next ?? 0) < page.end) await clock.sleep(backoff.failed(), signal)
       else backoff.succeeded()
@@ -240,7 +240,7 @@ class Feeder implements AsyncDisposable {
   }
 
   /** Deletes the jobs that the store has. Returns the time after which to do that, if not now. */
-  #deleteFed(): number | undefined {
+  #deleteForwarded(): number | undefined {
     const partition = this.#partition
     const offset = Math.min(this.position, partition.highWatermark)
     if (!hasJobs(this.route.kind) || offset <= partition.log.logStartOffset) return undefined
@@ -254,19 +254,19 @@ class Feeder implements AsyncDisposable {
   /** Resolves with the store's position, or with undefined after a failure. */
   async #send(
     partitionIndex: number,
-    part: Omit<Feed, 'epoch' | 'epochStart'>,
+    part: Omit<Forwarded, 'epoch' | 'epochStart'>,
     signal: AbortSignal,
   ): Promise<number | null | undefined> {
     const { clock, image, send } = this.#services
     const { store, leader } = this.route
     const brokerId = image().topics.byId(store.id)?.partitions[partitionIndex]?.leader ?? noLeader
     if (brokerId === noLeader) return undefined
-    const feed: Feed = { ...part, epoch: leader.leaderEpoch, epochStart: this.#epochStart }
+    const message: Forwarded = { ...part, epoch: leader.leaderEpoch, epochStart: this.#epochStart }
     const { topicId, partitionIndex: partition } = this.#partition
     const source = sourceOf({ topicId, partition })
-    const operations = [{ op: 'feed', source, message: JSON.stringify(feed) }]
+    const operations = [{ op: 'feed', source, message: JSON.stringify(message) }]
     const body = Buffer.from(JSON.stringify({ operations }))
-    using deadline = new Deadline(clock, responseTimeoutMs, `feeding ${store.name}`, signal)
+    using deadline = new Deadline(clock, responseTimeoutMs, `forwarding to ${store.name}`, signal)
     try {
       const request = { topic: store.name, partitionIndex, body }
       const response = await send(brokerId, AlterJobs, 0, request, deadline.signal)

@@ -9,27 +9,30 @@
 import { Notifier, TaskScope } from '@klamm/base/env'
 import { KafkaError } from '@klamm/protocol'
 import { LogOffsets, latest } from '../../coordinator/share/log-offsets.ts'
-import { adoptShareState, ownLog } from '../rules/arrivals.ts'
+import { skipJobNumbers } from '../rules/adding.ts'
+import { ownLog } from '../rules/arrivals.ts'
+import { restartIntake } from '../serving/intake.ts'
 import type { LeaderPart, StoreLeader } from '../serving/store-leader.ts'
-import { kinds } from '../state/keys.ts'
+import { saveMeta } from '../state/meta.ts'
 import type { Store } from '../state/store.ts'
+import { adoptShareState, forgetShareState } from './core/arrivals.ts'
 import { expectOldClients } from './core/events.ts'
 import { positionIn } from './core/forwarded.ts'
-import { type FeedServices, feedsOf, sourceOf } from './forwarders.ts'
-import type { FeedKind } from './old-records.ts'
+import { type ForwardingServices, sourceOf, sourcesOf } from './forwarders.ts'
+import type { OldTopic } from './old-records.ts'
 
 const retryMs = 20
 /** The offsets are looked up again after this time, in case a topic was deleted or truncated. */
 const upgradeWaitMs = 30_000
 
-export class FeedProgress implements LeaderPart {
+export class ForwardingProgress implements LeaderPart {
   readonly #leader: StoreLeader
-  readonly #services: FeedServices
+  readonly #services: ForwardingServices
   readonly #scope: TaskScope
   readonly #changed: Notifier
   #isUpgrading = false
 
-  constructor(leader: StoreLeader, services: FeedServices) {
+  constructor(leader: StoreLeader, services: ForwardingServices) {
     this.#leader = leader
     this.#services = services
     this.#changed = new Notifier(services.clock)
@@ -40,18 +43,18 @@ export class FeedProgress implements LeaderPart {
   }
 
   /** Resolves with whether the store has got all that the topics hold now. Never rejects. */
-  async caughtUp(topics: readonly FeedKind[], timeoutMs: number): Promise<boolean> {
+  async caughtUp(topics: readonly OldTopic[], timeoutMs: number): Promise<boolean> {
     const { clock, image } = this.#services
     const leader = this.#leader
     const { signal } = this.#scope
     const endMs = clock.monotonicMs() + timeoutMs
-    const feeds = topics.flatMap(kind => feedsOf(image(), leader.store.address, kind))
+    const sources = topics.flatMap(kind => sourcesOf(image(), leader.store.address, kind))
     try {
       const options = { isReadCommitted: true, signal }
-      const ends = await new LogOffsets(this.#services).at(feeds, () => latest, options)
+      const ends = await new LogOffsets(this.#services).at(sources, () => latest, options)
       if (ends.includes(undefined)) return false
       const hasAll = (store: Store): boolean =>
-        feeds.every((feed, i) => positionIn(store, sourceOf(feed)) >= (ends[i] ?? 0))
+        sources.every((source, i) => positionIn(store, sourceOf(source)) >= (ends[i] ?? 0))
       while (!leader.view(hasAll)) {
         const leftMs = Math.ceil(endMs - clock.monotonicMs())
         if (leftMs <= 0) return false
@@ -80,7 +83,7 @@ export class FeedProgress implements LeaderPart {
 
   async #upgrade(signal: AbortSignal): Promise<void> {
     const { partition, store } = this.#leader
-    const { meta, rows } = store
+    const { meta } = store
     const until = async (isDone: () => boolean | Promise<boolean>): Promise<void> => {
       while (!(await isDone())) await this.#services.clock.sleep(retryMs, signal)
     }
@@ -91,21 +94,21 @@ export class FeedProgress implements LeaderPart {
       await until(() => this.caughtUp(['job-control'], upgradeWaitMs))
       await change(() => {
         adoptShareState(store, ownLog, state)
-        meta.intakeOffset = Math.min(state.startOffset, meta.completeFrom)
+        restartIntake(store, Math.min(state.startOffset, meta.completeFrom))
         // A member may still acknowledge an offset, which must not be the number of another job.
-        meta.job = Math.max(meta.job, partition.log.logEndOffset)
+        skipJobNumbers(store, partition.log.logEndOffset)
         meta.upgrade = 'jobs'
         expectOldClients(store)
-        rows.write(kinds.meta, meta)
+        saveMeta(store)
         return true
       })
     }
     await until(() => this.caughtUp(['high', 'low', 'later'], upgradeWaitMs))
     await change(() => {
       if (meta.intakeOffset < partition.log.logEndOffset) return false
-      rows.deleteAll(kinds.shared)
+      forgetShareState(store)
       meta.upgrade = undefined
-      rows.write(kinds.meta, meta)
+      saveMeta(store)
       return true
     })
     this.#leader.callAt(0)

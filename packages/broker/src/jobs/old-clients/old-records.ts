@@ -20,13 +20,12 @@ import { batchesFrom } from '../../log-index/log-batches.ts'
 import type { Partition } from '../../partition/partition.ts'
 import { indexedRecordOf } from '../../schedule/schedule-records.ts'
 import { type ProducedRecord, producedJobOf, unreadableBatch } from '../serving/produced-jobs.ts'
-import type { JobNotice } from '../state/outbox.ts'
-import { addedHeader } from './core/events.ts'
-import type { FedItem, Feed } from './core/forwarded.ts'
+import { addedHeader, type OldEvent } from './core/events.ts'
+import type { Forwarded, ForwardedItem } from './core/forwarded.ts'
 
 /** The suffixes of the topics. Of the last three, partition 0 is read. */
-export const feedKinds = ['high', 'low', 'later', 'job-control', 'job-events'] as const
-export type FeedKind = (typeof feedKinds)[number]
+export const oldTopics = ['high', 'low', 'later', 'job-control', 'job-events'] as const
+export type OldTopic = (typeof oldTopics)[number]
 
 const typeHeader = 'klamm.event'
 /** Marks the store's own events. */
@@ -39,7 +38,7 @@ const otherKeys = [reservedSchedulePrefix, 'redrive:', 'scheduler:']
 const lateRetryMs = 86_400_000
 
 export function eventRecord(message: string, timestamp: number): NewRecord {
-  const { type, id, addedAt, value, error } = JSON.parse(message) as JobNotice
+  const { type, id, addedAt, value, error } = JSON.parse(message) as OldEvent
   const headers = [textHeader(typeHeader, type), textHeader(addedHeader, addedAt)]
   headers.push(textHeader(storeHeader, ''))
   if (error !== undefined) headers.push(textHeader(jobHeaders.error, error))
@@ -48,13 +47,13 @@ export function eventRecord(message: string, timestamp: number): NewRecord {
 }
 
 /** Reads a bounded number of committed records. Throws StorageError if the log is corrupt. */
-export function readFeed(
+export function readItems(
   partition: Partition,
-  kind: FeedKind,
+  kind: OldTopic,
   from: number,
-): Pick<Feed, 'items' | 'end'> {
+): Pick<Forwarded, 'items' | 'end'> {
   const { lastStableOffset, log } = partition
-  const items: FedItem[] = []
+  const items: ForwardedItem[] = []
   let [end, bytes, count] = [Math.max(from, log.logStartOffset), 0, 0]
   const add = (record: ProducedRecord): void => {
     const item = itemOf(partition, kind, record)
@@ -90,7 +89,11 @@ export function readFeed(
   return { items, end }
 }
 
-function itemOf(partition: Partition, kind: FeedKind, record: ProducedRecord): FedItem | undefined {
+function itemOf(
+  partition: Partition,
+  kind: OldTopic,
+  record: ProducedRecord,
+): ForwardedItem | undefined {
   const { offset, key, value, headers, timestamp } = record
   if (kind === 'high' || kind === 'low') {
     const ranked = { ...record, headers: [...headers, textHeader(jobHeaders.priority, kind)] }

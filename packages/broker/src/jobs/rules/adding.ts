@@ -1,11 +1,12 @@
 // Creates jobs.
 
 import type { JobRefusal, NewJob } from '@klamm/protocol/jobs'
-import { deleteNote } from '../state/id-facts.ts'
+import { deleteFact } from '../state/id-facts.ts'
 import { findJob, isReserved, nameJob, takeToken } from '../state/ids.ts'
 import type { Job } from '../state/job.ts'
-import { digits, kinds } from '../state/keys.ts'
-import { listJob, payloadText } from '../state/states.ts'
+import { countTotal } from '../state/meta.ts'
+import { writePayload } from '../state/payloads.ts'
+import { addRecord, listJob } from '../state/states.ts'
 import type { Store } from '../state/store.ts'
 import { deleteJob } from './endings.ts'
 
@@ -14,33 +15,31 @@ export function addJob(store: Store, given: NewJob): boolean {
   const { id, dedup, once } = given
   if (once !== undefined && !takeToken(store, ...once)) return false
   if (dedup && isReserved(store, id, true)) return false
-  if (isTakenInBullmq(store, id)) return false
+  if (store.kind.isIdTaken(store, id)) return false
+  // Without a window, the job replaces one with its id that has never been due.
   if (dedup === 0) {
-    deleteNote(store, 'window', id)
+    deleteFact(store, 'window', id)
     const earlier = findJob(store, id)
-    if (earlier?.state === 'delayed' && !earlier.isAnnounced) deleteJob(store, earlier, true)
+    if (earlier?.state === 'delayed' && !earlier.hasRecord) deleteJob(store, earlier, true)
   }
   const job = newJob(store, given)
-  if (job.state === 'waiting') {
-    job.isAnnounced = true
-    store.announcements.push({ id, name: job.name, payload: given })
-  }
+  // `listJob` would have to read the payload back for the record.
+  if (job.state === 'waiting') addRecord(store, job, given)
   listJob(store, job)
   return true
 }
 
-/** BullMQ's workers name a job by its id, so of two with one id they could end only one. */
-export function isTakenInBullmq(store: Store, id: string): boolean {
-  return store.bullmq !== undefined && findJob(store, id) !== undefined
+/** Makes sure that new jobs get numbers above `number`. */
+export function skipJobNumbers({ meta }: Store, number: number): void {
+  meta.job = Math.max(meta.job, number)
 }
 
 /** Stores the payload and the id of a waiting or delayed job. `listJob` must follow. */
 export function newJob(store: Store, given: NewJob): Job {
   const { meta, nowMs } = store
-  const payload = payloadText(given)
   const at = Math.max(given.runAt ?? nowMs, nowMs)
   meta.job += 1
-  meta.totals.added += 1
+  countTotal(store, 'added')
   const job: Job = {
     number: meta.job,
     addedAt: nowMs,
@@ -49,21 +48,19 @@ export function newJob(store: Store, given: NewJob): Job {
     at,
     sequence: 0,
     priority: 0,
-    isAnnounced: false,
+    hasRecord: false,
     attemptsMade: 0,
     start: 0,
     startedAt: nowMs,
     settled: 0,
     suspicion: 0,
-    length: payload.length,
+    length: writePayload(store, meta.job, given),
     reservedMs: typeof given.dedup === 'number' ? given.dedup : 0,
     id: given.id,
     name: given.name,
-    // BullMQ has no groups.
-    rules: store.bullmq && given.rules ? { ...given.rules, group: undefined } : given.rules,
+    rules: store.kind.rulesWhenAdded(given.rules),
     extras: undefined,
   }
-  store.rows.set(kinds.payload + digits(job.number), payload)
   nameJob(store, job, given.dedup)
   return job
 }

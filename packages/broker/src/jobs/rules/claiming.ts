@@ -1,7 +1,7 @@
 // Chooses the jobs that a worker gets next, within the limits of the queue and of each group
 // (invariants JOB-5 and JOB-6).
 
-import { present } from '@klamm/base'
+import { assert } from '@klamm/base'
 import { type ClaimedJob, jobLimits, type StoreSummary } from '@klamm/protocol/jobs'
 import { suspicions } from '@klamm/protocol/suspicion'
 import {
@@ -12,12 +12,15 @@ import {
   rateOf,
   settleGroup,
 } from '../state/groups.ts'
-import { type Job, readJob } from '../state/job.ts'
-import { digitCount, end, kinds, numberAt } from '../state/keys.ts'
-import { allowedStarts, countStart, nextFreeMs } from '../state/rate-window.ts'
-import { moveJob, payloadOf, waitingPrefix } from '../state/states.ts'
-import { dueAt, type Group, type Store } from '../state/store.ts'
+import { groupOf, type Job, listedJob } from '../state/job.ts'
+import { kinds } from '../state/keys.ts'
+import { payloadOf } from '../state/payloads.ts'
+import { allowedStarts, countStart, nextFreeMs, uncountStart } from '../state/rate-window.ts'
+import { moveJob, unlistAsSkipped, waitingPrefix } from '../state/states.ts'
+import type { Group, Store } from '../state/store.ts'
+import { dueAt } from '../state/timers.ts'
 import type { Worker } from '../state/workers.ts'
+import { digitCount, end, numberAt } from '../table/core/key-parts.ts'
 import { stepsOf } from './steps.ts'
 
 /** A response may exceed this by one job. */
@@ -30,8 +33,11 @@ const lowPriorityTurn = 11
 interface Claiming {
   readonly worker: Worker
   readonly jobs: ClaimedJob[]
+  /** How many more jobs the limits of the queue and of the worker allow. */
   room: number
+  /** Of the response so far. */
   length: number
+  /** See `maxSkipped`. */
   skipped: number
 }
 
@@ -58,8 +64,7 @@ export function claimJobs(
   maxLength: number = maxResponseLength,
 ): ClaimedJob[] {
   const { meta, rules, rows } = store
-  // Only BullMQ's workers follow the rules of its queues.
-  if (store.bullmq !== undefined) return []
+  if (store.kind.hasOwnWorkers) return []
   if (worker.claims.size >= worker.capacity || !hasClaimable(store)) return []
   const room = Math.min(
     jobLimits.items,
@@ -70,6 +75,7 @@ export function claimJobs(
   const length = Math.max(0, maxResponseLength - maxLength)
   const claiming: Claiming = { worker, jobs: [], room, length, skipped: 0 }
   while (claiming.room > 0 && claiming.skipped < maxSkipped) {
+    // Groups take turns with one job each. A group that is alone takes all at once.
     const [first, second] = rows.under(kinds.turn, 2)
     if (first === undefined) break
     const group = openGroup(store, JSON.parse(first[1]) as string)
@@ -82,6 +88,7 @@ export function claimJobs(
     if (second !== undefined) endTurn(store, group)
     else if (isIdle) break
   }
+  assert(worker.claims.size <= worker.capacity, 'a worker must not get more than its capacity')
   return claiming.jobs
 }
 
@@ -92,8 +99,8 @@ export function takeSkipped(store: Store): ClaimedJob[] | undefined {
   let length = 0
   for (const [key] of rows.under(kinds.skipped, jobLimits.items)) {
     if (length >= maxResponseLength) break
-    const job = present(readJob(rows, numberAt(key)), 'a cancelled job must have a row')
-    rows.delete(key)
+    const job = listedJob(store, numberAt(key))
+    unlistAsSkipped(store, job)
     jobs.push(claimedJobOf(store, job))
     length += job.length
   }
@@ -112,6 +119,7 @@ function takeTurn(store: Store, claiming: Claiming, group: Group, count: number)
   let left = sharesTurns ? Math.min(count, Math.max(1, untilLowTurn)) : count
   const { suspects, maxSuspicion } = claiming.worker
   const maySkip = suspects > 0 || maxSuspicion < suspicions.alone || claiming.skipped > 0
+  // In an ordered queue, no job may overtake the first one with its key.
   const lookahead = isOrdered ? 1 : left + (maySkip ? maxSkipped : 0)
   for (const [, value] of rows.under(prefix, lookahead)) {
     if (startJob(store, claiming, group, numberAt(value))) left -= 1
@@ -135,9 +143,11 @@ function oldestOfLowerPriority({ rows }: Store, prefix: string): number | undefi
 function startJob(store: Store, claiming: Claiming, group: Group, number: number): boolean {
   const { meta, nowMs } = store
   const { worker, jobs } = claiming
-  const job = present(readJob(store.rows, number), 'a waiting job must have a row')
+  assert(claiming.room > 0, 'a job must start only within the limits')
+  const job = listedJob(store, number)
   const { suspicion } = job
   const isAlone = suspicion === suspicions.alone
+  // If the worker crashes again, at most one suspect can be the cause.
   if (suspicion > (worker.hasAlone ? suspicions.none : worker.maxSuspicion)) return false
   if (isAlone && (worker.suspects > 0 || jobs.length > 0)) return false
   job.start += 1
@@ -152,6 +162,13 @@ function startJob(store: Store, claiming: Claiming, group: Group, number: number
   claiming.length += job.length
   claiming.room = isAlone || claiming.length >= maxResponseLength ? 0 : claiming.room - 1
   return true
+}
+
+/** Takes back the start of a job whose handler was never called, so that it uses no rate limit. */
+export function undoStart(store: Store, job: Job): void {
+  const group = openGroup(store, groupOf(job))
+  uncountStart(store.meta.starts, store.rules.rate, job.startedAt)
+  uncountStart(group.starts, rateOf(store, group), job.startedAt)
 }
 
 function claimedJobOf(store: Store, job: Job): ClaimedJob {

@@ -1,13 +1,24 @@
 // Finishes and deletes jobs, and tells those who wait for them.
 
+import { assert } from '@klamm/base'
 import type { FlowLink, JobEvent } from '@klamm/protocol/jobs'
 import type { Failure } from '../../retry/core/failure.ts'
-import { tellShareWorker, writeEvent } from '../old-clients/core/events.ts'
 import { forgetName } from '../state/ids.ts'
-import { deleteOwned, extrasOf, isFinal, type Job, writeOwned } from '../state/job.ts'
-import { detailKey, digits, kinds } from '../state/keys.ts'
-import { deadLetters, type Ending, post, postEnding } from '../state/outbox.ts'
-import { moveJob, resultOf, unlistJob } from '../state/states.ts'
+import {
+  deleteDetail,
+  deleteDetails,
+  deleteJobRow,
+  type Ending,
+  extrasOf,
+  isFinal,
+  type Job,
+  writeDetail,
+} from '../state/job.ts'
+import { detailKey } from '../state/keys.ts'
+import { countTotal } from '../state/meta.ts'
+import { type DeadLetter, deadLetters, post, postEnding } from '../state/outbox.ts'
+import { deletePayloadAndResult, resultOf, writeResult } from '../state/payloads.ts'
+import { listAsSkipped, moveJob, unlistJob } from '../state/states.ts'
 import type { Store } from '../state/store.ts'
 
 export interface JobError {
@@ -17,27 +28,25 @@ export interface JobError {
 
 export function setError({ rows }: Store, job: Job, { error, stack }: JobError): void {
   extrasOf(job)
-  writeOwned(rows, job, detailKey(job.number, 'error'), { error, stack })
+  writeDetail(rows, job, detailKey(job.number, 'error'), { error, stack })
 }
 
 export function errorOf({ rows }: Store, job: Job): JobError | undefined {
   return job.extras && rows.read<JobError>(detailKey(job.number, 'error'))
 }
 
+/** `error` says why the result is missing. The error of an earlier attempt is deleted. */
 export function completeJob(
   store: Store,
   job: Job,
   { result, error }: Pick<Ending, 'result' | 'error'>,
 ): void {
   const { rows } = store
-  if (result !== undefined) {
-    rows.set(kinds.result + digits(job.number), `=${result}`)
-    job.length += result.length + 1
-  }
+  if (result !== undefined) writeResult(store, job, result)
   if (error !== undefined) setError(store, job, { error })
-  else if (job.extras !== undefined) deleteOwned(rows, job, detailKey(job.number, 'error'))
+  else if (job.extras !== undefined) deleteDetail(rows, job, detailKey(job.number, 'error'))
   moveJob(store, job, 'completed')
-  store.meta.totals.completed += 1
+  countTotal(store, 'completed')
   report(store, job, { state: 'completed', result, error })
 }
 
@@ -45,20 +54,21 @@ export function killJob(store: Store, job: Job, failure: Failure, reason: JobErr
   const { error, stack } = reason
   setError(store, job, reason)
   moveJob(store, job, 'dead')
-  store.meta.totals.dead += 1
+  countTotal(store, 'dead')
   report(store, job, { state: 'dead', error })
   if (store.rules.deadLetterTopic === undefined) return
   const { number, id, name, attemptsMade } = job
-  post(store, deadLetters, { number, id, name, attemptsMade, failure, error, stack })
+  post<DeadLetter>(store, deadLetters, { number, id, name, attemptsMade, failure, error, stack })
 }
 
-/** The job must not have finished. */
+/** One worker is told of a job that has been due: its own, or any that asks for skipped jobs. */
 export function cancelJob(store: Store, job: Job): void {
+  assert(!isFinal(job.state), 'a finished job must not be cancelled')
   if (job.state === 'active') {
-    tellShareWorker(store, job)
+    store.oldClients.cancelling(store, job)
     store.workers.revoke([job.number, job.start], 'cancelled')
-  } else if (job.isAnnounced) {
-    store.rows.set(kinds.skipped + digits(job.number), '1')
+  } else if (job.hasRecord) {
+    listAsSkipped(store, job)
     store.workers.notifyOfSkipped()
   }
   moveJob(store, job, 'cancelled')
@@ -66,12 +76,11 @@ export function cancelJob(store: Store, job: Job): void {
 }
 
 /**
- * The job must not be active. If it has not finished, it counts as cancelled for others, unless a
- * new job takes its id.
+ * A job that has not finished counts as cancelled for others, unless a new job takes its id. The
+ * worker of an active job is not told.
  */
 export function deleteJob(store: Store, job: Job, isReplaced = false): void {
   const { rows } = store
-  const number = digits(job.number)
   const { state, extras } = job
   if (!isFinal(state)) report(store, job, { state: 'cancelled', deleted: 'now' }, !isReplaced)
   else if (state !== 'completed' && extras?.flow !== undefined) {
@@ -82,10 +91,9 @@ export function deleteJob(store: Store, job: Job, isReplaced = false): void {
   }
   unlistJob(store, job)
   forgetName(store, job)
-  rows.delete(kinds.job + number)
-  rows.delete(kinds.payload + number)
-  if (job.state === 'completed') rows.delete(kinds.result + number)
-  if (job.extras !== undefined) rows.deleteAll(kinds.detail + number)
+  deleteJobRow(rows, job)
+  deletePayloadAndResult(store, job)
+  deleteDetails(rows, job)
 }
 
 /** The job's current state, for a watcher. */
@@ -107,9 +115,7 @@ function report(store: Store, job: Job, ending: Ending, tellsWatchers = true): v
     const { state, result, error } = ending
     store.watchers.emit({ id, attemptsMade, state, result, error }, true)
   }
-  if (tellsWatchers && ending.state !== 'dead' && store.meta.events !== undefined) {
-    writeEvent(store, job, { type: ending.state, value: ending.result, error: ending.error })
-  }
+  if (tellsWatchers) store.oldClients.ended(store, job, ending)
   if (extras?.flow === undefined && extras?.parent === undefined) return
   postEnding(store, id, { ...extras, dependents: dependentsOf(store, job) }, ending)
 }

@@ -1,6 +1,7 @@
 // Jobs that depend on others. A flow is stored by one commit: its jobs in this partition at once,
 // and the others as messages in the outbox.
 
+import { assert } from '@klamm/base'
 import {
   type FlowLink,
   type FlowNode,
@@ -10,11 +11,13 @@ import {
   type NewJob,
 } from '@klamm/protocol/jobs'
 import { findDependent, findJob, nameDependent } from '../state/ids.ts'
-import { extrasOf, type Job, saveJob, writeOwned } from '../state/job.ts'
-import { detailKey, kinds, quoted } from '../state/keys.ts'
-import { type Ending, isLocal, type Links, post } from '../state/outbox.ts'
-import { listJob, moveJob } from '../state/states.ts'
-import { type Store, setTimer } from '../state/store.ts'
+import { type Ending, extrasOf, isFinal, type Job, saveJob, writeDetail } from '../state/job.ts'
+import { detailKey, kinds } from '../state/keys.ts'
+import { isLocal, type Links, post } from '../state/outbox.ts'
+import { lengthChanged, listJob, moveJob } from '../state/states.ts'
+import type { Store } from '../state/store.ts'
+import { setTimer } from '../state/timers.ts'
+import { quoted } from '../table/core/key-parts.ts'
 import { newJob, sizeRefusal } from './adding.ts'
 import { killJob } from './endings.ts'
 
@@ -27,6 +30,7 @@ const earlyEndingMs = 14 * 86_400_000
 const maxDependentLength = 16 * 1024 * 1024
 
 export function addFlow(store: Store, id: string, nodes: readonly FlowNode[]): true | JobRefusal {
+  // All nodes are checked first, because a refused operation must change nothing.
   const refusal = flowRefusal(store, nodes)
   if (refusal !== undefined) return refusal
   const all = nodes.map(({ ref, topic, partition, job }) => ({ ref, topic, partition, id: job.id }))
@@ -55,6 +59,7 @@ function flowRefusal(store: Store, nodes: readonly FlowNode[]): JobRefusal | und
     if (isTaken || job.dedup !== undefined) {
       return invalid(`job ${quoted(ref)} of the flow must have a new id and no deduplication`)
     }
+    // Depending only on earlier jobs rules out cycles.
     if (dependsOn.some(each => each >= i) || new Set(dependsOn).size < dependsOn.length) {
       return invalid(`job ${quoted(ref)} of the flow must depend on distinct, earlier jobs`)
     }
@@ -75,12 +80,13 @@ export function addLinkedJob(store: Store, given: NewJob, links: Links): void {
   const { flow, parent, dependencies = [], dependents = [], runsAfterFailure } = links
   const job = newJob(store, given)
   job.extras = { flow, parent, runsAfterFailure, pending: dependencies.length || undefined }
-  if (dependents.length > 0) writeOwned(rows, job, detailKey(job.number, 'dependents'), dependents)
-  for (const each of dependencies) writeOwned(rows, job, dependencyKey(job, each.ref), each)
+  if (dependents.length > 0) writeDetail(rows, job, detailKey(job.number, 'dependents'), dependents)
+  for (const each of dependencies) writeDetail(rows, job, dependencyKey(job, each.ref), each)
   if (dependencies.length > 0) job.state = 'blocked'
   listJob(store, job)
   if (dependencies.length === 0) return
   nameDependent(store, job)
+  // Messages from different partitions arrive in any order, so a dependency may have ended.
   for (const [key, value] of rows.under(kinds.early + quoted(job.id))) {
     const [ref, ending] = JSON.parse(value) as [string, Ending]
     rows.delete(key)
@@ -88,6 +94,7 @@ export function addLinkedJob(store: Store, given: NewJob, links: Links): void {
   }
 }
 
+/** Records the end of the dependency `ref` of the job `id`, which may start or kill that job. */
 export function dependencyEnded(store: Store, id: string, ref: string, ending: Ending): void {
   const { rows } = store
   const job = findDependent(store, id)
@@ -109,10 +116,10 @@ export function dependencyEnded(store: Store, id: string, ref: string, ending: E
   const { deleted, ...end } = ending
   const whole = { ...end, isDeleted: deleted && true }
   const copy = fits ? whole : { state: ending.state, isResultOmitted: true }
-  writeOwned(rows, job, key, { ref, topic, partition, id: before.id, ...copy })
-  if (job.state === 'cancelled') store.meta.historyLength += job.length - length
+  writeDetail(rows, job, key, { ref, topic, partition, id: before.id, ...copy })
+  lengthChanged(store, job, length)
   const extras = extrasOf(job)
-  if (job.state !== 'blocked') saveJob(rows, job)
+  if (job.state !== 'blocked') saveJob(store, job)
   else if (ending.state !== 'completed' && extras.runsAfterFailure !== true) {
     const reason = ending.error === undefined ? '' : `: ${ending.error}`
     const what = ending.state === 'dead' ? 'is a dead letter' : 'was cancelled'
@@ -120,11 +127,17 @@ export function dependencyEnded(store: Store, id: string, ref: string, ending: E
   } else {
     if (before.state === undefined) extras.pending = (extras.pending ?? 1) - 1
     // The time of the add is in the future too, if a clock was ahead.
-    const isDelayed = !job.isAnnounced && job.timestamp > Math.max(job.addedAt, store.nowMs)
-    if (extras.pending !== 0) saveJob(rows, job)
+    const isDelayed = !job.hasRecord && job.timestamp > Math.max(job.addedAt, store.nowMs)
+    if (extras.pending !== 0) saveJob(store, job)
     else if (isDelayed) moveJob(store, job, 'delayed', job.timestamp)
     else moveJob(store, job, 'waiting')
   }
+}
+
+/** Handles the timer of an end whose dependent has never arrived. */
+export function expireEarlyEnding({ rows }: Store, key: string): void {
+  assert(key[0] === kinds.early, 'the key must be that of an early end')
+  rows.delete(key)
 }
 
 /** The ref of a dependency that a retry of the job would wait for in vain. */
@@ -139,13 +152,14 @@ export function deletedDependency({ rows }: Store, { number, extras }: Job): str
  * ended. Returns how many those are.
  */
 export function reopenDependencies({ rows }: Store, job: Job): number {
+  assert(isFinal(job.state), 'only a finished job may wait for a dependency again')
   const { extras } = job
   if (extras?.pending === undefined) return 0
   extras.pending = 0
   for (const each of rows.readAll<JobDependency>(detailKey(job.number, 'dependency'))) {
     const { ref, topic, partition, id, state } = each
     if (state === 'completed' || (state !== undefined && extras.runsAfterFailure)) continue
-    writeOwned(rows, job, dependencyKey(job, ref), { ref, topic, partition, id })
+    writeDetail(rows, job, dependencyKey(job, ref), { ref, topic, partition, id })
     extras.pending += 1
   }
   return extras.pending

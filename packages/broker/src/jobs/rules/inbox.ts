@@ -1,12 +1,13 @@
 // Applies the messages of outboxes, this partition's own included.
 
-import { bounceMessage, receiveMessage } from '../bullmq/core/messages.ts'
-import { kinds, quoted } from '../state/keys.ts'
+import { kinds } from '../state/keys.ts'
 import { delivered, type Message, messagesFor, type Outgoing, postEnding } from '../state/outbox.ts'
 import { commitLength, hasRoom, type Store } from '../state/store.ts'
+import { quoted } from '../table/core/key-parts.ts'
 import { addLinkedJob, dependencyEnded } from './flows.ts'
 import { childEnded } from './steps.ts'
 
+/** A source sends its messages in order, and repeats them until it learns that they arrived. */
 export function receive(store: Store, source: string, { sequence, message }: Outgoing): void {
   const key = kinds.inbox + quoted(source)
   if (sequence <= (store.rows.read<number>(key) ?? 0)) return
@@ -31,7 +32,7 @@ export function receiveOwn(store: Store): boolean {
 /** Handles a message whose target does not exist: a job in it counts as dead for the others. */
 export function bounce(store: Store, topic: string, text: string): void {
   const message = JSON.parse(text) as Message
-  if (message.kind === 'bullmq') bounceMessage(store, message.message)
+  if (message.kind === 'bullmq') store.kind.bounce(store, message.message)
   if (message.kind !== 'job') return
   const error = `the queue with the topic ${topic} does not exist, or is not a job store`
   postEnding(store, message.job.id, message.links, { state: 'dead', error, deleted: 'now' })
@@ -40,7 +41,7 @@ export function bounce(store: Store, topic: string, text: string): void {
 function apply(store: Store, text: string): void {
   const message = JSON.parse(text) as Message
   if (message.kind === 'job') addLinkedJob(store, message.job, message.links)
-  else if (message.kind === 'bullmq') receiveMessage(store, message.message)
+  else if (message.kind === 'bullmq') store.kind.receive(store, message.message)
   else if (message.kind === 'child') childEnded(store, message)
   else dependencyEnded(store, message.id, message.ref, message.end)
 }

@@ -9,20 +9,21 @@ import {
   jobLimits,
 } from '@klamm/protocol/jobs'
 import { suspicions } from '@klamm/protocol/suspicion'
-import { retryDelayMs } from '../../retry/core/retry-delay.ts'
-import { openGroup, rateOf } from '../state/groups.ts'
-import { deleteOwned, extrasOf, groupOf, type Job, readJob, writeOwned } from '../state/job.ts'
-import { detailKey, digits, kinds, numberAt } from '../state/keys.ts'
-import { uncountStart } from '../state/rate-window.ts'
+import { deleteDetail, type Job, readJob, writeDetail } from '../state/job.ts'
+import { detailKey, kinds } from '../state/keys.ts'
+import { countTotal } from '../state/meta.ts'
 import { moveJob } from '../state/states.ts'
 import { hasRoom, type Store } from '../state/store.ts'
 import type { Worker } from '../state/workers.ts'
+import { digits, numberAt } from '../table/core/key-parts.ts'
+import { undoStart } from './claiming.ts'
 import { completeJob, type JobError, killJob, setError } from './endings.ts'
+import { attemptsOf, backOff } from './retries.ts'
 import { suspendJob, waitsRefusal } from './steps.ts'
 
 /** The job, if the claim is its current one. */
-export function claimedJob({ rows }: Store, [number, start]: Claim): Job | undefined {
-  const job = readJob(rows, number)
+export function claimedJob(store: Store, [number, start]: Claim): Job | undefined {
+  const job = readJob(store, number)
   return job?.state === 'active' && job.start === start ? job : undefined
 }
 
@@ -32,18 +33,15 @@ export function applyOutcome(
   outcome: JobOutcome,
 ): ClaimJobsResult['outcomes'][number] {
   const [number, start] = outcome.claim
-  const job = readJob(store.rows, number)
+  const job = readJob(store, number)
   if (job === undefined) return 'stale'
+  // A worker repeats an outcome whose response was lost, and must not learn that it was stale.
   if (worker.claims.get(number) !== start) return job.settled === start ? job.state : 'stale'
   const refusal = outcome.is === 'suspended' ? waitsRefusal(store, job, outcome.waits) : undefined
   if (refusal !== undefined) return refusal
   job.settled = start
   if (outcome.is === 'released') {
-    if (outcome.isUnstarted === true) {
-      const group = openGroup(store, groupOf(job))
-      uncountStart(store.meta.starts, store.rules.rate, job.startedAt)
-      uncountStart(group.starts, rateOf(store, group), job.startedAt)
-    }
+    if (outcome.isUnstarted === true) undoStart(store, job)
     moveJob(store, job, 'waiting')
     return job.state
   }
@@ -51,6 +49,7 @@ export function applyOutcome(
     store.tally[outcome.isFinal === true ? 'rejected' : 'released'] += 1
     recordFailure(store, job, outcome)
   }
+  // The worker has survived the job.
   setSuspicion(store, job, suspicions.none)
   if (outcome.is === 'completed') completeJob(store, job, outcome)
   else if (outcome.is === 'suspended') suspendJob(store, job, outcome.waits)
@@ -62,8 +61,8 @@ export function applyOutcome(
 
 /**
  * Compares the claims that a worker says it has with those that it does have. Returns the others to
- * the queue without using an attempt, and notes those that it has lost. `spill` is called between
- * the jobs, of which there can be too many for one commit.
+ * the queue without using an attempt, and tells it of those that it has lost. `spill` is called
+ * between the jobs, of which there can be too many for one commit.
  */
 export function reconcile(
   store: Store,
@@ -75,7 +74,7 @@ export function reconcile(
   for (const [number, start] of held) {
     if (worker.claims.get(number) === start) known.add(number)
     else {
-      const job = readJob(store.rows, number)
+      const job = readJob(store, number)
       const isCancelled = job?.state === 'cancelled' && job.start === start
       worker.revoked.push([number, start, isCancelled ? 'cancelled' : 'lost'])
     }
@@ -94,15 +93,15 @@ export function loadClaims(store: Store): void {
   for (const [key, value] of rows.under(kinds.active)) {
     const [id, label] = JSON.parse(value) as [string, string]
     const worker = workers.open(id, label, store.monotonicMs + store.rules.lockMs)
-    const job = readJob(rows, numberAt(key))
+    const job = readJob(store, numberAt(key))
     if (job !== undefined) workers.claimed(worker, [job.number, job.start], job.suspicion)
   }
 }
 
 /** Ends the attempts of a worker whose lease has ended. Returns false if some are left. */
 export function dropWorker(store: Store, worker: Worker): boolean {
-  if (store.bullmq !== undefined && worker.claims.size > 0) {
-    // Each of its jobs has a lock of its own, and BullMQ's workers look for those that have ended.
+  if (store.kind.hasOwnWorkers && worker.claims.size > 0) {
+    // Each of its jobs has a lock of its own, and the other workers look for those that have ended.
     worker.isDisconnected = true
     worker.expiresMs = store.monotonicMs + store.rules.lockMs
     return false
@@ -127,14 +126,18 @@ export function loseAttempt(store: Store, job: Job, worker: Worker, isOnlyOne: b
   const wasAlone = job.suspicion === suspicions.alone
   store.tally[isGone ? 'disconnected' : 'expired'] += 1
   recordFailure(store, job, { error })
+  // The worker may never have got the job, so even a job with one attempt gets a second. And
+  // another job may have crashed the worker, so one that was not alone gets a last run alone.
   const [made, limit] = [job.attemptsMade, Math.max(2, attemptsOf(store, job))]
   if (made > limit || (made === limit && wasAlone)) {
     setSuspicion(store, job, suspicions.none)
     killJob(store, job, isGone ? 'disconnected' : 'expired', { error })
     return
   }
+  // Running alone is too slow for all the jobs that a crash interrupts.
   const isNextAlone = made + 1 >= limit && (made > 1 || isOnlyOne)
   setSuspicion(store, job, isNextAlone ? suspicions.alone : suspicions.suspect)
+  // A lost worker says little about the job, so its retry does not wait.
   if (isGone || made === limit) moveJob(store, job, 'waiting')
   else backOff(store, job)
 }
@@ -146,19 +149,7 @@ function setSuspicion({ workers }: Store, job: Job, suspicion: number): void {
   job.suspicion = suspicion
 }
 
-function attemptsOf({ rules }: Store, job: Job): number {
-  return job.rules?.attempts ?? rules.attempts
-}
-
-function backOff(store: Store, job: Job): void {
-  const own = job.rules?.backoff
-  const backoff = own ? { ...own, type: 'exponential' as const } : store.rules.backoff
-  const delayMs = retryDelayMs({ ...backoff, topic: undefined }, job.attemptsMade, store.random)
-  extrasOf(job).backoffMs = delayMs
-  if (delayMs > 0) moveJob(store, job, 'delayed', store.nowMs + delayMs)
-  else moveJob(store, job, 'waiting')
-}
-
+/** Uses an attempt. Call it while the job is still claimed, and then move the job. */
 export function recordFailure(store: Store, job: Job, { error, stack }: JobError): void {
   const { rows, meta, nowMs } = store
   const { number, start, startedAt } = job
@@ -166,11 +157,11 @@ export function recordFailure(store: Store, job: Job, { error, stack }: JobError
   const attempt: JobAttempt = { startedAt, endedAt: nowMs, worker, error, stack }
   job.attemptsMade += 1
   setError(store, job, attempt)
-  writeOwned(rows, job, detailKey(number, 'attempt', digits(start)), attempt)
+  writeDetail(rows, job, detailKey(number, 'attempt', digits(start)), attempt)
   if (start > jobLimits.keptAttempts) {
     const kept = rows.under(detailKey(number, 'attempt'))
-    for (const [key] of kept.slice(0, -jobLimits.keptAttempts)) deleteOwned(rows, job, key)
+    for (const [key] of kept.slice(0, -jobLimits.keptAttempts)) deleteDetail(rows, job, key)
   }
-  meta.totals.failed += 1
+  countTotal(store, 'failed')
   meta.lastError = { at: nowMs, error: error.split('\n', 1)[0]?.slice(0, 200) ?? '' }
 }

@@ -2,9 +2,10 @@
 // skip only the time in which nothing happens.
 
 import { never, readJob } from '../state/job.ts'
-import { digitCount, kinds, numberAt } from '../state/keys.ts'
+import { kinds } from '../state/keys.ts'
 import { nextFreeMs } from '../state/rate-window.ts'
 import type { Store } from '../state/store.ts'
+import { digitCount, numberAt } from '../table/core/key-parts.ts'
 import { queueHeldBy } from './claiming.ts'
 
 export interface PendingWork {
@@ -20,8 +21,7 @@ const maxTimersRead = 1_000
 const maxListedJobs = 100
 
 export function pendingWork(store: Store): PendingWork {
-  // BullMQ's workers decide by their own clock what is due.
-  if (store.bullmq !== undefined) return { underWay: [], dueMs: undefined }
+  if (store.kind.hasOwnWorkers) return { underWay: [], dueMs: undefined }
   const { meta, rows, rules } = store
   const delayed = rows.first(kinds.delayed)?.[0]
   const isLimited = meta.counts.waiting > 0 && queueHeldBy(store) === 'rate'
@@ -48,7 +48,7 @@ function underWay(store: Store): string[] {
   // The newest claims show the progress, if there are too many to list.
   const claims = connected.flatMap(({ claims }) => [...claims].slice(-maxListedJobs))
   for (const [number, start] of claims) {
-    phrases.push(`job ${readJob(rows, number)?.id} is running (start ${start})`)
+    phrases.push(`job ${readJob(store, number)?.id} is running (start ${start})`)
   }
   const mayStart = queueHeldBy(store) === undefined && rows.first(kinds.turn) !== undefined
   if (mayStart && connected.some(({ capacity, claims }) => claims.size < capacity)) {

@@ -1,6 +1,5 @@
 // The queries of DescribeJobs. They change no row.
 
-import type { StoredScheduler } from '@klamm/protocol/bullmq'
 import {
   type DescribedGroup,
   type DescribedJob,
@@ -16,24 +15,16 @@ import {
   type PageQuery,
   type StoreSummary,
 } from '@klamm/protocol/jobs'
-import { own } from '../bullmq/core/lists.ts'
-import {
-  answerAll,
-  asKlammScheduler,
-  bullmqHeldBy,
-  bullmqLimitsOf,
-  childrenAsDependencies,
-} from '../bullmq/core/queries.ts'
 import { groupHeldBy } from '../state/groups.ts'
-import { readNote } from '../state/id-facts.ts'
+import { readFact } from '../state/id-facts.ts'
 import { findDependent, findJob, isReserved } from '../state/ids.ts'
-import { groupOf, isFinal, type Job, readJob } from '../state/job.ts'
-import { detailKey, end, kinds, numberAt, quoted } from '../state/keys.ts'
+import { groupOf, isFinal, type Job, listedJob, readJob } from '../state/job.ts'
+import { detailKey, kinds } from '../state/keys.ts'
 import { listed } from '../state/listing.ts'
-import { payloadOf, resultOf } from '../state/states.ts'
+import { payloadOf, resultOf } from '../state/payloads.ts'
 import type { Group, Store } from '../state/store.ts'
 import type { Watcher } from '../state/watchers.ts'
-import { after } from '../table/core/rows.ts'
+import { after, end, numberAt, quoted } from '../table/core/key-parts.ts'
 import { queueHeldBy } from './claiming.ts'
 import { errorOf, eventOf } from './endings.ts'
 import { describeScheduler, type Scheduler } from './schedulers.ts'
@@ -50,7 +41,8 @@ export function answer<N extends ImmediateQuery>(
   store: Store,
   query: JobQuery<N>,
 ): JobQueries[N][1] {
-  return answerers[query.op](store, query)
+  const own = store.kind.answer(store, query as JobQuery) as JobQueries[N][1] | undefined
+  return own ?? answerers[query.op](store, query)
 }
 
 const answerers: {
@@ -69,7 +61,7 @@ const answerers: {
     return found
   },
   reserved: (store, { ids }) => ids.map(id => isReserved(store, id, false)),
-  retryKey: (store, { id }) => readNote(store, 'retry', id) ?? null,
+  retryKey: (store, { id }) => readFact(store, 'retry', id) ?? null,
   list: listJobs,
   dependencies(store, query) {
     const job = findDependent(store, query.id)
@@ -86,12 +78,9 @@ const answerers: {
     })
     return { items: items.filter(isShown).map(described), cursor }
   },
-  bullmq: (store, { queries }) => answerAll(store, queries),
+  // A queue of that kind answers the query, and the API refuses it for others.
+  bullmq: () => [],
   schedulers(store, query) {
-    if (store.bullmq !== undefined) {
-      const { items, cursor } = pageOf<StoredScheduler>(store, own.scheduler, query)
-      return { items: items.map(asKlammScheduler), cursor }
-    }
     const { items, cursor } = pageOf<Scheduler>(store, kinds.scheduler, query)
     return { items: items.map(describeScheduler), cursor }
   },
@@ -104,24 +93,18 @@ export function summaryOf(store: Store): StoreSummary {
   const [oldest] = listed(store, { state: 'waiting' }, 1)
   const nextDue = rows.first(kinds.delayed)?.[0]
   const nextDueAt = nextDue === undefined ? undefined : numberAt(nextDue, 1)
-  let oldestWaitingAt = oldest && readJob(rows, oldest.number)?.at
-  // A BullMQ job that is due waits for a worker like any other, although it is still delayed.
-  if (store.bullmq && nextDueAt !== undefined && nextDueAt < (oldestWaitingAt ?? store.nowMs)) {
-    oldestWaitingAt = nextDueAt
-  }
-  const heldBy = queueHeldBy(store) ?? (store.bullmq && bullmqHeldBy(store))
+  const oldestWaitingAt = oldest && readJob(store, oldest.number)?.at
+  const heldBy = queueHeldBy(store)
   const isHeldByGroups = meta.counts.waiting > 0 && rows.first(kinds.turn) === undefined
   const workers = [...store.workers.byId.values()].filter(
     ({ hasCalled, isDisconnected, claims }) => (hasCalled && !isDisconnected) || claims.size > 0,
   )
-  return {
+  return store.kind.summarize(store, {
     counts: { ...meta.counts },
     retrying: meta.retrying,
     oldestWaitingAt,
     nextDueAt,
     isPaused: meta.isPaused,
-    isBullmq: store.bullmq && true,
-    limits: store.bullmq && bullmqLimitsOf(store),
     heldBy: heldBy ?? (isHeldByGroups ? 'groups' : undefined),
     schedulers: meta.schedulers,
     outbox: meta.outbox,
@@ -131,7 +114,7 @@ export function summaryOf(store: Store): StoreSummary {
     workers: workers
       .slice(0, jobLimits.items)
       .map(({ label, capacity, claims }) => ({ label, capacity, active: claims.size })),
-  }
+  })
 }
 
 /** Takes a watcher's events, and the current states that it is owed. */
@@ -158,7 +141,7 @@ function listJobs(store: Store, query: JobQueries['list'][0]): JobQueries['list'
   const items: (DescribedJob & { cursor: string })[] = []
   let length = 0
   for (const [i, { number, cursor }] of candidates.entries()) {
-    const job = readJob(store.rows, number) as Job
+    const job = listedJob(store, number)
     const isKept = (name ?? job.name) === job.name && (group ?? groupOf(job)) === groupOf(job)
     const isFound = isKept && (search === undefined || contains(store, job, search))
     if (isFound) items.push({ ...describe(store, job, parts), cursor })
@@ -187,9 +170,8 @@ function describe(store: Store, job: Job, parts: readonly JobPart[]): DescribedJ
     const values = has(part) ? rows.readAll<T>(detailKey(number, detail)) : []
     return values.length > 0 ? values : undefined
   }
-  const parent =
-    extras?.parent ?? (extras?.bullmq?.parent && { ...extras.bullmq.parent, partition: 0 })
-  return {
+  const parent = extras?.parent
+  return store.kind.describe(store, job, parts, {
     id,
     name,
     state,
@@ -204,10 +186,6 @@ function describe(store: Store, job: Job, parts: readonly JobPart[]): DescribedJ
     ...errorOf(store, job),
     flow: extras?.flow,
     parent: parent && { topic: parent.topic, partition: parent.partition, id: parent.id },
-    bullmqOptions:
-      store.bullmq && parts.includes('dependencies')
-        ? (extras?.bullmq?.options ?? '{}')
-        : undefined,
     payload: parts.includes('data') ? payloadOf(store, job) : undefined,
     result: parts.includes('result') ? resultOf(store, job) : undefined,
     progress: has('progress') ? rows.read<string>(detailKey(number, 'progress')) : undefined,
@@ -218,11 +196,10 @@ function describe(store: Store, job: Job, parts: readonly JobPart[]): DescribedJ
     dependents: has('dependents')
       ? rows.read<FlowLink[]>(detailKey(number, 'dependents'))
       : undefined,
-  }
+  })
 }
 
 function briefDependencies(store: Store, job: Job): JobDependency[] | undefined {
-  if (job.extras?.bullmq?.children !== undefined) return childrenAsDependencies(store, job)
   const { rows } = store
   const prefix = detailKey(job.number, 'dependency')
   const dependencies: JobDependency[] = []
@@ -240,7 +217,8 @@ function describeGroup(store: Store, group: Group): DescribedGroup {
   return { group: name, waiting, active, rules, heldBy }
 }
 
-function pageOf<T>({ rows }: Store, prefix: string, { limit, cursor }: PageQuery): Page<T> {
+/** A page of the rows with the prefix, which hold JSON. */
+export function pageOf<T>({ rows }: Store, prefix: string, { limit, cursor }: PageQuery): Page<T> {
   const items: T[] = []
   let [length, last, hasMore] = [0, '', false]
   rows.tree.scan(

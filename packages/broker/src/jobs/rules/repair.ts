@@ -3,17 +3,20 @@
 // were logged again. The jobs that have their rows and payloads are kept, and listed anew.
 
 import { jobStates } from '@klamm/protocol/jobs'
-import { own } from '../bullmq/core/lists.ts'
 import { newGroup, openGroup } from '../state/groups.ts'
-import { nameDependent, nameJob } from '../state/ids.ts'
-import { type Job, readJob } from '../state/job.ts'
-import { end, kinds, numberAt, quoted } from '../state/keys.ts'
+import { isNamed, nameDependent, nameJob } from '../state/ids.ts'
+import { listedJob } from '../state/job.ts'
+import { kinds } from '../state/keys.ts'
+import { noCounts, saveMeta } from '../state/meta.ts'
 import { listJob } from '../state/states.ts'
-import { commitLength, type Group, noCounts, type Store, setTimer } from '../state/store.ts'
-import { after, type Row } from '../table/core/rows.ts'
+import { commitLength, type Group, type Store } from '../state/store.ts'
+import { setTimer } from '../state/timers.ts'
+import { after, end, numberAt } from '../table/core/key-parts.ts'
+import type { Row } from '../table/core/rows.ts'
 import type { Scheduler } from './schedulers.ts'
 
 const rowsPerStep = 500
+/** The kinds that follow from the jobs' own rows. */
 const derived: readonly string[] = [
   ...jobStates.map(each => kinds[each]),
   kinds.arrival,
@@ -22,15 +25,17 @@ const derived: readonly string[] = [
   kinds.skipped,
   kinds.priority,
 ]
+/** The kinds that are useless without their job's row. */
 const owned: readonly string[] = [kinds.payload, kinds.result, kinds.detail]
 
 /** The first pass over all keys deletes what is derived, and the second one rebuilds it. */
 const passes = { clear: '1', rebuild: '2' }
 
-export function startRepair({ meta }: Store, builtFrom: number): void {
+export function startRepair(store: Store, builtFrom: number): void {
+  const { meta } = store
   Object.assign(meta, { counts: noCounts(), retrying: 0, schedulers: 0, outbox: 0 })
   Object.assign(meta, { historyLength: 0, relog: undefined, repair: passes.clear })
-  if (meta.bullmq !== undefined) meta.bullmq.prioritized = 0
+  store.kind.resetCounts(store)
   meta.completeFrom = builtFrom
   meta.repairedFrom = builtFrom
 }
@@ -49,7 +54,7 @@ export function repairStep(store: Store, position: string): void {
   if (last !== undefined) store.meta.repair = pass + after(last)
   else store.meta.repair = pass === passes.clear ? passes.rebuild : undefined
   store.hasNewMessages = true
-  store.rows.write(kinds.meta, store.meta)
+  saveMeta(store)
 }
 
 function clear(store: Store, [key, value]: Row): void {
@@ -66,18 +71,17 @@ function clear(store: Store, [key, value]: Row): void {
 }
 
 function rebuild(store: Store, [key, value]: Row): void {
-  const { rows, meta } = store
+  const { meta } = store
   if (key[0] === kinds.outbox) meta.outbox += 1
-  else if (key.startsWith(own.scheduler)) meta.schedulers += 1
+  else if (key.startsWith(kinds.bullmqScheduler)) meta.schedulers += 1
   else if (key[0] === kinds.session) setTimer(store, store.nowMs, key)
   else if (key[0] === kinds.scheduler) {
     meta.schedulers += 1
     setTimer(store, (JSON.parse(value) as Scheduler).tick.tickMs, key)
   } else if (key[0] === kinds.job) {
-    const job = readJob(rows, numberAt(key)) as Job
+    const job = listedJob(store, numberAt(key))
     if (job.state === 'active') job.state = 'waiting'
-    const isNamed = rows.get(kinds.id + quoted(job.id)) !== undefined
-    if (!isNamed) nameJob(store, job, undefined)
+    if (!isNamed(store, job.id)) nameJob(store, job, undefined)
     nameDependent(store, job)
     listJob(store, job)
   }

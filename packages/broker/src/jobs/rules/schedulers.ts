@@ -3,16 +3,22 @@
 import type { DescribedScheduler, JobRefusal, SchedulerDefinition } from '@klamm/protocol/jobs'
 import { decideTick, firstTick, type PendingTick, resumedTick } from '../../cron/core/cron-ticks.ts'
 import { isFinal, never, readJob } from '../state/job.ts'
-import { kinds, quoted } from '../state/keys.ts'
-import { clearTimer, type Store, setTimer } from '../state/store.ts'
+import { kinds } from '../state/keys.ts'
+import { countSchedulers } from '../state/meta.ts'
+import type { Store } from '../state/store.ts'
+import { clearTimer, setTimer } from '../state/timers.ts'
+import { quoted } from '../table/core/key-parts.ts'
 import { addJob, sizeRefusal } from './adding.ts'
 
+/** Stored as JSON. */
 export interface Scheduler {
+  /** As the client has sent it. */
   readonly definition: SchedulerDefinition
+  /** The next tick, for which it has a timer. */
   readonly tick: PendingTick
-  /** When `tick` was computed. */
+  /** When `tick` was computed. If that is in the future, the clock was ahead. */
   readonly writtenMs: number
-  /** The number of the last job that it has added. */
+  /** The number of the last job that it has added, for `skipsOverlap`; 0 before the first. */
   readonly job: number
 }
 
@@ -48,7 +54,7 @@ export function setScheduler(store: Store, definition: SchedulerDefinition): tru
   removeScheduler(store, id)
   const job = before?.job ?? 0
   save(store, key, { definition, tick: firstTick(tickMs, 0), writtenMs: nowMs, job })
-  store.meta.schedulers += 1
+  countSchedulers(store, 1)
   return true
 }
 
@@ -58,7 +64,7 @@ export function removeScheduler(store: Store, id: string): boolean {
   if (scheduler === undefined) return false
   clearTimer(store, Math.min(scheduler.tick.tickMs, never), key)
   store.rows.delete(key)
-  store.meta.schedulers -= 1
+  countSchedulers(store, -1)
   return true
 }
 
@@ -75,7 +81,7 @@ export function runScheduler(store: Store, key: string): void {
     return
   }
   const { isEnqueued, next } = decideTick({ ...tick, policy: missed }, nowMs, tickAfter)
-  const last = skipsOverlap === true ? readJob(rows, scheduler.job) : undefined
+  const last = skipsOverlap === true ? readJob(store, scheduler.job) : undefined
   const adds = isEnqueued && (last === undefined || isFinal(last.state))
   if (adds) addJob(store, { id: `${id}:${tick.tickMs}`, name, data, rules })
   const job = adds ? store.meta.job : scheduler.job

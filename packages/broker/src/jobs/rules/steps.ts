@@ -1,21 +1,23 @@
 // Durable steps: saved results, and what a suspended job waits for. A step that has ended never
 // changes (invariant JOB-7).
 
+import { assert } from '@klamm/base'
 import { type JobRefusal, type JobStep, jobLimits, type StepWait } from '@klamm/protocol/jobs'
 import {
-  deleteOwned,
+  deleteDetail,
   extrasOf,
   isFinal,
   type Job,
   never,
   readJob,
   saveJob,
-  writeOwned,
+  writeDetail,
 } from '../state/job.ts'
-import { detailKey, quoted } from '../state/keys.ts'
+import { detailKey } from '../state/keys.ts'
 import { type Message, post } from '../state/outbox.ts'
-import { moveJob } from '../state/states.ts'
+import { lengthChanged, moveJob } from '../state/states.ts'
 import type { Store } from '../state/store.ts'
+import { quoted } from '../table/core/key-parts.ts'
 import { sizeRefusal } from './adding.ts'
 
 /** `index` keeps the order of steps that start in the same ms. */
@@ -39,12 +41,13 @@ export function saveStep(
   job: Job,
   { name, value, startedAt }: Pick<JobStep, 'name' | 'startedAt'> & { readonly value: string },
 ): true | JobRefusal {
+  assert(job.state === 'active', 'only a running job saves a step')
   if (store.rows.get(stepKey(job, name)) !== undefined) return true
   const refusal = limitRefusal(job, 1, value.length)
   if (refusal !== undefined) return refusal
   addStep(store, job, { name, kind: 'run', startedAt, endedAt: store.nowMs, value })
   job.attemptsMade = 0
-  saveJob(store.rows, job)
+  saveJob(store, job)
   return true
 }
 
@@ -62,6 +65,7 @@ export function waitsRefusal(
   return limitRefusal(job, added.length, 0)
 }
 
+/** Starts the waits that are new. If one has ended meanwhile, the job is waiting at once. */
 export function suspendJob(store: Store, job: Job, waits: readonly StepWait[]): void {
   let deadline = never
   for (const wait of waits) {
@@ -97,33 +101,36 @@ export function signalJob(
   if (step !== undefined) endWait(store, job, step, { value })
   else {
     charge(job, 1, value.length)
-    writeOwned(rows, job, signalKey, value)
-    saveJob(rows, job)
+    writeDetail(rows, job, signalKey, value)
+    saveJob(store, job)
   }
   return true
 }
 
 export function childEnded(store: Store, { parent, id, end }: Message & { kind: 'child' }): void {
-  const job = readJob(store.rows, parent.number)
+  const job = readJob(store, parent.number)
+  // A dead or cancelled parent keeps the end for its retry.
   if (job?.id !== parent.id || job.state === 'completed') return
   const step = store.rows.read<StoredStep>(stepKey(job, parent.step))
+  // After a retry, the step may have another child.
   if (step?.child?.id !== id || !isOpen(step)) return
   const error =
     end.state === 'completed'
       ? (end.error ?? limitRefusal(job, 0, end.result?.length ?? 0)?.message)
       : (end.error ?? 'the job was cancelled')
-  // A cancelled job's size is part of the history's.
   const before = job.length
   endWait(store, job, step, error === undefined ? { value: end.result } : { error })
-  if (job.state === 'cancelled') store.meta.historyLength += job.length - before
+  lengthChanged(store, job, before)
 }
 
 /** For a retry: a completed job starts afresh, and another one repeats its failed steps. */
-export function reopenSteps({ rows }: Store, job: Job, wasCompleted: boolean): void {
+export function reopenSteps({ rows }: Store, job: Job): void {
+  assert(isFinal(job.state), 'only a finished job may lose a saved step')
+  const wasCompleted = job.state === 'completed'
   if (!job.extras?.steps) return
   for (const step of rows.readAll<StoredStep>(detailKey(job.number, 'step'))) {
     if (!wasCompleted && step.error === undefined) continue
-    deleteOwned(rows, job, stepKey(job, step.name))
+    deleteDetail(rows, job, stepKey(job, step.name))
     charge(job, -1, -(step.value?.length ?? 0))
   }
 }
@@ -132,6 +139,7 @@ function startWait(store: Store, job: Job, wait: StepWait): JobStep {
   const { rows, nowMs } = store
   const { name, kind } = wait
   const step = { name, kind, startedAt: nowMs }
+  // Reaching a new step is progress, as in `saveStep`.
   job.attemptsMade = 0
   if (wait.kind === 'invoke') {
     const parent = { ...store.address, id: job.id, number: job.number, step: name }
@@ -145,14 +153,14 @@ function startWait(store: Store, job: Job, wait: StepWait): JobStep {
     const until = wait.ms === undefined ? undefined : Math.min(nowMs + wait.ms, never)
     return addStep(store, job, { ...step, until })
   }
-  deleteOwned(rows, job, signalKey)
+  deleteDetail(rows, job, signalKey)
   charge(job, -1, -value.length)
   return addStep(store, job, { ...step, endedAt: nowMs, value })
 }
 
 function addStep({ rows }: Store, job: Job, step: JobStep): JobStep {
   charge(job, 1, step.value?.length ?? 0)
-  writeOwned(rows, job, stepKey(job, step.name), { ...step, index: job.extras?.steps })
+  writeDetail(rows, job, stepKey(job, step.name), { ...step, index: job.extras?.steps })
   return step
 }
 
@@ -161,12 +169,13 @@ type StepEnd = Pick<JobStep, 'value' | 'error'>
 function endWait(store: Store, job: Job, step: StoredStep, end: StepEnd): void {
   endStep(store, job, step, end)
   if (job.state === 'suspended') resumeJob(store, job)
-  else saveJob(store.rows, job)
+  else saveJob(store, job)
 }
 
 function endStep({ rows, nowMs }: Store, job: Job, step: StoredStep, end: StepEnd): void {
+  assert(isOpen(step), 'a step that has ended must not change')
   charge(job, 0, end.value?.length ?? 0)
-  writeOwned(rows, job, stepKey(job, step.name), { ...step, ...end, endedAt: nowMs })
+  writeDetail(rows, job, stepKey(job, step.name), { ...step, ...end, endedAt: nowMs })
 }
 
 function isOpen(step: JobStep): boolean {

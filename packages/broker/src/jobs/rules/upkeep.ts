@@ -2,19 +2,21 @@
 // after a change of the rules or a jump of the clock. Each call does a bounded part of it.
 
 import { clockToleranceMs } from '../../cron/core/cron-ticks.ts'
-import { expireKey } from '../bullmq/core/deduplication.ts'
-import { writeMissedEvents } from '../old-clients/core/missed-events.ts'
-import { openGroup, settleGroup } from '../state/groups.ts'
+import { openGroup, settleGroup, wakeGroup } from '../state/groups.ts'
+import { expireFact } from '../state/id-facts.ts'
 import { expireReservation } from '../state/ids.ts'
 import { never, readJob } from '../state/job.ts'
-import { digitCount, kinds, numberAt } from '../state/keys.ts'
+import { kinds } from '../state/keys.ts'
 import { moveJob } from '../state/states.ts'
-import { dueAt, hasRoom, type Store } from '../state/store.ts'
-import { after, type Row } from '../table/core/rows.ts'
+import { hasRoom, type Store } from '../state/store.ts'
+import { dueAt, takeTimer } from '../state/timers.ts'
+import { after, numberAt } from '../table/core/key-parts.ts'
+import type { Row } from '../table/core/rows.ts'
 import { deleteJob } from './endings.ts'
+import { expireEarlyEnding } from './flows.ts'
 import { receiveOwn } from './inbox.ts'
-import { expireSession } from './operations.ts'
 import { correctScheduler, runScheduler, type Scheduler } from './schedulers.ts'
+import { expireSession } from './sessions.ts'
 import { resumeJob } from './steps.ts'
 
 const rowsPerScan = 200
@@ -25,8 +27,7 @@ const timersPerStep = 100
 export function upkeep(store: Store): boolean {
   const { meta, nowMs } = store
   if (meta.clockMs > nowMs + clockToleranceMs) {
-    // A window of BullMQ's rate limit keeps what was left of it.
-    if (meta.bullmq?.limiter !== undefined) meta.bullmq.limiter[1] -= meta.clockMs - nowMs
+    store.kind.clockWentBack(store, meta.clockMs - nowMs)
     meta.clockMs = nowMs
     meta.sweeps.clock = kinds.delayed
     meta.sweeps.groups = kinds.group
@@ -37,8 +38,13 @@ export function upkeep(store: Store): boolean {
   if (meta.sweeps.groups !== undefined) sweepGroups(store, meta.sweeps.groups)
   if (meta.sweeps.clock !== undefined) sweepClock(store, meta.sweeps.clock)
   const isSweeping =
-    writeMissedEvents(store) || (meta.sweeps.groups ?? meta.sweeps.clock) !== undefined
+    store.oldClients.upkeep(store) || (meta.sweeps.groups ?? meta.sweeps.clock) !== undefined
   return hasMessages || !isTrimmed || isSweeping || nowMs >= store.nextDueMs
+}
+
+/** Call before each commit. Small steps back of the clock add up, until `upkeep` notices them. */
+export function recordTime({ meta, nowMs }: Store): void {
+  meta.clockMs = Math.max(meta.clockMs, nowMs)
 }
 
 /** Call when `store.rules` has changed. */
@@ -55,19 +61,18 @@ function runDue(store: Store): void {
   const { history, deadMs } = store.rules
   store.nextDueMs = never
   const onJob = (run: typeof deleteJob) => (key: string) => {
-    const job = readJob(store.rows, numberAt(key))
+    const job = readJob(store, numberAt(key))
     if (job !== undefined) run(store, job)
   }
   const promote = onJob((_, job) => moveJob(store, job, 'waiting', job.at))
-  // In a BullMQ queue, the clock of the worker that asks for a job decides.
-  if (store.bullmq === undefined) takeDue(store, kinds.delayed, 0, 2_000, promote)
+  if (!store.kind.hasOwnWorkers) takeDue(store, kinds.delayed, 0, 2_000, promote)
   takeDue(store, kinds.timer, 0, timersPerStep, (key, value) => runTimer(store, key, value))
   takeDue(store, kinds.completed, history.ms, 2_000, onJob(deleteJob))
   takeDue(store, kinds.cancelled, history.ms, 2_000, onJob(deleteJob))
   takeDue(store, kinds.dead, deadMs, 2_000, onJob(deleteJob))
 }
 
-/** Takes the due rows of a list that is ordered by time, and notes when the next one is due. */
+/** Takes the due rows of a list that is ordered by time, and wakes when the next one is due. */
 function takeDue(
   store: Store,
   kind: string,
@@ -89,21 +94,17 @@ function takeDue(
 }
 
 function runTimer(store: Store, timer: string, value: string): void {
-  const key = timer.slice(1 + digitCount)
-  store.rows.delete(timer)
+  const key = takeTimer(store, timer)
   if (key[0] === kinds.id) expireReservation(store, value)
-  else if (key[0] === kinds.bullmq) expireKey(store, key)
   else if (key[0] === kinds.session) expireSession(store, key)
   else if (key[0] === kinds.scheduler) runScheduler(store, key)
-  else if (key[0] === kinds.early || key[0] === kinds.note) store.rows.delete(key)
-  else if (key[0] === kinds.group) {
-    const group = openGroup(store, JSON.parse(key.slice(1)) as string)
-    group.wakeAt = 0
-    settleGroup(store, group)
-  } else {
-    const job = readJob(store.rows, numberAt(key))
+  else if (key[0] === kinds.early) expireEarlyEnding(store, key)
+  else if (key[0] === kinds.fact) expireFact(store, key)
+  else if (key[0] === kinds.group) wakeGroup(store, key)
+  else if (key[0] === kinds.job) {
+    const job = readJob(store, numberAt(key))
     if (job?.state === 'suspended') resumeJob(store, job)
-  }
+  } else store.kind.runTimer(store, key)
 }
 
 /** Deletes the oldest completed and cancelled jobs beyond the limits. True if that is done. */
@@ -123,7 +124,7 @@ function trimHistory(store: Store): boolean {
     }
     if (oldest.length === 0) return true
     for (const [key] of oldest.slice(0, limit)) {
-      const job = excess() > 0 ? readJob(rows, numberAt(key)) : undefined
+      const job = excess() > 0 ? readJob(store, numberAt(key)) : undefined
       if (job !== undefined) deleteJob(store, job)
     }
     if (!hasRoom(store)) return false
@@ -150,7 +151,7 @@ function sweepClock(store: Store, from: string): void {
   for (const [key, value] of rows) {
     if (kind === kinds.scheduler) correctScheduler(store, key, JSON.parse(value) as Scheduler)
     else {
-      const job = readJob(store.rows, numberAt(key))
+      const job = readJob(store, numberAt(key))
       const latestMs = store.nowMs + (job?.extras?.backoffMs ?? never)
       if (job !== undefined && job.at > latestMs) moveJob(store, job, 'delayed', latestMs)
     }

@@ -1,6 +1,7 @@
 // Serves ClaimJobs on a store's leader: outcomes, the workers' leases, and requests that wait for
 // jobs. A new job reaches a waiting request in the commit that adds it.
 
+import { assert } from '@klamm/base'
 import type { Timer } from '@klamm/base/env'
 import { KafkaError } from '@klamm/protocol'
 import type {
@@ -13,7 +14,7 @@ import type {
 } from '@klamm/protocol/jobs'
 import { claimJobs, hasClaimable, takeSkipped } from '../rules/claiming.ts'
 import { applyOutcome, dropWorker, reconcile } from '../rules/outcomes.ts'
-import { shareWorkerPrefix, type Worker } from '../state/workers.ts'
+import { isShareMember, type Worker } from '../state/workers.ts'
 import type { LeaderPart, StoreLeader } from './store-leader.ts'
 
 /** An outcome that is invalid has been replaced by its refusal, with its claim if it names one. */
@@ -41,6 +42,7 @@ export class ClaimRequests implements LeaderPart {
   /** In the order of their arrival. */
   readonly #waiting = new Map<Worker, Waiting>()
   readonly #connections = new Map<Worker, readonly [AbortSignal, onClose: () => void]>()
+  /** When `step` should next be called. If it comes much later, the broker was blocked. */
   #expectedMs = Number.POSITIVE_INFINITY
 
   constructor(leader: StoreLeader) {
@@ -67,6 +69,7 @@ export class ClaimRequests implements LeaderPart {
     const { waitMs = 0, leaves } = request
     const hasNews = outcomes.length + jobs.length + worker.revoked.length > 0 || skipped
     if (!hasNews && waitMs > 0 && !leaves) {
+      // A worker with jobs renews its lease with its next request, so that must come in time.
       const waiting = this.#wait(
         worker,
         worker.claims.size > 0 ? Math.min(waitMs, lockMs / 2) : waitMs,
@@ -125,9 +128,9 @@ export class ClaimRequests implements LeaderPart {
     const { store, clock } = this.#leader
     const nowMs = clock.monotonicMs()
     store.jumpedMs = nowMs
-    if (store.bullmq !== undefined) return
+    if (store.kind.hasOwnWorkers) return
     for (const worker of store.workers.byId.values()) {
-      if (worker.claims.size === 0 || worker.id.startsWith(shareWorkerPrefix)) continue
+      if (worker.claims.size === 0 || isShareMember(worker)) continue
       const leastMs = worker.isDisconnected ? nowMs : nowMs + renewalAfterSkipMs
       worker.expiresMs = Math.min(worker.expiresMs, Math.max(leastMs, worker.expiresMs - ms))
       this.#answer(worker)
@@ -204,6 +207,7 @@ export class ClaimRequests implements LeaderPart {
   }
 
   #wait(worker: Worker, waitMs: number): Promise<readonly ClaimedJob[]> {
+    assert(!this.#waiting.has(worker), 'a request must end the wait of the one before it')
     if (worker.isDisconnected) return Promise.resolve([])
     return new Promise(resolve => {
       const timer = this.#leader.clock.setTimer(Math.ceil(waitMs), () => this.#answer(worker))

@@ -5,9 +5,9 @@ import type { Partition } from '../../partition/partition.ts'
 import { type DeadLetterContent, deadLetter } from '../../retry/dead-letter.ts'
 import { readJob } from '../state/job.ts'
 import type { DeadLetter } from '../state/outbox.ts'
-import { payloadOf } from '../state/states.ts'
+import { payloadOf } from '../state/payloads.ts'
 import type { Store } from '../state/store.ts'
-import { recordOf } from '../table/state-batches.ts'
+import { recordOf } from './job-records.ts'
 
 /** The offset in the copy's headers is the job's number. */
 export function deadLetterCopy(
@@ -19,7 +19,7 @@ export function deadLetterCopy(
   const { number, id, name, attemptsMade, failure, error, stack } = JSON.parse(
     message,
   ) as DeadLetter
-  const job = readJob(store.rows, number)
+  const job = readJob(store, number)
   const payload = job === undefined ? { data: null } : payloadOf(store, job)
   const content = recordOf({ id, name, payload }, store.nowMs)
   const priority = job?.rules?.priority ?? 0

@@ -1,6 +1,7 @@
 // Reads what Kafka producers have appended to a store's partition, and makes jobs of it. The
 // records of a transaction become jobs at its commit marker, so an open one delays no other job.
 
+import { assert } from '@klamm/base'
 import {
   isControlBatch,
   isTransactionalBatch,
@@ -11,9 +12,10 @@ import {
 import { batchAt, batchesFrom } from '../../log-index/log-batches.ts'
 import type { Partition } from '../../partition/partition.ts'
 import { addProduced, ownLog } from '../rules/arrivals.ts'
-import { digits, end, kinds, numberAt } from '../state/keys.ts'
+import { kinds } from '../state/keys.ts'
 import { hasRoom, type Store } from '../state/store.ts'
-import { isAnnouncement } from '../table/state-batches.ts'
+import { digits, end, numberAt } from '../table/core/key-parts.ts'
+import { isOwnBatch } from './job-records.ts'
 import { type ProducedRecord, producedJobOf, unreadableBatch } from './produced-jobs.ts'
 
 const batchesPerStep = 2_000
@@ -28,7 +30,7 @@ export function takeIn(store: Store, partition: Partition): boolean {
     if (count === batchesPerStep || !hasRoom(store)) return false
     const batch = batchAt(partition, meta.intakeOffset)
     let next = batch === undefined ? logEndOffset : batch.lastOffset + 1
-    if (batch === undefined || isAnnouncement(batch)) meta.intakeOffset = next
+    if (batch === undefined || isOwnBatch(batch)) meta.intakeOffset = next
     else if (batch.marker !== undefined) {
       if (!endTransaction(store, partition, batch.producerId, batch.marker.isCommit)) return false
     } else if (isTransactionalBatch(batch)) {
@@ -38,6 +40,17 @@ export function takeIn(store: Store, partition: Partition): boolean {
     meta.intakeOffset = next
   }
   return true
+}
+
+/** Reads the log again from `offset`, for the records from before an upgrade. */
+export function restartIntake({ meta }: Store, offset: number): void {
+  meta.intakeOffset = offset
+}
+
+/** Passes over the batches that the leader itself appends, which end before `endOffset`. */
+export function skipOwnBatches({ meta }: Store, endOffset: number): void {
+  assert(endOffset > meta.intakeOffset, 'the intake must only move forward')
+  meta.intakeOffset = endOffset
 }
 
 /** The first offset of a record that has not become a job yet. */

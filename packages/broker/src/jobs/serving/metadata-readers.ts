@@ -24,12 +24,13 @@ export class MetadataReaders<Reader> {
 
   /** Returns true if some reader is outdated. */
   changed({ topics, configs }: MetadataChanges): boolean {
-    const note = (readers: Iterable<Reader> = []): void => {
+    const outdate = (readers: Iterable<Reader> = []): void => {
       for (const reader of readers) this.#outdated.add(reader)
     }
-    for (const { before, after } of topics) note(this.#readers.get((after ?? before)?.name ?? ''))
+    for (const { before, after } of topics)
+      outdate(this.#readers.get((after ?? before)?.name ?? ''))
     for (const { type, name } of configs) {
-      note(type === 'topic' || type === 'group' ? this.#readers.get(name) : this.#names.keys())
+      outdate(type === 'topic' || type === 'group' ? this.#readers.get(name) : this.#names.keys())
     }
     return this.#outdated.size > 0
   }

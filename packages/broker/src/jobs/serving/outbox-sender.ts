@@ -2,7 +2,7 @@
 // order and with one request at a time for each target.
 
 import { Buffer } from 'node:buffer'
-import { Backoff, type Random } from '@klamm/base'
+import { assert, Backoff, type Random } from '@klamm/base'
 import {
   Deadline,
   type Logger,
@@ -18,18 +18,17 @@ import type { SendToBroker } from '../../network/peer-channels.ts'
 import { batchBytesOf } from '../../produce/batch-size.ts'
 import type { InternalProducer } from '../../produce/internal-producer.ts'
 import type { DeadLetterContent } from '../../retry/dead-letter.ts'
-import { eventRecord } from '../old-clients/old-records.ts'
 import { bounce } from '../rules/inbox.ts'
 import {
   deadLetters,
   delivered,
-  eventTargets,
   isLocal,
   messagesFor,
   type Outgoing,
   outboxTargets,
   type Target,
 } from '../state/outbox.ts'
+import type { Store } from '../state/store.ts'
 import { deadLetterCopy } from './dead-letter-copies.ts'
 import type { LeaderPart, StoreLeader } from './store-leader.ts'
 
@@ -45,6 +44,15 @@ export interface SenderServices {
   readonly release: (owned: AsyncDisposable) => void
 }
 
+/** Sends to a target of `OldClients`. Resolves with the number of messages that are done. */
+type SendEvents = (
+  services: SenderServices,
+  store: Store,
+  target: Target,
+  messages: readonly Outgoing[],
+  signal: AbortSignal,
+) => Promise<number | ErrorName>
+
 const requestLength = 256 * 1024
 const responseTimeoutMs = 30_000
 const retryBackoff = { initialMs: 20, maxMs: 2_000 }
@@ -55,10 +63,13 @@ const copyForms: readonly DeadLetterContent[] = ['whole', 'withoutValue', 'witho
 export class OutboxSender implements LeaderPart {
   readonly #leader: StoreLeader
   readonly #services: SenderServices
+  readonly #sendEvents: SendEvents
   #scope: TaskScope | undefined
+  /** The targets that have a task. */
   readonly #busy = new Set<string>()
 
-  constructor(leader: StoreLeader, services: SenderServices) {
+  constructor(leader: StoreLeader, services: SenderServices, sendEvents: SendEvents) {
+    this.#sendEvents = sendEvents
     this.#leader = leader
     this.#services = services
   }
@@ -96,6 +107,7 @@ export class OutboxSender implements LeaderPart {
       try {
         const messages = leader.view(store => messagesFor(store, target, requestLength))
         if (messages.length === 0) break
+        // A message whose cause a new leader could lose must not leave.
         await leader.committed()
         error = await this.#deliver(target, messages, missingSinceMs, signal)
       } catch (thrown) {
@@ -125,11 +137,12 @@ export class OutboxSender implements LeaderPart {
     signal: AbortSignal,
   ): Promise<ErrorName> {
     const leader = this.#leader
+    assert(!isLocal(leader.store, target), 'messages for this partition are applied by upkeep')
     const isCopy = target.topic === deadLetters.topic
     const sent = await (isCopy
       ? target.partition === deadLetters.partition
         ? this.#copy(messages, signal)
-        : this.#notify(target, messages, signal)
+        : this.#sendEvents(this.#services, leader.store, target, messages, signal)
       : this.#send(target, messages, signal))
     const isBounced = sent === 'missing' && leader.clock.monotonicMs() - sinceMs >= missingMs
     if (typeof sent === 'string' && !isBounced) {
@@ -166,32 +179,6 @@ export class OutboxSender implements LeaderPart {
     const response = await this.#services.send(leader, AlterJobs, 0, request, deadline.signal)
     if (response.errorCode !== 0) return errorNameOf(response.errorCode)
     return (JSON.parse(Buffer.from(response.body).toString()) as unknown[]).length
-  }
-
-  /** Resolves with the number of events that are done. A leader change can repeat one. */
-  async #notify(
-    { partition }: Target,
-    messages: readonly Outgoing[],
-    signal: AbortSignal,
-  ): Promise<number | ErrorName> {
-    const { address, nowMs } = this.#leader.store
-    const suffix = partition === eventTargets.events.partition ? 'job-events' : 'job-control'
-    const topic = `${address.topic}.${suffix}`
-    if (this.#services.image().topics.byName(topic) === undefined) return messages.length
-    const produce = (some: readonly Outgoing[]): Promise<ErrorName> => {
-      const records = some.map(({ message }) => eventRecord(message, nowMs))
-      return this.#services.producer.produce({ topic, partition: 0, records }, signal)
-    }
-    let error = await produce(messages)
-    if (error !== 'MESSAGE_TOO_LARGE') return error === 'NONE' ? messages.length : error
-    const [first] = messages as [Outgoing]
-    error = await produce([first])
-    if (error === 'MESSAGE_TOO_LARGE') {
-      const cut = { value: undefined, error: `its result exceeds max.message.bytes of ${topic}` }
-      const message = JSON.stringify({ ...JSON.parse(first.message), ...cut })
-      error = await produce([{ ...first, message }])
-    }
-    return error === 'NONE' || error === 'MESSAGE_TOO_LARGE' ? 1 : error
   }
 
   /** Resolves with the number of dead letters that are done. A leader change can repeat a copy. */

@@ -12,7 +12,7 @@ import {
 } from '@klamm/protocol'
 import { type JobHeader, type JobRules, jobLimits, namedPriorities } from '@klamm/protocol/jobs'
 import type { Partition } from '../../partition/partition.ts'
-import type { ProducedJob } from '../rules/arrivals.ts'
+import type { ProducedJob } from '../state/adapters.ts'
 import { rulesShape } from './core/requests.ts'
 import { refusalOf } from './core/shapes.ts'
 

@@ -5,7 +5,7 @@
 
 import type { PartitionLeader } from '../../partition/core/partition-leader.ts'
 import type { Partition } from '../../partition/partition.ts'
-import { kinds } from '../state/keys.ts'
+import { saveMeta } from '../state/meta.ts'
 import type { Store } from '../state/store.ts'
 import type { TableReplica } from '../table/table-replica.ts'
 import { firstNeededOffset } from './intake.ts'
@@ -32,7 +32,8 @@ export class Reclaimer {
   }
 
   /** Adds a part to the coming commit if that is due. Returns true if more parts follow. */
-  relog({ meta, rows }: Store): boolean {
+  relog(store: Store): boolean {
+    const { meta, rows } = store
     const { log } = this.#partition
     if (meta.relog === undefined) {
       const isDue = log.sizeBytes > growthFactor * rows.tree.root.length + slackBytes
@@ -48,7 +49,7 @@ export class Reclaimer {
     }
     meta.completeFrom = relog.from
     meta.relog = undefined
-    rows.write(kinds.meta, meta)
+    saveMeta(store)
     return false
   }
 

@@ -2,7 +2,7 @@
 // the same tick, and tells when a response may leave.
 
 import { Buffer } from 'node:buffer'
-import type { Random } from '@klamm/base'
+import { assert, type Random } from '@klamm/base'
 import type { Clock, Logger, Timer } from '@klamm/base/env'
 import { type ErrorName, KafkaError, patchBatchStart } from '@klamm/protocol'
 import { clockToleranceMs } from '../../cron/core/cron-ticks.ts'
@@ -11,22 +11,16 @@ import type { Partition } from '../../partition/partition.ts'
 import type { Appender } from '../../storage/disk/disk-space.ts'
 import { loadClaims } from '../rules/outcomes.ts'
 import { repairStep, startRepair } from '../rules/repair.ts'
-import { rulesChanged, upkeep } from '../rules/upkeep.ts'
+import { recordTime, rulesChanged, upkeep } from '../rules/upkeep.ts'
 import { saveGroups } from '../state/groups.ts'
 import { never } from '../state/job.ts'
-import { kinds } from '../state/keys.ts'
-import {
-  firstMeta,
-  hasRoom,
-  type Meta,
-  newStore,
-  type Store,
-  type StoreRules,
-} from '../state/store.ts'
+import { firstMeta, type Meta, readMeta, saveMeta } from '../state/meta.ts'
+import { hasRoom, newStore, type Store, type StoreRules } from '../state/store.ts'
 import { Rows } from '../table/core/rows.ts'
-import { announcementBatches, isStateBatch, stateBatch } from '../table/state-batches.ts'
+import { isStateBatch, stateBatch } from '../table/state-batches.ts'
 import type { TableReplica } from '../table/table-replica.ts'
-import { takeIn } from './intake.ts'
+import { skipOwnBatches, takeIn } from './intake.ts'
+import { jobRecordBatches } from './job-records.ts'
 import { Reclaimer } from './reclaimer.ts'
 import { schedulerTicks } from './store-rules.ts'
 
@@ -37,6 +31,9 @@ export interface LeaderOptions {
   readonly partition: Partition
   readonly table: TableReplica
   readonly rules: StoreRules
+  /** Returns the kind of the queue. It may add its fields to the meta row of a new store. */
+  readonly kindOf: (meta: Meta) => Store['kind']
+  readonly oldClients: Store['oldClients']
   /** Whether the controller has confirmed this broker within the last `maxAgeMs`. */
   readonly confirm: (maxAgeMs: number) => Promise<boolean>
   /** Requests a call of `step`. */
@@ -75,9 +72,9 @@ export class StoreLeader {
   #isChanging = false
   #timer: { readonly atMs: number; readonly timer: Timer } | undefined
 
-  /** The table must be current. */
   constructor(options: LeaderOptions, leader: PartitionLeader) {
-    const { partition, table, clock, random, rules } = options
+    const { partition, table, clock, random, rules, oldClients } = options
+    assert(table.isCurrent, 'a leader must start with a table that reflects its whole log')
     this.partition = partition
     this.clock = clock
     this.#options = options
@@ -86,12 +83,12 @@ export class StoreLeader {
     const rows = new Rows(table.tree)
     const { logStartOffset, logEndOffset } = partition.log
     const upgrade = partition.config.isUpgradedQueue ? 'state' : undefined
-    const meta: Meta = rows.read<Meta>(kinds.meta) ?? {
+    const meta: Meta = readMeta(rows) ?? {
       ...firstMeta(logStartOffset, logEndOffset),
       upgrade,
     }
     const address = { topic: partition.topicName, partition: partition.partitionIndex }
-    const tools = { ticksOf: schedulerTicks, textOf }
+    const tools = { ticksOf: schedulerTicks, textOf, kind: options.kindOf(meta), oldClients }
     this.store = newStore({ rows, meta, rules, address, random, ...tools })
     this.#clockOffsetMs = meta.clockMs - clock.monotonicMs()
     this.#readClock()
@@ -110,11 +107,11 @@ export class StoreLeader {
 
   /** False while a request would have to wait. */
   get isReady(): boolean {
-    return this.mayBeFed && this.store.meta.upgrade === undefined
+    return this.takesForwarded && this.store.meta.upgrade === undefined
   }
 
   /** Like `isReady`, for the records that an upgrade waits for. */
-  get mayBeFed(): boolean {
+  get takesForwarded(): boolean {
     return this.store.meta.repair === undefined && !this.#options.table.isFull
   }
 
@@ -152,6 +149,7 @@ export class StoreLeader {
   change<T>(work: (store: Store) => T): T {
     return this.view(store => {
       this.#isChanging = true
+      // The work must see the produced and the due jobs, and can itself make more work due.
       const isTakenIn = takeIn(store, this.partition)
       const hasMore = upkeep(store)
       const result = work(store)
@@ -230,7 +228,7 @@ export class StoreLeader {
       // Without a controller, the followers can tell.
       const error = this.writeError()
       if (error !== undefined) throw error
-      this.change(({ rows, meta }) => rows.write(kinds.meta, meta))
+      this.change(saveMeta)
       await this.committed()
     }
     if (!this.isLeading) throw notLeading()
@@ -274,7 +272,7 @@ export class StoreLeader {
 
   #commit(): void {
     const { store, partition } = this
-    const { rows, meta, announcements, nowMs } = store
+    const { rows, meta, newRecords, nowMs } = store
     const { log } = partition
     saveGroups(store)
     if (rows.changedLength === 0) return
@@ -285,11 +283,10 @@ export class StoreLeader {
       partition.traffic.appended(isStateBatch(header) ? 0 : header.recordCount, batch.byteLength)
     }
     // The records come first. If a leader change keeps only them, the client adds the jobs again.
-    if (announcements.length > 0)
-      announcementBatches(announcements.splice(0), nowMs).forEach(append)
-    if (isTakenIn) meta.intakeOffset = log.logEndOffset + 1
-    meta.clockMs = Math.max(meta.clockMs, nowMs)
-    rows.write(kinds.meta, meta)
+    if (newRecords.length > 0) jobRecordBatches(newRecords.splice(0), nowMs).forEach(append)
+    if (isTakenIn) skipOwnBatches(store, log.logEndOffset + 1)
+    recordTime(store)
+    saveMeta(store)
     append(stateBatch(rows.takeChanges(), nowMs))
     this.#commitCount += 1
     this.#options.table.logged()

@@ -25,6 +25,7 @@ export function storeRules(
   const count = image.topics.byId(topicId)?.partitions.length ?? 1
   const part = (limit: number): number =>
     Math.floor(limit / count) + (partitionIndex < limit % count ? 1 : 0)
+  // With fewer starts than partitions, each partition gets one in a longer window.
   const rateOf = ({ max, windowMs }: JobRate): JobRate =>
     max >= count
       ? { max: part(max), windowMs }
@@ -32,7 +33,7 @@ export function storeRules(
   const [concurrency, groupMax] = [number('klamm.concurrency'), number('klamm.groups.rate.max')]
   const dead = image.topics.byName(group.deadLetterTopic ?? '')?.name
   const deadMs = dead && topicValue('retention.ms', image.configs.of('topic', dead), layers)
-  const rules: StoreRules = {
+  return {
     attempts: group.deliveryLimit,
     backoff: group.backoff,
     lockMs: group.lockDurationMs,
@@ -56,16 +57,6 @@ export function storeRules(
     maxRecordBytes: config.maxMessageBytes,
     partitionCount: count,
   }
-  if (!config.isBullmqQueue) return rules
-  // BullMQ keeps finished jobs until their options say otherwise, or an operator sets a limit.
-  const limit = (name: keyof typeof groupConfigs): number =>
-    values.has(name) ? number(name) : never
-  const history = {
-    ms: limit('klamm.history.ms'),
-    jobs: limit('klamm.history.jobs'),
-    bytes: limit('klamm.history.bytes'),
-  }
-  return { ...rules, isBullmq: true, history, deadMs: never, deadLetterTopic: undefined }
 }
 
 /** The topics and the group that `storeRules` reads. */

@@ -1,5 +1,6 @@
 // Serves the query `watch` on a store's leader: requests that wait for the events of jobs.
 
+import { assert } from '@klamm/base'
 import type { Timer } from '@klamm/base/env'
 import { KafkaError } from '@klamm/protocol'
 import type { JobQueries } from '@klamm/protocol/jobs'
@@ -40,6 +41,7 @@ export class WatchRequests implements LeaderPart {
     watcher.expiresMs = leader.view(store => store.monotonicMs) + waitMs + idleMs
     leader.callAt(watcher.expiresMs)
     if (watcher.events.length + watcher.stale.size === 0 && waitMs > 0) {
+      assert(!this.#waiting.has(watcher), 'a request must end the wait of the one before it')
       await new Promise<void>(resolve => {
         const timer = leader.clock.setTimer(Math.ceil(waitMs), () => this.#answer(watcher))
         this.#waiting.set(watcher, { resolve, timer })

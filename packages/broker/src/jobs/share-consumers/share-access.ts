@@ -1,11 +1,32 @@
 // Finds the store for a request of a share consumer.
 
 import { KafkaError } from '@klamm/protocol'
+import type { Partition } from '../../partition/partition.ts'
 import { noOutcomes } from '../../share/core/recent-outcomes.ts'
 import type { StoreShares } from '../../share/store-shares.ts'
-import type { JobStores } from '../job-stores.ts'
+import type { Forwarders } from '../old-clients/forwarders.ts'
+import type { StoreLeader } from '../serving/store-leader.ts'
+import type { ShareBridge } from './share-bridge.ts'
 
-export function storeShares(stores: JobStores): StoreShares {
+interface Leading {
+  readonly leader: StoreLeader
+  readonly shares: ShareBridge
+}
+
+interface Replica {
+  readonly partition: Partition
+  readonly leading: Leading | undefined
+  whenLeading(): Promise<Leading>
+}
+
+/** What is needed of the broker's job stores. */
+interface Stores {
+  readonly forwarders: Forwarders
+  replicaOf(partition: Partition): Replica | undefined
+  replicas(): Iterable<Replica>
+}
+
+export function storeShares(stores: Stores): StoreShares {
   return {
     shareOf: partition => stores.replicaOf(partition)?.leading?.shares,
     release(groupId, member) {
@@ -16,7 +37,7 @@ export function storeShares(stores: JobStores): StoreShares {
     async describe(partition) {
       if (!partition.config.isJobStore) {
         const [startOffset, endOffset] = [
-          stores.feeders.positionOf(partition),
+          stores.forwarders.positionOf(partition),
           partition.lastStableOffset,
         ]
         const counts = { active: 0, backingOff: 0, deadLettering: 0, oldestWaitingTimestamp: -1 }

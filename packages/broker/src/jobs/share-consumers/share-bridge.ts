@@ -11,16 +11,17 @@ import type { AcquireLimits } from '../../share/core/acquisition-plan.ts'
 import { noOutcomes, outcomesAfter } from '../../share/core/recent-outcomes.ts'
 import { type AcquiredRecords, notAcquired } from '../../share/core/share-partition-state.ts'
 import type { ClaimedRecords, ShareDescription, StoreShare } from '../../share/store-shares.ts'
-import { addedHeader, deliveredAddedAt } from '../old-clients/core/events.ts'
-import type { FeedProgress } from '../old-clients/forwarding-progress.ts'
+import { deliveredAddedAt } from '../old-clients/core/cancellations.ts'
+import { addedHeader } from '../old-clients/core/events.ts'
+import type { ForwardingProgress } from '../old-clients/forwarding-progress.ts'
 import { claimJobs, hasClaimable } from '../rules/claiming.ts'
 import { applyOutcome, claimedJob, loseAttempt, reconcile } from '../rules/outcomes.ts'
 import { summaryOf } from '../rules/queries.ts'
+import { recordOf } from '../serving/job-records.ts'
 import type { LeaderPart, StoreLeader } from '../serving/store-leader.ts'
 import { readJob } from '../state/job.ts'
 import type { Store } from '../state/store.ts'
-import { shareWorkerPrefix, type Worker } from '../state/workers.ts'
-import { recordOf } from '../table/state-batches.ts'
+import { isShareMember, shareWorkerPrefix, type Worker } from '../state/workers.ts'
 
 /** How long an accepted job waits for its result, which its worker has written to a topic. */
 const resultWaitMs = 5_000
@@ -39,7 +40,7 @@ interface Member {
 export class ShareBridge implements LeaderPart, StoreShare {
   readonly parked = new Set<() => void>()
   readonly #leader: StoreLeader
-  readonly #feeds: FeedProgress
+  readonly #forwarding: ForwardingProgress
   readonly #members = new Map<string, Member>()
   #outcomes = noOutcomes
   #sessionCount = 0
@@ -48,8 +49,8 @@ export class ShareBridge implements LeaderPart, StoreShare {
   #isAcquiring = false
   #isWaking = false
 
-  constructor(leader: StoreLeader, feeds: FeedProgress) {
-    this.#feeds = feeds
+  constructor(leader: StoreLeader, forwarding: ForwardingProgress) {
+    this.#forwarding = forwarding
     this.#leader = leader
   }
 
@@ -117,9 +118,9 @@ export class ShareBridge implements LeaderPart, StoreShare {
     }
     if (waitMs === 0) return apply(true)
     // A queue's worker accepts a job after it has written the result, or has read a cancellation.
-    const fed = this.#feeds.caughtUp(['job-events', 'job-control'], waitMs)
-    const result = fed.then(apply)
-    member.applied = Promise.all([member.applied, fed]).then(() => undefined)
+    const caughtUp = this.#forwarding.caughtUp(['job-events', 'job-control'], waitMs)
+    const result = caughtUp.then(apply)
+    member.applied = Promise.all([member.applied, caughtUp]).then(() => undefined)
     return result
   }
 
@@ -213,8 +214,8 @@ export class ShareBridge implements LeaderPart, StoreShare {
 
   /** A cancelled job counts as held, so that it does not fail the acknowledgements of others. */
   #held({ locks, workerId }: Member, acknowledgements: readonly Acknowledgement[]) {
-    const { workers, rows } = this.#leader.store
-    const claims = workers.byId.get(workerId)?.claims
+    const { store } = this.#leader
+    const claims = store.workers.byId.get(workerId)?.claims
     const held: (readonly [Claim, Acknowledgement])[] = []
     for (const each of acknowledgements) {
       // A gap may span offsets that the member does not hold.
@@ -222,7 +223,7 @@ export class ShareBridge implements LeaderPart, StoreShare {
       const end = isGap ? Math.min(each.end, each.first + jobLimits.items) : each.end
       for (let number = each.first; number < end; number++) {
         const start = locks.get(number)?.start
-        const job = start === claims?.get(number) ? undefined : readJob(rows, number)
+        const job = start === claims?.get(number) ? undefined : readJob(store, number)
         const isLost = job !== undefined && (job.state !== 'cancelled' || job.start !== start)
         if (start !== undefined && !isLost) held.push([[number, start], each])
         else if (!isGap) return notAcquired(number)
@@ -270,10 +271,11 @@ export class ShareBridge implements LeaderPart, StoreShare {
     }
   }
 
+  /** The members of an earlier leader have lost their sessions, and with them their locks. */
   #releaseEarlier(store: Store): void {
     this.#hasReleasedEarlier = true
     for (const worker of store.workers.byId.values()) {
-      if (!worker.id.startsWith(shareWorkerPrefix)) continue
+      if (!isShareMember(worker)) continue
       reconcile(store, worker, [])
       store.workers.byId.delete(worker.id)
       this.#leader.spill()

@@ -1,10 +1,13 @@
 // Groups (tenants, or the keys of an ordered queue), their limits, and the rotation in which those
 // that may start a job take turns. Jobs without a group form one that has no limits of its own.
 
-import type { DescribedGroup, JobRate } from '@klamm/protocol/jobs'
-import { digits, kinds, quoted } from './keys.ts'
+import { assert } from '@klamm/base'
+import type { DescribedGroup, GroupRules, JobOperations, JobRate } from '@klamm/protocol/jobs'
+import { digits, quoted } from '../table/core/key-parts.ts'
+import { kinds } from './keys.ts'
 import { allowedStarts, nextFreeMs } from './rate-window.ts'
-import { clearTimer, type Group, type Store, setTimer } from './store.ts'
+import type { Group, Store } from './store.ts'
+import { clearTimer, setTimer } from './timers.ts'
 
 /** Returns the group for a change, which `saveGroups` writes. */
 export function openGroup(store: Store, name: string): Group {
@@ -20,6 +23,7 @@ export function newGroup(name: string): Group {
   return { name, waiting: 0, active: 0, holding: 0, turn: 0, wakeAt: 0, starts: [] }
 }
 
+/** Writes the groups that were opened. An unused one is deleted, because keys come and go. */
 export function saveGroups({ groups, rows }: Store): void {
   if (groups.size === 0) return
   for (const group of groups.values()) {
@@ -43,6 +47,7 @@ export function isOrderKey(store: Store, group: string): boolean {
 /** Why the group may not start a job now. */
 export function groupHeldBy(store: Store, group: Group): DescribedGroup['heldBy'] {
   const { name, rules, active } = group
+  // This comes first, because it also drops the starts that have left the window.
   const isOverRate = allowedStarts(group.starts, rateOf(store, group), store.nowMs) === 0
   if (rules?.isPaused === true) return 'pause'
   if (isOrderKey(store, name) && active + group.holding > 0) return 'order'
@@ -53,6 +58,7 @@ export function groupHeldBy(store: Store, group: Group): DescribedGroup['heldBy'
 
 /** Updates the group's place in the rotation and its timer. Call it after each change. */
 export function settleGroup(store: Store, group: Group): void {
+  assert(store.groups.get(group.name) === group, 'a changed group must be open, or it is not saved')
   const heldBy = groupHeldBy(store, group)
   const mayStart = group.waiting > 0 && heldBy === undefined
   if (mayStart && group.turn === 0) joinRotation(store, group)
@@ -74,13 +80,35 @@ export function endTurn(store: Store, group: Group): void {
   joinRotation(store, group)
 }
 
+/** Replaces the group's own rules, apart from those in `keeps`. */
+export function setGroupRules(store: Store, given: JobOperations['setGroup'][0]): true {
+  const group = openGroup(store, given.group)
+  const kept: GroupRules = Object.fromEntries(
+    (given.keeps ?? []).map(rule => [rule, group.rules?.[rule]]),
+  )
+  const rules = { ...given.rules, ...kept }
+  const isDefault = !rules.isPaused && rules.concurrency === undefined && rules.rate === undefined
+  group.rules = isDefault ? undefined : rules
+  settleGroup(store, group)
+  return true
+}
+
+/** Handles the timer of a group, whose rate limit allows another start. */
+export function wakeGroup(store: Store, key: string): void {
+  const group = openGroup(store, JSON.parse(key.slice(1)) as string)
+  group.wakeAt = 0
+  settleGroup(store, group)
+}
+
 function joinRotation({ meta, rows }: Store, group: Group): void {
+  assert(group.turn === 0, 'a group must have one place in the rotation')
   meta.turn += 1
   group.turn = meta.turn
   rows.set(kinds.turn + digits(group.turn), quoted(group.name))
 }
 
 function leaveRotation({ rows }: Store, group: Group): void {
+  assert(group.turn !== 0, 'a group that leaves the rotation must be in it')
   rows.delete(kinds.turn + digits(group.turn))
   group.turn = 0
 }

@@ -1,11 +1,15 @@
 // Facts about job ids that a store keeps for a while. Most are for clients before 0.3.0, whose
 // requests reach it through several topics, and so in no fixed order.
 
+import { assert } from '@klamm/base'
+import { quoted } from '../table/core/key-parts.ts'
 import { never } from './job.ts'
-import { kinds, quoted } from './keys.ts'
-import { clearTimer, type Store, setTimer } from './store.ts'
+import { facts, kinds } from './keys.ts'
+import type { Store } from './store.ts'
+import { clearTimer, setTimer } from './timers.ts'
 
-interface Notes {
+/** The value of each fact. */
+interface Facts {
   /** The time of the latest cancellation, by the client's clock and by a broker's. */
   cancelled: readonly [clientMs: number, brokerMs: number]
   /** The number of the job that had the id before the latest one. */
@@ -18,39 +22,45 @@ interface Notes {
   hold: readonly [target: number, token: string]
 }
 
-function keyOf(note: keyof Notes, id: string): string {
-  return kinds.note + note[0] + quoted(id)
+function keyOf(fact: keyof Facts, id: string): string {
+  return kinds.fact + facts[fact] + quoted(id)
 }
 
-export function readNote<N extends keyof Notes>(
+export function readFact<N extends keyof Facts>(
   { meta, rows, nowMs }: Store,
-  note: N,
+  fact: N,
   id: string,
-): Notes[N] | undefined {
-  const row = meta.hasNotes ? rows.read<[number, Notes[N]]>(keyOf(note, id)) : undefined
+): Facts[N] | undefined {
+  const row = meta.hasNotes ? rows.read<[number, Facts[N]]>(keyOf(fact, id)) : undefined
   return row !== undefined && row[0] > nowMs ? row[1] : undefined
 }
 
-export function writeNote<N extends keyof Notes>(
+export function writeFact<N extends keyof Facts>(
   store: Store,
-  note: N,
+  fact: N,
   id: string,
-  value: Notes[N],
+  value: Facts[N],
   untilMs: number,
 ): void {
-  deleteNote(store, note, id)
+  deleteFact(store, fact, id)
   if (untilMs <= store.nowMs) return
-  const [key, endMs] = [keyOf(note, id), Math.min(untilMs, never)]
+  const [key, endMs] = [keyOf(fact, id), Math.min(untilMs, never)]
   store.meta.hasNotes = true
   store.rows.write(key, [endMs, value])
   setTimer(store, endMs, key)
 }
 
-export function deleteNote(store: Store, note: keyof Notes, id: string): void {
+export function deleteFact(store: Store, fact: keyof Facts, id: string): void {
   if (!store.meta.hasNotes) return
-  const key = keyOf(note, id)
+  const key = keyOf(fact, id)
   const [untilMs] = store.rows.read<[number]>(key) ?? []
   if (untilMs === undefined) return
   clearTimer(store, untilMs, key)
   store.rows.delete(key)
+}
+
+/** Handles the timer of a fact. Each change of a fact clears its timer, so this one has expired. */
+export function expireFact({ rows }: Store, key: string): void {
+  assert(key[0] === kinds.fact, 'the key must be that of a fact')
+  rows.delete(key)
 }

@@ -1,12 +1,17 @@
 // Finds jobs by id, and reserves the ids that users choose.
 
 import type { JobOperations } from '@klamm/protocol/jobs'
-import { deleteNote, readNote, writeNote } from './id-facts.ts'
-import { isFinal, type Job, never, readJob } from './job.ts'
-import { digits, kinds, quoted } from './keys.ts'
-import { type Store, setTimer } from './store.ts'
+import { digits, quoted } from '../table/core/key-parts.ts'
+import { deleteFact, readFact, writeFact } from './id-facts.ts'
+import { isFinal, type Job, jobKey, never, readJob } from './job.ts'
+import { kinds } from './keys.ts'
+import type { Store } from './store.ts'
+import { setTimer } from './timers.ts'
 
-/** A reservation outlasts its job. The job number of a token is 0. */
+/**
+ * The id is reserved for `window` ms from `sinceMs`, or until the job has finished. A reservation
+ * outlasts its job. The job number of a token is 0.
+ */
 type IdRow = [job: number, window?: number | 'finished', sinceMs?: number]
 
 function keyOf(id: string): string {
@@ -14,15 +19,15 @@ function keyOf(id: string): string {
 }
 
 /** The latest job with the id. */
-export function findJob({ rows }: Store, id: string): Job | undefined {
-  const row = rows.read<IdRow>(keyOf(id))
-  return row === undefined ? undefined : readJob(rows, row[0])
+export function findJob(store: Store, id: string): Job | undefined {
+  const row = store.rows.read<IdRow>(keyOf(id))
+  return row === undefined ? undefined : readJob(store, row[0])
 }
 
 /** The job with the id that has dependencies, even if it is not the latest one. */
-export function findDependent({ rows }: Store, id: string): Job | undefined {
-  const number = rows.read<number>(kinds.dependent + quoted(id))
-  return number === undefined ? undefined : readJob(rows, number)
+export function findDependent(store: Store, id: string): Job | undefined {
+  const number = store.rows.read<number>(kinds.dependent + quoted(id))
+  return number === undefined ? undefined : readJob(store, number)
 }
 
 export function nameDependent({ rows }: Store, job: Job): void {
@@ -34,13 +39,27 @@ const holdMs = 300_000
 
 /** Keeps two clients from adding one id to different partitions at the same time. */
 export function holdId(store: Store, { id, token, target }: JobOperations['hold'][0]): boolean {
-  const [heldFor = target, holder = token] = readNote(store, 'hold', id) ?? []
+  const [heldFor = target, holder = token] = readFact(store, 'hold', id) ?? []
   if (heldFor !== target && holder !== token) return false
-  if (target === undefined) deleteNote(store, 'hold', id)
-  else writeNote(store, 'hold', id, [target, token], store.nowMs + holdMs)
+  if (target === undefined) deleteFact(store, 'hold', id)
+  else writeFact(store, 'hold', id, [target, token], store.nowMs + holdMs)
   return true
 }
 
+/** Whether a job or a reservation has the id. */
+export function isNamed({ rows }: Store, id: string): boolean {
+  return rows.get(keyOf(id)) !== undefined
+}
+
+/** Returns a function that gives the id back to the job or reservation that has it now. */
+export function nameRestorer({ rows }: Store, id: string): () => void {
+  const row = rows.get(keyOf(id))
+  return () => {
+    if (row !== undefined) rows.set(keyOf(id), row)
+  }
+}
+
+/** Makes the job the latest one with its id. */
 export function nameJob(store: Store, job: Job, window: number | 'finished' | undefined): void {
   if (window) store.rows.write(keyOf(job.id), [job.number, window, store.nowMs])
   else store.rows.set(keyOf(job.id), `[${job.number}]`)
@@ -49,19 +68,20 @@ export function nameJob(store: Store, job: Job, window: number | 'finished' | un
 /** With `corrects`, a window that a clock which was ahead has begun starts now. */
 export function isReserved(store: Store, id: string, corrects: boolean): boolean {
   const { rows, nowMs } = store
-  if (readNote(store, 'window', id)) return true
+  if (readFact(store, 'window', id)) return true
   const [number = 0, window, sinceMs = 0] = rows.read<IdRow>(keyOf(id)) ?? []
   if (window === undefined) return false
   if (corrects && sinceMs > nowMs) rows.write(keyOf(id), [number, window, nowMs])
   if (window !== 'finished' && nowMs < sinceMs + window) return true
-  const job = readJob(rows, number)
+  const job = readJob(store, number)
   if (job === undefined || isFinal(job.state)) return false
-  return window === 'finished' || !job.isAnnounced
+  // A delayed job keeps its id beyond the window, until it is due.
+  return window === 'finished' || !job.hasRecord
 }
 
 export function endReservation(store: Store, id: string): void {
   const { rows } = store
-  deleteNote(store, 'window', id)
+  deleteFact(store, 'window', id)
   const row = rows.read<IdRow>(keyOf(id))
   if (row?.[1] === undefined) return
   if (hasJob(store, row)) rows.write(keyOf(id), [row[0]])
@@ -69,7 +89,7 @@ export function endReservation(store: Store, id: string): void {
 }
 
 function tokenKey(token: string): string {
-  return `${kinds.id}!${quoted(token)}`
+  return kinds.token + quoted(token)
 }
 
 export function hasToken({ rows }: Store, token: string): boolean {
@@ -110,7 +130,7 @@ export function expireReservation(store: Store, key: string): void {
 }
 
 function hasJob({ rows }: Store, [number]: IdRow): boolean {
-  return rows.get(kinds.job + digits(number)) !== undefined
+  return rows.get(jobKey(number)) !== undefined
 }
 
 function keepIfReserved(store: Store, key: string, [, window, sinceMs = 0]: IdRow): void {

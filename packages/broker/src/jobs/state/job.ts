@@ -1,41 +1,56 @@
-// A job's main row. Its payload, result and details have rows of their own, so this one is small.
+// A job's main row, and its details. The row is written at every change of state, so whatever is
+// large or rare has a row of its own.
 
-import { type JobAddress, type JobRules, type JobState, jobStates } from '@klamm/protocol/jobs'
-import { compactOf, readCompact } from '../bullmq/core/compact.ts'
-import type { BullmqFields } from '../bullmq/core/fields.ts'
-import { FieldReader, jsonOf } from '../table/core/fields.ts'
+import { assert, present } from '@klamm/base'
+import type { JobAddress, JobRules, JobState } from '@klamm/protocol/jobs'
+import { FieldReader, type Fields, jsonOf } from '../table/core/fields.ts'
+import { digits } from '../table/core/key-parts.ts'
 import type { Rows } from '../table/core/rows.ts'
-import { digits, kinds } from './keys.ts'
+import { kinds } from './keys.ts'
 
 /** The job that invoked another one, and the step that waits for it. */
 export interface Parent extends JobAddress {
+  /** A later job may take the parent's id, but not its number. */
   readonly number: number
   readonly step: string
 }
 
-/** What few jobs have. A job without it has no detail rows. */
+/**
+ * What few jobs have. A job without it has no detail rows. It is stored as JSON, so the names of
+ * the fields are a stored format. The queue's kind may add fields of its own.
+ */
 export interface Extras {
+  /** The job's flow, and the name by which its dependents know it. */
   flow?: { readonly id: string; readonly ref: string } | undefined
   parent?: Parent | undefined
   /** The dependencies that the job still waits for; undefined if it has none. */
   pending?: number | undefined
+  /** Whether it runs although a dependency is dead or cancelled. */
   runsAfterFailure?: boolean | undefined
-  /** The count and the length of its steps and signals. */
+  /** The count and the length of its steps and signals, so that a limit needs no scan. */
   steps?: number | undefined
   stepsLength?: number | undefined
+  /** The number of its next log line. */
   logLines?: number | undefined
-  /** Set while the job is delayed for a retry. */
+  /** The retry delay, while the job waits it out. It limits `at` after the clock has gone back. */
   backoffMs?: number | undefined
   /** Set while a delayed or suspended job of an ordered queue holds up its key. */
   holdsKey?: boolean | undefined
-  bullmq?: BullmqFields | undefined
 }
 
+/**
+ * A copy of the row, which `saveJob` writes back. Times are wall-clock ms. While the job is in a
+ * list, only `states.ts` may change `state`, `at`, `sequence` and `priority`, which make its key.
+ */
 export interface Job {
+  /** Unique in the partition, and ascending. */
   readonly number: number
+  /** The user's name for the job. Several jobs can have one id; it finds the latest. */
   readonly id: string
+  /** Chooses the handler. */
   readonly name: string
   state: JobState
+  /** When the store got the job. The row has the other times as differences, which are short. */
   readonly addedAt: number
   /** When the job was first due. */
   timestamp: number
@@ -46,43 +61,87 @@ export interface Job {
   at: number
   /** Its place in the order of arrival. 0 puts it last when it next becomes waiting. */
   sequence: number
-  /** The priority under which it waits. */
+  /** The priority under which it waits. It follows `rules` only when the job is listed again. */
   priority: number
-  /** Whether the topic has had an ordinary record for it. */
-  isAnnounced: boolean
+  /** Whether the topic has had an ordinary record for it, which it gets when it is first due. */
+  hasRecord: boolean
+  /** The failed attempts since it was added or retried, or has saved a step. */
   attemptsMade: number
-  /** How often it has been claimed. */
+  /** How often it has been claimed. It is never reset, so with `number` it names one claim. */
   start: number
+  /** The time of the last claim. */
   startedAt: number
-  /** The last start that its worker has reported an outcome for. */
+  /** The last start that its worker has reported an outcome for, to answer a repeated report. */
   settled: number
+  /** One of `suspicions`: how likely it is that the job has crashed a worker. */
   suspicion: number
   /** The length of its payload, result and details. */
   length: number
   /** For how long from `addedAt` it has reserved its id at most; 0 without such a limit. */
   readonly reservedMs: number
+  /** Its own options, which override the queue's. */
   rules: JobRules | undefined
   extras: Extras | undefined
+}
+
+/** How a job has ended. It is stored as JSON in messages and in `early` rows. */
+export interface Ending {
+  readonly state: 'completed' | 'dead' | 'cancelled'
+  readonly result?: string | undefined
+  /** The result was too large to copy. */
+  readonly isResultOmitted?: boolean | undefined
+  /** The job is gone: `now`, or `later` than the end that it has reported before. */
+  readonly deleted?: 'now' | 'later' | undefined
+  readonly error?: string | undefined
+}
+
+/** A short form for extras that most jobs of a queue have. It is faster than JSON. */
+export interface CompactExtras {
+  /** Undefined if the extras do not fit the short form. */
+  compactOf(extras: Extras, addedAt: number): Fields | undefined
+  readCompact(row: FieldReader, addedAt: number): Extras | undefined
+}
+
+/** The part of a store that holds jobs. */
+interface JobTable {
+  readonly rows: Rows
+  readonly kind: CompactExtras
 }
 
 /** Later than any due time. */
 export const never = 2 ** 48 - 1
 
+/** A row has its state as an index into this list, so new states go last. */
+export const storedStates = [
+  'waiting',
+  'active',
+  'delayed',
+  'blocked',
+  'suspended',
+  'completed',
+  'dead',
+  'cancelled',
+] as const
+
+export function jobKey(number: number): string {
+  return kinds.job + digits(number)
+}
+
 /** The fields are read in the order in which `saveJob` writes them. */
-export function readJob(rows: Rows, number: number): Job | undefined {
-  const text = rows.get(kinds.job + digits(number))
+export function readJob({ rows, kind }: JobTable, number: number): Job | undefined {
+  const text = rows.get(jobKey(number))
   if (text === undefined) return undefined
   const row = new FieldReader(text)
   const addedAt = row.integer()
   return {
     number,
     addedAt,
-    state: jobStates[row.integer()] as JobState,
+    state: storedStates[row.integer()] as JobState,
     timestamp: addedAt + row.integer(),
     at: addedAt + row.integer(),
     sequence: row.integer(),
     priority: row.integer(),
-    isAnnounced: row.integer() === 1,
+    hasRecord: row.integer() === 1,
     attemptsMade: row.integer(),
     start: row.integer(),
     startedAt: addedAt + row.integer(),
@@ -93,20 +152,25 @@ export function readJob(rows: Rows, number: number): Job | undefined {
     id: row.text(),
     name: row.text(),
     rules: row.json(),
-    extras: row.json() ?? (row.hasMore ? { bullmq: readCompact(row, addedAt) } : undefined),
+    extras: row.json() ?? (row.hasMore ? kind.readCompact(row, addedAt) : undefined),
   }
 }
 
-export function saveJob(rows: Rows, job: Job): void {
+/** Reads a job whose number was found in the list of a state. */
+export function listedJob(table: JobTable, number: number): Job {
+  return present(readJob(table, number), 'a listed job must have a row')
+}
+
+export function saveJob({ rows, kind }: JobTable, job: Job): void {
   const { addedAt, rules, extras } = job
   const integers = [
     addedAt,
-    jobStates.indexOf(job.state),
+    storedStates.indexOf(job.state),
     job.timestamp - addedAt,
     job.at - addedAt,
     job.sequence,
     job.priority,
-    job.isAnnounced ? 1 : 0,
+    job.hasRecord ? 1 : 0,
     job.attemptsMade,
     job.start,
     job.startedAt - addedAt,
@@ -115,9 +179,9 @@ export function saveJob(rows: Rows, job: Job): void {
     job.length,
     job.reservedMs,
   ]
-  const compact = extras && compactOf(extras, addedAt)
+  const compact = extras && kind.compactOf(extras, addedAt)
   const texts = [job.id, job.name, jsonOf(rules), compact ? '' : jsonOf(extras)]
-  rows.setFields(kinds.job + digits(job.number), integers, texts, compact)
+  rows.setFields(jobKey(job.number), integers, texts, compact)
 }
 
 export function extrasOf(job: Job): Extras {
@@ -134,15 +198,27 @@ export function isFinal(state: JobState): state is 'completed' | 'dead' | 'cance
   return state === 'completed' || state === 'dead' || state === 'cancelled'
 }
 
-/** Writes a row that belongs to the job, and charges the job for it. The job must be saved. */
-export function writeOwned(rows: Rows, job: Job, key: string, value: unknown): void {
+/** Writes the row of a `detailKey`, and charges the job for it. The caller saves the job. */
+export function writeDetail(rows: Rows, job: Job, key: string, value: unknown): void {
+  assert(key[0] === kinds.detail, 'only details are written on behalf of a job')
+  assert(job.extras !== undefined, 'a job with details must have extras, or they outlive it')
   job.length -= rows.get(key)?.length ?? 0
   job.length += rows.write(key, value)
 }
 
-export function deleteOwned(rows: Rows, job: Job, key: string): void {
+export function deleteDetail(rows: Rows, job: Job, key: string): void {
+  assert(key[0] === kinds.detail, 'only details are deleted on behalf of a job')
   const length = rows.get(key)?.length
   if (length === undefined) return
   job.length -= length
   rows.delete(key)
+}
+
+export function deleteDetails(rows: Rows, job: Job): void {
+  if (job.extras !== undefined) rows.deleteAll(kinds.detail + digits(job.number))
+}
+
+/** The job must be in no list. */
+export function deleteJobRow(rows: Rows, job: Job): void {
+  rows.delete(jobKey(job.number))
 }

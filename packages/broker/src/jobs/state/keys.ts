@@ -1,113 +1,161 @@
-// The keys of a job store's rows. They are a stored format: see docs/reference/job-store.md.
+// The keys of a job store's rows. They are a stored format (docs/reference/job-store.md), so every
+// character is written out here, and none follows from a name in the code.
+//
+// Each kind of row has one owner, the only file that writes or deletes such rows. Any file may read
+// them. The exceptions are `rules/repair.ts` and `bullmq/core/obliterate.ts`, which start a table
+// afresh. `scripts/job-owners.test.ts` checks the `Owner:` lines here and in `meta.ts`.
 
-/** The first character of each kind of key, and what follows it. */
+import { digits } from '../table/core/key-parts.ts'
+
+/** How each kind of key begins. The comments give the rest of the key, and then the value. */
 export const kinds = {
-  /** Nothing. The store's counters; every commit writes it. */
+  // Owner: state/meta.ts
+  /** Nothing. `Meta`. */
   meta: 'M',
-  /** Job number. */
+
+  // Owner: state/job.ts
+  /** Job number. `Job`. */
   job: 'j',
-  payload: 'p',
-  result: 'r',
   /** Job number, one of `details`, and a name or number. */
   detail: 'n',
-  /** Job id. */
-  id: 'i',
-  /** Job id. The number of a job with dependencies, whose id a later job may have taken. */
-  dependent: 'f',
-  /** Job number. A cancelled job that no worker has been told of. */
-  skipped: 'K',
-  /** Group, priority, sequence. */
+
+  // Owner: state/payloads.ts
+  /** Job number. The job's data, with the key and headers of its record. */
+  payload: 'p',
+  /** Job number. The result of a completed job. */
+  result: 'r',
+
+  // Owner: state/states.ts
+  /** Group, priority, sequence. The job number. */
   waiting: 'w',
-  /** Sequence. Only for waiting jobs that have a group or a priority. */
+  /** Sequence. The number of a waiting job with a group or a priority, to list it by its age. */
   arrival: 'o',
-  /** Job number. */
+  /** Job number. The id and the label of its worker. */
   active: 'a',
+  /** Job number, for this one and the next. */
   blocked: 'b',
   suspended: 'u',
-  /** Time, job number. */
+  /** `Job.at` and the job number, for this one and the next three. */
   delayed: 'd',
   completed: 'c',
   cancelled: 'k',
   dead: 'x',
-  /** Group name. */
+  /** Job number. A cancelled job that no worker has been told of. */
+  skipped: 'K',
+
+  // Owner: state/ids.ts
+  /** Job id. The number of the latest job with it, and its reservation. */
+  id: 'i',
+  /** The `once` token of an `add`. A reservation without a job. */
+  token: 'i!',
+  /** Job id. The number of a job with dependencies, whose id a later job may have taken. */
+  dependent: 'f',
+
+  // Owner: state/id-facts.ts
+  /** One of `facts`, job id. When the fact expires, and its value. */
+  fact: 'l',
+
+  // Owner: state/groups.ts
+  /** Group name. `Group`. */
   group: 'g',
-  /** Turn. The groups that may start a job, in the order in which they do. */
+  /** Turn. The name of a group that may start a job; they do so in this order. */
   turn: 't',
-  /** Time, and the key of the row that needs attention then. An id's key is the value. */
+
+  // Owner: state/timers.ts
+  /** Time, and the key of the row that needs attention then. For an id, its key is the value. */
   timer: 'e',
-  /** Scheduler id. */
-  scheduler: 'h',
-  /** Session name. */
-  session: 's',
-  /** Target, sequence. */
+
+  // Owner: state/outbox.ts
+  /** Target, sequence. The message. */
   outbox: 'm',
-  /**
-   * Source. The last sequence that was received from another partition's outbox. With `f`
-   * or `d` before the source: the position in another topic of the queue, or among its dead
-   * letters.
-   */
+
+  // Owner: rules/inbox.ts
+  /** Source partition. The last sequence that was received from its outbox. */
   inbox: 'v',
-  /** The kind of note, job id. */
-  note: 'l',
-  /** Source, last offset. A range of the share group's last state, during an upgrade. */
-  shared: 'q',
+
+  // Owner: rules/flows.ts
   /** Job id, reference. The end of a dependency that arrived before its dependent. */
   early: 'y',
-  /** Producer id, offset. A batch of a transaction whose records are not jobs yet. */
+
+  // Owner: rules/schedulers.ts
+  /** Scheduler id. `Scheduler`. */
+  scheduler: 'h',
+
+  // Owner: rules/sessions.ts
+  /** Session name. The sequence and the results of its last request. */
+  session: 's',
+
+  // Owner: serving/intake.ts
+  /** Producer id, a space, offset. A batch of a transaction whose records are not jobs yet. */
   transaction: 'z',
-  /** In a BullMQ queue: its schedulers, deduplication keys and metrics; see `bullmq/lists.ts`. */
+
+  // Owner: bullmq/core/obliterate.ts
+  /** What the next four have in common. */
   bullmq: 'B',
+
+  // Owner: bullmq/core/deduplication.ts
+  /** Deduplication id. The job that holds it, and until when. */
+  bullmqDeduplication: 'Bd',
+
+  // Owner: bullmq/core/metrics.ts
+  /** `completed` or `failed`. The data points, newest first. */
+  bullmqMetrics: 'Bm',
+
+  // Owner: bullmq/core/schedulers.ts
+  /** The time of its next job, scheduler id. */
+  bullmqNext: 'Bn',
+  /** Scheduler id. `StoredScheduler`. */
+  bullmqScheduler: 'Bs',
+
+  // Owner: bullmq/core/events.ts
   /** Time, the number of the last event, count. A run of BullMQ's events. */
   event: 'E',
-  /** Priority. In a BullMQ queue, the number of jobs that wait with it. */
+
+  // Owner: bullmq/core/priorities.ts
+  /** Priority. The number of jobs that wait with it. */
   priority: 'P',
+
+  // Owner: old-clients/core/forwarded.ts
+  /** A partition of another topic of the queue. The next offset, and the sender's leader epoch. */
+  forwardedPosition: 'vf',
+
+  // Owner: old-clients/core/dead-letters.ts
+  /** A partition of the dead letter topic. The next offset to import. */
+  importedPosition: 'vd',
+
+  // Owner: old-clients/core/arrivals.ts
+  /** Source, last offset. A range of the share group's last state, during an upgrade. */
+  shared: 'q',
 } as const
 
+/** The rows that belong to one job, with the rest of the key and the value. */
 export const details = {
+  /** The start. `JobAttempt`, for each of the last failed attempts. */
   attempt: 'a',
+  /** One of `childSetKeys`, and BullMQ's key of the child. `BullmqChild`. */
   child: 'c',
+  /** Reference. `JobDependency`. */
   dependency: 'd',
+  /** Nothing. The last error and its stack. */
   error: 'e',
+  /** Nothing. `BullmqFailure`. */
   failure: 'f',
+  /** Name. The value of a signal that has come before its step. */
   signal: 'g',
+  /** Line number. The time and the text. */
   log: 'l',
+  /** Nothing. The last progress. */
   progress: 'p',
+  /** Name. `JobStep`. */
   step: 's',
+  /** Nothing. The jobs that depend on this one. */
   dependents: 't',
 } as const
 
-/** Sorts after whatever can follow a prefix. */
-export const end = '~'
+/** Described in `id-facts.ts`. */
+export const facts = { cancelled: 'c', earlier: 'e', hold: 'h', retry: 'r', window: 'w' } as const
 
-export const digitCount = 8
-
-/** Encodes an integer below 2^48, such that the texts sort as the numbers do. */
-export function digits(number: number): string {
-  const high = Math.floor(number / 0x1000000)
-  const low = number - high * 0x1000000
-  return String.fromCharCode(
-    48 + (high >> 18),
-    48 + ((high >> 12) & 63),
-    48 + ((high >> 6) & 63),
-    48 + (high & 63),
-    48 + (low >> 18),
-    48 + ((low >> 12) & 63),
-    48 + ((low >> 6) & 63),
-    48 + (low & 63),
-  )
-}
-
-/** Decodes the number at `at`; by default the one with which the text ends. */
-export function numberAt(text: string, at: number = text.length - digitCount): number {
-  let number = 0
-  for (let i = at; i < at + digitCount; i++) number = number * 64 + text.charCodeAt(i) - 48
-  return number
-}
-
-/** Encodes a user's text. The result has no line feed, and is not a prefix of another one. */
-export function quoted(text: string): string {
-  return JSON.stringify(text)
-}
+export const childSetKeys = { unprocessed: '0', processed: '1', ignored: '2', failed: '3' } as const
 
 export function detailKey(job: number, detail: keyof typeof details, name = ''): string {
   return kinds.detail + digits(job) + details[detail] + name

@@ -1,8 +1,9 @@
 // Walks the jobs of a state in order, a bounded number at a time.
 
 import type { JobQueries, JobState } from '@klamm/protocol/jobs'
-import { after, type Row } from '../table/core/rows.ts'
-import { end, kinds, numberAt } from './keys.ts'
+import { after, end, numberAt } from '../table/core/key-parts.ts'
+import type { Row } from '../table/core/rows.ts'
+import { kinds } from './keys.ts'
 import { waitingPrefix } from './states.ts'
 import type { Store } from './store.ts'
 

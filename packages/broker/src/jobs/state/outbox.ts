@@ -4,14 +4,14 @@
 
 import type { FlowLink, JobAddress, NewJob } from '@klamm/protocol/jobs'
 import type { Failure } from '../../retry/core/failure.ts'
-import type { BullmqMessage } from '../bullmq/core/fields.ts'
-import type { Parent } from './job.ts'
-import { digitCount, digits, end, kinds, numberAt, quoted } from './keys.ts'
+import { digitCount, digits, end, numberAt, quoted } from '../table/core/key-parts.ts'
+import type { Ending, Parent } from './job.ts'
+import { kinds } from './keys.ts'
 import type { Store } from './store.ts'
 
 export type Target = Omit<JobAddress, 'id'>
 
-/** How a job is tied to others. */
+/** A job's relations to others. The fields are those of `Extras` and of `details`. */
 export interface Links {
   readonly flow?: { readonly id: string; readonly ref: string } | undefined
   readonly parent?: Parent | undefined
@@ -20,19 +20,15 @@ export interface Links {
   readonly runsAfterFailure?: boolean | undefined
 }
 
-export interface Ending {
-  readonly state: 'completed' | 'dead' | 'cancelled'
-  readonly result?: string | undefined
-  readonly isResultOmitted?: boolean | undefined
-  /** The job is gone: `now`, or `later` than the end that it has reported before. */
-  readonly deleted?: 'now' | 'later' | undefined
-  readonly error?: string | undefined
-}
-
+/** Stored and sent as JSON, also between brokers of different releases. */
 export type Message =
-  | { readonly kind: 'bullmq'; readonly message: BullmqMessage }
+  /** For `QueueKind.receive`. */
+  | { readonly kind: 'bullmq'; readonly message: unknown }
+  /** Adds a job of a flow, or the child of a step. */
   | { readonly kind: 'job'; readonly job: NewJob; readonly links: Links }
+  /** The dependency `ref` of the job `id` has ended. */
   | { readonly kind: 'dependency'; readonly id: string; readonly ref: string; readonly end: Ending }
+  /** The job `id`, which a step has invoked, has ended. */
   | { readonly kind: 'child'; readonly parent: Parent; readonly id: string; readonly end: Ending }
 
 /** The message for the dead letter topic. The payload is read when it is sent. */
@@ -46,23 +42,11 @@ export interface DeadLetter {
   readonly stack: string | undefined
 }
 
-/** The dead letter topic's name is looked up when the message is sent. */
+/**
+ * A target without a name stands for another topic of the queue, which is looked up when the
+ * message is sent. Partition 0 is the dead letter topic; `old-clients/` uses 1 and 2.
+ */
 export const deadLetters: Target = { topic: '', partition: 0 }
-
-/** The queue's topics for events and for cancellations, which clients before 0.3.0 read. */
-export const eventTargets = {
-  events: { topic: '', partition: 1 },
-  control: { topic: '', partition: 2 },
-} as const
-
-/** The message for one of `eventTargets`. */
-export interface JobNotice {
-  readonly type: 'completed' | 'cancelled' | 'progress'
-  readonly id: string
-  readonly addedAt: number
-  readonly value?: string | undefined
-  readonly error?: string | undefined
-}
 
 export interface Outgoing {
   readonly sequence: number
@@ -77,11 +61,7 @@ export function isLocal({ address }: Store, { topic, partition }: Target): boole
   return topic === address.topic && partition === address.partition
 }
 
-export function post(
-  store: Store,
-  target: Target,
-  message: Message | DeadLetter | JobNotice,
-): void {
+export function post<M = Message>(store: Store, target: Target, message: NoInfer<M>): void {
   const { meta } = store
   // The clock keeps sequences ascending even if an unclean election has lost the latest ones.
   meta.message = Math.max(meta.message + 1, store.nowMs)
@@ -102,6 +82,7 @@ export function messagesFor({ rows }: Store, target: Target, maxLength: number):
   return messages
 }
 
+/** Deletes a message, unless that has happened while it was being sent. */
 export function delivered({ rows, meta }: Store, target: Target, { sequence }: Outgoing): void {
   const key = prefixOf(target) + digits(sequence)
   if (rows.get(key) === undefined) return

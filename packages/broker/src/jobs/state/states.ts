@@ -1,11 +1,16 @@
 // Moves a job between states. This is the only place that changes the lists of the states and the
 // counts, so the two agree (invariant JOB-2).
 
+import { assert, present } from '@klamm/base'
 import { type JobPayload, type JobState, jobLimits } from '@klamm/protocol/jobs'
+import { digits, numberAt, quoted } from '../table/core/key-parts.ts'
 import { isOrderKey, openGroup, settleGroup } from './groups.ts'
-import { groupOf, type Job, never, readJob, saveJob } from './job.ts'
-import { digits, kinds, numberAt, quoted } from './keys.ts'
-import { clearTimer, dueAt, type Store, setTimer } from './store.ts'
+import { groupOf, type Job, jobKey, never, readJob, saveJob } from './job.ts'
+import { kinds } from './keys.ts'
+import type { Meta } from './meta.ts'
+import { payloadOf } from './payloads.ts'
+import type { Store } from './store.ts'
+import { clearTimer, dueAt, setTimer } from './timers.ts'
 
 /** What a job's own rows add to the size of its payload, result and details. */
 const rowsLength = 150
@@ -17,6 +22,7 @@ export function moveJob(store: Store, job: Job, state: JobState, at: number = st
   const wasInGroup = unlist(store, job)
   job.state = state
   job.at = at
+  // A job that has started must end before the next one with its key starts, however it waits.
   if (mayHold && (state === 'delayed' || state === 'suspended')) {
     if (isOrderKey(store, groupOf(job))) job.extras = { ...job.extras, holdsKey: true }
   }
@@ -28,8 +34,43 @@ export function listJob(store: Store, job: Job): void {
   if (list(store, job)) settleGroup(store, openGroup(store, groupOf(job)))
 }
 
+/** The caller changes the job and lists it again, or deletes it. */
 export function unlistJob(store: Store, job: Job): void {
   if (unlist(store, job)) settleGroup(store, openGroup(store, groupOf(job)))
+}
+
+/** Call when the length of a listed job has changed. The history is limited by its length. */
+export function lengthChanged({ meta }: Store, job: Job, lengthBefore: number): void {
+  if (isInHistory(job.state)) meta.historyLength += job.length - lengthBefore
+}
+
+/** Gives the job the last place in the order of arrival. */
+export function takeSequence({ meta }: Store, job: Job): void {
+  assert(job.sequence === 0, 'a job that has a place in the order must keep it')
+  meta.sequence += 1
+  job.sequence = meta.sequence
+}
+
+/** Leaves the sequences below `sequence` free, for jobs that are put first. */
+export function startSequencesAt(meta: Meta, sequence: number): void {
+  meta.sequence = sequence
+}
+
+/** Has the commit append the ordinary record of a job that is due for the first time. */
+export function addRecord(store: Store, job: Job, payload: JobPayload): void {
+  assert(!job.hasRecord, 'a job must get one record')
+  job.hasRecord = true
+  store.newRecords.push({ id: job.id, name: job.name, payload })
+}
+
+/** Lists a job that is being cancelled for the one worker that will report that. */
+export function listAsSkipped({ rows }: Store, job: Job): void {
+  assert(job.hasRecord, 'a skipped job must have been due, or its row outlives it')
+  rows.set(kinds.skipped + digits(job.number), '1')
+}
+
+export function unlistAsSkipped({ rows }: Store, job: Job): void {
+  rows.delete(kinds.skipped + digits(job.number))
 }
 
 /** The prefix of a group's waiting jobs, or of those with one priority. */
@@ -40,6 +81,12 @@ export function waitingPrefix(group: string, priority?: number): string {
 
 const plainPrefix = waitingPrefix('', 0)
 
+/** Dead jobs are kept for a time of their own. */
+function isInHistory(state: JobState): boolean {
+  return state === 'completed' || state === 'cancelled'
+}
+
+/** The list of such jobs is in the order of arrival already, so they need no `arrival` row. */
 function isPlain(job: Job): boolean {
   return job.priority === 0 && groupOf(job) === ''
 }
@@ -63,14 +110,15 @@ function list(store: Store, job: Job): boolean {
     enterQueue(store, job)
     value = digits(number)
     if (!isPlain(job)) rows.set(kinds.arrival + digits(job.sequence), value)
-  } else if (state === 'active') value = store.workers.of(number)?.row ?? value
-  else if (state === 'delayed') dueAt(store, at)
+  } else if (state === 'active') {
+    value = present(store.workers.of(number), 'an active job must have a worker').row
+  } else if (state === 'delayed') dueAt(store, at)
   else if (state === 'dead') dueAt(store, at + rules.deadMs)
-  else if (state === 'completed' || state === 'cancelled') dueAt(store, at + rules.history.ms)
-  else if (state === 'suspended' && at !== never) setTimer(store, at, kinds.job + digits(number))
+  else if (isInHistory(state)) dueAt(store, at + rules.history.ms)
+  else if (state === 'suspended' && at !== never) setTimer(store, at, jobKey(number))
   rows.set(listKey(job), value)
   if (state !== 'delayed' && job.extras !== undefined) job.extras.backoffMs = undefined
-  saveJob(rows, job)
+  saveJob(store, job)
   meta.counts[state] += 1
   return count(store, job, 1)
 }
@@ -81,28 +129,21 @@ function unlist(store: Store, job: Job): boolean {
   rows.delete(listKey(job))
   if (state === 'waiting' && !isPlain(job)) rows.delete(kinds.arrival + digits(job.sequence))
   if (state === 'active') store.workers.ended(number, job.suspicion)
-  if (state === 'cancelled' && job.isAnnounced) rows.delete(kinds.skipped + digits(number))
-  if (state === 'suspended' && at !== never) clearTimer(store, at, kinds.job + digits(number))
+  if (state === 'cancelled' && job.hasRecord) unlistAsSkipped(store, job)
+  if (state === 'suspended' && at !== never) clearTimer(store, at, jobKey(number))
   meta.counts[state] -= 1
   const isInGroup = count(store, job, -1)
   if (job.extras !== undefined) job.extras.holdsKey = undefined
   return isInGroup
 }
 
+/** Returns true if the job counts for its group. */
 function count(store: Store, job: Job, step: 1 | -1): boolean {
   const { meta } = store
   const { state } = job
-  if (state === 'completed' || state === 'cancelled') {
-    meta.historyLength += step * (job.length + rowsLength)
-  }
+  if (isInHistory(state)) meta.historyLength += step * (job.length + rowsLength)
   if (state === 'delayed' && job.attemptsMade > 0) meta.retrying += step
-  if (meta.bullmq !== undefined && state === 'waiting' && job.priority !== 0) {
-    const key = kinds.priority + digits(job.priority)
-    const total = (store.rows.read<number>(key) ?? 0) + step
-    meta.bullmq.prioritized += step
-    if (total === 0) store.rows.delete(key)
-    else store.rows.write(key, total)
-  }
+  if (state === 'waiting' && job.priority !== 0) store.kind.countPriority(store, job.priority, step)
   if (state === 'waiting' || state === 'active') openGroup(store, groupOf(job))[state] += step
   else if (job.extras?.holdsKey === true) openGroup(store, groupOf(job)).holding += step
   else return false
@@ -110,46 +151,25 @@ function count(store: Store, job: Job, step: 1 | -1): boolean {
 }
 
 function enterQueue(store: Store, job: Job): void {
-  if (store.bullmq !== undefined && (job.rules?.priority ?? 0) < 0) {
-    // BullMQ has no priority before 0.
-    job.rules = { ...job.rules, priority: 0 }
-  }
+  job.rules = store.kind.rulesWhenWaiting(job.rules)
   // A priority would let a job overtake an earlier one with its key.
   job.priority = isOrderKey(store, groupOf(job)) ? 0 : (job.rules?.priority ?? 0)
-  if (job.sequence === 0) {
-    store.meta.sequence += 1
-    job.sequence = store.meta.sequence
-  } else job.at = Math.min(job.at, waitingSince(store, job.sequence))
-  if (job.isAnnounced) return
-  job.isAnnounced = true
+  if (job.sequence === 0) takeSequence(store, job)
+  else job.at = Math.min(job.at, waitingSince(store, job.sequence))
+  if (job.hasRecord) return
   job.timestamp = job.at
   store.rows.charge(job.length)
-  store.announcements.push({ id: job.id, name: job.name, payload: payloadOf(store, job) })
+  addRecord(store, job, payloadOf(store, job))
 }
 
 /**
  * Since when the jobs from this place in the order on have been waiting. A job that returns to a
  * place before them takes that time, so that the first waiting job tells the longest wait.
  */
-function waitingSince({ rows }: Store, sequence: number): number {
+function waitingSince(store: Store, sequence: number): number {
   const times = [plainPrefix, kinds.arrival].map(prefix => {
-    const [, value] = rows.first(prefix, prefix + digits(sequence)) ?? []
-    return (value === undefined ? undefined : readJob(rows, numberAt(value))?.at) ?? never
+    const [, value] = store.rows.first(prefix, prefix + digits(sequence)) ?? []
+    return (value === undefined ? undefined : readJob(store, numberAt(value))?.at) ?? never
   })
   return Math.min(...times)
-}
-
-export function payloadOf({ rows }: Store, { number }: Job): JobPayload {
-  const value = rows.get(kinds.payload + digits(number)) ?? '{"data":null}'
-  return value[0] === '{' ? (JSON.parse(value) as JobPayload) : { data: value.slice(1) }
-}
-
-/** A payload that has only data is stored as an `=` and the data, which needs no parsing. */
-export function payloadText({ data, key, headers }: JobPayload): string {
-  const isBare = data !== null && key === undefined && headers === undefined
-  return isBare ? `=${data}` : JSON.stringify({ data, key, headers })
-}
-
-export function resultOf({ rows }: Store, { number }: Job): string | undefined {
-  return rows.get(kinds.result + digits(number))?.slice(1)
 }

@@ -1,5 +1,6 @@
 // The clients that wait for the progress and the end of jobs. A leader keeps them only in memory.
 
+import { assert } from '@klamm/base'
 import type { JobEvent } from '@klamm/protocol/jobs'
 
 /** Beyond this length of unsent events, a watcher only notes which jobs to describe again. */
@@ -66,6 +67,7 @@ export class Watchers {
     all?.delete(watcher)
     if (all?.size === 0) this.#byId.delete(id)
     this.#count -= 1
+    assert(this.#count >= this.#byId.size, 'each watched id must have a watcher')
   }
 
   emit(event: JobEvent, isLast: boolean): void {

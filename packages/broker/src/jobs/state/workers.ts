@@ -3,20 +3,24 @@
 
 import type { Claim, ClaimJobsResult } from '@klamm/protocol/jobs'
 import { suspicions } from '@klamm/protocol/suspicion'
-import type { Ending } from './outbox.ts'
+import type { Ending } from './job.ts'
 
 /** The ids of the workers that are members of the queue's share group. */
 export const shareWorkerPrefix = 'share-member:'
 
 export interface Worker {
   readonly id: string
+  /** Shown with its jobs. */
   readonly label: string
   /** The value of the rows that list its jobs as active. */
   readonly row: string
+  /** Of its latest request. */
   sequence: number
+  /** How many claims it may have. */
   capacity: number
+  /** Jobs with a higher suspicion are left for other workers. */
   maxSuspicion: number
-  /** On the monotonic clock. */
+  /** When its lease ends, on the monotonic clock. */
   expiresMs: number
   /** Why the lease is about to end, if the connection has closed. */
   isDisconnected: boolean
@@ -24,12 +28,17 @@ export interface Worker {
   hasCalled: boolean
   /** The start of each claim, by job number. */
   readonly claims: Map<number, number>
+  /** How many of its jobs may have crashed a worker, and whether one must run alone. */
   suspects: number
   hasAlone: boolean
   /** Whether it reports the cancellation of jobs that no worker had. */
   wantsSkipped: boolean
   /** Lost claims that it has not been told of. */
   revoked: ClaimJobsResult['revoked'][number][]
+}
+
+export function isShareMember(worker: Worker | undefined): boolean {
+  return worker?.id.startsWith(shareWorkerPrefix) === true
 }
 
 export class Workers {
@@ -75,6 +84,7 @@ export class Workers {
     if (suspicion === suspicions.alone) worker.hasAlone = true
   }
 
+  /** `suspicion` must be the one under which the job was claimed. */
   ended(job: number, suspicion: number): void {
     const worker = this.#byJob.get(job)
     if (worker === undefined) return
@@ -85,6 +95,7 @@ export class Workers {
     if (suspicion === suspicions.alone) worker.hasAlone = false
   }
 
+  /** Wakes one worker, because each skipped job is reported once. */
   notifyOfSkipped(): void {
     for (const worker of this.byId.values()) {
       if (!worker.wantsSkipped || worker.isDisconnected) continue

@@ -9,23 +9,15 @@ import {
 } from '@klamm/protocol/bullmq'
 import type { JobRefusal } from '@klamm/protocol/jobs'
 import { newJob, sizeRefusal } from '../../rules/adding.ts'
-import { findJob } from '../../state/ids.ts'
+import { findJob, isNamed } from '../../state/ids.ts'
 import type { Job } from '../../state/job.ts'
-import { kinds } from '../../state/keys.ts'
-import { resultOf } from '../../state/states.ts'
+import { resultOf } from '../../state/payloads.ts'
 import type { Store } from '../../state/store.ts'
 import { addChild } from './children.ts'
 import { deduplicate } from './deduplication.ts'
-import { emit, metaOf } from './events.ts'
-import {
-  amend,
-  fieldsOf,
-  postMessage,
-  putBlocked,
-  putDelayed,
-  putWaiting,
-  tellParent,
-} from './moves.ts'
+import { emit } from './events.ts'
+import { type BullmqExtras, fieldsOf, metaOf } from './fields.ts'
+import { amend, postMessage, putBlocked, putDelayed, putWaiting, tellParent } from './moves.ts'
 import { childCount } from './relations.ts'
 
 type Named = NewBullmqJob & { readonly id: string }
@@ -37,9 +29,10 @@ export function createJob(store: Store, given: Named): Job {
   const job = newJob(store, { id, name, data, rules: priority ? { priority } : undefined })
   const deduplicationId = given.deduplication?.id
   job.length += options.length
-  job.extras = {
+  const extras: BullmqExtras = {
     bullmq: { options, timestamp, delay, started: 0, parent, schedulerId, deduplicationId },
   }
+  job.extras = extras
   emit(store, 'added', id, 'name', name)
   return job
 }
@@ -54,7 +47,7 @@ export function enqueue(store: Store, job: Job, { timestamp, delay, lifo }: NewB
 export function nextId(store: Store): string {
   const meta = metaOf(store)
   do meta.lastId += 1
-  while (store.rows.get(`${kinds.id}"${meta.lastId}"`) !== undefined)
+  while (isNamed(store, `${meta.lastId}`))
   return `${meta.lastId}`
 }
 

@@ -1,32 +1,35 @@
 // Ends the attempts of BullMQ's workers, and makes finished jobs waiting again.
 
+import { assert } from '@klamm/base'
 import {
   type BullmqCommands,
   type BullmqDenial,
   type BullmqFailure,
-  type FinishedState,
   noToken,
 } from '@klamm/protocol/bullmq'
 import { jobLimits } from '@klamm/protocol/jobs'
 import { completeJob, deleteJob, type JobError, killJob } from '../../rules/endings.ts'
 import { recordFailure } from '../../rules/outcomes.ts'
 import { findJob } from '../../state/ids.ts'
-import { deleteOwned, type Job, readJob, writeOwned } from '../../state/job.ts'
-import { detailKey, digits, kinds } from '../../state/keys.ts'
+import { isFinal, type Job, listedJob, writeDetail } from '../../state/job.ts'
+import { detailKey } from '../../state/keys.ts'
+import { countTotal } from '../../state/meta.ts'
+import { deleteResult } from '../../state/payloads.ts'
 import { unlistJob } from '../../state/states.ts'
 import { hasRoom, type Store } from '../../state/store.ts'
 import { createJob, enqueue, nextId } from './adding.ts'
 import { promote } from './claiming.ts'
 import { finishDeduplication } from './deduplication.ts'
-import { emit, metaOf } from './events.ts'
-import { jobsIn, own } from './lists.ts'
-import { asChild, fieldsOf, putBlocked, putWaiting, tellParent, tokenOf } from './moves.ts'
+import { emit } from './events.ts'
+import { fieldsOf } from './fields.ts'
+import { jobsIn } from './lists.ts'
+import { countInMetrics } from './metrics.ts'
+import { asChild, putBlocked, putWaiting, tellParent, tokenOf } from './moves.ts'
 import { childCount, childrenPrefix } from './relations.ts'
 import { discard, trimFinished } from './removal.ts'
 
 type Finish = BullmqCommands['finish'][0]
 
-const minuteMs = 60_000
 const jobsPerCommand = 1_000
 
 /** Why the caller may not end the job's attempt. Otherwise the lock is gone, and a move follows. */
@@ -40,11 +43,11 @@ export function unlock(store: Store, job: Job, token: string): BullmqDenial | un
   return undefined
 }
 
-/** Uses an attempt. The console shows the short form that any job has. */
-export function noteFailure(store: Store, job: Job, failure: BullmqFailure): JobError {
+/** Stores the failure. The console shows the short form that any job has. */
+export function useAttempt(store: Store, job: Job, failure: BullmqFailure): JobError {
   const error = shortFormOf(failure)
   fieldsOf(job).hasDetails = true
-  writeOwned(store.rows, job, detailKey(job.number, 'failure'), failure)
+  writeDetail(store.rows, job, detailKey(job.number, 'failure'), failure)
   recordFailure(store, job, error)
   return error
 }
@@ -75,8 +78,9 @@ export function finish(store: Store, job: Job, given: Finish): BullmqDenial | un
   return denial
 }
 
-/** The job may be in any state but a final one. */
+/** Completes the job if `given` has a result, and fails it otherwise. */
 export function endJob(store: Store, job: Job, given: Finish): void {
+  assert(!isFinal(job.state), 'a job must end once')
   const { now, result, failure = {}, keep, dataPoints } = given
   const fields = fieldsOf(job)
   const next = finishDeduplication(store, job)
@@ -89,7 +93,7 @@ export function endJob(store: Store, job: Job, given: Finish): void {
     const value = failure.reason ?? ''
     fields.deferredFailure = undefined
     store.tally.rejected += 1
-    killJob(store, job, 'rejected', noteFailure(store, job, failure))
+    killJob(store, job, 'rejected', useAttempt(store, job, failure))
     emit(store, 'failed', job.id, 'failedReason', value, 'prev', 'active')
     const { attemptsMade } = job
     if (attemptsMade >= given.attempts) {
@@ -99,7 +103,7 @@ export function endJob(store: Store, job: Job, given: Finish): void {
     if (onFailure !== undefined) tellParent(store, asChild(job), onFailure, { value, now })
   } else {
     job.attemptsMade += 1
-    if (isDropped) store.meta.totals.completed += 1
+    if (isDropped) countTotal(store, 'completed')
     else completeJob(store, job, { result })
     emit(store, 'completed', job.id, 'returnvalue', store.textOf(result), 'prev', 'active')
     tellParent(store, asChild(job), 'completed', { value: result, now })
@@ -112,22 +116,6 @@ export function endJob(store: Store, job: Job, given: Finish): void {
   const kept = { ...next, timestamp: now }
   nextId(store)
   enqueue(store, createJob(store, kept), kept)
-}
-
-/** A data point is the number of jobs that have finished in a minute. */
-function countInMetrics(store: Store, state: FinishedState, { now, dataPoints = 0 }: Finish): void {
-  const meta = metaOf(store)
-  const metrics = meta.metrics?.[state] ?? { count: 0, lastMs: now, lastCount: 0 }
-  meta.metrics = { ...meta.metrics, [state]: metrics }
-  const minutes = Math.floor(now / minuteMs) - Math.floor(metrics.lastMs / minuteMs)
-  if (minutes > 0) {
-    const idle = new Array<number>(Math.min(minutes, dataPoints) - 1).fill(0)
-    const earlier = store.rows.read<number[]>(own.metrics + state) ?? []
-    const points = idle.concat(metrics.count - metrics.lastCount, earlier)
-    store.rows.write(own.metrics + state, points.slice(0, dataPoints))
-    Object.assign(metrics, { lastMs: now, lastCount: metrics.count })
-  }
-  metrics.count += 1
 }
 
 export function waitForChildren(
@@ -156,11 +144,11 @@ export function revive(
   const fields = fieldsOf(job)
   const hasFailed = job.state === 'dead'
   unlistJob(store, job)
-  deleteOwned(rows, job, kinds.result + digits(job.number))
+  deleteResult(store, job)
   if (hasFailed) {
     const key = detailKey(job.number, 'failure')
     const { stacktrace } = rows.read<BullmqFailure>(key) ?? {}
-    if (fields.hasDetails) writeOwned(rows, job, key, { stacktrace })
+    if (fields.hasDetails) writeDetail(rows, job, key, { stacktrace })
   }
   Object.assign(fields, { finishedOn: undefined, processedOn: undefined })
   if (resetsMade) job.attemptsMade = 0
@@ -174,7 +162,7 @@ export function reviveAll(store: Store, given: BullmqCommands['reviveAll'][0]): 
   const count = Math.min(given.count, jobsPerCommand)
   const jobs = jobsIn(store, { state }, count)
   for (const { number } of jobs) {
-    const job = readJob(store.rows, number) as Job
+    const job = listedJob(store, number)
     if (state === 'delayed') promote(store, job)
     else if ((fieldsOf(job).finishedOn ?? job.at) <= until) revive(store, job, {})
     else return false

@@ -2,11 +2,11 @@
 
 import { type BullmqChild, bullmqLimits, type ChildSet } from '@klamm/protocol/bullmq'
 import { findJob } from '../../state/ids.ts'
-import { deleteOwned, type Job, writeOwned } from '../../state/job.ts'
+import { deleteDetail, type Job, writeDetail } from '../../state/job.ts'
 import { unlistJob } from '../../state/states.ts'
 import type { Store } from '../../state/store.ts'
-import type { ChildMessage } from './fields.ts'
-import { amend, fieldsOf, putDelayed, putWaiting } from './moves.ts'
+import { type ChildMessage, fieldsOf } from './fields.ts'
+import { amend, putDelayed, putWaiting } from './moves.ts'
 import { childCount, childrenPrefix } from './relations.ts'
 import { discard } from './removal.ts'
 
@@ -22,7 +22,7 @@ export function addChild({ rows }: Store, parent: Job, set: ChildSet, child: Bul
   if (rows.get(key) === undefined) fields.children[set] += 1
   const hasValue = set === 'processed' || set === 'ignored'
   const fits = hasValue && parent.length + (child.value?.length ?? 0) <= bullmqLimits.jobLength
-  writeOwned(rows, parent, key, fits ? child : { ...child, value: undefined })
+  writeDetail(rows, parent, key, fits ? child : { ...child, value: undefined })
 }
 
 function takeChild({ rows }: Store, parent: Job, set: ChildSet, child: BullmqChild): boolean {
@@ -30,7 +30,7 @@ function takeChild({ rows }: Store, parent: Job, set: ChildSet, child: BullmqChi
   const { children } = fieldsOf(parent)
   if (children === undefined || rows.get(key) === undefined) return false
   children[set] -= 1
-  deleteOwned(rows, parent, key)
+  deleteDetail(rows, parent, key)
   return true
 }
 

@@ -10,14 +10,17 @@ import {
 import { suspicions } from '@klamm/protocol/suspicion'
 import { queueHeldBy } from '../../rules/claiming.ts'
 import { findJob } from '../../state/ids.ts'
-import { type Job, readJob, saveJob } from '../../state/job.ts'
-import { kinds, numberAt } from '../../state/keys.ts'
+import { type Job, listedJob, saveJob } from '../../state/job.ts'
+import { kinds } from '../../state/keys.ts'
 import { countStart, nextFreeMs } from '../../state/rate-window.ts'
 import { moveJob, unlistJob } from '../../state/states.ts'
-import { dueAt, hasRoom, type Store } from '../../state/store.ts'
-import { emit, metaOf, pendingOf, setting } from './events.ts'
+import { hasRoom, type Store } from '../../state/store.ts'
+import { dueAt } from '../../state/timers.ts'
+import { numberAt } from '../../table/core/key-parts.ts'
+import { emit, setting } from './events.ts'
+import { fieldsOf, metaOf, pendingOf } from './fields.ts'
 import { jobsIn } from './lists.ts'
-import { fieldsOf, putWaiting, tokenOf } from './moves.ts'
+import { putWaiting, tokenOf } from './moves.ts'
 import { readScheduler } from './relations.ts'
 
 const jobsPerCommand = 1_000
@@ -37,7 +40,7 @@ export function promoteDue(store: Store, now: number): void {
   for (let i = 0; i < jobsPerCommand && store.meta.counts.delayed > 0; i++) {
     const key = store.rows.first(kinds.delayed)?.[0]
     if (key === undefined || numberAt(key, 1) > now || (i > 0 && !hasRoom(store))) return
-    promote(store, readJob(store.rows, numberAt(key)) as Job)
+    promote(store, listedJob(store, numberAt(key)))
   }
 }
 
@@ -65,7 +68,7 @@ export function claimNext(store: Store, claimer: Claimer, now: number): Claimed<
   const state = meta.counts.waiting > metaOf(store).prioritized ? 'wait' : 'prioritized'
   const [first] = meta.counts.waiting === 0 ? [] : jobsIn(store, { state }, 1)
   if (first === undefined) return { dueAt: nextDueAt(store) }
-  const job = readJob(store.rows, first.number) as Job
+  const job = listedJob(store, first.number)
   if (max !== undefined && fieldsOf(job).deferredFailure === undefined) {
     const ms = limiter?.leftMs ?? setting(store, 'duration') ?? claimer.limiter?.duration ?? 0
     metaOf(store).limiter = [(limiter?.count ?? 0) + 1, nowMs + Math.floor(Math.abs(ms)), max]
@@ -111,7 +114,7 @@ export function extendLocks(
     if (job === undefined || tokenOf(store, job) !== token) lost.push(id)
     else {
       fieldsOf(job).lock = [token, store.nowMs, ms]
-      saveJob(store.rows, job)
+      saveJob(store, job)
     }
   }
   return { lost, count: locks.length }
@@ -135,12 +138,12 @@ export function sweep(store: Store, given: BullmqCommands['sweep'][0]): BullmqCo
   store.rows.charge(active.length * 100)
   for (const [i, { number }] of active.entries()) {
     if (i > 0 && !hasRoom(store)) return { ids, cursor: active[i - 1]?.cursor }
-    const job = readJob(store.rows, number) as Job
+    const job = listedJob(store, number)
     const fields = fieldsOf(job)
     const [token = '', sinceMs = 0, ms = 0] = fields.lock ?? []
     if (sinceMs > nowMs) {
       fields.lock = [token, nowMs, ms]
-      saveJob(store.rows, job)
+      saveJob(store, job)
     }
     if (sinceMs > earlierMs || tokenOf(store, job) !== undefined) continue
     fields.lock = undefined

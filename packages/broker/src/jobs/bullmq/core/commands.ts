@@ -12,19 +12,24 @@ import {
 import type { JobRefusal } from '@klamm/protocol/jobs'
 import { sizeRefusal } from '../../rules/adding.ts'
 import { findJob } from '../../state/ids.ts'
-import { deleteOwned, extrasOf, type Job, never, writeOwned } from '../../state/job.ts'
-import { detailKey, digits, kinds } from '../../state/keys.ts'
-import { listJob, payloadOf, payloadText, unlistJob } from '../../state/states.ts'
+import { deleteDetail, extrasOf, type Job, never, writeDetail } from '../../state/job.ts'
+import { detailKey } from '../../state/keys.ts'
+import { setPaused } from '../../state/meta.ts'
+import { payloadOf, replacePayload } from '../../state/payloads.ts'
+import { listJob, unlistJob } from '../../state/states.ts'
 import type { Store } from '../../state/store.ts'
+import { digits } from '../../table/core/key-parts.ts'
 import { addFlow, addJob, refusalFor } from './adding.ts'
-import { finish, noteFailure, revive, reviveAll, unlock, waitForChildren } from './attempts.ts'
+import { finish, revive, reviveAll, unlock, useAttempt, waitForChildren } from './attempts.ts'
 import { claimNext, extendLocks, limiterOf, promote, promoteDue, sweep } from './claiming.ts'
 import { readKey, writeKey } from './deduplication.ts'
-import { emit, emitFields, metaOf, saveEvents, trimEvents } from './events.ts'
+import { emit, emitFields, saveEvents, trimEvents } from './events.ts'
+import { fieldsOf, metaOf, pendingOf } from './fields.ts'
 import { importJob, importScheduler } from './importing.ts'
 import { applyMessages } from './messages.ts'
-import { amend, asChild, fieldsOf, putDelayed, putWaiting, stateOf, tellParent } from './moves.ts'
-import { clean, obliterate, removeChildren, removeJob } from './removal.ts'
+import { amend, asChild, putDelayed, putWaiting, stateOf, tellParent } from './moves.ts'
+import { obliterate } from './obliterate.ts'
+import { clean, removeChildren, removeJob } from './removal.ts'
 import { advanceScheduler, removeScheduler, setScheduler } from './schedulers.ts'
 
 type Name = keyof BullmqCommands
@@ -35,11 +40,7 @@ type Outcome<N extends Name> = BullmqCommands[N][1] | BullmqDenial | JobRefusal 
 export type StoredResult = BullmqResult<unknown, number> | BullmqDenial | JobRefusal
 
 export function runCommand<N extends Name>(store: Store, command: BullmqCommand<N>): StoredResult {
-  if (store.bullmq === undefined) {
-    const message = `the queue with the topic ${store.address.topic} was not created for BullMQ`
-    return { refused: 'INVALID_REQUEST', message }
-  }
-  const { topics } = store.bullmq
+  const { topics } = pendingOf(store)
   if (topics.size > 0) topics.clear()
   const { do: name, claimer, now = 0 } = command as { do: N; claimer?: Claimer; now?: number }
   const value = runners[name](store, command as Given<N>) ?? null
@@ -48,12 +49,12 @@ export function runCommand<N extends Name>(store: Store, command: BullmqCommand<
   }
   applyMessages(store)
   const claimed = claimer && claimNext(store, claimer, now)
-  if (name === 'finish') noteIfDrained(store, claimed)
+  if (name === 'finish') emitIfDrained(store, claimed)
   const sent = topics.size === 0 ? undefined : { sequence: store.meta.message, topics: [...topics] }
   return { value, claimed, sent }
 }
 
-function noteIfDrained(store: Store, claimed: Claimed<number> | undefined): void {
+function emitIfDrained(store: Store, claimed: Claimed<number> | undefined): void {
   const { waiting, active } = store.meta.counts
   if (waiting + active > 0 || (claimed?.dueAt ?? claimed?.limitedMs) !== undefined) return
   emitFields(store, ['event', 'drained'])
@@ -79,7 +80,7 @@ function takeBack(
   if (denial !== undefined) return denial
   if (failure !== undefined) {
     store.tally.released += 1
-    noteFailure(store, job, failure)
+    useAttempt(store, job, failure)
   }
   unlistJob(store, job)
   return undefined
@@ -147,16 +148,12 @@ const runners: { readonly [N in Name]: (store: Store, given: Given<N>) => Outcom
     const payload = { ...payloadOf(store, job), data }
     const refusal = sizeRefusal(store, { ...payload, id: job.id, name: job.name })
     if (refusal !== undefined) return refusal
-    amend(store, job, () => {
-      const [key, text] = [kinds.payload + digits(job.number), payloadText(payload)]
-      job.length += text.length - (store.rows.get(key)?.length ?? 0)
-      store.rows.set(key, text)
-    })
+    amend(store, job, () => replacePayload(store, job, payload))
     return null
   }),
   progress: onJob((store, job, { value }) => {
     fieldsOf(job).hasDetails = true
-    amend(store, job, () => writeOwned(store.rows, job, detailKey(job.number, 'progress'), value))
+    amend(store, job, () => writeDetail(store.rows, job, detailKey(job.number, 'progress'), value))
     store.watchers.emit({ id: job.id, state: job.state, progress: value }, false)
     emit(store, 'progress', job.id, 'data', store.textOf(value))
     return null
@@ -217,7 +214,7 @@ function tooLarge(what: string, limit: number | string): JobRefusal {
 }
 
 export function pause(store: Store, isPaused: boolean): void {
-  store.meta.isPaused = isPaused
+  setPaused(store, isPaused)
   emitFields(store, ['event', isPaused ? 'paused' : 'resumed'])
 }
 
@@ -235,9 +232,9 @@ function changeLog(store: Store, job: Job, { text, keep }: Given<'log'>): number
     }
   }
   amend(store, job, () => {
-    if (text !== undefined) writeOwned(store.rows, job, keyOf(next++), [store.nowMs, text])
+    if (text !== undefined) writeDetail(store.rows, job, keyOf(next++), [store.nowMs, text])
     while (next - first > (keep ?? Number.POSITIVE_INFINITY)) {
-      deleteOwned(store.rows, job, keyOf(first++))
+      deleteDetail(store.rows, job, keyOf(first++))
     }
     fields.firstLog = first
     extras.logLines = next

@@ -2,7 +2,7 @@
 // faster to write and read than JSON.
 
 import type { FieldReader, Fields } from '../../table/core/fields.ts'
-import type { BullmqFields } from './fields.ts'
+import type { BullmqExtras, BullmqFields } from './fields.ts'
 
 const common: ReadonlySet<string> = new Set<keyof BullmqFields>([
   'options',
@@ -14,10 +14,7 @@ const common: ReadonlySet<string> = new Set<keyof BullmqFields>([
 ])
 
 /** Undefined if the job has more than the short form holds. Times count from `addedAt`. */
-export function compactOf(
-  extras: { readonly bullmq?: BullmqFields | undefined },
-  addedAt: number,
-): Fields | undefined {
+export function compactOf(extras: BullmqExtras, addedAt: number): Fields | undefined {
   const fields = extras.bullmq
   if (!fields?.options) return undefined
   for (const name in extras) {
@@ -27,6 +24,7 @@ export function compactOf(
     if (fields[name as keyof BullmqFields] !== undefined && !common.has(name)) return undefined
   }
   const { timestamp, delay, started, lock, processedOn } = fields
+  // The first integer has a bit for each optional field.
   const integers = [
     (processedOn === undefined ? 0 : 1) + (lock === undefined ? 0 : 2),
     timestamp - addedAt,
@@ -39,7 +37,7 @@ export function compactOf(
   return { integers, texts: [fields.options, lock?.[0] ?? ''] }
 }
 
-export function readCompact(row: FieldReader, addedAt: number): BullmqFields {
+export function readCompact(row: FieldReader, addedAt: number): BullmqExtras {
   const present = row.integer()
   const timestamp = addedAt + row.integer()
   const [delay, started] = [row.integer(), row.integer()]
@@ -48,5 +46,5 @@ export function readCompact(row: FieldReader, addedAt: number): BullmqFields {
   const ms = present & 2 ? row.integer() : 0
   const [options, token] = [row.text(), row.text()]
   const lock = sinceMs === undefined ? undefined : ([token, sinceMs, ms] as const)
-  return { options, timestamp, delay, started, lock, processedOn }
+  return { bullmq: { options, timestamp, delay, started, lock, processedOn } }
 }

@@ -4,11 +4,13 @@ import type { Deduplication, NewBullmqJob } from '@klamm/protocol/bullmq'
 import { deleteJob } from '../../rules/endings.ts'
 import { findJob } from '../../state/ids.ts'
 import { type Job, never } from '../../state/job.ts'
-import { quoted } from '../../state/keys.ts'
+import { kinds } from '../../state/keys.ts'
 import { unlistJob } from '../../state/states.ts'
-import { clearTimer, type Store, setTimer } from '../../state/store.ts'
+import type { Store } from '../../state/store.ts'
+import { clearTimer, setTimer } from '../../state/timers.ts'
+import { quoted } from '../../table/core/key-parts.ts'
 import { emit } from './events.ts'
-import { own } from './lists.ts'
+import { storedFieldsOf } from './fields.ts'
 import { putDelayed } from './moves.ts'
 
 type Named = NewBullmqJob & { readonly id: string }
@@ -21,12 +23,12 @@ interface Key {
 }
 
 export function readKey({ rows, nowMs }: Store, id: string): Key | undefined {
-  const key = rows.read<Key>(own.deduplication + quoted(id))
+  const key = rows.read<Key>(kinds.bullmqDeduplication + quoted(id))
   return (key?.untilMs ?? never) > nowMs ? key : undefined
 }
 
 export function writeKey(store: Store, id: string, key: Key | undefined): void {
-  const name = own.deduplication + quoted(id)
+  const name = kinds.bullmqDeduplication + quoted(id)
   const untilMs = store.rows.read<Key>(name)?.untilMs
   if (untilMs !== undefined) clearTimer(store, untilMs, name)
   if (key === undefined) store.rows.delete(name)
@@ -72,7 +74,7 @@ export function deduplicate(store: Store, job: Named, rule: Deduplication): stri
 
 /** Call when a job finishes. Returns the job that was kept for then. */
 export function finishDeduplication(store: Store, job: Job): Named | undefined {
-  const id = job.extras?.bullmq?.deduplicationId
+  const id = storedFieldsOf(job)?.deduplicationId
   const key = id === undefined ? undefined : readKey(store, id)
   if (id === undefined || key?.job !== job.id || key.untilMs !== undefined) return undefined
   writeKey(store, id, key.next && { job: key.next.id })
@@ -80,6 +82,6 @@ export function finishDeduplication(store: Store, job: Job): Named | undefined {
 }
 
 export function forgetDeduplication(store: Store, job: Job): void {
-  const id = job.extras?.bullmq?.deduplicationId
+  const id = storedFieldsOf(job)?.deduplicationId
   if (id !== undefined && readKey(store, id)?.job === job.id) writeKey(store, id, undefined)
 }

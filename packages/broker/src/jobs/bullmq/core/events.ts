@@ -1,26 +1,17 @@
 // BullMQ's event stream. A row holds a run of events, so that one event costs little. An event's id
 // has the time of its row and a number; both only grow.
 
-import { present } from '@klamm/base'
 import type { BullmqWaits } from '@klamm/protocol/bullmq'
-import type { Job } from '../../state/job.ts'
-import { digits, end, kinds, numberAt } from '../../state/keys.ts'
+import { kinds } from '../../state/keys.ts'
 import type { Store } from '../../state/store.ts'
-import type { BullmqMeta, BullmqPending } from './fields.ts'
+import { digits, end, numberAt } from '../../table/core/key-parts.ts'
+import { metaOf, pendingOf } from './fields.ts'
 
 const defaultKept = 10_000
 /** A row may exceed the length by one event. */
 const maxRow = { events: 100, length: 32 * 1024 }
 const maxResponseLength = 1024 * 1024
 const maxTrimmedRows = 2_000
-
-export function metaOf({ meta }: Store): BullmqMeta {
-  return present(meta.bullmq, 'the store must be a BullMQ queue')
-}
-
-export function pendingOf({ bullmq }: Store): BullmqPending<Job> {
-  return present(bullmq, 'the store must be a BullMQ queue')
-}
 
 /** A numeric field of the queue's metadata. */
 export function setting(store: Store, name: string): number | undefined {

@@ -4,16 +4,17 @@
 import type { BullmqCommands, BullmqDenial, BullmqPast, NewBullmqJob } from '@klamm/protocol/bullmq'
 import { setError } from '../../rules/endings.ts'
 import { findJob, hasToken, takeToken } from '../../state/ids.ts'
-import { extrasOf, type Job, writeOwned } from '../../state/job.ts'
-import { detailKey, digits } from '../../state/keys.ts'
+import { extrasOf, type Job, writeDetail } from '../../state/job.ts'
+import { detailKey } from '../../state/keys.ts'
 import { listJob } from '../../state/states.ts'
 import type { Store } from '../../state/store.ts'
+import { digits } from '../../table/core/key-parts.ts'
 import { createJob, nextId } from './adding.ts'
 import { shortFormOf } from './attempts.ts'
 import { addChild } from './children.ts'
 import { deduplicate, readKey } from './deduplication.ts'
-import { metaOf } from './events.ts'
-import { fieldsOf, putBlocked, putDelayed, putWaiting } from './moves.ts'
+import { fieldsOf, metaOf } from './fields.ts'
+import { putBlocked, putDelayed, putWaiting } from './moves.ts'
 import { readScheduler } from './relations.ts'
 import { saveScheduler } from './schedulers.ts'
 
@@ -53,10 +54,10 @@ function writePast(store: Store, job: Job, past: BullmqPast): void {
   const hasDetails = (progress ?? failure) !== undefined || undefined
   Object.assign(fieldsOf(job), { started, processedOn, stalls, deferredFailure, hasDetails })
   job.attemptsMade = past.attemptsMade
-  if (progress !== undefined) writeOwned(rows, job, detailKey(job.number, 'progress'), progress)
-  if (failure !== undefined) writeOwned(rows, job, detailKey(job.number, 'failure'), failure)
+  if (progress !== undefined) writeDetail(rows, job, detailKey(job.number, 'progress'), progress)
+  if (failure !== undefined) writeDetail(rows, job, detailKey(job.number, 'failure'), failure)
   for (const [line, text] of logs.entries()) {
-    writeOwned(rows, job, detailKey(job.number, 'log', digits(line)), [nowMs, text])
+    writeDetail(rows, job, detailKey(job.number, 'log', digits(line)), [nowMs, text])
   }
   if (logs.length > 0) extrasOf(job).logLines = logs.length
   for (const { set, ...child } of children) addChild(store, job, set, child)

@@ -1,24 +1,12 @@
 // Walks the lists of a BullMQ queue, which tells jobs with a priority from the other waiting ones.
 
 import type { BullmqQueries, BullmqState } from '@klamm/protocol/bullmq'
-import { type Job, never, readJob } from '../../state/job.ts'
-import { digitCount, digits, end, kinds, numberAt } from '../../state/keys.ts'
+import { listedJob, never } from '../../state/job.ts'
+import { kinds } from '../../state/keys.ts'
 import type { Listed } from '../../state/listing.ts'
 import { waitingPrefix } from '../../state/states.ts'
 import type { Store } from '../../state/store.ts'
-import { after } from '../../table/core/rows.ts'
-
-/** The keys of `kinds.bullmq`, after their first character. */
-export const own = {
-  /** Deduplication id. */
-  deduplication: `${kinds.bullmq}d`,
-  /** State. The data points of the metrics. */
-  metrics: `${kinds.bullmq}m`,
-  /** Next time, scheduler id. */
-  next: `${kinds.bullmq}n`,
-  /** Scheduler id. */
-  scheduler: `${kinds.bullmq}s`,
-} as const
+import { after, digitCount, digits, end, numberAt } from '../../table/core/key-parts.ts'
 
 /** How many rows one query may pass over. */
 const maxSkipped = 50_000
@@ -29,7 +17,7 @@ function boundsOf({ state, before }: Pick<Range, 'state' | 'before'>): [from: st
   const whole = (prefix: string): [string, string] => [prefix, prefix + end]
   if (state === 'wait') return whole(waitingPrefix('', 0))
   if (state === 'prioritized') return [waitingPrefix('', 1), waitingPrefix('') + end]
-  if (state === 'schedulers') return whole(own.next)
+  if (state === 'schedulers') return whole(kinds.bullmqNext)
   if (state === 'waiting-children') return whole(kinds.blocked)
   if (state === 'failed') return whole(kinds.dead)
   if (state !== 'delayed' || before === undefined) return whole(kinds[state])
@@ -80,8 +68,8 @@ export function idsIn(store: Store, range: Range): BullmqQueries['range'][1] {
   })
   const ids = found.map(([key, value]) =>
     state === 'schedulers'
-      ? (JSON.parse(key.slice(own.next.length + digitCount)) as string)
-      : (readJob(store.rows, numberIn(key, value)) as Job).id,
+      ? (JSON.parse(key.slice(kinds.bullmqNext.length + digitCount)) as string)
+      : listedJob(store, numberIn(key, value)).id,
   )
   return { ids, cursor, skipped }
 }

@@ -3,15 +3,13 @@
 import { hasRoom, type Store } from '../../state/store.ts'
 import { addFlow } from './adding.ts'
 import { childChanged } from './children.ts'
-import { pendingOf } from './events.ts'
-import type { BullmqMessage } from './fields.ts'
+import { type BullmqMessage, pendingOf } from './fields.ts'
 import { postMessage, tellParent } from './moves.ts'
 import { removeAsChildren } from './removal.ts'
 
-/** Takes a message from an outbox. A queue that was created again as another kind drops it. */
+/** Takes a message from an outbox. */
 export function receiveMessage(store: Store, message: BullmqMessage): void {
-  if (store.bullmq === undefined) return
-  store.bullmq.messages.push(message)
+  pendingOf(store).messages.push(message)
   applyMessages(store)
 }
 

@@ -2,19 +2,20 @@
 // functions take a job that is in no list.
 
 import { type BullmqState, noToken } from '@klamm/protocol/bullmq'
-import { extrasOf, type Job, never, saveJob } from '../../state/job.ts'
+import { type Job, never, saveJob } from '../../state/job.ts'
 import { post } from '../../state/outbox.ts'
-import { listJob } from '../../state/states.ts'
+import { lengthChanged, listJob } from '../../state/states.ts'
 import type { Store } from '../../state/store.ts'
-import { emit, metaOf, pendingOf } from './events.ts'
-import type { BullmqFields, BullmqMessage, ChildChange } from './fields.ts'
-
-/** A job that another client has added gets its fields here. */
-export function fieldsOf(job: Job): BullmqFields {
-  const extras = extrasOf(job)
-  extras.bullmq ??= { timestamp: job.addedAt, delay: 0, started: 0 }
-  return extras.bullmq
-}
+import { emit } from './events.ts'
+import {
+  type BullmqFields,
+  type BullmqMessage,
+  type ChildChange,
+  fieldsOf,
+  metaOf,
+  pendingOf,
+  storedFieldsOf,
+} from './fields.ts'
 
 export function stateOf({ state, priority }: Job): BullmqState {
   if (state === 'waiting') return priority === 0 ? 'wait' : 'prioritized'
@@ -49,7 +50,7 @@ export function putBlocked(store: Store, job: Job, ...more: string[]): void {
 
 /** The token of the job's lock, unless that has expired. A new leader grants a full period. */
 export function tokenOf(store: Store, job: Job): string | undefined {
-  const lock = job.state === 'active' ? job.extras?.bullmq?.lock : undefined
+  const lock = job.state === 'active' ? storedFieldsOf(job)?.lock : undefined
   if (lock === undefined || lock[0] === noToken) return undefined
   // A clock that has jumped ahead must not end the locks of workers that are alive.
   const steadyMs = store.monotonicMs - Math.max(store.jumpedMs, pendingOf(store).sinceMs)
@@ -61,8 +62,8 @@ export function tokenOf(store: Store, job: Job): string | undefined {
 export function amend(store: Store, job: Job, change: () => void): void {
   const { length } = job
   change()
-  if (job.state === 'completed') store.meta.historyLength += job.length - length
-  saveJob(store.rows, job)
+  lengthChanged(store, job, length)
+  saveJob(store, job)
 }
 
 /** A message for this queue is applied at the end of the command; others go by the outbox. */
@@ -88,5 +89,5 @@ export function tellParent(
 }
 
 export function asChild(job: Job): Pick<Job, 'id'> & Pick<BullmqFields, 'parent'> {
-  return { id: job.id, parent: job.extras?.bullmq?.parent }
+  return { id: job.id, parent: storedFieldsOf(job)?.parent }
 }

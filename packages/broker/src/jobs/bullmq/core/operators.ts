@@ -2,25 +2,25 @@
 // BullMQ's rules, so that parents, deduplication keys and listeners learn of it.
 
 import { noToken } from '@klamm/protocol/bullmq'
-import type { JobOperation, JobOperations, JobRefusal, JobRules } from '@klamm/protocol/jobs'
+import type { JobOperation, JobRefusal, JobRules } from '@klamm/protocol/jobs'
+import type { OperationResult } from '../../state/adapters.ts'
 import { findJob } from '../../state/ids.ts'
 import { isFinal, type Job } from '../../state/job.ts'
 import { moveJob } from '../../state/states.ts'
 import type { Store } from '../../state/store.ts'
 import { endJob, revive } from './attempts.ts'
 import { promote } from './claiming.ts'
-import { pause } from './commands.ts'
+import { pause, runCommand } from './commands.ts'
+import { fieldsOf } from './fields.ts'
 import { applyMessages } from './messages.ts'
-import { fieldsOf } from './moves.ts'
 import { isPendingIteration } from './relations.ts'
 import { discard } from './removal.ts'
 import { removeScheduler } from './schedulers.ts'
 
-type Result = JobOperations[keyof JobOperations][1] | JobRefusal
-
 /** Returns undefined for an operation that works as in any queue. */
-export function applyAsBullmq(store: Store, operation: JobOperation): Result | undefined {
+export function applyAsBullmq(store: Store, operation: JobOperation): OperationResult | undefined {
   const { op } = operation
+  if (op === 'bullmq') return runCommand(store, operation.command)
   if (op === 'setGroup' || op === 'setScheduler' || op === 'importDead' || op === 'signal') {
     const message = `${op} does not work on a BullMQ queue; use BullMQ's API`
     return { refused: 'INVALID_REQUEST', message }
@@ -73,7 +73,10 @@ export function removeAsBullmq(store: Store, job: Job): boolean {
   return true
 }
 
-export function retryAsBullmq(store: Store, job: Job): void {
+/** A job of one of Klamm's flows is left to the rules, which know its dependencies. */
+export function retryAsBullmq(store: Store, job: Job): true | undefined {
+  if (job.extras?.pending !== undefined) return undefined
   revive(store, job, { resetsMade: true, resetsStarted: true })
   applyMessages(store)
+  return true
 }

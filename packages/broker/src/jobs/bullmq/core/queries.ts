@@ -1,35 +1,29 @@
-// The queries of BullMQ's backend, and what the tools of any queue are shown of its jobs.
+// The queries of BullMQ's backend.
 
-import {
-  type BullmqChild,
-  type BullmqFailure,
-  type BullmqJob,
-  type BullmqJobState,
-  type BullmqQueries,
-  type BullmqQuery,
-  type BullmqResult,
-  type Claimer,
-  childSets,
-  type StoredScheduler,
+import type {
+  BullmqChild,
+  BullmqFailure,
+  BullmqJob,
+  BullmqJobState,
+  BullmqQueries,
+  BullmqQuery,
+  BullmqResult,
+  Claimer,
 } from '@klamm/protocol/bullmq'
-import {
-  type DescribedScheduler,
-  type JobDependency,
-  jobLimits,
-  type StoreSummary,
-} from '@klamm/protocol/jobs'
 import { errorOf } from '../../rules/endings.ts'
 import { findJob } from '../../state/ids.ts'
 import { type Job, readJob } from '../../state/job.ts'
-import { detailKey, digits, end, kinds } from '../../state/keys.ts'
+import { detailKey, kinds } from '../../state/keys.ts'
 import { outboxTargets } from '../../state/outbox.ts'
-import { payloadOf, resultOf } from '../../state/states.ts'
+import { payloadOf, resultOf } from '../../state/payloads.ts'
 import type { Store } from '../../state/store.ts'
-import { isMaxed, limiterOf } from './claiming.ts'
+import { digits, end } from '../../table/core/key-parts.ts'
+import { limiterOf } from './claiming.ts'
 import { readKey } from './deduplication.ts'
-import { metaOf, pendingOf, setting } from './events.ts'
-import { idsIn, own } from './lists.ts'
-import { fieldsOf, stateOf, tokenOf } from './moves.ts'
+import { fieldsOf, metaOf, pendingOf } from './fields.ts'
+import { idsIn } from './lists.ts'
+import { stateOf, tokenOf } from './moves.ts'
+import { waitingWith } from './priorities.ts'
 import { childCount, childrenPrefix, readScheduler } from './relations.ts'
 
 type Name = keyof BullmqQueries
@@ -79,10 +73,7 @@ const answerers: {
     }
   },
   outbox: store => outboxTargets(store).map(({ topic }) => topic),
-  priority: (store, { priority }) =>
-    priority === 0
-      ? store.meta.counts.waiting - metaOf(store).prioritized
-      : (store.rows.read<number>(kinds.priority + digits(priority)) ?? 0),
+  priority: (store, { priority }) => waitingWith(store, priority),
   range: idsIn,
   logs(store, { id, skip, limit }) {
     const job = findJob(store, id)
@@ -103,7 +94,9 @@ const answerers: {
   scheduler: (store, { id }) => readScheduler(store, id) ?? null,
   metrics(store, { state }) {
     const metrics = metaOf(store).metrics?.[state]
-    return metrics ? { ...metrics, points: store.rows.read(own.metrics + state) ?? [] } : null
+    return metrics
+      ? { ...metrics, points: store.rows.read(kinds.bullmqMetrics + state) ?? [] }
+      : null
   },
 }
 
@@ -164,50 +157,11 @@ export function withClaimedJob<T>(store: Store, result: T, operation: unknown): 
   if (claimed?.job === undefined) return result
   // The request may be a repeat, or a later command of it may have ended the attempt.
   const fresh = store.workers.of(claimed.job) && pendingOf(store).claimed.get(claimed.job)
-  const job = fresh ?? readJob(store.rows, claimed.job)
+  const job = fresh ?? readJob(store, claimed.job)
   const token = (operation as { command?: { claimer?: Claimer } })?.command?.claimer?.token
   const isHeld = job?.state === 'active' && fieldsOf(job).lock?.[0] === token
   const described = isHeld ? describe(store, job) : undefined
   pendingOf(store).claimed.delete(claimed.job)
   const { value, sent } = result as BullmqResult
   return { value, claimed: { job: described }, sent }
-}
-
-/** Why BullMQ's own limits let no job start. */
-export function bullmqHeldBy(store: Store): StoreSummary['heldBy'] {
-  if (isMaxed(store)) return 'concurrency'
-  const limiter = limiterOf(store)
-  // Without a global limit, that of the last worker counts.
-  const max = setting(store, 'max') ?? metaOf(store).limiter?.[2] ?? 1
-  return limiter !== undefined && limiter.count >= max ? 'rate' : undefined
-}
-
-export function bullmqLimitsOf(store: Store): StoreSummary['limits'] {
-  const [max, windowMs] = [setting(store, 'max'), setting(store, 'duration')]
-  const rates = [store.rules.rate ?? [], max && windowMs ? { max, windowMs } : []].flat()
-  const concurrencies = [store.rules.concurrency || [], setting(store, 'concurrency') ?? []].flat()
-  return {
-    concurrency: concurrencies.sort((a, b) => a - b)[0],
-    rate: rates.sort((a, b) => a.max / a.windowMs - b.max / b.windowMs)[0],
-  }
-}
-
-/** The first children of a job, in the form of a flow's dependencies. */
-export function childrenAsDependencies(store: Store, job: Job): JobDependency[] {
-  const states = { unprocessed: undefined, processed: 'completed', ignored: 'dead', failed: 'dead' }
-  const found: JobDependency[] = []
-  for (const set of childSets) {
-    const prefix = childrenPrefix(job, set)
-    const state = states[set] as JobDependency['state']
-    store.rows.tree.scan(prefix, prefix + end, (_, value) => {
-      const { topic, queue, id } = JSON.parse(value) as BullmqChild
-      return found.push({ ref: `${queue}:${id}`, topic, partition: 0, id, state }) < jobLimits.items
-    })
-  }
-  return found
-}
-
-export function asKlammScheduler(scheduler: StoredScheduler): DescribedScheduler {
-  const { id, name, data, pattern, tz: timeZone, every: everyMs, next: nextAt } = scheduler
-  return { id, name, data, pattern, timeZone, everyMs, nextAt, missed: 'once' }
 }

@@ -1,22 +1,21 @@
-// Removes the jobs of a BullMQ queue: by id, with their children, by state, or all of them.
+// Removes the jobs of a BullMQ queue: by id, with their children, or by state.
 
 import {
   type BullmqChild,
   type BullmqCommands,
   type BullmqDenial,
-  bullmqStates,
   childSets,
 } from '@klamm/protocol/bullmq'
 import { deleteJob } from '../../rules/endings.ts'
 import { findJob } from '../../state/ids.ts'
-import { type Job, readJob } from '../../state/job.ts'
-import { end, kinds } from '../../state/keys.ts'
+import { type Job, listedJob, readJob } from '../../state/job.ts'
 import { hasRoom, type Store } from '../../state/store.ts'
+import { end } from '../../table/core/key-parts.ts'
 import { forgetDeduplication } from './deduplication.ts'
-import { emit, metaOf, pendingOf } from './events.ts'
-import type { RemovalMessage } from './fields.ts'
+import { emit } from './events.ts'
+import { fieldsOf, type RemovalMessage, storedFieldsOf } from './fields.ts'
 import { jobsIn } from './lists.ts'
-import { asChild, fieldsOf, stateOf, tell, tellParent, tokenOf } from './moves.ts'
+import { asChild, stateOf, tell, tellParent, tokenOf } from './moves.ts'
 import { childCount, childrenPrefix, isPendingIteration } from './relations.ts'
 
 const jobsPerCommand = 1_000
@@ -69,7 +68,7 @@ export function removeAsChildren(store: Store, message: RemovalMessage): void {
   const { parentTopic, onlyUnprocessed } = message
   for (const id of message.ids) {
     const job = findJob(store, id)
-    const parent = job?.extras?.bullmq?.parent
+    const parent = job && storedFieldsOf(job)?.parent
     // The id may belong to another job by now.
     if (job === undefined || parent?.id !== message.parent || parent.topic !== parentTopic) continue
     if (tokenOf(store, job) !== undefined || (onlyUnprocessed && job.state === 'dead')) continue
@@ -84,7 +83,7 @@ export function clean(store: Store, given: BullmqCommands['clean'][0]): BullmqCo
   const ids: string[] = []
   store.rows.charge(candidates.length * 100)
   for (const [i, { number, cursor }] of candidates.entries()) {
-    const job = readJob(store.rows, number) as Job
+    const job = listedJob(store, number)
     const { finishedOn, processedOn, timestamp } = fieldsOf(job)
     const isFinished = state === 'completed' || state === 'failed'
     const at = finishedOn ?? (state === 'prioritized' ? undefined : processedOn) ?? timestamp
@@ -111,37 +110,10 @@ export function trimFinished(
   let expired = 0
   for (let i = 0; i < jobsPerCommand && (excess() > 0 || age !== undefined); i++) {
     const [oldest] = jobsIn(store, { state }, 1)
-    const job = oldest && readJob(store.rows, oldest.number)
+    const job = oldest && readJob(store, oldest.number)
     if (job === undefined || (i > 0 && !hasRoom(store))) return
     const isExpired = age !== undefined && (fieldsOf(job).finishedOn ?? job.at) <= now - age * 1000
     if (excess() <= 0 && (!isExpired || ++expired > limit)) return
     discard(store, job, 'trimmed')
   }
-}
-
-export function obliterate(store: Store, force: boolean): boolean | BullmqDenial {
-  const { meta, rows } = store
-  if (!meta.isPaused) return { denied: 'notPaused' }
-  if (meta.counts.active > 0 && !force) return { denied: 'activeJobs' }
-  for (const state of bullmqStates) {
-    const jobs = jobsIn(store, { state }, jobsPerCommand)
-    for (const { number } of jobs) {
-      discard(store, readJob(rows, number) as Job, 'cleaned')
-      if (!hasRoom(store)) return true
-    }
-    if (jobs.length === jobsPerCommand) return true
-  }
-  for (const kind of [kinds.bullmq, kinds.event]) {
-    const keys: string[] = []
-    rows.tree.scan(kind, kind + end, key => keys.push(key) < jobsPerCommand)
-    for (const key of keys) rows.delete(key)
-    if (keys.length === jobsPerCommand) return true
-  }
-  const own = metaOf(store)
-  Object.assign(own, { lastId: 0, fields: [], limiter: undefined, metrics: undefined })
-  own.events.count = 0
-  pendingOf(store).events.length = 0
-  Object.assign(meta, { isPaused: false, schedulers: 0 })
-  rows.write(kinds.meta, meta)
-  return false
 }

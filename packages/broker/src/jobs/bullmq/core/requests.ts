@@ -1,6 +1,27 @@
 // The shapes and limits of the requests in protocol/bullmq.ts.
 
-import { bullmqStates, childSets, bullmqLimits as limits } from '@klamm/protocol/bullmq'
+import {
+  type BullmqChild,
+  type BullmqClient,
+  type BullmqCommand,
+  type BullmqCommands,
+  type BullmqFailure,
+  type BullmqNode,
+  type BullmqParent,
+  type BullmqPast,
+  type BullmqQuery,
+  type BullmqScheduler,
+  type BullmqWait,
+  bullmqStates,
+  type ChildSet,
+  type Claimer,
+  childSets,
+  type Deduplication,
+  type Iteration,
+  bullmqLimits as limits,
+  type NewBullmqJob,
+  type StoredScheduler,
+} from '@klamm/protocol/bullmq'
 import { jobLimits } from '@klamm/protocol/jobs'
 import {
   base64,
@@ -33,10 +54,10 @@ const payload = base64(jobLimits.payloadBytes)
 const options = text(limits.optionsLength)
 const priority = integer(0, jobLimits.priority)
 const cursor = optional(text(4_096))
-const finished = ['completed', 'failed']
+const finished = ['completed', 'failed'] as const
 
 const failure = optional(
-  object({
+  object<BullmqFailure>({
     reason: optional(text(limits.reasonLength)),
     stacktrace: optional(text(limits.stacktraceLength)),
   }),
@@ -51,14 +72,14 @@ const jobFields = {
   priority: optional(priority),
   lifo: flag,
   deduplication: optional(
-    object({
+    object<Deduplication>({
       ...{ id, ttl: optional(ms), extend: flag },
       ...{ replace: flag, reschedule: flag, keepLastIfActive: flag },
     }),
   ),
   schedulerId: optional(id),
   parent: optional(
-    object({
+    object<BullmqParent>({
       ...{ topic, id, queue: id, childQueue: id },
       onFailure: optional(oneOf(['fail', 'continue', 'ignore', 'remove'])),
     }),
@@ -68,12 +89,12 @@ const jobFields = {
 }
 
 const once = { token: key, keepMs: integer(1, 3_155_760_000_000) }
-const child = object({
+const child = object<BullmqChild & { readonly set: ChildSet }>({
   ...{ set: oneOf(childSets), topic, queue: id, id },
   value: optional(text(2 * jobLimits.payloadBytes)),
 })
 
-const past = object({
+const past = object<BullmqPast>({
   ...once,
   attemptsMade: count,
   attemptsStarted: count,
@@ -90,12 +111,14 @@ const past = object({
   isPending: flag,
 })
 
-const claimer = object({
+const claimer = object<Claimer>({
   worker: text(jobLimits.labelLength, 1),
   name: optional(label),
   token,
   lockMs: ms,
-  limiter: optional(object({ max: ms, duration: number(-(2 ** 40), 2 ** 40) })),
+  limiter: optional(
+    object<NonNullable<Claimer['limiter']>>({ max: ms, duration: number(-(2 ** 40), 2 ** 40) }),
+  ),
 })
 
 const schedulerFields = {
@@ -113,26 +136,42 @@ const schedulerFields = {
 }
 
 const wholeTime = integer(0, 253_402_300_799_999)
-const next = object({ options, priority: optional(priority), lifo: flag, at: optional(wholeTime) })
+const next = object<Iteration>({
+  options,
+  priority: optional(priority),
+  lifo: flag,
+  at: optional(wholeTime),
+})
 const ending = { id, token, now: time, failure, claimer: optional(claimer) }
-const node = object({ topic, job: object({ ...jobFields, id }), hasChildren: flag })
+/** Only a broker may say that a parent counts a child already. */
+const node = object<Omit<BullmqNode, 'isAttached'>>({
+  topic,
+  job: object<BullmqNode['job']>({ ...jobFields, id }),
+  hasChildren: flag,
+})
 
-export const commandShape: Shape = tagged('do', {
-  add: { job: object({ ...jobFields, id: optional(id) }), past: optional(past) },
+export const commandShape = tagged<BullmqCommand, 'do'>('do', {
+  add: { job: object<NewBullmqJob>({ ...jobFields, id: optional(id) }), past: optional(past) },
   flow: { nodes: list(node, limits.flowJobs, 1) },
   claim: { now: time, claimer },
   finish: {
     ...ending,
     result: optional(payload),
     attempts: ms,
-    keep: optional(object({ count: optional(ms), age: optional(ms), limit: optional(ms) })),
+    keep: optional(
+      object<NonNullable<BullmqCommands['finish'][0]['keep']>>({
+        count: optional(ms),
+        age: optional(ms),
+        limit: optional(ms),
+      }),
+    ),
     dataPoints: optional(integer(1, limits.dataPoints)),
   },
   delay: { ...ending, delay: ms },
   retry: { ...ending, lifo: flag },
   release: { id, token },
   waitForChildren: { id, token, child: optional(key) },
-  extend: { locks: list(object({ id, token }), jobLimits.items), ms },
+  extend: { locks: list(object<BullmqCommands['release'][0]>({ id, token }), jobLimits.items), ms },
   sweep: { maxStalls: ms, intervalMs: ms, cursor },
   revive: { id, state: oneOf(finished), lifo: flag, resetsMade: flag, resetsStarted: flag },
   reviveAll: { state: oneOf([...finished, 'delayed']), count: integer(1, 2 ** 31), until: ms },
@@ -156,11 +195,16 @@ export const commandShape: Shape = tagged('do', {
   setMeta: { fields: list(pair(label, or(null, label)), 100) },
   holdLimiter: { ms },
   removeDeduplication: { id, jobId: optional(id) },
-  setScheduler: { now: wholeTime, scheduler: object(schedulerFields), next },
+  setScheduler: { now: wholeTime, scheduler: object<BullmqScheduler>(schedulerFields), next },
   advanceScheduler: { now: wholeTime, id, after: id, next },
   importScheduler: {
     ...once,
-    scheduler: object({ ...schedulerFields, next: wholeTime, jobId: id, iterations: count }),
+    scheduler: object<StoredScheduler>({
+      ...schedulerFields,
+      next: wholeTime,
+      jobId: id,
+      iterations: count,
+    }),
   },
   removeScheduler: { id },
   publish: { fields: list(text(limits.eventLength), jobLimits.items), keep: optional(ms) },
@@ -172,7 +216,7 @@ const slice = { skip: integer(0, 2 ** 40), limit: integer(1, jobLimits.items) }
 /** An id that no job can have is not found, and is not an error. */
 const anyId = text(64 * 1024)
 
-export const bullmqQueryShape: Shape = tagged('get', {
+export const bullmqQueryShape = tagged<BullmqQuery, 'get'>('get', {
   job: { id: anyId },
   state: { id: anyId },
   overview: {},
@@ -193,13 +237,13 @@ export const bullmqQueryShape: Shape = tagged('get', {
 })
 
 const waiter = { client: label, waitMs: number(0, jobLimits.waitMs) }
-const eventId: Shape = value =>
+const eventId: Shape<string> = value =>
   typeof value === 'string' && /^\d{1,16}(-\d{1,16})?$/.test(value)
     ? undefined
     : { path: '', text: 'must be the id of an event, such as 1700000000000-1' }
-const client = object({ id: label, name: key, concurrency: optional(ms) })
+const client = object<BullmqClient>({ id: label, name: key, concurrency: optional(ms) })
 
-export const bullmqWaitShape: Shape = tagged('for', {
+export const bullmqWaitShape = tagged<BullmqWait, 'for'>('for', {
   job: { ...waiter, before: ms },
   events: { ...waiter, after: eventId },
   delivery: { ...waiter, sequence: count, topics: list(topic, limits.flowJobs) },

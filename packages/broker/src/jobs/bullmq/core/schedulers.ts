@@ -9,12 +9,13 @@ import type {
 } from '@klamm/protocol/bullmq'
 import { findJob } from '../../state/ids.ts'
 import { never } from '../../state/job.ts'
-import { digits, quoted } from '../../state/keys.ts'
+import { kinds } from '../../state/keys.ts'
+import { countSchedulers } from '../../state/meta.ts'
 import type { Store } from '../../state/store.ts'
+import { digits, quoted } from '../../table/core/key-parts.ts'
 import { createJob, enqueue, nextId } from './adding.ts'
 import { emit } from './events.ts'
-import { own } from './lists.ts'
-import { fieldsOf } from './moves.ts'
+import { fieldsOf } from './fields.ts'
 import { readScheduler } from './relations.ts'
 import { discard } from './removal.ts'
 
@@ -119,16 +120,16 @@ export function saveScheduler(
   before: StoredScheduler | undefined,
   now?: StoredScheduler,
 ): void {
-  const { rows, meta } = store
+  const { rows } = store
   const nextKey = ({ id, next }: StoredScheduler): string =>
-    own.next + digits(Math.min(next, never)) + quoted(id)
+    kinds.bullmqNext + digits(Math.min(next, never)) + quoted(id)
   if (before !== undefined) {
     rows.delete(nextKey(before))
-    rows.delete(own.scheduler + quoted(before.id))
-    meta.schedulers -= 1
+    rows.delete(kinds.bullmqScheduler + quoted(before.id))
+    countSchedulers(store, -1)
   }
   if (now === undefined) return
   rows.set(nextKey(now), '1')
-  rows.write(own.scheduler + quoted(now.id), now)
-  meta.schedulers += 1
+  rows.write(kinds.bullmqScheduler + quoted(now.id), now)
+  countSchedulers(store, 1)
 }

@@ -3,82 +3,57 @@
 // while there is no sign of such a client.
 
 import type { JobHeader } from '@klamm/protocol/jobs'
-import { readNote, writeNote } from '../../state/id-facts.ts'
-import type { Job } from '../../state/job.ts'
-import { digits, kinds } from '../../state/keys.ts'
-import { eventTargets, type JobNotice, post } from '../../state/outbox.ts'
-import { payloadOf } from '../../state/states.ts'
-import type { Store } from '../../state/store.ts'
-import { shareWorkerPrefix } from '../../state/workers.ts'
+import { eventOf } from '../../rules/endings.ts'
+import { type Job, readJob } from '../../state/job.ts'
+import { kinds } from '../../state/keys.ts'
+import { saveMeta } from '../../state/meta.ts'
+import { post } from '../../state/outbox.ts'
+import { payloadOf } from '../../state/payloads.ts'
+import { hasRoom, type Store } from '../../state/store.ts'
+import { after, digits, numberAt } from '../../table/core/key-parts.ts'
 
 /** Those clients keep jobs with the same id apart by the time in this header. */
 export const addedHeader = 'klamm.added'
 
 /** How far back they look for events, and so how long a sign of them counts. */
 export const eventsMs = 3_600_000
-/** As long as `Q.job-control` keeps a cancellation. */
-const cancellationMs = 30 * 86_400_000
 
-/** An id that a client has generated, and that therefore no other job has. */
-const generatedId = /^[0-9a-z]{1,9}\.[0-9a-z]{10}_[0-9a-z]+$/
+/** The queue's topics for events and for cancellations, as targets of the outbox. */
+export const eventTargets = {
+  events: { topic: '', partition: 1 },
+  control: { topic: '', partition: 2 },
+} as const
+
+/** The message for one of `eventTargets`. It is stored as JSON. */
+export interface OldEvent {
+  readonly type: 'completed' | 'cancelled' | 'progress'
+  readonly id: string
+  /** See `addedHeader`. */
+  readonly addedAt: number
+  readonly value?: string | undefined
+  readonly error?: string | undefined
+}
 
 /** Starts or continues to write events. Those that were left out in the last hour follow. */
-export function expectOldClients({ meta, rows, nowMs }: Store): void {
+export function expectOldClients(store: Store): void {
+  const { meta, nowMs } = store
   const { untilMs = 0, missed } = meta.events ?? {}
+  // Extending the time costs a commit, so not every sign does.
   if (untilMs > nowMs + eventsMs / 2) return
   const fromMs = Math.max(untilMs, nowMs - eventsMs)
   const more = { fromMs, toMs: nowMs, key: kinds.completed + digits(fromMs) }
   meta.events = { untilMs: nowMs + eventsMs, missed: untilMs > nowMs ? missed : more }
-  rows.write(kinds.meta, meta)
+  saveMeta(store)
 }
 
-type Notice = Pick<JobNotice, 'type' | 'value' | 'error'>
-
-export function writeEvent(store: Store, job: Job, notice: Notice): void {
+export function writeEvent(
+  store: Store,
+  job: Job,
+  event: Pick<OldEvent, 'type' | 'value' | 'error'>,
+): void {
   if (store.nowMs >= (store.meta.events?.untilMs ?? 0)) return
   const addedAt = addedAtOf(store, payloadOf(store, job).headers) ?? job.addedAt
-  post(store, eventTargets.events, { ...notice, id: job.id, addedAt })
-}
-
-/** Call before a running job is cancelled. */
-export function tellShareWorker(store: Store, job: Job): void {
-  if (store.workers.of(job.number)?.id.startsWith(shareWorkerPrefix) !== true) return
-  const { headers } = payloadOf(store, job)
-  const addedAt = Math.max(store.nowMs, deliveredAddedAt(store, job.id, headers) ?? 0)
-  noteCancellation(store, job.id, addedAt, store.nowMs)
-  post(store, eventTargets.control, { type: 'cancelled', id: job.id, addedAt })
-}
-
-/** For jobs that have not reached the store yet. */
-export function noteCancellation(
-  store: Store,
-  id: string,
-  clientMs: number,
-  brokerMs: number,
-): void {
-  const [earlierMs = 0] = readNote(store, 'cancelled', id) ?? []
-  const times = [Math.max(clientMs, earlierMs), brokerMs] as const
-  writeNote(store, 'cancelled', id, times, brokerMs + cancellationMs)
-}
-
-/** Whether the noted cancellation of the job's id is meant for this job, and not an earlier one. */
-export function isCancelled(store: Store, job: Job): boolean {
-  const times = readNote(store, 'cancelled', job.id)
-  if (times === undefined) return false
-  const addedAt = addedAtOf(store, payloadOf(store, job).headers)
-  if (addedAt !== undefined) return addedAt <= times[0]
-  return generatedId.test(job.id) || Math.min(job.addedAt, job.timestamp) <= Math.max(...times)
-}
-
-/** A worker would skip the job unless it counts as added after the last cancellation of its id. */
-export function deliveredAddedAt(
-  store: Store,
-  id: string,
-  headers: readonly JobHeader[] | undefined,
-): number | undefined {
-  const [cancelledMs] = readNote(store, 'cancelled', id) ?? []
-  if (cancelledMs === undefined) return addedAtOf(store, headers)
-  return Math.max(cancelledMs + 1, addedAtOf(store, headers) ?? 0)
+  post<OldEvent>(store, eventTargets.events, { ...event, id: job.id, addedAt })
 }
 
 export function addedAtOf(
@@ -88,4 +63,36 @@ export function addedAtOf(
   const value = headers?.findLast(([key]) => key === addedHeader)?.[1]
   const text = value ? textOf(value) : ''
   return /^\d{1,15}$/.test(text) ? Number(text) : undefined
+}
+
+/**
+ * Writes the events of the jobs that finished before an older client showed up. Returns true if
+ * some are left.
+ */
+export function writeMissedEvents(store: Store): boolean {
+  const { meta, rows } = store
+  const { events } = meta
+  if (events?.missed === undefined) return false
+  const { missed } = events
+  saveMeta(store)
+  while (hasRoom(store)) {
+    const kind = missed.key.slice(0, 1)
+    const [key] = rows.first(kind, missed.key) ?? []
+    const isDue = key !== undefined && numberAt(key, 1) <= missed.toMs
+    const job = isDue ? readJob(store, numberAt(key)) : undefined
+    if (job !== undefined) {
+      const { result: value, error } = eventOf(store, job)
+      writeEvent(store, job, {
+        type: job.state === 'completed' ? job.state : 'cancelled',
+        value,
+        error,
+      })
+    }
+    if (!isDue && kind === kinds.cancelled) {
+      events.missed = undefined
+      return false
+    }
+    missed.key = isDue ? after(key) : kinds.cancelled + digits(missed.fromMs)
+  }
+  return true
 }

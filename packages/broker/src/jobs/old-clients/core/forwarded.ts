@@ -3,18 +3,23 @@
 // applies them, so a record takes effect once (invariant JOB-9).
 
 import type { ShareState } from '../../../coordinator/share/core/share-state.ts'
-import { addProduced, adoptShareState, type ProducedJob } from '../../rules/arrivals.ts'
+import { addProduced } from '../../rules/arrivals.ts'
 import { cancelJob, deleteJob } from '../../rules/endings.ts'
-import { readNote, writeNote } from '../../state/id-facts.ts'
+import { setProgress } from '../../rules/progress.ts'
+import type { ProducedJob } from '../../state/adapters.ts'
+import { readFact, writeFact } from '../../state/id-facts.ts'
 import { findJob } from '../../state/ids.ts'
-import { extrasOf, isFinal, type Job, readJob, saveJob, writeOwned } from '../../state/job.ts'
-import { detailKey, kinds, quoted } from '../../state/keys.ts'
-import { payloadOf } from '../../state/states.ts'
+import { isFinal, type Job, readJob } from '../../state/job.ts'
+import { kinds } from '../../state/keys.ts'
+import { payloadOf } from '../../state/payloads.ts'
 import type { Store } from '../../state/store.ts'
-import { shareWorkerPrefix } from '../../state/workers.ts'
-import { addedAtOf, expectOldClients, isCancelled, noteCancellation } from './events.ts'
+import { isShareMember } from '../../state/workers.ts'
+import { quoted } from '../../table/core/key-parts.ts'
+import { adoptShareState } from './arrivals.ts'
+import { isCancelled, rememberCancellation } from './cancellations.ts'
+import { addedAtOf, expectOldClients } from './events.ts'
 
-export interface FedEvent {
+export interface ForwardedEvent {
   readonly is: 'cancelled' | 'redriven' | 'completed' | 'progress'
   readonly offset: number
   readonly id: string
@@ -24,8 +29,8 @@ export interface FedEvent {
   readonly error: string | undefined
 }
 
-export type FedItem =
-  | FedEvent
+export type ForwardedItem =
+  | ForwardedEvent
   | (ProducedJob & { readonly is: 'job' })
   | {
       readonly is: 'window'
@@ -41,15 +46,18 @@ export type FedItem =
       readonly untilMs: number
     }
 
-/** With `end` 0 and no `state`, it only asks for the position. */
-export interface Feed {
+/**
+ * The message of the operation `feed`, as JSON. With `end` 0 and no `state`, it only asks for the
+ * position.
+ */
+export interface Forwarded {
   /** The sender's leader epoch, and an offset up to which its log is that of earlier leaders. */
   readonly epoch: number
   readonly epochStart: number
   /** The items are those from the store's position up to this offset. */
   readonly end: number
-  readonly items: readonly FedItem[]
-  /** For the first feed of a priority topic that the share group has consumed. */
+  readonly items: readonly ForwardedItem[]
+  /** For the first message from a priority topic that the share group has consumed. */
   readonly state?: ShareState | undefined
   /** A client is reading `Q.job-events`. */
   readonly isRead?: boolean | undefined
@@ -58,7 +66,7 @@ export interface Feed {
 type Position = [offset: number, epoch: number]
 
 function keyOf(source: string): string {
-  return `${kinds.inbox}f${quoted(source)}`
+  return kinds.forwardedPosition + quoted(source)
 }
 
 export function positionIn({ rows }: Store, source: string): number {
@@ -66,30 +74,31 @@ export function positionIn({ rows }: Store, source: string): number {
 }
 
 /** Returns the offset of the next record that the store needs; null if it has had none. */
-export function applyFeed(store: Store, source: string, feed: Feed): number | null {
-  const { epoch, items, state } = feed
-  if (feed.isRead === true) expectOldClients(store)
+export function applyForwarded(store: Store, source: string, message: Forwarded): number | null {
+  const { epoch, items, state } = message
+  if (message.isRead === true) expectOldClients(store)
   const stored = store.rows.read<Position>(keyOf(source))
-  if (stored === undefined && state === undefined && feed.end === 0) return null
+  if (stored === undefined && state === undefined && message.end === 0) return null
   let [position, storedEpoch] = stored ?? [state?.startOffset ?? 0, -1]
   if (epoch < storedEpoch) return position
   // After an unclean election, new records can have offsets that the store has seen.
-  if (epoch > storedEpoch) position = Math.min(position, feed.epochStart)
+  if (epoch > storedEpoch) position = Math.min(position, message.epochStart)
   if (stored === undefined && state !== undefined) adoptShareState(store, source, state)
+  // No record becomes a job before the store has all cancellations. The sender tries again.
   const isEarly = store.meta.upgrade === 'state' && items.some(({ is }) => is === 'job')
   if (!isEarly) {
     for (const item of items) if (item.offset >= position) applyItem(store, source, item)
-    position = Math.max(position, feed.end)
+    position = Math.max(position, message.end)
   }
   if (position !== stored?.[0] || epoch !== storedEpoch)
     store.rows.write(keyOf(source), [position, epoch])
   return position
 }
 
-function applyItem(store: Store, source: string, item: FedItem): void {
+function applyItem(store: Store, source: string, item: ForwardedItem): void {
   if (item.is === 'job') addProduced(store, source, item)
-  else if (item.is === 'window') writeNote(store, 'window', item.id, true, item.untilMs)
-  else if (item.is === 'retry') writeNote(store, 'retry', item.id, item.key, item.untilMs)
+  else if (item.is === 'window') writeFact(store, 'window', item.id, true, item.untilMs)
+  else if (item.is === 'retry') writeFact(store, 'retry', item.id, item.key, item.untilMs)
   else if (item.is === 'cancelled') cancel(store, item)
   else if (item.is === 'redriven') removeRedriven(store, item)
   else report(store, item)
@@ -97,8 +106,8 @@ function applyItem(store: Store, source: string, item: FedItem): void {
 
 /** The latest job with the id, and the one before it if that had not finished or is dead. */
 function jobsWith(store: Store, id: string): Job[] {
-  const earlier = readNote(store, 'earlier', id)
-  const jobs = [findJob(store, id), earlier === undefined ? earlier : readJob(store.rows, earlier)]
+  const earlier = readFact(store, 'earlier', id)
+  const jobs = [findJob(store, id), earlier === undefined ? earlier : readJob(store, earlier)]
   return jobs.filter(
     (job, i): job is Job => job !== undefined && (i === 0 || job.number !== jobs[0]?.number),
   )
@@ -108,15 +117,15 @@ function addedAt(store: Store, job: Job): number | undefined {
   return addedAtOf(store, payloadOf(store, job).headers)
 }
 
-function cancel(store: Store, { id, addedAt = 0, appendedAt }: FedEvent): void {
-  noteCancellation(store, id, addedAt, appendedAt)
+function cancel(store: Store, { id, addedAt = 0, appendedAt }: ForwardedEvent): void {
+  rememberCancellation(store, id, addedAt, appendedAt)
   for (const job of jobsWith(store, id)) {
     if (!isFinal(job.state) && isCancelled(store, job)) cancelJob(store, job)
   }
 }
 
 /** The dead job lives on as a new one, which has the time of the event. */
-function removeRedriven(store: Store, event: FedEvent): void {
+function removeRedriven(store: Store, event: ForwardedEvent): void {
   for (const job of jobsWith(store, event.id)) {
     const isOlder = job.at <= event.appendedAt && (addedAt(store, job) ?? 0) < (event.addedAt ?? 0)
     if (job.state === 'dead' && isOlder) deleteJob(store, job)
@@ -124,19 +133,14 @@ function removeRedriven(store: Store, event: FedEvent): void {
 }
 
 /** A result is held until the worker accepts the job, which it does next. */
-function report(store: Store, event: FedEvent): void {
+function report(store: Store, event: ForwardedEvent): void {
   const { id, value, error } = event
-  const jobs = jobsWith(store, id).filter(
-    ({ number }) => store.workers.of(number)?.id.startsWith(shareWorkerPrefix) === true,
-  )
+  const jobs = jobsWith(store, id).filter(({ number }) => isShareMember(store.workers.of(number)))
   const job = jobs.find(each => addedAt(store, each) === event.addedAt) ?? jobs[0]
   if (job === undefined) return
   if (event.is === 'completed') {
     store.workers.results.set(job.number, { result: value, error })
     return
   }
-  extrasOf(job)
-  writeOwned(store.rows, job, detailKey(job.number, 'progress'), value ?? '')
-  saveJob(store.rows, job)
-  store.watchers.emit({ id, state: 'active', progress: value ?? '' }, false)
+  setProgress(store, job, value ?? '')
 }

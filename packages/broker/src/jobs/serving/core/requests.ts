@@ -1,10 +1,30 @@
-// The shapes and limits of the requests in protocol/jobs.ts.
+// The shapes and limits of the requests in protocol/jobs.ts. The parts that only BullMQ's queues
+// know are arguments.
 
-import { jobParts, jobStates, jobLimits as limits } from '@klamm/protocol/jobs'
-import { bullmqQueryShape, bullmqWaitShape, commandShape } from '../../bullmq/core/requests.ts'
+import type { BullmqCommand, BullmqQuery, BullmqWait } from '@klamm/protocol/bullmq'
+import {
+  type AlterJobsBody,
+  type Claim,
+  type ClaimJobsBody,
+  type FlowNode,
+  type GroupRules,
+  type JobBackoff,
+  type JobOperation,
+  type JobOutcome,
+  type JobQuery,
+  type JobRate,
+  type JobRules,
+  jobParts,
+  jobStates,
+  jobLimits as limits,
+  type NewJob,
+  type SchedulerDefinition,
+  type StepWait,
+} from '@klamm/protocol/jobs'
 import {
   base64,
   boolean,
+  checkedLater,
   integer,
   list,
   number,
@@ -31,19 +51,20 @@ const payload = base64(limits.payloadBytes)
 const claim = pair(counter, count)
 const state = oneOf(jobStates)
 const cursor = optional(text(4_096))
-const anything: Shape = () => undefined
 
 const changeableRules = {
   priority: optional(integer(-limits.priority, limits.priority)),
   attempts: optional(integer(1, limits.attempts)),
-  backoff: optional(object({ delayMs: duration, maxDelayMs: duration, jitter: number(0, 1) })),
+  backoff: optional(
+    object<JobBackoff>({ delayMs: duration, maxDelayMs: duration, jitter: number(0, 1) }),
+  ),
   timeoutMs: optional(duration),
 }
 
-export const claimNameShape: Shape = claim
-export const rulesShape: Shape = object({ ...changeableRules, group: optional(label) })
+export const claimNameShape: Shape<Claim> = claim
+export const rulesShape = object<JobRules>({ ...changeableRules, group: optional(label) })
 
-const job = object({
+const job = object<NewJob>({
   id,
   name: label,
   data: or(null, payload),
@@ -57,7 +78,7 @@ const job = object({
 
 const target = { topic: text(249, 1), partition: count }
 
-const flowNode = object({
+const flowNode = object<FlowNode>({
   ...target,
   ref: name,
   job,
@@ -65,7 +86,7 @@ const flowNode = object({
   runsAfterFailure: optional(boolean),
 })
 
-const scheduler = object({
+const scheduler = object<SchedulerDefinition>({
   id: name,
   pattern: optional(name),
   timeZone: optional(name),
@@ -77,73 +98,74 @@ const scheduler = object({
   rules: optional(rulesShape),
 })
 
-const groupRules = object({
+const groupRules = object<GroupRules>({
   concurrency: optional(count),
-  rate: optional(object({ max: count, windowMs: integer(1, 3_155_760_000_000) })),
+  rate: optional(object<JobRate>({ max: count, windowMs: integer(1, 3_155_760_000_000) })),
   isPaused: optional(boolean),
 })
 
-export const operationShape: Shape = tagged('op', {
-  add: { job, partitions: optional(count) },
-  hold: { id, token: name, target: optional(count) },
-  flow: { id, nodes: list(flowNode, limits.flowJobs, 1) },
-  cancel: { id },
-  remove: { id, only: optional(state) },
-  retry: { id, only: optional(state) },
-  promote: { id },
-  update: {
-    id,
-    data: optional(payload),
-    rules: optional(object(changeableRules)),
-    runAt: optional(time),
-  },
-  bulk: {
-    action: oneOf(['remove', 'retry']),
-    state: oneOf(jobStates.filter(each => each !== 'active')),
-    group: optional(label),
-    until: optional(time),
-    cursor,
-  },
-  pause: { isPaused: boolean },
-  setGroup: {
-    group: label,
-    rules: groupRules,
-    keeps: optional(list(oneOf(['concurrency', 'rate', 'isPaused']), 3)),
-  },
-  setScheduler: { scheduler },
-  removeScheduler: { id: name },
-  signal: { id, name, value: payload },
-  progress: { claim, value: payload },
-  log: { claim, text: text(limits.logLineLength) },
-  step: { claim, name, value: payload, startedAt: time },
-  importDead: {
-    source: name,
-    offset: counter,
-    job,
-    attemptsMade: count,
-    failedAt: time,
-    error: text(limits.errorLength),
-    stack: optional(text(limits.stackLength)),
-  },
-  bullmq: { command: commandShape },
-  feed: { source: name, message: text(Number.POSITIVE_INFINITY) },
-  deliver: { source: name, sequence: counter, message: text(Number.POSITIVE_INFINITY) },
-})
+export const operationShapeWith = (command: Shape<BullmqCommand>): Shape<JobOperation> =>
+  tagged<JobOperation, 'op'>('op', {
+    add: { job, partitions: optional(count) },
+    hold: { id, token: name, target: optional(count) },
+    flow: { id, nodes: list(flowNode, limits.flowJobs, 1) },
+    cancel: { id },
+    remove: { id, only: optional(state) },
+    retry: { id, only: optional(state) },
+    promote: { id },
+    update: {
+      id,
+      data: optional(payload),
+      rules: optional(object<Omit<JobRules, 'group'>>(changeableRules)),
+      runAt: optional(time),
+    },
+    bulk: {
+      action: oneOf(['remove', 'retry']),
+      state: oneOf(jobStates.filter(each => each !== 'active')),
+      group: optional(label),
+      until: optional(time),
+      cursor,
+    },
+    pause: { isPaused: boolean },
+    setGroup: {
+      group: label,
+      rules: groupRules,
+      keeps: optional(list(oneOf(['concurrency', 'rate', 'isPaused']), 3)),
+    },
+    setScheduler: { scheduler },
+    removeScheduler: { id: name },
+    signal: { id, name, value: payload },
+    progress: { claim, value: payload },
+    log: { claim, text: text(limits.logLineLength) },
+    step: { claim, name, value: payload, startedAt: time },
+    importDead: {
+      source: name,
+      offset: counter,
+      job,
+      attemptsMade: count,
+      failedAt: time,
+      error: text(limits.errorLength),
+      stack: optional(text(limits.stackLength)),
+    },
+    bullmq: { command },
+    feed: { source: name, message: text(Number.POSITIVE_INFINITY) },
+    deliver: { source: name, sequence: counter, message: text(Number.POSITIVE_INFINITY) },
+  })
 
 /** The operations are checked one by one, so that an invalid one does not fail the others. */
-export const alterShape: Shape = object({
+export const alterShape = object<AlterJobsBody>({
   session: optional(name),
   sequence: optional(counter),
-  operations: list(anything, limits.items, 1),
+  operations: list(checkedLater<JobOperation>(), limits.items, 1),
 })
 
-const wait = tagged('kind', {
+const wait = tagged<StepWait, 'kind'>('kind', {
   sleep: { name, ms: duration },
   event: { name, ms: optional(duration) },
   invoke: { name, ...target, job },
 })
 
-export const outcomeShape: Shape = tagged('is', {
+export const outcomeShape = tagged<JobOutcome, 'is'>('is', {
   completed: { claim, result: optional(payload), error: optional(text(limits.errorLength)) },
   failed: {
     claim,
@@ -158,11 +180,11 @@ export const outcomeShape: Shape = tagged('is', {
 const waitMs = number(0, limits.waitMs)
 
 /** The outcomes are checked one by one. */
-export const claimShape: Shape = object({
+export const claimShape = object<ClaimJobsBody>({
   worker: name,
   sequence: counter,
   label: optional(label),
-  outcomes: optional(list(anything, limits.items)),
+  outcomes: optional(list(checkedLater<JobOutcome>(), limits.items)),
   capacity: integer(0, limits.capacity),
   maxSuspicion: optional(count),
   waitMs: optional(waitMs),
@@ -175,24 +197,28 @@ const ids = list(id, limits.items)
 const page = { limit: integer(1, limits.items), cursor }
 const parts = optional(list(oneOf(jobParts), jobParts.length))
 
-export const queryShape: Shape = tagged('op', {
-  summary: {},
-  find: { ids, parts },
-  reserved: { ids },
-  retryKey: { id },
-  list: {
-    ...page,
-    state: optional(state),
-    order: optional(oneOf(['oldest', 'newest', 'run'])),
-    name: optional(label),
-    group: optional(label),
-    search: optional(text(4 * limits.labelLength)),
-    parts,
-  },
-  dependencies: { ...page, id },
-  groups: { ...page, group: optional(label) },
-  schedulers: page,
-  bullmq: { queries: list(bullmqQueryShape, limits.items, 1) },
-  bullmqWait: { wait: bullmqWaitShape },
-  watch: { watcher: name, add: optional(ids), remove: optional(ids), waitMs },
-})
+export const queryShapeWith = (
+  bullmqQuery: Shape<BullmqQuery>,
+  bullmqWait: Shape<BullmqWait>,
+): Shape<JobQuery> =>
+  tagged<JobQuery, 'op'>('op', {
+    summary: {},
+    find: { ids, parts },
+    reserved: { ids },
+    retryKey: { id },
+    list: {
+      ...page,
+      state: optional(state),
+      order: optional(oneOf(['oldest', 'newest', 'run'])),
+      name: optional(label),
+      group: optional(label),
+      search: optional(text(4 * limits.labelLength)),
+      parts,
+    },
+    dependencies: { ...page, id },
+    groups: { ...page, group: optional(label) },
+    schedulers: page,
+    bullmq: { queries: list(bullmqQuery, limits.items, 1) },
+    bullmqWait: { wait: bullmqWait },
+    watch: { watcher: name, add: optional(ids), remove: optional(ids), waitMs },
+  })

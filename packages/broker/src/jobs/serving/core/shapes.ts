@@ -9,7 +9,24 @@ export interface Problem {
   readonly isTooLarge?: boolean
 }
 
-export type Shape = (value: unknown) => Problem | undefined
+/**
+ * Checks that a value is a `T`. A shape fits only its exact type, so a request's type and its check
+ * cannot differ by a field, or by whether one is optional.
+ */
+export interface Shape<T> {
+  (value: unknown): Problem | undefined
+  /** Never set. It makes the compiler compare `T` in both directions. */
+  readonly type?: (value: T) => T
+}
+
+export type FieldShapes<T> = { readonly [Name in keyof Required<T>]: Shape<T[Name]> }
+
+/** The fields of each member of a union, by the value of its field `Tag`. */
+type Variants<T extends Record<Tag, string>, Tag extends string> = {
+  readonly [Name in T[Tag]]: FieldShapes<Omit<Extract<T, Record<Tag, Name>>, Tag>>
+}
+
+type Check = (value: unknown) => Problem | undefined
 
 function expected(what: string): Problem {
   return { path: '', text: `must be ${what}` }
@@ -19,10 +36,10 @@ function tooLarge(size: number, limit: number, unit: string): Problem {
   return { path: '', text: `has ${size} ${unit}, but the limit is ${limit}`, isTooLarge: true }
 }
 
-export const boolean: Shape = value =>
+export const boolean: Shape<boolean> = value =>
   typeof value === 'boolean' ? undefined : expected('a boolean')
 
-export function text(max: number, min = 0): Shape {
+export function text(max: number, min = 0): Shape<string> {
   return value => {
     if (typeof value !== 'string') return expected('a string')
     if (value.length > max) return tooLarge(value.length, max, 'characters')
@@ -32,7 +49,7 @@ export function text(max: number, min = 0): Shape {
 
 const base64Pattern = /^[A-Za-z0-9+/]*={0,2}$/
 
-export function base64(maxBytes: number): Shape {
+export function base64(maxBytes: number): Shape<string> {
   return value => {
     if (typeof value !== 'string' || !base64Pattern.test(value)) return expected('base64')
     const bytes = Math.floor(value.length * 0.75)
@@ -40,31 +57,31 @@ export function base64(maxBytes: number): Shape {
   }
 }
 
-export function number(min: number, max: number): Shape {
+export function number(min: number, max: number): Shape<number> {
   const problem = expected(`a number from ${min} to ${max}`)
   return value => (typeof value === 'number' && value >= min && value <= max ? undefined : problem)
 }
 
-export function integer(min: number, max: number): Shape {
+export function integer(min: number, max: number): Shape<number> {
   const [inRange, problem] = [number(min, max), expected(`an integer from ${min} to ${max}`)]
   return value => (Number.isInteger(value) && inRange(value) === undefined ? undefined : problem)
 }
 
-export function oneOf(values: readonly string[]): Shape {
+export function oneOf<const T extends string>(values: readonly T[]): Shape<NoInfer<T>> {
   const problem = expected(`one of ${values.join(', ')}`)
-  return value => (values.includes(value as string) ? undefined : problem)
+  return value => (values.includes(value as T) ? undefined : problem)
 }
 
 /** Also accepts the value `other`. */
-export function or(other: unknown, shape: Shape): Shape {
+export function or<const Other, T>(other: Other, shape: Shape<T>): Shape<NoInfer<T | Other>> {
   return value => (value === other ? undefined : shape(value))
 }
 
-export function optional(shape: Shape): Shape {
+export function optional<T>(shape: Shape<T>): Shape<T | undefined> {
   return or(undefined, shape)
 }
 
-export function list(item: Shape, max: number, min = 0): Shape {
+export function list<T>(item: Shape<T>, max: number, min = 0): Shape<readonly T[]> {
   return value => {
     if (!Array.isArray(value) || value.length < min) return expected(`a list of ${min} or more`)
     if (value.length > max) return tooLarge(value.length, max, 'items')
@@ -76,15 +93,24 @@ export function list(item: Shape, max: number, min = 0): Shape {
   }
 }
 
-export function pair(first: Shape, second: Shape): Shape {
+export function pair<A, B>(first: Shape<A>, second: Shape<B>): Shape<readonly [A, B]> {
   return value =>
     Array.isArray(value) && value.length === 2
       ? (first(value[0]) ?? second(value[1]))
       : expected('a list of two')
 }
 
+/** Accepts anything. For the items of a list that are checked and refused one by one. */
+export function checkedLater<T>(): Shape<T> {
+  return () => undefined
+}
+
 /** Unknown fields are refused, because parts of a request are stored as they are. */
-export function object(fields: Readonly<Record<string, Shape>>): Shape {
+export function object<T>(fields: NoInfer<FieldShapes<T>>): Shape<T> {
+  return objectWith(fields as Readonly<Record<string, Check>>)
+}
+
+function objectWith(fields: Readonly<Record<string, Check>>): Check {
   const shapes = new Map(Object.entries(fields))
   const required = [...shapes.keys()].filter(name => fields[name]?.(undefined) !== undefined)
   return value => {
@@ -105,13 +131,16 @@ export function object(fields: Readonly<Record<string, Shape>>): Shape {
 }
 
 /** An object whose field `tag` says which other fields it has. */
-export function tagged(
-  tag: string,
-  variants: Readonly<Record<string, Readonly<Record<string, Shape>>>>,
-): Shape {
+export function tagged<T extends Record<Tag, string>, Tag extends string>(
+  tag: Tag,
+  variants: Variants<T, Tag>,
+): Shape<T> {
   const names = oneOf(Object.keys(variants))
-  const shapes = new Map<unknown, Shape>(
-    Object.entries(variants).map(([name, fields]) => [name, object({ [tag]: names, ...fields })]),
+  const shapes = new Map<unknown, Check>(
+    Object.entries<object>(variants).map(([name, fields]) => [
+      name,
+      objectWith({ [tag]: names, ...fields }),
+    ]),
   )
   return value => {
     const name = (value as Record<string, unknown> | null | undefined)?.[tag]
@@ -119,7 +148,7 @@ export function tagged(
   }
 }
 
-export function refusalOf(shape: Shape, value: unknown, what: string): JobRefusal | undefined {
+export function refusalOf(shape: Check, value: unknown, what: string): JobRefusal | undefined {
   const problem = shape(value)
   if (problem === undefined) return undefined
   const refused = problem.isTooLarge === true ? 'MESSAGE_TOO_LARGE' : 'INVALID_REQUEST'

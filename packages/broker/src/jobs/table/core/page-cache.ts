@@ -1,5 +1,7 @@
 // Limits the memory that the pages of all job tables on a broker occupy.
 
+import { assert } from '@klamm/base'
+
 export interface CachedPage {
   /** Set on each use. Such a page survives one round of eviction. */
   isUsed: boolean
@@ -30,6 +32,7 @@ export class PageCache {
   }
 
   add(page: CachedPage): void {
+    assert(!this.#clean.has(page), 'a page must be charged to the cache once')
     this.#clean.add(page)
     this.#cleanBytes += page.heldBytes
   }

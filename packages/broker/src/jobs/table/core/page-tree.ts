@@ -4,12 +4,14 @@
 //
 // Pages are not merged. An empty one is removed, and a sparse one is small on disk.
 
+import { assert } from '@klamm/base'
 import { type Bytes, ByteWriter, bytesOf, compare, copy, lineFeed, type Utf8 } from './bytes.ts'
 import { maxBytes, Page, type PageOwner } from './page.ts'
 import type { PageCache } from './page-cache.ts'
 
 /** What locates a tree among its pages. */
 export interface TreeRoot {
+  /** The name of the root page. */
   readonly page: number
   /** The name of the newest page. */
   readonly pageCount: number
@@ -50,6 +52,7 @@ export class PageTree implements PageOwner {
   readonly utf8: Utf8
   readonly #read: TreeOptions['read']
   readonly #cache: PageCache
+  /** The pages in memory: all changed ones, and those in the cache. */
   readonly #pages = new Map<number, Page>()
   /** Null for a removed page. */
   #changed = new Map<number, Page | null>()
@@ -176,6 +179,7 @@ export class PageTree implements PageOwner {
   }
 
   onEvicted(page: Page): void {
+    assert(!page.isChanged, 'a changed page must stay in memory until it is sealed')
     this.#pages.delete(page.name)
     this.#fingers.fill(undefined)
   }
@@ -185,6 +189,7 @@ export class PageTree implements PageOwner {
     this.#fingers.fill(undefined)
     this.#cache.unstoredBytes -= this.#changedBytes
     this.#changedBytes = 0
+    assert(this.#cache.unstoredBytes >= 0, 'a tree must free only what it has charged')
   }
 
   #encode(key: string): ByteWriter {
@@ -272,6 +277,7 @@ export class PageTree implements PageOwner {
   }
 
   #link(parent: Page, row: number, child: Page): void {
+    assert(!parent.isLeaf && child.count > 0, 'an inner page must link to pages that have rows')
     const keyLength = child.keyLength(0)
     const line = bytesOf(new Uint8Array(keyLength + 1 + nameBytes))
     copy(child.bytes, child.keyAt(0), keyLength + 1, line, 0)
@@ -323,6 +329,7 @@ export class PageTree implements PageOwner {
   }
 
   #drop(page: Page): void {
+    assert(page.count <= (page.isLeaf ? 0 : 1), 'a dropped page must take no rows with it')
     this.#noteChange(page)
     this.#charge(page, 0)
     this.#pages.delete(page.name)

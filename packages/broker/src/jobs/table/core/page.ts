@@ -3,6 +3,7 @@
 // A stored page is `L` for a leaf or `I`, and then its rows in order. A row is the lengths of its
 // key and value (32 bits each, little-endian), the key, a line feed and the value.
 
+import { assert } from '@klamm/base'
 import { type Bytes, bytesOf, compare, copy, type Utf8 } from './bytes.ts'
 import type { CachedPage } from './page-cache.ts'
 
@@ -31,12 +32,15 @@ export interface PageOwner {
 
 /** In an inner page, the keys are the lowest ones of the children, and the first is ignored. */
 export class Page implements CachedPage {
+  /** Its number in the tree, which is never used again. */
   readonly name: number
   readonly isLeaf: boolean
   bytes: Bytes
   isUsed = true
+  /** Whether the stored page is out of date. A changed page is not in the cache. */
   isChanged = false
   heldBytes = 0
+  /** The row of the last insert, by which the tree recognizes ascending keys. */
   lastInsert: number
   readonly #owner: PageOwner
   /** The positions of the rows, from `#first` on. Lists mostly lose their first row. */
@@ -141,6 +145,7 @@ export class Page implements CachedPage {
       // After a checkpoint, most pages get few changes.
       this.#compact(needed + (Math.min(needed, maxBytes.ascending) >> (this.#isFrozen ? 3 : 1)))
     }
+    assert(!this.#isFrozen, 'a page that is being stored must not be written to')
     const start = this.#end
     const starts = this.#starts
     this.bytes.view.setInt32(start, keyLength, true)
@@ -173,6 +178,7 @@ export class Page implements CachedPage {
   }
 
   remove(row: number): void {
+    assert(row >= 0 && row < this.count, 'a removed row must exist')
     const starts = this.#starts
     this.#size -= this.#sizeAt(starts[this.#first + row] as number)
     if (row === 0) this.#first += 1
@@ -181,6 +187,7 @@ export class Page implements CachedPage {
 
   /** Moves the rows from `row` on to a new page. */
   split(row: number, name: number): Page {
+    assert(row > 0 && row < this.count, 'a split must leave rows in both pages')
     const right = new Page(this.#owner, name, this.isLeaf)
     const expectedSize = row === this.count - 1 ? Math.min(this.#size, maxBytes.ascending) + 512 : 0
     right.bytes = this.bytes
@@ -226,6 +233,7 @@ export class Page implements CachedPage {
       copy(this.bytes, from, length, target, end)
       end += length
     }
+    assert(end === this.#size, "a page's size must be that of its rows")
     this.bytes = target
     this.#end = end
     this.#isFrozen = false

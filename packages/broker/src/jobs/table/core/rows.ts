@@ -1,8 +1,11 @@
-// The leader's view of a store's table: it records each change, which the next commit logs.
+// The leader's view of a table. A change takes effect at once, and is recorded in the form in which
+// the next commit logs it. A follower passes those bytes to `applyChanges`, so both tables change
+// by the same code (invariant JOB-1).
 
-import { end } from '../../state/keys.ts'
+import { assert } from '@klamm/base'
 import { ByteWriter, bytesOf, lineFeed } from './bytes.ts'
 import { type Fields, writeFields } from './fields.ts'
+import { after, end } from './key-parts.ts'
 import type { PageTree } from './page-tree.ts'
 
 export type Row = readonly [key: string, value: string]
@@ -11,6 +14,7 @@ export class Rows {
   readonly tree: PageTree
   /** Keys and values in turns, one to a line. An empty value is a deletion. */
   readonly #changes: ByteWriter
+  /** See `charge`. */
   #charged = 0
 
   constructor(tree: PageTree) {
@@ -33,7 +37,9 @@ export class Rows {
     return value === undefined ? undefined : (JSON.parse(value) as T)
   }
 
+  /** Neither text may contain a line feed. */
   set(key: string, value: string): void {
+    assert(value !== '', 'a row must have a value, because an empty one is a deletion')
     const at = this.#changes.length
     const valueAt = this.#begin(key)
     this.#changes.text(value)
@@ -139,9 +145,4 @@ function lineEnd(bytes: Uint8Array, from: number): number {
   let at = from
   while (at < bytes.length && bytes[at] !== lineFeed) at += 1
   return at
-}
-
-/** The smallest key after `key`. No key has a character below the space. */
-export function after(key: string): string {
-  return `${key} `
 }

@@ -1,0 +1,35 @@
+// Produces the events in a store's outbox to the topics that clients before 0.3.0 read.
+
+import type { ErrorName } from '@klamm/protocol'
+import type { SenderServices } from '../serving/outbox-sender.ts'
+import type { Outgoing, Target } from '../state/outbox.ts'
+import type { Store } from '../state/store.ts'
+import { eventTargets } from './core/events.ts'
+import { eventRecord } from './old-records.ts'
+
+/** Resolves with the number of events that are done. A leader change can repeat one. */
+export async function sendEvents(
+  services: SenderServices,
+  { address, nowMs }: Store,
+  { partition }: Target,
+  messages: readonly Outgoing[],
+  signal: AbortSignal,
+): Promise<number | ErrorName> {
+  const suffix = partition === eventTargets.events.partition ? 'job-events' : 'job-control'
+  const topic = `${address.topic}.${suffix}`
+  if (services.image().topics.byName(topic) === undefined) return messages.length
+  const produce = (some: readonly Outgoing[]): Promise<ErrorName> => {
+    const records = some.map(({ message }) => eventRecord(message, nowMs))
+    return services.producer.produce({ topic, partition: 0, records }, signal)
+  }
+  let error = await produce(messages)
+  if (error !== 'MESSAGE_TOO_LARGE') return error === 'NONE' ? messages.length : error
+  const [first] = messages as [Outgoing]
+  error = await produce([first])
+  if (error === 'MESSAGE_TOO_LARGE') {
+    const cut = { value: undefined, error: `its result exceeds max.message.bytes of ${topic}` }
+    const message = JSON.stringify({ ...JSON.parse(first.message), ...cut })
+    error = await produce([{ ...first, message }])
+  }
+  return error === 'NONE' || error === 'MESSAGE_TOO_LARGE' ? 1 : error
+}

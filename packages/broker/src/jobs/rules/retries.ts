@@ -1,0 +1,22 @@
+// How often a job is tried, and how long it waits after a failed attempt. A job's own options
+// override the queue's.
+
+import { retryDelayMs } from '../../retry/core/retry-delay.ts'
+import { extrasOf, type Job } from '../state/job.ts'
+import { moveJob } from '../state/states.ts'
+import type { Store } from '../state/store.ts'
+
+export function attemptsOf({ rules }: Store, job: Job): number {
+  return job.rules?.attempts ?? rules.attempts
+}
+
+/** Delays a job whose failure has been counted in `attemptsMade`. */
+export function backOff(store: Store, job: Job): void {
+  const own = job.rules?.backoff
+  // A job's fixed back-off is an exponential one whose maximum is its first delay.
+  const backoff = own ? { ...own, type: 'exponential' as const } : store.rules.backoff
+  const delayMs = retryDelayMs({ ...backoff, topic: undefined }, job.attemptsMade, store.random)
+  extrasOf(job).backoffMs = delayMs
+  if (delayMs > 0) moveJob(store, job, 'delayed', store.nowMs + delayMs)
+  else moveJob(store, job, 'waiting')
+}

@@ -1,0 +1,154 @@
+// The row that every commit writes: the store's counters, and the positions of its long tasks. It
+// is stored as JSON, so the names of the fields are a stored format. Only a field's owner assigns
+// it; see `keys.ts`.
+
+import type { JobState } from '@klamm/protocol/jobs'
+import type { Rows } from '../table/core/rows.ts'
+import { kinds } from './keys.ts'
+import type { Starts } from './rate-window.ts'
+
+/** The queue's kind may add fields of its own. */
+export interface Meta {
+  // Owner: state/meta.ts
+  /** Since the partition became a store. `failed` counts attempts. */
+  readonly totals: Record<'added' | 'completed' | 'failed' | 'dead', number>
+  /** The number of schedulers. */
+  schedulers: number
+  /** Whether no job may start. */
+  isPaused: boolean
+
+  // Owner: state/states.ts
+  /** The length of each state's list (invariant JOB-2). */
+  readonly counts: Record<JobState, number>
+  /** The delayed jobs that have failed before. */
+  retrying: number
+  /** The size of the completed and cancelled jobs. */
+  historyLength: number
+  /** The last `Job.sequence`. */
+  sequence: number
+
+  // Owner: state/groups.ts
+  /** The last `Group.turn`. */
+  turn: number
+
+  // Owner: state/id-facts.ts
+  /** Set with the first fact. Most stores never have one, and save the look-ups. */
+  hasNotes?: boolean | undefined
+
+  // Owner: state/outbox.ts
+  /** The number of messages in the outbox. */
+  outbox: number
+  /** The sequence of the last message. */
+  message: number
+
+  // Owner: rules/adding.ts
+  /** The last job number. */
+  job: number
+
+  // Owner: rules/claiming.ts
+  /** The number of claims so far, which says when a lower priority has its turn. */
+  claims: number
+  /** The starts that count for the queue's rate limit. */
+  readonly starts: Starts
+
+  // Owner: rules/outcomes.ts
+  /** The first line of the latest failure, for operators. */
+  lastError?: { readonly at: number; readonly error: string } | undefined
+
+  // Owner: rules/upkeep.ts
+  /** The time of the last commit. If it is in the future, the clock was ahead. */
+  clockMs: number
+  /** The rules that the groups' places in the rotation reflect. */
+  groupRules: string
+  /** The next keys of the scans that are under way. */
+  readonly sweeps: { groups?: string | undefined; clock?: string | undefined }
+
+  // Owner: rules/repair.ts
+  /** The pass and the next key of a repair that is under way. */
+  repair?: string | undefined
+  /** Where the log of the last repair begins. A table that was built from earlier is wrong. */
+  repairedFrom?: number | undefined
+
+  // Owner: serving/intake.ts
+  /** The produced records before this offset have become jobs, or wait for their transaction. */
+  intakeOffset: number
+
+  // Owner: serving/reclaimer.ts
+  /** Every row has been logged at or after this offset. */
+  completeFrom: number
+  /** While all rows are being logged again: the offset at which that began, and the next key. */
+  relog?: { readonly from: number; key: string } | undefined
+
+  // Owner: old-clients/forwarding-progress.ts
+  /** The step of an upgrade from a share group that is under way. */
+  upgrade?: 'state' | 'jobs' | undefined
+
+  // Owner: old-clients/core/events.ts
+  /** Until when events are written for older clients, and the earlier ones that are still to be. */
+  events?: { readonly untilMs: number; missed?: MissedEvents | undefined } | undefined
+}
+
+interface MissedEvents {
+  /** The jobs that have finished in this span have no event yet. */
+  readonly fromMs: number
+  readonly toMs: number
+  /** The next key in the list of completed jobs, and then in that of cancelled ones. */
+  key: string
+}
+
+/** The part of a store that holds the row. */
+interface MetaTable {
+  readonly rows: Rows
+  readonly meta: Meta
+}
+
+/** The meta row of a partition that becomes a store. */
+export function firstMeta(logStartOffset: number, logEndOffset: number): Meta {
+  return {
+    counts: noCounts(),
+    totals: { added: 0, completed: 0, failed: 0, dead: 0 },
+    retrying: 0,
+    schedulers: 0,
+    outbox: 0,
+    historyLength: 0,
+    job: 0,
+    sequence: 0,
+    turn: 0,
+    message: 0,
+    claims: 0,
+    isPaused: false,
+    starts: [],
+    clockMs: 0,
+    groupRules: '',
+    sweeps: {},
+    intakeOffset: logStartOffset,
+    completeFrom: logEndOffset,
+  }
+}
+
+export function noCounts(): Record<JobState, number> {
+  const unfinished = { waiting: 0, active: 0, delayed: 0, blocked: 0, suspended: 0 }
+  return { ...unfinished, completed: 0, dead: 0, cancelled: 0 }
+}
+
+/** Undefined before the first commit. */
+export function readMeta(rows: Rows): Meta | undefined {
+  return rows.read<Meta>(kinds.meta)
+}
+
+/** A commit happens only if a row has changed. So call this after a change of nothing else. */
+export function saveMeta({ rows, meta }: MetaTable): void {
+  rows.write(kinds.meta, meta)
+}
+
+export function countTotal({ meta }: MetaTable, total: keyof Meta['totals']): void {
+  meta.totals[total] += 1
+}
+
+export function countSchedulers({ meta }: MetaTable, step: 1 | -1): void {
+  meta.schedulers += step
+}
+
+export function setPaused({ meta }: MetaTable, isPaused: boolean): void {
+  meta.isPaused = isPaused
+}
