@@ -25,7 +25,7 @@ export const folderOrder: Readonly<Record<string, string>> = {
   'node/src': 'config directory security objects metrics registry run settings peers join host',
   'cluster/src': `directory members.ts reassignment faults clients auto-restart launch service
     cluster.ts snapshots.ts start-cluster.ts`,
-  'provision/src': `plan stored-configs.ts spec.ts journal.ts state.ts handover supervisor
+  'provision/src': `plan stored-configs.ts spec.ts state-file.ts state.ts handover supervisor
     control.ts supervisor-main.ts`,
   'testing/src': 'test-cluster simulation',
   'console/src': 'api server',

@@ -140,8 +140,8 @@ const nodeImporters: readonly Permission[] = [
     why: 'process metrics and their HTTP listener',
   },
   {
-    files: ['packages/provision/src/{passwords,journal,control,supervisor/*,handover/*}.ts'],
-    why: 'the supervisor process, its journal and its control socket',
+    files: ['packages/provision/src/{passwords,state-file,control,supervisor/*,handover/*}.ts'],
+    why: 'the supervisor process, its state file and its control socket',
   },
   {
     files: ['packages/cluster/src/service/{service-broker,stop-signals,sharing/*}.ts'],

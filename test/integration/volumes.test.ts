@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { nodeClock } from '@klamm/base/node'
 import { expect, test } from 'vitest'
-import { Journal } from '../../packages/provision/src/journal.ts'
+import { StateFile } from '../../packages/provision/src/state-file.ts'
 import { Volumes } from '../../packages/provision/src/supervisor/volumes.ts'
 import { eventually } from './eventually.ts'
 import { testCluster } from './test-cluster.ts'
@@ -26,9 +26,9 @@ test('a volume grows to its maximum without errors, then rejects producers but n
   await admin.alterConfigs({ resources: [{ ...volume, configs }] })
   await admin.createTopics({ topics: [{ topic: 'orders', numPartitions: 1 }] })
 
-  const journal = await Journal.open(directory, nodeClock, 'test')
+  const stateFile = await StateFile.open(directory, nodeClock, 'test')
   const autoExpand = { targetUtilization: 50, step: '20MiB', maximum: '80MiB' }
-  await journal.updateFields({
+  await stateFile.updateFields({
     spec: {
       name: 'lab',
       network: { subnets: { 'zone-a': '127.0.1.0/24' } },
@@ -38,7 +38,7 @@ test('a volume grows to its maximum without errors, then rejects producers but n
       },
     },
   })
-  const volumes = new Volumes(admin, journal, nodeClock)
+  const volumes = new Volumes(admin, stateFile, nodeClock)
   const message = { value: randomBytes(mebibyte - 1_000) }
   const producer = stack.use(cluster.client().producer())
   // Send about 50 MiB, more than the volume's initial size. The volume must expand before it is
@@ -47,7 +47,7 @@ test('a volume grows to its maximum without errors, then rejects producers but n
     await producer.send({ topic: 'orders', messages: [message] })
     await volumes.check()
   }
-  const steps = journal.operations.flatMap(({ steps: all }) => all.map(({ what }) => what))
+  const steps = stateFile.operations.flatMap(({ steps: all }) => all.map(({ what }) => what))
   expect(steps).toEqual(['volumes grow to 60 MiB', 'volumes grow to 80 MiB'])
 
   const hasty = stack.use(cluster.client().producer({ deliveryTimeoutMs: 1_000 }))
@@ -60,7 +60,7 @@ test('a volume grows to its maximum without errors, then rejects producers but n
     )
   }, 'a rejected send')
   expect(refused).toContain('the disk of the broker is full')
-  expect(journal.operations).toHaveLength(2)
+  expect(stateFile.operations).toHaveLength(2)
   const text = await cluster.metrics()
   expect(text).toContain('klamm_volume_expansions_total{broker="1"} 2\n')
   expect(text).toContain(`klamm_volume_bytes{broker="1"} ${80 * mebibyte}\n`)

@@ -12,12 +12,12 @@ import { checkedConfig } from '@klamm/node/config/config-names'
 import { openKeysFile } from '@klamm/node/security/iam/keys-file'
 import { logName, type SupervisorProgram, spawnSupervisor } from './handover/next-supervisor.ts'
 import { installedVersion } from './handover/version.ts'
-import { dataDirectoryIn, markInterrupted, type Operation, readJournal } from './journal.ts'
 import { newCluster, planSteps, textOfStep } from './plan/plan-steps.ts'
 import { desiredCluster, listenerName, startSpec } from './plan/settings.ts'
 import { checkChange, checkName, checkProvision } from './spec.ts'
 import type { CheckedProvision, ProvisionSpec } from './spec-schema.ts'
 import { stateOf } from './state.ts'
+import { dataDirectoryIn, markInterrupted, type Operation, readStateFile } from './state-file.ts'
 import type { PlanRequest, ZoneCut } from './supervisor/control-server.ts'
 import type { ProvisionStatus } from './supervisor/provisioner.ts'
 import type {
@@ -78,7 +78,7 @@ export class ProvisionedCluster {
   async status(): Promise<ProvisionStatus | undefined> {
     const status = await this.#request<ProvisionStatus>('/status')
     if (status !== undefined) return status
-    const { spec, operations, grownBytes } = await readJournal(this.#directory)
+    const { spec, operations, grownBytes } = await readStateFile(this.#directory)
     // No supervisor is running, so unfinished operations were interrupted.
     markInterrupted(operations)
     if (operations.length === 0) return undefined
@@ -97,7 +97,7 @@ export class ProvisionedCluster {
    * the spec.
    */
   async plan(spec: ProvisionSpec): Promise<readonly string[]> {
-    const { begunWith, spec: before } = await readJournal(this.#directory)
+    const { begunWith, spec: before } = await readStateFile(this.#directory)
     const checked = checkProvision(spec, before)
     await checkFiles(checked)
     const version = installedVersion()
@@ -117,7 +117,7 @@ export class ProvisionedCluster {
    * `apply` again to resume from where it failed.
    */
   async apply(spec: ProvisionSpec): Promise<Operation | undefined> {
-    const { spec: before } = await readJournal(this.#directory)
+    const { spec: before } = await readStateFile(this.#directory)
     await checkFiles(checkProvision(spec, before))
     await this.#ensureSupervisor()
     await this.#ensureSameVersion()

@@ -1,7 +1,7 @@
 // Derives the state of a cluster from its operations. The state names follow those of managed Kafka
 // services.
 
-import type { Operation } from './journal.ts'
+import type { Operation } from './state-file.ts'
 
 export type ClusterState =
   | 'CREATING'

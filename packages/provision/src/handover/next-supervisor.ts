@@ -7,9 +7,9 @@ import { join } from 'node:path'
 import { ConfigError } from '@klamm/base/env'
 import { launchOptions } from '@klamm/base/node'
 import { checkSpec } from '@klamm/cluster/internal/spec'
-import { readJournal } from '../journal.ts'
 import { startSpec } from '../plan/settings.ts'
 import { checkStored } from '../spec.ts'
+import { readStateFile } from '../state-file.ts'
 import type { FromNew, FromOld, HandoverState } from './handover-protocol.ts'
 import { ProcessChannel } from './process-channel.ts'
 
@@ -82,7 +82,7 @@ export interface Handover {
 export async function receiveHandover(directory: string): Promise<Handover | undefined> {
   const old = new ProcessChannel<FromNew, FromOld>(process)
   try {
-    const { spec } = await readJournal(directory)
+    const { spec } = await readStateFile(directory)
     if (spec !== undefined) checkSpec(startSpec(checkStored(spec), directory))
     old.send({ kind: 'ready' })
   } catch (error) {

@@ -4,20 +4,20 @@
 
 import type { Admin } from '@klamm/client'
 import type { Cluster } from '@klamm/cluster/internal/cluster'
-import type { Journal, Operation } from '../journal.ts'
 import { underReplicated } from '../plan/observed-state.ts'
+import type { Operation, StateFile } from '../state-file.ts'
 
 export class Healing {
   readonly #cluster: Pick<Cluster, 'brokers' | 'brokerIds'>
   readonly #admin: Admin
-  readonly #journal: Journal
+  readonly #stateFile: StateFile
   #operation: Operation | undefined
   #loss: Error | undefined
 
-  constructor(cluster: Cluster, admin: Admin, journal: Journal) {
+  constructor(cluster: Cluster, admin: Admin, stateFile: StateFile) {
     this.#cluster = cluster
     this.#admin = admin
-    this.#journal = journal
+    this.#stateFile = stateFile
     void cluster.lost.then(error => {
       this.#loss = error
     })
@@ -38,13 +38,13 @@ export class Healing {
     if (this.#operation === undefined) {
       if (away.length === 0) return
       const what = `broker ${away.join(', ')} comes back and has everything again`
-      this.#operation = await this.#journal.begin('heal', [what])
+      this.#operation = await this.#stateFile.begin('heal', [what])
     }
-    if (this.#loss !== undefined) await this.#journal.end(this.#operation, this.#loss)
+    if (this.#loss !== undefined) await this.#stateFile.end(this.#operation, this.#loss)
     else if (away.length > 0 || (await underReplicated(this.#admin)) > 0) return
     else {
-      await this.#journal.step(this.#operation, async () => {})
-      await this.#journal.end(this.#operation)
+      await this.#stateFile.step(this.#operation, async () => {})
+      await this.#stateFile.end(this.#operation)
     }
     this.#operation = undefined
   }

@@ -17,7 +17,6 @@ import {
   startSuccessor,
 } from '../handover/next-supervisor.ts'
 import { UpgradeLauncher } from '../handover/upgrade-launcher.ts'
-import { dataDirectoryIn, Journal, type Operation } from '../journal.ts'
 import { fingerprintOf, matchesFingerprint } from '../passwords.ts'
 import { executeStep, type StepContext, waitUntilAllInSync } from '../plan/apply-plan.ts'
 import { observeCluster } from '../plan/observed-state.ts'
@@ -33,6 +32,7 @@ import { desiredCluster, startSpec } from '../plan/settings.ts'
 import { checkChange, checkProvision, checkStored, withoutSecrets } from '../spec.ts'
 import type { CheckedProvision, ProvisionSpec } from '../spec-schema.ts'
 import { type ClusterState, stateOf } from '../state.ts'
+import { dataDirectoryIn, type Operation, StateFile } from '../state-file.ts'
 import { unsupportedConfigWarnings } from '../stored-configs.ts'
 import { Healing } from './healing.ts'
 import { runTopicRequest, type TopicRequest, type TopicResult } from './topic-requests.ts'
@@ -52,7 +52,7 @@ export interface ProvisionStatus {
   /** The history of provisioning operations, oldest first. */
   readonly operations: readonly Operation[]
   /** The last applied spec, without passwords. */
-  readonly spec: Journal['facts']['spec']
+  readonly spec: StateFile['facts']['spec']
   /** The size of each volume after the last auto-expansion, if there was one. */
   readonly expandedBytes?: number | undefined
 }
@@ -78,7 +78,7 @@ export interface ProvisionerContext {
 export class Provisioner implements AsyncDisposable {
   readonly #directory: string
   readonly #version: string
-  readonly #journal: Journal
+  readonly #stateFile: StateFile
   readonly #clock: Clock
   readonly #log: Logger
   readonly #tasks: TaskScope
@@ -101,10 +101,13 @@ export class Provisioner implements AsyncDisposable {
   #isBusy = false
   #hasHandedOver = false
 
-  private constructor({ directory, version, clock, log }: ProvisionerContext, journal: Journal) {
+  private constructor(
+    { directory, version, clock, log }: ProvisionerContext,
+    stateFile: StateFile,
+  ) {
     this.#directory = directory
     this.#version = version
-    this.#journal = journal
+    this.#stateFile = stateFile
     this.#clock = clock
     this.#log = log
     this.#tasks = new TaskScope((task, error) => log.error(task, { error }))
@@ -116,16 +119,16 @@ export class Provisioner implements AsyncDisposable {
   static async open(context: ProvisionerContext, handover?: Handover): Promise<Provisioner> {
     const { directory, clock, version } = context
     await mkdir(directory, { recursive: true, mode: 0o700 })
-    const journal = await Journal.open(directory, clock, version)
+    const stateFile = await StateFile.open(directory, clock, version)
     // Finish an interrupted deletion.
-    if (journal.operations.at(-1)?.kind === 'delete') await removeData(directory)
-    const provisioner = new Provisioner(context, journal)
+    if (stateFile.operations.at(-1)?.kind === 'delete') await removeData(directory)
+    const provisioner = new Provisioner(context, stateFile)
     if (handover !== undefined) await provisioner.#takeOverBrokers(handover)
     return provisioner
   }
 
   status(): ProvisionStatus {
-    const { operations, facts } = this.#journal
+    const { operations, facts } = this.#stateFile
     const registryUrls = this.#cluster?.schemaRegistryUrls ?? []
     return {
       pid: process.pid,
@@ -145,8 +148,8 @@ export class Provisioner implements AsyncDisposable {
    * if the spec is rejected.
    */
   async plan(spec: ProvisionSpec, version: string): Promise<readonly string[]> {
-    const checked = checkProvision(spec, this.#journal.facts.spec)
-    checkChange(this.#journal.facts.spec, checked)
+    const checked = checkProvision(spec, this.#stateFile.facts.spec)
+    checkChange(this.#stateFile.facts.spec, checked)
     const wanted = desiredCluster(checked, this.#fingerprints(checked), version)
     return (await this.#plan(wanted)).map(textOfStep)
   }
@@ -156,7 +159,7 @@ export class Provisioner implements AsyncDisposable {
    * if no steps were needed. Rejects on failure.
    */
   apply(spec: ProvisionSpec): Promise<Operation | undefined> {
-    const checked = checkProvision(spec, this.#journal.facts.spec)
+    const checked = checkProvision(spec, this.#stateFile.facts.spec)
     for (const warning of unsupportedConfigWarnings(spec)) this.#log.warn(warning)
     return this.#enqueue(() => this.#apply(checked, withoutSecrets(spec)))
   }
@@ -170,7 +173,7 @@ export class Provisioner implements AsyncDisposable {
       const { cluster, admin } = this.#running()
       const ids = cluster.brokers.filter(broker => broker.zone === zone).map(each => each.brokerId)
       if (ids.length === 0) throw new ConfigError(`no broker is running in zone ${zone}`)
-      return this.#journal.runOperation('cut', [
+      return this.#stateFile.runOperation('cut', [
         [
           `${zone} is cut off for ${durationMs / 1_000} s`,
           async () => {
@@ -200,8 +203,8 @@ export class Provisioner implements AsyncDisposable {
         await cluster.restart(brokerId)
         await inSync()
       }
-      return this.#journal.runOperation('update', [
-        // A step is a pair: a description for the journal, and the function to run.
+      return this.#stateFile.runOperation('update', [
+        // A step is a pair: a description for the state file, and the function to run.
         [`broker ${brokerId} restarts on request`, restart],
       ])
     })
@@ -249,9 +252,9 @@ export class Provisioner implements AsyncDisposable {
   /** Deletes the cluster and all its data. */
   destroy(): Promise<void> {
     return this.#enqueue(async () => {
-      await this.#journal.begin('delete', ['the cluster is deleted with everything in it'])
+      await this.#stateFile.begin('delete', ['the cluster is deleted with everything in it'])
       await this.#close()
-      // Delete the journal last, because it records that a deletion is in progress.
+      // Delete the state file last, because it records that a deletion is in progress.
       await removeData(this.#directory)
       await rm(this.#directory, { recursive: true, force: true })
     })
@@ -301,43 +304,43 @@ export class Provisioner implements AsyncDisposable {
     storedSpec: ReturnType<typeof withoutSecrets>,
   ): Promise<Operation | undefined> {
     const wanted = desiredCluster(spec, this.#fingerprints(spec), this.#version)
-    checkChange(this.#journal.facts.spec, spec)
+    checkChange(this.#stateFile.facts.spec, spec)
     let steps = await this.#plan(wanted)
     if (steps.length === 0) {
       // Store the spec even though the provisioning plan has no steps: a change to
       // `storage.autoExpand` takes effect just by being stored.
-      await this.#journal.updateFields({ spec: storedSpec })
+      await this.#stateFile.updateFields({ spec: storedSpec })
       return undefined
     }
-    const { facts } = this.#journal
+    const { facts } = this.#stateFile
     const known = new Map([...facts.acls, ...wanted.acls].map(acl => [textOfAcl(acl), acl]))
-    await this.#journal.updateFields({
+    await this.#stateFile.updateFields({
       begunWith: facts.begunWith ?? spec.brokersPerZone,
       spec: storedSpec,
-      // Record both the old and the new ACLs in the journal until the operation completes, because
+      // Record the old and the new ACLs in the state file until the operation completes, because
       // the cluster may have any of them in the meantime.
       acls: [...known.values()],
     })
     const kind = steps[0]?.kind === 'create' ? 'create' : 'update'
-    const operation = await this.#journal.begin(kind, steps.map(textOfStep))
+    const operation = await this.#stateFile.begin(kind, steps.map(textOfStep))
     try {
       for (let round = 1; steps.length > 0; round++) {
         assert(
           round <= maxRounds,
           `the cluster still differs from its spec after ${maxRounds} planning rounds`,
         )
-        if (round > 1) await this.#journal.extend(operation, steps.map(textOfStep))
+        if (round > 1) await this.#stateFile.extend(operation, steps.map(textOfStep))
         for (const step of steps) {
-          await this.#journal.step(operation, () => this.#executeStep(step, spec, wanted))
+          await this.#stateFile.step(operation, () => this.#executeStep(step, spec, wanted))
         }
         steps = await this.#plan(wanted)
       }
       this.#upgradeLauncher?.release()
-      await this.#journal.updateFields({ acls: wanted.acls })
-      await this.#journal.end(operation)
+      await this.#stateFile.updateFields({ acls: wanted.acls })
+      await this.#stateFile.end(operation)
       return operation
     } catch (error) {
-      await this.#journal.end(operation, error)
+      await this.#stateFile.end(operation, error)
       throw error
     }
   }
@@ -345,7 +348,7 @@ export class Provisioner implements AsyncDisposable {
   async #plan(wanted: DesiredCluster): Promise<readonly Step[]> {
     const admin = this.#admin
     if (admin !== undefined) {
-      const { users, acls } = this.#journal.facts
+      const { users, acls } = this.#stateFile.facts
       const url = this.#cluster?.metricsUrl
       const metricsPort = url === undefined ? undefined : Number(new URL(url).port)
       const [revisions, zones] = [this.#revisions, this.#zones]
@@ -354,7 +357,7 @@ export class Provisioner implements AsyncDisposable {
     }
     // If the cluster exists but is stopped, plan only its start. The remaining steps can be planned
     // once the brokers are running.
-    if (this.#journal.facts.begunWith !== undefined) return [{ kind: 'start' }]
+    if (this.#stateFile.facts.begunWith !== undefined) return [{ kind: 'start' }]
     return [{ kind: 'create' }, ...planSteps(wanted, newCluster(wanted))]
   }
 
@@ -386,10 +389,10 @@ export class Provisioner implements AsyncDisposable {
 
   async #rememberUser(step: Step, wanted: DesiredCluster): Promise<void> {
     if (step.kind !== 'setPassword' && step.kind !== 'removeUser') return
-    const { [step.user]: _, ...others } = this.#journal.facts.users
+    const { [step.user]: _, ...others } = this.#stateFile.facts.users
     const fingerprint = wanted.users[step.user]
     const own = fingerprint === undefined ? {} : { [step.user]: fingerprint }
-    await this.#journal.updateFields({ users: { ...others, ...own } })
+    await this.#stateFile.updateFields({ users: { ...others, ...own } })
   }
 
   async #start(spec: CheckedProvision, { revision }: DesiredCluster): Promise<void> {
@@ -401,7 +404,7 @@ export class Provisioner implements AsyncDisposable {
   }
 
   async #takeOverBrokers({ old, heritage: { socketDirectory, brokers } }: Handover): Promise<void> {
-    const { spec } = this.#journal.facts
+    const { spec } = this.#stateFile.facts
     if (spec === undefined || brokers.length === 0) {
       old.end()
       return
@@ -443,13 +446,13 @@ export class Provisioner implements AsyncDisposable {
    * have been added or removed since.
    */
   #startSpec(spec: CheckedProvision): ClusterSpec {
-    const brokersPerZone = this.#journal.facts.begunWith ?? spec.brokersPerZone
+    const brokersPerZone = this.#stateFile.facts.begunWith ?? spec.brokersPerZone
     return startSpec({ ...spec, brokersPerZone }, dataDirectoryIn(this.#directory))
   }
 
   /** Password fingerprints by user. An unchanged password keeps its stored fingerprint. */
   #fingerprints({ users }: CheckedProvision): Readonly<Record<string, string>> {
-    const known = this.#journal.facts.users
+    const known = this.#stateFile.facts.users
     const entries = users.map(({ name, password }) => {
       const before = known[name]
       const isSame = before !== undefined && matchesFingerprint(password, before)
@@ -460,11 +463,11 @@ export class Provisioner implements AsyncDisposable {
 
   /**
    * Periodically checks for crashed brokers and expands volumes that are filling up. Recoveries and
-   * expansions are recorded as operations in the journal.
+   * expansions are recorded as operations in the state file.
    */
   async #watch(cluster: Cluster, admin: Admin, signal: AbortSignal): Promise<void> {
-    const healing = new Healing(cluster, admin, this.#journal)
-    const volumes = new Volumes(admin, this.#journal, this.#clock)
+    const healing = new Healing(cluster, admin, this.#stateFile)
+    const volumes = new Volumes(admin, this.#stateFile, this.#clock)
     while (this.#cluster === cluster) {
       await this.#clock.sleep(watchIntervalMs, signal)
       try {

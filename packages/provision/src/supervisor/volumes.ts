@@ -2,26 +2,26 @@
 
 import type { Clock } from '@klamm/base/env'
 import type { Admin } from '@klamm/client'
-import type { Journal } from '../journal.ts'
 import { allBrokers, liveConfigs, volumeConfig } from '../plan/observed-state.ts'
 import { checkStored } from '../spec.ts'
+import type { StateFile } from '../state-file.ts'
 import { expandedVolumeSize } from './storage-growth.ts'
 
 export class Volumes {
   readonly #admin: Admin
-  readonly #journal: Journal
+  readonly #stateFile: StateFile
   readonly #clock: Clock
   #checkedMs = Number.NEGATIVE_INFINITY
 
-  constructor(admin: Admin, journal: Journal, clock: Clock) {
+  constructor(admin: Admin, stateFile: StateFile, clock: Clock) {
     this.#admin = admin
-    this.#journal = journal
+    this.#stateFile = stateFile
     this.#clock = clock
   }
 
   /** Checks the volumes, at most once per `checkEvery` interval. */
   async check(): Promise<void> {
-    const { spec, grownMs } = this.#journal.facts
+    const { spec, grownMs } = this.#stateFile.facts
     if (spec === undefined) return
     const rule = checkStored(spec).storage.autoExpand
     const nowMs = this.#clock.monotonicMs()
@@ -55,8 +55,8 @@ export class Volumes {
     const raise = async (): Promise<void> => {
       const configs = { [volumeConfig]: `${bytes}` }
       await this.#admin.alterConfigs({ resources: [{ ...allBrokers, configs }] })
-      await this.#journal.updateFields({ grownMs: this.#clock.wallMs(), grownBytes: bytes })
+      await this.#stateFile.updateFields({ grownMs: this.#clock.wallMs(), grownBytes: bytes })
     }
-    await this.#journal.runOperation('expand', [[what, raise]])
+    await this.#stateFile.runOperation('expand', [[what, raise]])
   }
 }

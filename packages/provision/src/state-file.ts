@@ -60,15 +60,15 @@ const contentSchema = z.object({
 export type Operation = z.output<typeof operationSchema>
 type Content = z.output<typeof contentSchema>
 
-const emptyJournal = { formatVersion, users: {}, acls: [] } as const
+const emptyStateFile = { formatVersion, users: {}, acls: [] } as const
 
 /**
- * The journal fields that callers may update directly. The operation history is changed only
+ * The state file fields that callers may update directly. The operation history is changed only
  * through dedicated methods.
  */
-type JournalFields = Omit<Content, 'formatVersion' | 'operations'>
+type StateFileFields = Omit<Content, 'formatVersion' | 'operations'>
 
-export class Journal {
+export class StateFile {
   readonly #path: string
   readonly #clock: Clock
   readonly #version: string
@@ -82,17 +82,17 @@ export class Journal {
   }
 
   /**
-   * Opens the journal. Operations that are recorded as running are marked as interrupted: they
-   * cannot still be running, because only one process has the journal open at a time.
+   * Opens the state file. Operations that are recorded as running are marked as interrupted: they
+   * cannot still be running, because only one process has the state file open at a time.
    */
-  static async open(directory: string, clock: Clock, version: string): Promise<Journal> {
+  static async open(directory: string, clock: Clock, version: string): Promise<StateFile> {
     const path = join(directory, 'provision.json')
-    const content = await readJournal(directory)
+    const content = await readStateFile(directory)
     markInterrupted(content.operations)
-    return new Journal(path, clock, version, content)
+    return new StateFile(path, clock, version, content)
   }
 
-  get facts(): JournalFields {
+  get facts(): StateFileFields {
     return this.#content
   }
 
@@ -101,7 +101,7 @@ export class Journal {
     return this.#content.operations
   }
 
-  async updateFields(facts: Partial<JournalFields>): Promise<void> {
+  async updateFields(facts: Partial<StateFileFields>): Promise<void> {
     this.#content = { ...this.#content, ...facts }
     this.#save()
   }
@@ -192,26 +192,26 @@ export function markInterrupted(operations: readonly Operation[]): void {
   }
 }
 
-/** The brokers' data directory, which is beside the journal. */
+/** The brokers' data directory, which is beside the state file. */
 export function dataDirectoryIn(directory: string): string {
   return join(directory, 'data')
 }
 
-/** Reads the journal without changing it. Throws ConfigError if its format is not supported. */
-export async function readJournal(directory: string): Promise<Content> {
+/** Reads the state file without changing it. Throws ConfigError if its format is not supported. */
+export async function readStateFile(directory: string): Promise<Content> {
   let text: string
   try {
     text = await readFile(join(directory, 'provision.json'), 'utf8')
   } catch (error) {
     if (systemCode(error) !== 'ENOENT') throw error
-    return { ...emptyJournal, operations: [] }
+    return { ...emptyStateFile, operations: [] }
   }
   const parsed = contentSchema.safeParse(JSON.parse(text))
   if (parsed.success) {
     const { operations } = parsed.data
     // Once a delete operation has begun, the cluster counts as deleted, even if the operation never
     // finished. Keep only the history of operations in that case.
-    return operations.at(-1)?.kind === 'delete' ? { ...emptyJournal, operations } : parsed.data
+    return operations.at(-1)?.kind === 'delete' ? { ...emptyStateFile, operations } : parsed.data
   }
   throw new ConfigError(
     `${directory} has a provision.json in a format that this version does not support`,
