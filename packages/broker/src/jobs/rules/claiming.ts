@@ -147,7 +147,7 @@ function startJob(store: Store, claiming: Claiming, group: Group, number: number
   const job = listedJob(store, number)
   const { suspicion } = job
   const isAlone = suspicion === suspicions.alone
-  // If the worker crashes again, at most one suspect can be the cause.
+  // A job that runs alone is its worker's only suspect, so that a crash can be blamed on it.
   if (suspicion > (worker.hasAlone ? suspicions.none : worker.maxSuspicion)) return false
   if (isAlone && (worker.suspects > 0 || jobs.length > 0)) return false
   job.start += 1
