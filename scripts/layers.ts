@@ -56,6 +56,7 @@ const pureModules = [
   '@klamm/base',
   '@klamm/protocol/errors',
   '@klamm/protocol/autopilot-status',
+  '@klamm/protocol/cluster-health',
   '@klamm/protocol/batch-header',
   '@klamm/protocol/bullmq',
   '@klamm/protocol/jobs',

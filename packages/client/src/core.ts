@@ -6,6 +6,7 @@ import { once, TaskScope } from '@klamm/base/env'
 import { environmentOf } from './default-env.ts'
 import { type Diagnostics, diagnostics } from './diagnostics.ts'
 import type { ClientEnv } from './env.ts'
+import { ClusterProblem } from './metadata/cluster-problem.ts'
 import { Coordinators } from './metadata/coordinators.ts'
 import { Metadata } from './metadata/metadata.ts'
 import { type BrokerAccess, Brokers } from './network/brokers.ts'
@@ -20,6 +21,7 @@ export interface ClientCore extends AsyncDisposable {
   readonly brokers: BrokerAccess
   readonly metadata: Metadata
   readonly coordinators: Coordinators
+  readonly problem: ClusterProblem
   readonly diagnostics: Diagnostics
   /**
    * Owns all background tasks. Its signal aborts when the core is disposed of or
@@ -49,15 +51,17 @@ export function openCore(
   const onSilent = (): void => metadata.look()
   const ofBrokers = { env, ...options, onStaleMetadata, onSilent, observer }
   const brokers = shared?.join(ofBrokers) ?? new Brokers(ofBrokers)
+  const problem = new ClusterProblem({ env, brokers, scope })
   const metadata: Metadata = new Metadata({
     env,
     brokers,
+    problem,
     scope,
     metadataMaxAgeMs,
     requestTimeoutMs,
     retry,
   })
-  const coordinators = new Coordinators({ env, brokers, scope, requestTimeoutMs, retry })
+  const coordinators = new Coordinators({ env, brokers, problem, scope, requestTimeoutMs, retry })
   const close = once(async () => {
     signal?.removeEventListener('abort', onAbort)
     metadata[Symbol.dispose]()
@@ -75,6 +79,7 @@ export function openCore(
     brokers,
     metadata,
     coordinators,
+    problem,
     diagnostics,
     scope,
     [Symbol.asyncDispose]: close,

@@ -6,6 +6,7 @@ import { backupMutations } from './backup.ts'
 import { bullmqMutations } from './bullmq.ts'
 import { cleanupMutations } from './cleanup.ts'
 import { clientMutations } from './clients.ts'
+import { clockMutations } from './clocks.ts'
 import { consensusMutations } from './consensus.ts'
 import { consumerGroupMutations } from './consumer-groups.ts'
 import { diskMutations } from './disks.ts'
@@ -38,6 +39,7 @@ export const mutations: readonly Mutation[] = [
   ...diskMutations,
   ...consensusMutations,
   ...metadataMutations,
+  ...clockMutations,
   ...recoveryMutations,
   ...joiningMutations,
   ...cleanupMutations,

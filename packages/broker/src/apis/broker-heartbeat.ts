@@ -28,7 +28,8 @@ export const brokerHeartbeat = handler({
   ): Promise<BrokerHeartbeatResponse> {
     const intent = brokerIntents[request.klammIntent] ?? 'stay'
     const { error, handOver, ...reply } = await controller.run((active, { nowMs }) => {
-      const { records, reply } = active.heartbeat({ ...request, intent }, nowMs)
+      const wallMs = request.klammWallMs || undefined
+      const { records, reply } = active.heartbeat({ ...request, wallMs, intent }, nowMs)
       const handOver = intent === 'stay' ? 'none' : active.handOver(request.brokerId)
       return { records, reply: { ...reply, handOver } }
     })

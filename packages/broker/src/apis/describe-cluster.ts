@@ -8,7 +8,7 @@ import {
   errorCodes,
 } from '@klamm/protocol'
 import { type AutopilotStatus, autopilotRoles } from '@klamm/protocol/autopilot-status'
-import { autopilotStatus, clusterResource } from '../metadata/index.ts'
+import { autopilotStatus, clockSkews, clusterResource } from '../metadata/index.ts'
 import { handler, type RequestContext } from '../request/handler.ts'
 import { authorizedOnCluster, operationsNotRequested } from './authorized-operations.ts'
 import type { BrokerServices } from './services.ts'
@@ -59,6 +59,8 @@ export const describeCluster = handler({
       klammAutopilot: request.klammIncludeAutopilot
         ? autopilotOf(autopilotStatus(image, quorumStatus().configuration.voters), access)
         : null,
+      klammNoController: metadata.noController ?? null,
+      klammClockSkews: clockSkews(image),
     }
   },
   refuse: (_request, errorCode) => refusal(errorCode, null),
@@ -83,5 +85,7 @@ function refusal(errorCode: number, errorMessage: string | null): DescribeCluste
     brokers: [],
     clusterAuthorizedOperations: operationsNotRequested,
     klammAutopilot: null,
+    klammNoController: null,
+    klammClockSkews: [],
   }
 }

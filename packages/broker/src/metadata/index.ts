@@ -14,6 +14,7 @@ export { isAclMatching } from './controller/acls.ts'
 export { firstRecords } from './controller/bootstrap.ts'
 export { assignBrokerId } from './controller/broker-ids.ts'
 export { maxClientIdLength } from './controller/client-quotas.ts'
+export { maxClockSkewMs } from './controller/clock-readings.ts'
 export { Controller } from './controller/controller.ts'
 export {
   type ControllerOptions,
@@ -34,6 +35,7 @@ export {
 export type * from './controller/types.ts'
 export { AclsImage } from './image/acls.ts'
 export { changesBetween, type MetadataChanges } from './image/changes.ts'
+export { clockSkews, storedClockSkews } from './image/clock-skews.ts'
 export type { BrokerImage } from './image/cluster.ts'
 export { imageAfter, imageFromSnapshot, MetadataDelta } from './image/delta.ts'
 export {
@@ -61,8 +63,10 @@ export {
   clusterResource,
 } from './records/acl.ts'
 export {
+  clockSkewLevel,
   consumerGroupsEnabled,
   deadLettersEnabled,
+  klammVersion,
   queuesEnabled,
   shareGroupsEnabled,
   supportedFeatures,

@@ -2,6 +2,7 @@
 // Built on demand; between reports the broker only maintains counters.
 
 import type { AutopilotStatus } from '@klamm/protocol/autopilot-status'
+import type { ClockSkew } from '@klamm/protocol/cluster-health'
 import type { StoreSummary } from '@klamm/protocol/jobs'
 import type { MemoryReport } from './memory-refusals.ts'
 import type { RaftRates } from './raft-meter.ts'
@@ -66,6 +67,10 @@ export interface BrokerReport {
     /** Why a rolling deploy should not go on to the next broker yet. */
     readonly notReady: string | undefined
   }
+  /** Why this broker has had no controller for seconds, and what to do. */
+  readonly noController?: string | undefined
+  /** The brokers whose clocks differ. Absent if the broker runs an earlier release. */
+  readonly clockSkews?: readonly ClockSkew[]
   readonly quorum: QuorumReport
   /** Number of unclean elections that made this broker a leader. */
   readonly uncleanElections: number

@@ -282,10 +282,10 @@ export class Connection {
     return { [Symbol.dispose]: resume }
   }
 
-  close(reason: string): void {
+  close(reason: string, level: 'info' | 'debug' = 'info'): void {
     if (this.#isClosing || this.#isClosed) return
     this.#isClosing = true
-    this.#options.log.info('connection closed', {
+    this.#options.log[level]('connection closed', {
       reason,
       remote: this.remoteAddress,
       connection: this.id,

@@ -202,7 +202,8 @@ export class BrokerListener implements AsyncDisposable {
     this.#isClosed = true
     this.#idleTimer?.cancel()
     await this.#listener?.close()
-    for (const connection of [...this.#connections]) connection.close('the broker is shutting down')
+    for (const connection of [...this.#connections])
+      connection.close('the broker is shutting down', 'debug')
     for (const stream of [...this.#refused.keys()]) stream.destroy()
   }
 }

@@ -255,7 +255,7 @@ export class Partition {
     })
     this.#leader = leader
     backup?.changed(this)
-    logger.info('became partition leader', { ...this.#logFields(), epoch: leader.leaderEpoch })
+    logger.debug('became partition leader', { ...this.#logFields(), epoch: leader.leaderEpoch })
     this.#applyLeaderEffects(leader)
   }
 

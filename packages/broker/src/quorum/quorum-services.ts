@@ -8,6 +8,8 @@ export interface MetadataService {
   readonly image: MetadataImage
   /** The id of the quorum leader as known to this broker; -1 if unknown. */
   readonly controllerId: number
+  /** See `ControllerWatch.problem`. */
+  readonly noController?: string | undefined
 }
 
 /** The inputs that a controller operation needs besides the metadata. */

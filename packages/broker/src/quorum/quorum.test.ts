@@ -50,7 +50,7 @@ class TestNode {
     this.#network = network
     const log: Logger = {
       ...silentLogger,
-      info: (message, fields) => {
+      debug: (message, fields) => {
         if (message === 'quorum role') this.roles.push(fields?.role)
       },
     }

@@ -30,6 +30,7 @@ import type { RaftRates } from '../metrics/raft-meter.ts'
 import type { PeerChannels } from '../network/peer-channels.ts'
 import { Campaigns } from './campaigns.ts'
 import { ControllerDriver } from './controller-driver.ts'
+import { ControllerWatch } from './controller-watch.ts'
 import { MetadataLoader } from './metadata-loader.ts'
 import type { MetadataService } from './quorum-services.ts'
 import { RaftDriver, type RaftWriter } from './raft-driver.ts'
@@ -100,6 +101,7 @@ export class Quorum implements MetadataService, AsyncDisposable {
   readonly #raft: RaftDriver
   readonly #campaigns: Campaigns
   readonly #voterManager: VoterManager
+  readonly #controllerWatch: ControllerWatch
   readonly controller: ControllerDriver
   readonly #firstImage = Promise.withResolvers<void>()
   #hasStarted = false
@@ -166,6 +168,7 @@ export class Quorum implements MetadataService, AsyncDisposable {
       change: change => this.#raft.changeVoters(change),
       isSuspended: () => storedAutopilot(this.image).roles !== undefined,
     })
+    this.#controllerWatch = new ControllerWatch({ clock, log, voterIds: () => this.#voterIds })
   }
 
   get image(): MetadataImage {
@@ -188,6 +191,14 @@ export class Quorum implements MetadataService, AsyncDisposable {
 
   get controllerId(): number {
     return this.#raft.node.leader?.nodeId ?? -1
+  }
+
+  get noController(): string | undefined {
+    return this.#controllerWatch.problem
+  }
+
+  get #voterIds(): number[] {
+    return this.status.configuration.voters.map(({ nodeId }) => nodeId)
   }
 
   /** Resolves when this node has loaded metadata, from a snapshot or from the log. */
@@ -283,8 +294,7 @@ export class Quorum implements MetadataService, AsyncDisposable {
 
   /** Reserves an id for a new broker. Rejects with KafkaError on all but the controller. */
   assignBrokerId(): Promise<number> {
-    const voterIds = this.status.configuration.voters.map(({ nodeId }) => nodeId)
-    return this.controller.run(({ image }) => assignBrokerId(image, voterIds))
+    return this.controller.run(({ image }) => assignBrokerId(image, this.#voterIds))
   }
 
   /**
@@ -305,6 +315,7 @@ export class Quorum implements MetadataService, AsyncDisposable {
     this.controller.stop()
     this.#campaigns[Symbol.dispose]()
     this.#voterManager[Symbol.dispose]()
+    this.#controllerWatch[Symbol.dispose]()
     await this.#raft[Symbol.asyncDispose]()
   }
 
@@ -313,13 +324,14 @@ export class Quorum implements MetadataService, AsyncDisposable {
     const { id, log, clock } = this.#options
     // Without a majority, pre-votes repeat several times a second: log only the first.
     const isAgain = role === 'preCandidate' && this.#lastRole === role
-    if (!isAgain) log.info('quorum role', { role, term, leader: leader?.nodeId })
+    if (!isAgain) log.debug('quorum role', { role, term, leader: leader?.nodeId })
     this.#lastRole = role
     if (leader !== undefined && leader.nodeId !== id.nodeId) {
       this.#lastLeader = { brokerId: leader.nodeId, lastContactMs: clock.monotonicMs() }
     }
     this.controller.roleChanged(change, this.#lastLeader)
     this.#voterManager.roleChanged(role)
+    this.#controllerWatch.controllerIs(leader !== undefined)
     if (role === 'leader') this.#lastLeader = undefined
     this.#options.onController()
   }

@@ -42,6 +42,8 @@ export interface RegistrationOptions {
   readonly publishedEpoch: () => number
   /** Offset of the last metadata entry this broker has applied. */
   readonly metadataOffset: () => number
+  /** The wall time that the controller compares with that of other brokers, or 0. */
+  readonly wallMs?: () => number
   readonly onFailure: (error: unknown) => void
 }
 
@@ -234,6 +236,7 @@ export class Registration implements AsyncDisposable {
         cordonedLogDirs: hasDiskSpace() ? [] : request.logDirs,
         klammIntent: brokerIntents.indexOf(this.#intent),
         klammIsRoutine: this.#isRoutine,
+        klammWallMs: this.#options.wallMs?.() ?? 0,
       }
       const sentMs = clock.monotonicMs()
       try {

@@ -169,6 +169,7 @@ export class BrokerComponents implements AsyncDisposable {
     this.#pendingMetadata = createPendingMetadata(context)
     this.readiness = new AutopilotReadiness(options.brokerId, this.partitions)
     const publishers = [
+      ...(broker.guardedClock === undefined ? [] : [broker.guardedClock]),
       ...replication.publishers,
       this.partitions,
       forgottenBrokers([replication.fetchers, peers]),

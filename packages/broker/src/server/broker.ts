@@ -6,6 +6,7 @@ import { ampleMemory, type MemoryLimits, memoryLimits } from '../config/memory-l
 import {
   autopilotFeature,
   autopilotStatus,
+  clockSkews,
   fsyncFeature,
   supportedFeatures,
 } from '../metadata/index.ts'
@@ -25,6 +26,7 @@ import {
   withFallbackConfigs,
 } from './broker-options.ts'
 import { type Departure, handOverToStandby, leave } from './departure.ts'
+import { type GuardedClock, guardedClockOf } from './guarded-clock.ts'
 import { startLogTasks } from './log-tasks.ts'
 import { stateReport } from './reporter.ts'
 import { type ReplicaWork, replicaWork, timeSkipped } from './time-skips.ts'
@@ -93,6 +95,7 @@ export class Broker implements AsyncDisposable {
   readonly #env: Env
   readonly #options: BrokerOptions
   readonly #memory: MemoryRefusals
+  readonly #guardedClock: GuardedClock | undefined
   readonly #components: BrokerComponents
   /** The running components. */
   readonly #running = new AsyncDisposableStack()
@@ -104,7 +107,9 @@ export class Broker implements AsyncDisposable {
   #isLeaving = false
   #isStopping = false
 
-  constructor(env: Env, options: BrokerOptions, stores: BrokerStores, limits: MemoryLimits) {
+  constructor(given: Env, options: BrokerOptions, stores: BrokerStores, limits: MemoryLimits) {
+    this.#guardedClock = guardedClockOf(given, options)
+    const env = { ...given, clock: this.#guardedClock ?? given.clock }
     this.#memory = new MemoryRefusals(limits, env)
     this.#env = env
     this.#options = options
@@ -114,6 +119,7 @@ export class Broker implements AsyncDisposable {
       confirmNotFenced: async (signal: AbortSignal) =>
         (await this.#registration?.confirmNotFenced(signal)) === true,
       onFailure: this.#onFailure,
+      guardedClock: this.#guardedClock,
     }
     this.#components = this.#running.use(new BrokerComponents(env, options, stores, context))
   }
@@ -230,6 +236,8 @@ export class Broker implements AsyncDisposable {
       sharePartitions: this.#components.sharePartitions.report(),
       jobStores: this.#components.jobStores.report(),
       memory: this.#memory.report(),
+      noController: quorum.noController,
+      clockSkews: clockSkews(quorum.image),
       ...(backups && { backup: backups.status() }),
       ...(autopilot && { autopilot: { ...autopilot, notReady: readiness.reason } }),
       ...stateReport({
@@ -394,6 +402,7 @@ export class Broker implements AsyncDisposable {
       mayUnfence: () => this.#components.partitions.mayUnfence,
       hasDiskSpace: () => !this.#components.disk.isFull,
       publishedEpoch: () => this.#components.partitions.brokerEpoch,
+      wallMs: () => this.#guardedClock?.reading() ?? 0,
       metadataOffset: () => this.#components.quorum.image.position.offset,
       onFailure: this.#onFailure,
     })

@@ -11,6 +11,7 @@ import {
   healthOf,
   type Wording,
 } from '@klamm/inspect/health/rule'
+import { noControllerRemedy } from '@klamm/protocol/cluster-health'
 import { replicaConfigs } from '@klamm/protocol/replica-health'
 import { Command, InvalidArgumentError } from 'commander'
 import { Exit } from '../exit-codes.ts'
@@ -28,7 +29,7 @@ const minRequestTimeoutMs = 2_000
 const healthEndpointTimeoutMs = 3_000
 
 /** With only these, every broker serves and is in sync, so a rolling restart can go on. */
-const risks: ReadonlySet<HealthProblem> = new Set(['fewReplicas', 'diskLow', 'backup'])
+const risks: ReadonlySet<HealthProblem> = new Set(['fewReplicas', 'diskLow', 'clock', 'backup'])
 
 const wording: Wording = {
   noController: 'the metadata quorum does not respond: a majority of the voters may be down',
@@ -78,6 +79,8 @@ export function healthCommand(): Command {
           reasons: messages,
           ...(unchecked.length > 0 && { unchecked }),
         })
+        if (reasons.some(({ problem }) => problem === 'controller'))
+          printStatus(`if the quorum does not return, ${noControllerRemedy}`)
         if (reasons.length > 0 && !(wait && isAtRisk)) throw new Exit('unhealthy')
       }
       return withAdmin(command, check, { isWaiting: wait })

@@ -188,6 +188,8 @@ test('describeCluster() retries after a lost connection and sorts the brokers', 
     ],
     clusterAuthorizedOperations: 0,
     klammAutopilot: null,
+    klammNoController: null,
+    klammClockSkews: [],
   }))
   expect(await fake.settle(admin.describeCluster())).toEqual({
     clusterId: 'id',

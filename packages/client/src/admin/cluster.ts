@@ -10,6 +10,7 @@ import {
   UnregisterBroker,
 } from '@klamm/protocol'
 import { type AutopilotStatus, autopilotStatusOf } from '@klamm/protocol/autopilot-status'
+import type { ClockSkew } from '@klamm/protocol/cluster-health'
 import type { ClientCore } from '../core.ts'
 import type { KafkaError } from '../errors.ts'
 import type { TopicPartition } from './leaders.ts'
@@ -47,6 +48,10 @@ export interface ClusterDescription {
   readonly brokers: readonly BrokerDescription[]
   /** Present if it was asked for, and the cluster is a Klamm cluster with the autopilot. */
   readonly autopilot?: AutopilotStatus
+  /** @private Why the Klamm broker that responded has no controller, and what to do. */
+  readonly noController?: string
+  /** @private Present if the clocks of a Klamm cluster's brokers differ. */
+  readonly clockSkews?: readonly ClockSkew[]
 }
 
 /** Options of `Admin.describeCluster`. */
@@ -82,7 +87,7 @@ export async function describeClusterOnce(
   const response = await core.brokers.request('any', DescribeCluster, body, { signal, timeoutMs })
   const error = errorOf(response.errorCode, response.errorMessage, describing)
   if (error !== undefined) throw error
-  const { clusterId, controllerId } = response
+  const { clusterId, controllerId, klammNoController, klammClockSkews } = response
   const brokers = response.brokers
     .map(({ rack, ...broker }) => ({ ...broker, rack: rack ?? undefined }))
     .sort((a, b) => a.brokerId - b.brokerId)
@@ -92,6 +97,8 @@ export async function describeClusterOnce(
     controllerId: controllerId === -1 ? undefined : controllerId,
     brokers,
     ...(autopilot && { autopilot }),
+    ...(klammNoController !== null && { noController: klammNoController }),
+    ...(klammClockSkews.length > 0 && { clockSkews: klammClockSkews }),
   }
 }
 

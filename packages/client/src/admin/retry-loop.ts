@@ -84,7 +84,9 @@ export async function settleMany<K, T, O extends ManyOptions>(
   await run(core, keys, options ?? {}, settings, attempt, done)
   const outcomes: Outcome<K, T>[] = keys.map(key => {
     const value = done.get(key) ?? missingResultError(settings.name(key))
-    return KafkaError.is(value) ? { key, error: value } : { key, value: value as T }
+    return KafkaError.is(value)
+      ? { key, error: core.problem.explain(value) }
+      : { key, value: value as T }
   })
   // The result type depends on `failures`.
   if (options?.failures === 'return') return asResults(outcomes)
@@ -142,6 +144,7 @@ async function run<K, T>(
     pending = pending.filter(key => again(results.get(key)))
     const waitMs = backoff.failed()
     if (pending.length === 0 || elapsedMs + waitMs > timeoutMs) return
+    core.problem.suspect()
     await pause(clock, waitMs, { signal, closed: core.scope.signal })
   }
 }

@@ -116,6 +116,7 @@ export class Link {
       const retries = {
         retry: options.retry,
         deadlineMs: startMs + options.requestTimeoutMs + waitMs,
+        problem: this.core.problem,
         closed: this.core.scope.signal,
         isRetriable: (error: unknown) =>
           !signal.aborted && mayRetry(error, env.clock.monotonicMs() - startMs),

@@ -8,7 +8,7 @@ import type { ClientEnv } from '../env.ts'
 import { KafkaError } from '../errors.ts'
 import { requestAnyBroker } from '../network/any-broker.ts'
 import type { BrokerAccess, Target } from '../network/brokers.ts'
-import { retrying } from '../network/retry.ts'
+import { type ProblemWatch, retrying } from '../network/retry.ts'
 import { within } from '../network/with-timeout.ts'
 import { Batcher } from './batcher.ts'
 
@@ -23,6 +23,7 @@ export interface FindOptions {
 export interface CoordinatorsDependencies {
   readonly env: ClientEnv
   readonly brokers: BrokerAccess
+  readonly problem?: ProblemWatch
   readonly scope: TaskScope
   readonly requestTimeoutMs: number
   readonly retry: BackoffOptions
@@ -64,11 +65,11 @@ export class Coordinators {
   async find(type: CoordinatorType, key: string, options: FindOptions = {}): Promise<number> {
     const known = this.#known[type].get(key)
     if (known !== undefined) return known
-    const { env, requestTimeoutMs, retry, scope } = this.#deps
+    const { env, requestTimeoutMs, retry, scope, problem } = this.#deps
     const { clock } = env
     const { signal } = options
     const deadlineMs = clock.monotonicMs() + (options.timeoutMs ?? requestTimeoutMs)
-    return retrying(env, { retry, deadlineMs, signal, closed: scope.signal }, async () => {
+    return retrying(env, { retry, deadlineMs, signal, closed: scope.signal, problem }, async () => {
       const remainingMs = Math.max(0, deadlineMs - clock.monotonicMs())
       const asked = this.#ask[type].ask([key])
       const what = `looking up the coordinator of ${key}`

@@ -14,7 +14,7 @@ import { KafkaError } from '../errors.ts'
 import { createdTopicMs, unknownTopicMs } from '../limits.ts'
 import { requestAnyBroker } from '../network/any-broker.ts'
 import type { BrokerAccess, BrokerEndpoint } from '../network/brokers.ts'
-import { retrying } from '../network/retry.ts'
+import { type ProblemWatch, retrying } from '../network/retry.ts'
 import { within } from '../network/with-timeout.ts'
 import { Batcher } from './batcher.ts'
 import { Refresher } from './refresher.ts'
@@ -38,6 +38,7 @@ export interface TopicOptions {
 export interface MetadataDependencies {
   readonly env: ClientEnv
   readonly brokers: BrokerAccess
+  readonly problem?: ProblemWatch
   readonly scope: TaskScope
   readonly metadataMaxAgeMs: number
   readonly requestTimeoutMs: number
@@ -157,7 +158,7 @@ export class Metadata implements Disposable {
   invalidate(topic?: string): void {
     if (topic !== undefined) this.#cache.invalidate(topic)
     else for (const name of this.#cache.names()) this.#cache.invalidate(name)
-    this.#refresher.soon()
+    this.look()
   }
 
   /**
@@ -171,6 +172,7 @@ export class Metadata implements Disposable {
 
   /** Schedules a background refresh without invalidating anything. */
   look(): void {
+    this.#deps.problem?.suspect()
     this.#refresher.soon()
   }
 
@@ -240,7 +242,7 @@ export class Metadata implements Disposable {
     unknownUntilMs: number,
     attempt: () => Promise<T>,
   ): Promise<T> {
-    const { env, requestTimeoutMs, retry, scope } = this.#deps
+    const { env, requestTimeoutMs, retry, scope, problem } = this.#deps
     const { clock } = env
     const deadlineMs = clock.monotonicMs() + (options.timeoutMs ?? requestTimeoutMs)
     const isRetriable = (error: unknown): boolean => {
@@ -254,7 +256,7 @@ export class Metadata implements Disposable {
     }
     const { signal, onRetry } = options
     const closed = scope.signal
-    return retrying(env, { retry, deadlineMs, signal, closed, isRetriable, onRetry }, () =>
+    return retrying(env, { retry, deadlineMs, signal, closed, isRetriable, onRetry, problem }, () =>
       within(attempt(), clock, Math.max(0, deadlineMs - clock.monotonicMs()), what, options),
     )
   }

@@ -5,6 +5,12 @@ import type { Clock } from '@klamm/base/env'
 import type { ClientEnv } from '../env.ts'
 import { abortedError, KafkaError } from '../errors.ts'
 
+/** See `ClusterProblem`. */
+export interface ProblemWatch {
+  suspect(): void
+  explain(error: unknown): unknown
+}
+
 export interface RetryOptions {
   /** Backoff between attempts. Default: 100 ms, growing to 1 s. */
   readonly retry?: BackoffOptions | undefined
@@ -18,6 +24,8 @@ export interface RetryOptions {
   readonly closed?: AbortSignal | undefined
   /** Selects the errors to retry. Default: KafkaErrors that are `retriable`. */
   readonly isRetriable?: ((error: unknown) => boolean) | undefined
+  /** Hears of each retriable failure, and may add the cause to the last one. */
+  readonly problem?: ProblemWatch | undefined
   /** Called for each failure that will be retried. */
   readonly onRetry?: ((error: unknown, waitMs: number) => void) | undefined
 }
@@ -44,7 +52,8 @@ export async function retrying<T>(
     } catch (error) {
       if (!isRetriable(error)) throw error
       const waitMs = backoff.failed()
-      if (clock.monotonicMs() + waitMs > deadlineMs) throw error
+      if (clock.monotonicMs() + waitMs > deadlineMs) throw options.problem?.explain(error) ?? error
+      options.problem?.suspect()
       options.onRetry?.(error, waitMs)
       await pause(clock, waitMs, options)
     }

@@ -122,14 +122,14 @@ export class Producer<K = RawData, V = RawData> implements AsyncDisposable {
    */
   async connect({ signal }: SendOptions = {}): Promise<void> {
     this.#throwIfClosed()
-    const { env, metadata, options, scope } = this.#core
+    const { env, metadata, options, scope, problem } = this.#core
     await metadata.refresh(signal)
     if (this.#driver !== undefined)
       return await this.#driver.ready(options.requestTimeoutMs, signal)
     if (!this.#options.isIdempotent) return
     const deadlineMs = env.clock.monotonicMs() + options.requestTimeoutMs
     const closed = scope.signal
-    await retrying(env, { retry: options.retry, deadlineMs, signal, closed }, () => {
+    await retrying(env, { retry: options.retry, deadlineMs, signal, closed, problem }, () => {
       return this.#sender.requestProducerId(signal ?? scope.signal)
     })
   }
@@ -293,6 +293,7 @@ export class Producer<K = RawData, V = RawData> implements AsyncDisposable {
       nowMs: calledAtMs ?? clock.monotonicMs(),
       wallMs: clock.wallMs(),
       onOver: this.#onOver,
+      explain: this.#core.problem.explain,
     })
   }
 

@@ -6,9 +6,9 @@ import { isSerialized, type ProducerMessage, type SendSettings } from './message
 import type { ProducerOptions } from './producer-options.ts'
 import { fieldBytes, headerList } from './record-bytes.ts'
 import { type ResolvedProducerOptions, settingsOf } from './resolve-options.ts'
-import { SendCall } from './send-call.ts'
+import { type CallFrame, SendCall } from './send-call.ts'
 
-export interface CallMoment {
+export interface CallMoment extends Pick<CallFrame, 'explain'> {
   /** The current time on the monotonic clock. */
   readonly nowMs: number
   readonly wallMs: number
@@ -29,7 +29,7 @@ export class SendCallFactory<K, V> {
     topic: string,
     messages: readonly ProducerMessage<K, V>[],
     given: SendSettings,
-    { nowMs, wallMs, onOver }: CallMoment,
+    { nowMs, wallMs, onOver, explain }: CallMoment,
   ): SendCall {
     if (typeof topic !== 'string' || topic === '') {
       throw invalid('topic must be a non-empty string', '')
@@ -50,6 +50,7 @@ export class SendCallFactory<K, V> {
         deliveryTimeoutMs,
         deadlineMs: nowMs + deliveryTimeoutMs,
         wallMs,
+        explain,
       },
       onOver,
     )

@@ -19,6 +19,8 @@ export interface CallFrame {
   readonly deadlineMs: number
   /** Timestamp of records that have none of their own. */
   readonly wallMs: number
+  /** See `ClusterProblem.explain`. */
+  readonly explain: (error: KafkaError) => KafkaError
 }
 
 /** Where a failure happened. */
@@ -39,6 +41,7 @@ export class SendCall implements CallFrame {
   readonly deliveryTimeoutMs: number
   readonly deadlineMs: number
   readonly wallMs: number
+  readonly explain: CallFrame['explain']
   readonly keys: (Uint8Array | null)[] = []
   readonly values: (Uint8Array | null)[] = []
   /** Headers by record index; sparse, because most records have none. */
@@ -79,6 +82,7 @@ export class SendCall implements CallFrame {
     this.deliveryTimeoutMs = frame.deliveryTimeoutMs
     this.deadlineMs = frame.deadlineMs
     this.wallMs = frame.wallMs
+    this.explain = frame.explain
     const { promise, resolve, reject } = Promise.withResolvers<RecordMetadata[]>()
     this.promise = promise
     this.#resolve = resolve
@@ -185,7 +189,7 @@ export class SendCall implements CallFrame {
     const failure = this.#firstFailure
     this.#over()
     if (failure === undefined) this.#resolve(this.#results ?? [])
-    else this.#reject(this.#error(failure))
+    else this.#reject(this.explain(this.#error(failure)))
   }
 
   #over(): void {

@@ -8,6 +8,7 @@ import {
   apiSchemas,
   BrokerHeartbeat,
   BrokerRegistration,
+  DescribeJobs,
   Envelope,
   errorCodes,
   type RequestOf,
@@ -345,7 +346,8 @@ export class FakeCluster implements AsyncDisposable {
 
   readonly #rangeOf = (schema: ApiSchema): readonly [number, number] | undefined => {
     if (this.#ranges.has(schema.key)) return this.#ranges.get(schema.key)
-    return internal.has(schema) ? undefined : schema.versions
+    // Like Apache Kafka, it has no job stores.
+    return internal.has(schema) || schema === DescribeJobs ? undefined : schema.versions
   }
 
   async #answer(brokerId: number, connection: number, asked: Asked): Promise<AnyAnswer> {

@@ -25,7 +25,8 @@ export class ClusterWatch implements AsyncDisposable {
     try {
       this.#admin ??= this.#newAdmin()
       await this.#admin.connect({ ...limit(), failFast: true })
-      const { controllerId, brokers } = await this.#admin.describeCluster(limit())
+      const { controllerId, brokers, noController } = await this.#admin.describeCluster(limit())
+      if (noController !== undefined) return new Error(noController)
       if (controllerId === undefined) return new Error('the cluster has no controller')
       return brokers.length === 0 ? new Error('no broker of the cluster is ready') : undefined
     } catch (cause) {

@@ -104,6 +104,7 @@ export async function readHealthFacts(
     brokers,
     partitions: problems.found,
     autopilot: cluster.autopilot,
+    clockSkews: cluster.clockSkews,
     backup: backup === 'unknown' ? undefined : backup,
     unchecked,
   }

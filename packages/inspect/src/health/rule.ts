@@ -2,6 +2,7 @@
 // `klamm cluster health` collect their facts differently, and all judge them here.
 
 import type { AutopilotStatus } from '@klamm/protocol/autopilot-status'
+import { type ClockSkew, clockProblem, noControllerRemedy } from '@klamm/protocol/cluster-health'
 import type { PartitionProblem } from '@klamm/protocol/replica-health'
 
 export interface HealthFacts {
@@ -12,6 +13,8 @@ export interface HealthFacts {
   readonly partitions: Readonly<Partial<Record<PartitionProblem, AffectedPartitions>>>
   /** Undefined if the autopilot is off. */
   readonly autopilot?: AutopilotStatus | undefined
+  /** Default: none. */
+  readonly clockSkews?: readonly ClockSkew[] | undefined
   /** Undefined without a backup. */
   readonly backup?: BackupFacts | undefined
 }
@@ -52,6 +55,7 @@ export type HealthProblem =
   | 'broker'
   | 'diskFull'
   | 'diskLow'
+  | 'clock'
   | 'autopilot'
   | 'backup'
 
@@ -77,12 +81,12 @@ export interface Wording {
 }
 
 const usualWording: Wording = {
-  noController: 'no controller is elected: topics and brokers cannot change',
+  noController: `no controller is elected: topics and brokers cannot change; if that lasts, ${noControllerRemedy}`,
   fenced: (id, trouble) => (trouble ? `broker ${id}: ${trouble}` : `broker ${id} is fenced`),
 }
 
 export function healthOf(
-  { controller, brokers: all, partitions, autopilot, backup }: HealthFacts,
+  { controller, brokers: all, partitions, clockSkews = [], autopilot, backup }: HealthFacts,
   wording = usualWording,
 ): Health {
   const brokers = all.filter(each => each.trouble !== undefined || !isSpare(each, autopilot))
@@ -116,6 +120,7 @@ export function healthOf(
     const free = `${Math.floor(disk.freeBytes / 2 ** 20)} MiB are free`
     add('diskLow', `the disk of broker ${brokerId} is nearly full: ${free}`)
   }
+  for (const skew of clockSkews) add('clock', clockProblem(skew))
   addPartitions('underReplicated', 'replicas not in sync')
   addPartitions(
     'fewReplicas',

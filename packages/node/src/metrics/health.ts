@@ -33,12 +33,13 @@ export function brokerName(brokerId: number): string {
   return brokerId < 0 ? 'the broker' : `broker ${brokerId}`
 }
 
-/** A broker is ready when it is registered and unfenced, and all its replicas are in sync. */
+/** A broker is ready when it is unfenced, has a controller, and all its replicas are in sync. */
 export function brokerHealth({ brokerId, report, trouble }: NodeState): BrokerHealth {
   if (report === undefined) return { brokerId, reasons: [trouble ?? 'it does not respond'] }
   const reasons: string[] = []
   if (!report.isRegistered) reasons.push('the controller has not registered it')
   else if (!report.isServing) reasons.push('the controller has not unfenced it yet')
+  if (report.noController !== undefined) reasons.push(report.noController)
   const { autopilot } = report
   if (report.isServing && autopilot?.notReady !== undefined) reasons.push(autopilot.notReady)
   // The autopilot knows which new replicas are urgent. The others only even out the load.
@@ -71,11 +72,12 @@ export function clusterHealth(states: readonly NodeState[]): ClusterHealth {
     },
   )
   const controller = reports.every(({ quorum }) => quorum.leaderId < 0) ? 'none' : 'elected'
-  const { cluster: partitions, autopilot } = latest
+  const { cluster: partitions, autopilot, clockSkews } = latest
   // A broker that has just started, or is cut off, knows less than the others.
   const backups = reports.flatMap(each => each.backup ?? []).sort((a, b) => a.ageMs - b.ageMs)
   const backup = backups.find(({ pointMs }) => pointMs !== undefined) ?? backups.at(-1)
-  const { status, reasons } = healthOf({ controller, brokers, partitions, autopilot, backup })
+  const facts = { controller, brokers, partitions, autopilot, clockSkews, backup } as const
+  const { status, reasons } = healthOf(facts)
   const warnings = states.flatMap(({ warning }) => warning ?? [])
   return {
     status: status === 'healthy' && warnings.length > 0 ? 'degraded' : status,

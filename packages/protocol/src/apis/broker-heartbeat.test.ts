@@ -18,6 +18,7 @@ requestGoldens(
     cordonedLogDirs: [],
     klammIntent: 0,
     klammIsRoutine: false,
+    klammWallMs: 0,
   },
   {
     0: `${untagged} 00`,

@@ -49,6 +49,8 @@ export const BrokerHeartbeat = apiSchema({
     klammIntent: int8({ tag: 10_000 }),
     /** Klamm only: the broker concludes nothing from the response, which may therefore be stale. */
     klammIsRoutine: bool({ tag: 10_001 }),
+    /** Klamm only: the broker's wall clock, in ms since the epoch; 0 if not to be compared. */
+    klammWallMs: int64({ tag: 10_010 }),
   },
   response: {
     /** How long the client is throttled because of a quota violation, in ms. */

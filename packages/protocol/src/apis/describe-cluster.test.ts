@@ -26,6 +26,8 @@ responseGoldens(
     brokers: [{ brokerId: 1, host: 'h', port: 9092, rack: 'r', isFenced: true }],
     clusterAuthorizedOperations: 8,
     klammAutopilot: null,
+    klammNoController: null,
+    klammClockSkews: [],
   },
   {
     0: `00000009 0000 00 02 "c" 00000001

@@ -68,6 +68,13 @@ export const DescribeCluster = apiSchema({
       },
       { tag: 10_000, default: null },
     ),
+    /** Klamm only: why this broker has had no controller for seconds, and what to do. */
+    klammNoController: nullableString({ tag: 10_010, default: null }),
+    /** Klamm only: a `ClockSkew` for each broker whose clock differs from the others'. */
+    klammClockSkews: array(
+      { brokerId: int32(), offsetMs: int64(), isOutvoted: bool() },
+      { tag: 10_011 },
+    ),
   },
 })
 

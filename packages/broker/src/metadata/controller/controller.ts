@@ -13,6 +13,7 @@ import { createAcls, deleteAcls } from './acls.ts'
 import { alterPartition } from './alter-partition.ts'
 import { brokerEnded, expireSessions, registerBroker, unregisterBroker } from './brokers.ts'
 import { alterClientQuotas } from './client-quotas.ts'
+import { ClockReadings } from './clock-readings.ts'
 import { alterConfigs, incrementalAlterConfigs } from './configs.ts'
 import { createTopics } from './create-topics.ts'
 import { balanceLeaders, electLeaders, recoverLeaderless } from './elect-leaders.ts'
@@ -59,6 +60,7 @@ import type {
   ResourceReplacement,
   TopicReference,
 } from './types.ts'
+import { withClockRecords } from './wrong-clocks.ts'
 
 /**
  * The active controller for one Raft term.
@@ -77,6 +79,7 @@ export class Controller {
   readonly #heartbeats: BrokerHeartbeats
   readonly #memoryRefusals = new Set<ControllerLimit>()
   readonly #autopilot = new Autopilot()
+  readonly #clocks = new ClockReadings()
   #image: MetadataImage
 
   /**
@@ -128,8 +131,10 @@ export class Controller {
    *   broker only after the broker has applied the record.
    */
   #trackBrokerOffsets(record: MetadataRecord, { topics }: MetadataImage, offset: number): void {
-    if (record.kind === 'unregisterBroker') this.#heartbeats.forget(record.brokerId)
-    else if (record.kind === 'brokerChange') {
+    if (record.kind === 'unregisterBroker') {
+      this.#heartbeats.forget(record.brokerId)
+      this.#clocks.forget(record.brokerId)
+    } else if (record.kind === 'brokerChange') {
       const { brokerId, inControlledShutdown, fenced } = record
       if (inControlledShutdown === true) this.#heartbeats.shuttingDown(brokerId, offset)
       if (fenced === true) this.#heartbeats.recordLeadershipLoss(brokerId, offset)
@@ -242,7 +247,11 @@ export class Controller {
       this.#heartbeats.cordoned(brokerId, (cordonedLogDirs ?? []).length > 0, nowMs)
       this.#heartbeats.intends(brokerId, request.intent ?? 'stay', request.wantShutDown)
     }
-    return heartbeat(this.#state(), request, nowMs)
+    const state = this.#state()
+    const { records, reply } = heartbeat(state, request, nowMs)
+    if (request.wallMs === undefined || reply.error !== 'NONE') return { records, reply }
+    this.#clocks.note(brokerId, request.wallMs, nowMs)
+    return { records: withClockRecords(state, this.#clocks, { brokerId, nowMs }, records), reply }
   }
 
   /** The autopilot's answer to the intent in the broker's latest heartbeat. */

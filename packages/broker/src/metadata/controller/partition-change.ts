@@ -209,7 +209,10 @@ function elect(partition: PartitionImage, context: ElectionContext): PartitionIm
 function cleanLeader(partition: PartitionImage, context: ElectionContext): number | undefined {
   const { replicas, isr, elr, leader } = partition
   const candidates = isr.length > 0 ? isr : elr
-  const isCandidate = (id: number) => candidates.includes(id) && context.mayLead(id)
+  const { avoidedLeaders: avoided = [] } = context.config
+  const isWanted = (id: number) => context.mayLead(id) && !avoided.includes(id)
+  const mayLead = avoided.length > 0 && candidates.some(isWanted) ? isWanted : context.mayLead
+  const isCandidate = (id: number) => candidates.includes(id) && mayLead(id)
   const preferred = replicas[0]
   if (context.election === 'preferred' && preferred !== undefined && isCandidate(preferred)) {
     return preferred

@@ -2,6 +2,7 @@
 
 import type { ErrorName } from '@klamm/protocol/errors'
 import type { BrokerLayers } from '../../config/effective.ts'
+import { outvotedBrokers } from '../image/clock-skews.ts'
 import { clusterLayers, type ElectionConfig, electionConfig } from '../image/effective-config.ts'
 import type { MetadataImage } from '../image/image.ts'
 import type { BrokerHeartbeats } from './heartbeats.ts'
@@ -58,17 +59,20 @@ export function layersOf({ image, options }: ControllerState): BrokerLayers {
 export class ElectionConfigs {
   readonly #image: MetadataImage
   readonly #layers: BrokerLayers
+  readonly #avoidedLeaders: readonly number[]
   readonly #byTopic = new Map<string, ElectionConfig>()
 
   constructor(state: ControllerState) {
     this.#image = state.image
     this.#layers = layersOf(state)
+    this.#avoidedLeaders = outvotedBrokers(state.image)
   }
 
   of(topicName: string): ElectionConfig {
     let config = this.#byTopic.get(topicName)
     if (config === undefined) {
-      config = electionConfig(this.#image.configs.of('topic', topicName), this.#layers)
+      const values = this.#image.configs.of('topic', topicName)
+      config = { ...electionConfig(values, this.#layers), avoidedLeaders: this.#avoidedLeaders }
       this.#byTopic.set(topicName, config)
     }
     return config

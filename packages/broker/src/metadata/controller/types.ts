@@ -280,6 +280,8 @@ export interface HeartbeatRequest {
   readonly wantShutDown: boolean
   /** Log directories that are out of disk space. */
   readonly cordonedLogDirs?: readonly string[] | null
+  /** The broker's wall clock when it sent the request. */
+  readonly wallMs?: number | undefined
   /** Default: `stay`. */
   readonly intent?: Intent | undefined
 }

@@ -38,6 +38,8 @@ export function clusterLayers(
 export interface ElectionConfig {
   readonly minInsyncReplicas: number
   readonly uncleanLeaderElection: boolean
+  /** The brokers that lead only if no other replica can. Default: none. */
+  readonly avoidedLeaders?: readonly number[]
 }
 
 /** `values` holds the topic's config overrides. */

@@ -38,6 +38,9 @@ export const journalLevel = 4
 
 // Level 5 is that of release 0.4.0. Each of its features has a constant below.
 
+/** The minimum `klammVersion` level at which the controller stores whose clock is wrong. */
+export const clockSkewLevel = 5
+
 /**
  * Level 1 enables transactions, and level 2 the newer transaction protocol (KIP-890), which clients
  * then use. Unlike in Kafka, level 0 disables transactions: brokers without the feature do not

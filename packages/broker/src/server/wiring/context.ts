@@ -4,6 +4,7 @@ import type { Env } from '@klamm/base/env'
 import type { BrokerServices } from '../../apis/services.ts'
 import type { BrokerLayers } from '../../config/effective.ts'
 import type { MetadataImage } from '../../metadata/index.ts'
+import type { MetadataPublisher } from '../../metadata/publisher.ts'
 import type { TopicsOnDemand } from '../../metadata/topics-on-demand.ts'
 import type { BrokerMemory } from '../../metrics/memory-refusals.ts'
 import type { PartitionManager } from '../../partition/partition-manager.ts'
@@ -17,6 +18,7 @@ import type { BrokerOptions, BrokerTimes } from '../broker-options.ts'
 
 /** Broker state and callbacks that are passed to each of its components. */
 export interface BrokerContext {
+  readonly guardedClock: MetadataPublisher | undefined
   /** Returns this broker's epoch, or -1 while the broker is not registered. */
   readonly brokerEpoch: () => number
   /** Confirms with the controller that this broker is not fenced; see Registration. */

@@ -134,6 +134,7 @@ export class Leaders implements Disposable {
     const retries = {
       retry: options.retry,
       deadlineMs: startMs + options.requestTimeoutMs,
+      problem: this.core.problem,
       closed: scope.signal,
       isRetriable: (error: unknown) => mayRetry(error, env.clock.monotonicMs() - startMs),
     }

@@ -263,7 +263,7 @@ class AlterSession {
     const message = `queue ${this.#leaders.name} was closed before the change was confirmed`
     const reported = isClosed
       ? new KafkaError('ERR_CLOSED', message, { fatal: true, mayBeStored: true })
-      : error
+      : this.#leaders.core.problem.explain(error)
     this.#next += failed.length
     for (const operation of failed) this.#end(operation, undefined, reported)
   }

@@ -51,9 +51,10 @@ function healthIn(
     .flatMap(zone => zone.brokers)
     .map(({ brokerId, state }) => ({ brokerId, state, disk: disks.get(brokerId) }))
   const controller = typeof survey.controller === 'number' ? 'elected' : survey.controller
-  const { autopilot } = survey
+  const { autopilot, clockSkews } = survey
   const backup = survey.backup === 'unknown' ? undefined : survey.backup
-  const { status, reasons } = healthOf({ controller, brokers, partitions, autopilot, backup })
+  const facts = { controller, brokers, partitions, autopilot, clockSkews, backup } as const
+  const { status, reasons } = healthOf(facts)
   const unchecked = uncheckedIn(survey)
   return {
     status: status === 'healthy' && unchecked.length > 0 ? 'limited' : status,

@@ -13,6 +13,7 @@ import {
   type MetadataResponse,
 } from '@klamm/protocol'
 import { type AutopilotStatus, autopilotStatusOf } from '@klamm/protocol/autopilot-status'
+import type { ClockSkew } from '@klamm/protocol/cluster-health'
 import type { UserContext } from '../context.ts'
 import { ignoreKafkaError } from '../errors.ts'
 import { callTimeoutMs, optionalTimeoutMs } from '../limits.ts'
@@ -32,6 +33,7 @@ export interface Survey {
   readonly topics: readonly SurveyedTopic[]
   /** Undefined if the autopilot is off. */
   readonly autopilot?: AutopilotStatus | undefined
+  readonly clockSkews?: readonly ClockSkew[]
   /** Undefined if there is none, or no controller to ask. */
   readonly backup?: BackupDescription | 'unknown' | undefined
 }
@@ -59,6 +61,7 @@ interface Probe {
   readonly brokers: readonly BrokerDescription[]
   readonly disk: DiskFacts | undefined
   readonly autopilot: AutopilotStatus | undefined
+  readonly clockSkews: readonly ClockSkew[]
 }
 
 const lastKnown = (): { brokers: readonly BrokerDescription[] } => ({ brokers: [] })
@@ -115,7 +118,7 @@ async function survey(user: UserContext): Promise<Survey> {
   })
   const named = metadata.topics.map(topic => ({ ...topic, name: topic.name ?? '' }))
   const topics = await user.state(topicSettingsOf).addTo(named)
-  const { autopilot } = source
+  const { autopilot, clockSkews } = source
   const backup = typeof controller === 'number' ? await backupOf(user) : undefined
   return {
     clusterId: metadata.clusterId,
@@ -124,6 +127,7 @@ async function survey(user: UserContext): Promise<Survey> {
     controller,
     topics,
     autopilot,
+    clockSkews,
     backup,
   }
 }
@@ -173,6 +177,7 @@ async function probe(user: UserContext, brokerId: number): Promise<Probe | undef
       roundTripMs,
       brokers,
       autopilot: autopilotStatusOf(response),
+      clockSkews: response.klammClockSkews,
       disk: await readDisk(user, brokerId).catch(ignoreKafkaError),
     }
   } catch (error) {

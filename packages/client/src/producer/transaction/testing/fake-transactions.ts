@@ -7,6 +7,7 @@ import {
   type ApiSchema,
   ApiVersions,
   apiSchemas,
+  DescribeJobs,
   EndTxn,
   type ErrorName,
   errorCodes,
@@ -55,7 +56,10 @@ export class FakeTransactions {
       minVersionLevel: version,
       maxVersionLevel: version,
     }
-    const versions = versionsResponse({ schemas: apiSchemas, rangeOf: ({ versions }) => versions })
+    const versions = versionsResponse({
+      schemas: apiSchemas.filter(schema => schema !== DescribeJobs),
+      rangeOf: ({ versions }) => versions,
+    })
     cluster.on(ApiVersions, () => ({
       ...versions,
       finalizedFeaturesEpoch: 1,

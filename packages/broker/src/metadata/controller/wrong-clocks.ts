@@ -1,0 +1,52 @@
+// Stores which clocks differ, and moves leaderships off a broker whose clock the others outvote. A
+// leader's clock decides when jobs are due and when records expire.
+
+import { clockSkewsRecord, outvotedBrokers, storedClockSkews } from '../image/clock-skews.ts'
+import { clockSkewLevel, klammVersion } from '../records/features.ts'
+import type { MetadataRecord } from '../records/records.ts'
+import type { ClockReadings } from './clock-readings.ts'
+import { changePartition } from './partition-change.ts'
+import { type ControllerState, ElectionConfigs } from './state.ts'
+
+/** Returns the records of a heartbeat of `brokerId`: `records`, and those that the clocks add. */
+export function withClockRecords(
+  state: ControllerState,
+  readings: ClockReadings,
+  { brokerId, nowMs }: { readonly brokerId: number; readonly nowMs: number },
+  records: readonly MetadataRecord[],
+): readonly MetadataRecord[] {
+  const { image, heartbeats } = state
+  if (image.featureLevel(klammVersion) < clockSkewLevel) return records
+  const { brokers } = image.cluster
+  const running = [...brokers.values()].flatMap(({ id, epoch }) =>
+    heartbeats.isAlive(id, epoch, nowMs) && !heartbeats.hasEnded(id) ? id : [],
+  )
+  const stored = storedClockSkews(image)
+  const kept = stored.filter(each => brokers.size > 1 && brokers.has(each.brokerId))
+  const skews = readings.skews(kept, running)
+  const isChanged = skews.length !== stored.length || skews.some((each, i) => each !== stored[i])
+  const all = isChanged ? [...records, clockSkewsRecord(skews)] : records
+  // One Raft entry must not change a partition twice. The next heartbeat moves the leaderships.
+  if (records.length > 0) return all
+  const wrong = skews.flatMap(each => (each.isOutvoted ? each.brokerId : []))
+  const known = outvotedBrokers(image)
+  const isDue = wrong.some(id => id === brokerId || !known.includes(id))
+  return isDue ? [...all, ...leaderChanges(state, wrong)] : all
+}
+
+function leaderChanges(state: ControllerState, wrong: readonly number[]): MetadataRecord[] {
+  const { image, heartbeats } = state
+  const mayLead = (id: number) =>
+    image.cluster.isActive(id) && !heartbeats.isCordoned(id) && !wrong.includes(id)
+  const configs = new ElectionConfigs(state)
+  const records: MetadataRecord[] = []
+  for (const { id, name, partitions } of image.topics.values()) {
+    for (const [index, partition] of partitions.entries()) {
+      if (!wrong.includes(partition.leader) || !partition.isr.some(mayLead)) continue
+      const context = { election: 'online', config: configs.of(name), mayLead } as const
+      const record = changePartition(id, index, partition, {}, context)
+      if (record !== undefined) records.push(record)
+    }
+  }
+  return records
+}

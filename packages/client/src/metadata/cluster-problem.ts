@@ -1,0 +1,84 @@
+// Finds out why calls keep failing or hanging, so that their errors can name the cause. A Klamm
+// broker that has lost its quorum still lists all brokers and leaders, but says so if it is asked.
+
+import { LogThrottle, type TaskScope } from '@klamm/base/env'
+import { DescribeCluster, DescribeJobs } from '@klamm/protocol'
+import type { ClientEnv } from '../env.ts'
+import { KafkaError } from '../errors.ts'
+import type { BrokerAccess } from '../network/brokers.ts'
+
+export interface ClusterProblemOptions {
+  readonly env: ClientEnv
+  readonly brokers: BrokerAccess
+  readonly scope: TaskScope
+}
+
+/**
+ * In ms: how long trouble lasts before the client asks, which is longer than a fail-over; the pause
+ * between questions, which is also their timeout; how long trouble or an answer counts as current,
+ * which is longer than an attempt to connect; and the pause between warnings.
+ */
+const times = { askAfter: 3_000, askEvery: 2_000, current: 15_000, logEvery: 60_000 }
+
+export class ClusterProblem {
+  readonly #options: ClusterProblemOptions
+  readonly #warnings: LogThrottle
+  #troubleMs = Number.NEGATIVE_INFINITY
+  #nextAskMs = 0
+  #found: { readonly text: string; readonly untilMs: number } | undefined
+
+  constructor(options: ClusterProblemOptions) {
+    this.#options = options
+    this.#warnings = new LogThrottle(options.env.clock, times.logEvery)
+  }
+
+  /** Call when an attempt has failed, or a broker is silent. */
+  suspect(): void {
+    const { env, scope } = this.#options
+    const nowMs = env.clock.monotonicMs()
+    if (nowMs - this.#troubleMs > times.current) this.#nextAskMs = nowMs + times.askAfter
+    this.#troubleMs = nowMs
+    if (nowMs < this.#nextAskMs || scope.signal.aborted) return
+    this.#nextAskMs = nowMs + times.askEvery
+    scope.spawn('asking for the state of the cluster', signal => this.#ask(signal))
+  }
+
+  /** Adds the cluster's problem, if one is known, to an error that it can have caused. */
+  readonly explain = <E>(error: E): E | KafkaError => {
+    const { text = '', untilMs = 0 } = this.#found ?? {}
+    if (!KafkaError.is(error) || error.message.includes(text)) return error
+    if (!error.retriable && error.code !== 'ERR_DELIVERY_TIMEOUT') return error
+    if (this.#options.env.clock.monotonicMs() > untilMs) return error
+    const { code, message, cause, brokerId, topic, partition, ...details } = error
+    return new KafkaError(code, `${message}; ${text}`, {
+      ...details,
+      ...(cause !== undefined && { cause }),
+      ...(brokerId !== undefined && { brokerId }),
+      ...(topic !== undefined && { topic }),
+      ...(partition !== undefined && { partition }),
+    })
+  }
+
+  async #ask(signal: AbortSignal): Promise<void> {
+    const { env, brokers } = this.#options
+    const options = { signal, timeoutMs: times.askEvery }
+    const body = {
+      includeClusterAuthorizedOperations: false,
+      endpointType: 1,
+      includeFencedBrokers: false,
+      klammIncludeAutopilot: false,
+    }
+    try {
+      // Rejects unless the cluster is a Klamm cluster.
+      await brokers.versionFor('any', DescribeJobs, options)
+      const own = { ...options, lane: 'probe' } as const
+      const { klammNoController: text } = await brokers.request('any', DescribeCluster, body, own)
+      const untilMs = env.clock.monotonicMs() + times.current
+      this.#found = text === null ? undefined : { text, untilMs }
+      if (text === null) return
+      this.#warnings.log(() => env.log.warn('calls wait for the cluster', { reason: text }))
+    } catch (error) {
+      if (!KafkaError.is(error)) throw error
+    }
+  }
+}

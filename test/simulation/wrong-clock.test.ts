@@ -1,0 +1,64 @@
+import { expect, test } from 'vitest'
+import { add, StoreCluster } from './jobs/store-cluster.ts'
+import {
+  clockReasons,
+  hourMs,
+  leadersOf,
+  preferred,
+  runWrongClock,
+  wrongClocks,
+} from './wrong-clock.ts'
+
+test.each(wrongClocks)(
+  'a $who that is off by $offsetMs ms leads nothing until its clock is right (restart: $restarts)',
+  async wrong => {
+    const { site, wrongId } = await runWrongClock(wrong, 1 + wrongClocks.indexOf(wrong))
+    site.cluster.node(wrongId).setWallOffset(0)
+    await site.runFor(5_000)
+    expect(await clockReasons(site)).toEqual([])
+    await site.settle(site.admin.electLeaders(preferred))
+    expect(leadersOf(site)).toContain(wrongId)
+  },
+)
+
+test('clocks that jump together move no leader, and are followed', async () => {
+  const site = await StoreCluster.start({ brokers: 3 })
+  await site.alter([add('later', { runAt: site.wallMs + hourMs / 2 })])
+  const offsetOf = () => site.cluster.running[0]?.quorum.image.position.offset
+  const before = offsetOf()
+  for (const id of site.cluster.brokerIds) site.cluster.node(id).setWallOffset(hourMs)
+  await site.runFor(15_000)
+  expect(offsetOf()).toBe(before)
+  expect((await site.claim('worker', { capacity: 1 })).jobs).toHaveLength(1)
+})
+
+test('two brokers that disagree are reported, and go on leading', async () => {
+  const site = await StoreCluster.start({ brokers: 2 })
+  const before = leadersOf(site)
+  site.cluster.node(2).setWallOffset(hourMs)
+  await site.runFor(5_000)
+  expect(await clockReasons(site)).toEqual([
+    expect.stringMatching(/^the clock of broker 2 is 3600 s ahead of another's, and no majority/),
+  ])
+  expect(leadersOf(site)).toEqual(before)
+  site.cluster.node(1).setWallOffset(hourMs)
+  await site.runFor(5_000)
+  expect(await clockReasons(site)).toEqual([])
+})
+
+test('a broker with a wrong clock leads a partition that has no other replica', async () => {
+  const site = await StoreCluster.start({ brokers: 3 })
+  site.cluster.node(2).setWallOffset(hourMs)
+  await site.runFor(5_000)
+  const topics = [{ topic: 'alone', replicaAssignment: [{ partition: 0, replicas: [2] }] }]
+  await site.settle(site.admin.createTopics({ topics }))
+  await site.runFor(5_000)
+  expect(leadersOf(site).filter(id => id === 2)).toHaveLength(1)
+})
+
+test('a difference of a few seconds is tolerated', async () => {
+  const site = await StoreCluster.start({ brokers: 3 })
+  site.cluster.node(1).setWallOffset(8_000)
+  await site.runFor(10_000)
+  expect(await clockReasons(site)).toEqual([])
+})
