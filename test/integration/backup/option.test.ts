@@ -15,7 +15,7 @@ afterAll(() => rmSync(root, { recursive: true, force: true }))
 test.each([
   ['s3://key:hunter2@bucket/p', 'must not contain credentials'],
   ['s3://key:hunter2/x@bucket', 'must not contain credentials'],
-  ['s3://bucket?secret=hunter2', 'only the parameters endpoint and region'],
+  ['s3://bucket?secret=hunter2', 'only the parameters endpoint, region'],
   ['s3://bucket?endpoint=hunter2', 'must be an HTTP URL'],
   ['https://key:hunter2@host/bucket', 'for another S3 service'],
   ['file://hunter2/backups', 'absolute path'],

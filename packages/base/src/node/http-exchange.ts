@@ -2,9 +2,10 @@
 // names in libuv's thread pool.
 
 import type { Agent, IncomingHttpHeaders, OutgoingHttpHeaders } from 'node:http'
-import type { LookupFunction } from 'node:net'
+import type { LookupFunction, Socket } from 'node:net'
 import { nodeClock } from './clock.ts'
 import { lookupHost } from './host-lookup.ts'
+import { openTunnel } from './http-tunnel.ts'
 import { nodeModule } from './node-module.ts'
 import type { TlsConnectOptions } from './socket-network.ts'
 
@@ -20,6 +21,8 @@ export interface HttpRequest {
   readonly idleMs: number
   readonly totalMs: number
   readonly tls?: TlsConnectOptions | undefined
+  /** An HTTP proxy. If it opens no tunnel, the request fails with ProxyError. */
+  readonly proxy?: URL | undefined
 }
 
 export interface HttpResponse {
@@ -35,9 +38,7 @@ export function exchange(request: HttpRequest, signal: AbortSignal): Promise<Htt
   const { origin, method, path, headers, body, maxResponseBytes, idleMs, totalMs } = request
   const { promise, resolve, reject } = Promise.withResolvers<HttpResponse>()
   const http = nodeModule(origin.protocol === 'https:' ? 'https' : 'http')
-  // Idle sockets close before S3 or a Node server closes them, and do not keep the process alive.
-  const agent = agents.get(origin.protocol) ?? new http.Agent({ keepAlive: true, timeout: 4_000 })
-  agents.set(origin.protocol, agent)
+  const agent = agentFor(request)
   const options = { ...request.tls, method, path, headers, agent, lookup, signal, timeout: idleMs }
   const outgoing = http.request(origin, options, incoming => {
     const chunks: Buffer[] = []
@@ -64,6 +65,28 @@ export function exchange(request: HttpRequest, signal: AbortSignal): Promise<Htt
   outgoing.on('error', reject)
   outgoing.end(body)
   return promise.finally(() => timer.cancel())
+}
+
+function agentFor({ origin: { protocol }, proxy, idleMs }: HttpRequest): Agent {
+  const key = proxy === undefined ? protocol : `${protocol} ${proxy} ${idleMs}`
+  const known = agents.get(key)
+  if (known !== undefined) return known
+  const http = nodeModule(protocol === 'https:' ? 'https' : 'http')
+  // Idle sockets close before S3 or a Node server closes them, and do not keep the process alive.
+  const agent = new http.Agent({ keepAlive: true, timeout: 4_000 })
+  if (proxy !== undefined) {
+    const connect = agent.createConnection.bind(agent)
+    agent.createConnection = (options, done) => {
+      openTunnel(proxy, { ...options, timeout: idleMs }, socket => {
+        if (socket instanceof Error) return done?.(socket, undefined as never)
+        const secured = protocol === 'https:' ? connect({ ...options, socket } as never) : socket
+        done?.(null, (secured as Socket).setTimeout(idleMs))
+      })
+      return undefined
+    }
+  }
+  agents.set(key, agent)
+  return agent
 }
 
 const lookup: LookupFunction = (name, options, done) =>

@@ -37,7 +37,7 @@ export async function credentialsReply(
   source: NonNullable<BackupOptions['credentials']>,
 ): Promise<ToNode> {
   try {
-    const { callCredentials } = await import('@klamm/node/objects/credentials')
+    const { callCredentials } = await import('@klamm/node/objects/s3/credential-cache')
     return { kind: 'credentials', keys: await callCredentials(source) }
   } catch (error) {
     return { kind: 'credentials', problem: (error as Error).message }

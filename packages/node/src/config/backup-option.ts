@@ -2,7 +2,15 @@
 
 import { ConfigError } from '@klamm/base/env'
 import { z } from 'zod'
-import { parseBackupUrl, parseEndpoint, parseRegion } from './backup-url.ts'
+import {
+  addressingStyles,
+  encryptionKinds,
+  parseBackupUrl,
+  parseEndpoint,
+  parseKmsKeyId,
+  parseProxy,
+  parseRegion,
+} from './backup-url.ts'
 
 /** Keys for S3, in the form that the credential providers of AWS's SDK return. */
 export interface BackupCredentials {
@@ -34,7 +42,19 @@ export interface BackupOptions {
   readonly endpoint?: string | undefined
   /** Default: `AWS_REGION` or `AWS_DEFAULT_REGION`; with an endpoint, then `us-east-1`. */
   readonly region?: string | undefined
-  /** Default: `AWS_ACCESS_KEY_ID`, `AWS_SECRET_ACCESS_KEY` and `AWS_SESSION_TOKEN`. */
+  /** Whether the bucket is in the host name or the path. Default: `virtual` on AWS, else `path`. */
+  readonly addressingStyle?: 'path' | 'virtual' | undefined
+  /** The header `x-amz-server-side-encryption` of uploads, for a bucket that demands it. */
+  readonly serverSideEncryption?: 'AES256' | 'aws:kms' | 'aws:kms:dsse' | undefined
+  /** The KMS key that encrypts uploads. It implies `serverSideEncryption: 'aws:kms'`. */
+  readonly kmsKeyId?: string | undefined
+  /** The URL of an HTTP proxy. Default: `HTTPS_PROXY`, unless `NO_PROXY` names the host. */
+  readonly proxy?: string | undefined
+  /** A shell command that prints keys as JSON, like AWS's `credential_process`. */
+  readonly credentialsCommand?: string | undefined
+  /** A file with keys, in AWS's shared format or as JSON. It is read again for new keys. */
+  readonly credentialsFile?: string | undefined
+  /** Default: the keys or the role that AWS's environment variables name. */
   readonly credentials?: (() => BackupCredentials | Promise<BackupCredentials>) | undefined
 }
 
@@ -93,6 +113,32 @@ const fields = z.strictObject(
     region: textFor(parseRegion)
       .optional()
       .describe('The region of the bucket. Default: `AWS_REGION` or `AWS_DEFAULT_REGION`.'),
+    addressingStyle: z
+      .enum(addressingStyles)
+      .optional()
+      .describe(
+        'Whether the bucket is in the host name or the path. Default: `virtual` on AWS, else `path`.',
+      ),
+    serverSideEncryption: z
+      .enum(encryptionKinds)
+      .optional()
+      .describe('The encryption header of uploads, for a bucket that demands it.'),
+    kmsKeyId: textFor(parseKmsKeyId).optional().describe('The KMS key that encrypts uploads.'),
+    proxy: textFor(parseProxy)
+      .optional()
+      .describe(
+        'The URL of an HTTP proxy. Default: `HTTPS_PROXY`, unless `NO_PROXY` names the host.',
+      ),
+    credentialsCommand: z
+      .string()
+      .min(1)
+      .optional()
+      .describe("A shell command that prints keys as JSON, like AWS's `credential_process`."),
+    credentialsFile: z
+      .string()
+      .min(1)
+      .optional()
+      .describe("A file with keys, in AWS's shared format or as JSON. It is read again."),
   },
   {
     error: ({ code }) =>
@@ -108,11 +154,18 @@ export function withBackupUrl(value: unknown): unknown {
 /** The option in a file, which cannot hold `credentials`. */
 export const backupInFile = z.preprocess(
   withBackupUrl,
-  fields.meta({ type: ['object', 'string'] }),
+  fields
+    // A provisioned cluster stores its settings, and shows them in its plans.
+    .refine(({ proxy }) => !proxy?.includes('@'), {
+      path: ['proxy'],
+      error: 'must not contain a password; set HTTPS_PROXY instead',
+    })
+    .meta({ type: ['object', 'string'] }),
 ) as z.ZodType<z.output<typeof fields>, string | z.input<typeof fields>>
 
 const credentials = z.custom<BackupOptions['credentials']>(value => typeof value === 'function', {
-  error: 'must be a function; or set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY',
+  error:
+    'must be a function; or set credentialsFile, or AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY',
 })
 
 /** The option in code, in both forms. */

@@ -12,7 +12,15 @@ export interface S3Location {
   readonly prefix: string
   readonly endpoint: string | undefined
   readonly region: string | undefined
+  readonly addressingStyle: (typeof addressingStyles)[number] | undefined
+  readonly serverSideEncryption: (typeof encryptionKinds)[number] | undefined
+  readonly kmsKeyId: string | undefined
 }
+
+export const addressingStyles = ['path', 'virtual'] as const
+export const encryptionKinds = ['AES256', 'aws:kms', 'aws:kms:dsse'] as const
+
+const parameterNames = ['endpoint', 'region', 'addressingStyle', 'serverSideEncryption', 'kmsKeyId']
 
 const maxUrlLength = 800
 const forms = 's3://bucket/prefix or file:///absolute/path'
@@ -42,6 +50,23 @@ export function parseEndpoint(text: string): string {
 export function parseRegion(text: string): string {
   if (!/^[\w-]{1,64}$/.test(text.trim())) fail('must be a region, such as eu-west-1')
   return text.trim()
+}
+
+/** Throws like `parseBackupUrl`. */
+export function parseKmsKeyId(text: string): string {
+  if (!/^[\w:/.-]{1,2048}$/.test(text.trim())) fail('must be the id, alias or ARN of a KMS key')
+  return text.trim()
+}
+
+/** Without a scheme it is HTTP, as in curl. Throws like `parseBackupUrl`. */
+export function parseProxy(text: string): URL {
+  const whole = text.includes('://') ? text.trim() : `http://${text.trim()}`
+  if (/^https?:/i.test(whole) && URL.canParse(whole)) return new URL(whole)
+  return fail('must be an HTTP URL, such as http://proxy.example.com:3128')
+}
+
+function oneOf<T extends string>(choices: readonly T[]): (text: string) => T {
+  return text => choices.find(each => each === text) ?? fail(`must be ${choices.join(' or ')}`)
 }
 
 /** Runs a parser of this file, and puts `name` before its error. */
@@ -86,10 +111,10 @@ function s3LocationOf(text: string): S3Location {
   }
   const parameters = new URLSearchParams(query)
   const names = [...parameters.keys()]
-  if (names.some((name, i) => !['endpoint', 'region'].includes(name) || names.indexOf(name) < i)) {
-    fail('may have only the parameters endpoint and region, once each')
+  if (names.some((name, i) => !parameterNames.includes(name) || names.indexOf(name) < i)) {
+    fail(`may have only the parameters ${parameterNames.join(', ')}, once each`)
   }
-  const parameter = (name: string, parse: (text: string) => string): string | undefined => {
+  const parameter = <T>(name: string, parse: (text: string) => T): T | undefined => {
     const value = parameters.get(name)
     return value === null ? undefined : named(`has a wrong ${name}: it`, parse, value)
   }
@@ -99,6 +124,9 @@ function s3LocationOf(text: string): S3Location {
     prefix: segments.map(each => `${each}/`).join(''),
     endpoint: parameter('endpoint', parseEndpoint),
     region: parameter('region', parseRegion),
+    addressingStyle: parameter('addressingStyle', oneOf(addressingStyles)),
+    serverSideEncryption: parameter('serverSideEncryption', oneOf(encryptionKinds)),
+    kmsKeyId: parameter('kmsKeyId', parseKmsKeyId),
   }
 }
 

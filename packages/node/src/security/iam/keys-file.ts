@@ -4,18 +4,12 @@
 import { statSync } from 'node:fs'
 import { ConfigError, type Logger } from '@klamm/base/env'
 import { readTextFile, systemCode } from '@klamm/base/node'
+import { awsSections, type Section } from '../../config/aws-ini.ts'
 import { similarName } from '../../config/config-names.ts'
 import type { AccessKey, AccessKeys } from './sigv4.ts'
 
 export interface KeysFile extends AccessKeys {
   hasUser(name: string): boolean
-}
-
-interface Section {
-  readonly name: string
-  /** The file name and line number of the section's header, for error messages. */
-  readonly at: string
-  readonly settings: Map<string, { readonly value: string; readonly at: string }>
 }
 
 const settingNames = ['aws_access_key_id', 'aws_secret_access_key', 'principal']
@@ -28,9 +22,6 @@ const awsSettings =
 const maxWarnings = 10
 
 type Warn = (warning: string) => void
-
-/** `#` and `;` begin a comment at the start of a line or after a space, as in AWS's SDKs. */
-const comment = /(?:^|\s)[#;].*/
 
 /**
  * Matches invisible characters, which are often included by accident when text is copied and
@@ -122,37 +113,14 @@ export function parseKeysFile(
 }
 
 function sectionsOf(text: string, path: string, warn: Warn): readonly Section[] {
-  const sections: Section[] = []
   let unknown = 0
-  for (const [i, written] of text.split('\n').entries()) {
-    const line = written.replace(comment, '').trim()
-    const at = `${path}: line ${i + 1}`
-    if (line === '') continue
-    if (line.startsWith('[') && line.endsWith(']')) {
-      // Also accept section headers of the form `[profile NAME]`, as used in ~/.aws/config.
-      const name = line.slice(1, -1).trim()
-      sections.push({ name: unquoted(name.replace(/^profile\s+/, '')), at, settings: new Map() })
-      continue
-    }
-    const separator = line.search(/[=:]/)
-    const name = line.slice(0, separator).trim().toLowerCase()
-    const settings = sections.at(-1)?.settings
-    if (separator < 0 || settings === undefined || !/^[\w.-]+$/.test(name)) {
-      const expected = settings === undefined ? '' : ' or a setting such as aws_access_key_id = …'
-      throw new ConfigError(`${at} must be a section header such as [alice]${expected}`)
-    }
-    if (awsSettings.test(name)) continue
-    if (!settingNames.includes(name)) {
-      if (++unknown <= maxWarnings)
-        warn(`${at}: ${unknownSetting(line.slice(0, separator).trim())}`)
-      continue
-    }
-    const value = unquoted(line.slice(separator + 1).trim())
-    if ((settings.get(name)?.value ?? value) !== value) {
-      throw new ConfigError(`${at}: ${name} is set twice; put each access key in its own section`)
-    }
-    settings.set(name, { value, at })
-  }
+  const sections = awsSections(text, path, (written, at) => {
+    const name = written.toLowerCase()
+    if (settingNames.includes(name)) return true
+    if (!awsSettings.test(name) && ++unknown <= maxWarnings)
+      warn(`${at}: ${unknownSetting(written)}`)
+    return false
+  })
   if (unknown > maxWarnings) warn(`${path}: ${unknown - maxWarnings} more settings are unknown`)
   return sections
 }
@@ -191,8 +159,4 @@ function keyOf({ name, at, settings }: Section): AccessKey {
     throw new ConfigError(`${principal.at}: the user name must be 1 to 2048 visible characters`)
   }
   return { accessKeyId, secretAccessKey, user }
-}
-
-function unquoted(value: string): string {
-  return /^(["']).*\1$/.test(value) ? value.slice(1, -1) : value
 }

@@ -3,8 +3,9 @@
 
 import { type ObjectRange, type ObjectStore, ObjectStoreError } from '@klamm/base/env'
 import type { HttpResponse } from '@klamm/base/node'
-import { checkKey, missingObject, shortObject } from './keys.ts'
+import { checkKey, missingObject, shortObject } from '../keys.ts'
 import type { S3Client } from './s3-client.ts'
+import { textsOf } from './xml.ts'
 
 /** Far above the largest manifest. It limits what a wrong endpoint can make us hold. */
 const maxObjectBytes = 512 * 1024 * 1024
@@ -101,25 +102,4 @@ function pageOf(xml: string, prefix: string, token: string | undefined): Page | 
   if (!keys.every(key => key.startsWith(prefix))) return undefined
   // The empty name is the request's own prefix, or an object that a console made for the folder.
   return { names: keys.map(key => key.slice(prefix.length)).filter(name => name !== ''), next }
-}
-
-const entities: Readonly<Record<string, string>> = {
-  amp: '&',
-  lt: '<',
-  gt: '>',
-  quot: '"',
-  apos: "'",
-}
-
-function textsOf(xml: string, element: string): string[] {
-  return [...xml.matchAll(new RegExp(`<${element}>([^<]*)</${element}>`, 'g'))].map(
-    ([, text = '']) =>
-      text.replaceAll(
-        /&(?:#(x[\da-f]{1,5}|\d{1,6})|(amp|lt|gt|quot|apos));/gi,
-        (whole, number, name) =>
-          number === undefined
-            ? (entities[name] ?? whole)
-            : String.fromCodePoint(Number(`0${number}`)),
-      ),
-  )
 }

@@ -2,12 +2,15 @@
 
 import { backoffMs } from '@klamm/base'
 import { ObjectStoreError } from '@klamm/base/env'
-import { exchange, type HttpResponse, nodeClock, systemRandom } from '@klamm/base/node'
+import { type HttpResponse, nodeClock, systemRandom } from '@klamm/base/node'
 import aws4 from 'aws4'
-import type { CredentialCache } from './credentials.ts'
-import { objectTasks } from './object-tasks.ts'
-import { inThread } from './object-threads.ts'
-import { within } from './within.ts'
+import type { BackupCredentials } from '../../config/backup-option.ts'
+import { objectTasks } from '../object-tasks.ts'
+import { inThread } from '../object-threads.ts'
+import { within } from '../within.ts'
+import type { CredentialCache } from './credential-cache.ts'
+import { Route } from './route.ts'
+import { errorCodeOf } from './xml.ts'
 
 export interface S3Target {
   /** For messages. */
@@ -15,6 +18,10 @@ export interface S3Target {
   /** Without a final slash. */
   readonly bucketUrl: string
   readonly region: string
+  /** Default: no proxy. */
+  readonly route?: Route
+  /** Further headers of every put, such as those for encryption. */
+  readonly putHeaders?: Readonly<Record<string, string>>
 }
 
 const defaultLimits = {
@@ -44,14 +51,16 @@ export interface S3Request<T> {
 const maxInlineHashBytes = 64 * 1024
 const maxXmlBytes = 8 * 1024 * 1024
 const passingCodes = ['RequestTimeout', 'BadDigest', 'XAmzContentSHA256Mismatch', 'IncompleteBody']
-const expiryCodes = ['ExpiredToken', 'TokenRefreshRequired']
+/** Keys that have expired or were rotated: their source may have newer ones. */
+const staleKeyCodes = ['ExpiredToken', 'TokenRefreshRequired', 'InvalidAccessKeyId', 'InvalidToken']
 
 const advice: Readonly<Record<string, string>> = {
   NoSuchBucket: 'create the bucket',
   InvalidAccessKeyId: 'check the access key id',
   SignatureDoesNotMatch: 'check the secret access key',
   RequestTimeTooSkewed: "correct this machine's clock",
-  ExpiredToken: 'renew the credentials',
+  ExpiredToken:
+    'keys that expire must come from a role, backup.credentialsFile or backup.credentialsCommand',
   AuthorizationHeaderMalformed: 'check the region',
   AccessDenied: 'allow s3:GetObject, s3:PutObject, s3:DeleteObject and s3:ListBucket',
 }
@@ -60,10 +69,12 @@ export class S3Client {
   readonly target: S3Target
   readonly #credentials: CredentialCache
   readonly #limits: S3Limits
+  readonly #route: Route
   readonly #random = systemRandom()
 
   constructor(target: S3Target, credentials: CredentialCache, limits: Partial<S3Limits> = {}) {
     this.target = target
+    this.#route = target.route ?? new Route()
     this.#credentials = credentials
     this.#limits = { ...defaultLimits, ...limits }
   }
@@ -71,7 +82,8 @@ export class S3Client {
   async send<T>(request: S3Request<T>, signal: AbortSignal): Promise<T> {
     signal.throwIfAborted()
     const { attempts, firstBackoffMs: initialMs } = this.#limits
-    const headers = { ...request.headers, ...(await bodyHeaders(request.body, signal)) }
+    const common = request.method === 'PUT' ? this.target.putHeaders : undefined
+    const headers = { ...common, ...request.headers, ...(await bodyHeaders(request.body, signal)) }
     for (let attempt = 1; ; attempt++) {
       const response = await this.#attempt(request, headers, signal)
       let problem = response
@@ -79,10 +91,10 @@ export class S3Client {
         const code = response.status < 300 ? '' : errorCodeOf(response)
         const result = request.read(response, code)
         if (result !== undefined) return result
-        problem = problemOf(response, code)
+        problem = problemOf(response, code, request.method)
         if (!isPassing(response.status, code)) {
           this.#credentials.forget()
-          if (attempt > 1 || !expiryCodes.includes(code)) throw this.#error('denied', problem)
+          if (attempt > 1 || !staleKeyCodes.includes(code)) throw this.#error('denied', problem)
         }
       }
       if (attempt >= attempts) throw this.#error('unavailable', `${problem}`)
@@ -98,7 +110,13 @@ export class S3Client {
     signal: AbortSignal,
   ): Promise<HttpResponse | string> {
     const { idleMs, totalMs } = this.#limits
-    const keys = await within(this.#credentials.get(), totalMs, 'backup.credentials', signal)
+    let keys: BackupCredentials
+    try {
+      keys = await within(this.#credentials.get(), totalMs, 'backup.credentials', signal)
+    } catch (error) {
+      if (error instanceof ObjectStoreError && error.code === 'unavailable') return error.message
+      throw error
+    }
     const origin = new URL(this.target.bucketUrl)
     const search = Object.entries(query).map(([name, value]) => `${name}=${encoded(value)}`)
     const objectPath = key.split('/').map(encoded).join('/')
@@ -112,7 +130,7 @@ export class S3Client {
     )
     const limits = { idleMs, totalMs, maxResponseBytes: Math.max(maxXmlBytes, maxResponseBytes) }
     try {
-      return await exchange({ origin, method, path, headers, body, ...limits }, signal)
+      return await this.#route.exchange({ origin, method, path, headers, body, ...limits }, signal)
     } catch (error) {
       signal.throwIfAborted()
       const { message, code } = Object(error)
@@ -145,24 +163,24 @@ async function bodyHeaders(
   }
 }
 
-/** Nothing else of an error response is used, because S3 repeats the session token in it. */
-function errorCodeOf({ body }: HttpResponse): string {
-  return (
-    /<Code>([A-Za-z][A-Za-z0-9.]{0,63})<\/Code>/.exec(body.toString('utf8', 0, 4096))?.[1] ?? ''
-  )
-}
-
 /** A success that `read` did not accept was damaged on its way. 409 is a race of two puts. */
 function isPassing(status: number, code: string): boolean {
   if (status < 300 || status >= 500) return true
   return [408, 409, 429].includes(status) || passingCodes.includes(code)
 }
 
-function problemOf({ status, headers }: HttpResponse, code: string): string {
+function problemOf({ status, headers, body }: HttpResponse, code: string, method: string): string {
   if (status < 300) return `HTTP ${status} with an unexpected body; check the endpoint`
   const region = `${headers['x-amz-bucket-region'] ?? ''}`
   const isElsewhere = status < 401 && /^[\w-]{1,64}$/.test(region)
-  const known = Object.hasOwn(advice, code) ? advice[code] : undefined
+  let known = Object.hasOwn(advice, code) ? advice[code] : undefined
+  if (code === 'AccessDenied' && method === 'PUT') {
+    known += '; if the bucket demands encryption, set backup.serverSideEncryption'
+  }
+  // Services that refuse a bucket in the path have no common code for it.
+  if (/virtual.?host|path.?style/i.test(body.toString('utf8', 0, 4096))) {
+    known = 'set backup.addressingStyle to virtual, or to path if it is set'
+  }
   const remedy = isElsewhere && code !== 'ExpiredToken' ? `the bucket is in ${region}` : known
   return `HTTP ${status} ${code}`.trim() + (remedy === undefined ? '' : `; ${remedy}`)
 }
