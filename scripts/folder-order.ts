@@ -14,7 +14,7 @@ export const folderOrder: Readonly<Record<string, string>> = {
   'schemas/src': 'avro json protobuf',
   'broker/src': `background config size-limits.ts metadata quota metrics storage records security
     network request quorum log partition backup produce fetch retention tier compaction
-    replication coordinator retry cron log-index schedule share jobs inspect disaster restore apis
+    replication coordinator schema-registry retry cron log-index schedule share jobs inspect disaster restore apis
     server`,
   'broker/src/jobs': `table state rules serving bullmq old-clients share-consumers store-replica.ts
     report.ts job-stores.ts`,
@@ -22,7 +22,8 @@ export const folderOrder: Readonly<Record<string, string>> = {
     consumer producer pipeline share queue kafka.ts kafkajs bullmq opentelemetry schema-registry
     internal.ts`,
   'inspect/src': 'state health explain',
-  'node/src': 'config directory security objects metrics registry run settings peers join host',
+  'node/src':
+    'config directory security objects metrics registry-listener run settings peers join host',
   'cluster/src': `directory members.ts reassignment faults clients auto-restart launch service
     cluster.ts snapshots.ts start-cluster.ts`,
   'provision/src': `plan stored-configs.ts spec.ts state-file.ts state.ts handover supervisor
@@ -31,7 +32,7 @@ export const folderOrder: Readonly<Record<string, string>> = {
   'console/src': 'api server',
   'console/ui': 'lib components screens app.tsx main.tsx',
   'msk/src': 'model home run api server start-msk.ts',
-  'cli/src': 'bench consume produce queue schema commands program.ts run.ts main.ts',
+  'cli/src': 'bench consume produce schema commands program.ts run.ts main.ts',
 }
 
 /** Folders that are lower than a directory's entries, but that these must not import either. */

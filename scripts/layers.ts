@@ -89,7 +89,7 @@ const nodeImporters: readonly Permission[] = [
       'packages/protocol/src/sasl/scram-keys.ts',
       'packages/broker/src/security/authentication/credentials.ts',
       'packages/broker/src/compaction/key-offsets.ts',
-      'packages/broker/src/coordinator/schema/schema-tasks.ts',
+      'packages/broker/src/schema-registry/schema-tasks.ts',
       'packages/broker/src/schedule/schedule-records.ts',
       'packages/node/src/security/iam/sigv4.ts',
       'packages/sim/src/secrets.ts',
@@ -153,7 +153,10 @@ const nodeImporters: readonly Permission[] = [
     why: "Node's timers and random numbers in users' simulated programs",
   },
   { files: ['packages/http/src/*', 'packages/console/src/server/**'], why: 'HTTP servers' },
-  { files: ['packages/node/src/registry/*'], why: 'the HTTP server of the schema registry' },
+  {
+    files: ['packages/node/src/registry-listener/*'],
+    why: 'the HTTP server of the schema registry',
+  },
   {
     files: ['packages/msk/src/{start-msk,home/*,run/port-blocks,server/*}.ts'],
     why: 'the MSK server, its files and its ports',

@@ -11,7 +11,7 @@ import { type AddressInfo, connect } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
 import { type Cluster, startCluster } from '@klamm/cluster'
-import { fingerprintPrefix } from '../../packages/broker/src/coordinator/schema/schema-codec.ts'
+import { fingerprintPrefix } from '../../packages/broker/src/schema-registry/schema-codec.ts'
 import {
   markdownTable,
   medianOf,

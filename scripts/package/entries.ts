@@ -51,7 +51,7 @@ export const klamm: Package = {
     'object-thread-main': 'packages/node/src/objects/object-thread-main.ts',
     cleaner: 'packages/broker/src/compaction/cleaner.ts',
     'record-tasks': 'packages/broker/src/records/record-tasks.ts',
-    'schema-tasks': 'packages/broker/src/coordinator/schema/schema-tasks.ts',
+    'schema-tasks': 'packages/broker/src/schema-registry/schema-tasks.ts',
     'compiled-code': 'packages/base/src/node/compiled-code.ts',
     ...jobThread,
   },

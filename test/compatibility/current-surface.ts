@@ -15,7 +15,7 @@ import {
   staticConfigNames,
   topicConfigNames,
 } from '../../packages/broker/src/config/static-config.ts'
-import { routes as schemaRoutes } from '../../packages/broker/src/coordinator/schema/routes.ts'
+import { routes as schemaRoutes } from '../../packages/broker/src/schema-registry/routes.ts'
 import { exitCodes } from '../../packages/cli/src/exit-codes.ts'
 import { newProgram } from '../../packages/cli/src/program.ts'
 import { apiRoutes } from '../../packages/console/src/server/routes/index.ts'

@@ -27,7 +27,7 @@ const commands = new Map<string, () => Promise<Command>>([
     async () => (await import('./commands/consume.ts')).consumeCommand(nowMs, abortOnStopSignal),
   ],
   ['group', async () => (await import('./commands/group.ts')).groupCommand(nowMs)],
-  ['queue', async () => (await import('./commands/queue.ts')).queueCommand(nowMs)],
+  ['queue', async () => (await import('./commands/queue/command.ts')).queueCommand(nowMs)],
   ['explain', async () => (await import('./commands/explain.ts')).explainCommand()],
   ['schema', async () => (await import('./commands/schema.ts')).schemaCommand(abortOnStopSignal)],
   ['txn', async () => (await import('./commands/txn.ts')).txnCommand()],

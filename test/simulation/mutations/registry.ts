@@ -1,9 +1,9 @@
 // Bugs of the schema registry, which its simulation must find.
 
-import { SchemaMachine } from '../../../packages/broker/src/coordinator/schema/core/schema-machine.ts'
-import { SchemaTable } from '../../../packages/broker/src/coordinator/schema/core/schema-table.ts'
-import { schemaCodec } from '../../../packages/broker/src/coordinator/schema/schema-codec.ts'
 import { Registration } from '../../../packages/broker/src/quorum/registration.ts'
+import { SchemaMachine } from '../../../packages/broker/src/schema-registry/core/schema-machine.ts'
+import { SchemaTable } from '../../../packages/broker/src/schema-registry/core/schema-table.ts'
+import { schemaCodec } from '../../../packages/broker/src/schema-registry/schema-codec.ts'
 import { simulateRegistry } from '../registry/simulation.ts'
 import { Violation } from '../violation.ts'
 import { type Mutation, method, together, type Undo } from './mutation.ts'

@@ -4,7 +4,7 @@ import { Buffer } from 'node:buffer'
 import { anonymous, type RegistryFront, schemaRegistry } from '@klamm/broker/schema-registry'
 import { SimWorld } from '@klamm/sim'
 import { expect, test } from 'vitest'
-import { schemaTaskRunner } from '../../../packages/broker/src/coordinator/schema/schema-tasks.ts'
+import { schemaTaskRunner } from '../../../packages/broker/src/schema-registry/schema-tasks.ts'
 import { formatOf } from '../../../packages/schemas/src/index.ts'
 import { SimCluster } from '../../../packages/testing/src/simulation/sim-cluster.ts'
 

@@ -4,7 +4,7 @@
 import { Buffer } from 'node:buffer'
 import type { Random } from '@klamm/base'
 import type { Clock } from '@klamm/base/env'
-import { levels } from '../../../packages/broker/src/coordinator/schema/core/types.ts'
+import { levels } from '../../../packages/broker/src/schema-registry/core/types.ts'
 import { demand } from '../violation.ts'
 import { type History, levelOf, liveVersions, meaningOf, type State } from './history.ts'
 

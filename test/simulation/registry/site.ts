@@ -4,7 +4,7 @@ import { Buffer } from 'node:buffer'
 import type { Clock } from '@klamm/base/env'
 import type { BrokerOptions } from '@klamm/broker'
 import { anonymous, type RegistryFront, schemaRegistry } from '@klamm/broker/schema-registry'
-import { schemaTaskRunner } from '../../../packages/broker/src/coordinator/schema/schema-tasks.ts'
+import { schemaTaskRunner } from '../../../packages/broker/src/schema-registry/schema-tasks.ts'
 import { formatOf } from '../../../packages/schemas/src/index.ts'
 import type { Answer } from './load.ts'
 

@@ -9,10 +9,10 @@ import { peerListener, type SecurityProtocol, securityProtocols } from '../confi
 import type { MemoryBudget } from '../config/memory-limits.ts'
 import { isTrue, numberOf } from '../config/topic-config.ts'
 import type { OptionalTuning } from '../config/tuning.ts'
-import type { RegistryContext, RegistryService } from '../coordinator/schema/registry-service.ts'
 import type { Resumption, UserCredential } from '../metadata/index.ts'
 import type { RecordWorker } from '../records/record-worker.ts'
 import type { Interceptor } from '../request/interception.ts'
+import type { RegistryContext, RegistryService } from '../schema-registry/registry-service.ts'
 import type { TokenChecks } from '../security/authentication/exchanges.ts'
 import type { UserNames } from '../security/principal.ts'
 import type { StoresOptions } from '../storage/broker-stores.ts'
@@ -65,7 +65,7 @@ export interface BrokerOptions extends StoresOptions, OptionalTuning {
   readonly peerEndpoint?: { readonly host: string; readonly port: number } | undefined
   /** Applies if the Env has an object store. */
   readonly backup?: BackupSettings | undefined
-  /** Constructs the schema registry; see `coordinator/schema/index.ts`. Default: none. */
+  /** Constructs the schema registry; see `schema-registry/index.ts`. Default: none. */
   readonly schemaRegistry?: ((context: RegistryContext) => RegistryService) | undefined
   /** Fault injection, for testing how clients handle a misbehaving broker. */
   readonly interceptor?: Interceptor | undefined

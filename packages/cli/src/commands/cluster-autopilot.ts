@@ -4,7 +4,7 @@ import { autopilotProblems } from '@klamm/inspect/health/rule'
 import { Command } from 'commander'
 import { withAdmin } from '../options.ts'
 import { isHumanReadable, printJson, printRows, printStatus, write } from '../output.ts'
-import { timeText } from '../queue/queue-output.ts'
+import { timeText } from './queue/queue-output.ts'
 
 export function autopilotCommand(): Command {
   return new Command('autopilot')

@@ -103,7 +103,7 @@ async function open(
   const { backup, schemaRegistry: registry } = options
   const schemaRegistry =
     registry &&
-    (await (await import('../registry/open-registry.ts')).openRegistry(registry, around))
+    (await (await import('../registry-listener/open-registry.ts')).openRegistry(registry, around))
   const objects =
     backup && (await import('../objects/open-object-store.ts')).openObjectStore(backup)
   const openOwn = (): Promise<StorageEngine> => openStorage(options, log, memory.totalBytes)

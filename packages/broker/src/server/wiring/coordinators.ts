@@ -9,7 +9,6 @@ import { GroupService } from '../../coordinator/group/group-service.ts'
 import { ProducerIds } from '../../coordinator/producer-ids.ts'
 import type { CoordinatorContext } from '../../coordinator/runtime/coordinator-runtime.ts'
 import { LoadPacer } from '../../coordinator/runtime/load-pacer.ts'
-import { schemasTopicSpec } from '../../coordinator/schema/topic-spec.ts'
 import { shareStateTopicSpec } from '../../coordinator/share/share-config.ts'
 import { TopicCreator } from '../../coordinator/topic-creator.ts'
 import { startHangingTransactionCheck } from '../../coordinator/transaction/hanging-transactions.ts'
@@ -28,6 +27,7 @@ import {
 import type { ControllerChannel } from '../../network/controller-channel.ts'
 import type { SendToBroker } from '../../network/peer-channels.ts'
 import type { Partition } from '../../partition/partition.ts'
+import { schemasTopicSpec } from '../../schema-registry/topic-spec.ts'
 import { hasCaughtUp, type WiringContext } from './context.ts'
 
 export function coordinatorContext({

@@ -1,10 +1,10 @@
 // Constructs the schema registry, if the broker has one.
 
 import type { CoordinatorContext } from '../../coordinator/runtime/coordinator-runtime.ts'
-import type { RegistryService } from '../../coordinator/schema/registry-service.ts'
 import { schemasTopic } from '../../metadata/index.ts'
 import { connectionLimits, mayConnect } from '../../network/connection-limits.ts'
 import type { SendToBroker } from '../../network/peer-channels.ts'
+import type { RegistryService } from '../../schema-registry/registry-service.ts'
 import type { WiringContext } from './context.ts'
 
 export function createSchemaRegistry(

@@ -3,7 +3,7 @@
 
 import { Buffer } from 'node:buffer'
 import { readBatchHeader, readRecords } from '@klamm/protocol'
-import type { ShardCodec } from '../runtime/shard-driver.ts'
+import type { ShardCodec } from '../coordinator/runtime/shard-driver.ts'
 import { RegistryError } from './core/errors.ts'
 import { definitionOf, type Fields, isFields, isNumber } from './core/inputs.ts'
 import { schemaBody } from './core/reads.ts'

@@ -1,8 +1,8 @@
 // Puts the schema table on the coordinator runtime. Requests are decided before they get here,
 // because some need a worker thread: see `SchemaCoordinator`.
 
-import { answer, type Outcome, type ReplyTo } from '../../runtime/core/outcome.ts'
-import type { Machine } from '../../runtime/core/shard.ts'
+import { answer, type Outcome, type ReplyTo } from '../../coordinator/runtime/core/outcome.ts'
+import type { Machine } from '../../coordinator/runtime/core/shard.ts'
 import { SchemaTable } from './schema-table.ts'
 import type { RegistryRecord } from './types.ts'
 

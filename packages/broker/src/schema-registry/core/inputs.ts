@@ -1,6 +1,6 @@
 // Checks what a request brings: path segments, query parameters and bodies.
 
-import { excerpt } from '../../../config/definition.ts'
+import { excerpt } from '../../config/definition.ts'
 import { invalidSchema, RegistryError } from './errors.ts'
 import {
   type Config,

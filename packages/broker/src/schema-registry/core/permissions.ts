@@ -1,10 +1,6 @@
 // Which ACLs apply to a subject, and to the registry as a whole.
 
-import {
-  type AclOperation,
-  type AclResourceType,
-  clusterResource,
-} from '../../../metadata/index.ts'
+import { type AclOperation, type AclResourceType, clusterResource } from '../../metadata/index.ts'
 import { RegistryError, schemaNotFound } from './errors.ts'
 import type { Schema, SchemaTable } from './schema-table.ts'
 import type { Scope } from './types.ts'

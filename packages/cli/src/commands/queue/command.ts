@@ -1,22 +1,16 @@
 // klamm queue: job queues, their jobs and their dead letters.
 
 import { Command, InvalidArgumentError, Option } from 'commander'
-import { duration, positive } from '../arguments.ts'
-import { Exit } from '../exit-codes.ts'
-import { noticeLimitedView } from '../inspect.ts'
-import { withAdmin } from '../options.ts'
-import { counted, isHumanReadable, printJson, printStatus } from '../output.ts'
-import { type AddOptions, addJobs, futureTime } from '../queue/add-jobs.ts'
-import { concurrency, limitOf, priority } from '../queue/job-arguments.ts'
-import { isBullmq, openQueue } from '../queue/open-queue.ts'
-import {
-  type JobState,
-  printJobs,
-  printQueue,
-  printQueues,
-  printStacks,
-} from '../queue/queue-output.ts'
-import { storeCommands } from './queue-store.ts'
+import { duration, positive } from '../../arguments.ts'
+import { Exit } from '../../exit-codes.ts'
+import { noticeLimitedView } from '../../inspect.ts'
+import { withAdmin } from '../../options.ts'
+import { counted, isHumanReadable, printJson, printStatus } from '../../output.ts'
+import { type AddOptions, addJobs, futureTime } from './add-jobs.ts'
+import { concurrency, limitOf, priority } from './job-arguments.ts'
+import { isBullmq, openQueue } from './open-queue.ts'
+import { type JobState, printJobs, printQueue, printQueues, printStacks } from './queue-output.ts'
+import { storeCommands } from './store-commands.ts'
 
 export function queueCommand(nowMs: () => number): Command {
   const queue = new Command('queue')
@@ -270,7 +264,7 @@ function importFromRedis(): Command {
     )
     .option('--prefix <prefix>', "BullMQ's prefix of the queues", 'bull')
     .action(async (names: string[], options: { from: string; prefix: string }, command) => {
-      const { importQueues } = await import('../queue/import/import-queues.ts')
+      const { importQueues } = await import('./import/import-queues.ts')
       await importQueues(command, { ...options, names })
     })
 }

@@ -3,14 +3,14 @@
 
 import type { Env } from '@klamm/base/env'
 import type { SchemaRegistryRequest, SchemaRegistryResponse } from '@klamm/protocol'
-import type { MetadataPublisher } from '../../metadata/publisher.ts'
-import type { SendToBroker } from '../../network/peer-channels.ts'
-import type { Partition } from '../../partition/partition.ts'
-import type { SchemaIdCheck } from '../../produce/schema-ids.ts'
-import type { AuditEvent } from '../../security/audit/audit-events.ts'
-import type { Access } from '../../security/authorization/access.ts'
-import type { Sender } from '../../security/principal.ts'
-import type { CoordinatorContext } from '../runtime/coordinator-runtime.ts'
+import type { CoordinatorContext } from '../coordinator/runtime/coordinator-runtime.ts'
+import type { MetadataPublisher } from '../metadata/publisher.ts'
+import type { SendToBroker } from '../network/peer-channels.ts'
+import type { Partition } from '../partition/partition.ts'
+import type { SchemaIdCheck } from '../produce/schema-ids.ts'
+import type { AuditEvent } from '../security/audit/audit-events.ts'
+import type { Access } from '../security/authorization/access.ts'
+import type { Sender } from '../security/principal.ts'
 
 export interface RegistryContext extends CoordinatorContext {
   readonly env: Env

@@ -8,9 +8,9 @@ import {
   type SchemaRegistryRequest,
   type SchemaRegistryResponse,
 } from '@klamm/protocol'
-import { isSchemaStore, schemaStoreConfig } from '../../metadata/controller/schema-store.ts'
-import { type MetadataChanges, noLeader, schemasTopic } from '../../metadata/index.ts'
-import { klammVersion, schemaRegistryLevel } from '../../metadata/records/features.ts'
+import { isSchemaStore, schemaStoreConfig } from '../metadata/controller/schema-store.ts'
+import { type MetadataChanges, noLeader, schemasTopic } from '../metadata/index.ts'
+import { klammVersion, schemaRegistryLevel } from '../metadata/records/features.ts'
 import { RegistryError } from './core/errors.ts'
 import type { RegistryContext } from './registry-service.ts'
 

@@ -11,8 +11,8 @@ import {
 } from '@klamm/client'
 import { QueueInspector } from '@klamm/client/internal'
 import { readLastFailure, readQueueState } from '@klamm/inspect'
-import { encoded } from '../consume/record-format.ts'
-import type { GlobalOptions } from '../options.ts'
+import { encoded } from '../../consume/record-format.ts'
+import type { GlobalOptions } from '../../options.ts'
 import {
   type Column,
   isHumanReadable,
@@ -22,7 +22,7 @@ import {
   printRows,
   printStatus,
   write,
-} from '../output.ts'
+} from '../../output.ts'
 import { isBullmq, openQueue, type RawQueue } from './open-queue.ts'
 
 export type JobState = 'waiting' | 'delayed' | 'dead' | 'schedulers'

@@ -1,7 +1,7 @@
 import type { Clock } from '@klamm/base/env'
 import { nodeClock } from '@klamm/base/node'
 import { afterAll, expect, test } from 'vitest'
-import { minMemoryBytes } from '../../config/memory-limits.ts'
+import { minMemoryBytes } from '../config/memory-limits.ts'
 import type { SchemaType } from './core/types.ts'
 import { fingerprintPrefix } from './schema-codec.ts'
 import { runSchemaTask } from './schema-tasks.ts'

@@ -1,9 +1,9 @@
 // The settings with which the schema registry creates its topic.
 
-import { staticLayers } from '../../config/effective.ts'
-import { numbersOf } from '../../config/topic-config.ts'
-import { schemaStoreConfig } from '../../metadata/controller/schema-store.ts'
-import type { TopicSpec } from '../topic-creator.ts'
+import { staticLayers } from '../config/effective.ts'
+import { numbersOf } from '../config/topic-config.ts'
+import type { TopicSpec } from '../coordinator/topic-creator.ts'
+import { schemaStoreConfig } from '../metadata/controller/schema-store.ts'
 
 export function schemasTopicSpec(config: ReadonlyMap<string, string>): TopicSpec {
   const number = numbersOf(staticLayers(config))

@@ -3,8 +3,8 @@
 
 import { type Clock, Deadline } from '@klamm/base/env'
 import { siblingUrl, systemCode } from '@klamm/base/node'
-import { WorkerThread } from '../../background/worker-thread.ts'
-import { moreMemoryAdvice } from '../../config/memory-limits.ts'
+import { WorkerThread } from '../background/worker-thread.ts'
+import { moreMemoryAdvice } from '../config/memory-limits.ts'
 import { RegistryError } from './core/errors.ts'
 import type { RunSchemaTask, SchemaTask, TaskKind, TaskOutcome } from './schema-tasks.ts'
 

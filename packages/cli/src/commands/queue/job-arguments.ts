@@ -2,7 +2,7 @@
 
 import type { JobPriority } from '@klamm/client'
 import { InvalidArgumentError } from 'commander'
-import { duration, positive } from '../arguments.ts'
+import { duration, positive } from '../../arguments.ts'
 
 export function priority(text: string): JobPriority | number {
   if (text === 'high' || text === 'normal' || text === 'low') return text

@@ -3,7 +3,7 @@
 
 import { Buffer } from 'node:buffer'
 import { type Kafka, KafkaError, type Queue, type Serde } from '@klamm/client'
-import { suggestion } from '../similar-name.ts'
+import { suggestion } from '../../similar-name.ts'
 
 export type RawQueue = Queue<Buffer, Buffer>
 

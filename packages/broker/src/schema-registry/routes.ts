@@ -1,6 +1,6 @@
 // Confluent's REST API: the paths, the ACL that each needs, and what it does.
 
-import type { AclOperation } from '../../metadata/index.ts'
+import type { AclOperation } from '../metadata/index.ts'
 import { deleteSubject, deleteVersion } from './core/deletions.ts'
 import { RegistryError } from './core/errors.ts'
 import { configOf, fieldsOf, modeOf, Query, subjectOf, versionOf } from './core/inputs.ts'

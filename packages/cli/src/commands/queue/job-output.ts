@@ -4,8 +4,8 @@
 import type { Buffer } from 'node:buffer'
 import type { GroupInfo, JobDetails, JobInfo, JobPage, StepInfo } from '@klamm/client'
 import { type FlowJob, timeOfState } from '@klamm/inspect'
-import { encoded } from '../consume/record-format.ts'
-import type { GlobalOptions } from '../options.ts'
+import { encoded } from '../../consume/record-format.ts'
+import type { GlobalOptions } from '../../options.ts'
 import {
   type Column,
   isHumanReadable,
@@ -15,7 +15,7 @@ import {
   printRows,
   printStatus,
   write,
-} from '../output.ts'
+} from '../../output.ts'
 import { backoffText, limiterText, printStack, shortened, timeText } from './queue-output.ts'
 
 type RawJob = JobInfo<Buffer, Buffer>

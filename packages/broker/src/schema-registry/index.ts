@@ -5,7 +5,7 @@ import type { RegistryContext, RegistryService } from './registry-service.ts'
 import { SchemaCoordinator } from './schema-coordinator.ts'
 import type { RunSchemaTask } from './schema-tasks.ts'
 
-export { anonymous, type Principal, type Sender } from '../../security/principal.ts'
+export { anonymous, type Principal, type Sender } from '../security/principal.ts'
 export { RegistryError } from './core/errors.ts'
 export type { RegistryFront, RestResponse } from './registry-front.ts'
 export { SchemaThread } from './schema-thread.ts'
