@@ -5,6 +5,7 @@ import { existsSync } from 'node:fs'
 import { inspect } from 'node:util'
 import { expect, test } from 'vitest'
 import { seededRandom } from '../packages/base/src/index.ts'
+import { tuningSettings } from '../packages/broker/src/config/tuning.ts'
 import type { AccessRow } from '../packages/broker/src/security/authorization/acl-rule.ts'
 import { accessTable } from '../packages/broker/src/security/authorization/acl-table.ts'
 import { resolveConsumerOptions } from '../packages/client/src/consumer/consumer-options.ts'
@@ -95,9 +96,9 @@ const optionTables: readonly OptionTable[] = [
     heading: 'Options',
     names: [
       ...readFile('packages/cluster/src/spec.ts').matchAll(
-        /^ {2}(\w+): z$|^ {2}(\w+): (?:z|\w+Option)\./gm,
+        /^ {2}(\w+): z$|^ {2}(\w+): (?:z|\w+Option)\.|^ {2}\.\.\.optionalTuning,/gm,
       ),
-    ].map(([, alone, first]) => alone ?? first ?? ''),
+    ].flatMap(([, alone, first]) => alone ?? first ?? Object.keys(tuningSettings)),
     given: {},
     resolve: checkSpec,
   },
