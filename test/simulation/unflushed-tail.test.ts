@@ -111,7 +111,11 @@ test.each([1, 2])('when %i of 3 brokers lose power, nothing is lost', async trun
 test('detects a store that does not flush on a timer', async () => {
   const undo = method(SegmentFlusher.prototype, 'committed', () => () => {})
   try {
-    const ages = await agesOfLost({ brokerCount: 1, truncationCount: 1, seed: 1 })
+    // A power cut keeps a random share of the unflushed writes, which may be nearly all.
+    const ages: number[] = []
+    for (const seed of [1, 2, 3, 4]) {
+      ages.push(...(await agesOfLost({ brokerCount: 1, truncationCount: 1, seed })))
+    }
     expect(Math.max(...ages)).toBeGreaterThan(tailMs)
   } finally {
     undo()

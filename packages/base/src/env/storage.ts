@@ -20,6 +20,16 @@ export interface EnvironmentOptions {
    * engine pack pages densely.
    */
   readonly appendOnly?: boolean
+  /**
+   * Set if the owner builds the store again when it is corrupt. The engine may then check it in the
+   * background, and report corruption from any later call, `commit` included.
+   */
+  readonly isDerived?: boolean
+  /**
+   * Verifies the checksum of an entry. The engine calls it for the neighbours of a key or range
+   * that it looks for, so that a damaged key is not taken for an absent one.
+   */
+  readonly isIntact?: (key: Uint8Array, value: Uint8Array) => boolean
 }
 
 /** One ordered key-value store, called an environment as in LMDB. */
@@ -34,6 +44,11 @@ export interface Environment {
    * visible writes may never become durable.
    */
   commit(puts: readonly Put[]): Promise<void>
+  /**
+   * For an append-only store of an earlier run: false if damage has left it readable only. Throws
+   * StorageError `corrupt` if its newest entries are damaged.
+   */
+  isWritable?(): boolean
   /** Returns a copy of the value, owned by the caller, or undefined if the key is absent. */
   get(key: Uint8Array): Uint8Array | undefined
   /**
@@ -92,12 +107,17 @@ export function flushesEachCommit(durability: Durability, options: EnvironmentOp
  */
 export interface StorageEngine {
   readonly durability: Durability
+  /** The size of the file system when the engine was opened. Undefined if that is unknown. */
+  readonly deviceBytes?: number | undefined
   /** Names of the key-value stores that exist, sorted. */
   list(): readonly string[]
   /** Opens a key-value store, creating it if necessary. Names must match `[a-z0-9-]{1,64}`. */
   open(name: string, options?: EnvironmentOptions): Environment
-  /** Deletes a key-value store, which must already be closed, and frees its disk space. */
-  drop(name: string): Promise<void>
+  /**
+   * Deletes a key-value store, which must already be closed, and frees its disk space.
+   * The engine may set the files of a `damaged` one aside, for a person to examine.
+   */
+  drop(name: string, reason?: 'damaged'): Promise<void>
   /**
    * Sets whether `drop` keeps the file of a deleted key-value store, so that a new store can reuse
    * the file. Only engines that can reuse files have this method.

@@ -107,6 +107,10 @@ test('reports a truncated segment and corrupt directory metadata', async () => {
   const path = join(directory, segmentWith('orders number 0'), 'data.mdb')
   writeFileSync(path, readFileSync(path).subarray(0, 16_384))
   flip('meta', 'MkU3OEVB')
+  const withCopy = await checkDataDirectory(directory)
+  expect(withCopy.brokerId).toBe(1)
+  expect(withCopy.problems[0]?.message).toMatch(/is corrupt; the next start restores it from/)
+  flip('meta-copy', 'MkU3OEVB')
   const { problems, brokerId } = await checkDataDirectory(directory)
   expect(brokerId).toBeUndefined()
   expect(problems[0]?.message).toBe(

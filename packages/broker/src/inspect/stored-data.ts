@@ -11,7 +11,7 @@ import { MetadataLoader } from '../quorum/metadata-loader.ts'
 import { knownEndSequence } from '../storage/broker-stores.ts'
 import { openLmdbReader } from '../storage/engine/lmdb-reader.ts'
 import { temporaryEngine } from '../storage/engine/temporary-engine.ts'
-import { type Meta, readMetaStore } from '../storage/meta-store.ts'
+import { damagesOfMetaStore, type Meta, readMetaStore } from '../storage/meta-store.ts'
 import { raftEnvironment } from '../storage/raft/raft-state.ts'
 import { openRaftStore } from '../storage/raft/raft-store.ts'
 import { inspectStore, type LoadedStore } from '../storage/segments/load-store.ts'
@@ -87,10 +87,10 @@ export class StoredData implements Metadata, AsyncDisposable {
   static async read(engine: StorageEngine): Promise<StoredData> {
     await using stack = new AsyncDisposableStack()
     stack.defer(() => engine.close())
-    const damages: string[] = []
+    const damages = await damagesOfMetaStore(engine)
     const meta = await readUnlessCorrupt(() => readMetaStore(engine), damages)
     const metadata = await readUnlessCorrupt(() => metadataIn(engine, meta), damages)
-    const minEndSequence = meta?.isCleanlyClosed === true ? knownEndSequence(meta.facts) : 0
+    const minEndSequence = knownEndSequence(meta?.facts ?? new Map())
     let temporary: StorageEngine | undefined
     const scratch = (): StorageEngine => {
       temporary ??= temporaryEngine(stack)

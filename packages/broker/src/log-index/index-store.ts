@@ -34,7 +34,7 @@ export const scheduleFormat: IndexFormat<string> = {
  * Reserve room for a few million delayed jobs from the start. When LMDB has to grow its memory map,
  * the old mapping is kept too, which inflates resident memory.
  */
-const environmentOptions = { expectedBytes: 512 * 1024 * 1024 }
+const expectedBytes = 512 * 1024 * 1024
 
 const prefixLength = 4
 const checksumLength = 4
@@ -66,6 +66,7 @@ export class IndexStore<Value = string> implements AsyncDisposable {
    * `commit` deletes it from disk.
    */
   #isDiscarded = false
+  #discardReason: 'damaged' | undefined
   /** The key prefix of each partition's index, by the id of the partition's log. */
   readonly #tables = new Map<string, string>()
   readonly #deleted = new Set<string>()
@@ -121,7 +122,8 @@ export class IndexStore<Value = string> implements AsyncDisposable {
   }
 
   /** Deletes the stored indexes of all partitions. */
-  discard(): void {
+  discard(reason?: 'damaged'): void {
+    this.#discardReason ??= reason
     this.#isLoaded = true
     this.#isDiscarded = true
     this.#tables.clear()
@@ -147,7 +149,7 @@ export class IndexStore<Value = string> implements AsyncDisposable {
       this.#deleted.clear()
       return
     }
-    this.#environment ??= this.#engine.open(this.#format.name, environmentOptions)
+    this.#environment ??= this.#open()
     this.#removeSomeDeleted(puts)
     for (const [prefix, logId] of this.#catalogChanges)
       puts.push(putOf(scheduleFormat, catalog + prefix, logId))
@@ -166,11 +168,20 @@ export class IndexStore<Value = string> implements AsyncDisposable {
     throw new StorageError('corrupt', message)
   }
 
+  #open(): Environment {
+    const isIntact = (keyBytes: Uint8Array, stored: Uint8Array): boolean => {
+      const key = textOf(keyBytes)
+      const { decode } = key.startsWith(catalog) ? scheduleFormat : this.#format
+      return decode(key, stored) !== undefined
+    }
+    return this.#engine.open(this.#format.name, { expectedBytes, isDerived: true, isIntact })
+  }
+
   #load(): void {
     if (this.#isLoaded) return
     this.#isLoaded = true
     if (!this.#engine.list().includes(this.#format.name)) return
-    this.#environment = this.#engine.open(this.#format.name, environmentOptions)
+    this.#environment = this.#open()
     visitRange(this.#environment, catalog, prefixOf(1), (key, value) => {
       const [logId, prefix] = [this.#verified(scheduleFormat, key, value), key.slice(prefixLength)]
       if (logId === '') this.#deleted.add(prefix)
@@ -193,7 +204,8 @@ export class IndexStore<Value = string> implements AsyncDisposable {
     const environment = this.#environment
     this.#environment = undefined
     await environment?.close()
-    await this.#engine.drop(this.#format.name)
+    await this.#engine.drop(this.#format.name, this.#discardReason)
+    this.#discardReason = undefined
     this.#isDiscarded = false
   }
 

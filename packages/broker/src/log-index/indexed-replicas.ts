@@ -146,13 +146,13 @@ export class IndexedReplicas<Replica extends { readonly partition: Partition }, 
       return
     }
     this.#services.log.warn(`${this.#kind.name} is corrupt; rebuilding it from the logs`, { error })
-    this.rebuildAll(opening)
+    this.rebuildAll(opening, 'damaged')
   }
 
-  rebuildAll(opening?: Partition): void {
+  rebuildAll(opening?: Partition, reason?: 'damaged'): void {
     const replicas = [...this.#replicas.values()]
     this.closeAll()
-    this.#store.discard()
+    this.#store.discard(reason)
     this.#kind.onDiscarded?.()
     for (const { partition } of replicas) this.#open(partition)
     if (opening !== undefined) this.#open(opening)

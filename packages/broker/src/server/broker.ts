@@ -58,7 +58,7 @@ const controllerCheckMs = 200
 /**
  * Starts a broker, which serves requests once `ready` resolves. On failure, closes everything
  * opened so far and rejects with a NetworkError (code `addressInUse`) or a StorageError (code
- * `foreign` or `corrupt`).
+ * `foreign`, `corrupt` or `full`).
  */
 export async function openBroker(env: Env, given: BrokerOptions): Promise<Broker> {
   const options = withFallbackConfigs(given)
@@ -73,7 +73,10 @@ export async function openBroker(env: Env, given: BrokerOptions): Promise<Broker
     indexCacheBytes: limits.indexCache,
     ...options.storeSizes,
   }
-  const stores = await BrokerStores.open(env, { ...options, storeSizes }, error =>
+  const isReserveChosen = ['log.dir.min.free.bytes', 'log.dir.max.bytes'].some(name =>
+    options.config.has(name),
+  )
+  const stores = await BrokerStores.open(env, { ...options, storeSizes, isReserveChosen }, error =>
     broker?.failed(error),
   )
   try {

@@ -3,15 +3,20 @@
 
 import { type Env, StorageError } from '@klamm/base/env'
 import type { VoterId } from '@klamm/raft'
+import { problemWithDevice } from './disk/disk-space.ts'
 import { DiskThrottle } from './disk/disk-throttle.ts'
 import { type MetaStore, openMetaStore } from './meta-store.ts'
-import { openRaftState, type RaftState } from './raft/raft-state.ts'
+import { factsWithNewRaftStore, openRaftState, type RaftState } from './raft/raft-state.ts'
 import { openSegmentStore, type SegmentStore, type StoreSizes } from './segments/segment-store.ts'
+import { segmentIds } from './segments/segments.ts'
 
 /** The broker epoch of the last clean shutdown is saved under this name in `MetaStore`. */
 const lastBrokerEpochKey = 'lastBrokerEpoch'
-/** A clean shutdown saves `SegmentStore.endSequence` under this name in `MetaStore`. */
-const cleanEndSequenceKey = 'cleanEndSequence'
+/**
+ * A value that `SegmentStore.endSequence` has reached on disk is saved under this name in
+ * `MetaStore`: at a clean shutdown, and for each new segment, so that its loss is noticed.
+ */
+const endSequenceKey = 'cleanEndSequence'
 /** True in `MetaStore` while `klamm recover` rewrites the directory. */
 export const unfinishedRecoveryKey = 'unfinishedRecovery'
 /** True in `MetaStore` until a restore has written all of the directory. */
@@ -24,15 +29,12 @@ export async function recordCleanShutdown(
   endSequence: number,
 ): Promise<void> {
   await meta.set(lastBrokerEpochKey, brokerEpoch)
-  await meta.set(cleanEndSequenceKey, endSequence)
+  await meta.set(endSequenceKey, endSequence)
 }
 
-/**
- * Reads the segment store's end position (`endSequence`) at the last clean shutdown; 0 if none is
- * recorded.
- */
+/** The segment store has lost writes if its `endSequence` is below this. */
 export function knownEndSequence(facts: { get(name: string): unknown }): number {
-  const sequence = facts.get(cleanEndSequenceKey)
+  const sequence = facts.get(endSequenceKey)
   return typeof sequence === 'number' ? sequence : 0
 }
 
@@ -53,6 +55,8 @@ export interface StoresOptions {
   readonly findsPeers?: boolean | undefined
   /** Overrides the size limits of the segment store. */
   readonly storeSizes?: StoreSizes | undefined
+  /** Whether the broker's config says how much of the disk stays free. */
+  readonly isReserveChosen?: boolean
 }
 
 export class BrokerStores implements AsyncDisposable {
@@ -93,7 +97,8 @@ export class BrokerStores implements AsyncDisposable {
   }
 
   /**
-   * Opens all stores. Rejects with a StorageError whose code is `foreign`, `inUse` or `corrupt`.
+   * Opens all stores. Rejects with a StorageError whose code is `foreign`, `inUse`, `full` (the
+   * volume is too small) or `corrupt`.
    * `corrupt` means that the directory's identity is unreadable, or that metadata was lost and no
    * other broker can supply it. `onFailure` is called when a write fails.
    */
@@ -105,12 +110,21 @@ export class BrokerStores implements AsyncDisposable {
     const { storage, log, random, clock } = env
     await using stack = new AsyncDisposableStack()
     stack.defer(() => storage.close())
+    const problem = problemWithDevice(storage.deviceBytes, options.isReserveChosen === true)
+    // Stored records must stay readable on any volume.
+    if (problem !== undefined && segmentIds(storage.list()).length === 0) {
+      throw new StorageError('full', problem)
+    }
     const { clusterId, brokerId, directoryId, voters, mayFormat = true } = options
     const meta = await openMetaStore(storage, {
       clusterId,
       brokerId,
       ...(mayFormat ? { directoryId } : {}),
       random: random.fork('meta'),
+      factsAfterLoss: voters.some(({ nodeId }) => nodeId !== brokerId)
+        ? factsWithNewRaftStore(storage.list())
+        : undefined,
+      log,
     })
     stack.defer(() => meta.close(false))
     if (meta.get(unfinishedRecoveryKey) === true) {
@@ -132,14 +146,14 @@ export class BrokerStores implements AsyncDisposable {
       log,
     })
     stack.defer(() => raft.store.close())
-    const minEndSequence = meta.wasCleanlyClosed ? knownEndSequence(meta) : 0
     const diskThrottle = new DiskThrottle(clock)
     const segments = await openSegmentStore(storage, {
       ...options.storeSizes,
       log,
       clock,
       onFailure,
-      minEndSequence,
+      minEndSequence: knownEndSequence(meta),
+      onSegmentFlushed: sequence => meta.set(endSequenceKey, sequence),
       pace: diskThrottle,
     })
     stack.move()

@@ -78,7 +78,7 @@ test('persists values under any key, including __proto__', async () => {
   expect(second.get('constructor')).toBeUndefined()
 })
 
-test('detects flipped bits and missing keys', async () => {
+test('restores either copy from the other after a flipped bit or a missing key', async () => {
   const engine = new CrashEngine()
   await engine.open('raft').close()
   await expect(open(engine)).rejects.toMatchObject({ code: 'corrupt' })
@@ -88,10 +88,32 @@ test('detects flipped bits and missing keys', async () => {
     await meta.set('fact', 'x'.repeat(50))
     await meta.close(true)
     await image.open('raft').close()
-    if (seed === 0) await dropKey(image, seededRandom(seed))
-    else await flipBit(image, seededRandom(seed))
-    await expect(open(image)).rejects.toMatchObject({ name: 'StorageError', code: 'corrupt' })
+    const { directoryId } = meta
+    // Each start repairs the damage before the next one.
+    for (const round of [0, 1, 2]) {
+      const damage = seed < 10 ? dropKey : flipBit
+      const { environment } = await damage(image, seededRandom(`${seed}/${round}`))
+      const again = await open(image)
+      expect([again.directoryId, again.get('fact')]).toEqual([directoryId, 'x'.repeat(50)])
+      expect(again.wasCleanlyClosed).toBe(environment === 'meta-copy')
+      await again.close(true)
+    }
   }
+})
+
+test('without both copies, a directory gets a new id only if the caller allows that', async () => {
+  const engine = new CrashEngine()
+  const first = await open(engine)
+  await first.close(true)
+  await engine.open('raft').close()
+  for (const name of ['meta', 'meta-copy']) await engine.drop(name)
+  await expect(open(engine)).rejects.toMatchObject({ name: 'StorageError', code: 'corrupt' })
+  const { directoryId } = first
+  const factsAfterLoss = new Map([['fact', 1]])
+  const again = await open(engine, { directoryId, factsAfterLoss, random: seededRandom('again') })
+  expect(again.directoryId).not.toBe(directoryId)
+  expect([again.get('fact'), again.wasCleanlyClosed]).toEqual([1, false])
+  expect(engine.list()).toEqual(['meta', 'meta-copy', 'raft'])
 })
 
 function open(engine: StorageEngine, options: Partial<MetaStoreOptions> = {}): Promise<MetaStore> {

@@ -36,9 +36,10 @@ export class NodeFaults {
     const freeBytes = (): number => (this.#isDiskFull ? 0 : engine.freeBytes())
     return {
       durability: engine.durability,
+      deviceBytes: engine.deviceBytes,
       list: () => engine.list(),
       open: (name, options) => engine.open(name, options),
-      drop: name => engine.drop(name),
+      drop: (name, reason) => engine.drop(name, reason),
       freeBytes,
       keepSpareFiles: keeps => engine.keepSpareFiles?.(keeps),
       ...(engine.allowJournal && { allowJournal: () => engine.allowJournal?.() }),

@@ -15,7 +15,7 @@ import { nodeReport } from '../metrics/node-report.ts'
 import { Fence } from '../peers/fence.ts'
 import { type PeerNetworkOptions, peerNetwork, peerSockets } from '../peers/peer-network.ts'
 import { listenError } from '../run/listen-error.ts'
-import { type MemoryPlacement, memoryBudget, thisMachine } from '../run/memory-budget.ts'
+import type { MemoryPlacement } from '../run/memory-budget.ts'
 import type { NodeOptions } from '../run/node-options.ts'
 import { openNode, openStorage, operatorError } from '../run/open-node.ts'
 import type { BrokerSettings } from '../settings/broker-settings.ts'
@@ -242,8 +242,7 @@ async function membershipOf(
     })
   }
   const sockets = await peerSockets(settings.peers, options)
-  const { totalBytes } = memoryBudget(placementOf(settings, mode), thisMachine())
-  const storage = await openStorage(settings, log, totalBytes)
+  const storage = await openStorage(settings, log)
   return new Membership({
     join: settings.join,
     expect: settings.mayBootstrap === false ? undefined : settings.expect,

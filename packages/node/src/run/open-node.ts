@@ -106,7 +106,7 @@ async function open(
     (await (await import('../registry-listener/open-registry.ts')).openRegistry(registry, around))
   const objects =
     backup && (await import('../objects/open-object-store.ts')).openObjectStore(backup)
-  const openOwn = (): Promise<StorageEngine> => openStorage(options, log, memory.totalBytes)
+  const openOwn = (): Promise<StorageEngine> => openStorage(options, log)
   const engine = storage ?? (await retryWhileLocked(openOwn, lockTimeoutMs))
   const broker = await openBroker(
     {
@@ -253,11 +253,10 @@ async function retryWhileLocked<T>(openIt: () => Promise<T>, lockTimeoutMs: numb
 export async function openStorage(
   { dataDirectory, durability }: Pick<NodeOptions, 'dataDirectory' | 'durability'>,
   log: Logger,
-  budgetBytes?: number,
 ): Promise<StorageEngine> {
   if (dataDirectory === undefined) return new MemoryEngine()
   mkdirSync(dataDirectory, { recursive: true, mode: 0o700 })
-  return openLmdbEngine({ directory: dataDirectory, durability, log, budgetBytes })
+  return openLmdbEngine({ directory: dataDirectory, durability, log })
 }
 
 const replicatedCorruptionAdvice =

@@ -137,7 +137,8 @@ export const logConfigs = {
     update: 'clusterWide',
     doc:
       'Minimum free space on the disk of the data directory, in bytes. If less space is free, ' +
-      'the broker rejects produce requests.',
+      'the broker rejects produce requests. Unless it is set, a volume under 5 GiB keeps a tenth ' +
+      'free, and at least 64 MiB.',
   },
   'log.dirs': { type: 'list', rejected: rejections.dataLocation, derived: true },
   'log.flush.interval.messages': {

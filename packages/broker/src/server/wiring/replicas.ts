@@ -1,6 +1,6 @@
 // Constructs the components that store and replicate partitions.
 
-import { brokerValue } from '../../config/effective.ts'
+import { brokerValue, configuredValue } from '../../config/effective.ts'
 import { numberOf } from '../../config/topic-config.ts'
 import type { MetadataPublisher } from '../../metadata/publisher.ts'
 import {
@@ -15,6 +15,7 @@ import { PartitionManager } from '../../partition/partition-manager.ts'
 import { Replication } from '../../replication/replication.ts'
 import type { BrokerStores } from '../../storage/broker-stores.ts'
 import { DiskMonitor } from '../../storage/disk/disk-monitor.ts'
+import { defaultReserveBytes } from '../../storage/disk/disk-space.ts'
 import type { WiringContext } from './context.ts'
 
 export function createDiskMonitor(context: WiringContext, stores: BrokerStores): DiskMonitor {
@@ -27,7 +28,11 @@ export function createDiskMonitor(context: WiringContext, stores: BrokerStores):
     engine: env.storage,
     store: stores.segments,
     maxQueuedBytes: memory.limits.waitingBatchBytes,
-    reserveBytes: () => configured('log.dir.min.free.bytes'),
+    reserveBytes: () => {
+      const name = 'log.dir.min.free.bytes'
+      if (configuredValue(name, layers()) !== undefined) return configured(name)
+      return defaultReserveBytes(configured(name), env.storage.deviceBytes)
+    },
     volumeBytes: () => configured('log.dir.max.bytes'),
     onFailure,
   })

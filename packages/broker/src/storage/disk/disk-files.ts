@@ -8,6 +8,12 @@ export function freeBytes(path: string): number {
   return bavail * bsize
 }
 
+/** Undefined for a file system that reports no size, as some FUSE file systems do. */
+export function deviceBytes(path: string): number | undefined {
+  const { blocks, bsize } = statfsSync(path)
+  return blocks > 0 ? blocks * bsize : undefined
+}
+
 /** The free and used bytes of a device, as `df` reports them: reserved blocks count as neither. */
 export function deviceUsage(path: string): { freeBytes: number; deviceUsedBytes: number } {
   const { blocks, bfree, bavail, bsize } = statfsSync(path)

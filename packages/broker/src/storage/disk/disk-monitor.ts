@@ -3,7 +3,7 @@
 
 import { type Clock, type Logger, type StorageEngine, TaskScope } from '@klamm/base/env'
 import type { SegmentStore } from '../segments/segment-store.ts'
-import { type Appender, DiskSpace, nextCheckMs } from './disk-space.ts'
+import { type Appender, DiskSpace, maxReserveShare, mebibytes, nextCheckMs } from './disk-space.ts'
 
 /**
  * A fast disk can fill up between two periodic checks. So free space is also checked whenever the
@@ -11,9 +11,6 @@ import { type Appender, DiskSpace, nextCheckMs } from './disk-space.ts'
  * notices that the disk is full.
  */
 const checkIntervalBytes = 8 * 1024 * 1024
-
-/** The reserved free space is at most this fraction of the size limit log.dir.max.bytes. */
-const maxReserveShare = 0.1
 
 export interface DiskMonitorOptions {
   readonly clock: Clock
@@ -25,7 +22,7 @@ export interface DiskMonitorOptions {
    * fetching pauses.
    */
   readonly maxQueuedBytes: number
-  /** The current value of log.dir.min.free.bytes. */
+  /** The current value of log.dir.min.free.bytes, or `defaultReserveBytes`. */
   readonly reserveBytes: () => number
   /** The current value of log.dir.max.bytes; negative means the whole disk. */
   readonly volumeBytes: () => number
@@ -142,8 +139,4 @@ export class DiskMonitor implements AsyncDisposable {
       log.info('disk space recovered: accepting produce requests again', room)
     else log.warn('the disk is full: rejecting produce requests; fetches continue', room)
   }
-}
-
-function mebibytes(bytes: number): string {
-  return `${Math.floor(bytes / 1024 / 1024)} MiB`
 }

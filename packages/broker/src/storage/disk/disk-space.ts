@@ -39,6 +39,34 @@ const fillBytesPerMs = 2 * 1024 * 1024
 const minCheckMs = 250
 const maxCheckMs = 5_000
 
+/** The reserve is at most this share of log.dir.max.bytes and, by default, of the device. */
+export const maxReserveShare = 0.1
+/** With a smaller reserve, coordinators would stop at `minFreeBytes` together with clients. */
+const minReserveBytes = minFreeBytes / reserveFractions.coordinator
+
+/** The reserve if the operator has not chosen one. */
+export function defaultReserveBytes(usualBytes: number, deviceBytes: number | undefined): number {
+  const shareBytes = (deviceBytes ?? Number.POSITIVE_INFINITY) * maxReserveShare
+  return Math.min(usualBytes, Math.max(minReserveBytes, shareBytes))
+}
+
+/** Why a new broker cannot use a device: it needs as much space for data as it keeps free. */
+export function problemWithDevice(
+  deviceBytes: number | undefined,
+  isReserveChosen: boolean,
+): string | undefined {
+  const neededBytes = 2 * (isReserveChosen ? minFreeBytes : minReserveBytes)
+  if (deviceBytes === undefined || deviceBytes >= neededBytes) return undefined
+  return (
+    `the volume of the data directory is too small: it has ${mebibytes(deviceBytes)}, and a ` +
+    `broker needs at least ${mebibytes(neededBytes)}; use a larger volume`
+  )
+}
+
+export function mebibytes(bytes: number): string {
+  return `${Math.floor(bytes / 1024 / 1024)} MiB`
+}
+
 export class DiskSpace {
   readonly #refused = new Set<Appender>()
 

@@ -4,28 +4,48 @@
 //   <directory>/.klamm.lock        locked while the directory is open
 //   <directory>/.lock              names the process that has it open
 //   <directory>/.unsynced          there may be unflushed writes; see unsynced-marker.ts
+//   <directory>/.write-failed      the page cache may differ from the disk; see there too
 //   <directory>/<name>/data.mdb    one environment
 //   <directory>/<name>/born        marks the environment as durably created; see `syncNew`
 //   <directory>/<name>/journal-*   its latest small commits; see journal-records.ts
 //   <directory>/.dropped-<name>-1  an environment that is being removed
 //   <directory>/.spare-1           files to reuse for a new environment; see SpareFiles
+//   <directory>/.damaged/<name>    an environment that was replaced; see damaged-files.ts
 
-import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, statSync } from 'node:fs'
+import {
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  renameSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs'
 import { join } from 'node:path'
 import { type Durability, type Logger, StorageError, silentLogger } from '@klamm/base/env'
 import { systemCode } from '@klamm/base/node'
 import { deviceUsage, freeBytes, syncFile } from '../disk/disk-files.ts'
 import { segmentIdOf } from '../segments/segments.ts'
+import { DamagedFiles } from './damaged-files.ts'
 import { currentBootId, lock } from './directory-lock.ts'
 import type { DiskThreads } from './disk-threads.ts'
 import { changeFiles } from './file-steps.ts'
 import { replayJournals } from './journal-replay.ts'
-import { checkFile, corruptionReasonOf, usedBytesOf } from './lmdb-file.ts'
+import { corruptionReasonOf, usedBytesOf } from './lmdb-file.ts'
 import { LmdbPages } from './lmdb-pages.ts'
 import { warnOfNetworkFileSystem } from './network-file-system.ts'
-import { salvage, unflushedAmong } from './salvage.ts'
+import { hasTornTail, salvage, unflushedAmong } from './salvage.ts'
 import { createdMarkerFile, SpareFiles, spareFile } from './spare-files.ts'
-import { type FlushPoint, markerStep, readMarker, removeMarker } from './unsynced-marker.ts'
+import {
+  type FlushPoint,
+  forgetFailedWrite,
+  markerStep,
+  markFailedWrite,
+  readMarker,
+  removeMarker,
+} from './unsynced-marker.ts'
+
+type DropKind = 'reusable' | 'damaged' | undefined
 
 /**
  * An exclusively locked data directory. Once the directory is open, its contents are intact and
@@ -38,7 +58,9 @@ export class DataDirectory {
   readonly #bootId: string
   readonly #lock: Disposable
   readonly #spares: SpareFiles
+  readonly #damaged: DamagedFiles
   #keepsSpares = true
+  #hasWriteFailed = false
   readonly #usageCache: UsageCache = new Map()
   #lastUsedBytes = 0
   /** The name of the newest segment file that was passed to `recordFlushPoint`. */
@@ -66,8 +88,11 @@ export class DataDirectory {
     try {
       this.#removeLeftovers()
       this.#recover(log)
+      forgetFailedWrite(path)
+      this.#hasWriteFailed = false
       for (const name of this.names()) replayJournals(path, name, log)
       this.#spares = new SpareFiles(path, disk)
+      this.#damaged = new DamagedFiles(path, disk, log)
       if (durability === 'fsync') removeMarker(path)
       else {
         const flushed = durability === 'os' ? this.#end() : undefined
@@ -90,29 +115,54 @@ export class DataDirectory {
       renameSync(join(this.path, entry), join(this.path, `.dropped-${entry}-0`))
     }
     for (const entry of readdirSync(this.path)) {
+      const [born, file] = [join(this.path, entry, createdMarkerFile), this.#dataFile(entry)]
       if (entry.startsWith('.dropped-')) rmSync(join(this.path, entry), { recursive: true })
+      // An environment that has lost its file is corrupt, like one whose file is empty.
+      else if (existsSync(born) && !existsSync(file)) writeFileSync(file, '')
     }
   }
 
   #recover(log: Logger): void {
     const marker = readMarker(this.path)
     if (marker === undefined) return
-    if (marker.bootId === this.#bootId) {
-      // The machine has not rebooted, so the page cache still holds the unflushed writes.
-      for (const name of unflushedAmong(this.names(), marker.flushed)) this.syncData(name)
-      return
-    }
+    if (marker.bootId === this.#bootId && this.#flushPageCache(marker.flushed)) return
     try {
       salvage(this.path, this.names(), marker.flushed, log)
     } catch (error) {
       throw new StorageError(
         'io',
-        `recovery of ${this.path} after an unclean machine shutdown failed (${String(error)}). ` +
+        `recovery of ${this.path} after an unclean machine shutdown or a failed write failed (${String(error)}). ` +
           'It needs enough disk space to copy one segment; ' +
           `${freeBytes(this.path)} bytes are free. Fix the cause and restart the broker; ` +
           'the recovery continues where it stopped',
         { cause: error },
       )
+    }
+  }
+
+  /**
+   * Without a reboot, the page cache should still hold the unflushed writes. Returns false if they
+   * cannot be flushed or are gone, as when the volume was detached and mounted again.
+   */
+  #flushPageCache(flushed: FlushPoint | undefined): boolean {
+    try {
+      for (const name of unflushedAmong(this.names(), flushed)) this.syncData(name)
+    } catch (error) {
+      if (systemCode(error) !== 'EIO') throw error
+      this.distrustPageCache()
+      return false
+    }
+    return flushed === undefined || !hasTornTail(this.path, this.names(), flushed)
+  }
+
+  /** Makes the next start recover as after a reboot. */
+  distrustPageCache(): void {
+    this.#hasWriteFailed = true
+    try {
+      markFailedWrite(this.path)
+    } catch (error) {
+      // `close` tries again, and the next start checks the unflushed writes in any case.
+      if (systemCode(error) === undefined) throw error
     }
   }
 
@@ -196,14 +246,6 @@ export class DataDirectory {
   }
 
   /**
-   * Throws StorageError `corrupt` if an LMDB environment's data file is so damaged that LMDB must
-   * not open it; see `corruptionReasonOf`.
-   */
-  check(name: string): void {
-    checkFile(name, this.#dataFile(name))
-  }
-
-  /**
    * Flushes the data file of a closed LMDB environment. Also flushes the environment's directory,
    * because the directory holds the marker file that shows that the environment was completely
    * created.
@@ -215,15 +257,15 @@ export class DataDirectory {
 
   /**
    * Removes a closed LMDB environment. The environment disappears from `names()` and `usage()`
-   * immediately. The removal is durable when the promise resolves. If `isReusable` is true, the
-   * files may be recycled for a new environment.
+   * immediately. The removal is durable when the promise resolves. Files that are `reusable` may be
+   * recycled for a new environment, and `damaged` ones are set aside if there is room.
    *
    * Removals run one at a time, because deleting a large file blocks a thread for up to a second.
    */
-  drop(name: string, isReusable: boolean): Promise<void> {
+  drop(name: string, kind: DropKind): Promise<void> {
     this.#removing.add(name)
     const dropped = this.#dropping
-      .then(() => this.#drop(name, isReusable))
+      .then(() => this.#drop(name, kind))
       .finally(() => this.#removing.delete(name))
     this.#dropping = dropped.catch(() => {})
     return dropped
@@ -241,6 +283,9 @@ export class DataDirectory {
   usage(): { readonly freeBytes: number; readonly usedBytes: number } {
     if (this.#spares.isSpaceLow) {
       this.#dropping = this.#dropping.then(() => this.#spares.removeAll())
+    }
+    if (this.#damaged.isSpaceLow) {
+      this.#dropping = this.#dropping.then(() => this.#damaged.removeAll())
     }
     try {
       const usage = usageOf(this.path, this.names(), this.#usageCache)
@@ -261,18 +306,20 @@ export class DataDirectory {
     await this.#dropping
     using _lock = this.#lock
     if (isClean) removeMarker(this.path)
+    else if (this.#hasWriteFailed) this.distrustPageCache()
   }
 
-  async #drop(name: string, isReusable: boolean): Promise<void> {
+  async #drop(name: string, kind: DropKind): Promise<void> {
     this.#usageCache.delete(name)
     if (existsSync(join(this.path, name))) {
       this.#dropCount += 1
       const renamed = join(this.path, `.dropped-${name}-${this.#dropCount}`)
       await this.#disk.change(['rename', join(this.path, name), renamed], ['sync', this.path])
-      // If the files cannot be kept for reuse, for any reason, delete them.
-      const isWanted = isReusable && this.#keepsSpares
-      const isKept = isWanted && (await this.#spares.keep(renamed).catch(() => false))
-      if (!isKept) await this.#disk.remove(renamed)
+      // If the files cannot be kept, for any reason, delete them.
+      let kept: Promise<boolean> | undefined
+      if (kind === 'damaged') kept = this.#damaged.keep(renamed, name)
+      else if (kind === 'reusable' && this.#keepsSpares) kept = this.#spares.keep(renamed)
+      if ((await kept?.catch(() => false)) !== true) await this.#disk.remove(renamed)
     }
   }
 

@@ -54,6 +54,11 @@ export class DiskThreads implements Disposable {
     return this.#run({ kind: 'flush', file }, { resource: file.path, isLong })
   }
 
+  /** Checks all pages of a data file. Resolves to false if no thread can. */
+  async check(path: string): Promise<boolean> {
+    return (await threads.run({ kind: 'check', path }, { isLong: true })) === undefined
+  }
+
   /** Writes up to 64 KiB to an open file, and flushes it if `flushes` is set. */
   async writeAt(
     descriptor: number,

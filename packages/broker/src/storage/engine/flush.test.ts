@@ -132,6 +132,32 @@ describe.runIf(canCompile)('with a shim around LMDB’s system calls', () => {
     expect(seen).toEqual({ code: 'io', hasMarker: true })
   })
 
+  test("with durability 'os', the start after a failed flush writes the segment anew", () => {
+    const seen = inChild(
+      `
+      const { statSync } = await import('node:fs')
+      const inode = () => statSync(options.directory + '/segment-0000000000/data.mdb').ino
+      const log = silentLogger
+      const store = await openSegmentStore(engine, { log, onFailure() {} })
+      const { bytes, header } = makeBatch({ baseOffset: 0, sizeBytes: 200 })
+      control(-1)
+      store.log('a').append(bytes, header)
+      await store.log('a').whenDurable(1)
+      await store.close().catch(() => {})
+      await engine.close()
+      control(0)
+      const before = inode()
+      const again = openLmdbEngine(options)
+      const reopened = await openSegmentStore(again, { log, onFailure() {} })
+      say({ isCopied: inode() !== before, end: reopened.log('a').logEndOffset })
+      await reopened.close()
+      await again.close()
+    `,
+      'os',
+    )
+    expect(seen).toEqual({ isCopied: true, end: 1 })
+  })
+
   test('a segment store stops after a failed flush, and does not acknowledge the write', () => {
     const seen = inChild(`
       const failures = []

@@ -8,6 +8,7 @@ import { verifyBatch } from '../segments/batch-row.ts'
 import { IndexRecord } from '../segments/index-record.ts'
 import { sequenceKey, sequenceOfKey } from '../segments/segments.ts'
 import { isReserveKey } from './lmdb-environment.ts'
+import type { LmdbFile } from './lmdb-file.ts'
 import type { Entry, Leaf, LmdbPages } from './lmdb-pages.ts'
 
 export interface IntactValue {
@@ -51,11 +52,34 @@ export function* intactCommits(
   }
 }
 
+/** Whether a segment's transactions from the key `from` on can be read through its B-tree. */
+export function hasIntactCommitsFrom(file: LmdbFile, from: number): boolean {
+  const find: Candidates['find'] = (sequence, check) => {
+    const value = file.read(tree => tree.get(sequenceKey(sequence)))
+    const checked = value && check(value)
+    return value && checked !== undefined ? { value, checked } : undefined
+  }
+  const isIntact = unlessCorrupt(() => {
+    for (let sequence = from; ; ) {
+      const next = file.read(tree => tree.range(sequenceKey(sequence)).next())
+      if (next.done === true) return true
+      const record = new IndexRecord(next.value[1].slice(), file.name)
+      const values = valuesOf(record, { find })
+      if (values === undefined || record.header.sequence < sequence) return false
+      sequence = record.header.sequence + 1 + values.length
+    }
+  })
+  return isIntact === true
+}
+
 /**
  * An `IndexRecord` lists Kafka record batches. This function returns the LMDB values that contain
  * those batches. Returns undefined if a value is missing or a batch does not match its listing.
  */
-function valuesOf(record: IndexRecord, candidates: Candidates): Uint8Array[] | undefined {
+function valuesOf(
+  record: IndexRecord,
+  candidates: Pick<Candidates, 'find'>,
+): Uint8Array[] | undefined {
   const values: Uint8Array[] = []
   for (const batches of record.batchesByValue()) {
     const found = candidates.find(record.header.sequence + 1 + values.length, value => {
@@ -79,12 +103,12 @@ function valuesOf(record: IndexRecord, candidates: Candidates): Uint8Array[] | u
  * all pass their checksums. Returns undefined if neither version qualifies.
  */
 export function intactSealedValues(pages: LmdbPages): IntactValue[] | undefined {
-  for (const { root, entryCount } of pages.metas) {
-    const entries = [...pages.leavesBelow(root)].flatMap(leaf => leaf.entries)
+  for (const { tree } of pages.metas) {
+    const entries = [...pages.leavesBelow(tree.page)].flatMap(leaf => leaf.entries)
     const isAscending = entries.every(
       ({ key }, i) => i === 0 || key.compare((entries[i - 1] as Entry).key) > 0,
     )
-    if (entries.length !== entryCount || !isAscending) continue
+    if (entries.length !== tree.entryCount || !isAscending) continue
     const values = unlessCorrupt(() =>
       entries
         .filter(({ key }) => !isReserveKey(key))
@@ -154,7 +178,8 @@ class Candidates {
     if (lastFlushed !== undefined) {
       this.#ahead.push({ ...spanOf(lastFlushed, 0), entries: bySequence(lastFlushed) })
     }
-    for (const { root } of pages.metas) for (const leaf of pages.leavesBelow(root)) add(leaf, 1)
+    for (const { tree } of pages.metas)
+      for (const leaf of pages.leavesBelow(tree.page)) add(leaf, 1)
     for (const leaf of pages.allLeaves()) add(leaf, 2)
     this.#ahead.sort((a, b) => b.first - a.first)
     this.firstKeys = [...new Set(this.#ahead.map(({ first }) => first))].reverse()

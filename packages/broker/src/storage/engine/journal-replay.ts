@@ -5,11 +5,17 @@ import { join } from 'node:path'
 import type { Logger } from '@klamm/base/env'
 import { syncFile } from '../disk/disk-files.ts'
 import { changeFiles } from './file-steps.ts'
-import { firstKey, journalsIn, readJournals, type StoredJournals } from './journal-records.ts'
+import {
+  firstKey,
+  type JournalPut,
+  journalsIn,
+  readJournals,
+  type StoredJournals,
+} from './journal-records.ts'
 import { hasRoomToApply } from './journals.ts'
 import { close, transact } from './lmdb-database.ts'
 import { openDatabase } from './lmdb-environment.ts'
-import { checkFile } from './lmdb-file.ts'
+import { LmdbFile } from './lmdb-file.ts'
 
 /**
  * Everything in the journals of this LMDB environment is durable afterwards. If they cannot be
@@ -23,8 +29,7 @@ export function replayJournals(directory: string, name: string, log: Logger): vo
   for (const file of [join(path, 'data.mdb'), ...journals.paths, path]) syncFile(file)
   try {
     if (!hasRoomToApply(path)) throw new Error('the disk is full')
-    checkFile(name, join(path, 'data.mdb'))
-    apply(path, journals)
+    apply(path, missingRecords(name, path, journals))
   } catch (error) {
     log.warn('failed to replay a journal; it stays until the next write', { name, error })
     return
@@ -32,10 +37,20 @@ export function replayJournals(directory: string, name: string, log: Logger): vo
   removeJournals(path)
 }
 
-function apply(path: string, { records }: StoredJournals): void {
+function missingRecords(name: string, path: string, { records }: StoredJournals): JournalPut[][] {
+  using file = new LmdbFile(name, path, { appendOnly: true })
+  file.checkHeader()
+  const missing = records.filter(record => file.read(tree => !tree.get(firstKey(record))))
+  // A record that belongs before a stored one is no append, and its pages have not been checked.
+  const from = missing[0] && firstKey(missing[0])
+  const isAppend = from === undefined || file.read(tree => tree.range(from).next().done === true)
+  if (!isAppend || !file.checkEnd()) throw new Error('the segment is damaged')
+  return missing
+}
+
+function apply(path: string, missing: readonly JournalPut[][]): void {
   const database = openDatabase({ path, use: 'flushed' })
   try {
-    const missing = records.filter(record => !database.doesExist(firstKey(record)))
     transact(database, () => {
       for (const { key, value } of missing.flat()) database.putSync(key, value)
     })

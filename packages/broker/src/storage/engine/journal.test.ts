@@ -41,10 +41,13 @@ function open(directory: string, durability: Mode, more: Partial<LmdbEngineOptio
   return cleanUp.adopt(engine, () => engine.close())
 }
 
-/** A copy of the directory as a killed process would leave it. No write may be in flight. */
-function killed(directory: string): string {
+/**
+ * A copy of the directory as a killed process would leave it. No write may be in flight. Recovery
+ * takes the arbitrary values of most tests here for torn commits, so `.unsynced` is left out.
+ */
+function killed(directory: string, without = /\.(lock|new|unsynced)$/): string {
   const copy = temporary()
-  cpSync(directory, copy, { recursive: true, filter: path => !/\.(lock|new)$/.test(path) })
+  cpSync(directory, copy, { recursive: true, filter: path => !without.test(path) })
   return copy
 }
 
@@ -317,7 +320,7 @@ describe('a segment store', () => {
       log.append(bytes, header)
       await log.whenDurable(log.logEndOffset)
     } while (recordsIn(directory) < 5)
-    return { copy: killed(directory), end: log.logEndOffset }
+    return { copy: killed(directory, /\.(lock|new)$/), end: log.logEndOffset }
   }
 
   function damage(directory: string, offset: number): void {
@@ -343,7 +346,7 @@ describe('a segment store', () => {
 
   test("with durability 'os', keeps the journal's records up to the first gap after a reboot", async () => {
     const { copy, end } = await killedStore('os')
-    const torn = killed(copy)
+    const torn = killed(copy, /\.(lock|new)$/)
     damage(torn, end - 3)
     expect(await recovered(copy, 'os')).toEqual({ end, hasLoss: false })
     expect(await recovered(torn, 'os')).toEqual({ end: end - 3, hasLoss: false })

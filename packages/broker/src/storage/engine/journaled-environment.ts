@@ -191,6 +191,10 @@ export class JournaledEnvironment implements Environment {
     }
   }
 
+  isWritable(): boolean {
+    return this.#lmdb.isWritable()
+  }
+
   reserve(bytes: number): Promise<void> {
     return this.#lmdb.reserve(bytes)
   }

@@ -4,7 +4,7 @@
 //   If the disk lost its cache in the meantime, acknowledged writes would be lost.
 // - Never use `useWritemap` (a full disk causes SIGBUS), `noMetaSync`, `mapAsync` or `getAsync`.
 // - With `noSync`, a power cut may damage any page written since the last flush. See salvage.ts.
-// - LMDB does not detect corruption. Callers must verify checksums and detect missing keys.
+// - LMDB trusts every page. So it only writes, to files that were checked; see lmdb-file.ts.
 // - Every asynchronous call runs in libuv's thread pool, so only synchronous ones are used.
 // - Threads that open the same file share one native environment.
 
@@ -15,7 +15,7 @@ export type Database = lmdb.RootDatabase<Uint8Array, Uint8Array>
 
 export interface DatabaseSettings {
   readonly path: string
-  readonly use: 'flushed' | 'unflushed' | 'readOnly'
+  readonly use: 'flushed' | 'unflushed'
   readonly expectedBytes?: number | undefined
 }
 
@@ -31,7 +31,6 @@ export function open({ path, use, expectedBytes = defaultMapBytes }: DatabaseSet
     // it does before it writes the meta page.
     overlappingSync: false,
     noSync: use === 'unflushed',
-    readOnly: use === 'readOnly',
     // Only the initial size: LMDB grows the map automatically, at the cost of remapping.
     mapSize: Math.ceil(expectedBytes * 1.6),
   }
@@ -63,11 +62,6 @@ export function flush(database: Database): void {
 /** Untyped lmdb-js internals. */
 interface Addon {
   getBufferAddress(bytes: Uint8Array): number
-  /** Sets the buffer into which values are read. */
-  setGlobalBuffer(target: Uint8Array): void
-}
-interface ReadBufferAllocator {
-  _allocateGetBuffer(bytes: number): void
 }
 
 const addon = Reflect.get(lmdb, 'nativeAddon') as Addon
@@ -90,37 +84,3 @@ export function putFrom(
   const value = { buffer: { address }, byteOffset: 0, length }
   database.putSync(key, asBinary(value))
 }
-
-/**
- * While `copyWhole` reads, lmdb-js's native code points to the caller's buffer. This list prevents
- * garbage collection of that buffer. If the pointer cannot be reset, the buffer stays listed.
- */
-const pinnedBuffers: Uint8Array[] = []
-
-/**
- * Reads an LMDB value into `target`. Returns true if the value is exactly as long as `target`. To
- * avoid copying the value twice, `target` temporarily replaces lmdb-js's global read buffer. The
- * native code never writes past the end of `target`. The read normally returns the original global
- * buffer, which is then put back. If the read does not, lmdb-js gets a new global buffer. See
- * docs/internals/decisions/0020-checksums-on-read.md.
- */
-export function copyWhole(database: Database, key: Uint8Array, target: Uint8Array): boolean {
-  if (target.length > maxDirectBytes) return false
-  let own: Uint8Array | undefined
-  pinnedBuffers.push(target)
-  addon.setGlobalBuffer(target)
-  try {
-    own = database.getBinaryFast(key)
-    return own?.length === target.length
-  } finally {
-    if (own !== undefined && 'isGlobal' in own) addon.setGlobalBuffer(own)
-    else (database as Database & ReadBufferAllocator)._allocateGetBuffer(maxDirectBytes)
-    pinnedBuffers.pop()
-  }
-}
-
-/**
- * The largest value that is read straight into the caller's buffer. Must be below the size of
- * lmdb-js's global read buffer: a larger value makes lmdb-js reallocate and read again.
- */
-const maxDirectBytes = 8 * 1024 * 1024

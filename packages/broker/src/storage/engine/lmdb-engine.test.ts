@@ -334,7 +334,8 @@ test.each(['fsync', 'os'] as const)(
     await environments[0]?.commit([{ key: Uint8Array.of(2), value: key }])
     await environments[0]?.sync()
     expect(read()).toEqual([0, 1, 2, 3])
-    expect(openNames()).toEqual(['few-2', 'few-3'])
+    // Reads do not open LMDB.
+    expect(openNames()).toEqual([])
     await rm(join(directory, 'few-0'), { recursive: true })
     await writeFile(join(directory, 'few-1', 'data.mdb'), 'not LMDB')
     for (const each of environments.slice(0, 2)) {

@@ -13,7 +13,8 @@ import {
   silentLogger,
 } from '@klamm/base/env'
 import { nodeClock, systemCode } from '@klamm/base/node'
-import { freeBytes } from '../disk/disk-files.ts'
+import { deviceBytes, freeBytes } from '../disk/disk-files.ts'
+import { checkExisting } from './check-existing.ts'
 import { DataDirectory } from './data-directory.ts'
 import { DirectCommits } from './direct-commits.ts'
 import { sharedFile } from './disk-tasks.ts'
@@ -22,6 +23,7 @@ import { readJournals } from './journal-records.ts'
 import { JournaledEnvironment } from './journaled-environment.ts'
 import { type JournalSizes, Journals } from './journals.ts'
 import { LmdbEnvironment, openDatabase } from './lmdb-environment.ts'
+import { LmdbFile } from './lmdb-file.ts'
 import { OpenFiles } from './open-files.ts'
 import type { FlushPoint } from './unsynced-marker.ts'
 
@@ -33,8 +35,6 @@ export interface LmdbEngineOptions {
    */
   readonly durability: Durability
   readonly log?: Logger
-  /** The broker's memory budget. A large one lets more pages stay mapped. */
-  readonly budgetBytes?: number | undefined
   /** Overrides the boot id of the operating system; for tests. */
   readonly bootId?: string
   /** The maximum number of append-only LMDB environments that are open at once; for tests. */
@@ -59,6 +59,7 @@ export function openLmdbEngine(options: LmdbEngineOptions): StorageEngine {
 
 class Engine implements StorageEngine {
   readonly durability: Durability
+  readonly deviceBytes: number | undefined
   readonly #directory: DataDirectory
   readonly #disk: DiskThreads
   readonly #log: Logger
@@ -82,12 +83,13 @@ class Engine implements StorageEngine {
     this.durability = durability
     this.#log = log
     this.#clock = clock
-    this.#files = new OpenFiles(options.maxOpenFiles, options.budgetBytes)
+    this.#files = new OpenFiles(options.maxOpenFiles)
     this.#direct = durability === 'os' ? new DirectCommits(clock) : undefined
     using stack = new DisposableStack()
     // First, so that the thread starts while the directory recovers.
     this.#disk = stack.use(new DiskThreads(durability, log))
     this.#directory = new DataDirectory(directory, durability, this.#disk, bootId, log)
+    this.deviceBytes = deviceBytes(directory)
     const sizes = options.journalSizes
     this.#journals = new Journals({ disk: this.#disk, direct: this.#direct, log, sizes })
     stack.move()
@@ -123,29 +125,31 @@ class Engine implements StorageEngine {
     const isAppendOnly = options.appendOnly === true
     const isFlushing = flushesEachCommit(this.durability, options)
     const isNew = !this.#directory.exists(name)
-    if (!isNew) this.#directory.check(name)
     // A process that died during a flush may leave data that is readable but not durable.
     // Everything read from here on is treated as durable, so flush the file first.
     if (!isNew && isFlushing) this.#directory.syncData(name)
     const path = this.#directory.environmentPath(name)
     const isReused = isNew && isAppendOnly && this.#directory.createFromSpare(name)
-    const files = isAppendOnly ? this.#files : undefined
+    using stack = new DisposableStack()
+    const file = stack.use(new LmdbFile(name, path, options))
+    const checked = isNew ? undefined : checkExisting(file, options, this.#disk, this.#log)
     const use = isFlushing ? 'flushed' : 'unflushed'
     const settings = { path, use, expectedBytes: options.expectedBytes } as const
-    const open = () => openDatabase(settings)
     const isTemporary = this.durability === 'memory'
-    files?.makeRoom()
-    const database = open()
+    const database = isNew || !isAppendOnly ? openDatabase(settings) : undefined
     if (isNew && isAppendOnly && !isReused) this.#directory.opened(name)
+    // Opens the file now, because clients may later have taken all file descriptors.
+    file.read(() => {})
+    stack.move()
     return new LmdbEnvironment({
       name,
       path,
+      file,
       database,
-      reopen: () => {
-        this.#directory.check(name)
-        return open()
-      },
-      files,
+      open: () => (!isAppendOnly || file.checkEnd() ? openDatabase(settings) : undefined),
+      checked,
+      files: isAppendOnly ? this.#files : undefined,
+      onWriteFailed: isFlushing ? undefined : () => this.#directory.distrustPageCache(),
       isFlushing,
       isTemporary,
       threads: isTemporary ? undefined : { disk: this.#disk, file: sharedFile(settings) },
@@ -161,11 +165,12 @@ class Engine implements StorageEngine {
     })
   }
 
-  async drop(name: string): Promise<void> {
+  async drop(name: string, reason?: 'damaged'): Promise<void> {
     this.#ensureOpen()
     assert(!this.#open.has(name), 'cannot drop a database that is open', () => name)
     try {
-      await this.#directory.drop(name, this.#reusable.delete(name))
+      const isReusable = this.#reusable.delete(name)
+      await this.#directory.drop(name, reason ?? (isReusable ? 'reusable' : undefined))
     } catch (error) {
       throw new StorageError('io', `removing ${name} failed`, { cause: error })
     }

@@ -1,6 +1,7 @@
-// One LMDB environment of a storage engine. It reads on the event loop and writes in a disk thread.
+// One LMDB environment of a storage engine. It reads on the event loop, and LMDB writes in a disk
+// thread.
 
-import { assert, fillFrom } from '@klamm/base'
+import { assert } from '@klamm/base'
 import { type Environment, type Logger, type Put, StorageError } from '@klamm/base/env'
 import { freeBytes } from '../disk/disk-files.ts'
 import type { DirectCommits } from './direct-commits.ts'
@@ -9,21 +10,22 @@ import type { DiskThreads } from './disk-threads.ts'
 import { applyCommits, encodeCommit } from './encoded-commit.ts'
 import {
   close,
-  copyWhole,
   type Database,
   type DatabaseSettings,
   flush,
   open,
   transact,
 } from './lmdb-database.ts'
+import { type LmdbFile, readError } from './lmdb-file.ts'
 import type { OpenFiles } from './open-files.ts'
+import type { TreeReader } from './tree-reader.ts'
 
-/** Throws StorageError. */
+/** Opens a file that is new, or has passed the checks of `LmdbFile`. Throws StorageError. */
 export function openDatabase(settings: DatabaseSettings): Database {
   try {
     return open(settings)
-  } catch (error) {
-    throw readError(`opening ${settings.path} failed`, error)
+  } catch (cause) {
+    throw new StorageError('io', `opening ${settings.path} failed: ${String(cause)}`, { cause })
   }
 }
 
@@ -66,17 +68,14 @@ export function isReserveKey(key: Uint8Array): boolean {
 /** A value that fills an LMDB page of its own. */
 const pageValue = new Uint8Array(4_000)
 
-function readError(what: string, cause: unknown): StorageError {
-  const isDamaged = /MDB_(INVALID|CORRUPTED|PAGE_NOTFOUND|VERSION_MISMATCH)/.test(String(cause))
-  return new StorageError(isDamaged ? 'corrupt' : 'io', `${what}: ${String(cause)}`, { cause })
-}
-
 export interface LmdbEnvironmentOptions {
   readonly name: string
   readonly path: string
-  readonly database: Database
-  /** Opens the LMDB file again after `suspend` has closed it. */
-  readonly reopen: () => Database
+  readonly file: LmdbFile
+  /** Undefined until the first write, for a file that may only ever be read. */
+  readonly database?: Database | undefined
+  /** Opens the file for writing, unless damage prevents that. Undefined for a read-only engine. */
+  readonly open: (() => Database | undefined) | undefined
   /** Limits open files by closing idle LMDB environments. If undefined, the file stays open. */
   readonly files?: OpenFiles | undefined
   /** Whether every storage commit is flushed to disk. */
@@ -89,6 +88,10 @@ export interface LmdbEnvironmentOptions {
   readonly direct?: DirectCommits | undefined
   readonly log: Logger
   readonly onClosed?: (() => void) | undefined
+  /** Called when a write or flush has failed, and the disk is not full. */
+  readonly onWriteFailed?: (() => void) | undefined
+  /** Resolves when a thread has checked the file's pages. Writes wait for it. */
+  readonly checked?: Promise<void> | undefined
   /** For a new LMDB environment: resolves when its creation is durable. Writes wait for it. */
   readonly created?: Promise<void>
   /**
@@ -108,7 +111,7 @@ interface Group extends PromiseWithResolvers<void> {
 export class LmdbEnvironment implements Environment {
   readonly name: string
   readonly #options: LmdbEnvironmentOptions
-  /** The open LMDB database, or undefined while its file is closed by `suspend`. */
+  /** The LMDB database, while the file is open for writing. */
   #opened: Database | undefined
   /** Resolves when the disk threads have closed the file after every call of `suspend`. */
   #suspended: Promise<unknown> | undefined
@@ -127,6 +130,8 @@ export class LmdbEnvironment implements Environment {
   #flushedCount = 0
   /** The size of the values that were committed since the last flush began. */
   #unflushedBytes = 0
+  /** Set until `checked` has settled. Never rejects. */
+  #checking: Promise<void> | undefined
   #failure: StorageError | undefined
   #closing: Promise<void> | undefined
 
@@ -134,15 +139,28 @@ export class LmdbEnvironment implements Environment {
     this.name = options.name
     this.#options = options
     this.#opened = options.database
-    options.files?.used(this)
+    options.files?.use(this)
+    this.#checking = options.checked
+      ?.catch((error: unknown) => {
+        const failure = readError(this.name, error)
+        const message = `checking ${this.name} failed`
+        this.#failure ??=
+          failure instanceof StorageError
+            ? failure
+            : new StorageError('io', message, { cause: error })
+      })
+      .then(() => {
+        this.#checking = undefined
+      })
     if (options.created === undefined) return
     options.direct?.suspendUntil(options.created)
     // Every write waits for `created`, so a failure of `created` is reported by the writes.
     this.#settled = this.#busyUntil(options.created)
   }
 
+  /** Whether a write or flush has failed. */
   get hasFailed(): boolean {
-    return this.#failure !== undefined
+    return this.#failure !== undefined && this.#failure.code !== 'corrupt'
   }
 
   /** False if `ensureOpen` would throw. */
@@ -165,33 +183,38 @@ export class LmdbEnvironment implements Environment {
   suspend(): boolean {
     if (!this.#closeIfIdle()) return false
     // There is no need to wait, because lmdb-js can safely reopen a file that a thread has open.
-    const released = this.#release().then(wasOpen => {
-      // A read that reopened the file before the thread had closed it has kept the old memory map.
-      if (!wasOpen || !this.#closeIfIdle()) return
-      this.#options.files?.closed(this)
-      return this.#release()
-    })
-    this.#suspended = Promise.all([this.#suspended, released]).then(() => {})
+    this.#suspended = Promise.all([this.#suspended, this.#release()]).then(() => {})
     return true
   }
 
   #closeIfIdle(): boolean {
-    const database = this.#opened
-    const isBusy = this.#busyCount > 0 || this.hasUnflushedCommits || this.#closing !== undefined
-    if (database === undefined || isBusy || this.hasFailed) return false
+    const isBusy = this.#busyCount > 0 || this.hasUnflushedCommits
+    if (isBusy || !this.isOpen) return false
+    if (this.#opened !== undefined) close(this.#opened)
     this.#opened = undefined
-    close(database)
+    this.#options.file[Symbol.dispose]()
     return true
   }
 
-  #use(): Database {
-    const { files, reopen } = this.#options
-    if (this.#opened === undefined) {
-      files?.makeRoom()
-      this.#opened = reopen()
-    }
-    files?.used(this)
+  isWritable(): boolean {
+    this.ensureOpen()
+    const { open, file } = this.#options
+    return open === undefined ? file.checkEnd() : this.#tryOpen() !== undefined
+  }
+
+  #tryOpen(): Database | undefined {
+    this.#options.files?.use(this)
+    this.#opened ??= this.#options.open?.()
     return this.#opened
+  }
+
+  #use(): Database {
+    const database = this.#tryOpen()
+    if (database !== undefined) return database
+    throw new StorageError(
+      'corrupt',
+      `${this.name} is damaged or read-only: it cannot be written to`,
+    )
   }
 
   /** Marks this LMDB environment busy until `work` settles. The returned promise never rejects. */
@@ -212,10 +235,9 @@ export class LmdbEnvironment implements Environment {
     const values: Uint8Array[] = []
     const commit = encodeCommit(puts, values)
     for (const value of values) this.#unflushedBytes += value.length
-    const database = this.#use()
+    this.#use()
     const paused = this.#paused
-    if (paused === undefined && this.#tryDirectCommit(puts, () => applyCommits(database, [commit])))
-      return
+    if (paused === undefined && this.#tryDirectCommit(puts, () => this.#apply([commit]))) return
     const enqueue = (): Promise<void> => this.#enqueue(commit, values)
     await this.#awaitCommit(
       paused === undefined
@@ -243,14 +265,17 @@ export class LmdbEnvironment implements Environment {
 
   /** Writes one transaction at a time, which keeps them in order whichever thread runs them. */
   async #writeGroups(): Promise<void> {
-    const { threads } = this.#options
+    const { threads, file } = this.#options
     for (let group = this.#next; group !== undefined; group = this.#next) {
       this.#writing = group
       this.#next = undefined
       try {
+        if (this.#checking !== undefined) await this.#checking
         if (this.#failure !== undefined) throw this.#failure
-        if (await threads?.disk.write(threads.file, group.commits)) this.#use().resetReadTxn()
-        else applyCommits(this.#use(), group.commits)
+        // Reads keep to this version while the thread writes the next.
+        file.read(() => {})
+        if (await threads?.disk.write(threads.file, group.commits)) file.changed()
+        else this.#apply(group.commits)
         group.resolve()
       } catch (error) {
         group.reject(this.fail(error))
@@ -259,24 +284,17 @@ export class LmdbEnvironment implements Environment {
     this.#writing = undefined
   }
 
+  #apply(commits: readonly Uint8Array[]): void {
+    applyCommits(this.#use(), commits)
+    this.#options.file.changed()
+  }
+
   get(key: Uint8Array): Uint8Array | undefined {
-    return this.#peek(key)?.slice()
+    return this.#read(reader => reader.get(key))
   }
 
   copy(key: Uint8Array, from: number, target: Uint8Array): boolean {
-    this.ensureOpen()
-    this.#options.files?.willRead(this, target.length)
-    // Fast path: most reads cover a whole LMDB value.
-    if (from === 0 && this.#read(() => copyWhole(this.#use(), key, target))) return true
-    return fillFrom(this.#peek(key), from, target)
-  }
-
-  #peek(key: Uint8Array): Uint8Array | undefined {
-    this.ensureOpen()
-    const found = this.#read(() => this.#use().getBinaryFast(key))
-    // lmdb-js reads into one large buffer that the whole thread shares, and overrides `length` with
-    // the size of the value. `byteLength` is not overridden, so return an exact view.
-    return found && new Uint8Array(found.buffer, found.byteOffset, found.length)
+    return this.#read(reader => reader.copy(key, from, target))
   }
 
   visit(
@@ -284,20 +302,10 @@ export class LmdbEnvironment implements Environment {
     to: Uint8Array | undefined,
     visit: (key: Uint8Array, value: Uint8Array) => boolean,
   ): void {
-    this.ensureOpen()
-    const range = this.#use().getRange({
-      ...(from === undefined ? {} : { start: from }),
-      ...(to === undefined ? {} : { end: to }),
-    })
-    const entries = this.#read(() => range[Symbol.iterator]())
-    try {
-      for (;;) {
-        const next = this.#read(() => entries.next())
-        if (next.done === true || !visit(next.value.key, next.value.value)) return
-      }
-    } finally {
-      // An iterator that is left open holds an LMDB cursor, which prevents pages from being reused.
-      entries.return?.()
+    const entries = this.#read(reader => reader.range(from, to))
+    for (;;) {
+      const next = this.#read(() => entries.next())
+      if (next.done === true || !visit(...next.value)) return
     }
   }
 
@@ -308,6 +316,7 @@ export class LmdbEnvironment implements Environment {
    */
   async reserve(bytes: number): Promise<void> {
     this.ensureOpen()
+    assert(this.#checking === undefined, 'a derived store cannot reserve space')
     const database = this.#use()
     if (freeBytes(this.#options.path) < 2 * bytes) return
     // These dummy keys cannot collide with real data: no real key has this form.
@@ -324,9 +333,12 @@ export class LmdbEnvironment implements Environment {
     } catch (error) {
       throw this.fail(error)
     }
+    this.#options.file.changed()
     // LMDB keeps the pages of its largest transaction in memory until the file is closed.
     await this.#release()
-    if (this.#closeIfIdle()) this.#use()
+    if (!this.#closeIfIdle()) return
+    this.#use()
+    this.#options.file.read(() => {})
   }
 
   async sync(): Promise<void> {
@@ -380,6 +392,7 @@ export class LmdbEnvironment implements Environment {
     } finally {
       await Promise.all([this.#suspended, this.#release()])
       if (database !== undefined) close(database)
+      this.#options.file[Symbol.dispose]()
     }
     this.#options.files?.closed(this)
     this.#options.onClosed?.()
@@ -404,7 +417,7 @@ export class LmdbEnvironment implements Environment {
 
   /** Fails all later operations, because the disk state is unknown after a write or flush error. */
   fail(error: unknown): StorageError {
-    const { path, name, log } = this.#options
+    const { path, name, log, onWriteFailed } = this.#options
     if (this.#failure !== undefined) return this.#failure
     log.error('an LMDB commit failed', { environment: name, cause: String(error) })
     // LMDB reports a full disk as a generic I/O error (a short write), so check the free space.
@@ -414,13 +427,14 @@ export class LmdbEnvironment implements Environment {
       isFull ? `the disk that holds ${path} is full` : `writing to ${path} failed`,
       { cause: error },
     )
+    if (!isFull) onWriteFailed?.()
     return this.#failure
   }
 
   async #flush(): Promise<void> {
     const { threads, isTemporary, direct } = this.#options
-    if (isTemporary === true) return
-    const database = this.#use()
+    const database = this.#opened
+    if (isTemporary === true || database === undefined) return
     const flushed = Promise.resolve(threads?.disk.flush(threads.file, this.#unflushedBytes))
     this.#unflushedBytes = 0
     direct?.suspendUntil(flushed)
@@ -431,13 +445,10 @@ export class LmdbEnvironment implements Environment {
     }
   }
 
-  #read<T>(read: () => T): T {
-    try {
-      return read()
-    } catch (error) {
-      if (error instanceof StorageError) throw error
-      throw readError(`reading ${this.#options.path} failed`, error)
-    }
+  #read<T>(use: (reader: TreeReader) => T): T {
+    this.ensureOpen()
+    this.#options.files?.use(this)
+    return this.#options.file.read(use)
   }
 
   ensureOpen(): void {

@@ -13,7 +13,7 @@ import { seededRandom } from '@klamm/base'
 import type { Environment } from '@klamm/base/env'
 import { expect, onTestFinished, test } from 'vitest'
 import { openLmdbEngine } from './lmdb-engine.ts'
-import { corruptionReasonOf } from './lmdb-file.ts'
+import { corruptionReasonOf, LmdbFile } from './lmdb-file.ts'
 import { LmdbPages } from './lmdb-pages.ts'
 
 test('opens an intact file that ends before its last page', async () => {
@@ -38,6 +38,40 @@ test('never reports an intact file as truncated', async () => {
     }
   })
   expect(shortCount).toBeGreaterThan(0)
+})
+
+test('every version that LMDB writes passes all checks, also with a long free list', async () => {
+  for (let seed = 0; seed < Number(process.env.SEEDS ?? 1); seed++) {
+    const [directory, random] = [temporary(), seededRandom(seed)]
+    const stored = new Map<number, number>()
+    for (let run = 0; run < 3; run++) {
+      await withEnvironment(directory, async environment => {
+        for (let i = 0; i < 30; i++) {
+          const deletes = random.pick([0, 0.3, 0.5, 1])
+          const puts = Array.from({ length: random.pick([1, 5, 50, 1_500]) }, () => {
+            const id = random.below(2_000)
+            const key = Buffer.from(`${id}`.padEnd(4 + (id % 60)))
+            const bytes = random.pick([0, 11, 900, 2_100, 9_000])
+            if (!random.chance(deletes)) {
+              stored.set(id, bytes)
+              return { key, value: new Uint8Array(bytes) }
+            }
+            stored.delete(id)
+            return { key, value: null }
+          })
+          await environment.commit(puts)
+          using file = new LmdbFile('a', join(directory, 'a'))
+          file.checkHeader()
+          expect(file.checkAll(), `SEED=${seed}`).toBe(true)
+        }
+        const read = new Map<number, number>()
+        environment.visit(undefined, undefined, (key, value) => {
+          return read.set(Number(Buffer.from(key).toString()), value.length).size > 0
+        })
+        expect(read).toEqual(stored)
+      })
+    }
+  }
 })
 
 test('a truncated file is reported as corrupt unless it lost only free pages', async () => {
@@ -77,7 +111,7 @@ test('reports a zeroed page of a short file as corrupt, not as truncated', async
   await withEnvironment(directory, writeShortFile)
   const file = fileIn(directory)
   using pages = new LmdbPages(file)
-  const { root } = pages.metas[0]!
+  const root = pages.metas[0]!.tree.page
   const at = root * pages.pageBytes
   writeFileSync(file, readFileSync(file).fill(0, at, at + pages.pageBytes))
   expect(corruptionReasonOf(file)).toBe(`has a corrupt page ${root}`)

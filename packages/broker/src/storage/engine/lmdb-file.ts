@@ -1,23 +1,140 @@
-// Inspects an LMDB file without using LMDB. If a file is truncated or is not an LMDB file, LMDB
-// crashes the process with a signal instead of returning an error.
+// One LMDB file as the event loop reads it, and the checks that come before LMDB may write to it.
+// Everything here throws StorageError, with the code `corrupt` for damage.
 
-import { existsSync, statSync } from 'node:fs'
-import { StorageError } from '@klamm/base/env'
+import { closeSync, openSync, statSync } from 'node:fs'
+import { join } from 'node:path'
+import { type EnvironmentOptions, StorageError } from '@klamm/base/env'
+import { systemCode } from '@klamm/base/node'
+import { Damage } from './lmdb-header.ts'
 import { LmdbPages } from './lmdb-pages.ts'
+import { checkFreeList, checkHeader, checkTree, type PageSet } from './tree-check.ts'
+import { TreeReader } from './tree-reader.ts'
 
-/**
- * Throws StorageError `corrupt` if the file is missing or is not safe for LMDB to open. `name` is
- * used in the error message.
- */
-export function checkFile(name: string, file: string): void {
-  const damage = existsSync(file) ? corruptionReasonOf(file) : 'is missing'
-  if (damage !== undefined) throw new StorageError('corrupt', `${name} ${damage}`)
+export class LmdbFile implements Disposable {
+  readonly name: string
+  readonly path: string
+  readonly #options: EnvironmentOptions
+  #descriptor: number | undefined
+  #reader: TreeReader | undefined
+  /** Set while the tree is being checked in the background. */
+  #free: PageSet | undefined
+
+  /** `directory` is that of the LMDB environment `name`. The file is opened at its first use. */
+  constructor(name: string, directory: string, options: EnvironmentOptions = {}) {
+    this.name = name
+    this.path = join(directory, 'data.mdb')
+    this.#options = options
+  }
+
+  /** Reads the version that was the newest at the first call since `changed`. */
+  read<T>(use: (reader: TreeReader) => T): T {
+    return this.#guarded(descriptor => {
+      this.#reader ??= new TreeReader(descriptor, { ...this.#options, free: this.#free })
+      return use(this.#reader)
+    })
+  }
+
+  /** Call after each commit. */
+  changed(): void {
+    this.#reader = undefined
+    this.#free = undefined
+  }
+
+  /** Checks the header, and that the file is not truncated. This takes constant time. */
+  checkHeader(): void {
+    this.#guarded(descriptor => {
+      if (statSync(this.path).size === 0) throw new Damage(emptyReason)
+      checkHeader(descriptor)
+      // Other files are short whenever their last commit has freed pages at the end.
+      const reason = this.#options.appendOnly === true ? corruptionReasonOf(this.path) : undefined
+      if (reason !== undefined) throw new Damage(reason)
+    })
+  }
+
+  /** Checks every page but the values. Returns false if only the free list or flags are damaged. */
+  checkAll(): boolean {
+    return this.#guarded(descriptor => {
+      const free = unlessDamaged(() => checkFreeList(descriptor))
+      checkTree(descriptor, free)
+      return free !== undefined
+    })
+  }
+
+  /** Checks what reads rely on until a thread has checked the tree. */
+  checkFreeList(): void {
+    this.#free = this.#guarded(checkFreeList)
+  }
+
+  /**
+   * Checks the pages that appends touch: those on the way to the last leaf, and the free ones.
+   * Their number does not grow with the file. Returns false like `checkAll`.
+   */
+  checkEnd(): boolean {
+    const edge = this.read(reader => reader.pathTo(afterAllKeys))
+    return this.#guarded(descriptor => {
+      const free = unlessDamaged(() => checkFreeList(descriptor))
+      if (free === undefined || edge.some(page => free.has(page))) return false
+      using pages = new LmdbPages(this.path)
+      // A page that appends have freed is an earlier version of a branch or leaf.
+      const isReplaced = (page: number): boolean => {
+        const key = pages.keyBelow(page)
+        const path = key && unlessDamaged(() => this.#reader?.pathTo(key))
+        return path?.includes(page) === false
+      }
+      // Otherwise a crash has interrupted a commit, or the free list names a page that is in use.
+      return (
+        [...free].every(isReplaced) ||
+        unlessDamaged(() => checkTree(descriptor, free)) !== undefined
+      )
+    })
+  }
+
+  /** The next use opens the file again. */
+  [Symbol.dispose](): void {
+    if (this.#descriptor !== undefined) closeSync(this.#descriptor)
+    this.#descriptor = undefined
+    this.#reader = undefined
+  }
+
+  #guarded<T>(use: (descriptor: number) => T): T {
+    try {
+      this.#descriptor ??= openSync(this.path, 'r')
+      return use(this.#descriptor)
+    } catch (error) {
+      throw readError(this.name, error)
+    }
+  }
 }
 
-/** Returns the reason why LMDB must not open a file, or undefined if the file is safe to open. */
+const emptyReason = 'is empty or missing'
+const afterAllKeys = new Uint8Array(65).fill(0xff)
+
+/** Converts an error from reading the file `name`. */
+export function readError(name: string, cause: unknown): unknown {
+  const code = cause instanceof StorageError ? undefined : systemCode(cause)
+  if (code === undefined) return cause
+  const { message } = cause as Error
+  if (code === 'damaged') return new StorageError('corrupt', `${name} ${message}`, { cause })
+  // EIO is how a disk reports a bad block.
+  const isLost = code === 'EIO' || code === 'ENOENT'
+  return new StorageError(isLost ? 'corrupt' : 'io', `reading ${name} failed: ${message}`, {
+    cause,
+  })
+}
+
+function unlessDamaged<T>(check: () => T): T | undefined {
+  try {
+    return check()
+  } catch (error) {
+    if (error instanceof Damage) return undefined
+    throw error
+  }
+}
+
+/** Why a file is not a whole LMDB file. Undefined if it is one. */
 export function corruptionReasonOf(file: string): string | undefined {
   const { size } = statSync(file)
-  if (size === 0) return undefined
+  if (size === 0) return emptyReason
   using pages = new LmdbPages(file)
   if (pages.metas.length < 2) return 'is not an LMDB file'
   const missing = pages.missingPage()

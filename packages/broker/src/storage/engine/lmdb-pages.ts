@@ -1,37 +1,13 @@
-// Reads the pages of an LMDB file without using LMDB, because LMDB trusts every page and crashes
-// with a signal on a torn one. This reader is safe on any input. Its results are well-formed but
-// not necessarily correct, so the caller must verify them with its own checksums. The page layout
-// is that of the pinned lmdb-js version on a 64-bit machine.
+// Finds what is left of the B-trees in a torn LMDB file. Unlike `TreeReader`, this reader skips
+// what it cannot read. It is safe on any input. Its results are well-formed but not necessarily
+// correct, so the caller must verify them with its own checksums. tree-page.ts has the layout.
 
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs'
+import { type MetaPage, maxDepth, pageFlag, pageHeader, readMetaPage } from './lmdb-header.ts'
+import { nodeHeaderBytes, overflowFlag } from './tree-page.ts'
 
-/**
- * The page header: page number (u64), transaction id (u64), padding (u16), flags (u16), size of the
- * node offset array in bytes (u16), and one more u16 that is not read here.
- */
-const pageHeaderBytes = 24
-/**
- * The node header: value size, or the child's page number in a branch page (u32); flags (u16); key
- * size (u16).
- */
-const nodeHeaderBytes = 8
-const pageFlag = { branch: 1, leaf: 2 }
-/** Node flag: the value is stored in overflow pages. */
-const overflowFlag = 1
-/** LMDB's own limit on the depth of a B-tree. */
-const maxDepth = 32
+const pageHeaderBytes = pageHeader.bytes
 const defaultPageBytes = 4_096
-
-interface MetaPage {
-  readonly pageBytes: number
-  /** The root page of LMDB's B-tree; an out-of-range number if the tree is empty. */
-  readonly root: number
-  /** The same for the B-tree in which LMDB lists its free pages. */
-  readonly freeListRoot: number
-  readonly entryCount: number
-  readonly lastPage: number
-  readonly transaction: number
-}
 
 export interface Entry {
   readonly key: Buffer
@@ -71,7 +47,7 @@ export class LmdbPages implements Disposable {
    */
   rightEdge(): Buffer[] {
     const pages: Buffer[] = []
-    let number: number | undefined = this.metas.at(0)?.root
+    let number: number | undefined = this.metas.at(0)?.tree.page
     while (number !== undefined && pages.length < maxDepth) {
       const page = this.#page(number)
       if (page === undefined) break
@@ -115,13 +91,14 @@ export class LmdbPages implements Disposable {
     if (meta === undefined || meta.lastPage < pageCount) return undefined
     // Pages 0 and 1 are the meta pages.
     if (pageCount < 2) return 1
-    for (const root of [meta.root, meta.freeListRoot]) {
+    for (const root of [meta.tree.page, meta.freeList.page]) {
       if (root > meta.lastPage) continue
       for (const { number, page } of this.#pagesBelow(root)) {
         if (page === undefined) return number
-        for (const entry of leafOf(page)?.entries ?? []) {
-          const last = this.overflowPagesOf(entry).at(-1)
-          if (last !== undefined && last >= pageCount) return last
+        for (const { value } of leafOf(page)?.entries ?? []) {
+          if (value instanceof Uint8Array) continue
+          const last = value.page + this.#pageCountOf(value.bytes) - 1
+          if (last >= pageCount) return last
         }
       }
     }
@@ -139,6 +116,12 @@ export class LmdbPages implements Disposable {
     }
   }
 
+  /** A key of the first leaf at or below a page. Undefined if that is no page of a B-tree. */
+  keyBelow(number: number): Buffer | undefined {
+    for (const { entries } of this.leavesBelow(number)) return entries[0]?.key
+    return undefined
+  }
+
   leaf(number: number): Leaf | undefined {
     const page = this.#page(number)
     return page && leafOf(page)
@@ -153,8 +136,11 @@ export class LmdbPages implements Disposable {
   /** The overflow pages of an entry's value. */
   overflowPagesOf({ value }: Entry): number[] {
     if (value instanceof Uint8Array) return []
-    const length = Math.ceil((pageHeaderBytes + value.bytes) / this.pageBytes)
-    return Array.from({ length }, (_, i) => value.page + i)
+    return Array.from({ length: this.#pageCountOf(value.bytes) }, (_, i) => value.page + i)
+  }
+
+  #pageCountOf(valueBytes: number): number {
+    return Math.ceil((pageHeaderBytes + valueBytes) / this.pageBytes)
   }
 
   [Symbol.dispose](): void {
@@ -189,22 +175,10 @@ export class LmdbPages implements Disposable {
   }
 }
 
-/** One of the two meta pages of an LMDB file, as this version of lmdb-js lays them out. */
-function readMetaPage(descriptor: number, at: number): MetaPage | undefined {
-  const bytes = Buffer.alloc(160)
-  if (readSync(descriptor, bytes, 0, bytes.length, at) < bytes.length) return undefined
-  const [magic, version] = [bytes.readUInt32LE(24), bytes.readUInt32LE(28)]
-  if (magic !== 0xbeefc0de || version !== 2) return undefined
-  const pageBytes = bytes.readUInt32LE(48)
-  if (pageBytes < 512 || pageBytes > 65_536 || !Number.isInteger(Math.log2(pageBytes))) {
-    return undefined
-  }
-  const lastPage = Number(bytes.readBigUInt64LE(144))
-  const transaction = Number(bytes.readBigUInt64LE(152))
-  const entryCount = Number(bytes.readBigUInt64LE(128))
-  const root = Number(bytes.readBigUInt64LE(136))
-  const freeListRoot = Number(bytes.readBigUInt64LE(88))
-  return { pageBytes, root, freeListRoot, entryCount, lastPage, transaction }
+/** The last key of the version that `rightEdge` has saved. */
+export function lastKeyOf(edge: readonly Buffer[]): Buffer | undefined {
+  const page = edge.at(-1)
+  return page && page.length >= pageHeaderBytes ? leafOf(page)?.entries.at(-1)?.key : undefined
 }
 
 function numberOf(page: Buffer): number {

@@ -1,5 +1,5 @@
 // A read-only storage engine for inspecting the data directory of a stopped broker. The engine
-// changes nothing in the directory except LMDB's lock tables. If a power cut may have damaged a
+// changes nothing in the directory. If a power cut may have damaged a
 // file, the engine recovers the file into a temporary directory and reads that copy. The caller
 // thus sees the data that the broker would see at its next start.
 
@@ -18,8 +18,8 @@ import { environmentNames, usageOf } from './data-directory.ts'
 import { currentBootId, lockForReading } from './directory-lock.ts'
 import { readJournals } from './journal-records.ts'
 import { JournaledEnvironment } from './journaled-environment.ts'
-import { LmdbEnvironment, openDatabase } from './lmdb-environment.ts'
-import { checkFile } from './lmdb-file.ts'
+import { LmdbEnvironment } from './lmdb-environment.ts'
+import { LmdbFile } from './lmdb-file.ts'
 import { OpenFiles } from './open-files.ts'
 import { copyIntact, type Salvaged } from './salvage.ts'
 import { readMarker } from './unsynced-marker.ts'
@@ -49,7 +49,7 @@ class LmdbReader implements StorageEngine {
       const copies = mkdtempSync(join(tmpdir(), 'klamm-read-'))
       this.#copies = stack.adopt(copies, path => rmSync(path, { recursive: true }))
       for (const { name, outcome } of copyIntact(directory, this.list(), marker.flushed, copies)) {
-        this.#salvaged.set(name, outcome)
+        if (outcome !== 'damaged') this.#salvaged.set(name, outcome)
       }
     }
     this.#held = stack.move()
@@ -65,26 +65,24 @@ class LmdbReader implements StorageEngine {
    */
   open(name: string, options: EnvironmentOptions = {}): Environment {
     const path = join(this.#salvaged.has(name) ? this.#copies : this.#directory, name)
-    const file = join(path, 'data.mdb')
     if (this.#salvaged.get(name) === 'torn') {
       throw new StorageError(
         'corrupt',
         `${name} was only partially written before an unclean machine shutdown`,
       )
     }
-    const files = options.appendOnly === true ? this.#files : undefined
-    const open = () => {
-      checkFile(name, file)
-      return openDatabase({ path, use: 'readOnly', expectedBytes: options.expectedBytes })
-    }
-    const leftOver = existsSync(file) ? readJournals(path) : undefined
-    files?.makeRoom()
+    using stack = new DisposableStack()
+    const file = stack.use(new LmdbFile(name, path, options))
+    file.checkHeader()
+    if (options.appendOnly !== true) file.checkAll()
+    const leftOver = readJournals(path)
+    stack.move()
     const environment = new LmdbEnvironment({
       name,
       path,
-      database: open(),
-      reopen: open,
-      files,
+      file,
+      open: undefined,
+      files: options.appendOnly === true ? this.#files : undefined,
       isFlushing: true,
       log: silentLogger,
       onClosed: () => this.#open.delete(environment),

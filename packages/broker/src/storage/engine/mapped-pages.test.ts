@@ -2,10 +2,8 @@ import { readFileSync } from 'node:fs'
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { setImmediate } from 'node:timers/promises'
 import { silentLogger } from '@klamm/base/env'
-import { expect, onTestFinished, test, vi } from 'vitest'
-import { DiskThreads } from './disk-threads.ts'
+import { expect, onTestFinished, test } from 'vitest'
 import { openLmdbEngine } from './lmdb-engine.ts'
 
 const mebibyte = 1024 * 1024
@@ -43,16 +41,3 @@ async function expectUnmapped(): Promise<void> {
 const onLinux = test.runIf(process.platform === 'linux')
 
 onLinux('pages that were read do not stay mapped', expectUnmapped)
-
-onLinux(
-  'pages are unmapped even if a read reopens the file before a thread closed it',
-  async () => {
-    const { release } = DiskThreads.prototype
-    using late = vi.spyOn(DiskThreads.prototype, 'release')
-    late.mockImplementation(async function (this: DiskThreads, file) {
-      await setImmediate()
-      return release.call(this, file)
-    })
-    await expectUnmapped()
-  },
-)

@@ -9,6 +9,7 @@ import {
   readdirSync,
   readFileSync,
   rmSync,
+  statSync,
   truncateSync,
   writeFileSync,
 } from 'node:fs'
@@ -96,8 +97,12 @@ async function running(segmentBytes = 10_000_000) {
 /**
  * Returns the recovered log end offset, after verifying every batch and that appends still work.
  */
-async function recoveredEnd(directory: string, durability: 'os' | 'fsync' = 'os'): Promise<number> {
-  const engine = openLmdbEngine({ directory, durability, bootId: 'after' })
+async function recoveredEnd(
+  directory: string,
+  durability: 'os' | 'fsync' = 'os',
+  bootId = 'after',
+): Promise<number> {
+  const engine = openLmdbEngine({ directory, durability, bootId })
   await using stack = new AsyncDisposableStack()
   stack.defer(() => engine.close())
   const store = await openSegmentStore(engine, { log: silentLogger, onFailure })
@@ -136,6 +141,7 @@ function factIn(engine: StorageEngine): Uint8Array | undefined {
   return engine.open('facts').get(factKey)
 }
 
+const nothingFlushed = JSON.stringify({ bootId: 'before', flushed: { segment: '', edge: [] } })
 const markerOf010 = JSON.stringify({ suspects: [], bootId: 'before' })
 
 test.each([
@@ -184,6 +190,41 @@ test('the log ends before the first torn batch', async () => {
   expect(await recoveredEnd(directory)).toBe(70)
 })
 
+test('a volume that lost its page cache without a reboot is recovered as after one', async () => {
+  const writer = await running()
+  await writer.append(50)
+  await writer.passOneSecond()
+  await writer.append(50)
+  const [intact, torn] = [writer.killed(), writer.killed()]
+  const { ino } = statSync(dataFile(intact))
+  expect(await recoveredEnd(intact, 'os', 'before')).toBe(100)
+  expect(statSync(dataFile(intact)).ino).toBe(ino)
+  tear(dataFile(torn), batchAt(70).bytes.subarray(3_000, 3_100))
+  expect(await recoveredEnd(torn, 'os', 'before')).toBe(70)
+})
+
+test.each(['before', 'after'])(
+  'the loss of flushed writes is corruption, not a torn tail, with the boot id %s',
+  async bootId => {
+    const writer = await running()
+    await writer.append(100)
+    await writer.passOneSecond()
+    await vi.waitFor(
+      () => expect(readMarker(writer.killed())?.flushed?.edge).toHaveLength(2),
+      30_000,
+    )
+    for (const share of [0, 0.5]) {
+      const directory = writer.killed()
+      truncateSync(dataFile(directory), Math.floor(statSync(dataFile(directory)).size * share))
+      const engine = openLmdbEngine({ directory, durability: 'os', bootId })
+      const store = await openSegmentStore(engine, { log: silentLogger, onFailure })
+      await store.close()
+      await engine.close()
+      expect(store.lostTail).toMatchObject({ code: 'corrupt' })
+    }
+  },
+)
+
 test('recovers commits even if the B-tree root pages are lost', async () => {
   const writer = await running()
   await writer.append(100)
@@ -191,7 +232,7 @@ test('recovers commits even if the B-tree root pages are lost', async () => {
   using pages = new LmdbPages(dataFile(directory))
   const { pageBytes, metas } = pages
   change(dataFile(directory), bytes => {
-    for (const { root } of metas) bytes.fill(0, root * pageBytes, (root + 1) * pageBytes)
+    for (const { tree } of metas) bytes.fill(0, tree.page * pageBytes, (tree.page + 1) * pageBytes)
   })
   expect(await recoveredEnd(directory)).toBe(100)
 })
@@ -202,7 +243,7 @@ test('recovers a prefix from a truncated file, and never less from a longer file
   const { length } = readFileSync(dataFile(writer.killed()))
   const ends: number[] = []
   for (const bytes of [0, 100, 8_192, length / 2 + 1, length - 4_096, length]) {
-    const directory = writer.killed()
+    const directory = writer.killed(nothingFlushed)
     truncateSync(dataFile(directory), bytes)
     ends.push(await recoveredEnd(directory))
   }

@@ -10,11 +10,17 @@ import { syncFile } from '../disk/disk-files.ts'
 import { keysSkippedAfterLoss } from '../segments/recovery.ts'
 import { segmentIdOf, sequenceOfKey } from '../segments/segments.ts'
 import { changeFiles } from './file-steps.ts'
-import { type IntactValue, intactCommits, intactSealedValues } from './intact-values.ts'
+import {
+  hasIntactCommitsFrom,
+  type IntactValue,
+  intactCommits,
+  intactSealedValues,
+} from './intact-values.ts'
 import { firstKey, readJournals } from './journal-records.ts'
 import { removeJournals } from './journal-replay.ts'
 import { writeDatabase } from './lmdb-environment.ts'
-import { LmdbPages } from './lmdb-pages.ts'
+import { LmdbFile } from './lmdb-file.ts'
+import { LmdbPages, lastKeyOf } from './lmdb-pages.ts'
 import { type FlushPoint, markerStep } from './unsynced-marker.ts'
 
 /** The name of a complete recovered copy that is about to replace `data.mdb`. */
@@ -38,8 +44,10 @@ export interface Salvaged {
    *   Raft log.
    * - `dropped`: The segment was discarded. Either none of its writes could be recovered, or an
    *   earlier segment lost writes.
+   * - `damaged`: The segment lacks writes that were flushed, which no power cut explains. It stays
+   *   as it is, and the segment store reports it as corrupt.
    */
-  readonly outcome: 'copied' | 'torn' | 'dropped'
+  readonly outcome: 'copied' | 'torn' | 'dropped' | 'damaged'
 }
 
 /**
@@ -82,7 +90,7 @@ export function salvage(
     else if (outcome === 'torn') {
       renameSync(join(path, 'data.mdb'), join(path, tornFile))
       syncFile(path)
-    } else {
+    } else if (outcome === 'copied') {
       syncFile(join(scratch, name, 'data.mdb'))
       renameSync(join(scratch, name, 'data.mdb'), join(path, copyFile))
       syncFile(path)
@@ -107,8 +115,8 @@ export function salvage(
     syncFile(directory)
   }
   log.warn(
-    "unclean machine shutdown with durability 'os': recovered the logs up to the last intact " +
-      'write; records that were not flushed may be lost',
+    "unclean machine shutdown or failed write with durability 'os': recovered the logs up to the " +
+      'last intact write; records that were not flushed may be lost',
     Object.fromEntries(all.map(({ name, outcome }) => [name, outcome])),
   )
 }
@@ -141,6 +149,10 @@ export function* copyIntact(
       const edge = name === flushed?.segment && !hasCopy ? flushed.edge : []
       const commits = withJournal(intactCommits(pages, id, edge), join(directory, name))
       const keys = copyCommits(commits, join(target, name))
+      if ((keys?.end ?? 0) < flushedEnd(edge)) {
+        yield { name, outcome: 'damaged' }
+        continue
+      }
       // LMDB keys are consecutive numbers that continue from one segment to the next. So missing
       // numbers between two segments mean that the first segment lost its last writes. The
       // exception is when a segment between the two was deleted. A segment is deleted only after
@@ -153,6 +165,24 @@ export function* copyIntact(
     }
     yield { name, outcome: isAfterGap ? 'dropped' : 'copied' }
   }
+}
+
+/** The key after the last one that was flushed; 0 if none is known. */
+function flushedEnd(edge: readonly Buffer[]): number {
+  const key = lastKeyOf(edge)
+  return key === undefined ? 0 : sequenceOfKey(key) + 1
+}
+
+/** Whether a write after the flush point cannot be read back. Reads about a second of writes. */
+export function hasTornTail(
+  directory: string,
+  names: readonly string[],
+  flushed: FlushPoint,
+): boolean {
+  return unflushedAmong(names, flushed).some(name => {
+    using file = new LmdbFile(name, join(directory, name), { appendOnly: true })
+    return !hasIntactCommitsFrom(file, name === flushed.segment ? flushedEnd(flushed.edge) : 0)
+  })
 }
 
 /** Continues the commits of a segment with those in its journal, up to the first gap. */

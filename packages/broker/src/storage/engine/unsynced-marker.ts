@@ -2,7 +2,7 @@
 // writes segments without flushing each write. It tells recovery how much data was flushed. It also
 // holds the boot id of the OS, so that recovery can detect a reboot.
 
-import { existsSync, readFileSync, rmSync } from 'node:fs'
+import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { syncFile } from '../disk/disk-files.ts'
 import { isObject, parse } from './directory-lock.ts'
@@ -27,7 +27,7 @@ export interface FlushPoint {
 export interface UnsyncedMarker {
   /**
    * The boot id of the OS when the `.unsynced` marker file was written. If it is undefined, the
-   * machine is assumed to have rebooted since then.
+   * machine is assumed to have rebooted since then. The same goes after a failed write.
    */
   readonly bootId: string | undefined
   /**
@@ -38,6 +38,12 @@ export interface UnsyncedMarker {
 }
 
 const fileName = '.unsynced'
+/**
+ * An empty file, which says that a write or flush has failed since the marker was first written.
+ * Linux then takes the pages for written, and reports the error only once. So the page cache may
+ * show data that is not on the disk, and that no later flush will put there.
+ */
+const failedFileName = '.write-failed'
 
 export function readMarker(directory: string): UnsyncedMarker | undefined {
   const path = join(directory, fileName)
@@ -48,12 +54,22 @@ export function readMarker(directory: string): UnsyncedMarker | undefined {
   // Klamm 0.1.0 wrote a `suspects` list of possibly damaged files after it had detected a reboot.
   // So if that list is not empty, return an undefined boot id.
   const isEarlier = typeof bootId !== 'string' || (Array.isArray(suspects) && suspects.length > 0)
-  return { bootId: isEarlier ? undefined : bootId, flushed: flushPointOf(flushed) }
+  const hasFailed = existsSync(join(directory, failedFileName))
+  return { bootId: isEarlier || hasFailed ? undefined : bootId, flushed: flushPointOf(flushed) }
 }
 
 /** The step that writes the `.unsynced` marker file atomically and durably. */
 export function markerStep(directory: string, marker: UnsyncedMarker): FileStep {
   return ['replace', join(directory, fileName), textOf(marker)]
+}
+
+/** Needs no data block and no flush, so it mostly succeeds even while the disk rejects writes. */
+export function markFailedWrite(directory: string): void {
+  writeFileSync(join(directory, failedFileName), '')
+}
+
+export function forgetFailedWrite(directory: string): void {
+  rmSync(join(directory, failedFileName), { force: true })
 }
 
 export function removeMarker(directory: string): void {

@@ -75,7 +75,7 @@ test.each([
       expect(again.directoryId).toBe(directoryId)
       expect(again.voters).toEqual([])
       // The corrupt state is left on disk.
-      expect(engine.list()).toEqual(['meta', 'raft', 'raft-1'])
+      expect(engine.list()).toEqual(['meta', 'meta-copy', 'raft', 'raft-1'])
       expect(await opened(engine, seed + 200)).toEqual(again)
     }
   },
@@ -107,6 +107,7 @@ test('gets a new identity each time the Raft state is lost', async () => {
     engine.refuse(name)
   }
   expect(ids.size).toBe(3)
+  expect(engine.list()).toEqual(['meta', 'meta-copy', 'raft-1', 'raft-2'])
 })
 
 test('a sole voter that lost its Raft state fails to start, and changes nothing on disk', async () => {
@@ -119,7 +120,7 @@ test('a sole voter that lost its Raft state fails to start, and changes nothing 
     await expect(opened(engine, 2 + start, alone)).rejects.toMatchObject(corrupt)
   }
   expect(first.id).toEqual({ nodeId: 1, directoryId })
-  expect(engine.list()).toEqual(['meta', 'raft'])
+  expect(engine.list()).toEqual(['meta', 'meta-copy', 'raft'])
   const emptied = opened(new CrashEngine(), 5, { ...alone, mayFormat: false })
   await expect(emptied).rejects.toMatchObject(corrupt)
 })

@@ -3,7 +3,7 @@
 // If the state is missing or corrupt, the node has forgotten how it voted and which entries it
 // acknowledged. Returning as the same voter would be unsafe (invariant RAFT-16). So the node starts
 // empty under a new identity (KIP-853) and replicates the metadata. It votes again once it has been
-// added as a voter. The corrupt state stays on disk.
+// added as a voter. The corrupt state stays on disk until the next loss.
 
 import { type Random, uuidFrom } from '@klamm/base'
 import { type Logger, type StorageEngine, StorageError } from '@klamm/base/env'
@@ -50,7 +50,7 @@ async function rejoinWithNewIdentity(
   options: RaftStateOptions,
   error: StorageError,
 ): Promise<RaftState> {
-  const { meta, log, random } = options
+  const { storage, meta, log, random } = options
   throwIfOnlyVoter(options, error)
   log.error('Raft state is missing or corrupt: rejoining the metadata quorum with a new identity', {
     error,
@@ -60,8 +60,25 @@ async function rejoinWithNewIdentity(
   // voter set and cannot vote. In the opposite order, a crash would leave this node with its old
   // identity but no memory of its votes.
   await meta.set(replicaDirectoryIdKey, uuidFrom(random))
+  const lost = raftEnvironment(meta)
   await meta.set(lossCountKey, lossesOf(meta) + 1)
+  for (const name of storage.list()) {
+    if (lossCountOf(name) !== undefined && name !== lost) await storage.drop(name, 'damaged')
+  }
   return await open(options)
+}
+
+/**
+ * The facts for a directory that has lost its meta store. They select a new Raft store, because the
+ * identity under which the others were written is unknown.
+ */
+export function factsWithNewRaftStore(names: readonly string[]): Map<string, unknown> {
+  return new Map([[lossCountKey, 1 + Math.max(0, ...names.map(name => lossCountOf(name) ?? 0))]])
+}
+
+/** Undefined if the name is not that of a Raft store. */
+function lossCountOf(name: string): number | undefined {
+  return /^raft(-\d+)?$/.test(name) ? Number(name.slice('raft-'.length)) : undefined
 }
 
 async function open(options: RaftStateOptions): Promise<RaftState> {
@@ -101,7 +118,8 @@ async function formatStore(
     // A broker that is not an initial voter may join the cluster at any time, so its new directory
     // does not indicate that data was lost.
     if (!isVoter) log.info('new data directory: replicating all data from other brokers', fields)
-    else log.error('the data directory was empty: restoring all data from other brokers', fields)
+    else if (losses === 0)
+      log.error('the data directory was empty: restoring all data from other brokers', fields)
   }
   const fresh = bootstrapState({ voters: isReplaced || losses > 0 ? [] : voters })
   await store.format(fresh)

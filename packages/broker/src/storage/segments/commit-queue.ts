@@ -55,6 +55,8 @@ export interface CommitQueueOptions {
   readonly onBuilt: (commit: Commit) => void
   /** Called when batches have become durable and may be evicted from memory. */
   readonly onCommitted: () => void
+  /** See `SegmentStoreOptions`. */
+  readonly onSegmentFlushed: ((endSequence: number) => Promise<void>) | undefined
   readonly onFailure: (error: unknown) => void
   /** Throttles the writes to disk. By default they run at the speed of the disk. */
   readonly pace?: DiskThrottle | undefined
@@ -97,18 +99,22 @@ export class CommitQueue {
   #lastItem = 0
   #takenItem = 0
   #durableItem = 0
+  /** The last segment for which `onSegmentFlushed` was called, and the result. Never rejects. */
+  #reportedSegment: number
+  #reported: Promise<void> | undefined
 
   constructor(options: CommitQueueOptions) {
     this.#options = options
     this.#active = options.active
     this.#rollBytes = options.segments.rollBytes()
     this.#checkpointed = options.active?.id ?? -1
+    this.#reportedSegment = this.#checkpointed
     this.#preopenedId = options.ahead
     this.#nextSegmentId = options.nextSegmentId
     if (!options.flushesLater) return
     this.#flusher = new SegmentFlusher({
       clock: options.clock,
-      onFlushed: ({ segmentId, item }) => options.segments.dropReleased(segmentId, item),
+      onFlushed: ({ segmentId, item }) => this.#flushed(segmentId, item),
       onFailure: error => this.fail(error),
     })
   }
@@ -220,6 +226,7 @@ export class CommitQueue {
   async close(): Promise<void> {
     await this.idle()
     await this.#flusher?.flush()
+    await this.#reported
   }
 
   #addQueuedBytes(bytes: number): void {
@@ -393,13 +400,22 @@ export class CommitQueue {
   #dropWhenFlushed(isCheckpoint: boolean, { id }: Segment): void {
     const { segments } = this.#options
     const [segmentId, item] = [this.#checkpointed, this.#durableItem]
-    if (this.#flusher === undefined) segments.dropReleased(segmentId, item)
+    if (this.#flusher === undefined) this.#flushed(segmentId, item)
     else {
       // Flush at once if an unused segment file is waiting for this flush before it can be removed.
       // Also flush at once after the first write to a new segment file, which `isCheckpoint` marks.
       const isUrgent = isCheckpoint || segments.hasReleased(segmentId, item)
       this.#flusher.committed(segments.environment(id), { segmentId, item }, isUrgent)
     }
+  }
+
+  #flushed(segmentId: number, item: number): void {
+    const { segments, onSegmentFlushed } = this.#options
+    segments.dropReleased(segmentId, item)
+    if (segmentId <= this.#reportedSegment) return
+    this.#reportedSegment = segmentId
+    const reported = onSegmentFlushed?.(segments.get(segmentId).firstSequence + 1)
+    this.#reported = reported?.catch((error: unknown) => this.fail(error))
   }
 
   #preopenNextSegment({ bytes }: Segment): void {

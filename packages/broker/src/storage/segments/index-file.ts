@@ -163,7 +163,7 @@ export class IndexFile {
   }
 
   #environment(name: string): Environment {
-    const environment = this.#open.get(name) ?? this.#engine().open(name)
+    const environment = this.#open.get(name) ?? this.#engine().open(name, { isDerived: true })
     this.#open.set(name, environment)
     return environment
   }

@@ -108,7 +108,9 @@ export async function recover(
 ): Promise<Recovered> {
   const recovery = new Recovery(options)
   const firstId = options.restored?.position.segmentId ?? 0
-  for (const id of ids) if (id >= firstId) await recovery.readSegment(id, id === ids.at(-1))
+  for (const id of ids) {
+    if (id >= firstId) await recovery.readSegment(id, id === ids.at(-1), id >= (ids.at(-2) ?? 0))
+  }
   return recovery.finish(options.minEndSequence)
 }
 
@@ -139,10 +141,13 @@ class Recovery {
     this.#states = options.restored?.states ?? new Map()
   }
 
-  async readSegment(id: number, isLast: boolean): Promise<void> {
+  /** `isNewest` is set for the last two segments, of which the very last may be empty. */
+  async readSegment(id: number, isLast: boolean, isNewest: boolean): Promise<void> {
     const position = this.#options.restored?.position
     try {
       await (id === position?.segmentId ? this.#resume(position) : this.#readSegment(id, isLast))
+      // No data is lost in this case, and the store goes on in a new segment.
+      if (isNewest && this.#active?.id === id && !this.#isWritable(id)) this.#active = undefined
     } catch (error) {
       if (!(error instanceof StorageError) || error.code !== 'corrupt') throw error
       this.#damaged.push({ id, error })
@@ -155,6 +160,7 @@ class Recovery {
   async #readSegment(id: number, isLast: boolean): Promise<void> {
     const first = firstSequence(this.#segments.environment(id), undefined)
     if (first === undefined && isLast) {
+      if (!this.#isWritable(id)) throw corruptSegmentError(id, 'has a corrupt header')
       this.#preopenedId = id
       return
     }
@@ -189,6 +195,10 @@ class Recovery {
     const segment = this.#segments.get(segmentId)
     await this.#readRecords(segment, false)
     this.#active = segment
+  }
+
+  #isWritable(id: number): boolean {
+    return this.#segments.environment(id).isWritable?.() !== false
   }
 
   #advancePast(record: IndexRecord): void {

@@ -35,7 +35,11 @@ export {
 } from './store-api.ts'
 
 const mebibyte = 1024 * 1024
-const defaultSegmentBytes = 256 * mebibyte
+/**
+ * On a small device, segments are smaller. Space is freed in whole segments, and recovery after a
+ * power cut copies one into the reserve.
+ */
+const segmentSize = { minBytes: 4 * mebibyte, maxBytes: 256 * mebibyte, shareOfDevice: 1 / 32 }
 /**
  * The default size of the cache of recently appended batches. The size is chosen so that a follower
  * with normal lag reads from the cache. Evicted batches can occupy up to twice this much memory
@@ -52,11 +56,16 @@ export async function openSegmentStore(
   engine: StorageEngine,
   options: SegmentStoreOptions,
 ): Promise<SegmentStore> {
-  const { log, segmentBytes = defaultSegmentBytes } = options
+  const { log, segmentBytes = defaultSegmentBytes(engine) } = options
   const loaded = await loadStore(engine, { ...options, segmentBytes })
   logCorruption(loaded.recovered, log)
   keepDamaged(loaded.recovered, loaded.segments)
   return new Store(engine, loaded, options)
+}
+
+function defaultSegmentBytes({ deviceBytes = Number.POSITIVE_INFINITY }: StorageEngine): number {
+  const { minBytes, maxBytes, shareOfDevice } = segmentSize
+  return Math.min(maxBytes, Math.max(minBytes, Math.floor(deviceBytes * shareOfDevice)))
 }
 
 function logCorruption({ damagedSegments, logs, lostTail }: Recovered, log: Logger): void {
@@ -80,6 +89,7 @@ function logCorruption({ damagedSegments, logs, lostTail }: Recovered, log: Logg
 function keepDamaged(recovered: Recovered, segments: Segments): void {
   const isNeeded = lossOf(recovered) !== undefined
   for (const { id } of recovered.damagedSegments) {
+    segments.markDamaged(id)
     if (isNeeded) segments.keep(id)
     else segments.dropUnreadable(id)
   }
@@ -127,6 +137,7 @@ class Store implements SegmentStore {
       clock: options.clock,
       onBuilt: commit => this.#checkpointer.built(commit),
       onCommitted: () => cache.trim(),
+      onSegmentFlushed: options.onSegmentFlushed,
       onFailure: error => this.#failed(error, options),
     })
     this.#checkpointer = new IndexCheckpointer(loaded, {

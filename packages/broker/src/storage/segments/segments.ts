@@ -90,6 +90,7 @@ export class Segments {
   readonly #maxBytes: number
   /** Candidates for removal: segments whose batches have all been deleted from their logs. */
   readonly #released = new Set<Segment>()
+  readonly #damaged = new Set<number>()
   readonly #key = new Uint8Array(8)
   #dropping: Promise<void> = Promise.resolve()
 
@@ -171,6 +172,11 @@ export class Segments {
     segment.releasedBy = change
     assert(segment.liveCount >= 0, 'a segment has a negative count of batches in use')
     if (segment.liveCount === 0) this.#released.add(segment)
+  }
+
+  /** When the segment is removed, its file is set aside instead of being reused. */
+  markDamaged(id: number): void {
+    this.#damaged.add(id)
   }
 
   /** Keeps a segment until the next startup, even if no log uses any of its batches. */
@@ -258,7 +264,7 @@ export class Segments {
     try {
       await this.#open.get(id)?.close()
       this.#open.delete(id)
-      await this.#engine.drop(name)
+      await this.#engine.drop(name, this.#damaged.delete(id) ? 'damaged' : undefined)
       this.#log.info('removed a segment', { name })
       return true
     } catch (error) {

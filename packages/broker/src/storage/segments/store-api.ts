@@ -69,7 +69,7 @@ export interface LogSnapshot {
 
 /** The store's size limits. Tests set them low to exercise all code paths with little data. */
 export interface StoreSizes {
-  /** The largest size at which the active segment is rolled. 256 MiB by default. */
+  /** The largest size at which a segment is rolled. By default 256 MiB, less on a small device. */
   readonly segmentBytes?: number
   /** Size of the cache of recently appended batches, over all logs. 16 MiB by default. */
   readonly cacheBytes?: number
@@ -115,11 +115,16 @@ export interface SegmentStoreOptions extends StoreSizes {
    */
   readonly maxQueuedBytes?: number
   /**
-   * The store's write position (`endSequence`) at the last clean shutdown. If the recovered data
+   * A write position (`endSequence`) that is known to have been flushed. If the recovered data
    * ends before this position, recovery sets `lostTail`; there is no other way to detect that the
    * last writes are missing.
    */
   readonly minEndSequence?: number
+  /**
+   * Called when the first write to a new segment is flushed, with a value for `minEndSequence`.
+   * `close` waits for the result, and a rejection stops the store.
+   */
+  readonly onSegmentFlushed?: (endSequence: number) => Promise<void>
 }
 
 export interface SegmentStore {
