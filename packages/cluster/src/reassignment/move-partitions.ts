@@ -112,7 +112,8 @@ async function placement(admin: Admin, leaving?: number) {
 
 /**
  * Reassigns partitions, waits for the reassignments to complete, and then elects the preferred
- * leaders. Throws ConfigError if a reassignment is cancelled.
+ * leaders. Throws ConfigError if a reassignment is cancelled, and KafkaError if a topic cannot be
+ * described, so that the outcome is unknown.
  *
  * A partition without a leader cannot be copied to new replicas. If there are such partitions, this
  * function moves all the others first and then throws ConfigError.
@@ -142,10 +143,17 @@ async function withoutLeader(
   admin: Admin,
   moves: readonly PlacedPartition[],
 ): Promise<readonly PlacedPartition[]> {
+  const found = await partitionsOf(admin, moves)
+  return moves.filter(({ topic, partition }) => found.get(topic)?.[partition]?.leaderId === -1)
+}
+
+/** By topic; a topic that does not exist has no partitions. Throws on any other error. */
+async function partitionsOf(admin: Admin, moves: readonly PlacedPartition[]) {
   const names = [...new Set(moves.map(({ topic }) => topic))]
   const topics = await admin.describeTopics(names, { failures: 'return' })
-  const found = new Map(topics.map(({ key, value }) => [key, value?.partitions]))
-  return moves.filter(({ topic, partition }) => found.get(topic)?.[partition]?.leaderId === -1)
+  const failed = topics.find(({ error }) => error && error.code !== 'UNKNOWN_TOPIC_OR_PARTITION')
+  if (failed !== undefined) throw failed.error
+  return new Map(topics.map(({ key, value }) => [key, value?.partitions ?? []]))
 }
 
 async function moveOnlinePartitions(
@@ -194,11 +202,10 @@ async function firstMissed(
   admin: Admin,
   moves: readonly PlacedPartition[],
 ): Promise<PlacedPartition | undefined> {
-  const names = [...new Set(moves.map(({ topic }) => topic))]
-  const topics = await admin.describeTopics(names, { failures: 'return' })
+  const topics = await partitionsOf(admin, moves)
   for (const { topic, partition, replicas } of moves) {
     // Skip topics that were deleted in the meantime.
-    const found = topics.find(({ key }) => key === topic)?.value?.partitions[partition]
+    const found = topics.get(topic)?.[partition]
     if (found === undefined || `${found.replicas}` === `${replicas}`) continue
     return { topic, partition, replicas: found.replicas }
   }
