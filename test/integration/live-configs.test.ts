@@ -251,6 +251,7 @@ const shownElsewhere = [
   'group.initial.rebalance.delay.ms',
   'klamm.autopilot.copy.bytes.per.second',
   'klamm.autopilot.data.brokers',
+  'klamm.autopilot.deploy.window.ms',
   'klamm.autopilot.enable',
   'klamm.autopilot.expected.brokers',
   'klamm.autopilot.replace.after.ms',

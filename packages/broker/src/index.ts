@@ -23,6 +23,7 @@ export type { CheckToken, TokenChecks } from './security/authentication/exchange
 export { newUsers } from './security/authentication/new-users.ts'
 export { type BackupClosed, type BackupCloseStep, Broker, openBroker } from './server/broker.ts'
 export type { BrokerOptions, ListenerOptions } from './server/broker-options.ts'
+export type { LeftBehind } from './server/departure.ts'
 export type { ReplicaWork } from './server/time-skips.ts'
 export { openLmdbEngine } from './storage/engine/lmdb-engine.ts'
 export { MemoryEngine } from './storage/engine/memory-engine.ts'

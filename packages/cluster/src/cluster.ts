@@ -432,6 +432,8 @@ export class Cluster implements AsyncDisposable {
     await this.#makeLastPoint()
     const nodes = [...this.#nodes.values()]
     this.#nodes.clear()
+    // First, or the controller would take the fastest broker's exit for a crash.
+    await Promise.all(nodes.map(node => node.announceStop?.('all')))
     await Promise.all(nodes.map(node => node.stop('all')))
     await Promise.all(this.#cleanups.values())
   }

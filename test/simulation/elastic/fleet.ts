@@ -3,11 +3,11 @@
 
 import { present } from '@klamm/base'
 import { type Env, StorageError } from '@klamm/base/env'
-import { type Broker, openBroker } from '@klamm/broker'
+import { type Broker, type LeftBehind, openBroker } from '@klamm/broker'
 import type { CrashKind, SimNode, SimWorld } from '@klamm/sim'
 import { Membership, type OpenMember } from '../../../packages/node/src/join/membership.ts'
 import type { Identity } from '../../../packages/node/src/join/newcomer.ts'
-import { type Scenario, slots } from './scenario.ts'
+import type { Scenario } from './scenario.ts'
 
 export const serviceName = 'service'
 export const peerPort = 9192
@@ -19,6 +19,8 @@ export interface Instance {
   /** The host under which DNS lists it, also while it is down. */
   listed: string | undefined
   process: Process | undefined
+  /** What its latest graceful stop could not hand over. A real instance then exits with 1. */
+  left?: LeftBehind | undefined
   /** The instances that DNS listed when this one last asked, while it had no cluster. */
   found?: readonly Instance[]
 }
@@ -35,7 +37,7 @@ const restartMs = 1_000
 
 export class Fleet {
   readonly world: SimWorld
-  readonly brokerIds = slots
+  readonly brokerIds: readonly number[]
   /** By slot. */
   readonly instances = new Map<number, Instance>()
   /** Fatal errors, except those of disks. Each one is a bug. */
@@ -48,6 +50,7 @@ export class Fleet {
 
   constructor(world: SimWorld, scenario: Scenario, config: ReadonlyMap<string, string>) {
     this.world = world
+    this.brokerIds = scenario.slots
     this.#scenario = scenario
     this.#config = config
     this.#dnsRandom = world.random('dns')
@@ -69,7 +72,9 @@ export class Fleet {
 
   /** What `join` names. */
   get joinHosts(): string[] {
-    return this.#scenario.join === 'dns' ? [serviceName] : slots.map(slot => `broker-${slot}`)
+    return this.#scenario.join === 'dns'
+      ? [serviceName]
+      : this.brokerIds.map(slot => `broker-${slot}`)
   }
 
   readonly resolve = async (host: string): Promise<readonly string[]> => {
@@ -80,11 +85,12 @@ export class Fleet {
   }
 
   /** Starts an instance with an empty disk on the first vacant machine, if there is one. */
-  add(): void {
-    const slot = slots.find(each => !this.instances.has(each))
-    if (slot === undefined) return
+  add(): Instance | undefined {
+    const slot = this.brokerIds.find(each => !this.instances.has(each))
+    if (slot === undefined) return undefined
     this.instances.set(slot, { slot, identity: undefined, listed: undefined, process: undefined })
     this.start(slot)
+    return this.instances.get(slot)
   }
 
   /** Ends an instance for good. */
@@ -160,7 +166,7 @@ export class Fleet {
     process.isStopping = true
     try {
       await process.membership[Symbol.asyncDispose]()
-      await process.broker.stop(handOverMs)
+      instance.left = await process.broker.stop(handOverMs)
     } catch (error) {
       this.#failed(instance, process, error)
       return false

@@ -9,6 +9,7 @@ import { type Fleet, peerPort } from './fleet.ts'
 
 const topic = 'orders'
 const partitions = 3
+const bulkBytes = 200_000
 /** The pause between two sends, and between two jobs, in ms. */
 const pausesMs = { record: 300, job: 600 }
 
@@ -43,6 +44,18 @@ export class Load {
     this.#writers = Promise.all([this.#send(), this.#add()]).catch(onFailure)
   }
 
+  /** Adds `bytes` of records, in batches that are small enough for a throttle to take effect. */
+  async fill(bytes: number): Promise<void> {
+    await using producer = this.#kafka.producer()
+    await this.#persistently(() => this.#createTopic())
+    for (let i = 0; i * bulkBytes < bytes; i++) {
+      const [partition, value] = [i % partitions, `${i}`]
+      const messages = [{ partition, value, key: new Uint8Array(bulkBytes) }]
+      const [sent] = await this.#persistently(() => producer.send({ topic, messages }))
+      this.#acked.set(`${partition}@${sent?.offset}`, value)
+    }
+  }
+
   /** Resolves when each writer has succeeded once more. */
   async stop(): Promise<void> {
     this.#isStopping = true
@@ -70,10 +83,13 @@ export class Load {
     }
   }
 
-  async #send(): Promise<void> {
+  async #createTopic(): Promise<void> {
     await using admin = this.#kafka.admin()
-    const topics = [{ topic, numPartitions: partitions }]
-    await this.#persistently(() => admin.createTopics({ topics, ifNotExists: true }))
+    await admin.createTopics({ topics: [{ topic, numPartitions: partitions }], ifNotExists: true })
+  }
+
+  async #send(): Promise<void> {
+    await this.#persistently(() => this.#createTopic())
     await using producer = this.#kafka.producer()
     let attempt = 0
     await this.#repeat(pausesMs.record, async () => {

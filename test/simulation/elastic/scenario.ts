@@ -10,8 +10,7 @@ import {
   randomFaultSchedule,
 } from '../../../packages/testing/src/simulation/faults.ts'
 
-/** The machines. One that has no instance is vacant. */
-export const slots: readonly number[] = [1, 2, 3, 4, 5, 6, 7]
+const slots: readonly number[] = [1, 2, 3, 4, 5, 6, 7]
 
 /**
  * - `add`: a new instance starts.
@@ -39,9 +38,31 @@ export interface Change {
   readonly pick: number
 }
 
+export interface Deploy {
+  /**
+   * - `blueGreen`: all new instances become ready, and then the old ones stop.
+   * - `rolling`: an old instance stops after each new one, and the next does not wait for it.
+   * - `rollback`: one old instance is replaced, and then a further one replaces the new ones.
+   * - `stopAll`: all stop, and start again on their disks.
+   */
+  readonly kind: 'blueGreen' | 'rolling' | 'rollback' | 'stopAll'
+  readonly from: number
+  readonly to: number
+  readonly startsTogether: boolean
+  readonly stopsTogether: boolean
+  /** If false, new instances are ready without the data, and only the exit codes protect it. */
+  readonly hasWindow: boolean
+  /** How often a process crashes and restarts while new instances are not ready. */
+  readonly crashes: number
+}
+
 export interface Scenario {
   readonly seed: number
   readonly durationMs: number
+  /** The machines. One that has no instance is vacant. */
+  readonly slots: readonly number[]
+  /** In place of `changes` and `schedule`. */
+  readonly deploy?: Deploy
   /** `dns`: one name, and a new address at each start. `list`: an address per machine. */
   readonly join: 'dns' | 'list'
   /** The longest time until DNS has a new address. */
@@ -90,6 +111,7 @@ export function scenarioOf(seed: number, faultsMs: number): Scenario {
   return {
     seed,
     durationMs,
+    slots,
     join,
     dnsLagMs: isReckless ? 8_000 : 1_500,
     expect,
@@ -108,6 +130,51 @@ export function scenarioOf(seed: number, faultsMs: number): Scenario {
       clients: [],
       durationMs,
     }),
+  }
+}
+
+/** The numbers of instances before and after a deploy. */
+const sizes = [
+  [1, 1],
+  [2, 2],
+  [3, 3],
+  [3, 3],
+  [5, 5],
+  [3, 5],
+  [5, 3],
+] as const
+
+export function deployScenarioOf(seed: number): Scenario {
+  const random = seededRandom(`deploy ${seed}`)
+  const [from, to] = random.pick(sizes)
+  const machines = Array.from({ length: 11 }, (_, i) => i + 1)
+  const hasWindow = random.chance(0.75)
+  return {
+    seed,
+    durationMs: 0,
+    slots: machines,
+    deploy: {
+      kind: random.pick(['blueGreen', 'blueGreen', 'blueGreen', 'rolling', 'rollback', 'stopAll']),
+      from,
+      to,
+      startsTogether: random.chance(0.6),
+      stopsTogether: random.chance(0.6),
+      hasWindow,
+      crashes: random.pick([0, 0, 1, 3]),
+    },
+    join: 'dns',
+    dnsLagMs: 1_500,
+    expect: Math.min(from, 3),
+    dataBrokers: random.chance(0.8) ? 3 : 5,
+    startsMs: [],
+    isReckless: false,
+    cutOff: [],
+    changes: [],
+    conditions: {
+      lossProbability: random.pick([0, 0, 0.01]),
+      meanExtraFlushMs: machines.map(() => random.pick([0.5, 0.5, 5, 30])),
+    },
+    schedule: { faults: [], cuts: [], clientFaults: [] },
   }
 }
 

@@ -1,7 +1,7 @@
 // A few seeds of the elastic simulation. `npm run suite -- sim:elastic` runs more.
 
 import { expect, test } from 'vitest'
-import { scenarioOf } from './scenario.ts'
+import { deployScenarioOf, scenarioOf } from './scenario.ts'
 import { simulateElastic } from './simulation.ts'
 
 test.each([1, 2, 3, 4])('instances come and go without a violation with seed %i', async seed => {
@@ -9,4 +9,8 @@ test.each([1, 2, 3, 4])('instances come and go without a violation with seed %i'
   const { failure, records, jobs } = await simulateElastic(scenario)
   expect(failure).toBeUndefined()
   if (!scenario.isReckless) expect(Math.min(records, jobs)).toBeGreaterThan(0)
+})
+
+test.each([1, 2])('a deploy with a slow copy loses nothing with seed %i', async seed => {
+  expect((await simulateElastic(deployScenarioOf(seed))).failure).toBeUndefined()
 })

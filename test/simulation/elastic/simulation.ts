@@ -7,10 +7,11 @@ import { Nemesis } from '../../../packages/testing/src/simulation/nemesis.ts'
 import { demand, Violation } from '../violation.ts'
 import { Autoscaler } from './autoscaler.ts'
 import { Checker } from './checker.ts'
+import { Deployer, deployConfigs } from './deployer.ts'
 import { Fleet } from './fleet.ts'
 import { Load } from './load.ts'
 import { checkPlans } from './plan-checker.ts'
-import { type Scenario, slots } from './scenario.ts'
+import type { Scenario } from './scenario.ts'
 
 export interface ElasticResult {
   readonly failure: Error | undefined
@@ -25,10 +26,11 @@ export interface ElasticResult {
 
 /** Simulated time for each step of the recovery, in ms. A lock of a job lasts 30 s. */
 const healLimitMs = 90_000
+const deployLimitMs = 600_000
 /** How often the conditions that the run waits for are evaluated, in ms. */
 const pollMs = 250
 
-export function configOf({ expect, dataBrokers }: Scenario): ReadonlyMap<string, string> {
+export function configOf({ expect, dataBrokers, deploy }: Scenario): ReadonlyMap<string, string> {
   const config = new Map([
     ...serviceDefaults(1, new Map()),
     ['klamm.autopilot.enable', 'true'],
@@ -40,6 +42,8 @@ export function configOf({ expect, dataBrokers }: Scenario): ReadonlyMap<string,
     ['share.coordinator.state.topic.num.partitions', '1'],
     ['transaction.state.log.num.partitions', '1'],
     ['log.dir.min.free.bytes', '64000000'],
+    ['klamm.autopilot.deploy.window.ms', '10000'],
+    ...(deploy === undefined ? [] : deployConfigs(deploy)),
   ])
   config.delete('default.replication.factor')
   config.delete('min.insync.replicas')
@@ -94,13 +98,17 @@ class Run {
     const autoscaler = new Autoscaler(fleet, scenario)
     const nemesis = new Nemesis(fleet, scenario.conditions, scenario.schedule)
     if (scenario.cutOff.length > 0) {
-      const others = slots.filter(slot => !scenario.cutOff.includes(slot))
+      const others = scenario.slots.filter(slot => !scenario.cutOff.includes(slot))
       const sides = [scenario.cutOff, others].map(side => side.map(slot => fleet.node(slot).name))
       fleet.world.network.partition(sides)
     }
     autoscaler.start()
     nemesis.start()
     if (!scenario.isReckless) this.load.start(error => fleet.failures.push(error))
+    if (scenario.deploy !== undefined) {
+      const deployed = new Deployer(fleet, this.load, scenario.deploy).run()
+      await this.#done('JOIN-4', 'the deploy does not end', deployed, deployLimitMs)
+    }
     await this.#runFor(scenario.durationMs)
     autoscaler.stop()
     nemesis.heal()
@@ -111,7 +119,8 @@ class Run {
     }
     await this.#until('JOIN-4', () => (autoscaler.isBusy ? 'an instance is leaving' : undefined))
     // A list forms a cluster only with its first entries.
-    while ([1, 2, 3].some(slot => !fleet.instances.has(slot))) fleet.add()
+    const lacksFirst = () => [1, 2, 3].some(slot => !fleet.instances.has(slot))
+    while (scenario.deploy ? fleet.instances.size < 3 : lacksFirst()) fleet.add()
     const unsettled = () => this.#checker.unsettled(scenario.dataBrokers)
     const stopped = this.load.stop()
     const isOffline = () => this.#checker.mustStayOffline
@@ -131,21 +140,30 @@ class Run {
     })
   }
 
-  async #done(invariant: string, problem: string, work: Promise<void>): Promise<void> {
+  async #done(
+    invariant: string,
+    problem: string,
+    work: Promise<void>,
+    limitMs?: number,
+  ): Promise<void> {
     let outcome: PromiseSettledResult<void> | undefined
     void Promise.allSettled([work]).then(([settled]) => {
       outcome = settled
     })
-    await this.#until(invariant, () => (outcome === undefined ? problem : undefined))
+    await this.#until(invariant, () => (outcome === undefined ? problem : undefined), limitMs)
     if (outcome?.status === 'rejected') throw outcome.reason
   }
 
   /** Runs until `problem` returns undefined. */
-  async #until(invariant: string, problem: () => string | undefined): Promise<void> {
+  async #until(
+    invariant: string,
+    problem: () => string | undefined,
+    limitMs = healLimitMs,
+  ): Promise<void> {
     for (let waitedMs = 0; problem() !== undefined; waitedMs += pollMs) {
-      if (waitedMs >= healLimitMs) {
+      if (waitedMs >= limitMs) {
         const state = this.#checker.unsettled(this.#scenario.dataBrokers)
-        throw new Violation(invariant, `after ${healLimitMs} ms, ${problem()} (${state})`)
+        throw new Violation(invariant, `after ${limitMs} ms, ${problem()} (${state})`)
       }
       await this.#runFor(pollMs)
     }

@@ -1,17 +1,23 @@
 // Bugs in the autopilot. Simulations with real or toy brokers look for them.
 
+import { Broker } from '@klamm/broker'
+import { DeployWindow } from '../../../packages/broker/src/metadata/autopilot/arrivals.ts'
 import { Layout } from '../../../packages/broker/src/metadata/autopilot/layout.ts'
+import { AutopilotReadiness } from '../../../packages/broker/src/metadata/autopilot/status.ts'
 import { VoterChanges } from '../../../packages/broker/src/metadata/autopilot/voters.ts'
+import { BrokerHeartbeats } from '../../../packages/broker/src/metadata/controller/heartbeats.ts'
 import { TopicsImage } from '../../../packages/broker/src/metadata/image/topics.ts'
 import { randomScaling } from '../../../packages/broker/src/metadata/testing/random-scaling.ts'
-import { scenarioOf } from '../elastic/scenario.ts'
+import { deployScenarioOf, scenarioOf } from '../elastic/scenario.ts'
 import { simulateElastic } from '../elastic/simulation.ts'
 import { Violation } from '../violation.ts'
 import { getter, type Mutation, method } from './mutation.ts'
 
-function withRealBrokers(invariant: string): NonNullable<Mutation['hunt']> {
+function withRealBrokers(invariant: string, isDeploy = false): NonNullable<Mutation['hunt']> {
   return async seed => {
-    const { failure } = await simulateElastic(scenarioOf(seed, 30_000))
+    const { failure } = await simulateElastic(
+      isDeploy ? deployScenarioOf(seed) : scenarioOf(seed, 30_000),
+    )
     return failure instanceof Violation && failure.invariant === invariant ? failure : undefined
   }
 }
@@ -84,6 +90,59 @@ export const autopilotMutations: readonly Mutation[] = [
         return function (place, replicas, decision) {
           if (place.partition.addingReplicas.length > 0) return true
           return original.call(this, place, replicas, decision)
+        }
+      }),
+  },
+  {
+    name: 'pilot-ready-before-the-copy',
+    what: 'a new broker is ready while its standby replicas are being copied',
+    hunt: withRealBrokers('PILOT-6', true),
+    apply: () =>
+      getter(AutopilotReadiness.prototype, 'reason', original => {
+        return function () {
+          const reason = original.call(this)
+          return reason?.startsWith('the data is being copied') ? undefined : reason
+        }
+      }),
+  },
+  {
+    name: 'pilot-window-ends-at-once',
+    what: 'standby replicas are removed as soon as they are complete',
+    hunt: withRealBrokers('PILOT-6', true),
+    apply: () =>
+      method(DeployWindow.prototype, 'endMs', original => {
+        return function (config) {
+          return original.call(this, { ...config, deployWindowMs: 100 })
+        }
+      }),
+  },
+  {
+    name: 'pilot-window-never-ends',
+    what: 'standby replicas stay for good after a scale-out',
+    hunt: withToyBrokers('PILOT-5'),
+    apply: () => method(DeployWindow.prototype, 'copied', () => () => {}),
+  },
+  {
+    name: 'pilot-releases-the-last-copy',
+    what: 'a stopping broker may go while its replicas are being copied',
+    hunt: withToyBrokers('PILOT-7'),
+    apply: () =>
+      method(BrokerHeartbeats.prototype, 'answer', original => {
+        return function (id, answer) {
+          const isEarly = answer === 'moving' && this.intent(id) === 'stop'
+          original.call(this, id, isEarly ? 'done' : answer)
+        }
+      }),
+  },
+  {
+    name: 'pilot-hides-what-is-left',
+    what: 'a broker that stops with the last copy reports a clean stop',
+    hunt: withRealBrokers('PILOT-7', true),
+    apply: () =>
+      method(Broker.prototype, 'stop', original => {
+        return async function (handOverMs) {
+          await original.call(this, handOverMs)
+          return undefined
         }
       }),
   },

@@ -7,6 +7,7 @@ export interface AutopilotConfig {
   readonly dataBrokers: number
   readonly expectedBrokers: number
   readonly replaceAfterMs: number
+  readonly deployWindowMs: number
   readonly copyBytesPerSecond: number
 }
 
@@ -18,6 +19,7 @@ export function autopilotConfig(layers: BrokerLayers): AutopilotConfig | undefin
     dataBrokers: number('klamm.autopilot.data.brokers'),
     expectedBrokers: number('klamm.autopilot.expected.brokers'),
     replaceAfterMs: number('klamm.autopilot.replace.after.ms'),
+    deployWindowMs: number('klamm.autopilot.deploy.window.ms'),
     copyBytesPerSecond: number('klamm.autopilot.copy.bytes.per.second'),
   }
 }

@@ -16,6 +16,7 @@ import {
   type MetadataChanges,
   type MetadataImage,
   noLeader,
+  standbyResource,
 } from '../metadata/index.ts'
 import type { MetadataPublisher } from '../metadata/publisher.ts'
 import { type TopicCounts, TopicTraffics } from '../metrics/topic-traffic.ts'
@@ -389,7 +390,8 @@ export class PartitionManager implements MetadataPublisher, AsyncDisposable {
     const ofTopic = (name: string) => this.#partitions.get(after.topics.byName(name)?.id ?? '')
     // Broker configs provide the defaults for topic configs, so a change affects all topics.
     const affected = configs.some(
-      ({ type, name }) => type === 'broker' && name !== autopilotResource,
+      ({ type, name }) =>
+        type === 'broker' && name !== autopilotResource && name !== standbyResource,
     )
       ? this.all
       : configs.flatMap(({ type, name }) =>

@@ -67,6 +67,7 @@ export class ControllerDriver implements ControllerService {
   #waiting: Waiting[] = []
   #timer: Timer | undefined
   #nextBalanceMs = Number.POSITIVE_INFINITY
+  #areExitsExpected = false
 
   constructor(options: ControllerDriverOptions) {
     this.#options = options
@@ -139,12 +140,21 @@ export class ControllerDriver implements ControllerService {
 
   /** Fences a broker whose process has exited, without waiting for its session to expire. */
   brokerEnded(brokerId: number, brokerEpoch: number): void {
-    void this.#runInternal(controller => controller.brokerEnded(brokerId, brokerEpoch)).then(
-      isNews => {
-        if (isNews === true)
-          this.#options.log.warn('fenced a broker whose process exited', { brokerId })
-      },
-    )
+    void this.#runInternal(controller => {
+      const wasStopping = controller.isStopping(brokerId)
+      const { records, reply: isNews } = controller.brokerEnded(brokerId, brokerEpoch)
+      return { records, reply: { isNews, wasStopping } }
+    }).then(({ isNews, wasStopping } = { isNews: false, wasStopping: false }) => {
+      const { log } = this.#options
+      if (!isNews) return
+      if (wasStopping || this.#areExitsExpected) log.info('a broker has stopped', { brokerId })
+      else log.warn('fenced a broker whose process exited', { brokerId })
+    })
+  }
+
+  /** The whole cluster is stopping, so a broker that exits has not crashed. */
+  expectExits(): void {
+    this.#areExitsExpected = true
   }
 
   stop(): void {

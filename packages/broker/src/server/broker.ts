@@ -25,7 +25,14 @@ import {
   brokerTimes,
   withFallbackConfigs,
 } from './broker-options.ts'
-import { type Departure, handOverToStandby, leave } from './departure.ts'
+import {
+  announceStop,
+  type Departure,
+  handOver,
+  type LeftBehind,
+  leave,
+  leftByLastBroker,
+} from './departure.ts'
 import { type GuardedClock, guardedClockOf } from './guarded-clock.ts'
 import { startLogTasks } from './log-tasks.ts'
 import { stateReport } from './reporter.ts'
@@ -39,8 +46,11 @@ import { type ReplicaWork, replicaWork, timeSkipped } from './time-skips.ts'
  */
 const leaderlessMs = 3_000
 
-/** The share of a graceful shutdown's time in which a standby may take over the replicas. */
-const standbyShare = 2 / 3
+/**
+ * The transfer of the leaderships ends a graceful shutdown. The hand-over before it leaves it a
+ * third of the time, or `keptMs` if that is less. It never takes more than `mostMs`.
+ */
+const transfer = { share: 1 / 3, keptMs: 1_500, mostMs: 30_000 }
 
 /** How long the last broker's graceful shutdown waits for a restore point, in ms. */
 const lastPointMs = 10_000
@@ -108,6 +118,8 @@ export class Broker implements AsyncDisposable {
   #schemaRegistryPort: number | undefined
   #hasFailed = false
   #isLeaving = false
+  /** Whether the last call of `leave` failed, so that the data directory may be about to go. */
+  #hasFailedToLeave = false
   #isStopping = false
 
   constructor(given: Env, options: BrokerOptions, stores: BrokerStores, limits: MemoryLimits) {
@@ -269,32 +281,41 @@ export class Broker implements AsyncDisposable {
     signal.throwIfAborted()
     if (this.#isLeaving) throw new Error(`broker ${this.brokerId} is already leaving`)
     this.#isLeaving = true
+    this.#hasFailedToLeave = true
     try {
       await leave(this.#departure(), signal)
+      this.#hasFailedToLeave = false
     } finally {
       this.#isLeaving = false
     }
   }
 
   /**
+   * Says that `stop` will follow. If the broker stops `alone`, the autopilot begins the hand-over,
+   * while the broker still serves. If `all` stop, the exits of the others are no news.
+   */
+  announceStop(how: 'alone' | 'all'): void {
+    if (how === 'all') this.#components.quorum.controller.expectExits()
+    else if (this.#brokerEpoch() >= 0) announceStop(this.#departure())
+  }
+
+  /**
    * Shuts down gracefully: transfers leadership, waiting at most `handOverMs` (0 if no other broker
    * is left), flushes all data, and writes the clean shutdown marker. With the autopilot, a standby
-   * first takes over the broker's vote, and as many of its replicas as that time allows.
+   * first takes over the broker's vote, and as many of its replicas as that time allows. Logs and
+   * resolves with anything that other brokers need and did not get.
    */
-  async stop(handOverMs: number): Promise<void> {
+  async stop(handOverMs: number): Promise<LeftBehind | undefined> {
     // An unregistered broker leads no partitions. A failed broker skips the leadership transfer,
     // because exiting is the fastest way for the other brokers to detect the failure.
     const mayHandOver = this.#brokerEpoch() >= 0 && !this.#hasFailed
     this.#isStopping = true
     if (mayHandOver && this.#components.backups?.isAlone === true) await this.#makeLastPoint()
-    if (handOverMs > 0 && mayHandOver) {
-      const { clock } = this.#env
-      const endMs = clock.monotonicMs() + handOverMs
-      await handOverToStandby(this.#departure(), handOverMs * standbyShare, leaderlessMs)
-      await this.#transferLeadership(Math.max(1, endMs - clock.monotonicMs()))
-    }
+    if (handOverMs === 0) this.announceStop('all')
+    const left = handOverMs > 0 && mayHandOver ? await this.#handOver(handOverMs) : undefined
     if (!this.#hasFailed) this.#components.stores.closeCleanly(this.#brokerEpoch())
     await this.#shutDownOnce()
+    return left
   }
 
   /**
@@ -344,12 +365,31 @@ export class Broker implements AsyncDisposable {
     return await uploading?.catch((error: Error) => error.message)
   }
 
+  async #handOver(timeoutMs: number): Promise<LeftBehind | undefined> {
+    const { clock, log } = this.#env
+    const endMs = clock.monotonicMs() + timeoutMs
+    const keptMs = Math.min(timeoutMs * transfer.share, transfer.keptMs)
+    const departure = this.#departure()
+    const isBackedUp = this.#components.backups?.isAlone === true
+    const left =
+      (await handOver(departure, timeoutMs - keptMs, leaderlessMs)) ??
+      (this.#hasFailedToLeave && !isBackedUp ? leftByLastBroker(departure) : undefined)
+    if (left !== undefined) {
+      const message = `the broker stops with ${left.problem}`
+      log.error(`${message}: keep its data directory, and start an instance on it again`)
+    }
+    const leftMs = Math.min(transfer.mostMs, endMs - clock.monotonicMs())
+    await this.#transferLeadership(Math.max(1, leftMs))
+    return left
+  }
+
   #departure(): Departure {
     return {
       brokerId: this.brokerId,
       clock: this.#env.clock,
       registration: present(this.#registration, 'the broker has not been started'),
       image: () => this.#components.quorum.image,
+      voterIds: () => this.#components.quorum.status.configuration.voters.map(each => each.nodeId),
       layers: () => this.#components.layers(),
       isStopping: () => this.#isStopping,
       hasFailed: () => this.#hasFailed,

@@ -7,11 +7,20 @@ import type { BrokerLayers } from '../config/effective.ts'
 import { type MetadataImage, storedAutopilot } from '../metadata/index.ts'
 import type { Registration } from '../quorum/registration.ts'
 
+/** What a broker that has stopped could not hand over. Plain data. */
+export interface LeftBehind {
+  /** What exists only in its data directory. */
+  readonly problem: string
+  /** False if the broker was told to leave, and was the last of its cluster. */
+  readonly hasSurvivors: boolean
+}
+
 export interface Departure {
   readonly brokerId: number
   readonly clock: Clock
   readonly registration: Pick<Registration, 'intent' | 'askHandOver'>
   readonly image: () => MetadataImage
+  readonly voterIds: () => readonly number[]
   readonly layers: () => BrokerLayers
   readonly isStopping: () => boolean
   readonly hasFailed: () => boolean
@@ -25,6 +34,9 @@ const pauseMs = { first: 15, most: 200 }
  * another broker to restart.
  */
 const stuckAfterMs = 60_000
+
+/** How many partitions a message names. */
+const maxNames = 5
 
 /** See `Broker.leave`. */
 export async function leave(departure: Departure, signal: AbortSignal): Promise<void> {
@@ -62,27 +74,85 @@ function obstacle({ brokerId, image }: Departure, hasController: boolean): strin
   return own?.reason ?? 'the other brokers cannot take over its vote and its replicas'
 }
 
+/** Tells the autopilot, if it runs, that the broker is about to stop. Returns whether it has. */
+export function announceStop({ registration, image }: Departure): boolean {
+  if (storedAutopilot(image()).roles === undefined || image().cluster.brokers.size < 2) return false
+  if (registration.intent === 'stay') registration.intent = 'stop'
+  return true
+}
+
 /**
- * Before a broker stops, lets a standby take over its vote and replicas, for at most `timeoutMs`.
- * Gives up once the controller has been silent or unable to go on for `patienceMs`. Returns at once
- * if the autopilot does not run, or the broker has left.
+ * Before a broker stops, lets others take over its vote and replicas, for at most `timeoutMs`.
+ * Gives up once the controller has been silent for `patienceMs`, unless something would be left
+ * behind. Resolves with that, if anything (PILOT-7). Returns at once if the autopilot does not run.
  */
-export async function handOverToStandby(
-  { clock, registration, image, hasFailed }: Departure,
+export async function handOver(
+  departure: Departure,
   timeoutMs: number,
   patienceMs: number,
-): Promise<void> {
-  const { roles } = storedAutopilot(image())
-  if (roles === undefined || image().cluster.brokers.size < 2) return
-  if (registration.intent === 'stay') registration.intent = 'stop'
+): Promise<LeftBehind | undefined> {
+  const { clock, registration, hasFailed } = departure
+  if (!announceStop(departure)) return undefined
   const endMs = clock.monotonicMs() + timeoutMs
-  let movedMs = clock.monotonicMs()
-  for (let waitMs = pauseMs.first; !hasFailed(); waitMs = Math.min(2 * waitMs, pauseMs.most)) {
+  let heardMs = clock.monotonicMs()
+  for (let waitMs = pauseMs.first; ; waitMs = Math.min(2 * waitMs, pauseMs.most)) {
     const answer = await registration.askHandOver(pauseMs.most)
+    if (answer === 'done' || answer === 'none') return undefined
     const nowMs = clock.monotonicMs()
-    if (answer === 'moving') movedMs = nowMs
-    else if (answer !== undefined && answer !== 'waiting') return
-    if (nowMs >= endMs || nowMs - movedMs >= patienceMs) return
-    await clock.sleep(waitMs)
+    if (answer !== undefined) heardMs = nowMs
+    const isOver = answer === 'last' || nowMs >= endMs || hasFailed()
+    if (isOver || nowMs - heardMs >= patienceMs) {
+      // This broker's metadata may lag behind the controller's verdict.
+      const verdict = answer === 'last' ? 'the last complete copy of a partition' : undefined
+      const problem = unsharedOf(departure, nowMs - heardMs >= patienceMs) ?? verdict
+      if (problem === undefined) return undefined
+      if (isOver) return { problem, hasSurvivors: true }
+    }
+    await clock.sleep(Math.min(waitMs, endMs - nowMs))
   }
+}
+
+/** For a broker that was told to leave for good, but could not: the copies that only it has. */
+export function leftByLastBroker(departure: Departure): LeftBehind | undefined {
+  const survivors = survivorsOf(departure)
+  const problem = lastCopiesOf(departure, survivors)
+  return problem === undefined ? undefined : { problem, hasSurvivors: survivors.length > 0 }
+}
+
+/** What the brokers that go on would lack. If none goes on, the cluster stops on its disks. */
+function unsharedOf(departure: Departure, isControllerSilent: boolean): string | undefined {
+  const survivors = survivorsOf(departure)
+  if (survivors.length === 0) return undefined
+  const voterIds = departure.voterIds()
+  const keepsQuorum = 2 * voterIds.filter(id => survivors.includes(id)).length > voterIds.length
+  // Without a controller nobody is fenced, so the other voters may have crashed long ago.
+  const hasHeir = !isControllerSilent || survivors.some(id => !voterIds.includes(id))
+  const isNeeded = voterIds.includes(departure.brokerId) && !keepsQuorum && hasHeir
+  const vote = isNeeded ? 'a vote without which the metadata quorum has no majority' : undefined
+  return lastCopiesOf(departure, survivors) ?? vote
+}
+
+/** The other brokers that serve, and have announced no stop. */
+function survivorsOf({ brokerId, image }: Departure): number[] {
+  const { cluster } = image()
+  const { stopping = [] } = storedAutopilot(image()).roles ?? {}
+  return cluster
+    .sortedIds()
+    .filter(id => id !== brokerId && cluster.isActive(id) && !stopping.includes(id))
+}
+
+function lastCopiesOf(
+  { brokerId, image }: Departure,
+  survivors: readonly number[],
+): string | undefined {
+  const names = [...image().topics.values()].flatMap(({ name, partitions }) =>
+    partitions.flatMap(({ isr, elr }, index) => {
+      const complete = [...isr, ...elr]
+      const isLast = complete.includes(brokerId) && !complete.some(id => survivors.includes(id))
+      return isLast ? `${name}-${index}` : []
+    }),
+  )
+  if (names.length === 0) return undefined
+  const more = names.length > maxNames ? ` and ${names.length - maxNames} more` : ''
+  return `the last complete copy of ${names.slice(0, maxNames).join(', ')}${more}`
 }

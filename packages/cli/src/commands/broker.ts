@@ -8,7 +8,7 @@ import { nodeClock, nodeModule } from '@klamm/base/node'
 import type { Admin } from '@klamm/client'
 import type { BrokerSettings } from '@klamm/node'
 import { Command } from 'commander'
-import { nonNegativeInteger } from '../arguments.ts'
+import { duration, nonNegativeInteger } from '../arguments.ts'
 import { parseConfigFile, warn } from '../config-file.ts'
 import { Exit } from '../exit-codes.ts'
 import { noticeLimitedView } from '../inspect.ts'
@@ -17,8 +17,13 @@ import { printRows, printStatus, write } from '../output.ts'
 import { progressOf, reassignmentsContinueNotice } from '../progress.ts'
 import { stopSignal } from '../stop-signal.ts'
 
-/** How long a stopping broker tries to transfer its partition leaderships, in ms. */
-const leadershipTransferTimeoutMs = 30_000
+/** Fits the 30 s after which most platforms kill a process, with time to flush. In ms. */
+const defaultHandOverMs = 25_000
+
+interface RunOptions {
+  readonly config?: string
+  readonly handOverTimeout?: number
+}
 
 export function brokerCommand(): Command {
   return new Command('broker')
@@ -28,14 +33,21 @@ export function brokerCommand(): Command {
       'run a broker with this config file; KLAMM_BROKER_* environment variables override its ' +
         'settings and can be used instead of it (see docs/run/several-machines.md)',
     )
+    .option(
+      '--hand-over-timeout <duration>',
+      'how long a stopping broker may hand its data and leaderships to the others (default: 25s)',
+      duration,
+    )
     .addCommand(list())
     .addCommand(drain())
     .addCommand(remove())
-    .action(async ({ config }: { readonly config?: string }, command: Command) => {
-      const hasVariables = Object.keys(process.env).some(name => name.startsWith('KLAMM_BROKER_'))
-      if (config === undefined && !hasVariables) command.help({ error: true })
-      await runBroker(config)
-    })
+    .action(
+      async ({ config, handOverTimeout = defaultHandOverMs }: RunOptions, command: Command) => {
+        const hasVariables = Object.keys(process.env).some(name => name.startsWith('KLAMM_BROKER_'))
+        if (config === undefined && !hasVariables) command.help({ error: true })
+        await runBroker(config, handOverTimeout)
+      },
+    )
 }
 
 function list(): Command {
@@ -121,7 +133,7 @@ async function drainBroker(admin: Admin, brokerId: number, options: ThrottleOpti
   await emptyBroker(admin, brokerId, { ...options, onMoved: progress.moved })
 }
 
-async function runBroker(path: string | undefined): Promise<void> {
+async function runBroker(path: string | undefined, handOverMs: number): Promise<void> {
   const isStopping = stopSignal(process, nodeClock.monotonicMs)
   // Imported lazily: this loads the whole broker, which no other command needs.
   const { brokerSettings, readBrokerFile, readEnvironment, startHostBroker, withOwnAddress } =
@@ -142,6 +154,7 @@ async function runBroker(path: string | undefined): Promise<void> {
   const stopped = new AbortController()
   const failure = Promise.withResolvers<never>()
   failure.promise.catch(() => undefined)
+  let isClean = true
   void isStopping.then(() => stopped.abort())
   try {
     const broker = await startHostBroker(settings, {
@@ -154,12 +167,14 @@ async function runBroker(path: string | undefined): Promise<void> {
         write(`ready: broker ${broker.ids?.brokerId} on ${advertisedAddressesOf(settings)}`)
       await Promise.race([isStopping, failure.promise])
     } finally {
-      await broker.stop(leadershipTransferTimeoutMs)
+      isClean = (await broker.stop(handOverMs)) === undefined
     }
   } catch (error) {
     // A stop signal while waiting for the other brokers is not a failure.
     if (!stopped.signal.aborted || error !== stopped.signal.reason) throw error
   }
+  // The broker has logged what it left behind.
+  if (!isClean) throw new Exit('failed')
 }
 
 /** The advertised addresses of the listeners. */

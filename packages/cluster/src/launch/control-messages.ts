@@ -1,7 +1,7 @@
 // The messages exchanged between a broker's worker thread or child process and its parent.
 
 import type { MessagePort } from 'node:worker_threads'
-import type { BackupClosed, BackupCloseStep } from '@klamm/broker'
+import type { BackupClosed, BackupCloseStep, LeftBehind } from '@klamm/broker'
 import type { BackupCredentials } from '@klamm/node/config/backup-option'
 import type { HostIds } from '@klamm/node/host/host-broker'
 import type { NodeState } from '@klamm/node/metrics/health'
@@ -34,7 +34,10 @@ export interface ProcessData {
 }
 
 export type ToNode =
-  | { readonly kind: 'stop'; readonly how: StopKind }
+  /** `handOverMs` replaces the usual time for `how`. */
+  | { readonly kind: 'stop'; readonly how: StopKind; readonly handOverMs?: number }
+  /** See `Broker.announceStop`. */
+  | { readonly kind: 'announceStop'; readonly how: StopKind }
   /** Requests the node's current state and metrics. */
   | { readonly kind: 'report' }
   /**
@@ -45,8 +48,6 @@ export type ToNode =
   /** Asks a broker of `startBroker` to leave its cluster, and to give that up. */
   | { readonly kind: 'leave' }
   | { readonly kind: 'stopLeaving'; readonly reason: string }
-  /** Limits the time for transferring leadership in the `stop` that follows. */
-  | { readonly kind: 'hurry'; readonly maxHandOverMs: number }
   /** The result of `backup.credentials`. */
   | { readonly kind: 'credentials'; readonly keys: BackupCredentials }
   | { readonly kind: 'credentials'; readonly problem: string }
@@ -93,6 +94,8 @@ export type FromNode =
   | { readonly kind: 'faulty' }
   | { readonly kind: 'faultQuestion'; readonly ticket: number; readonly question: FaultQuestion }
   | { readonly kind: 'failed'; readonly message: string }
-  | { readonly kind: 'stopped' }
+  /** The response to `announceStop`. */
+  | { readonly kind: 'stopAnnounced' }
+  | { readonly kind: 'stopped'; readonly left?: LeftBehind }
 
 export type FromThread = { readonly kind: 'frozen' }

@@ -41,9 +41,9 @@ export class InlineLauncher implements Launcher {
     failure.promise.catch(() => undefined)
     const log = nodeLogger(options, events.onLog)
     const { expiryClock, brokers } = this.time
-    const end = (running: Broker): Promise<void> => {
+    const end = async (running: Broker): Promise<void> => {
       brokers.delete(running)
-      return waitForEnd(running[Symbol.asyncDispose](), this.#endLimitMs ?? killLimitMs, log)
+      await waitForEnd(running[Symbol.asyncDispose](), this.#endLimitMs ?? killLimitMs, log)
     }
     // A failed broker releases its port and directory before the failure is reported.
     const failed = async (error: unknown): Promise<void> => {
@@ -70,10 +70,10 @@ export class InlineLauncher implements Launcher {
     return {
       brokerId,
       ports: portsOf(opened),
-      stop: how => {
+      stop: async how => {
         brokers.delete(opened)
         const limitMs = leadershipTransferTimeoutMs(how) + (this.#endLimitMs ?? flushLimitMs)
-        return waitForEnd(opened.stop(leadershipTransferTimeoutMs(how)), limitMs, log)
+        await waitForEnd(opened.stop(leadershipTransferTimeoutMs(how)), limitMs, log)
       },
       closeBackup: step => opened.closeBackup(step),
       kill: () => end(opened),

@@ -27,6 +27,8 @@ export interface NodeHandle {
   readonly ports: readonly number[]
   /** Resolves when the broker is ready to serve clients. */
   ready(): Promise<void>
+  /** See `Broker.announceStop`. Omitted if `stop` takes effect at once. Never rejects. */
+  announceStop?(how: StopKind): Promise<void>
   /** Transfers leaderships (unless the whole cluster stops), flushes and exits. */
   stop(how: StopKind): Promise<void>
   /** See `Broker.closeBackup`. Missing while the supervisor of an older version runs the node. */

@@ -1,7 +1,7 @@
 // The parent's handle to a node that runs in its own thread or process.
 
 import { type Clock, ConfigError } from '@klamm/base/env'
-import type { BackupClosed, BackupCloseStep } from '@klamm/broker'
+import type { BackupClosed, BackupCloseStep, LeftBehind } from '@klamm/broker'
 import type { BackupOptions } from '@klamm/node/config/backup-option'
 import { brokerName } from '@klamm/node/metrics/health'
 import type { NodeReport } from '@klamm/node/metrics/node-report'
@@ -35,6 +35,9 @@ export interface NodeHost {
  */
 export const flushLimitMs = 20_000
 
+/** How long a stop waits for a node that does not acknowledge its announcement, in ms. */
+const announceLimitMs = 5_000
+
 export class RemoteNode implements NodeHandle {
   readonly brokerId: number
   readonly started: Promise<void>
@@ -42,6 +45,8 @@ export class RemoteNode implements NodeHandle {
   readonly #clock: Clock
   readonly #ready = Promise.withResolvers<void>()
   readonly #stopped = Promise.withResolvers<void>()
+  readonly #stopAnnounced = Promise.withResolvers<void>()
+  #left: LeftBehind | undefined
   #ports: readonly number[] = []
   /** The pending report request, shared by concurrent callers. */
   #report: PromiseWithResolvers<NodeReport> | undefined
@@ -101,7 +106,11 @@ export class RemoteNode implements NodeHandle {
         case 'faultQuestion':
           this.#answer(message.ticket, events.onFaultQuestion?.(message.question) === true)
           break
+        case 'stopAnnounced':
+          this.#stopAnnounced.resolve()
+          break
         case 'stopped':
+          this.#left = message.left
           this.#stopped.resolve()
           break
         case 'notStarted': {
@@ -122,6 +131,7 @@ export class RemoteNode implements NodeHandle {
       this.#report?.reject(ended)
       this.#backupClosed?.resolve(undefined)
       for (const resolve of this.#pendingFaultAcks.splice(0)) resolve()
+      this.#stopAnnounced.resolve()
       this.#stopped.resolve()
     }
     body.handle({ onMessage, onExit })
@@ -168,13 +178,28 @@ export class RemoteNode implements NodeHandle {
     return this.#backupClosed.promise
   }
 
-  async stop(how: StopKind): Promise<void> {
+  /** What the broker could not hand over; known once `stop` has resolved. */
+  get left(): LeftBehind | undefined {
+    return this.#left
+  }
+
+  async announceStop(how: StopKind): Promise<void> {
+    if (this.#hasExited) return
+    this.#host.resume()
+    this.#host.send({ kind: 'announceStop', how })
+    const timer = this.#clock.setTimer(announceLimitMs, this.#stopAnnounced.resolve)
+    await this.#stopAnnounced.promise
+    timer.cancel()
+  }
+
+  async stop(how: StopKind, handOverMs?: number): Promise<void> {
     this.#isExitExpected = true
     // Resume first, because a paused node cannot receive the stop message.
     this.#host.resume()
-    this.#host.send({ kind: 'stop', how })
+    this.#host.send({ kind: 'stop', how, ...(handOverMs !== undefined && { handOverMs }) })
     let hasStopped = true
-    const timer = this.#clock.setTimer(leadershipTransferTimeoutMs(how) + flushLimitMs, () => {
+    const limitMs = (handOverMs ?? leadershipTransferTimeoutMs(how)) + flushLimitMs
+    const timer = this.#clock.setTimer(limitMs, () => {
       hasStopped = false
       this.#stopped.resolve()
     })

@@ -16,7 +16,6 @@ async function open(parent: NodeParent, settings: BrokerSettings): Promise<Serve
   const broker = await HostBroker.start(settings, { log, mode: 'worker' })
   broker.onIds(ids => parent.post({ kind: 'ids', ids }))
   broker.onRegistryPort(port => parent.post({ kind: 'registryPort', port }))
-  let maxHandOverMs = Number.POSITIVE_INFINITY
   const leaving = new AbortController()
   const leave = (): Promise<void> =>
     broker.leave(leaving.signal).then(
@@ -27,12 +26,12 @@ async function open(parent: NodeParent, settings: BrokerSettings): Promise<Serve
     ports: [],
     failure: broker.failure,
     ready: () => broker.ready(),
+    announceStop: () => broker.announceStop(),
     stop: ms =>
       broker
-        .stop(Math.min(ms, maxHandOverMs))
-        .catch((error: unknown) => log.error('the graceful shutdown failed', { error })),
+        .stop(ms)
+        .catch((error: unknown) => void log.error('the graceful shutdown failed', { error })),
     answer(request) {
-      if (request.kind === 'hurry') maxHandOverMs = request.maxHandOverMs
       if (request.kind === 'leave') void leave()
       if (request.kind === 'stopLeaving') leaving.abort(new TimeoutError(request.reason))
       return request.kind === 'state' ? { kind: 'state', state: broker.state() } : undefined

@@ -47,7 +47,8 @@ async function open(
   return {
     ports: portsOf(broker),
     ready: () => broker.ready(),
-    stop: ms => broker.stop(ms).catch(failed),
+    announceStop: how => broker.announceStop(how),
+    stop: ms => broker.stop(ms).catch(error => void failed(error)),
     answer(request, isStopping) {
       if (request.kind === 'faults') {
         faults.set(request.faults, broker)

@@ -2,6 +2,7 @@
 // start to the parent, answers the parent's requests, and stops the broker when asked to.
 
 import { ConfigError } from '@klamm/base/env'
+import type { LeftBehind } from '@klamm/broker'
 import { leadershipTransferTimeoutMs } from '@klamm/node/run/node-options'
 import type { FromNode, ToNode } from './control-messages.ts'
 import type { StopKind } from './launcher.ts'
@@ -22,8 +23,9 @@ export interface ServedBroker {
   /** Resolves if the broker crashes. Omitted if the broker reports that to the parent itself. */
   readonly failure?: Promise<Error>
   ready(): Promise<unknown>
+  announceStop(how: StopKind): void
   /** Called at most once. Never rejects. */
-  stop(leadershipTransferMs: number): Promise<void>
+  stop(handOverMs: number): Promise<LeftBehind | undefined>
   /** Returns the reply to a request, if there is one. */
   answer(request: ToNode, isStopping: boolean): FromNode | undefined
 }
@@ -47,15 +49,20 @@ export async function serveParent(
     },
   )
   let isStopping = false
-  const stop = async (how: StopKind): Promise<void> => {
+  const stop = async (handOverMs: number): Promise<void> => {
     if (isStopping) return
     isStopping = true
-    await broker.stop(leadershipTransferTimeoutMs(how))
-    parent.post({ kind: 'stopped' })
+    const left = await broker.stop(handOverMs)
+    parent.post({ kind: 'stopped', ...(left && { left }) })
     parent.leave()
   }
   parent.listen(message => {
-    if (message.kind === 'stop') return void stop(message.how)
+    if (message.kind === 'stop')
+      return void stop(message.handOverMs ?? leadershipTransferTimeoutMs(message.how))
+    if (message.kind === 'announceStop') {
+      broker.announceStop(message.how)
+      return parent.post({ kind: 'stopAnnounced' })
+    }
     const reply = broker.answer(message, isStopping)
     if (reply !== undefined) parent.post(reply)
   })

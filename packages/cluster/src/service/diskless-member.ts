@@ -111,7 +111,7 @@ export class DisklessMember implements Member {
   }
 
   /** It stores nothing, so it has nothing to hand over. */
-  async stop(): Promise<void> {
+  async stop(): Promise<undefined> {
     this.#portRetry?.cancel()
     await using _server = await this.#server
     await this.#watch[Symbol.asyncDispose]()

@@ -3,6 +3,7 @@
 
 import { createLogger, launchOptions, nodeClock } from '@klamm/base/node'
 import { SafeWorker } from '@klamm/base/safe-worker'
+import type { LeftBehind } from '@klamm/broker'
 import type { HostIds } from '@klamm/node/host/host-broker'
 import type { NodeState } from '@klamm/node/metrics/health'
 import { threadLimits } from '@klamm/node/run/memory-budget'
@@ -32,18 +33,11 @@ export interface HostHandle {
   state(): Promise<NodeState>
   /** See `Broker.leave`. */
   leave(signal: AbortSignal): Promise<void>
-  /**
-   * Stops the broker gracefully: it transfers its partition leaderships, flushes and exits.
-   * `maxHandOverMs` can shorten the time for the transfer.
-   */
-  stop(maxHandOverMs: number): Promise<void>
+  /** See `Broker.announceStop`. */
+  announceStop(): void
+  /** See `Broker.stop`. */
+  stop(handOverMs: number): Promise<LeftBehind | undefined>
 }
-
-/**
- * How long a broker in `inline` mode (on the service's event loop) tries to transfer its partition
- * leaderships at shutdown, in ms.
- */
-const leadershipTransferTimeoutMs = 10_000
 
 /** How long a broker's thread has to say why it has not left in time, in ms. */
 const stopLeavingMs = 200
@@ -98,9 +92,10 @@ async function inThread(host: BrokerSettings, events: HostEvents): Promise<HostH
       return asked.promise
     },
     leave: signal => leaveInThread(worker, signal),
-    stop(maxHandOverMs) {
-      worker.postMessage({ kind: 'hurry', maxHandOverMs } satisfies ToNode)
-      return node.stop('alone')
+    announceStop: () => void node.announceStop('alone'),
+    async stop(handOverMs) {
+      await node.stop('alone', handOverMs)
+      return node.left
     },
   }
 }
@@ -142,7 +137,8 @@ async function inline(settings: BrokerSettings, events: HostEvents): Promise<Hos
   const broker = await HostBroker.start(settings, { log })
   broker.onIds(events.onIds)
   broker.onRegistryPort(events.onRegistryPort)
-  const stop = (ms: number): Promise<void> => waitForEnd(broker.stop(ms), ms + flushLimitMs, log)
+  const stop = (ms: number): Promise<LeftBehind | undefined> =>
+    waitForEnd(broker.stop(ms), ms + flushLimitMs, log)
   void broker.failure.then(async error => {
     // Ignore errors from stopping the broker. They only follow from `error`, which is reported
     // next.
@@ -153,6 +149,7 @@ async function inline(settings: BrokerSettings, events: HostEvents): Promise<Hos
     ready: () => broker.ready(),
     state: async () => broker.state(),
     leave: signal => broker.leave(signal),
-    stop: maxHandOverMs => stop(Math.min(maxHandOverMs, leadershipTransferTimeoutMs)),
+    announceStop: () => broker.announceStop(),
+    stop,
   }
 }

@@ -3,6 +3,7 @@
 
 import { ConfigError, Deadline, Notifier } from '@klamm/base/env'
 import { nodeClock } from '@klamm/base/node'
+import type { LeftBehind } from '@klamm/broker'
 import { brokerName } from '@klamm/node/metrics/health'
 import {
   type BrokerStatus,
@@ -55,6 +56,8 @@ export class HostMember implements Member {
   #vacancy = 'it is starting'
   #following: Promise<void> | undefined
   #closingSinceMs: number | undefined
+  /** Whether another process of the host goes on after this one has stopped the broker. */
+  #isTakenOver = false
 
   private constructor(options: HostOptions) {
     const { settings } = options
@@ -127,35 +130,44 @@ export class HostMember implements Member {
   announceClosing(): void {
     this.#closingSinceMs ??= nodeClock.monotonicMs()
     this.#link?.announceClosing()
+    // Other processes of the host may need the broker for as long as this one takes to close.
+    if (this.#owned?.server.isNeeded === false) this.#owned.broker.beginHandOver()
   }
 
-  async stop(options: StopOptions): Promise<void> {
+  async stop(options: StopOptions): Promise<LeftBehind | undefined> {
+    let left: LeftBehind | undefined
+    try {
+      await this.#prepareStop(options)
+    } finally {
+      left = await this.#release(options)
+    }
+    // The process that takes the broker over has its data directory.
+    return this.#isTakenOver ? undefined : left
+  }
+
+  async #prepareStop(options: StopOptions): Promise<void> {
     const { leave, timeoutMs, signal } = options
     const { log } = this.#options
-    try {
-      if (leave) await this.#untilSettled(options)
-      this.#stopped.abort()
-      this.#link?.close()
-      await this.#following
-      const owned = this.#owned
-      if (owned === undefined) {
-        if (leave) log.info('the broker does not leave yet: another process of this host runs it')
-        return
-      }
-      using drain = new Deadline(nodeClock, timeoutMs ?? defaultDrainMs, 'draining', signal)
-      await owned.server.drain(this.#closingSinceMs ?? 0, drain.signal)
-      const { isNeeded } = owned.server
-      owned.broker.announceStop()
-      if (leave && isNeeded)
-        log.info('the broker does not leave yet: another process of this host takes it over')
-      else if (leave) {
-        using limit = new Deadline(nodeClock, timeoutMs ?? defaultLeaveMs, 'leaving', signal)
-        await owned.broker.leave(limit.signal)
-      }
-      await owned.broker.letGroupsRebalance(options)
-    } finally {
-      await this.#release(options.handOverUntilMs)
+    if (leave) await this.#untilSettled(options)
+    this.#stopped.abort()
+    this.#link?.close()
+    await this.#following
+    const owned = this.#owned
+    if (owned === undefined) {
+      if (leave) log.info('the broker does not leave yet: another process of this host runs it')
+      return
     }
+    using drain = new Deadline(nodeClock, timeoutMs ?? defaultDrainMs, 'draining', signal)
+    await owned.server.drain(this.#closingSinceMs ?? 0, drain.signal)
+    this.#isTakenOver = owned.server.isNeeded
+    owned.broker.announceStop()
+    if (leave && this.#isTakenOver)
+      log.info('the broker does not leave yet: another process of this host takes it over')
+    else if (leave) {
+      using limit = new Deadline(nodeClock, timeoutMs ?? defaultLeaveMs, 'leaving', signal)
+      await owned.broker.leave(limit.signal)
+    }
+    await owned.broker.letGroupsRebalance(options)
   }
 
   async #start(): Promise<void> {
@@ -276,16 +288,16 @@ export class HostMember implements Member {
       await this.#changed.wait(undefined, limit.signal).catch(() => undefined)
   }
 
-  async #release(handOverUntilMs?: number): Promise<void> {
+  async #release(options?: StopOptions): Promise<LeftBehind | undefined> {
     using _use = this.#use
     this.#link?.close()
-    if (this.#owned === undefined) return
+    if (this.#owned === undefined) return undefined
     const { lock, broker, server } = this.#owned
     // In reverse order: the others must find the lock free when their connections close.
     await using _server = server
     using _lock = lock
     try {
-      await broker.stop(handOverUntilMs)
+      return await broker.stop(options)
     } finally {
       server.withdraw()
     }

@@ -2,6 +2,7 @@
 // process of this host, or, without a disk, only the cluster.
 
 import type { Network } from '@klamm/base/env'
+import type { LeftBehind } from '@klamm/broker'
 import type { HostIds } from '@klamm/node/host/host-broker'
 import type { ClusterHealth } from '@klamm/node/metrics/health'
 import type { PeerAddresses } from '@klamm/node/settings/peer-addresses'
@@ -11,7 +12,8 @@ export interface ServiceHealth {
   /** For a liveness probe: false only if the broker crashed and cannot be restarted. */
   readonly isLive: boolean
   /**
-   * For a readiness probe: the broker is serving clients, and all its replicas are in sync. An
+   * For a readiness probe: the broker is serving clients, and all its replicas are in sync. A new
+   * instance is ready once the data has been copied, so that the older instances may stop. An
    * instance without a disk is ready while it reaches its cluster and that has a controller.
    */
   readonly isReady: boolean
@@ -34,7 +36,7 @@ export interface CloseLimits {
   readonly handlersMs?: number
   /** Ends all waiting. The broker still stops in order. */
   readonly signal?: AbortSignal
-  /** When the stopping broker gives up transferring its leaderships, on the monotonic clock. */
+  /** When the stopping broker gives up its hand-over, on the monotonic clock. */
   readonly handOverUntilMs?: number
 }
 
@@ -72,8 +74,8 @@ export interface Member {
   metrics(): Promise<string>
   /** The process has begun to shut down, but its clients still work. */
   announceClosing(): void
-  /** Called once, when the clients have closed. */
-  stop(options: StopOptions): Promise<void>
+  /** Called once, when the clients have closed. Resolves with what was not handed over. */
+  stop(options: StopOptions): Promise<LeftBehind | undefined>
 }
 
 /** What the processes of a host know about their broker. Plain data. */

@@ -3,6 +3,7 @@
 
 import { type Logger, untilAborted } from '@klamm/base/env'
 import { createLogger, nodeClock, systemRandom } from '@klamm/base/node'
+import type { LeftBehind } from '@klamm/broker'
 import { registryAddress } from '@klamm/node/config/registry-option'
 import { withOwnAddress } from '@klamm/node/join/own-address'
 import { brokerHealth, clusterHealth, type NodeState } from '@klamm/node/metrics/health'
@@ -12,7 +13,7 @@ import { Supervisor } from '../auto-restart/supervisor.ts'
 import { localRegistryUrls } from '../clients/local-access.ts'
 import { reportTimeoutMs } from '../launch/node-state.ts'
 import type { BrokerMode, HostHandle } from './host-launch.ts'
-import type { BrokerStatus, BrokerView, ServiceHealth, StopOptions } from './member.ts'
+import type { BrokerStatus, BrokerView, CloseLimits, ServiceHealth, StopOptions } from './member.ts'
 
 export interface HostOptions {
   readonly mode: BrokerMode
@@ -36,6 +37,12 @@ interface OwnBrokerOptions extends HostOptions {
  * coordinator, and doing so in the middle of that rebalance would force a second one.
  */
 const rebalanceGraceMs = 1_000
+
+/**
+ * How long the hand-over of `close` may take, in ms. The usual time fits the 30 s after which most
+ * platforms kill a process. A short `timeoutMs` is meant for handlers, and does not cut it short.
+ */
+const handOverMs = { usual: 25_000, least: 10_000 }
 
 export class OwnBroker implements BrokerView {
   readonly #options: OwnBrokerOptions
@@ -119,6 +126,11 @@ export class OwnBroker implements BrokerView {
     return metricsText(report === undefined ? [] : [report])
   }
 
+  /** Lets the hand-over run while the process finishes its requests and jobs. */
+  beginHandOver(): void {
+    this.#host?.announceStop()
+  }
+
   announceStop(): void {
     this.#update({ phase: 'stopping' })
   }
@@ -145,11 +157,17 @@ export class OwnBroker implements BrokerView {
     await nodeClock.sleep(Math.min(leftMs, timeoutMs ?? leftMs), signal).catch(() => undefined)
   }
 
-  async stop(handOverUntilMs = Number.POSITIVE_INFINITY): Promise<void> {
+  async stop(limits: Partial<CloseLimits> = {}): Promise<LeftBehind | undefined> {
     await this.#supervisor.close()
     await using _server = this.#server
-    await this.#host?.stop(Math.max(1, handOverUntilMs - nodeClock.monotonicMs()))
+    const { handOverUntilMs, timeoutMs = handOverMs.usual } = limits
+    const leftMs =
+      handOverUntilMs === undefined
+        ? Math.max(timeoutMs, handOverMs.least)
+        : handOverUntilMs - nodeClock.monotonicMs()
+    const left = await this.#host?.stop(Math.max(1, leftMs))
     this.#host = undefined
+    return left
   }
 
   async #launch(): Promise<void> {

@@ -26,7 +26,7 @@ export interface ReadyOptions {
 export interface ServiceCloseOptions {
   /**
    * How long each step may take, in ms. Default: 30 s for queue workers, 5 s for consumers and for
-   * producers, and 60 s for leaving.
+   * producers, 60 s for leaving, and 25 s for the broker's hand-over, which gets at least 10 s.
    */
   readonly timeoutMs?: number | undefined
   /**
@@ -175,6 +175,9 @@ export class ServiceBroker implements AsyncDisposable {
    * finish their handlers; unfinished jobs return to their queues without using an attempt.
    * Producers then have another `timeoutMs` to flush. This method may be called more than once, and
    * from inside a consumer's handler.
+   *
+   * If the cluster goes on, and the broker must stop with the last complete copy of a partition, it
+   * logs an error and sets `process.exitCode` to 1. Keep its data directory then.
    */
   async close(options: ServiceCloseOptions = {}): Promise<void> {
     const { timeoutMs, leave = false } = options
@@ -187,7 +190,7 @@ export class ServiceBroker implements AsyncDisposable {
   /**
    * Shuts the process down on SIGTERM or SIGINT. `health()` stops being ready; then `before`,
    * `close` and `after` run, in this order, and the process exits. The exit code is 1 if a step
-   * failed or `timeoutMs` has passed. A second signal exits at once, with 130 or 143.
+   * failed, `timeoutMs` has passed, or the broker could not hand its data over. A second signal exits at once, with 130 or 143.
    */
   closeOnSignal(options: CloseOnSignalOptions = {}): void {
     if (this.#closed !== undefined) throw this.#closedError('wait for a signal')
@@ -225,7 +228,10 @@ export class ServiceBroker implements AsyncDisposable {
     await clientsClosed
     for (const wait of this.#waits ?? []) wait.abort()
     this.#waits = undefined
-    await this.#member.stop({ ...limits, consumerClosedMs: this.#consumerClosedMs })
+    const left = await this.#member.stop({ ...limits, consumerClosedMs: this.#consumerClosedMs })
+    // Not a rejection, which would skip the rest of the caller's shutdown. A program that goes on
+    // after closing the last broker of its cluster, such as a test, has not failed.
+    if (left !== undefined && (left.hasSurvivors || this.#isExiting)) process.exitCode ||= 1
   }
 
   /** Resolves with false if `limit` aborts or the broker closes first. */

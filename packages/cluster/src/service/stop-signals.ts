@@ -57,6 +57,9 @@ const sameSignalMs = 300
 /** The parts of `timeoutMs` that `before` may use, and that are kept for the stop and `after`. */
 const shares = { before: 1 / 3, stop: 1 / 4 }
 
+/** The hand-over leaves `after` half of the stop's share, or this many ms if that is less. */
+const afterMs = 5_000
+
 /** How long a worker needs to return a job whose handler ignores its abort signal, in ms. */
 const abortGraceMs = 1_200
 
@@ -125,7 +128,8 @@ async function shutDown(
       const leftMs = Math.max(0, stopAtMs - clock.monotonicMs())
       // When time is short, handlers still get a moment before they are aborted.
       const handlersMs = Math.max(leftMs / 8, (leave ? leftMs / 2 : leftMs) - abortGraceMs)
-      const handOverUntilMs = stopAtMs + (timeoutMs * shares.stop) / 2
+      const stopMs = timeoutMs * shares.stop
+      const handOverUntilMs = stopAtMs + stopMs - Math.min(stopMs / 2, afterMs)
       return close({ timeoutMs: leftMs, handlersMs, leave, signal: stop.signal, handOverUntilMs })
     },
     after: () => runStep(after, clock, undefined),

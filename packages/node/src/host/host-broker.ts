@@ -3,7 +3,7 @@
 import { accessSync, constants, mkdirSync } from 'node:fs'
 import { ConfigError, type Logger, type StorageEngine, type Timer } from '@klamm/base/env'
 import { nodeClock, SocketNetwork, systemRandom, systemSecrets } from '@klamm/base/node'
-import { type Broker, newUsers } from '@klamm/broker'
+import { type Broker, type LeftBehind, newUsers } from '@klamm/broker'
 import { tuningOf } from '@klamm/broker/config'
 import { warnOfIgnoredConfigs } from '../config/ignored-configs.ts'
 import { isUnused } from '../directory/first-start.ts'
@@ -54,7 +54,7 @@ export class HostBroker {
   #broker: Broker | undefined
   #error: Error | undefined
   #waitingLog: Timer | undefined
-  #stopping: Promise<void> | undefined
+  #stopping: Promise<LeftBehind | undefined> | undefined
 
   private constructor(log: Logger) {
     this.#log = log
@@ -135,14 +135,19 @@ export class HostBroker {
     await this.#broker?.leave(signal)
   }
 
+  /** See `Broker.announceStop`. */
+  announceStop(): void {
+    this.#broker?.announceStop('alone')
+  }
+
   /** Shuts down gracefully. See `Broker.stop` for the meaning of `handOverMs`. */
-  stop(handOverMs: number): Promise<void> {
+  stop(handOverMs: number): Promise<LeftBehind | undefined> {
     this.#waitingLog?.cancel()
     this.#stopped.abort(new Error('the broker stopped before it was ready'))
     this.#stopping ??= this.#opened.then(
       async () => {
         await this.#membership[Symbol.asyncDispose]()
-        await this.#broker?.stop(handOverMs)
+        return await this.#broker?.stop(handOverMs)
       },
       () => undefined,
     )

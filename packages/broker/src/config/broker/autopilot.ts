@@ -18,6 +18,13 @@ export const autopilotConfigs = {
     update: 'clusterOnly',
     doc: 'With the autopilot, at most this many brokers store data. The others stand by.',
   },
+  'klamm.autopilot.deploy.window.ms': {
+    type: 'long',
+    default: '7200000',
+    min: 0,
+    update: 'clusterOnly',
+    doc: 'How long new brokers keep their standby replicas if the older brokers stay. With 0, new brokers get none, and are ready without them.',
+  },
   'klamm.autopilot.enable': {
     type: 'boolean',
     default: 'false',
@@ -29,7 +36,7 @@ export const autopilotConfigs = {
     default: '1',
     min: 1,
     update: 'clusterOnly',
-    doc: 'With the autopilot, a new cluster creates its first topic once this many brokers serve, or three.',
+    doc: 'With the autopilot, a new cluster creates its first topic once this many brokers serve, or three. Health reports fewer data brokers, unless the others have left.',
   },
   'klamm.autopilot.replace.after.ms': {
     type: 'long',

@@ -1,23 +1,27 @@
 // The autopilot of one controller (decision 67). From the metadata, the brokers' sessions and the
 // state of the quorum, it decides the next steps toward a replicated, balanced cluster.
 
+import { assert } from '@klamm/base'
 import type { ConfigChange } from '@klamm/raft'
 import { type AutopilotConfig, autopilotConfig } from '../../config/autopilot-config.ts'
 import { brokerValue } from '../../config/effective.ts'
 import { isTrue } from '../../config/topic-config.ts'
 import { retireBrokerIds } from '../controller/broker-ids.ts'
 import { type ControllerState, layersOf } from '../controller/state.ts'
-import type { HandOver } from '../controller/types.ts'
 import type { MetadataImage } from '../image/image.ts'
 import type { MetadataRecord } from '../records/records.ts'
+import { DeployWindow, successorsOf } from './arrivals.ts'
 import { chooseDataBrokers, type DataBrokers } from './data-brokers.ts'
+import { historyRecords } from './decision-history.ts'
 import { followDefaults } from './defaults.ts'
 import { evenOut } from './even-out.ts'
-import { journalRecords } from './journal.ts'
-import { Layout } from './layout.ts'
+import { expectedSize, shortfallOf } from './expected-size.ts'
+import { handOverOf } from './hand-over.ts'
+import { type Brokers, Layout } from './layout.ts'
 import { Attendance, isFit, isGone, lowest, type Member, type Members, stays } from './members.ts'
 import { type Repair, repair } from './repair.ts'
 import {
+  type Arrivals,
   configRecord,
   type Decision,
   type Roles,
@@ -56,19 +60,23 @@ interface Work extends Repair {
   readonly moves: readonly Decision[]
 }
 
+/** What one plan has established. */
 interface Round extends AutopilotInput {
   readonly state: ControllerState
   readonly config: AutopilotConfig
   readonly members: Members
   readonly data: DataBrokers
   readonly voterIds: readonly number[]
+  /** The voters that the quorum should have. */
   readonly wanted: readonly number[]
+  readonly arrivals: Arrivals
   readonly work: Work
 }
 
 export class Autopilot {
   readonly #attendance = new Attendance()
   readonly #voterChanges = new VoterChanges()
+  readonly #deployWindow = new DeployWindow()
   /** The last work, with everything that it was computed from. */
   #last: { readonly inputs: readonly unknown[]; readonly work: Work } | undefined
 
@@ -85,34 +93,53 @@ export class Autopilot {
     const isUnheard = ({ id, isActive }: Member) => isActive && heartbeats.intent(id) === undefined
     if ([...present.values()].some(isUnheard)) return { ...noPlan, wakeMs }
     const { holders } = image.topics
-    const current = storedAutopilot(image).roles?.data ?? [...holders, ...voterIds]
+    const before = storedAutopilot(image).roles
+    const current = before?.data ?? [...holders, ...voterIds]
     const { members, lastId } = withLastStaying(present, current, [...holders, ...voterIds])
     const most = config.dataBrokers
     const data = chooseDataBrokers({ members: [...members.values()], current, holders, most })
     const wanted = wantedVoters(members, data.ids, voterIds)
-    const work = this.#work(state, members, data.ids)
-    const round = { ...input, state, config, members, data, voterIds, wanted, work }
-    const { change, wakeMs: pollMs } = this.#voterChanges.next(
-      members,
-      wanted,
-      input.quorum,
-      input.nowMs,
-    )
-    for (const member of members.values()) {
-      const answer = member.id === lastId ? 'last' : handOverOf(round, member, pollMs === undefined)
-      heartbeats.answer(member.id, answer)
-    }
+    const hasTopics = image.topics.size > 0
+    const { nowMs } = input
+    const arrivals = this.#deployWindow.arrivals({ before, members, config, hasTopics, nowMs })
+    const successors = successorsOf(arrivals, members, config).map(({ id }) => id)
+    const work = this.#work(state, { members, data: data.ids, successors })
+    if (work.copying.size === 0) this.#deployWindow.copied(arrivals, nowMs)
+    const round = { ...input, state, config, members, data, voterIds, wanted, arrivals, work }
+    const plan = this.#planOf(round, lastId)
+    const times = [plan.wakeMs, wakeMs, this.#deployWindow.endMs(config)].flatMap(ms => ms ?? [])
+    return { ...plan, wakeMs: times.length === 0 ? undefined : Math.min(...times) }
+  }
+
+  /** Also answers the brokers that want to go. `lastId` is refused, because it must stay. */
+  #planOf(round: Round, lastId: number | undefined): Plan {
+    const { state, members, data, wanted, voterIds, work, quorum } = round
+    const { image, heartbeats } = state
+    const { change, wakeMs } = this.#voterChanges.next(members, wanted, quorum, round.nowMs)
     const forgotten = [...members.values()].filter(each => mayForget(round, each))
-    const blocked = [...work.blocked]
-      .filter(([id]) => id < 0 || isGone(members.get(id)))
-      .map(([, decision]) => decision)
+    const roles = rolesOf(round, forgotten)
+    const facts = {
+      members,
+      repair: work,
+      storing: new Set([...image.topics.holders, ...data.ids]),
+      stopping: roles.stopping,
+      voterIds,
+      wantedVoterIds: wanted,
+      isQuorumChanging: quorum.configurationIndex > quorum.commitIndex,
+      areVotersSettled: wakeMs === undefined,
+    }
+    for (const member of members.values())
+      heartbeats.answer(member.id, member.id === lastId ? 'last' : handOverOf(facts, member))
+    // A broker that may return is no problem yet, even if its replicas cannot move.
+    const stuck = [...work.blocked].filter(([id]) => id < 0 || isGone(members.get(id)))
+    const blocked = [...shortfallOf(roles.expected, data.ids), ...stuck.map(([, each]) => each)]
     const events = [
       ...data.decisions,
       ...work.decisions,
       ...(change === undefined ? [] : [voterDecision(round, change)]),
       ...forgotten.map(forgetDecision),
     ]
-    const journal = journalRecords(image, { events, moves: work.moves, blocked }, input.wallMs)
+    const history = historyRecords(image, { events, moves: work.moves, blocked }, round.wallMs)
     return {
       records: [
         ...work.records,
@@ -121,36 +148,42 @@ export class Autopilot {
           image,
           forgotten.map(({ id }) => id),
         ),
-        ...storedRecords(image, { roles: rolesOf(round, forgotten) }),
-        ...journal.records,
+        ...storedRecords(image, { roles }),
+        ...history.records,
       ],
       voterChange: change,
-      decisions: journal.decisions,
-      wakeMs: pollMs ?? wakeMs,
+      decisions: history.decisions,
+      wakeMs,
     }
   }
 
-  #work(state: ControllerState, members: Members, data: readonly number[]): Work {
+  #work(state: ControllerState, brokers: Brokers): Work {
+    const { members, data, successors } = brokers
     const { topics, configs } = state.image
-    const inputs = [topics, configs, JSON.stringify([data, ...members.values()])]
+    const inputs = [topics, configs, JSON.stringify([data, successors, ...members.values()])]
     if (this.#last?.inputs.every((each, i) => each === inputs[i])) return this.#last.work
-    const work = workOf(state, members, data)
+    const work = workOf(state, brokers)
     this.#last = { inputs, work }
     return work
   }
 }
 
-function workOf(state: ControllerState, members: Members, data: readonly number[]): Work {
-  const layout = new Layout(state, members, data)
+function workOf(state: ControllerState, brokers: Brokers): Work {
+  const layout = new Layout(state, brokers)
   const repaired = repair(layout)
-  const defaults = followDefaults(state, Math.max(1, data.length))
+  const defaults = followDefaults(state, Math.max(1, brokers.data.length))
   // Both may change the same partition. The defaults go first, so min ISR falls before replicas do.
   if (defaults.records.length > 0) return { ...repaired, ...defaults, moves: [] }
   if (!repaired.isBusy && layout.data.every(each => each.isSettled && stays(each))) {
     evenOut(layout, isTrue(brokerValue('auto.leader.rebalance.enable', layersOf(state))))
   }
   const moves = [...layout.decisions.values()]
-  return { ...repaired, records: layout.records, decisions: [], moves }
+  return {
+    ...repaired,
+    records: [...layout.records, ...layout.markRecords()],
+    decisions: [],
+    moves,
+  }
 }
 
 /**
@@ -168,17 +201,6 @@ function withLastStaying(members: Members, data: readonly number[], holding: rea
   return { members: new Map(members).set(last.id, { ...last, intent: 'stay' }), lastId: last.id }
 }
 
-function handOverOf(round: Round, { id, intent }: Member, areVotersSettled: boolean): HandOver {
-  const { state, data, wanted, voterIds, work, quorum } = round
-  if (intent === 'stay') return 'none'
-  if (work.draining.has(id)) return 'moving'
-  const isChanging = quorum.configurationIndex > quorum.commitIndex
-  if (isChanging || (voterIds.includes(id) && !wanted.includes(id))) return 'waiting'
-  if (intent === 'stop') return areVotersSettled || !voterIds.includes(id) ? 'done' : 'waiting'
-  const isFree = !state.image.topics.holders.has(id) && !voterIds.includes(id)
-  return isFree && !data.ids.includes(id) ? 'done' : 'waiting'
-}
-
 /** A broker is forgotten only when it has neither a replica nor a vote (PILOT-4). */
 function mayForget({ state, data, voterIds, quorum, nowMs }: Round, member: Member): boolean {
   const { id, intent, isActive, isExpired, hasEnded } = member
@@ -192,6 +214,7 @@ function mayForget({ state, data, voterIds, quorum, nowMs }: Round, member: Memb
 }
 
 function forgetRecords({ cluster, configs }: MetadataImage, brokerId: number): MetadataRecord[] {
+  assert(!cluster.isActive(brokerId), 'a broker that serves is not forgotten')
   const names = [...configs.of('broker', `${brokerId}`).keys()]
   return [
     { kind: 'unregisterBroker', brokerId, brokerEpoch: cluster.broker(brokerId)?.epoch ?? -1 },
@@ -215,13 +238,15 @@ function voterDecision({ wanted }: Round, { kind, voter }: ConfigChange): Decisi
   return { action, reason }
 }
 
-function rolesOf(round: Round, forgotten: readonly Member[]): Roles {
-  const { state, config, members, data, wanted, voterIds, work, wallMs } = round
+function rolesOf(round: Round, forgotten: readonly Member[]): Required<Roles> {
+  const { state, config, members, data, wanted, voterIds, arrivals, work, wallMs } = round
   const before = storedAutopilot(state.image).roles
   const all = [...members.values()].filter(each => !forgotten.includes(each))
   const idsOf = (has: (member: Member) => boolean) => all.filter(has).map(({ id }) => id)
+  // A broker that merely takes over a vote from a running one adds no redundancy.
   const lacksVotes = voterIds.filter(id => members.get(id)?.isActive).length < wanted.length
   const getsVote = (id: number) => lacksVotes && wanted.includes(id) && !voterIds.includes(id)
+  // Only a cluster that has never had its brokers waits for them.
   const isNew = before === undefined ? state.image.topics.size === 0 : before.awaited > 0
   const expected = Math.min(config.expectedBrokers, config.dataBrokers, fullReplication)
   const serving = data.ids.filter(id => members.get(id)?.isActive).length
@@ -234,6 +259,12 @@ function rolesOf(round: Round, forgotten: readonly Member[]): Roles {
       return before?.away.find(each => each.brokerId === brokerId) ?? { brokerId, sinceMs: wallMs }
     }),
     awaited: isNew && serving < expected ? expected : 0,
+    stopping: idsOf(({ id, isActive, intent }) => {
+      return intent !== 'stay' || (!isActive && before?.stopping?.includes(id) === true)
+    }),
+    expected: expectedSize(before, data.ids, members, config),
+    arrivals,
+    copying: idsOf(({ id }) => work.copying.has(id)),
   }
 }
 
@@ -242,7 +273,7 @@ function pause(image: MetadataImage, { id }: Member, wallMs: number): Plan {
   const blocked = [
     { action: 'the autopilot waits', reason: `broker ${id} runs an earlier release` },
   ]
-  const { records, decisions } = journalRecords(image, { events: [], moves: [], blocked }, wallMs)
+  const { records, decisions } = historyRecords(image, { events: [], moves: [], blocked }, wallMs)
   return {
     ...noPlan,
     records: [...storedRecords(image, { roles: undefined }), ...records],

@@ -1,6 +1,7 @@
 // Chooses the brokers that store data: as many zones as possible, and then the lowest ids. Those
 // are the oldest instances, which an autoscaler stops last.
 
+import { assert } from '@klamm/base'
 import { countInZone, isFit, isGoing, isGone, lowest, type Member, stays } from './members.ts'
 import type { Decision } from './stored.ts'
 
@@ -10,6 +11,7 @@ export interface DataBrokerInput {
   readonly current: readonly number[]
   /** The brokers that have a replica. */
   readonly holders: ReadonlySet<number>
+  /** The value of klamm.autopilot.data.brokers. */
   readonly most: number
 }
 
@@ -32,6 +34,7 @@ export function chooseDataBrokers(input: DataBrokerInput): DataBrokers {
   const standbys = () => members.filter(each => isFit(each) && !data.includes(each))
   const bestStandby = (out?: Member) => {
     const others = data.filter(each => each !== out)
+    // One that has replicas already takes over without copying.
     return lowest(standbys(), each => [countInZone(each, others), !holders.has(each.id)])
   }
   while (data.length > most) {
@@ -45,9 +48,13 @@ export function chooseDataBrokers(input: DataBrokerInput): DataBrokers {
   for (let taken = bestStandby(); taken && data.length < most; taken = bestStandby()) {
     change(undefined, taken, `fewer than ${most} brokers store data`)
   }
+  // The cluster shrinks only while a data broker remains to take the replicas.
   if (data.some(stays)) for (const out of data.filter(isGone)) change(out, undefined, whyGoing(out))
-  const better = data.every(stays) ? improvement(data, standbys(), holders) : undefined
+  // A stopping broker has seconds to hand over, so no optional move competes with it.
+  const isCalm = data.every(stays) && members.every(each => !each.isActive || stays(each))
+  const better = isCalm ? improvement(data, standbys(), holders) : undefined
   if (better !== undefined) change(...better)
+  assert(data.length <= most, 'at most klamm.autopilot.data.brokers brokers store data')
   const silent = data.find(({ isActive }) => !isActive)
   return {
     ids: data.map(({ id }) => id).sort((a, b) => a - b),

@@ -29,6 +29,7 @@ export function followDefaults(
   const { image } = state
   const layers = layersOf(state)
   const before = storedAutopilot(image).defaults ?? {}
+  // A min ISR of 2 waits for the copies, and then stays while replicas lag: that is its purpose.
   const wasTwo = (before[level] ?? brokerValue(minIsr, layers)) === '2'
   const isTwo = dataCount >= fullReplication && (wasTwo || isFullyReplicated(state))
   const values = {
@@ -40,6 +41,7 @@ export function followDefaults(
   const decisions: Decision[] = []
   for (const [name, wanted] of Object.entries(values)) {
     const dynamic = layers.brokerDefault.get(name)
+    // A value that the autopilot has not set is a user's.
     if (dynamic !== undefined && dynamic !== before[name]) continue
     const value = usersValue(state, name) === undefined ? wanted : undefined
     if (value !== undefined) defaults[name] = value

@@ -1,23 +1,25 @@
 // Evens out replicas and leaders among the data brokers. Each change improves, in this order, the
 // spread over zones, the balance of one topic, or the balance of all topics. So the changes end.
 
-import type { Layout, Place, Tally } from './layout.ts'
+import { type Layout, type Place, regularOf, type Tally } from './layout.ts'
 import { lowest } from './members.ts'
 
 /** Call only when no replica is being moved, and all data brokers have settled. */
 export function evenOut(layout: Layout, movesLeaders: boolean): void {
+  // A user has chosen the brokers of a pinned topic, and a partition that lags needs no more work.
   const places = layout.places.filter(
     ({ policy, partition }) =>
       !policy.isPinned && partition.isr.length === partition.replicas.length,
   )
   for (const place of places) if (!layout.isRoundFull) evenReplicas(layout, place)
-  if (layout.records.length > 0 || !movesLeaders) return
+  // Moving replicas changes the leaders too, so those come afterwards.
+  if (!layout.isIdle || !movesLeaders) return
   for (const place of places) if (!layout.isRoundFull) evenLeader(layout, place)
 }
 
 function evenReplicas(layout: Layout, place: Place): void {
-  const { replicas } = place.partition
-  const main = place.policy.main?.partitions[place.index]?.replicas
+  const replicas = regularOf(place)
+  const main = layout.mainReplicas(place)
   const moves = layout.targets(place).flatMap(taken =>
     layout.data
       .filter(({ id }) => replicas.includes(id))
@@ -35,11 +37,12 @@ function evenReplicas(layout: Layout, place: Place): void {
 }
 
 function evenLeader(layout: Layout, place: Place): void {
-  const { replicas, leader } = place.partition
+  const { leader } = place.partition
+  const replicas = regularOf(place)
   const [preferred = leader] = replicas
   const mayLead = (id: number) => layout.isData(id) && layout.members.get(id)?.isFull === false
   const tallies = [place.load.leaders, layout.load.leaders]
-  const main = place.policy.main?.partitions[place.index]?.replicas
+  const main = layout.mainReplicas(place)
   const options = replicas.filter(mayLead).map(id => {
     if (place.policy.main !== undefined) return { id, gains: [id === main?.[0] ? 1 : 0] }
     return { id, gains: gainsOf(tallies, preferred, id) }

@@ -15,6 +15,7 @@ export const settleMs = 10_000
 export interface Member {
   readonly id: number
   readonly zone: string | undefined
+  /** From its latest heartbeat to this controller; `stay` if there was none. */
   readonly intent: Intent
   /** Registered, unfenced and not shutting down. */
   readonly isActive: boolean
@@ -26,6 +27,7 @@ export interface Member {
   readonly isExpired: boolean
   /** Whether its process has exited or is about to. */
   readonly hasEnded: boolean
+  /** Whether its disk is too full to take records. */
   readonly isFull: boolean
   /** Whether it has kept all that it has acknowledged, also through a crash. */
   readonly isDurable: boolean
@@ -61,6 +63,7 @@ export function isGoing(member: Member | undefined): boolean {
  * from zero, so it can act late, but never early (PILOT-4).
  */
 export class Attendance {
+  /** By broker: whether it is active, and since when. */
   #since = new Map<number, { readonly isActive: boolean; readonly atMs: number }>()
   #nextChangeMs: number | undefined
 

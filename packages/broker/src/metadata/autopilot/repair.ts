@@ -1,10 +1,11 @@
 // Moves replicas onto the data brokers, and gives each partition as many as it should have. A
 // partition takes one step at a time, and a replica is replaced only after its copy is in sync.
 
-import { isReassigning } from '../image/partition.ts'
 import { noLeader } from '../records/records.ts'
-import { type Layout, type Place, targetReplicas } from './layout.ts'
-import { isFit, isGoing, isGone, lowest, type Member } from './members.ts'
+import { addingOf, type Layout, type Place, regularOf } from './layout.ts'
+import { isFit, isGone, lowest, type Member, stays } from './members.ts'
+import { targetReplicas } from './standby-marks.ts'
+import { adjustStandbys, awaitingCopy, concernsStandbys } from './standby-replicas.ts'
 import type { Decision } from './stored.ts'
 import { fullReplication } from './topic-policy.ts'
 
@@ -13,9 +14,13 @@ export interface Repair {
   isBusy: boolean
   /** The data brokers that lack a replica of a partition with too few replicas in sync. */
   readonly needed: Set<number>
+  /** The new brokers that lack a replica without which the older brokers must not stop. */
+  readonly copying: Set<number>
   /** The brokers from which replicas are being moved. */
   readonly draining: Set<number>
-  /** By broker, the first reason why a replica cannot be moved from it or to it. */
+  /** The brokers that are in sync with a partition of which no staying broker is. */
+  readonly lastCopies: Set<number>
+  /** By broker, the first reason why a replica cannot be moved from it; under -1, added. */
   readonly blocked: Map<number, Decision>
 }
 
@@ -23,53 +28,89 @@ export function repair(layout: Layout): Repair {
   const result: Repair = {
     isBusy: false,
     needed: new Set(),
+    copying: new Set(),
     draining: new Set(),
+    lastCopies: new Set(),
     blocked: new Map(),
   }
   const open = layout.places.filter(place => isOpen(layout, place))
   // The partitions with the fewest copies get the free slots first.
   for (const place of open.sort((a, b) => a.partition.isr.length - b.partition.isr.length)) {
-    const { partition, topic, index } = place
-    const outs = partition.replicas.filter(id => !keeps(layout, place, id))
+    const outs = regularOf(place).filter(id => !layout.keeps(place, id))
     const obstacle = step(layout, place, outs)
     if (obstacle === undefined) {
       result.isBusy = true
       for (const id of outs) result.draining.add(id)
       for (const id of neededFor(layout, place)) result.needed.add(id)
-    } else if (obstacle !== nothingToDo) {
-      const reason = `${topic.name}-${index} ${obstacle}`
-      for (const id of outs.length > 0 ? outs : [-1]) {
-        const action = id < 0 ? 'replicas are not added' : `broker ${id} is not released`
-        if (!result.blocked.has(id)) result.blocked.set(id, { action, reason })
-      }
-    }
+    } else if (obstacle !== nothingToDo) block(result, place, outs, obstacle)
+    repairStandbys(layout, place, result)
   }
+  for (const place of layout.places) {
+    if (holdsUpDeploy(layout, place))
+      for (const id of awaitingCopy(layout, place)) result.copying.add(id)
+  }
+  result.isBusy ||= !layout.isIdle
   return result
 }
 
 const nothingToDo = ''
 
+function block(result: Repair, place: Place, outs: readonly number[], obstacle: string): void {
+  const reason = `${place.topic.name}-${place.index} ${obstacle}`
+  for (const id of outs.length > 0 ? outs : [-1]) {
+    const action = id < 0 ? 'replicas are not added' : `broker ${id} is not released`
+    if (!result.blocked.has(id)) result.blocked.set(id, { action, reason })
+  }
+}
+
+/** Regular replicas go first: the standby replicas get the partition's turn only if it is free. */
+function repairStandbys(layout: Layout, place: Place, result: Repair): void {
+  const { leader, isr, replicas } = place.partition
+  if (leader === noLeader) return
+  const hasTurn = !layout.hasChanged(place) && !layout.isRoundFull
+  const obstacle = hasTurn ? adjustStandbys(layout, place) : undefined
+  if (obstacle !== undefined) block(result, place, [], obstacle)
+  const isCatchingUp = (id: number) => isFit(layout.members.get(id)) && !isr.includes(id)
+  if (replicas.some(isCatchingUp)) for (const id of place.standby) result.draining.add(id)
+  if (hasStayingCopy(layout, place)) return
+  const isCopied = obstacle === undefined && [...layout.members.values()].some(isFit)
+  for (const id of isr) (isCopied ? result.draining : result.lastCopies).add(id)
+}
+
+function hasStayingCopy({ members }: Layout, { partition }: Place): boolean {
+  return partition.isr.some(id => stays(members.get(id)))
+}
+
+/**
+ * An offline partition cannot be copied. It is waited for while a broker with all its records may
+ * return, and no longer, or one lost partition would keep every deploy from finishing.
+ */
+function holdsUpDeploy({ members }: Layout, { partition }: Place): boolean {
+  const { leader, elr, lastKnownElr } = partition
+  const awaited = elr.length > 0 ? elr : lastKnownElr.slice(0, 1)
+  return leader !== noLeader || awaited.some(id => !isGone(members.get(id)))
+}
+
 function isOpen(layout: Layout, place: Place): boolean {
-  const { partition } = place
-  if (partition.leader === noLeader) return true
-  if (isReassigning(partition) || partition.replicas.length < wantedCount(layout, place))
-    return true
-  return !partition.replicas.every(id => keeps(layout, place, id))
+  const regular = regularOf(place)
+  if (isMoving(place) || regular.length < wantedCount(layout, place)) return true
+  if (!hasStayingCopy(layout, place) || concernsStandbys(layout, place)) return true
+  return !regular.every(id => layout.keeps(place, id))
+}
+
+/** Whether the regular replicas are being reassigned. */
+function isMoving(place: Place): boolean {
+  return place.partition.removingReplicas.length > 0 || addingOf(place).length > 0
 }
 
 function wantedCount({ data }: Layout, { policy }: Place): number {
   return Math.min(policy.wanted, data.length)
 }
 
-/** Whether the replica may stay on this broker. */
-function keeps(layout: Layout, { policy }: Place, id: number): boolean {
-  return layout.isData(id) || (policy.isPinned && !isGoing(layout.members.get(id)))
-}
-
 function neededFor(layout: Layout, place: Place): readonly number[] {
-  const { isr, addingReplicas } = place.partition
+  const { isr } = place.partition
   if (isr.length >= wantedCount(layout, place)) return []
-  const ids = [...addingReplicas, ...layout.targets(place).map(({ id }) => id)]
+  const ids = [...addingOf(place), ...layout.targets(place).map(({ id }) => id)]
   return ids.filter(id => !isr.includes(id) && isFit(layout.members.get(id)))
 }
 
@@ -79,12 +120,15 @@ function step(layout: Layout, place: Place, outs: readonly number[]): string | u
   const heir = heirOf(layout, place)
   if (partition.leader === noLeader && heir === undefined)
     return outs.length > 0 ? whyOffline(place) : nothingToDo
+  const isShort = regularOf(place).length < wantedCount(layout, place)
+  if (heir === undefined && !isMoving(place) && !isShort && outs.length === 0) return nothingToDo
   if (layout.isRoundFull) return undefined
   if (heir !== undefined) {
     layout.elect(place, heir)
     return undefined
   }
-  if (isReassigning(partition)) return watch(layout, place)
+  if (isMoving(place)) return watch(layout, place)
+  // A replica that is out of sync protects nothing, so it is the first to be replaced.
   const out = lowest(outs, id => [partition.isr.includes(id), !isGone(layout.members.get(id))])
   const targets = layout.targets(place)
   if (targets.length > 0) return copy(layout, place, targets, out)
@@ -119,18 +163,20 @@ function copy(
   targets: readonly Member[],
   out: number | undefined,
 ): string | undefined {
-  const main = place.policy.main?.partitions[place.index]
-  const fitOf = (each: Member) => [
-    main !== undefined && !targetReplicas(main).includes(each.id),
-    layout.zoneMates(each, place, out),
-  ]
+  const main = layout.mainReplicas(place)
+  const isCopied = ({ id }: Member) => place.standby.includes(id)
+  const mustWait = (each: Member) => !isCopied(each) && layout.isBusy(each)
+  // A standby replica needs no copying. If it is badly placed, evening out moves it later.
   const taken = lowest(targets, each => [
-    ...fitOf(each),
-    layout.isBusy(each),
+    !place.partition.isr.includes(each.id),
+    !isCopied(each),
+    main !== undefined && !main.includes(each.id),
+    layout.zoneMates(each, place, out),
+    mustWait(each),
     place.load.replicas.of(each.id),
     layout.load.replicas.of(each.id),
   ])
-  if (taken === undefined || layout.isBusy(taken)) return undefined
+  if (taken === undefined || mustWait(taken)) return undefined
   const reason =
     out === undefined ? 'partitions have too few replicas' : `broker ${out} no longer stores data`
   const noRoom = layout.copy(place, taken.id, out, reason)
@@ -143,11 +189,13 @@ function copy(
 /** Removes a replica that no broker can take over. */
 function drop(layout: Layout, place: Place, out: number): string | undefined {
   const { partition, policy } = place
-  const rest = partition.replicas.filter(id => id !== out)
+  const rest = regularOf(place).filter(id => id !== out)
+  // The broker may return, so its replica goes only if the cluster has simply become smaller.
   if (!isGone(layout.members.get(out))) {
     const isOwnCount = policy.isOwnCount || policy.isPinned || rest.length >= fullReplication
     if (isOwnCount || !layout.data.every(({ id }) => partition.isr.includes(id))) return nothingToDo
   }
+  // An in-sync replica stays until the others have caught up.
   const isCatchingUp = (id: number) => isFit(layout.members.get(id)) && !partition.isr.includes(id)
   if (partition.isr.includes(out) && rest.some(isCatchingUp)) return undefined
   const action = `removing the replicas of broker ${out}`
@@ -161,17 +209,19 @@ function drop(layout: Layout, place: Place, out: number): string | undefined {
  */
 function watch(layout: Layout, place: Place): string | undefined {
   const { partition, policy } = place
-  const { isr, addingReplicas, replicas } = partition
+  const { isr } = partition
+  const [replicas, addingReplicas] = [regularOf(place), addingOf(place)]
   const isHopeless = (id: number): boolean => {
     const member = layout.members.get(id)
     if (!policy.isPinned) return !layout.isData(id) || !isFit(member)
     return isGone(member) || (member?.isAbsent === true && !layout.isData(id))
   }
-  const target = targetReplicas(partition)
+  const target = targetReplicas(partition).filter(id => replicas.includes(id))
   const hopeless = target.filter(id => !isr.includes(id) && isHopeless(id))
   const without = (ids: readonly number[]) => replicas.filter(id => !ids.includes(id))
   if (addingReplicas.every(id => isr.includes(id))) {
-    if (hopeless.length === 0 && policy.isPinned) return undefined
+    const isComplete = target.every(id => isr.includes(id))
+    if (hopeless.length === 0 && policy.isPinned && !isComplete) return undefined
     if (layout.keepOnly(place, target) || hopeless.length === 0) return undefined
     // The ISR cannot spare the replicas that were to go, so hopeless ones go in their place.
     const rest = without(hopeless.slice(0, partition.removingReplicas.length))
@@ -182,8 +232,11 @@ function watch(layout: Layout, place: Place): string | undefined {
   const reason = `broker ${lost} cannot take the replicas`
   const decision = { action: 'cancelling reassignments', reason }
   const uncopied = addingReplicas.filter(id => !isr.includes(id))
+  // A replica that became a standby replica for the move takes its place again.
+  const isDemotion = !policy.isPinned && partition.removingReplicas.length === 0
+  const back = isDemotion ? place.standby.filter(id => isr.includes(id)).slice(0, 1) : []
   const isCancelled = [addingReplicas, uncopied].some(ids =>
-    layout.keepOnly(place, without(ids), decision),
+    layout.keepOnly(place, [...without(ids), ...back], decision),
   )
   return isCancelled ? undefined : 'is being reassigned'
 }

@@ -10,7 +10,7 @@ import { isInternalTopic } from '../controller/topic-names.ts'
 import type { ItemResult, NewTopic } from '../controller/types.ts'
 import type { ConfigRecord } from '../records/records.ts'
 import { internalMinIsr } from './defaults.ts'
-import { targetReplicas } from './layout.ts'
+import { regularReplicas } from './standby-marks.ts'
 import { configRecord, storedAutopilot } from './stored.ts'
 import { fullReplication, pinnedConfig, topicPolicy } from './topic-policy.ts'
 
@@ -38,9 +38,12 @@ export function pilotedTopic(
   const { wanted, main } = topicPolicy(state, name, configs)
   if (main !== undefined && assignments.length === main.partitions.length) {
     // The client copies the main topic's replicas, which may have moved since it read them.
-    const count = Math.min(...main.partitions.map(each => targetReplicas(each).length))
+    const regular = main.partitions.map((_, index) => regularReplicas(state.image, main, index))
+    const count = Math.min(...regular.map(each => each.length))
     const copied = main.partitions.map((each, partitionIndex) => {
-      const ids = targetReplicas(each).filter(id => state.image.cluster.broker(id) !== undefined)
+      const ids = (regular[partitionIndex] ?? []).filter(
+        id => state.image.cluster.broker(id) !== undefined,
+      )
       const first = ids.filter(id => each.isr.includes(id))
       return { partitionIndex, brokerIds: [...new Set([...first, ...ids])].slice(0, count) }
     })
@@ -51,6 +54,7 @@ export function pilotedTopic(
   const asked =
     isInternalTopic(name) || isTrue(configs.get(schemaStoreConfig)) ? -1 : topic.replicationFactor
   const own = assignments[0]?.brokerIds.length ?? asked
+  // In a new cluster, a topic would otherwise start with fewer replicas than it is meant to have.
   const mustWait = own <= 0 || (own > data.length && own <= fullReplication)
   if (roles.awaited > 0 && mustWait && assignments.length === 0) {
     return notYet(`The new cluster waits for ${roles.awaited} brokers before it creates topics.`)

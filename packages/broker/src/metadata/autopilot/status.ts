@@ -28,8 +28,9 @@ export function autopilotStatus(
 }
 
 /**
- * Holds a rolling deploy back while the autopilot restores redundancy. A broker that has been ready
- * stays ready unless it receives the copies. If all said otherwise, a load balancer would take the
+ * Holds a deploy back while the autopilot restores redundancy, and until the new brokers have the
+ * data (PILOT-6). A broker that has been ready
+ * stays ready unless redundancy is being restored on it. If all said otherwise, a load balancer would take the
  * whole service out.
  */
 export class AutopilotReadiness {
@@ -57,9 +58,9 @@ export class AutopilotReadiness {
   }
 
   #reasonIn(image: MetadataImage): string | undefined {
-    const { roles } = storedAutopilot(image)
+    const { roles, blocked = [] } = storedAutopilot(image)
     if (roles === undefined) return undefined
-    const { data, standby, needed, away } = roles
+    const { data, standby, needed, away, arrivals, copying = [] } = roles
     if (needed.includes(this.#brokerId)) {
       return data.includes(this.#brokerId)
         ? 'it has yet to receive replicas or a vote'
@@ -70,10 +71,13 @@ export class AutopilotReadiness {
     for (const { features } of image.cluster.brokers.values()) {
       if (!features.some(({ name }) => name === autopilotFeature.name)) return undefined
     }
-    const isListed = [...data, ...standby].includes(this.#brokerId)
-    if (!isListed || away.some(({ brokerId }) => brokerId === this.#brokerId))
+    const known = arrivals ? [...arrivals.established, ...arrivals.recent] : [...data, ...standby]
+    if (!known.includes(this.#brokerId) || away.some(({ brokerId }) => brokerId === this.#brokerId))
       return 'the autopilot has not given it a role yet'
-    if (needed.length === 0) return undefined
-    return `the autopilot is restoring redundancy on broker ${needed.join(', ')}`
+    if (needed.length > 0)
+      return `the autopilot is restoring redundancy on broker ${needed.join(', ')}`
+    if (copying.length === 0 || !arrivals?.recent.includes(this.#brokerId)) return undefined
+    const obstacles = blocked.map(({ action, reason }) => `; ${action}: ${reason}`).join('')
+    return `the data is being copied to broker ${copying.join(', ')}, so that the older instances may stop${obstacles}`
   }
 }

@@ -25,6 +25,7 @@ export interface Roles {
   readonly data: readonly number[]
   /** The other brokers that serve. */
   readonly standby: readonly number[]
+  /** The brokers that serve, and have asked to leave for good. */
   readonly leaving: readonly number[]
   /** The brokers that have yet to receive a replica or a vote for the cluster to be redundant. */
   readonly needed: readonly number[]
@@ -32,9 +33,29 @@ export interface Roles {
   readonly away: readonly { readonly brokerId: number; readonly sinceMs: number }[]
   /** How many brokers a new cluster waits for; 0 once they have come. */
   readonly awaited: number
+  // A controller of release 0.3.0 writes roles without the fields below.
+  /**
+   * The brokers that have announced a stop or a departure, until they serve again. A stopping broker
+   * learns from this whether the cluster goes on, and a new controller that they have not crashed.
+   */
+  readonly stopping?: readonly number[]
+  /** How many data brokers there should be; see expected-size.ts. */
+  readonly expected?: number
+  readonly arrivals?: Arrivals
+  /** The new brokers that lack a replica without which the older brokers must not stop. */
+  readonly copying?: readonly number[]
+}
+
+/** The brokers that the autopilot has seen serve. Any other that serves has just arrived. */
+export interface Arrivals {
+  /** Those that are no longer new. */
+  readonly established: readonly number[]
+  /** The new brokers, in the order of their arrival. */
+  readonly recent: readonly number[]
 }
 
 export interface Decision {
+  /** What is done or not done, as a clause. `departure.ts` finds a broker's by its first words. */
   readonly action: string
   readonly reason: string
 }
@@ -44,12 +65,13 @@ export interface StoredAutopilot {
   readonly roles?: Roles | undefined
   /** What the autopilot cannot do at present. */
   readonly blocked?: readonly Decision[] | undefined
-  /** The latest decisions, oldest first. */
+  /** The latest decisions, oldest first, each with its wall time in ms. */
   readonly decisions?: readonly (Decision & { readonly atMs: number })[] | undefined
   /** The cluster-wide configs whose value the autopilot has set. Any other value is a user's. */
   readonly defaults?: Readonly<Record<string, string>> | undefined
 }
 
+/** Images share the values until they change, so each version is parsed once. */
 const parsed = new WeakMap<object, StoredAutopilot>()
 
 export function storedAutopilot({ configs }: MetadataImage): StoredAutopilot {

@@ -1,5 +1,6 @@
 // Chooses the voters among the data brokers, and the next single change that leads there.
 
+import { assert } from '@klamm/base'
 import { type ConfigChange, type Status, sameVoter, type VoterId } from '@klamm/raft'
 import {
   countInZone,
@@ -34,6 +35,7 @@ export function wantedVoters(
   const all = [...members.values()]
   const isData = ({ id }: Member) => data.includes(id)
   const votes = ({ id }: Member) => voterIds.includes(id)
+  // A broker that no longer stores data keeps its vote until a data broker can take it.
   const mayVote = (each: Member): boolean => {
     if (isData(each)) return votes(each) || stays(each)
     return votes(each) && each.intent === 'stay' && !isGone(each)
@@ -59,6 +61,7 @@ export function wantedVoters(
   const isStopping = three.some(({ isActive, intent }) => isActive && intent !== 'stay')
   const isDoomed = isStopping && three.filter(stays).length < 2
   if (three.length === 3 && !isDoomed) return three.map(({ id }) => id)
+  // A sole voter that is silent for a moment keeps its vote: it is the leader that plans this.
   const isSole = (each: Member) => voterIds.length === 1 && votes(each) && !isGoing(each)
   const pool = all.filter(each => isData(each) && (stays(each) || isSole(each)))
   return pool.length === 0 ? voterIds : choose(1, pool).map(({ id }) => id)
@@ -80,7 +83,9 @@ const pollMs = { first: 20, later: 250 }
  * message can arrive after its sender has died, so the voter must also have the log up to then.
  */
 export class VoterChanges {
+  /** The wanted voters, sorted, as text. */
   #goal = ''
+  /** When the next change became due, and the leader's last index then. */
   #dueSinceMs = 0
   #dueIndex = 0
 
@@ -111,6 +116,7 @@ export class VoterChanges {
     const after = isAdded ? [...voters, change.voter] : voters.filter(each => each !== change.voter)
     const hasMajority = 2 * after.filter(isProven).length > after.length
     if (isCommitted && hasMajority && (!isAdded || isProven(change.voter))) {
+      assert(isAdded || after.length === voters.length - 1, 'only a voter is removed')
       this.#becomeDue(quorum, nowMs)
       return { change, wakeMs: nowMs + pollMs.first }
     }
@@ -142,6 +148,7 @@ function nextChange(
   const missing = wanted.filter(nodeId => !kept.some(each => each.nodeId === nodeId))
   const joining = missing.flatMap(nodeId => observer(nodeId) ?? [])
   if (joining.length < missing.length) return undefined
+  // The leader's own vote goes last, because removing it costs an election.
   const out = lowest(
     voters.filter(voter => !kept.includes(voter)),
     voter => [isLive(voter), stays(members.get(voter.nodeId)), voter.nodeId === id.nodeId],

@@ -260,6 +260,14 @@ export class Controller {
     return this.#heartbeats.handOver(brokerId)
   }
 
+  /** Whether the broker has told this controller or an earlier one that it is about to stop. */
+  isStopping(brokerId: number): boolean {
+    return (
+      this.#image.cluster.broker(brokerId)?.inControlledShutdown === true ||
+      storedAutopilot(this.#image).roles?.stopping?.includes(brokerId) === true
+    )
+  }
+
   /** The autopilot's next steps. */
   pilot(input: AutopilotInput): Plan {
     return this.#autopilot.plan(this.#state(), input)

@@ -2,9 +2,10 @@
 // new ones are in sync. That last step is implemented in partition-change.ts.
 
 import { pinRecords } from '../autopilot/requests.ts'
+import { markName, markRecords } from '../autopilot/standby-marks.ts'
 import { isReassigning, type PartitionImage } from '../image/partition.ts'
 import type { TopicImage } from '../image/topics.ts'
-import type { PartitionChangeRecord } from '../records/records.ts'
+import type { MetadataRecord, PartitionChangeRecord } from '../records/records.ts'
 import { changePartition, type PartitionTarget } from './partition-change.ts'
 import { ReplicaBudget } from './replica-limits.ts'
 import { type ControllerState, ElectionConfigs, noError, refused } from './state.ts'
@@ -17,7 +18,7 @@ export function alterPartitionReassignments(
   mayChangeReplicaCount: boolean,
 ): Outcome<readonly ReassignedPartition[]> {
   const configs = new ElectionConfigs(state)
-  const records: PartitionChangeRecord[] = []
+  const records: MetadataRecord[] = []
   const replicaBudget = new ReplicaBudget(state)
   const seen = new Set<string>()
   /** By topic, the fewest replicas that the request gives a partition. */
@@ -61,7 +62,7 @@ function reassign(
     configs,
     replicaBudget,
   }: { readonly configs: ElectionConfigs; readonly replicaBudget: ReplicaBudget },
-  records: PartitionChangeRecord[],
+  records: MetadataRecord[],
 ): ItemResult {
   const topic = state.image.topics.byName(topicName)
   const partition = topic?.partitions[partitionIndex]
@@ -77,6 +78,8 @@ function reassign(
   if (overfull !== undefined) return overfull
   const record = reassignmentRecord(state, topic, partitionIndex, target, configs)
   if (record !== undefined) records.push(record)
+  // The replicas that a user names are regular ones, also where the autopilot had a standby replica.
+  records.push(...markRecords(state.image, markName(topic, partitionIndex), []))
   return noError
 }
 
@@ -105,7 +108,7 @@ function cancel(
   topic: TopicImage,
   partitionIndex: number,
   configs: ElectionConfigs,
-  records: PartitionChangeRecord[],
+  records: MetadataRecord[],
 ): ItemResult {
   const partition = topic.partitions[partitionIndex]
   if (partition === undefined || !isReassigning(partition)) {

@@ -4,6 +4,7 @@ import type { Random } from '@klamm/base'
 import { brokerValue } from '../../config/effective.ts'
 import { isTrue } from '../../config/topic-config.ts'
 import { dataBrokerIds, pinRecords } from '../autopilot/requests.ts'
+import { regularReplicas } from '../autopilot/standby-marks.ts'
 import { partitionBytes } from '../image/image-bytes.ts'
 import type { TopicImage } from '../image/topics.ts'
 import type { MetadataRecord, TopicId } from '../records/records.ts'
@@ -180,9 +181,7 @@ function assign(
   added: number,
   random: Random,
 ): Assignment {
-  const existing = topic.partitions.map(partition =>
-    partition.replicas.filter(id => !partition.removingReplicas.includes(id)),
-  )
+  const existing = topic.partitions.map((_, index) => regularReplicas(state.image, topic, index))
   const present = existing[0]?.length ?? 1
   if (more.assignments !== undefined)
     return validateManualAssignment(state, more.assignments, present)

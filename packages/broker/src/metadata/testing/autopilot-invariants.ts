@@ -6,6 +6,21 @@ import type { PartitionImage } from '../image/partition.ts'
 import { noLeader } from '../records/records.ts'
 import { describePartition } from './describe-image.ts'
 
+/** Names a partition with a leader that would lose records if only the brokers `ids` remained. */
+export function partitionMissingOn(
+  image: MetadataImage,
+  ids: readonly number[],
+): string | undefined {
+  for (const { name, partitions } of image.topics.values()) {
+    for (const [index, partition] of partitions.entries()) {
+      const isMissing = ![...partition.isr, ...partition.elr].some(id => ids.includes(id))
+      if (partition.leader !== noLeader && isMissing)
+        return `${name}-${index} (${describePartition(partition)})`
+    }
+  }
+  return undefined
+}
+
 /** Describes the first violation. `voterIds` are the voters after the plan. */
 export function violationOfPlan(
   before: MetadataImage,

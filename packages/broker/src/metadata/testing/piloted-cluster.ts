@@ -4,19 +4,27 @@
 import { assert } from '@klamm/base'
 import type { VoterId } from '@klamm/raft'
 import type { Plan } from '../autopilot/autopilot.ts'
+import { AutopilotReadiness } from '../autopilot/status.ts'
 import { autopilotFeature, fsyncFeature, storedAutopilot } from '../autopilot/stored.ts'
 import type { QuorumView } from '../autopilot/voters.ts'
 import type { Intent, NewTopic } from '../controller/types.ts'
 import { noLeader } from '../records/records.ts'
-import { violationOfPlan } from './autopilot-invariants.ts'
+import { partitionMissingOn, violationOfPlan } from './autopilot-invariants.ts'
 import { TestCluster } from './test-cluster.ts'
 
 interface Process {
   intent: Intent
   isFull: boolean
+  readonly readiness: AutopilotReadiness
+  /** When it started, or last gave up a stop. */
+  startMs: number
+  /** Whether it has an empty disk, and has not been ready yet. */
+  isNew: boolean
 }
 
 const stepMs = 250
+
+export const windowConfig = 'klamm.autopilot.deploy.window.ms'
 
 export class PilotedCluster extends TestCluster {
   readonly running = new Map<number, Process>()
@@ -25,14 +33,17 @@ export class PilotedCluster extends TestCluster {
   isReplicating = true
   /** Each as `action: reason`. */
   readonly decisions: string[] = []
+  readonly #windowMs: number
   readonly #zones = new Map<number, string>()
   readonly #disks = new Map<number, string>()
   readonly #heardMs = new Map<string, number>()
 
+  /** Without a deploy window, unless `configs` have one. */
   constructor(configs: Readonly<Record<string, string | number>> = {}) {
-    const all = Object.entries({ 'klamm.autopilot.enable': 'true', ...configs })
+    const all = Object.entries({ 'klamm.autopilot.enable': 'true', [windowConfig]: 0, ...configs })
     const staticConfigs = new Map(all.map(([name, value]) => [name, `${value}`]))
     super({ staticConfigs, sessionTimeoutMs: 3_000 })
+    this.#windowMs = Number(staticConfigs.get(windowConfig))
     this.useAllFeatures()
   }
 
@@ -66,6 +77,7 @@ export class PilotedCluster extends TestCluster {
     for (const id of ids) {
       const { zone = this.#zones.get(id) ?? 'a', disk = this.#disks.get(id) ?? `disk-of-${id}` } =
         options
+      const isNew = !this.#disks.has(id) && this.image.topics.size > 0
       this.#zones.set(id, zone)
       this.#disks.set(id, disk)
       const finalized = [...this.image.features].map(([name, level]) => {
@@ -76,7 +88,8 @@ export class PilotedCluster extends TestCluster {
       const previousBrokerEpoch = options.hasCrashed ? -1 : this.brokerEpoch(id)
       const { error } = this.register(id, { zone, features, logDirs: [disk], previousBrokerEpoch })
       assert(error === 'NONE', 'the broker registers', () => error)
-      this.running.set(id, { intent: 'stay', isFull: false })
+      const readiness = new AutopilotReadiness(id, { brokerEpoch: 0 })
+      this.running.set(id, { intent: 'stay', isFull: false, readiness, startMs: this.nowMs, isNew })
       this.#beat(id, false)
     }
   }
@@ -91,7 +104,10 @@ export class PilotedCluster extends TestCluster {
   }
 
   set(id: number, change: Partial<Process>): void {
-    Object.assign(this.running.get(id) ?? {}, change)
+    const process = this.running.get(id)
+    if (process === undefined) return
+    if (change.intent === 'stay' && process.intent !== 'stay') process.startMs = this.nowMs
+    Object.assign(process, change)
   }
 
   /** Creates a topic with the defaults, unless `topic` says otherwise. */
@@ -140,7 +156,27 @@ export class PilotedCluster extends TestCluster {
         ? `PILOT-1: ${change.kind} ${change.voter.nodeId} ends the quorum`
         : violationOfPlan(before, this.image, this.options.staticConfigs, this.voterIds)
     if (violation !== undefined) throw new Error(violation)
+    this.#checkReadiness()
     return plan
+  }
+
+  /** PILOT-6, for each new broker at the moment when it becomes ready. */
+  #checkReadiness(): void {
+    const { image, running } = this
+    for (const [id, process] of running) {
+      process.readiness.publish({ after: image })
+      if (!process.isNew || process.readiness.reason !== undefined) continue
+      process.isNew = false
+      if (process.intent !== 'stay' || this.nowMs - process.startMs >= this.#windowMs) continue
+      // A broker that has just crashed still has its copy.
+      const isOlder = (other: number) => (running.get(other)?.startMs ?? Infinity) < process.startMs
+      const missing = partitionMissingOn(
+        image,
+        image.cluster.sortedIds().filter(each => !isOlder(each)),
+      )
+      if (missing !== undefined)
+        throw new Error(`PILOT-6: broker ${id} is ready, and only older brokers have ${missing}`)
+    }
   }
 
   #beat(brokerId: number, wantShutDown: boolean): void {

@@ -2,10 +2,13 @@
 // to rest, and checks where it has ended up (PILOT-5).
 
 import { type Random, seededRandom } from '@klamm/base'
-import { PilotedCluster } from './piloted-cluster.ts'
+import { standbyResource } from '../autopilot/standby-marks.ts'
+import { partitionMissingOn } from './autopilot-invariants.ts'
+import { PilotedCluster, windowConfig } from './piloted-cluster.ts'
 
 const operations = 60
 const replaceAfterMs = 15_000
+const windowMs = 20_000
 
 /** Throws on a violation of an invariant. */
 export function randomScaling(seed: number): void {
@@ -14,6 +17,7 @@ export function randomScaling(seed: number): void {
   const cluster = new PilotedCluster({
     'klamm.autopilot.data.brokers': dataBrokers,
     'klamm.autopilot.replace.after.ms': replaceAfterMs,
+    [windowConfig]: seed % 4 === 0 ? 0 : windowMs,
   })
   const zones = random.pick([['a'], ['a', 'b', 'c']])
   const started = [1]
@@ -78,8 +82,23 @@ function finishDepartures(cluster: PilotedCluster): void {
     const holdsAny = cluster.image.topics.holders.has(id) || cluster.voterIds.includes(id)
     if (intent === 'leave' && holdsAny && cluster.roles?.leaving.includes(id))
       throw new Error(`PILOT-2: broker ${id} may leave with a replica or a vote`)
+    const staying = [...cluster.running].flatMap(([each, process]) =>
+      process.intent === 'stay' ? each : [],
+    )
+    checkNothingLeft(cluster, id, staying)
     if (canSpare(cluster, id)) cluster.down([id], 'shutDown')
   }
+}
+
+/** PILOT-7. The answer is from before the followers' last step, so it is asked for again. */
+function checkNothingLeft(cluster: PilotedCluster, id: number, staying: readonly number[]): void {
+  if (staying.length === 0 || !cluster.hasQuorum || !cluster.image.cluster.isActive(id)) return
+  const { image } = cluster
+  cluster.plan()
+  if (cluster.controller.handOver(id) !== 'done' || !cluster.roles?.stopping?.includes(id)) return
+  const others = image.cluster.sortedIds().filter(each => each !== id)
+  const missing = partitionMissingOn(image, others)
+  if (missing !== undefined) throw new Error(`PILOT-7: broker ${id} may stop with ${missing}`)
 }
 
 function unsettled(cluster: PilotedCluster, dataCount: number): string | undefined {
@@ -91,6 +110,7 @@ function unsettled(cluster: PilotedCluster, dataCount: number): string | undefin
   if (data.length !== dataCount) return `${data} store data`
   if (voterIds.length !== 3 || voterIds.some(id => !data.includes(id))) return `${voterIds} vote`
   if (image.configs.of('broker', '').get('min.insync.replicas') !== '2') return 'min ISR is not 2'
+  if (image.configs.of('broker', standbyResource).size > 0) return 'standby replicas remain'
   const zoneCount = (ids: readonly number[]) =>
     new Set(ids.map(id => image.cluster.broker(id)?.zone)).size
   for (const { name, partitions } of image.topics.values()) {

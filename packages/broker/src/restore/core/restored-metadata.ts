@@ -4,6 +4,7 @@
 import { assert, present, type Random, uuidFrom } from '@klamm/base'
 import { replicaConfigs } from '@klamm/protocol/replica-health'
 import { historyRecord } from '../../backup/core/history-record.ts'
+import { regularReplicas, standbyResource } from '../../metadata/autopilot/standby-marks.ts'
 import { configRecord, storedRecords } from '../../metadata/autopilot/stored.ts'
 import { pinnedConfig } from '../../metadata/autopilot/topic-policy.ts'
 import { retireBrokerIds } from '../../metadata/controller/broker-ids.ts'
@@ -84,6 +85,13 @@ export function restoredMetadata(
   const kept = image.toRecords().flatMap((record): MetadataRecord[] => {
     if (record.kind === 'registerBroker' || record.kind === 'producerIds') return []
     if (record.kind === 'partitionTier') return basis.keepsTiers === true ? [record] : []
+    if (
+      record.kind === 'config' &&
+      record.resourceType === 'broker' &&
+      !isSame &&
+      record.resourceName === standbyResource
+    )
+      return []
     if (record.kind === 'config') return isOfOldBroker(record, brokers) ? [] : [record]
     if (record.kind !== 'partition') return [record]
     const placed = replicas?.get(record.topicId)?.[record.partitionIndex]
@@ -138,8 +146,8 @@ function newReplicas(
   const slots = [...image.topics.values()].flatMap(topic => {
     const lists: (readonly number[])[] = []
     result.set(topic.id, lists)
-    return topic.partitions.map((partition, index) => {
-      const factor = Math.min(brokers.length, targetReplicas(partition).length)
+    return topic.partitions.map((_, index) => {
+      const factor = Math.min(brokers.length, regularReplicas(image, topic, index).length)
       return { lists, index, factor, main: mainTopicOf(image, topic, index) }
     })
   })

@@ -4,6 +4,7 @@ import type { MetadataImage } from '../image/image.ts'
 import type { ConfigRecord } from '../records/records.ts'
 import { type Decision, storedAutopilot, storedRecords } from './stored.ts'
 
+/** Each change rewrites a whole list, so the lists are short. */
 const maxDecisions = 30
 const maxBlocked = 10
 
@@ -11,6 +12,7 @@ const maxBlocked = 10
 const repeatMs = 60_000
 
 interface Entries {
+  /** Decisions that are made once. */
   readonly events: readonly Decision[]
   /** Decisions that come up in each round of a task. */
   readonly moves: readonly Decision[]
@@ -19,7 +21,7 @@ interface Entries {
 }
 
 /** The records that store the entries, and those of them that are new. */
-export function journalRecords(
+export function historyRecords(
   image: MetadataImage,
   entries: Entries,
   wallMs: number,

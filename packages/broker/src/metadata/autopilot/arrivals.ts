@@ -1,0 +1,74 @@
+// Which brokers are new. A deploy and a scale-out begin alike, so any new broker may be about to
+// replace all older ones. The newest get a replica of everything, until it is clear that the older
+// ones stay (decision 87).
+
+import { assert } from '@klamm/base'
+import type { AutopilotConfig } from '../../config/autopilot-config.ts'
+import { isGoing, isGone, type Member, type Members, stays } from './members.ts'
+import type { Arrivals, Roles } from './stored.ts'
+import { fullReplication } from './topic-policy.ts'
+
+export interface ArrivalInput {
+  readonly before: Roles | undefined
+  readonly members: Members
+  readonly config: AutopilotConfig
+  readonly hasTopics: boolean
+  readonly nowMs: number
+}
+
+/** Times the deploy window on one controller's monotonic clock, so it can end late, never early. */
+export class DeployWindow {
+  /** Since when the newest brokers have had their replicas. Undefined until they have. */
+  #copiedSinceMs: number | undefined
+
+  /** When `arrivals` must be called again. */
+  endMs({ deployWindowMs }: AutopilotConfig): number | undefined {
+    return this.#copiedSinceMs === undefined ? undefined : this.#copiedSinceMs + deployWindowMs
+  }
+
+  arrivals({ before, members, config, hasTopics, nowMs }: ArrivalInput): Arrivals {
+    // After a graceful stop, a broker that has given up its place may return as part of a rollback,
+    // and is then new again. A crash changes nothing, or it could displace the new brokers' replicas.
+    const remains = (id: number): boolean => {
+      const member = members.get(id)
+      return before?.data.includes(id) || (member?.intent === 'stay' && !isGone(member))
+    }
+    const { established = [...members.keys()], recent = [] } = before?.arrivals ?? {}
+    const known = { established: established.filter(remains), recent: recent.filter(remains) }
+    const arrived = [...members.values()]
+      .filter(each => stays(each) && ![...established, ...recent].includes(each.id))
+      .map(({ id }) => id)
+    if (arrived.length > 0 || known.recent.length === 0) this.#copiedSinceMs = undefined
+    const isFounding = !hasTopics && members.size <= config.expectedBrokers && recent.length === 0
+    const hasEnded = (this.endMs(config) ?? Number.POSITIVE_INFINITY) <= nowMs
+    const newer = [...known.recent, ...arrived]
+    if (!isFounding && !hasEnded && config.deployWindowMs > 0) return { ...known, recent: newer }
+    this.#copiedSinceMs = undefined
+    return { established: [...known.established, ...newer], recent: [] }
+  }
+
+  /**
+   * Starts the window once the copies are complete, however long they took. Topics that are created
+   * later are copied too, but do not start it again, or it might never end.
+   */
+  copied({ recent }: Arrivals, nowMs: number): void {
+    if (recent.length > 0) this.#copiedSinceMs ??= nowMs
+  }
+}
+
+/**
+ * The brokers that are to have a replica of everything, newest first. A platform stops the older
+ * instances, so the replicas on these outlast those of every other broker.
+ */
+export function successorsOf(
+  { established, recent }: Arrivals,
+  members: Members,
+  { dataBrokers }: AutopilotConfig,
+): readonly Member[] {
+  assert(!recent.some(id => established.includes(id)), 'a broker is either new or established')
+  return recent
+    .toReversed()
+    .flatMap(id => members.get(id) ?? [])
+    .filter(each => !isGoing(each))
+    .slice(0, Math.min(dataBrokers, fullReplication))
+}
