@@ -50,6 +50,10 @@ export const programs: Readonly<Record<string, Readonly<Record<string, Program>>
       'whether the simulation finds each known bug',
     ],
     chaos: ['test/chaos/main.ts', 'real faults in broker processes under full load'],
+    'chaos:deploys': [
+      'test/chaos/deploys/main.ts',
+      'rolling and blue-green deploys of a service with a backlog, under load',
+    ],
     'chaos:queue': ['test/chaos/queue/main.ts', 'job queues while brokers and workers are killed'],
     'chaos:scaling': [
       'test/chaos/scaling/main.ts',

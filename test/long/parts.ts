@@ -20,6 +20,11 @@ type Scaled = (count: number) => number
 /** Several shards keep all cores busy while one of them searches for a rare bug. */
 const bugShards = 4
 
+const deploys: Part = {
+  name: 'deploys',
+  args: ['test/chaos/deploys/main.ts', '--stored', '16MiB', 'blue-green-3', 'stop-all'],
+}
+
 /** The parts whose time varies most come first, and the shortest last. */
 export function partsOf({ scale, record }: Sizing): Part[] {
   const scaled: Scaled = count => Math.ceil(count * scale)
@@ -28,7 +33,14 @@ export function partsOf({ scale, record }: Sizing): Part[] {
     const args = ['--first', 'recorded', ...shard, ...(record ? ['--record'] : [])]
     return computing(`bugs-${i + 1}`, 'test/simulation/mutations/main.ts', args)
   })
-  return [...bugs, ...upgrades(), ...simulations(scaled), ...powerCuts(scaled), ...tests(scaled)]
+  return [
+    ...bugs,
+    ...upgrades(),
+    deploys,
+    ...simulations(scaled),
+    ...powerCuts(scaled),
+    ...tests(scaled),
+  ]
 }
 
 function upgrades(): Part[] {
@@ -57,6 +69,13 @@ function simulations(scaled: Scaled): Part[] {
       '5',
       '--seeds',
       `${scaled(50)}`,
+    ]),
+    computing('elastic-deploys', 'test/simulation/elastic/main.ts', [
+      '--deploys',
+      '--first',
+      '3',
+      '--seeds',
+      `${scaled(15)}`,
     ]),
     computing('jobs', 'test/simulation/jobs/main.ts', [
       '--first',

@@ -1,0 +1,43 @@
+// npm run suite -- chaos:deploys: deploys of a service that has a backlog and is under queue load,
+// with real processes. No acknowledged job may be lost.
+
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { Argument, Command, InvalidArgumentError } from 'commander'
+import { freePorts } from '../../integration/free-ports.ts'
+import { maxInstances, Platform } from './platform.ts'
+import { scenarios } from './scenarios.ts'
+
+const command = new Command('chaos:deploys')
+  .description('deploys a service in several ways, under queue load, and checks every job')
+  .addArgument(new Argument('[scenarios...]', 'default: all').choices(Object.keys(scenarios)))
+  .option('--stored <size>', 'the size of the waiting jobs, in MiB or GiB', parseSize, 2 ** 30)
+  .parse()
+const { stored: storedBytes } = command.opts<{ stored: number }>()
+
+for (const [name, run] of Object.entries(scenarios)) {
+  if (command.args.length > 0 && !command.args.includes(name)) continue
+  process.stdout.write(`${name}\n`)
+  const directory = mkdtempSync(join(tmpdir(), 'klamm-deploys-'))
+  try {
+    await check(run, directory)
+    rmSync(directory, { recursive: true })
+  } catch (error) {
+    process.stdout.write(`  FAILED: ${error}\n  the logs are in ${directory}\n`)
+    process.exitCode = 1
+  }
+}
+
+async function check(run: (platform: Platform) => Promise<void>, directory: string): Promise<void> {
+  const firstPort = await freePorts(maxInstances)
+  await using platform = new Platform({ directory, firstPort, storedBytes })
+  await run(platform)
+  process.stdout.write(`  ${await platform.checkJobs()}\n`)
+}
+
+function parseSize(text: string): number {
+  const [, count, unit] = /^(\d+)(MiB|GiB)$/.exec(text) ?? []
+  if (count === undefined) throw new InvalidArgumentError('must be a size such as 64MiB or 1GiB')
+  return Number(count) * 2 ** (unit === 'MiB' ? 20 : 30)
+}

@@ -1,0 +1,207 @@
+// What a platform does to a service: it starts instances, waits for their readiness, and stops them
+// with SIGTERM and then SIGKILL. It knows nothing else about them.
+
+import { type ChildProcess, fork } from 'node:child_process'
+import { once } from 'node:events'
+import { closeSync, mkdirSync, openSync, rmSync } from 'node:fs'
+import { join } from 'node:path'
+import { eventually } from '../../integration/eventually.ts'
+import { bundledCommand } from '../../integration/package/bundled.ts'
+import type { Report, Request } from './instance.ts'
+import { readLedger } from './ledger.ts'
+
+/** How many instances one scenario may create. Each has a port. */
+export const maxInstances = 12
+
+const killAfterMs = 30_000
+
+/** How long readiness, the filling of the backlog or its draining may take, in ms. */
+const limitMs = 20 * 60_000
+
+/** Jobs count as lost if none has run for this many ms. A claim of a stopped worker lasts 30 s. */
+const stalledMs = 120_000
+
+export interface PlatformOptions {
+  /** An empty directory for the disks, the logs and the ledger. */
+  readonly directory: string
+  readonly firstPort: number
+  readonly storedBytes: number
+}
+
+export interface Instance {
+  readonly index: number
+  readonly dataDirectory: string
+}
+
+interface Process {
+  readonly child: ChildProcess
+  /** Why it is not ready, by its latest report. */
+  problems: readonly string[]
+  hasFilled: boolean
+}
+
+export class Platform implements AsyncDisposable {
+  /** The variables of each instance that starts from now on. Undefined removes a default. */
+  env: Record<string, string | undefined> = {}
+  readonly #options: PlatformOptions
+  readonly #running = new Map<Instance, Process>()
+  readonly #children = new Set<ChildProcess>()
+  readonly #failures: string[] = []
+  #created = 0
+  #starts = 0
+
+  constructor(options: PlatformOptions) {
+    this.#options = options
+    mkdirSync(this.#ledger)
+  }
+
+  /** For files that outlast the instances, such as a backup. */
+  get directory(): string {
+    return this.#options.directory
+  }
+
+  /** Starts a new service with `count` instances, and fills its backlog. */
+  async found(count: number): Promise<Instance[]> {
+    this.env = { KLAMM_BROKER_EXPECT: `${count}`, ...this.env }
+    const instances = await this.add(count)
+    const filler = this.#request({ kind: 'fill', bytes: this.#options.storedBytes })
+    await this.#timed('backlog filled', () => (filler.hasFilled ? undefined : 'filling'))
+    return instances
+  }
+
+  /** Starts instances with empty disks, all together, and waits until they are ready. */
+  async add(count: number): Promise<Instance[]> {
+    const instances = Array.from({ length: count }, () => {
+      const index = this.#created++
+      return { index, dataDirectory: join(this.directory, `data-${index}`) }
+    })
+    await this.start(instances)
+    return instances
+  }
+
+  /** Starts instances on the disks that they have, and waits until they are ready. */
+  async start(instances: readonly Instance[]): Promise<void> {
+    const started = instances.map(each => this.#spawn(each))
+    await this.#timed(`${namesOf(instances)} ready`, () =>
+      started.flatMap(({ problems }) => problems).at(0),
+    )
+  }
+
+  /** Stops instances together. Each must exit in time, and with `exitCode`. */
+  async stop(instances: readonly Instance[], exitCode = 0): Promise<void> {
+    const startMs = performance.now()
+    await Promise.all(instances.map(each => this.#terminate(each, exitCode)))
+    report(`${namesOf(instances)} stopped`, startMs)
+    this.#throwFailures()
+  }
+
+  /** Stops instances together, and deletes their disks. */
+  async remove(instances: readonly Instance[]): Promise<void> {
+    await this.stop(instances)
+    for (const { dataDirectory } of instances) rmSync(dataDirectory, { recursive: true })
+  }
+
+  /** Waits until the service takes new jobs, and every acknowledged job has run. */
+  async checkJobs(): Promise<string> {
+    const expected = [...readLedger(this.#ledger).added]
+    this.#request({ kind: 'drain' })
+    let progress = { missing: Number.POSITIVE_INFINITY, atMs: 0 }
+    await this.#timed('all jobs run', () => {
+      const { added, ran } = readLedger(this.#ledger)
+      const missing = expected.filter(job => !ran.has(job))
+      if (missing.length < progress.missing)
+        progress = { missing: missing.length, atMs: performance.now() }
+      const problem = `${missing.length} of ${expected.length} acknowledged jobs have not run, such as ${missing[0]}`
+      if (performance.now() - progress.atMs > stalledMs)
+        this.#failures.push(missing.length > 0 ? problem : 'no job is added')
+      if (missing.length > 0) return problem
+      return added.size > expected.length ? undefined : 'no job is added'
+    })
+    const { failed } = readLedger(this.#ledger)
+    return `${expected.length} acknowledged jobs, none lost; ${failed.size} adds were rejected`
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    const left = [...this.#children].filter(child => child.kill('SIGKILL'))
+    await Promise.all(left.map(child => once(child, 'exit')))
+  }
+
+  get #ledger(): string {
+    return join(this.directory, 'ledger')
+  }
+
+  #spawn(instance: Instance): Process {
+    const { index, dataDirectory } = instance
+    const addressOf = (i: number) => `127.0.0.1:${this.#options.firstPort + i}`
+    const env = {
+      KLAMM_BROKER_MEMORY: '512MiB',
+      ...process.env,
+      KLAMM_BROKER_JOIN: Array.from({ length: maxInstances }, (_, i) => addressOf(i)).join(),
+      KLAMM_BROKER_DATA_DIRECTORY: dataDirectory,
+      KLAMM_BROKER_PEERS_LISTEN: addressOf(index),
+      KLAMM_BROKER_PEERS_SECRET: 'the secret of the instances in this test',
+      ...this.env,
+    }
+    const name = `${index}.${this.#starts++}`
+    const log = openSync(join(this.directory, `${index}.log`), 'a')
+    const args = [bundledCommand, name, join(this.#ledger, name)]
+    const program = new URL('./instance.ts', import.meta.url)
+    const child = fork(program, args, { env, stdio: ['ignore', log, log, 'ipc'] })
+    closeSync(log)
+    const started: Process = { child, problems: [`instance ${index} starts`], hasFilled: false }
+    this.#running.set(instance, started)
+    this.#children.add(child)
+    child.on('exit', (code, signal) => {
+      this.#children.delete(child)
+      if (this.#running.get(instance) === started)
+        this.#failures.push(`instance ${index} exited by itself with ${code ?? signal}`)
+    })
+    child.on('message', (message: Report) => {
+      if (message.kind === 'filled') started.hasFilled = true
+      else started.problems = message.problems.map(each => `instance ${index}: ${each}`)
+    })
+    return started
+  }
+
+  async #terminate(instance: Instance, exitCode: number): Promise<void> {
+    const child = this.#running.get(instance)?.child
+    this.#running.delete(instance)
+    if (child === undefined || !child.kill('SIGTERM')) return
+    const timer = setTimeout(() => child.kill('SIGKILL'), killAfterMs)
+    const [code, signal] = await once(child, 'exit')
+    clearTimeout(timer)
+    if (code !== exitCode)
+      this.#failures.push(`instance ${instance.index} stopped with ${code ?? signal}`)
+  }
+
+  /** Sends the request to the newest instance. */
+  #request(request: Request): Process {
+    const newest = [...this.#running.values()].at(-1)
+    if (newest === undefined) throw new Error('no instance is running')
+    newest.child.send(request)
+    return newest
+  }
+
+  /** Waits until `problem` returns undefined. */
+  async #timed(what: string, problem: () => string | undefined): Promise<void> {
+    const startMs = performance.now()
+    const attempt = async () => {
+      this.#throwFailures()
+      return problem() === undefined || undefined
+    }
+    await eventually(attempt, () => `${what}: ${problem()}`, limitMs)
+    report(what, startMs)
+  }
+
+  #throwFailures(): void {
+    if (this.#failures.length > 0) throw new Error(this.#failures.join('\n'))
+  }
+}
+
+function namesOf(instances: readonly Instance[]): string {
+  return `instance ${instances.map(({ index }) => index).join(', ')}`
+}
+
+function report(what: string, startMs: number): void {
+  process.stdout.write(`  ${what}: ${((performance.now() - startMs) / 1_000).toFixed(1)} s\n`)
+}

@@ -1,0 +1,18 @@
+// The deploys by name. Each founds a service, and leaves it running for the check of its jobs.
+
+import type { Platform } from './platform.ts'
+import { blueGreen } from './scenarios/blue-green.ts'
+import { rollback } from './scenarios/rollback.ts'
+import { rolling } from './scenarios/rolling.ts'
+import { slowHandOver } from './scenarios/slow-hand-over.ts'
+import { stopAll } from './scenarios/stop-all.ts'
+
+export const scenarios: Readonly<Record<string, (platform: Platform) => Promise<void>>> = {
+  rolling: platform => rolling(platform, 3),
+  'blue-green-1': platform => blueGreen(platform, 1, 1),
+  'blue-green-3': platform => blueGreen(platform, 3, 3),
+  'blue-green-5': platform => blueGreen(platform, 5, 5),
+  rollback,
+  'stop-all': platform => stopAll(platform, 3),
+  'slow-hand-over': slowHandOver,
+}
