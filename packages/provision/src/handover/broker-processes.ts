@@ -51,6 +51,7 @@ export class BrokerProcesses implements ProcessStarter {
       brokerId,
       ports,
       ready: () => node.ready(),
+      announceStop: how => unlessGiven(async () => await node.announceStop?.(how)),
       stop: how => unlessGiven(() => node.stop(how)),
       // Brokers that were handed over keep running, and making restore points.
       closeBackup: async step =>

@@ -12,7 +12,7 @@ import type { NodeHandle } from '@klamm/cluster/internal/launch/launcher'
  */
 export type BrokerCommand =
   | 'launch'
-  | Exclude<keyof NodeHandle, 'brokerId' | 'ports' | 'closeBackup'>
+  | Exclude<keyof NodeHandle, 'brokerId' | 'ports' | 'closeBackup' | 'announceStop'>
 
 /** A running broker that the old supervisor hands over to the new one. */
 export interface HandedOverBroker {
