@@ -1,5 +1,5 @@
-// One instance of a service: it embeds a broker, adds jobs and works on them, and writes both to the
-// ledger. Its settings come from the environment. On request, it fills or drains a backlog.
+// One instance of a service: it embeds a broker, adds jobs and works on them, and writes both to
+// the ledger. Its settings come from the environment. On request, it fills or drains a backlog.
 
 import { randomBytes } from 'node:crypto'
 import { createRequire } from 'node:module'

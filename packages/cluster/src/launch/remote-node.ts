@@ -125,16 +125,21 @@ export class RemoteNode implements NodeHandle {
     }
     const onExit = (reason: Error): void => {
       failed(reason)
-      const ended = new Error(`${brokerName(brokerId)} has exited`)
-      this.#ready.reject(ended)
-      this.#hasExited = true
-      this.#report?.reject(ended)
-      this.#backupClosed?.resolve(undefined)
-      for (const resolve of this.#pendingFaultAcks.splice(0)) resolve()
-      this.#stopAnnounced.resolve()
-      this.#stopped.resolve()
+      this.#exited()
     }
     body.handle({ onMessage, onExit })
+  }
+
+  /** Settles everything that waits for a message from the node. */
+  #exited(): void {
+    const ended = new Error(`${brokerName(this.brokerId)} has exited`)
+    this.#ready.reject(ended)
+    this.#hasExited = true
+    this.#report?.reject(ended)
+    this.#backupClosed?.resolve(undefined)
+    for (const resolve of this.#pendingFaultAcks.splice(0)) resolve()
+    this.#stopAnnounced.resolve()
+    this.#stopped.resolve()
   }
 
   async #sendCredentials({ credentials }: Partial<BackupOptions> = {}): Promise<void> {

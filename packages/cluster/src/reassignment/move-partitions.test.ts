@@ -4,7 +4,7 @@ import { movePartitions } from './move-partitions.ts'
 
 const moves = [{ topic: 'orders', partition: 0, replicas: [2] }]
 
-/** Describes `orders` on broker 1 until it has been reassigned, and fails with `code` afterwards. */
+/** Describes `orders` on broker 1 until it has been reassigned, and then fails with `code`. */
 function adminFailingWith(code: 'TOPIC_AUTHORIZATION_FAILED' | 'UNKNOWN_TOPIC_OR_PARTITION') {
   let result: object = { value: { partitions: [{ leaderId: 1, replicas: [1] }] } }
   return {

@@ -190,7 +190,8 @@ export class ServiceBroker implements AsyncDisposable {
   /**
    * Shuts the process down on SIGTERM or SIGINT. `health()` stops being ready; then `before`,
    * `close` and `after` run, in this order, and the process exits. The exit code is 1 if a step
-   * failed, `timeoutMs` has passed, or the broker could not hand its data over. A second signal exits at once, with 130 or 143.
+   * failed, `timeoutMs` has passed, or the broker could not hand its data over. A second signal
+   * exits at once, with 130 or 143.
    */
   closeOnSignal(options: CloseOnSignalOptions = {}): void {
     if (this.#closed !== undefined) throw this.#closedError('wait for a signal')

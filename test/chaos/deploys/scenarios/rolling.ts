@@ -1,5 +1,5 @@
-// One new instance at a time starts with an empty disk, and then an old one stops. As in Kubernetes,
-// the next one starts while the old one is still stopping.
+// One new instance at a time starts with an empty disk, and then an old one stops. As in
+// Kubernetes, the next one starts while the old one is still stopping.
 
 import type { Platform } from '../platform.ts'
 

@@ -28,7 +28,8 @@ export class DeployWindow {
 
   arrivals({ before, members, config, hasTopics, nowMs }: ArrivalInput): Arrivals {
     // After a graceful stop, a broker that has given up its place may return as part of a rollback,
-    // and is then new again. A crash changes nothing, or it could displace the new brokers' replicas.
+    // and is then new again. A crash changes nothing, or it could displace the new brokers'
+    // replicas.
     const remains = (id: number): boolean => {
       const member = members.get(id)
       return before?.data.includes(id) || (member?.intent === 'stay' && !isGone(member))

@@ -30,8 +30,8 @@ export function autopilotStatus(
 /**
  * Holds a deploy back while the autopilot restores redundancy, and until the new brokers have the
  * data (PILOT-6). A broker that has been ready
- * stays ready unless redundancy is being restored on it. If all said otherwise, a load balancer would take the
- * whole service out.
+ * stays ready unless redundancy is being restored on it. If all said otherwise, a load balancer
+ * would take the whole service out.
  */
 export class AutopilotReadiness {
   readonly name = 'autopilot readiness'

@@ -35,8 +35,9 @@ export interface Roles {
   readonly awaited: number
   // A controller of release 0.3.0 writes roles without the fields below.
   /**
-   * The brokers that have announced a stop or a departure, until they serve again. A stopping broker
-   * learns from this whether the cluster goes on, and a new controller that they have not crashed.
+   * The brokers that have announced a stop or a departure, until they serve again. A stopping
+   * broker learns from this whether the cluster goes on, and a new controller that they have not
+   * crashed.
    */
   readonly stopping?: readonly number[]
   /** How many data brokers there should be; see expected-size.ts. */

@@ -78,7 +78,8 @@ function reassign(
   if (overfull !== undefined) return overfull
   const record = reassignmentRecord(state, topic, partitionIndex, target, configs)
   if (record !== undefined) records.push(record)
-  // The replicas that a user names are regular ones, also where the autopilot had a standby replica.
+  // The replicas that a user names are regular ones, also where the autopilot had a standby
+  // replica.
   records.push(...markRecords(state.image, markName(topic, partitionIndex), []))
   return noError
 }
