@@ -40,6 +40,28 @@ export async function openPoint(url: string, { at, history }: PointOptions): Pro
   return await RestorePoint.open(openObjectStore(url), { atMs: at, history }, signal)
 }
 
+/** A longer list is cut short. */
+const maxNamedDefects = 30
+
+/** Prints what an incomplete point lacks, and returns the same as one text for each partition. */
+export async function noticeDefects(point: RestorePoint): Promise<string[]> {
+  const { defectText } = await import('@klamm/broker/restore')
+  const texts = point.defects.map(defectText)
+  if (texts.length === 0) return texts
+  const { completeTimeText: earlier } = point
+  const more = texts.length - maxNamedDefects
+  printStatus(
+    [
+      `The point of ${point.timeText} is incomplete:`,
+      ...texts.slice(0, maxNamedDefects).map(text => `  ${text}`),
+      ...(more > 0 ? [`  and ${more} more`] : []),
+      'Transactions that wrote to these partitions may be kept only in part, and their jobs may be lost or run again.',
+      ...(earlier === undefined ? [] : [`The last point without this mark is --at ${earlier}`]),
+    ].join('\n'),
+  )
+  return texts
+}
+
 export function inMebibytes({ moved }: Progress): OnProgress {
   let shown = -1
   return (doneBytes, totalBytes) => {

@@ -8,6 +8,6 @@ await runSeeds({
   name: 'sim:backup',
   description: 'checks every restore point of a cluster under faults, and restores one of them',
   defaultFaultsMs,
-  counts: ['points', 'restores'],
+  counts: ['points', 'restores', 'harmed', 'incomplete'],
   simulate: (seed, durationMs, withText) => simulateBackup(scenarioOf(seed, durationMs), withText),
 })

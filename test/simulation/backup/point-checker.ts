@@ -31,7 +31,8 @@ export function spanOf({ image, catalogue }: BackupState, timeline: Timeline, wh
     for (const partitionIndex of topic.partitions.keys()) {
       const id = logIdOf({ topicId: topic.id, partitionIndex })
       const [log, stored] = [timeline.logs.get(id), catalogue.get(id)]
-      if (log === undefined) continue
+      // A stale log must still have committed records only, which `checkLog` sees to.
+      if (log === undefined || stored?.staleMs !== undefined) continue
       ends.push([`the end of ${log.name}`, log.end, stored?.endOffset ?? 0])
       starts.push([`the start of ${log.name}`, log.start, stored?.startOffset ?? 0])
     }

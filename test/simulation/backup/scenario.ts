@@ -11,6 +11,8 @@ import { brokerIds, scenarioOf as clusterScenarioOf, withoutTransactions } from 
 import type { RunResult } from '../seeds.ts'
 import { longBackoffMs } from '../share/share-options.ts'
 import { simulate } from '../simulation.ts'
+import { dataTargets, type Harm, harmsOf } from './harms.ts'
+import { simulateOutages } from './outages.ts'
 
 export interface StoreFault {
   readonly atMs: number
@@ -23,7 +25,10 @@ export interface Scenario {
   readonly settings: BackupSettings & { readonly retentionMs: number }
   /** Each lasts until the next. */
   readonly storeFaults: readonly StoreFault[]
+  readonly harms: readonly Harm[]
   readonly hasClockJumps: boolean
+  /** Set if the run's clients cannot go on with a restored cluster. */
+  readonly hasOutages?: true
   readonly run: (extension: Extension, withText: boolean) => Promise<RunResult>
 }
 
@@ -31,6 +36,7 @@ export const defaultFaultsMs = 10_000
 
 export function scenarioOf(seed: number, durationMs: number = defaultFaultsMs): Scenario {
   const random = seededRandom(`backup ${seed}`)
+  const harms = harmsOf(seed, durationMs, [...dataTargets, '/points/', '-full', 'original/'])
   const settings = {
     intervalMs: random.pick([100, 300, 1_000]),
     retentionMs: random.pick([1_000, 4_000, 600_000]),
@@ -40,10 +46,17 @@ export function scenarioOf(seed: number, durationMs: number = defaultFaultsMs): 
       pageExtents: random.pick([2, 32]),
       chainLength: random.pick([1, 4, 360]),
       pinMs: random.pick([500, 5_000]),
+      // A run waits for a verification only if objects were harmed.
+      verifyReads: harms.length > 0 ? 256 : 8,
     },
   }
   const storeFaults = Array.from({ length: random.below(6) }, () => faultOf(random, durationMs))
-  const common = { seed, settings, storeFaults }
+  const common = { seed, settings, storeFaults, harms }
+  if (seed % 7 === 4) {
+    const run: Scenario['run'] = (more, withText) =>
+      simulateOutages(seed, durationMs, more, withText)
+    return { ...common, hasClockJumps: false, hasOutages: true, run }
+  }
   if (random.chance(0.25)) {
     const jobs = jobsScenarioOf(seed, durationMs)
     const { hasClockJumps } = jobs
@@ -75,6 +88,7 @@ export function slowUploadScenarioOf(seed: number): Scenario | undefined {
     seed,
     settings: { intervalMs: 2_000, retentionMs: 600_000, sizes },
     storeFaults: [{ atMs: 0, faults: { delayMs: 1_000 }, unreachableFrom: [] }],
+    harms: [],
     hasClockJumps: false,
     run: (more, withText) => simulate(cluster, withText, more),
   }

@@ -3,6 +3,7 @@
 // BAK-3 a point stays whole for its retention, and no object changes
 
 import { type ObjectStore, ObjectStoreError } from '@klamm/base/env'
+import { isMarked } from '../../../packages/broker/src/backup/core/damage.ts'
 import {
   compareRounds,
   type ManifestName,
@@ -48,6 +49,7 @@ export async function checkedPoints(
   changes: readonly Change[],
   timeline: Timeline,
   retentionMs: number,
+  harmed: ReadonlySet<string>,
 ): Promise<Point[]> {
   const objects = new Map<string, Uint8Array>()
   const points: Point[] = []
@@ -60,7 +62,8 @@ export async function checkedPoints(
       const listed = [...points, ...late]
         .filter(point => objects.has(point.key) || point.key === key)
         .sort((a, b) => compareRounds(a.name, b.name))
-      mustBeUnneeded(key, listed, late, retentionMs === 0 ? Infinity : wallMs - retentionMs)
+      const oldestMs = retentionMs === 0 ? Infinity : wallMs - retentionMs
+      mustBeUnneeded(key, listed, late, oldestMs, harmed)
       continue
     }
     objects.set(key, bytes)
@@ -87,14 +90,30 @@ export async function checkedPoints(
   return points
 }
 
+/** Reads the newest point as the store has it, with all harms. */
+export async function mustBeRestorable(
+  objects: Check['objects'],
+  { history, name, key }: Point,
+  timeline: Timeline,
+): Promise<void> {
+  try {
+    await checked({ objects, history, name, timeline, logChecks: new Map() })
+  } catch (error) {
+    if (!(error instanceof ObjectStoreError)) throw error
+    throw new Violation('BAK-6', `${key} is reported as verified, but ${error.message}`)
+  }
+}
+
 function mustBeUnneeded(
   key: string,
   listed: readonly Point[],
   late: ReadonlySet<Point>,
   oldestMs: number,
+  harmed: ReadonlySet<string>,
 ): void {
   for (const [i, point] of listed.entries()) {
-    if (!point.needs.has(key)) continue
+    // The cluster cannot know what a manifest needs that it cannot read.
+    if (!point.needs.has(key) || harmed.has(point.key)) continue
     const next = listed.slice(i + 1).find(each => each.history === point.history)
     const isExpired = next !== undefined && next.name.timeMs <= oldestMs
     // A point is deleted before its data, unless it arrived after the collection had begun.
@@ -117,6 +136,8 @@ async function checked({ objects, history, name, timeline, logChecks }: Check) {
   const state = await reader(objects, history, needs).load(name, [], signal)
   const who = `the point of round ${name.round} in term ${name.term}`
   const span = spanOf(state, timeline, who)
+  const hasMarks = [...state.catalogue.values()].some(isMarked)
+  demand('BAK-7', hasMarks === (name.isIncomplete ?? false), () => `${who} has the wrong name`)
   for (const [id, stored] of state.catalogue) {
     const log = timeline.logs.get(id)
     if (log === undefined) throw new Violation('BAK-2', `${who} has the unknown log ${id}`)

@@ -7,13 +7,17 @@ import { SimObjectStore, type SimWorld } from '@klamm/sim'
 import type { SimCluster } from '../../../packages/testing/src/simulation/sim-cluster.ts'
 import type { Extension } from '../extension.ts'
 import { demand } from '../violation.ts'
+import { applyHarm, Verifications } from './harms.ts'
 import type { Scenario } from './scenario.ts'
 import type { Change } from './store-checker.ts'
 import { Timeline } from './timeline.ts'
 
 export class WatchedBackup implements Extension {
   readonly timeline = new Timeline()
+  /** Without the harms, so that the checkers see what the cluster has stored. */
   readonly changes: Change[] = []
+  readonly harmed = new Set<string>()
+  readonly #verifications = new Verifications()
   /** The events between which faults were injected. */
   readonly faultEvents = { from: 0, to: 0 }
   /** The event after which the load had ended. */
@@ -59,6 +63,11 @@ export class WatchedBackup implements Extension {
   faultsBegan(): void {
     const { bucket, scheduler, faultEvents } = this
     faultEvents.from = scheduler.eventCount
+    for (const harm of this.#scenario.harms) {
+      scheduler.after(harm.atMs, () => {
+        if (faultEvents.to === 0) for (const [key] of applyHarm(bucket, harm)) this.harmed.add(key)
+      })
+    }
     for (const { atMs, faults, unreachableFrom } of this.#scenario.storeFaults) {
       scheduler.after(atMs, () => {
         if (faultEvents.to > 0) return
@@ -85,9 +94,10 @@ export class WatchedBackup implements Extension {
     for (const broker of cluster.running) {
       const status = broker.report().backup
       // A status is older than it says by the time that its message took.
-      if (status?.pointMs !== undefined && status.ageMs + 500 < nowMs - this.#lastMs) continue
+      const isWhole = status?.pointMs !== undefined && status.incomplete === undefined
+      if (isWhole && status.ageMs + 500 < nowMs - this.#lastMs) continue
       return `broker ${broker.brokerId} has the backup status ${JSON.stringify(status)}`
     }
-    return undefined
+    return this.harmed.size > 0 ? this.#verifications.unfinished(cluster) : undefined
   }
 }

@@ -1,10 +1,13 @@
 // Bugs of backup and restore, which the backup simulation must find.
 
 import { NamedObjects } from '../../../packages/broker/src/backup/core/expiry.ts'
+import { DamageMarker } from '../../../packages/broker/src/backup/damage-marker.ts'
 import { HeldCommits } from '../../../packages/broker/src/backup/held-commits.ts'
+import { ManifestWriter } from '../../../packages/broker/src/backup/manifest-writer.ts'
 import { ObjectWriter } from '../../../packages/broker/src/backup/object-writer.ts'
 import { PinnedLog } from '../../../packages/broker/src/backup/pinned-log.ts'
 import { BrokerDisk } from '../../../packages/broker/src/restore/broker-disk.ts'
+import { LostRecords } from '../../../packages/broker/src/restore/lost-records.ts'
 import { scenarioOf, slowUploadScenarioOf } from '../backup/scenario.ts'
 import { checkPoints, simulateBackup } from '../backup/simulation.ts'
 import type { RunResult } from '../seeds.ts'
@@ -28,8 +31,8 @@ export const backupMutations: readonly Mutation[] = [
   ),
   bug(/BAK-2|REP-16/, 'first-chunk-only', 'only the first chunk of a read is uploaded', () =>
     method(PinnedLog.prototype, 'read', original => {
-      return function (offset, maxBytes) {
-        const batches = original.call(this, offset, maxBytes)
+      return function (...args) {
+        const batches = original.apply(this, args)
         return { ...batches, chunks: batches.chunks.slice(0, 1) }
       }
     }),
@@ -68,6 +71,18 @@ export const backupMutations: readonly Mutation[] = [
         return original.call(this, since)?.slice(1)
       }
     }),
+  ),
+  bug(/BAK-6/, 'ignores-damaged-object', 'a damaged data object is taken for an expired one', () =>
+    method(DamageMarker.prototype, 'mark', () => async () => false),
+  ),
+  bug(/BAK-6/, 'builds-on-damaged-manifest', 'a chain goes on after a damaged manifest', () =>
+    method(ManifestWriter.prototype, 'endChainWith', () => () => false),
+  ),
+  bug(/BAK-1/, 'hides-unavailable-partition', 'an older log in a point gets no mark', () =>
+    method(ManifestWriter.prototype, 'markStale', () => () => {}),
+  ),
+  bug(/BAK-7/, 'restore-repairs-nothing', 'an incomplete point is restored as it is', () =>
+    method(LostRecords.prototype, 'repairs', () => () => []),
   ),
   bug(/REP/, 'restore-drops-last-batch', 'the last batch of each log is not restored', () =>
     method(BrokerDisk.prototype, 'append', original => {

@@ -1,34 +1,11 @@
 // A tiered topic keeps its records while brokers and the store fail (TIER-1).
 
-import { uuidFrom } from '@klamm/base'
-import { silentLogger } from '@klamm/base/env'
-import { RestorePoint, restore } from '@klamm/broker/restore'
-import { SimWorld } from '@klamm/sim'
 import { expect, test } from 'vitest'
-import { SimCluster } from '../../../packages/testing/src/simulation/sim-cluster.ts'
-import { clusterOptions, numbered, type Site, siteOn, startSite, topic } from './site.ts'
+import { restored } from './restored.ts'
+import { numbered, startSite, topic } from './site.ts'
 
 const values = numbered(300)
 const more = numbered(150, 'more')
-const { signal } = new AbortController()
-
-/** Restores the newest point into a new cluster. */
-async function restored({ bucket }: Site, continuesHistory = false) {
-  const world = new SimWorld({ seed: 0 })
-  const objects = bucket.copy(world.scheduler, world.random('objects'))
-  const cluster = new SimCluster({ ...clusterOptions, world, objects })
-  const env = { ...world.node('operator').start(), log: silentLogger }
-  const brokers = cluster.brokerIds.map(brokerId => {
-    const { storage } = cluster.node(brokerId).start()
-    const directoryId = uuidFrom(env.random)
-    return { brokerId, zone: `zone-${brokerId}`, directoryId, isVoter: true, storage }
-  })
-  const point = await world.scheduler.settle(RestorePoint.open(objects.view(env.clock), {}, signal))
-  await world.scheduler.settle(restore(point, env, { brokers, continuesHistory }, signal))
-  for (const id of cluster.brokerIds) cluster.crash(id, 'power')
-  const site = await siteOn(cluster)
-  return { ...site, starts: site.replicas().map(({ log }) => log.logStartOffset) }
-}
 
 test('while the store is down, nothing leaves the disk and only remote reads wait', async () => {
   const site = await startSite()
@@ -139,8 +116,8 @@ test('an emptied store is a problem of the backup, until the lost records are de
   site.bucket.objects.clear()
   for (const id of site.cluster.brokerIds) site.cluster.start(id)
   await site.sleep(30_000)
-  const problem = () => site.cluster.running[0]?.report().backup?.problem
-  expect(problem()).toContain('lacks the tiered records of partition 0 of history')
+  const problem = () => site.cluster.running[0]?.report().backup?.damage
+  expect(problem()).toContain('partition 0 of history lacks tiered records between offsets 0 and')
   expect((await site.fetch(0)).error).toBe('KAFKA_STORAGE_ERROR')
   await site.deleteBefore(site.leader().log.logStartOffset)
   await site.sleep(5_000)

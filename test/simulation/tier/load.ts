@@ -34,11 +34,11 @@ export class Load {
     this.#kafka = new Kafka({ brokers, env })
   }
 
-  async start(configs: Readonly<Record<string, string>>): Promise<void> {
+  async start(configs: Readonly<Record<string, string>>, replicationFactor = 3): Promise<void> {
     const [kafka, { random }] = [this.#kafka, this.#env]
     const admin = kafka.admin()
     await admin.createTopics({
-      topics: [{ topic, numPartitions: 2, replicationFactor: 3, configs }],
+      topics: [{ topic, numPartitions: 2, replicationFactor, configs }],
     })
     const producer = kafka.producer()
     for (const partition of partitions) {

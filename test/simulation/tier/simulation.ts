@@ -3,6 +3,8 @@
 
 import { present, seededRandom } from '@klamm/base'
 import { SimObjectStore } from '@klamm/sim'
+import type { SimCluster } from '../../../packages/testing/src/simulation/sim-cluster.ts'
+import { applyHarm, dataTargets, harmsOf, Verifications } from '../backup/harms.ts'
 import { scenarioOf as backupScenarioOf } from '../backup/scenario.ts'
 import { newCluster, outcomeOf, Steps, startFaults } from '../jobs/running.ts'
 import { faultsOf } from '../jobs/scenario.ts'
@@ -29,6 +31,9 @@ export async function simulateTier(
   const random = seededRandom(`tier ${seed}`)
   const faults = faultsOf(random, seed, durationMs)
   const { settings: backup, storeFaults } = backupScenarioOf(seed, durationMs)
+  // A lost manifest may take tiered records with it for good, which no consumer could then read.
+  const harms = harmsOf(seed, durationMs, dataTargets)
+  const harmed = new Map<string, Uint8Array>()
   const localBytes = random.pick([0, 300, 2_000])
   let objects: SimObjectStore | undefined
   const cluster = newCluster(faults, withText, config, {
@@ -54,6 +59,12 @@ export async function simulateTier(
     await steps.done('LIV start', load.start({ 'remote.storage.enable': 'true', ...limits }))
     await steps.runFor(2_000)
     const { heal } = startFaults(cluster, faults)
+    for (const harm of harms) {
+      cluster.world.scheduler.after(harm.atMs, () => {
+        for (const [key, bytes] of applyHarm(bucket, harm))
+          harmed.set(key, harmed.get(key) ?? bytes)
+      })
+    }
     let elapsedMs = 0
     for (const { atMs, faults: ofStore } of storeFaults.toSorted((a, b) => a.atMs - b.atMs)) {
       await steps.runFor(atMs - elapsedMs)
@@ -64,6 +75,7 @@ export async function simulateTier(
     heal()
     bucket.setFaults()
     await steps.done('LIV load', load.stop())
+    if (harmed.size > 0) await untilVerified(cluster, steps, bucket, harmed)
     await steps.until('TIER-3', () => {
       const small = replicas().filter(({ log }) => log.sizeBytes <= localBytes + slackBytes)
       return small.length === 6 ? undefined : `${small.length} of 6 replicas keep the local limit`
@@ -78,4 +90,21 @@ export async function simulateTier(
     0,
   )
   return { ...outcome, records: load.written.length, offloaded }
+}
+
+/** The operator puts the objects back, but only if the backup reports tiered records as lost. */
+function untilVerified(
+  cluster: SimCluster,
+  steps: Steps,
+  { objects }: SimObjectStore,
+  harmed: Map<string, Uint8Array>,
+): Promise<void> {
+  const verifications = new Verifications()
+  return steps.until('BAK-6', () => {
+    const problem = verifications.unfinished(cluster)
+    if (problem?.includes('lacks tiered records')) {
+      for (const [key, bytes] of harmed) objects.set(key, bytes)
+    }
+    return problem
+  })
 }

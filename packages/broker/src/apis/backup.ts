@@ -45,5 +45,8 @@ function responseOf(errorCode: number, status: BackupStatus | undefined): Backup
     intervalMs: Math.round(status?.intervalMs ?? -1),
     pointMs: Math.floor(status?.pointMs ?? -1),
     ageMs: Math.ceil(status?.ageMs ?? -1),
+    verifiedMs: status?.verifiedMs ?? -1,
+    damage: status?.damage ?? null,
+    incomplete: status?.incomplete ?? null,
   }
 }

@@ -23,6 +23,7 @@ import { OwnerWatch } from './owner-watch.ts'
 import { type Ask, Rounds, servingBrokers } from './rounds.ts'
 
 export interface BackupControllerOptions {
+  readonly brokerId: number
   readonly clusterId: string
   readonly clock: Clock
   readonly random: Random
@@ -226,8 +227,14 @@ export class BackupController implements AsyncDisposable {
         term.owners = undefined
         term.wasEmptied = true
         term.unreadableCount = maxUnreadable
-      } else if (claim.clusterId === clusterId) term.rounds.storeId = claim.storeId
-      else throw foreignPrefix(store, claim)
+      } else if (claim.clusterId !== clusterId) throw foreignPrefix(store, claim)
+      else if (claim.storeId !== term.rounds.storeId) {
+        // Another store is at the URL, as when a mount returns. Its catalogue may have the tiers.
+        term.rounds = undefined
+        term.owners = undefined
+        term.wasEmptied = true
+        term.unreadableCount = 0
+      }
     }
     term.claimMs = clock.monotonicMs() + claimCheckMs
   }
@@ -241,8 +248,8 @@ export class BackupController implements AsyncDisposable {
     const { storeId } = await ensureClaim(store, { clusterId, storeId: uuidFrom(random) }, signal)
     const history = new History(store, historyOf(image()))
     if (lease !== undefined) await history.markLeased(term.term, signal)
-    // The records of a tier cannot be uploaded again.
-    const startsOver = term.unreadableCount >= maxUnreadable && !hasTiers(image())
+    const isLost = term.unreadableCount >= maxUnreadable
+    const startsOver = isLost ? { image: image(), wallMs: this.#options.clock.wallMs() } : undefined
     if (startsOver) log.error('the newest restore point is unreadable: uploading everything again')
     try {
       // After the prefix was emptied, this term may have written manifests that lack their data.
@@ -299,10 +306,4 @@ export class BackupController implements AsyncDisposable {
       term.collectMs = clock.monotonicMs() + settings.chainMs / 4
     })
   }
-}
-
-function hasTiers({ topics }: MetadataImage): boolean {
-  return [...topics.values()].some(({ partitions }) =>
-    partitions.some(({ tier }) => tier !== undefined && tier.startOffset < tier.endOffset),
-  )
 }

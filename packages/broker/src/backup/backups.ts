@@ -11,6 +11,7 @@ import { RoundFailed, type RoundStatus, type StepReply } from './core/messages.t
 import { HeldCommits } from './held-commits.ts'
 import { Participant, type ParticipantOptions } from './participant.ts'
 import { type Ask, type Rounds, servingBrokers } from './rounds.ts'
+import { Verifier } from './verifier.ts'
 
 export interface BackupsOptions
   extends Omit<BackupControllerOptions, 'ask' | 'status' | 'onStatus'>,
@@ -27,6 +28,7 @@ export class Backups implements AsyncDisposable {
   readonly #options: BackupsOptions
   readonly #participant: Participant
   readonly #controller: BackupController
+  readonly #verifier: Verifier
   readonly #stopping = new AbortController()
   /** The last status from a controller, and the monotonic time at which it came. */
   #known: RoundStatus = { pointMs: undefined, ageMs: 0, problem: undefined }
@@ -38,13 +40,26 @@ export class Backups implements AsyncDisposable {
     this.#options = options
     this.#knownMs = clock.monotonicMs()
     this.commits = new HeldCommits(clock, incarnationId)
-    this.#participant = new Participant({ ...options, commits: this.commits, onStatus })
+    this.#participant = new Participant({
+      ...options,
+      commits: this.commits,
+      onStatus: status => {
+        onStatus(status)
+        this.#verifier.received(status)
+      },
+    })
     const status = (): RoundStatus => this.status()
     this.#controller = new BackupController({ ...options, ask: this.#ask, status, onStatus })
+    this.#verifier = new Verifier({
+      ...options,
+      manifests: () => this.rounds?.manifests,
+      makePoint: signal => this.#controller.now(false, signal),
+    })
   }
 
   start(): void {
     this.#controller.start()
+    this.#verifier.start()
   }
 
   status(): BackupStatus {
@@ -53,7 +68,14 @@ export class Backups implements AsyncDisposable {
     const { location } = store
     const { intervalMs } = settings
     const sinceMs = clock.monotonicMs() - this.#knownMs
-    return { location, intervalMs, pointMs, ageMs: ageMs + sinceMs, problem }
+    return {
+      location,
+      intervalMs,
+      pointMs,
+      ageMs: ageMs + sinceMs,
+      problem,
+      ...this.#verifier.verdict(),
+    }
   }
 
   /**
@@ -85,7 +107,8 @@ export class Backups implements AsyncDisposable {
    * point, also because a successor has been restored while this cluster was still running.
    */
   async makeLastPoint(signal: AbortSignal): Promise<string | undefined> {
-    return (await this.#makePoint(true, signal)).problem
+    const { problem, incomplete } = await this.#makePoint(true, signal)
+    return problem ?? incomplete
   }
 
   /** Whether no other broker could make a point after this one has stopped. */
@@ -103,6 +126,7 @@ export class Backups implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     this.#stopping.abort(new RoundFailed('the broker is stopping'))
     this.#participant.stop()
+    await this.#verifier[Symbol.asyncDispose]()
     await this.#controller[Symbol.asyncDispose]()
   }
 

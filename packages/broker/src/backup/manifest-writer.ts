@@ -1,12 +1,14 @@
 // The catalogue of one controller's term: it starts from the history's newest manifest, takes in
 // what the brokers upload, and is written as manifests.
 
-import { present } from '@klamm/base'
+import { assert, present } from '@klamm/base'
 import type { MetadataImage } from '../metadata/index.ts'
-import { encodeImage } from '../quorum/metadata-codec.ts'
+import { decodeImage, encodeImage } from '../quorum/metadata-codec.ts'
 import { encode, sealed } from './codec.ts'
 import { takenOver } from './collector.ts'
-import { type Catalogue, changesBetween, type StoredLog } from './core/catalogue.ts'
+import { type Catalogue, changesBetween, emptyLog, type StoredLog } from './core/catalogue.ts'
+import { hasAbsentTier, isDamaged, isMarked, mayMark } from './core/damage.ts'
+import { type Defect, defectsOf } from './core/defects.ts'
 import { withPages } from './core/index-pages.ts'
 import type { Uploaded } from './core/messages.ts'
 import {
@@ -23,25 +25,55 @@ import type { ResolvedSettings } from './core/settings.ts'
 import { withUploaded } from './core/upload-plan.ts'
 import type { History, Manifest } from './history.ts'
 import { ObjectWriter } from './object-writer.ts'
+import { salvagedTiers } from './salvage.ts'
+import type { ChainLink, PassPosition } from './verification-pass.ts'
+
+/** Manifests carry this, so that a large backup is verified although its controller changes. */
+export interface Verification {
+  /** When the last pass began that found all objects, in ms since the epoch. */
+  readonly verifiedMs?: number | undefined
+  /** The last finding, until a later pass has found all objects. */
+  readonly damage?: string | undefined
+  /** A pass that has found no damage so far. */
+  readonly pass?: { readonly beganMs: number; readonly position: PassPosition } | undefined
+}
+
+export type VerifiedManifest = Manifest & { readonly verification?: Verification }
+
+interface StartOver {
+  readonly image: MetadataImage
+  readonly wallMs: number
+}
 
 interface Written {
   readonly name: ManifestName
   readonly catalogue: Catalogue
   /** Undefined if an earlier controller wrote the manifest. */
   readonly image?: MetadataImage
+  readonly defects: readonly Defect[]
 }
 
 export class ManifestWriter {
   readonly history: History
   /** The newest point, also if an earlier controller made it. */
   point: ManifestName | undefined
+  verification: Verification = {}
+  /** Set after damage was found, because the whole prefix may have been emptied. */
+  doubtsClaim = false
   readonly #settings: ResolvedSettings
+  /** What the next manifest will have. */
   readonly #catalogue: Map<string, StoredLog>
+  /** The logs that have a mark, or have had one since the newest manifest. */
+  readonly #marked = new Set<string>()
+  /** The manifests that the newest one needs, itself included, if this term has written it. */
+  #chain: readonly ChainLink[] = []
   /** The full manifests that have not been deleted, oldest first. */
   #fulls: ManifestName[]
   #written: Written | undefined
   /** The manifests in the open chain; 0 if the next must be full. */
   #chainLength = 0
+  /** Set if a manifest of the newest chain is unreadable, until a full one is written. */
+  #isChainBroken = false
   #isChanged = false
 
   private constructor(
@@ -56,12 +88,13 @@ export class ManifestWriter {
     this.point = names.findLast(name => name.isPoint)
     this.#written = written
     this.#catalogue = new Map(written?.catalogue)
+    for (const [id, log] of this.#catalogue) if (isMarked(log)) this.#marked.add(id)
   }
 
-  /** With `startsOver`, the stored catalogue is not read, and so everything is uploaded again. */
+  /** With `startsOver`, only tiers are taken from the store, and all else is uploaded again. */
   static async open(
     history: History,
-    options: { settings: ResolvedSettings; term: number; startsOver: boolean },
+    options: { settings: ResolvedSettings; term: number; startsOver: StartOver | undefined },
     signal: AbortSignal,
   ): Promise<ManifestWriter> {
     const listed = await history.manifests(signal)
@@ -73,11 +106,24 @@ export class ManifestWriter {
       throw takenOver(history)
     }
     const newest = names.at(-1)
-    if (newest === undefined || options.startsOver) {
-      return new ManifestWriter(history, options.settings, names, undefined)
+    if (newest === undefined) return new ManifestWriter(history, options.settings, names, undefined)
+    if (options.startsOver !== undefined) {
+      const { image, wallMs } = options.startsOver
+      const catalogue = await salvagedTiers(history, names, image, wallMs, signal)
+      const written = { name: newest, catalogue, defects: [] }
+      const writer = new ManifestWriter(history, options.settings, names, written)
+      writer.verification = { damage: `the manifest ${manifestText(newest)} cannot be restored` }
+      return writer
     }
-    const { catalogue } = await history.load(newest, names, signal)
-    return new ManifestWriter(history, options.settings, names, { name: newest, catalogue })
+    const { catalogue, image } = await history.load(newest, names, signal)
+    const defects = [...catalogue.values()].some(isMarked)
+      ? defectsOf(catalogue, decodeImage(image.data, image.position))
+      : []
+    const written = { name: newest, catalogue, defects }
+    const writer = new ManifestWriter(history, options.settings, names, written)
+    const manifest: VerifiedManifest = await history.manifest(manifestText(newest), signal)
+    writer.verification = manifest.verification ?? {}
+    return writer
   }
 
   /** Whether the catalogue has changed since the last manifest. */
@@ -95,6 +141,45 @@ export class ManifestWriter {
     return (this.#fulls[1]?.timeMs ?? Number.POSITIVE_INFINITY) + this.#settings.retentionMs
   }
 
+  /** The catalogue of the newest manifest. */
+  get written(): Catalogue {
+    return this.#written?.catalogue ?? new Map()
+  }
+
+  get chain(): readonly ChainLink[] {
+    return this.#chain
+  }
+
+  /** What the newest manifest lacks. */
+  get defects(): readonly Defect[] {
+    return this.#written?.defects ?? []
+  }
+
+  get hasMarks(): boolean {
+    return this.#marked.size > 0
+  }
+
+  /** Whether the newest manifest is a point, and nothing that it names is known to be unreadable. */
+  get isWhole(): boolean {
+    if (this.#written?.name.isPoint !== true || this.#isChainBroken) return false
+    return [...this.#marked].every(id => {
+      const log = this.log(id)
+      return log === this.writtenLog(id) && !isDamaged(log ?? emptyLog)
+    })
+  }
+
+  /**
+   * Whether the records from `tierEnd` on may leave the disks, as far as damage goes. None may while
+   * this store lacks a tier, because the cluster may return to the store that has it.
+   */
+  mayOffload(id: string, tierEnd: number): boolean {
+    if ([...this.#marked].some(each => hasAbsentTier(this.log(each) ?? emptyLog))) return false
+    if (!this.#marked.has(id)) return true
+    const log = this.log(id) ?? emptyLog
+    const awaitsRepair = log.extents.some(({ damage, to }) => damage !== undefined && to > tierEnd)
+    return log === this.writtenLog(id) && !awaitsRepair
+  }
+
   log(id: string): StoredLog | undefined {
     return this.#catalogue.get(id)
   }
@@ -106,7 +191,8 @@ export class ManifestWriter {
 
   /** Whether the last manifest is a point with this metadata and the current catalogue. */
   isCurrent(image: MetadataImage): boolean {
-    return !this.#isChanged && this.#written?.image === image && this.#written.name.isPoint
+    if (this.#isChanged || this.#isChainBroken) return false
+    return this.#written?.image === image && this.#written.name.isPoint
   }
 
   /** Makes the next round write a point even if nothing has changed. */
@@ -119,20 +205,46 @@ export class ManifestWriter {
     const { chainLength, chainMs } = this.#settings
     const ageMs = Math.abs(wallMs - (this.#fulls.at(-1)?.timeMs ?? 0))
     // This lasts until a full manifest is written, because one that has failed may yet arrive.
-    if (this.#chainLength >= chainLength || ageMs >= chainMs) this.#chainLength = 0
+    if (this.#chainLength >= chainLength || ageMs >= chainMs || this.#isChainBroken)
+      this.#chainLength = 0
     return this.#chainLength === 0
   }
 
   add(uploaded: Uploaded): void {
     const before = this.#catalogue.get(uploaded.id)
     const after = withUploaded(before, uploaded)
-    if (after === before) return
-    this.#catalogue.set(uploaded.id, after)
+    if (after !== before) this.replace(uploaded.id, after)
+  }
+
+  replace(id: string, log: StoredLog): void {
+    this.#catalogue.set(id, log)
+    if (isMarked(log)) this.#marked.add(id)
     this.#isChanged = true
   }
 
-  keepOnly(ids: ReadonlyMap<string, unknown>): void {
-    for (const id of this.#catalogue.keys()) if (!ids.has(id)) this.#catalogue.delete(id)
+  /** Call when every log but those in `ids` equals the cut. */
+  markStale(ids: ReadonlyMap<string, unknown>): void {
+    for (const id of this.#marked) {
+      const { staleMs, ...log } = this.log(id) ?? emptyLog
+      if (staleMs !== undefined && !ids.has(id)) this.replace(id, log)
+    }
+    for (const id of ids.keys()) {
+      const log = this.log(id)
+      if (log?.staleMs !== undefined) continue
+      const staleMs = log === undefined ? 0 : Math.floor(this.point?.timeMs ?? 0)
+      this.replace(id, { ...(log ?? emptyLog), staleMs })
+    }
+  }
+
+  /** Makes the next manifest a full one. Returns false if the newest does not need this one. */
+  endChainWith(text: string): boolean {
+    if (!this.#chain.some(link => link.text === text)) return false
+    this.#isChainBroken = true
+    return true
+  }
+
+  keepOnly(exists: (id: string) => boolean): void {
+    for (const id of this.#catalogue.keys()) if (!exists(id)) this.#catalogue.delete(id)
   }
 
   expiredBefore(oldest: Round): void {
@@ -146,10 +258,17 @@ export class ManifestWriter {
   ): Promise<void> {
     const { store, id } = this.history
     await this.#writePages(point, signal)
-    const name = { ...point, isFull: this.#chainLength === 0 }
-    const parent = name.isFull ? undefined : present(this.#written, 'a chain has a manifest')
+    assert(compareRounds(point, this.basis ?? { term: -1, round: 0 }) > 0, 'rounds must ascend')
     const catalogue = new Map(this.#catalogue)
-    const manifest: Manifest = {
+    const defects = this.hasMarks ? defectsOf(catalogue, image) : []
+    const isIncomplete = point.isPoint && defects.length > 0
+    const name = {
+      ...point,
+      isFull: this.#chainLength === 0,
+      ...(isIncomplete && { isIncomplete }),
+    }
+    const parent = name.isFull ? undefined : present(this.#written, 'a chain has a manifest')
+    const manifest: VerifiedManifest = {
       ...changesBetween(parent?.catalogue ?? new Map(), catalogue),
       parent: parent && manifestText(parent.name),
       basis: this.#written?.name ?? { term: -1, round: 0 },
@@ -157,10 +276,18 @@ export class ManifestWriter {
         parent?.image === image
           ? undefined
           : { position: image.position, data: encodeImage(image) },
+      ...(mayMark(image) && { verification: this.verification }),
     }
-    await store.put(manifestFolder(id) + manifestText(name), sealed(encode(manifest)), signal)
-    this.#written = { name, catalogue, image }
-    this.#isChanged = false
+    const [text, bytes] = [manifestText(name), sealed(encode(manifest))]
+    await store.put(manifestFolder(id) + text, bytes, signal)
+    this.#written = { name, catalogue, image, defects }
+    this.#chain = [...(name.isFull ? [] : this.#chain), { text, length: bytes.length }]
+    if (name.isFull) this.#isChainBroken = false
+    // The verifier may have changed a mark during the put.
+    this.#isChanged = [...this.#marked].some(each => this.log(each) !== catalogue.get(each))
+    for (const each of this.#marked) {
+      if (!isMarked(catalogue.get(each) ?? emptyLog) && !this.#isChanged) this.#marked.delete(each)
+    }
     this.#chainLength += 1
     if (name.isFull) this.#fulls.push(name)
     if (name.isPoint) this.point = name
@@ -173,12 +300,15 @@ export class ManifestWriter {
       nameOf: () => dataText(round, 0, 'index'),
       put: (name, bytes) => store.put(dataFolder(id) + name, bytes, signal),
     })
-    const paged = new Map<string, StoredLog>()
+    const paged: [id: string, before: StoredLog, after: StoredLog][] = []
     for (const [logId, log] of this.#catalogue) {
       const after = withPages(log, this.#settings.pageExtents, page => writer.add([encode(page)]))
-      if (after !== log) paged.set(logId, after)
+      if (after !== log) paged.push([logId, log, after])
     }
     await writer.finish()
-    for (const [logId, log] of paged) this.#catalogue.set(logId, log)
+    for (const [logId, before, after] of paged) {
+      // A log that the verifier has marked meanwhile gets its pages in a later round.
+      if (this.log(logId) === before) this.#catalogue.set(logId, after)
+    }
   }
 }

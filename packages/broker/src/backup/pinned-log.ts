@@ -21,9 +21,11 @@ export class PinnedLog implements LogPin {
   readonly partition: Partition
   readonly cut: LogCut
   readonly #options: PinOptions
+  /** The log's counters at the cut. While they stay the same, so do its committed batches. */
   readonly #truncationCount: number
   /** Includes the end of a rewrite that was under way at the cut. */
   readonly #rewriteCount: number
+  /** The start that retention or an offload has asked for since the cut. */
   #deferredOffset = 0
   #waiting: PromiseWithResolvers<void> | undefined
 
@@ -82,9 +84,16 @@ export class PinnedLog implements LogPin {
     if (!isSame) throw this.#changed()
   }
 
-  read(offset: number, maxBytes: number): Batches {
+  /** Whether a batch has `offset` and ends by `endOffset`. Compaction may have removed it. */
+  has(offset: number, endOffset: number): boolean {
     this.check(offset)
-    const found = this.partition.read(offset, maxBytes, this.cut.endOffset, true)
+    const [batch] = this.partition.log.batches(offset, offset + 1)
+    return batch !== undefined && batch.lastOffset < endOffset
+  }
+
+  read(offset: number, maxBytes: number, endOffset: number = this.cut.endOffset): Batches {
+    this.check(offset)
+    const found = this.partition.read(offset, maxBytes, endOffset, true)
     if (found === undefined || found.sizeBytes === 0) throw this.#changed()
     const { chunks, nextOffset } = found
     return { chunks, nextOffset, infos: [...this.partition.log.batches(offset, nextOffset)] }

@@ -3,11 +3,14 @@
 
 import type { Clock } from '@klamm/base/env'
 import type { MetadataImage } from '../metadata/index.ts'
+import { readClaim } from './claim.ts'
+import { emptyLog } from './core/catalogue.ts'
 import { type Cut, checkedCut } from './core/cut.ts'
+import { mayMark, repairable, withAbsentTier } from './core/damage.ts'
 import { type BrokerCut, type Mark, RoundFailed, type Step, type Steps } from './core/messages.ts'
-import type { Round } from './core/names.ts'
+import { claimKey, type Round } from './core/names.ts'
 import type { ResolvedSettings } from './core/settings.ts'
-import { uploadTasks } from './core/upload-plan.ts'
+import { lacksTier, uploadTasks } from './core/upload-plan.ts'
 import type { ManifestWriter } from './manifest-writer.ts'
 
 /** Rejects with RoundFailed if the broker does not answer, or reports a problem. */
@@ -19,6 +22,7 @@ export type Ask = <S extends Step>(
 ) => Promise<Steps[S]['reply']>
 
 export interface RoundsOptions {
+  readonly brokerId: number
   readonly clock: Clock
   readonly settings: ResolvedSettings
   readonly storeId: string
@@ -34,6 +38,10 @@ const minHoldMs = 50
 const maxHoldMs = 800
 /** A leader uploads small extents again for at most this many objects per chain. */
 const mergeObjects = 64
+/** A leader repairs at most this many objects per round. */
+const repairObjects = 16
+/** A partition is left out after this many cuts without it, because most elections are quick. */
+const patientCuts = 3
 
 interface Instant {
   readonly brokers: ReadonlyMap<number, BrokerCut>
@@ -43,12 +51,14 @@ interface Instant {
 
 export class Rounds {
   readonly manifests: ManifestWriter
-  storeId: string
+  readonly storeId: string
   readonly #options: RoundsOptions
   /** The state at the last point of this term. */
   #marks = new Map<number, Mark>()
   #epochs: Cut['epochs'] = new Map()
   #holdMs = minHoldMs
+  /** The consecutive cuts that had an unavailable partition. */
+  #partialCuts = 0
 
   constructor(options: RoundsOptions) {
     this.#options = options
@@ -63,18 +73,25 @@ export class Rounds {
   async run(round: Round, signal: AbortSignal): Promise<void> {
     const { clock, ask, manifests, image, confirm } = this.#options
     const { storeId } = this
+    await this.#checkDoubtedClaim(signal)
     const ids = servingBrokers(image())
     const changes = await all(ids, id =>
       ask(id, 'probe', round, { storeId, since: this.#marks.get(id) }),
     )
-    if (![...changes.values()].includes(true) && manifests.isCurrent(image())) return confirm()
+    // A marked log may need an upload although it has not changed.
+    const { hasMarks } = manifests
+    const isIdle = ![...changes.values()].includes(true) && manifests.isCurrent(image())
+    if (isIdle && !hasMarks) return confirm()
     const isFull = manifests.isFullDue(clock.wallMs())
-    const instant = await this.#cut(round, ids, isFull)
+    const instant = await this.#cut(round, ids, isFull || hasMarks)
     const cut = checkedCut(instant.image, instant.brokers, this.#epochs)
+    this.#awaitUnavailable(cut, instant)
     await confirm()
-    manifests.keepOnly(cut.epochs)
+    manifests.keepOnly(id => cut.epochs.has(id) || cut.unavailable.has(id))
+    if (mayMark(instant.image)) this.#markAbsentTiers(cut, instant.timeMs)
     const problem = await this.#upload(round, cut, isFull)
     const isPoint = problem === undefined
+    if (isPoint) manifests.markStale(cut.unavailable)
     if (isPoint ? !manifests.isCurrent(instant.image) : manifests.isChanged) {
       await confirm()
       await manifests.write({ ...round, timeMs: instant.timeMs, isPoint }, instant.image, signal)
@@ -90,6 +107,38 @@ export class Rounds {
    */
   epochOf(id: string): number | undefined {
     return this.#epochs.get(id)
+  }
+
+  /** After a failed round the controller reads the claim, and starts again unless it is the same. */
+  async #checkDoubtedClaim(signal: AbortSignal): Promise<void> {
+    const { manifests } = this
+    const { store } = manifests.history
+    // A catalogue with marks must not be written into a store that has returned with the objects.
+    if (!manifests.doubtsClaim && !manifests.hasMarks) return
+    if ((await readClaim(store, signal))?.storeId !== this.storeId) {
+      throw new RoundFailed(`${claimKey} in ${store.location} was deleted or replaced`)
+    }
+    manifests.doubtsClaim = false
+  }
+
+  /** Throws RoundFailed unless a point may be made without the unavailable partitions (BAK-7). */
+  #awaitUnavailable({ unavailable }: Cut, { image }: Instant): void {
+    const [problem] = unavailable.values()
+    const own = image.cluster.broker(this.#options.brokerId)
+    // A cluster that starts or stops has no leaders, and its last point must stay the newest.
+    const isServing = own !== undefined && !own.fenced && !own.inControlledShutdown
+    this.#partialCuts = problem !== undefined && isServing ? this.#partialCuts + 1 : 0
+    if (problem === undefined || (this.#partialCuts > patientCuts && mayMark(image))) return
+    throw new RoundFailed(problem)
+  }
+
+  /** No leader can upload the records of a tier, and the other partitions must not wait for them. */
+  #markAbsentTiers({ reported }: Cut, wallMs: number): void {
+    for (const cut of [...reported.values()].flat()) {
+      const stored = this.manifests.log(cut.id) ?? emptyLog
+      if (!lacksTier(stored, cut)) continue
+      this.manifests.replace(cut.id, withAbsentTier(stored, cut.localStartOffset ?? 0, wallMs))
+    }
   }
 
   async #cut(round: Round, ids: readonly number[], asksForAll: boolean): Promise<Instant> {
@@ -114,11 +163,17 @@ export class Rounds {
     const mergeBytes = merges ? mergeObjects * settings.objectBytes : -1
     const history = manifests.history.id
     const problems = await all([...reported.keys()], async id => {
-      const tasks = uploadTasks(reported.get(id) ?? [], log => manifests.log(log), mergeBytes)
+      const cuts = reported.get(id) ?? []
+      const storedOf = (log: string) => manifests.log(log)
+      const tasks = uploadTasks(cuts, storedOf, mergeBytes, repairObjects * settings.objectBytes)
       try {
         const { logs, problem } = await ask(id, 'upload', round, { history, tasks })
         for (const log of logs) manifests.add(log)
-        return problem && `broker ${id}: ${problem}`
+        if (problem !== undefined) return `broker ${id}: ${problem}`
+        const isRepaired = cuts.every(
+          cut => repairable(storedOf(cut.id) ?? emptyLog, cut).length === 0,
+        )
+        return isRepaired ? undefined : `broker ${id}: the repair has not finished yet`
       } catch (error) {
         if (!(error instanceof RoundFailed)) throw error
         return error.message

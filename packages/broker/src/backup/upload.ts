@@ -7,10 +7,16 @@ import { batchTimeOf } from '../log/core/append-time.ts'
 import type { BatchInfo } from '../storage/segments/store-api.ts'
 import { encode } from './codec.ts'
 import type { Extent, Piece } from './core/catalogue.ts'
-import { RoundFailed, type Uploaded, type UploadReply, type UploadTask } from './core/messages.ts'
+import {
+  type Repaired,
+  RoundFailed,
+  type Uploaded,
+  type UploadReply,
+  type UploadTask,
+} from './core/messages.ts'
 import { hasHoles, lacksTier, type UploadPlan, uploadPlan } from './core/upload-plan.ts'
 import type { ObjectWriter } from './object-writer.ts'
-import type { PinnedLog } from './pinned-log.ts'
+import type { Batches, PinnedLog } from './pinned-log.ts'
 
 export interface UploadOptions {
   readonly clock: Clock
@@ -28,7 +34,9 @@ interface Work {
   readonly sizeBytes: number
   /** Pieces with the same value are likely to become garbage at the same time. */
   readonly lifetime: string
+  /** `plan.from`, or less if the log turns out to need a whole upload. */
   from: number
+  readonly repaired: Repaired[]
   /** Unset until the work starts. */
   headers?: Piece | 'same' | undefined
   extents?: { readonly extent: Extent; readonly lastEpoch: number }[]
@@ -93,7 +101,15 @@ function workOf(task: UploadTask, pinned: PinnedLog, extentBytes: number): Work 
     return undefined
   }
   const sizeBytes = log.bytesBefore(endOffset) - log.bytesBefore(plan.from)
-  return { log: pinned, task, plan, sizeBytes, lifetime: lifetimeOf(config), from: plan.from }
+  return {
+    log: pinned,
+    task,
+    plan,
+    sizeBytes,
+    lifetime: lifetimeOf(config),
+    from: plan.from,
+    repaired: [],
+  }
 }
 
 async function uploadLog(work: Work, options: UploadOptions): Promise<void> {
@@ -103,14 +119,16 @@ async function uploadLog(work: Work, options: UploadOptions): Promise<void> {
   log.check(log.localStartOffset)
   const firstOffset = Math.max(plan.startOffset, log.localStartOffset)
   work.headers = plan.hasNewStart ? headersOf(log, writer) : 'same'
+  const isRepaired = plan.hasDiverged || (await repair(work, firstOffset, options))
+  if (!isRepaired) work.from = firstOffset
   work.extents = []
   let isFinal = task.mergeFrom !== undefined || work.sizeBytes >= extentBytes / 2
   // The next round could not go on from the middle of a compacted log.
-  let mustFinish = false
+  let mustFinish = !isRepaired
   for (let offset = work.from; offset < log.cut.endOffset; ) {
     if (isLate() && !mustFinish) throw new RoundFailed('the upload has not caught up yet')
-    const { chunks, infos, nextOffset } = log.read(offset, extentBytes)
-    mustFinish ||= hasHoles(offset, infos)
+    const batches = log.read(offset, extentBytes)
+    mustFinish ||= hasHoles(offset, batches.infos)
     if (mustFinish && work.from > firstOffset) {
       offset = firstOffset
       work.from = offset
@@ -118,16 +136,53 @@ async function uploadLog(work: Work, options: UploadOptions): Promise<void> {
       isFinal = false
       continue
     }
-    const piece = writer.add(chunks)
-    const times = timesOf(infos, clock.wallMs())
-    const range = { from: offset, to: nextOffset, level: 0, sizeBytes: piece.length }
-    const lastEpoch = infos.at(-1)?.partitionLeaderEpoch ?? -1
-    work.extents.push({ extent: { ...piece, ...range, ...times, isFinal }, lastEpoch })
-    offset = nextOffset
-    // Requests are served between two large reads.
-    if (piece.length >= extentBytes / 4) await clock.sleep(0, signal)
-    await writer.makeRoom()
+    const extent = addExtent(offset, batches, isFinal, options)
+    work.extents.push({ extent, lastEpoch: batches.infos.at(-1)?.partitionLeaderEpoch ?? -1 })
+    offset = extent.to
+    await makeRoom(extent, options)
   }
+}
+
+/**
+ * Uploads the damaged extents again. Resolves with false if compaction has changed their records:
+ * it may have removed the tombstone of a record in an earlier extent, so the log is uploaded whole.
+ */
+async function repair(work: Work, firstOffset: number, options: UploadOptions): Promise<boolean> {
+  const { log, task, repaired } = work
+  for (const { from: first, to, isFinal } of task.repairs ?? []) {
+    const from = Math.max(first, firstOffset)
+    // The upload that follows replaces all extents from `work.from` on.
+    if (from >= to || to > work.from) continue
+    const extents: Extent[] = []
+    for (let offset = from; offset < to; ) {
+      const batches = log.has(offset, to) ? log.read(offset, options.extentBytes, to) : undefined
+      if (batches === undefined || hasHoles(offset, batches.infos)) return false
+      const extent = addExtent(offset, batches, isFinal, options)
+      extents.push(extent)
+      offset = extent.to
+      await makeRoom(extent, options)
+    }
+    repaired.push({ from, to, extents })
+  }
+  return true
+}
+
+function addExtent(
+  from: number,
+  { chunks, infos, nextOffset: to }: Batches,
+  isFinal: boolean,
+  { writer, clock }: UploadOptions,
+): Extent {
+  const piece = writer.add(chunks)
+  const times = timesOf(infos, clock.wallMs())
+  return { ...piece, from, to, level: 0, sizeBytes: piece.length, ...times, isFinal }
+}
+
+async function makeRoom({ length }: Extent, options: UploadOptions): Promise<void> {
+  const { clock, writer, extentBytes, signal } = options
+  // Requests are served between two large reads.
+  if (length >= extentBytes / 4) await clock.sleep(0, signal)
+  await writer.makeRoom()
 }
 
 function timesOf(
@@ -157,6 +212,7 @@ function resultOf(work: Work, writer: ObjectWriter): Uploaded | undefined {
   const endOffset = last?.extent.to ?? from
   const isComplete = endOffset === log.cut.endOffset
   if (last === undefined && !isComplete) return undefined
+  const repaired = work.repaired.filter(each => each.extents.every(one => writer.isStored(one)))
   return {
     id: task.id,
     startOffset: plan.startOffset,
@@ -167,6 +223,7 @@ function resultOf(work: Work, writer: ObjectWriter): Uploaded | undefined {
     headers,
     isComplete,
     hasDiverged: plan.hasDiverged,
+    ...(repaired.length > 0 && { repaired }),
   }
 }
 

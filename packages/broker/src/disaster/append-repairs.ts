@@ -14,13 +14,15 @@ import { logIdOf } from '../partition/replica-id.ts'
 import type { SegmentStore } from '../storage/segments/segment-store.ts'
 import type { Repair } from './core/coordinator-state.ts'
 
-/** The batches get the leader epochs of `image`. Resolves when they are durable. */
+/** The batches get the leader epochs of `image`. Resolves with their logs when they are durable. */
 export async function appendRepairs(
   store: SegmentStore,
   repairs: readonly Repair[],
   image: MetadataImage,
   clock: Clock,
-): Promise<void> {
+  timestamp: number = clock.wallMs(),
+): Promise<ReplicaLog[]> {
+  const logs: ReplicaLog[] = []
   const byLog = Map.groupBy(repairs, ({ topic, partition }) =>
     logIdOf({ topicId: topic.id, partitionIndex: partition }),
   )
@@ -30,12 +32,14 @@ export async function appendRepairs(
     for (const repair of ofLog) {
       const partition = image.topics.partition(repair.topic.id, repair.partition)
       const { leaderEpoch } = present(partition, 'a repair must be for an existing partition')
-      const batch = batchOf(repair, log, clock.wallMs())
+      const batch = batchOf(repair, log, timestamp)
       patchBatchStart(batch, log.logEndOffset, leaderEpoch)
       log.append(batch, readBatchHeader(batch))
     }
     await stored.whenDurable(log.logEndOffset)
+    logs.push(log)
   }
+  return logs
 }
 
 function batchOf(repair: Repair, log: ReplicaLog, timestamp: number): Uint8Array {

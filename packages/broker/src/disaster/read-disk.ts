@@ -3,19 +3,16 @@
 
 import { StorageError } from '@klamm/base/env'
 import { isControlBatch, isTransactionalBatch } from '@klamm/protocol'
-import { groupCodec } from '../coordinator/group/group-codec.ts'
-import { decodeRanges, stateCodec } from '../coordinator/share/state-codec.ts'
-import { transactionCodec } from '../coordinator/transaction/transaction-codec.ts'
 import type { StoredData, StoredReplica } from '../inspect/stored-data.ts'
 import { maxTimestampOf } from '../log/core/append-time.ts'
-import { offsetsTopic } from '../metadata/controller/topic-names.ts'
-import { type MetadataImage, shareStateTopic, transactionsTopic } from '../metadata/index.ts'
+import type { MetadataImage } from '../metadata/index.ts'
 import { logIdOf } from '../partition/replica-id.ts'
 import type { Meta } from '../storage/meta-store.ts'
 import type { BatchInfo } from '../storage/segments/store-api.ts'
 import { storedBatches } from '../storage/segments/stored-batch.ts'
 import { CoordinatorState } from './core/coordinator-state.ts'
 import { type SurvivingLog, Survivor } from './core/survivor.ts'
+import { replayers } from './replay.ts'
 
 export interface DiskContents {
   readonly survivor: Survivor
@@ -55,45 +52,12 @@ export function readDisk(data: StoredData, meta: Meta, image: MetadataImage): Di
   for (const replica of data.replicas) {
     const replay = replayers.get(replica.topic)
     if (replay === undefined || logs.get(replica.state.id)?.isCorrupt) continue
-    for (const { info, n } of batchesOf(replica)) {
-      for (const bytes of bytesOf(data, replica, n)) replay(coordinators, bytes, info)
+    for (const { n } of batchesOf(replica)) {
+      for (const bytes of bytesOf(data, replica, n)) replay(coordinators, bytes)
     }
     coordinators.groupLogEnded()
   }
   return { survivor, coordinators, newestRecordMs: newestMs < 0 ? undefined : newestMs }
-}
-
-type Replay = (into: CoordinatorState, batch: Uint8Array, info: BatchInfo) => void
-
-const replayers: ReadonlyMap<string, Replay> = new Map([
-  [offsetsTopic, replayGroups],
-  [shareStateTopic, replayShares],
-  [transactionsTopic, replayTransactions],
-])
-
-function replayGroups(into: CoordinatorState, batch: Uint8Array, info: BatchInfo): void {
-  if (info.marker !== undefined) into.replayGroupMarker(info.producerId, info.marker.isCommit)
-  const producerId = isTransactionalBatch(info) ? info.producerId : undefined
-  for (const record of groupCodec.decodeBatch(batch)) into.replayGroup(record, producerId)
-}
-
-function replayShares(into: CoordinatorState, batch: Uint8Array): void {
-  for (const record of stateCodec.decodeBatch(batch)) {
-    if (record.kind !== 'partition') continue
-    const { value: stored } = record
-    const value = stored && {
-      stored,
-      state: {
-        startOffset: stored.startOffset,
-        ranges: decodeRanges(stored.startOffset, stored.ranges),
-      },
-    }
-    into.replayShare({ ...record, value })
-  }
-}
-
-function replayTransactions(into: CoordinatorState, batch: Uint8Array): void {
-  for (const record of transactionCodec.decodeBatch(batch)) into.replayTransaction(record)
 }
 
 function* batchesOf({ state }: StoredReplica): Iterable<{ n: number; info: BatchInfo }> {

@@ -22,6 +22,15 @@ export interface BackupStatus {
   readonly ageMs: number
   /** Why the last attempt made no point. */
   readonly problem: string | undefined
+  /**
+   * When the last verification began that found every object of the newest point, in ms since the
+   * epoch. Undefined if none is known.
+   */
+  readonly verifiedMs?: number | undefined
+  /** Why the verification fails: an object is missing, corrupt or cannot be read. */
+  readonly damage?: string | undefined
+  /** The partitions that were unavailable at the newest point, which has their earlier state. */
+  readonly incomplete?: string | undefined
 }
 
 export interface BrokerReport {

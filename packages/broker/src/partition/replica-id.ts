@@ -9,3 +9,9 @@ export interface ReplicaId {
 export function logIdOf({ topicId, partitionIndex }: ReplicaId): string {
   return `${topicId}-${partitionIndex}`
 }
+
+/** The inverse of `logIdOf`. */
+export function replicaIdOf(logId: string): ReplicaId {
+  const split = logId.lastIndexOf('-')
+  return { topicId: logId.slice(0, split), partitionIndex: Number(logId.slice(split + 1)) }
+}

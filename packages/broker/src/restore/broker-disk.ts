@@ -2,6 +2,8 @@
 
 import { type Env, Notifier, type StorageEngine, StorageError } from '@klamm/base/env'
 import type { VoterId } from '@klamm/raft'
+import { appendRepairs } from '../disaster/append-repairs.ts'
+import type { Repair } from '../disaster/core/coordinator-state.ts'
 import { ReplicaLog } from '../log/replica-log.ts'
 import type { MetadataImage } from '../metadata/index.ts'
 import { encodeImage } from '../quorum/metadata-codec.ts'
@@ -106,6 +108,22 @@ export class BrokerDisk implements AsyncDisposable {
   /** Rejects with StorageError. */
   makeRoom(signal: AbortSignal): Promise<void> {
     return this.#until(() => this.#segments.queuedBytes <= maxQueuedBytes, signal)
+  }
+
+  /** Call after the last part. All replicas need the same `timestamp`, to get the same bytes. */
+  async repair(
+    repairs: readonly Repair[],
+    image: MetadataImage,
+    timestamp: number,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const own = repairs.filter(({ topic, partition }) =>
+      image.topics.partition(topic.id, partition)?.replicas.includes(this.brokerId),
+    )
+    await this.#until(() => this.#complete.length === 0, signal)
+    const logs = await appendRepairs(this.#segments, own, image, this.#env.clock, timestamp)
+    for (const log of logs) log.transactions.committed(log.logEndOffset)
+    this.#complete.push(...logs)
   }
 
   /** Resolves when the logs and the metadata are durable. */

@@ -7,6 +7,7 @@ import type { BatchHeader } from '@klamm/protocol/batch-header'
 import { decode } from '../backup/codec.ts'
 import type { Extent, StoredLog } from '../backup/core/catalogue.ts'
 import type { History } from '../backup/history.ts'
+import { ifDamage } from '../backup/verification-pass.ts'
 import type { BatchInfo } from '../storage/segments/store-api.ts'
 
 export interface WantedLog {
@@ -14,6 +15,8 @@ export interface WantedLog {
   /** For messages. */
   readonly name: string
   readonly stored: StoredLog
+  /** An unreadable extent that ends by this offset is skipped, because its loss is known. */
+  readonly lossEnd: number
 }
 
 export interface Batch {
@@ -27,6 +30,8 @@ export interface LogPart {
   /** In the first part only: the headers that the log had kept of deleted batches. */
   readonly retainedHeaders: readonly BatchInfo[] | undefined
   readonly batches: readonly Batch[]
+  /** Set in place of batches if the offsets [from, to) are unreadable. */
+  readonly lost?: { readonly from: number; readonly to: number } | undefined
   readonly isLast: boolean
   /** This part's share of the logs' `sizeBytes`. */
   readonly sizeBytes: number
@@ -74,19 +79,22 @@ export async function* download(
       if (header.baseOffset < offset) throw mismatch(history, log, `offset ${offset} is repeated`)
       offset = endOf(header)
     }
+    const isLost = extent !== undefined && data === undefined
+    const lost = isLost ? { from: offset, to: extent.to } : undefined
+    offset = lost?.to ?? offset
     if (isLast && offset !== endOffset) {
       throw mismatch(history, log, `it ends at offset ${offset} instead of ${endOffset}`)
     }
     const all = headers === undefined ? [] : decode<BatchInfo[]>(headers)
     const retainedHeaders = isFirst ? all.filter(each => endOf(each) <= startOffset) : undefined
-    return { log, retainedHeaders, batches, isLast, sizeBytes: extent?.sizeBytes ?? 0 }
+    return { log, retainedHeaders, batches, lost, isLast, sizeBytes: extent?.sizeBytes ?? 0 }
   }
   try {
     for await (const read of readsOf(history, logs, signal)) {
       const { extent, isFirst, log } = read
       const headers = isFirst ? log.stored.headers : undefined
       const result = Promise.all([
-        extent && history.read(extent, signal),
+        extent?.level === 0 ? unlessLost(history.read(extent, signal), extent, log) : undefined,
         headers && history.read(headers, signal),
       ])
       result.catch(() => undefined)
@@ -107,17 +115,31 @@ async function* readsOf(
 ): AsyncGenerator<Read> {
   for (const log of logs) {
     let read: Read = { log, extent: undefined, isFirst: true, isLast: false }
-    for await (const extent of history.extents(
-      log.stored.extents,
-      log.stored.startOffset,
-      signal,
-    )) {
-      if (extent.level > 0) continue
+    for await (const extent of leavesOf(history, log, log.stored.extents, signal)) {
       if (read.extent !== undefined) yield read
       read = { log, extent, isFirst: read.extent === undefined, isLast: false }
     }
     yield { ...read, isLast: true }
   }
+}
+
+/** Yields the extents of batches, and in place of its contents an index page that is lost. */
+async function* leavesOf(
+  history: History,
+  log: WantedLog,
+  extents: readonly Extent[],
+  signal: AbortSignal,
+): AsyncGenerator<Extent> {
+  for (const extent of extents) {
+    if (extent.to <= log.stored.startOffset) continue
+    const page = extent.level > 0 && (await unlessLost(history.page(extent, signal), extent, log))
+    if (page) yield* leavesOf(history, log, page, signal)
+    else yield extent
+  }
+}
+
+function unlessLost<T>(read: Promise<T>, { to }: Extent, log: WantedLog): Promise<T | undefined> {
+  return to > log.lossEnd ? read : read.catch(error => void ifDamage(error))
 }
 
 function batchesIn(data: Uint8Array | undefined): Batch[] {

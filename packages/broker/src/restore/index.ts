@@ -1,8 +1,9 @@
 // The entry point `@klamm/broker/restore`.
 
+export { defectText } from '../backup/core/defects.ts'
 export { onlyHistory, RestoreError, timeText } from './core/choice.ts'
 export { layoutOf, type WantedLayout } from './core/layout.ts'
 export { originalBrokers } from './core/restored-metadata.ts'
-export { listBackup, noBackup } from './listing.ts'
+export { listBackup, noBackup, storedVerification } from './listing.ts'
 export { restore } from './restore.ts'
 export { type OnProgress, RestorePoint } from './restore-point.ts'

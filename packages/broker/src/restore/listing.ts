@@ -1,10 +1,13 @@
-// Lists the histories of a backup and their manifests. Only the claim is read.
+// Lists the histories of a backup and their manifests, without reading a catalogue.
 
 import { isUuid } from '@klamm/base'
 import { type ObjectStore, ObjectStoreError } from '@klamm/base/env'
 import { readClaim } from '../backup/claim.ts'
-import { claimKey } from '../backup/core/names.ts'
+import { claimKey, manifestText } from '../backup/core/names.ts'
+import { newestPoint } from '../backup/core/owners.ts'
 import { History } from '../backup/history.ts'
+import type { Verification, VerifiedManifest } from '../backup/manifest-writer.ts'
+import { ifDamage } from '../backup/verification-pass.ts'
 import { historyStartMs, type ListedHistory, RestoreError } from './core/choice.ts'
 
 export interface Listing {
@@ -35,6 +38,19 @@ export async function listBackup(
   if (claim !== undefined) return { clusterId: claim.clusterId, histories }
   if (histories.some(({ manifests }) => manifests.length > 0)) throw missingClaim(store)
   return undefined
+}
+
+/** What the history's controller knew when it made its newest point. Rejects with ObjectStoreError. */
+export async function storedVerification(
+  store: ObjectStore,
+  { id, manifests }: ListedHistory,
+  signal: AbortSignal,
+): Promise<Verification> {
+  const name = newestPoint(manifests)
+  if (name === undefined) return {}
+  const reading = new History(store, id).manifest(manifestText(name), signal)
+  const found: VerifiedManifest | ObjectStoreError = await reading.catch(ifDamage)
+  return found instanceof ObjectStoreError ? { damage: found.message } : (found.verification ?? {})
 }
 
 function missingClaim({ location }: ObjectStore): Error {

@@ -2,6 +2,8 @@
 
 import { type ObjectStore, ObjectStoreError } from '@klamm/base/env'
 import { type Catalogue, clipped } from '../backup/core/catalogue.ts'
+import { isDamaged, tierEndOf, withoutUnrepaired } from '../backup/core/damage.ts'
+import { type Defect, defectsOf } from '../backup/core/defects.ts'
 import { compareRounds, type ManifestName, manifestText } from '../backup/core/names.ts'
 import { sizeOf } from '../backup/core/upload-plan.ts'
 import { type BackupState, History, type StoredImage } from '../backup/history.ts'
@@ -30,6 +32,8 @@ export class RestorePoint {
   readonly name: ManifestName
   readonly image: MetadataImage
   readonly catalogue: Catalogue
+  /** Empty unless the point is incomplete. */
+  readonly defects: readonly Defect[]
   /** The size of one replica of everything. */
   readonly sizeBytes: number
   /** About how much of that is in tiers, and not on the brokers' disks. */
@@ -43,14 +47,22 @@ export class RestorePoint {
     this.history = history
     this.name = state.name
     this.image = imageOf(state.image, history.store)
-    this.catalogue = state.catalogue
+    this.defects = defectsOf(state.catalogue, this.image)
+    this.catalogue = new Map(
+      [...state.catalogue].map(([id, log]) => [
+        id,
+        withoutUnrepaired(log, tierEndOf(this.image, id)),
+      ]),
+    )
     this.#logs = [...this.image.topics.values()].flatMap(topic =>
       [...topic.partitions.keys()].flatMap(partitionIndex => {
         const id = logIdOf({ topicId: topic.id, partitionIndex })
-        const stored = state.catalogue.get(id)
+        const stored = this.catalogue.get(id)
         const name = `partition ${partitionIndex} of ${topic.name}`
         const tierEnd = topic.partitions[partitionIndex]?.tier?.endOffset ?? 0
-        return stored ? [{ id, name, stored, tierEnd }] : []
+        return stored
+          ? [{ id, name, stored, tierEnd, lossEnd: isDamaged(stored) ? tierEnd : 0 }]
+          : []
       }),
     )
     this.sizeBytes = this.#logs.reduce((sum, { stored }) => sum + sizeOf(stored.extents), 0)
@@ -88,6 +100,16 @@ export class RestorePoint {
   /** The time of the cut, in ISO 8601. */
   get timeText(): string {
     return timeText(this.name.timeMs)
+  }
+
+  /** The newest point before this one that lacks nothing, in ISO 8601. */
+  get completeTimeText(): string | undefined {
+    const { manifests = [] } =
+      this.#listing.histories.find(({ id }) => id === this.history.id) ?? {}
+    const name = manifests.findLast(
+      each => each.isPoint && !each.isIncomplete && each.timeMs < this.name.timeMs,
+    )
+    return name && timeText(name.timeMs)
   }
 
   /** Yields the batches of all logs. Rejects with ObjectStoreError. */
@@ -149,7 +171,8 @@ export class RestorePoint {
 /** The retained headers are dropped, because a skipped batch may have superseded them. */
 function after(log: WantedLog, startOffset: number): WantedLog {
   if (startOffset <= log.stored.startOffset) return log
-  return { ...log, stored: { ...log.stored, startOffset, headers: undefined } }
+  const endOffset = Math.max(startOffset, log.stored.endOffset)
+  return { ...log, stored: { ...log.stored, startOffset, endOffset, headers: undefined } }
 }
 
 function imageOf({ data, position }: StoredImage, { location }: ObjectStore): MetadataImage {

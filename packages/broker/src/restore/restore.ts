@@ -3,6 +3,7 @@
 import { assert, present } from '@klamm/base'
 import { encode, sealed } from '../backup/codec.ts'
 import { changesBetween } from '../backup/core/catalogue.ts'
+import { defectsText } from '../backup/core/defects.ts'
 import { manifestFolder, manifestText } from '../backup/core/names.ts'
 import type { Manifest } from '../backup/history.ts'
 import { reportTakeOver } from '../backup/owner-watch.ts'
@@ -13,6 +14,7 @@ import type { StoreSizes } from '../storage/segments/store-api.ts'
 import { BrokerDisk, holdsData, type RestoredBroker, type RestoreEnv } from './broker-disk.ts'
 import { newHistoryId, RestoreError } from './core/choice.ts'
 import { type NewCluster, restoredMetadata } from './core/restored-metadata.ts'
+import { LostRecords } from './lost-records.ts'
 import type { OnProgress, RestorePoint } from './restore-point.ts'
 
 export interface RestoreOptions extends NewCluster {
@@ -61,6 +63,8 @@ export async function restore(
     image: point.image,
     history,
     keepsTiers: continuesHistory,
+    // The loss of a tier that stays in the store is reported by the backup, and can be undone.
+    incomplete: point.defects.filter(({ kind }) => kind !== 'lost' || !continuesHistory),
   }
   const image = restoredMetadata(basis, options, random)
   await using stack = new AsyncDisposableStack()
@@ -70,11 +74,18 @@ export async function restore(
     disks.push(stack.use(await BrokerDisk.create(env, broker, { clusterId, storeSizes })))
   }
   const replicas = replicasByLog(image)
-  for await (const part of point.parts(onProgress, signal, continuesHistory)) {
+  const lostRecords = lostRecordsOf(point)
+  for await (const stored of point.parts(onProgress, signal, continuesHistory)) {
+    const part = lostRecords?.filled(stored) ?? stored
     const ids = present(replicas.get(part.log.id), 'every log belongs to a partition')
     const holders = disks.filter(({ brokerId }) => ids.includes(brokerId))
     for (const disk of holders) disk.append(part)
     for (const disk of holders) await disk.makeRoom(signal)
+  }
+  if (lostRecords !== undefined) {
+    env.log.warn('the restore point is incomplete', { problem: defectsText(point.defects) })
+    const [repairs, wallMs] = [lostRecords.repairs(), clock.wallMs()]
+    for (const disk of disks) await disk.repair(repairs, image, wallMs, signal)
   }
   for (const disk of disks) await disk.flush(image, voters, signal)
   if (continuesHistory) await takeOver(point, image, false, signal)
@@ -83,6 +94,18 @@ export async function restore(
     await disk.finish(present(image.cluster.broker(disk.brokerId), 'it is registered').epoch)
   }
   return { image, history }
+}
+
+/** Undefined for a point that is one instant of the whole cluster, which needs no repair. */
+function lostRecordsOf({ image, catalogue, defects }: RestorePoint): LostRecords | undefined {
+  if (defects.length === 0) return undefined
+  const behind = defects
+    .filter(({ kind }) => kind !== 'lost')
+    .map(({ topic, partition: partitionIndex }) => {
+      const topicId = present(image.topics.byName(topic), 'a defect is of a topic').id
+      return logIdOf({ topicId, partitionIndex })
+    })
+  return new LostRecords(image, catalogue, new Set(behind))
 }
 
 function replicasByLog({ topics }: MetadataImage): Map<string, readonly number[]> {

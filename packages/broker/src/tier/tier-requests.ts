@@ -4,6 +4,7 @@ import { NetworkError, TimeoutError } from '@klamm/base/env'
 import { errorCodes, KafkaError, Tiers } from '@klamm/protocol'
 import { decode, encode } from '../backup/codec.ts'
 import type { StoredLog } from '../backup/core/catalogue.ts'
+import { tierEndOf } from '../backup/core/damage.ts'
 import type { Rounds } from '../backup/rounds.ts'
 import { advanceTiers, type MetadataImage, type TierChange } from '../metadata/index.ts'
 import type { ControllerChannel } from '../network/controller-channel.ts'
@@ -76,7 +77,8 @@ export class TierRequests {
     const rounds = this.#options.rounds()
     if (request.kind !== 'describe') {
       const { kind, changes } = request
-      const allowed = kind === 'delete' ? changes : changes.flatMap(each => stored(each, rounds))
+      const allowed =
+        kind === 'delete' ? changes : changes.flatMap(each => stored(each, rounds, image()))
       return encode(await controller.run(decider => advanceTiers(decider.image, allowed)))
     }
     if (!controller.isActive || image().position.offset < request.metadataOffset) {
@@ -108,8 +110,14 @@ export class TierRequests {
  * The part of an offload that a manifest of this term names (TIER-1). One that the controller has
  * only read is not enough, because a deposed controller's last manifest can still supersede it.
  */
-function stored(change: TierChange, rounds: Rounds | undefined): TierChange[] {
+function stored(
+  change: TierChange,
+  rounds: Rounds | undefined,
+  image: MetadataImage,
+): TierChange[] {
   const id = logIdOf(change)
+  // The disk may have the only intact copy.
+  if (rounds?.manifests.mayOffload(id, tierEndOf(image, id)) === false) return []
   const log =
     rounds?.epochOf(id) === change.leaderEpoch ? rounds.manifests.writtenLog(id) : undefined
   if (log === undefined) return []

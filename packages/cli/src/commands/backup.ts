@@ -4,14 +4,16 @@ import { Command } from 'commander'
 import {
   explaining,
   inMebibytes,
+  noticeDefects,
   openPoint,
   type PointOptions,
   signal,
   urlArgument,
   withPointOptions,
 } from '../backup-store.ts'
+import { Exit } from '../exit-codes.ts'
 import { explicitTimeoutMs, type GlobalOptions, withAdmin } from '../options.ts'
-import { printFields, printRows } from '../output.ts'
+import { printFields, printRows, printStatus } from '../output.ts'
 import { progressOf } from '../progress.ts'
 
 export function backupCommand(nowMs: () => number): Command {
@@ -31,12 +33,15 @@ function now(): Command {
     .action((_options: object, command: Command) =>
       withAdmin(command, async (admin, globals) => {
         const timeoutMs = explicitTimeoutMs(command) ?? defaultNowMs
-        const { location, pointMs } = await admin.backUpNow({ timeoutMs })
+        const { location, pointMs, damage, incomplete } = await admin.backUpNow({ timeoutMs })
         const { timeText } = await import('@klamm/broker/restore')
         printFields(globals, {
           location,
           point: pointMs === undefined ? pointMs : timeText(pointMs),
+          ...(damage !== undefined && { damage }),
+          ...(incomplete !== undefined && { incomplete }),
         })
+        if ((damage ?? incomplete) !== undefined) throw new Exit('unhealthy')
       }),
     )
 }
@@ -54,34 +59,55 @@ function list(): Command {
 
 async function printList(url: string, hasPoints: boolean, globals: GlobalOptions): Promise<void> {
   const { openObjectStore } = await import('@klamm/node/objects/open-object-store')
-  const { listBackup, noBackup, timeText } = await import('@klamm/broker/restore')
+  const { listBackup, noBackup, storedVerification, timeText } = await import(
+    '@klamm/broker/restore'
+  )
   const store = openObjectStore(url)
   const listing = await listBackup(store, signal)
   if (listing === undefined) throw noBackup(store)
   const histories = listing.histories.map(({ id, manifests }) => {
     // `restoreIfEmpty` stores the point that it starts from a second time.
-    const times = new Set(manifests.filter(each => each.isPoint).map(each => each.timeMs))
-    return { history: id, times: [...times].sort((a, b) => a - b).map(timeText) }
+    const byTime = new Map(manifests.filter(each => each.isPoint).map(each => [each.timeMs, each]))
+    const points = [...byTime.values()]
+      .sort((a, b) => a.timeMs - b.timeMs)
+      .map(each => ({ history: id, time: timeText(each.timeMs), isComplete: !each.isIncomplete }))
+    return { id, manifests, points }
   })
   if (hasPoints) {
-    const rows = histories.flatMap(({ history, times }) => times.map(time => ({ history, time })))
+    const rows = histories.flatMap(({ points }) => points)
     printRows(globals, rows, [
       { title: 'HISTORY', cell: row => row.history },
       { title: 'TIME', cell: row => row.time },
+      { title: 'COMPLETE', cell: row => row.isComplete },
     ])
     return
   }
   const { clusterId } = listing
-  const rows = histories.map(({ history, times }) => {
-    return { clusterId, history, points: times.length, oldest: times[0], newest: times.at(-1) }
-  })
+  const rows = []
+  for (const history of histories) {
+    const { id, points } = history
+    const { verifiedMs, damage } = await storedVerification(store, history, signal)
+    rows.push({
+      ...{ clusterId, history: id, points: points.length },
+      ...{ oldest: points[0]?.time, newest: points.at(-1)?.time },
+      isComplete: points.at(-1)?.isComplete,
+      verified: verifiedMs === undefined ? undefined : timeText(verifiedMs),
+      damage,
+    })
+  }
   printRows(globals, rows, [
     { title: 'CLUSTER', cell: row => row.clusterId },
     { title: 'HISTORY', cell: row => row.history },
     { title: 'POINTS', cell: row => row.points },
     { title: 'OLDEST', cell: row => row.oldest },
     { title: 'NEWEST', cell: row => row.newest },
+    { title: 'COMPLETE', cell: row => row.isComplete },
+    { title: 'VERIFIED', cell: row => row.verified },
   ])
+  for (const { history, damage } of rows) {
+    if (damage === undefined) continue
+    printStatus(`klamm: the last recorded verification of ${history} failed: ${damage}`)
+  }
 }
 
 function verify(nowMs: () => number): Command {
@@ -90,6 +116,8 @@ function verify(nowMs: () => number): Command {
     .action((url: string, options: PointOptions, command: Command) =>
       explaining(async () => {
         const point = await openPoint(url, options)
+        const incomplete = await noticeDefects(point)
+        const isIntact = point.defects.every(({ kind }) => kind === 'stale')
         let batches: number
         {
           using progress = progressOf('MiB verified')
@@ -102,8 +130,10 @@ function verify(nowMs: () => number): Command {
           topics: point.image.topics.size,
           batches,
           bytes: point.sizeBytes,
-          isIntact: true,
+          isIntact,
+          ...(incomplete.length > 0 && { incomplete }),
         })
+        if (!isIntact) throw new Exit('unhealthy')
       }),
     )
 }

@@ -67,7 +67,7 @@ export function healthCommand(): Command {
           await nodeClock.sleep(pollIntervalMs)
           found = await look()
         }
-        const { reasons, unchecked } = found
+        const { reasons, unchecked, backup } = found
         const isAtRisk = reasons.every(({ problem }) => risks.has(problem))
         let status = isAtRisk ? 'degraded' : 'unhealthy'
         if (reasons.length === 0) {
@@ -77,6 +77,7 @@ export function healthCommand(): Command {
         printFields(globals, {
           status,
           reasons: messages,
+          ...(backup && { backupVerified: verifiedText(backup.verifiedMs) }),
           ...(unchecked.length > 0 && { unchecked }),
         })
         if (reasons.some(({ problem }) => problem === 'controller'))
@@ -92,7 +93,11 @@ async function examine(admin: Admin, page: string, limit: () => AdminCallOptions
   const isAnyDown = facts.brokers.some(({ state }) => state === 'fenced')
   const troubles = isAnyDown ? await crashReasons(facts.clusterId, page) : undefined
   const brokers = facts.brokers.map(each => ({ ...each, trouble: troubles?.get(each.brokerId) }))
-  return { reasons: healthOf({ ...facts, brokers }, wording).reasons, unchecked: facts.unchecked }
+  return { ...facts, reasons: healthOf({ ...facts, brokers }, wording).reasons }
+}
+
+function verifiedText(verifiedMs: number | undefined): string {
+  return verifiedMs === undefined ? 'not yet' : new Date(verifiedMs).toISOString()
 }
 
 /**

@@ -7,6 +7,7 @@ import { integerList, nonNegativeInteger } from '../arguments.ts'
 import {
   explaining,
   inMebibytes,
+  noticeDefects,
   openPoint,
   type PointOptions,
   signal,
@@ -79,6 +80,7 @@ async function restore(
   checkRestorable(path)
   const point = await openPoint(url, options)
   const brokers = layoutOf(point.image, wanted)
+  const incomplete = await noticeDefects(point)
   if (!continuesHistory && point.tieredBytes > 0) printStatus(tierNotice(point))
   let newHistory: string
   {
@@ -95,6 +97,7 @@ async function restore(
     brokers: brokers.map(each => each.brokerId),
     voters: brokers.filter(each => each.isVoter).map(each => each.brokerId),
     newHistory,
+    ...(incomplete.length > 0 && { incomplete }),
   })
   const needsStore = continuesHistory ? ['Give the brokers the same backup URL.'] : []
   printStatus(

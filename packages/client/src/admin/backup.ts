@@ -22,6 +22,15 @@ export interface BackupDescription {
   readonly ageMs: number
   /** Why the last attempt made no point. */
   readonly problem: string | undefined
+  /**
+   * When the last verification began that found every object of the newest point, in ms since the
+   * epoch. Undefined if none has ended yet.
+   */
+  readonly verifiedMs?: number | undefined
+  /** Why the verification fails: an object is missing, corrupt or cannot be read. */
+  readonly damage?: string | undefined
+  /** The partitions that were unavailable at the newest point, which has their earlier state. */
+  readonly incomplete?: string | undefined
 }
 
 /** Lets the broker's own timeout arrive, which names the problem. */
@@ -71,5 +80,10 @@ function descriptionOf(response: BackupResponse, name: string): BackupDescriptio
   if (error !== undefined) throw error
   if (location === null) return undefined
   const point = pointMs < 0 ? undefined : pointMs
-  return { location, intervalMs, pointMs: point, ageMs, problem: problem ?? undefined }
+  return {
+    ...{ location, intervalMs, pointMs: point, ageMs, problem: problem ?? undefined },
+    verifiedMs: response.verifiedMs < 0 ? undefined : response.verifiedMs,
+    damage: response.damage ?? undefined,
+    incomplete: response.incomplete ?? undefined,
+  }
 }

@@ -26,6 +26,9 @@ export interface Overview {
     /** How long ago the cluster last equalled its newest restore point; null if none is known. */
     readonly ageMs: number | null
     readonly isStale: boolean
+    /** When the last successful verification began, in ms since the epoch; null if none has. */
+    readonly verifiedMs: number | null
+    readonly isDamaged: boolean
   }
 }
 

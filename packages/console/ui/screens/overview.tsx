@@ -108,6 +108,11 @@ function Totals({ overview }: { overview: Overview }) {
           {backup.ageMs === null ? 'No point' : duration(backup.ageMs)}
         </Stat>
       )}
+      {backup && (
+        <Stat label="Backup verified" tone={backup.isDamaged ? 'bad' : undefined}>
+          {verifiedText(backup)}
+        </Stat>
+      )}
     </Stats>
   )
 }
@@ -171,4 +176,9 @@ function BrokerTile({ broker, isController, piloted }: TileProps) {
       <DiskUse disk={disk} />
     </article>
   )
+}
+
+function verifiedText({ isDamaged, verifiedMs }: NonNullable<Overview['backup']>): string {
+  if (isDamaged) return 'Failed'
+  return verifiedMs === null ? 'Not yet' : dateTime(verifiedMs)
 }

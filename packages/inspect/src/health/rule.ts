@@ -26,6 +26,12 @@ export interface BackupFacts {
   /** How long ago the cluster last equalled that point. */
   readonly ageMs: number
   readonly problem: string | undefined
+  /** When the last successful verification began, in ms since the epoch. */
+  readonly verifiedMs?: number | undefined
+  /** Why the verification of that point fails. */
+  readonly damage?: string | undefined
+  /** The partitions of which that point has an earlier state. */
+  readonly incomplete?: string | undefined
 }
 
 export interface BrokerFacts {
@@ -130,6 +136,9 @@ export function healthOf(
   for (const message of autopilotProblems(autopilot)) add('autopilot', message)
   const stale = backup && backupProblem(backup)
   if (stale !== undefined) add('backup', stale)
+  if (backup?.damage) add('backup', `the verification of the backup has failed: ${backup.damage}`)
+  if (backup?.incomplete)
+    add('backup', `the newest restore point is incomplete: ${backup.incomplete}`)
   return { status: reasons[0]?.severity ?? 'healthy', reasons }
 }
 

@@ -26,6 +26,11 @@ export interface BrokerHealth {
 export interface ClusterHealth {
   readonly status: 'healthy' | 'degraded' | 'unavailable'
   readonly reasons: readonly string[]
+  /**
+   * When a restore point was last verified, in ms since the epoch; null if none is known to have
+   * been. Absent without a backup.
+   */
+  readonly backupVerifiedMs?: number | null
 }
 
 /** What messages call a broker. Its id is -1 until a new instance has joined a cluster. */
@@ -82,5 +87,8 @@ export function clusterHealth(states: readonly NodeState[]): ClusterHealth {
   return {
     status: status === 'healthy' && warnings.length > 0 ? 'degraded' : status,
     reasons: [...reasons.map(({ message }) => message), ...warnings],
+    ...(backup && {
+      backupVerifiedMs: Math.max(...backups.map(each => each.verifiedMs ?? 0)) || null,
+    }),
   }
 }

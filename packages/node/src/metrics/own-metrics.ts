@@ -114,6 +114,21 @@ export const ownMetrics: Metrics = {
     'Time of the newest restore point; 0 if the broker knows of none',
     ({ backup }) => (backup === undefined ? [] : (backup.pointMs ?? 0) / 1_000),
   ),
+  klamm_backup_verified_timestamp_seconds: perBroker(
+    'gauge',
+    'Time at which the last successful verification of a restore point began; 0 if none is known',
+    ({ backup }) => (backup === undefined ? [] : (backup.verifiedMs ?? 0) / 1_000),
+  ),
+  klamm_backup_verification_failed: perBroker(
+    'gauge',
+    '1 while an object of the newest restore point is missing, corrupt or cannot be read',
+    ({ backup }) => (backup === undefined ? [] : Number(backup.damage !== undefined)),
+  ),
+  klamm_backup_point_incomplete: perBroker(
+    'gauge',
+    '1 while the newest restore point has an earlier state of an unavailable partition',
+    ({ backup }) => (backup === undefined ? [] : Number(backup.incomplete !== undefined)),
+  ),
   klamm_event_loop_delay_seconds: perBroker(
     'gauge',
     'Event loop delay of the broker since the last scrape; quantile 1 is the maximum',

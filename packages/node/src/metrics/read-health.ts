@@ -13,5 +13,6 @@ export async function readClusterHealth(
   return {
     status: status === 'healthy' && unchecked.length > 0 ? 'degraded' : status,
     reasons: [...reasons.map(({ message }) => message), ...unchecked],
+    ...(facts.backup && { backupVerifiedMs: facts.backup.verifiedMs ?? null }),
   }
 }

@@ -25,6 +25,12 @@ export const Backup = apiSchema({
     /** The time of the newest point, in ms since the epoch; -1 if none is known. */
     pointMs: int64(),
     ageMs: int64(),
+    /** When the last successful verification began, in ms since the epoch; -1 if none is known. */
+    verifiedMs: int64({ tag: 0, default: -1 }),
+    /** Why the verification fails. */
+    damage: nullableString({ tag: 1, default: null }),
+    /** The partitions of which the newest point has an earlier state. */
+    incomplete: nullableString({ tag: 2, default: null }),
   },
 })
 

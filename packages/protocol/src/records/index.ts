@@ -32,6 +32,7 @@ export {
   patchLeaderEpoch,
   readBatches,
   readWholeBatches,
+  sealCrc,
   splitBatches,
   stampCreateTime,
   stampLogAppendTime,

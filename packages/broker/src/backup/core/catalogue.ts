@@ -5,7 +5,9 @@
 export interface Piece {
   /** The name in the history's data folder. */
   readonly object: string
+  /** Where the part begins in the object, in bytes. */
   readonly position: number
+  /** In bytes; at least 1. */
   readonly length: number
   /** CRC-32C of the part. */
   readonly crc: number
@@ -17,8 +19,11 @@ export interface Piece {
  * piece has from `to` on is not part of the log.
  */
 export interface Extent extends Piece {
+  /** The first offset. The first batch begins earlier if the log started inside it. */
   readonly from: number
+  /** The offset after the last batch, where the next extent begins. */
   readonly to: number
+  /** The number of index pages on the way down to the batches. */
   readonly level: number
   /** The size of the batches. */
   readonly sizeBytes: number
@@ -28,6 +33,14 @@ export interface Extent extends Piece {
   readonly appendedMs?: number
   /** False while the extent is small and may be uploaded again, together with its neighbours. */
   readonly isFinal: boolean
+  /** Set if the piece, or one below it, was unreadable. Never set inside an index page. */
+  readonly damage?: Damage
+}
+
+/** An unreadable piece, with the offsets [from, to) that it held. */
+export interface Damage extends Piece {
+  readonly from: number
+  readonly to: number
 }
 
 /** The part of an extent before `offset`. Its size is an estimate. */
@@ -44,6 +57,7 @@ export function newestMs({ maxTimestamp, appendedMs = -1 }: Extent): number {
 }
 
 export interface StoredLog {
+  /** The first offset that clients can read, from the tier or from the disk. */
   readonly startOffset: number
   /** In a restore point, the high watermark. */
   readonly endOffset: number
@@ -53,6 +67,22 @@ export interface StoredLog {
   readonly extents: readonly Extent[]
   /** The headers that the log has kept of deleted batches, for its producer state. */
   readonly headers: Piece | undefined
+  /** Set if the headers were unreadable, until the leader has uploaded them again. */
+  readonly lacksHeaders?: true
+  /**
+   * Set if the partition was unavailable at the cut: the time of the last point that had it
+   * current, or 0 if none has a record of it.
+   */
+  readonly staleMs?: number
+}
+
+/** What a partition without an entry has. */
+export const emptyLog: StoredLog = {
+  startOffset: 0,
+  endOffset: 0,
+  lastEpoch: -1,
+  extents: [],
+  headers: undefined,
 }
 
 /** By `logIdOf`. A partition without an entry has never had a record. */
@@ -60,16 +90,22 @@ export type Catalogue = ReadonlyMap<string, StoredLog>
 
 /** The new extents are `kept` old ones from index `dropped` on, and then `extents`. */
 export interface LogChange extends StoredLog {
+  /** The log's key in the catalogue. */
   readonly id: string
+  /** How many of the parent manifest's extents are left out at the front. */
   readonly dropped: number
+  /** How many of the parent manifest's extents follow unchanged. */
   readonly kept: number
 }
 
 export interface CatalogueChanges {
+  /** The ids of the logs whose topics were deleted. */
   readonly removed: readonly string[]
+  /** In a full manifest, all logs. */
   readonly changed: readonly LogChange[]
 }
 
+/** Compares by identity: an extent or a log that has not changed is the same object. */
 export function changesBetween(before: Catalogue, after: Catalogue): CatalogueChanges {
   const changed: LogChange[] = []
   for (const [id, log] of after) {

@@ -6,10 +6,12 @@ import { logIdOf } from '../../partition/replica-id.ts'
 import { type BrokerCut, type LogCut, RoundFailed } from './messages.ts'
 
 export interface Cut {
-  /** The leader epoch of every partition. */
+  /** The leader epoch of every partition that is available. */
   readonly epochs: ReadonlyMap<string, number>
   /** The partitions that may differ from the last point, by their leader. */
   readonly reported: ReadonlyMap<number, readonly LogCut[]>
+  /** The partitions of which no broker knows the committed end, each with the reason. */
+  readonly unavailable: ReadonlyMap<string, string>
 }
 
 /** `epochs` are those of the last point. Throws RoundFailed. */
@@ -21,26 +23,28 @@ export function checkedCut(
   const logs = new Map<number, ReadonlyMap<string, LogCut>>()
   const reported = new Map<number, LogCut[]>()
   for (const [brokerId, cut] of brokers) {
+    // A broker that knows later metadata may have committed records of a later leader epoch.
     if (cut.metadataOffset > image.position.offset) throw new RoundFailed('the metadata changed')
     logs.set(brokerId, new Map(cut.logs.map(log => [log.id, log])))
     reported.set(brokerId, [])
   }
   const now = new Map<string, number>()
+  const unavailable = new Map<string, string>()
   for (const topic of image.topics.values()) {
     for (const [partitionIndex, { leader, leaderEpoch }] of topic.partitions.entries()) {
       const id = logIdOf({ topicId: topic.id, partitionIndex })
       const log = logs.get(leader)?.get(id)
       const known = log?.leaderEpoch ?? (brokers.get(leader)?.hasAll === false && epochs.get(id))
-      let problem: string | undefined
-      if (leader === noLeader) problem = 'has no leader'
-      else if (known !== leaderEpoch) problem = 'is changing its leader'
-      else if (log?.endOffset === -1) problem = 'waits for enough in-sync replicas'
-      if (problem !== undefined) {
-        throw new RoundFailed(`partition ${partitionIndex} of ${topic.name} ${problem}`)
+      const said = (problem: string) => `partition ${partitionIndex} of ${topic.name} ${problem}`
+      if (leader === noLeader) unavailable.set(id, said('has no leader'))
+      // This passes as soon as the broker has the controller's metadata.
+      else if (known !== leaderEpoch) throw new RoundFailed(said('is changing its leader'))
+      else if (log?.endOffset === -1) unavailable.set(id, said('waits for enough in-sync replicas'))
+      else {
+        now.set(id, leaderEpoch)
+        if (log !== undefined) reported.get(leader)?.push(log)
       }
-      now.set(id, leaderEpoch)
-      if (log !== undefined) reported.get(leader)?.push(log)
     }
   }
-  return { epochs: now, reported }
+  return { epochs: now, reported, unavailable }
 }

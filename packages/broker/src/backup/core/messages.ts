@@ -37,6 +37,19 @@ export interface UploadTask {
   readonly sizeBytes: number
   /** Set if the extents from this offset on are to be replaced by fewer. */
   readonly mergeFrom: number | undefined
+  /** The damaged extents to upload again, in offset order. */
+  readonly repairs?: readonly Repair[]
+  /** Set if the retained headers are to be uploaded although the start is the same. */
+  readonly lacksHeaders?: true
+}
+
+export type Repair = Pick<Extent, 'from' | 'to' | 'isFinal'>
+
+/** New extents for the offsets [from, to), which are the end or all of one damaged extent. */
+export interface Repaired {
+  readonly from: number
+  readonly to: number
+  readonly extents: readonly Extent[]
 }
 
 export interface Uploaded {
@@ -52,6 +65,7 @@ export interface Uploaded {
   readonly isComplete: boolean
   /** Whether the stored records are not the log's, so that any part of the log is better. */
   readonly hasDiverged: boolean
+  readonly repaired?: readonly Repaired[]
 }
 
 export interface UploadReply {
@@ -60,8 +74,15 @@ export interface UploadReply {
   readonly problem: string | undefined
 }
 
+/** The part of the `BackupStatus` that says whether the newest point can be restored. */
+export interface Verdict {
+  readonly verifiedMs?: number | undefined
+  readonly damage?: string | undefined
+  readonly incomplete?: string | undefined
+}
+
 /** What the controller knows of the `BackupStatus`. */
-export interface RoundStatus {
+export interface RoundStatus extends Verdict {
   readonly pointMs: number | undefined
   readonly ageMs: number
   readonly problem: string | undefined

@@ -31,6 +31,8 @@ export interface ManifestName extends Round {
   readonly isPoint: boolean
   /** Whether its writer held the history's lease. Not part of the name: see `leaseMarkerText`. */
   readonly isLeased?: boolean
+  /** Set on a point in which a log is older than the others, or lacks records. */
+  readonly isIncomplete?: boolean
 }
 
 export function compareRounds(a: Round, b: Round): number {
@@ -65,20 +67,22 @@ export function termOfLeaseMarker(text: string): number | undefined {
 
 export function manifestText(name: ManifestName): string {
   const kind = `${name.isFull ? 'full' : 'changes'}${name.isPoint ? '' : '.partial'}`
-  return `${roundText(name)}-${Math.floor(name.timeMs)}-${kind}`
+  const mark = name.isPoint && name.isIncomplete ? '.incomplete' : ''
+  return `${roundText(name)}-${Math.floor(name.timeMs)}-${kind}${mark}`
 }
 
 /** Undefined for an object that is not a manifest. */
 export function parseManifest(text: string): ManifestName | undefined {
-  const match = /^(\d{10})-(\d{10})-(\d{1,16})-(full|changes)(\.partial)?$/.exec(text)
+  const match = /^(\d{10})-(\d{10})-(\d{1,16})-(full|changes)(\.partial|\.incomplete)?$/.exec(text)
   if (match === null) return undefined
-  const [, term, round, time, kind, partial] = match
+  const [, term, round, time, kind, mark] = match
   return {
     term: Number(term),
     round: Number(round),
     timeMs: Number(time),
     isFull: kind === 'full',
-    isPoint: partial === undefined,
+    isPoint: mark !== '.partial',
+    ...(mark === '.incomplete' && { isIncomplete: true }),
   }
 }
 

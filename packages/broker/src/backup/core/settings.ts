@@ -22,6 +22,8 @@ export interface BackupSizes {
   readonly chainMs: number
   /** How long a cut delays deletion and compaction at most, in ms. */
   readonly pinMs: number
+  /** The reads in a step of the verification, while the cluster writes. */
+  readonly verifyReads: number
 }
 
 export interface ResolvedSettings extends BackupSizes {
@@ -41,6 +43,7 @@ export function resolvedSettings(settings: BackupSettings = {}): ResolvedSetting
     // A chain expires as a whole, so a long one would keep points far beyond their retention.
     chainMs: Math.min(3_600_000, retentionMs / 4),
     pinMs: 60_000,
+    verifyReads: 8,
     ...settings.sizes,
   }
 }

@@ -1,42 +1,48 @@
 // Decides what to upload of a partition, and how the result changes the catalogue.
 
-import { clipped, type Extent, type StoredLog } from './catalogue.ts'
+import { assert } from '@klamm/base'
+import { clipped, type Extent, emptyLog, type StoredLog } from './catalogue.ts'
+import { repairable, repairOf, withLiveMark, withRepair } from './damage.ts'
 import type { LogCut, Uploaded, UploadTask } from './messages.ts'
-
-const nothing: StoredLog = {
-  startOffset: 0,
-  endOffset: 0,
-  lastEpoch: -1,
-  extents: [],
-  headers: undefined,
-}
 
 /**
  * The controller's tasks for one leader. It spends up to `mergeBytes` on uploading small extents
- * again, smallest first: each keeps alive an object that is mostly of other partitions.
+ * again, smallest first: each keeps alive an object that is mostly of other partitions. Repairs stop
+ * after `repairBytes`, because a leader finishes them whatever time they take.
  */
 export function uploadTasks(
   cuts: readonly LogCut[],
   storedOf: (id: string) => StoredLog | undefined,
   mergeBytes: number,
+  repairBytes = Number.POSITIVE_INFINITY,
 ): UploadTask[] {
   const logs = cuts.map(cut => {
-    const stored = storedOf(cut.id) ?? nothing
+    const stored = storedOf(cut.id) ?? emptyLog
     const stays = (each: Extent) => each.isFinal || each.from < (cut.localStartOffset ?? 0)
     const small = stored.extents.slice(stored.extents.findLastIndex(stays) + 1)
     return { cut, stored, smallFrom: small[0]?.from, smallBytes: sizeOf(small) }
   })
   let left = mergeBytes
+  let repairLeft = repairBytes
   return logs
     .sort((a, b) => a.smallBytes - b.smallBytes)
     .flatMap(({ cut, stored, smallFrom, smallBytes }) => {
       left -= smallBytes
       const mergeFrom = left >= 0 ? smallFrom : undefined
       // An empty log has nothing to compare, and needs no entry.
-      if (stored === nothing && cut.endOffset === 0) return []
+      if (stored === emptyLog && cut.endOffset === 0) return []
       const { startOffset, endOffset, lastEpoch, extents } = stored
       const sizeBytes = sizeOf(extents)
-      return [{ id: cut.id, startOffset, endOffset, lastEpoch, sizeBytes, mergeFrom }]
+      const repairs = repairable(stored, cut).flatMap(extent => {
+        if (repairLeft <= 0) return []
+        repairLeft -= extent.sizeBytes
+        return repairOf(extent)
+      })
+      return {
+        ...{ id: cut.id, startOffset, endOffset, lastEpoch, sizeBytes, mergeFrom },
+        ...(repairs.length > 0 && { repairs }),
+        ...(stored.lacksHeaders && { lacksHeaders: stored.lacksHeaders }),
+      }
     })
 }
 
@@ -52,15 +58,22 @@ export interface LocalLog {
 }
 
 export interface UploadPlan {
+  /** The start offset that the catalogue gets. */
   readonly startOffset: number
+  /** The first offset to upload. */
   readonly from: number
+  /** Whether the retained headers are uploaded too. They change only with the start. */
   readonly hasNewStart: boolean
+  /** Whether the stored records from `from` on are not those of the log. */
   readonly hasDiverged: boolean
 }
 
 /** Whether the catalogue lacks records that only the store can have, as under another URL. */
-export function lacksTier(task: UploadTask, { localStartOffset = 0 }: LogCut): boolean {
-  return task.endOffset < localStartOffset
+export function lacksTier(
+  stored: { endOffset: number },
+  { localStartOffset = 0 }: LogCut,
+): boolean {
+  return stored.endOffset < localStartOffset
 }
 
 /** The leader's plan; undefined if the catalogue has the log as it is. */
@@ -75,10 +88,10 @@ export function uploadPlan(task: UploadTask, log: LocalLog): UploadPlan | undefi
   }
   // A new leader may still have records that an earlier one has deleted.
   const startOffset = Math.max(log.startOffset, task.startOffset)
-  const hasNewStart = startOffset > task.startOffset
+  const hasNewStart = startOffset > task.startOffset || task.lacksHeaders === true
   const wanted = task.sizeBytes > log.wholeAboveBytes ? 0 : (task.mergeFrom ?? task.endOffset)
   const from = Math.max(startOffset, log.localStartOffset, wanted)
-  if (from === log.endOffset && !hasNewStart) return undefined
+  if (from === log.endOffset && !hasNewStart && task.repairs === undefined) return undefined
   return { startOffset, from, hasNewStart, hasDiverged }
 }
 
@@ -101,8 +114,9 @@ export function hasHoles(from: number, batches: readonly Batch[]): boolean {
   return false
 }
 
+/** An unfinished upload counts only if the log gains by it, so that no stored record is dropped. */
 export function withUploaded(given: StoredLog | undefined, uploaded: Uploaded): StoredLog {
-  const stored = given ?? nothing
+  const stored = given ?? emptyLog
   const { startOffset, from, endOffset, lastEpoch, headers } = uploaded
   const isProgress = uploaded.isComplete || uploaded.hasDiverged || endOffset > stored.endOffset
   if (!isProgress) return stored
@@ -110,15 +124,19 @@ export function withUploaded(given: StoredLog | undefined, uploaded: Uploaded): 
     .filter(
       each => each.to > startOffset && (each.to <= from || Math.max(each.from, startOffset) < from),
     )
-    .map(each => clipped(each, from))
+    .map(each => withLiveMark(clipped(each, from), startOffset))
   const extents = [...kept, ...uploaded.extents]
-  return {
+  assert((extents.at(-1)?.to ?? endOffset) === endOffset, 'the last extent must end the log')
+  const log: StoredLog = {
     startOffset,
     endOffset,
     lastEpoch,
     extents,
     headers: headers === 'same' ? stored.headers : headers,
+    ...(headers === 'same' && stored.lacksHeaders && { lacksHeaders: true }),
+    ...(!uploaded.isComplete && stored.staleMs !== undefined && { staleMs: stored.staleMs }),
   }
+  return (uploaded.repaired ?? []).reduce(withRepair, log)
 }
 
 export function sizeOf(extents: readonly Extent[]): number {

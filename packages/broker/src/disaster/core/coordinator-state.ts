@@ -13,8 +13,19 @@ import {
   type TransactionRecord,
 } from '../../coordinator/transaction/core/transaction.ts'
 import { offsetsTopic } from '../../metadata/controller/topic-names.ts'
-import { shareStateTopic, type TopicImage, transactionsTopic } from '../../metadata/index.ts'
-import type { Survivor } from './survivor.ts'
+import {
+  type MetadataImage,
+  shareStateTopic,
+  type TopicImage,
+  transactionsTopic,
+} from '../../metadata/index.ts'
+import type { SurvivingLog, Survivor } from './survivor.ts'
+
+/** The logs that are left: on the disk of a recovery, or in an incomplete restore point. */
+export interface KeptLogs extends Pick<Survivor, 'copyOf' | 'isIncomplete' | 'endOffsetOf'> {
+  readonly disk: { readonly image: MetadataImage }
+  logOf(topic: TopicImage, index: number): Pick<SurvivingLog, 'openTransactions'> | undefined
+}
 
 export interface ShareRecord extends PartitionId {
   readonly groupId: string
@@ -31,7 +42,7 @@ export type Repair = { readonly topic: TopicImage; readonly partition: number } 
 )
 
 export class CoordinatorState {
-  readonly #survivor: Survivor
+  readonly #survivor: KeptLogs
   readonly #offsets = new Map<string, OffsetCommitRecord>()
   /** The offsets of open transactions, by producer id. */
   readonly #pendingOffsets = new Map<number, GroupRecord[]>()
@@ -42,7 +53,7 @@ export class CoordinatorState {
   /** The highest epoch of each transactional producer id in any log. */
   readonly #producerEpochs: ReadonlyMap<number, number>
 
-  constructor(survivor: Survivor, producerEpochs: ReadonlyMap<number, number>) {
+  constructor(survivor: KeptLogs, producerEpochs: ReadonlyMap<number, number>) {
     this.#survivor = survivor
     this.#producerEpochs = producerEpochs
   }
@@ -117,13 +128,17 @@ export class CoordinatorState {
     )
   }
 
-  /** Once these are appended, there is nothing left to repair. */
-  repairs(): Repair[] {
+  /**
+   * Once these are appended, there is nothing left to repair. `abortsDoubtful` also aborts a
+   * transaction if its partition or its coordinator is behind: the coordinator may then be about to
+   * commit another transaction of that producer.
+   */
+  repairs({ abortsDoubtful = false } = {}): Repair[] {
     const all = [
       ...this.#rewoundOffsets(),
       ...this.#rewoundShares(),
       ...this.#forgottenIds(),
-      ...this.#aborts(),
+      ...this.#aborts(abortsDoubtful),
     ]
     return all.filter(each => this.#survivor.copyOf(each.topic, each.partition) !== 'corrupt')
   }
@@ -172,17 +187,20 @@ export class CoordinatorState {
   }
 
   /** A transaction that no coordinator will end would hold up queues and consumers. */
-  *#aborts(): Iterable<Repair> {
+  *#aborts(abortsDoubtful: boolean): Iterable<Repair> {
     const running = new Map<number, Transaction>()
-    for (const each of this.#transactions.values()) {
+    for (const [id, each] of this.#transactions) {
+      if (abortsDoubtful && this.isShardIncomplete(transactionsTopic, id)) continue
       const isRunning = each.state === 'Ongoing' || isPreparing(each)
       if (isRunning && !this.#isOutdated(each)) running.set(each.producerId, each)
     }
     for (const topic of this.#survivor.disk.image.topics.values()) {
       for (const partition of topic.partitions.keys()) {
         const open = this.#survivor.logOf(topic, partition)?.openTransactions ?? []
+        const isDoubtful = abortsDoubtful && this.#survivor.isIncomplete(topic, partition)
         for (const [producerId, producerEpoch] of open) {
-          if (running.get(producerId)?.partitions.get(topic.name)?.has(partition)) continue
+          const isKnown = running.get(producerId)?.partitions.get(topic.name)?.has(partition)
+          if (isKnown && !isDoubtful) continue
           yield { topic, partition, kind: 'abort', producer: { producerId, producerEpoch } }
         }
       }

@@ -40,6 +40,8 @@ export const journalLevel = 4
 
 /** The minimum `klammVersion` level at which the controller stores whose clock is wrong. */
 export const clockSkewLevel = 5
+/** The minimum `klammVersion` level for repairs of a backup, and for incomplete restore points. */
+export const backupRepairLevel = 5
 
 /**
  * Level 1 enables transactions, and level 2 the newer transaction protocol (KIP-890), which clients

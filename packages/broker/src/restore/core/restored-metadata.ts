@@ -2,7 +2,8 @@
 // down cleanly. Clients may hold numbers from after the point, so every counter jumps (BAK-5).
 
 import { assert, present, type Random, uuidFrom } from '@klamm/base'
-import { replicaConfigs } from '@klamm/protocol/replica-health'
+import { replicaConfigs, withLostPartitions } from '@klamm/protocol/replica-health'
+import type { Defect } from '../../backup/core/defects.ts'
 import { historyRecord } from '../../backup/core/history-record.ts'
 import { regularReplicas, standbyResource } from '../../metadata/autopilot/standby-marks.ts'
 import { configRecord, storedRecords } from '../../metadata/autopilot/stored.ts'
@@ -49,6 +50,8 @@ export interface RestoreBasis {
   readonly history: string
   /** False for a new history, which may not depend on the objects of another. */
   readonly keepsTiers?: boolean | undefined
+  /** The partitions that lack records. Health reports them until the operator accepts that. */
+  readonly incomplete?: readonly Defect[] | undefined
 }
 
 /**
@@ -103,6 +106,7 @@ export function restoredMetadata(
       ...kept,
       ...brokers.map((each, i) => registration(each, position.offset - i, random)),
       ...[...image.topics.values()].flatMap(topic => topicConfigs(image, topic, cluster, isSame)),
+      ...lostRecords(image, basis.incomplete ?? []),
       ...retireBrokerIds(image, [...image.cluster.brokers.keys()]),
       ...autopilotRecords(image, brokers),
       ...(isSmaller ? [recoveredRecord] : []),
@@ -247,6 +251,14 @@ function topicConfigs(
     records.push(configRecord('topic', name, replicaConfigs.expected, `${count}`))
   }
   return records
+}
+
+function lostRecords({ configs }: MetadataImage, defects: readonly Defect[]): ConfigRecord[] {
+  return [...Map.groupBy(defects, ({ topic }) => topic)].map(([topic, ofTopic]) => {
+    const before = configs.of('topic', topic).get(replicaConfigs.lost) ?? ''
+    const value = withLostPartitions(before, [...new Set(ofTopic.map(each => each.partition))])
+    return configRecord('topic', topic, replicaConfigs.lost, value)
+  })
 }
 
 function autopilotRecords(image: MetadataImage, brokers: readonly NewBroker[]): ConfigRecord[] {

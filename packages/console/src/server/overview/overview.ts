@@ -33,7 +33,12 @@ export function overviewOf(survey: Survey): Overview {
 
 function backupIn(backup: BackupDescription): NonNullable<Overview['backup']> {
   const ageMs = backup.pointMs === undefined ? null : backup.ageMs
-  return { ageMs, isStale: backupProblem(backup) !== undefined }
+  return {
+    ageMs,
+    isStale: (backupProblem(backup) ?? backup.incomplete) !== undefined,
+    verifiedMs: backup.verifiedMs ?? null,
+    isDamaged: backup.damage !== undefined,
+  }
 }
 
 function healthIn(

@@ -1,0 +1,56 @@
+// An object of a running cluster's backup is deleted, as its operator meets that.
+
+import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterAll, expect, test } from 'vitest'
+import { klamm } from '../klamm-command.ts'
+import { testCluster } from '../test-cluster.ts'
+
+const root = mkdtempSync(join(tmpdir(), 'klamm-backup-verification-'))
+afterAll(() => rmSync(root, { recursive: true, force: true }))
+
+const patience = { timeout: 60_000, interval: 20 }
+
+test('a deleted object is uploaded again, and the next restore has its records', async () => {
+  const url = `file://${join(root, 'backup')}`
+  const data = join(root, 'backup', 'original', 'data')
+  const options = { zones: 1, mode: 'inline', logLevel: 'silent' } as const
+  await using cluster = await testCluster({ ...options, backup: { url, intervalMs: 100 } })
+  const kafka = cluster.client()
+  const [admin, producer] = [kafka.admin(), kafka.producer()]
+  const send = (value: string) => producer.send({ topic: 'orders', messages: [{ value }] })
+  await admin.createTopics({ topics: [{ topic: 'orders', numPartitions: 1 }] })
+  await send('the first order')
+  await admin.backUpNow()
+
+  const holders = () =>
+    readdirSync(data).filter(name => readFileSync(join(data, name)).includes('the first order'))
+  const deleted = holders()
+  expect(deleted).toHaveLength(1)
+  for (const name of deleted) rmSync(join(data, name))
+  const deletedMs = Date.now()
+  await send('the second order')
+  await expect
+    .poll(async () => (await admin.describeBackup())?.verifiedMs ?? 0, patience)
+    .toBeGreaterThan(deletedMs)
+  await admin.backUpNow()
+
+  const brokers = ['--bootstrap-server', cluster.bootstrapServers.join(',')]
+  const health = await klamm(['cluster', 'health', '--json', ...brokers])
+  expect(JSON.parse(health.stdout)).toMatchObject({ status: 'healthy' })
+  expect(Date.parse(JSON.parse(health.stdout).backupVerified)).toBeGreaterThan(deletedMs)
+  await send('the third order')
+  await admin.backUpNow()
+  const [listed] = JSON.parse((await klamm(['backup', 'ls', url, '--json'])).stdout)
+  expect(listed.isComplete).toBe(true)
+  expect(Date.parse(listed.verified)).toBeGreaterThan(deletedMs)
+
+  const dataDirectory = join(root, 'restored')
+  expect(await klamm(['restore', url, '--data', dataDirectory])).toMatchObject({ code: 0 })
+  await using copy = await testCluster({ ...options, dataDirectory })
+  const values: string[] = []
+  const consumer = copy.client().consumer({ groupId: 'g', topics: ['orders'], fromBeginning: true })
+  for await (const { value } of consumer) if (values.push(`${value}`) === 3) break
+  expect(values).toEqual(['the first order', 'the second order', 'the third order'])
+})
