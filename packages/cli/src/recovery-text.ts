@@ -73,8 +73,13 @@ function unknownLines(report: Report): string[] {
   ].filter(line => line !== false)
 }
 
-function warningLines({ isFenced, isOfOneHost, otherBrokers }: Report): string[] {
+function warningLines(report: Report): string[] {
+  const { isFenced, isOfOneHost, otherBrokers, tieredTopics, hasReadBackup } = report
   return [
+    tieredTopics.length > 0 &&
+      !hasReadBackup &&
+      'Add --backup URL. Without it, the records that were tiered after this disk fell behind are ' +
+        `dropped from ${listOf(tieredTopics)}.`,
     isFenced &&
       'The cluster was already recovered from another disk. This would create a second cluster, ' +
         'which never merges with that one.',

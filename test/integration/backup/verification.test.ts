@@ -37,20 +37,20 @@ test('a deleted object is uploaded again, and the next restore has its records',
   await admin.backUpNow()
 
   const brokers = ['--bootstrap-server', cluster.bootstrapServers.join(',')]
-  const health = await klamm(['cluster', 'health', '--json', ...brokers])
-  expect(JSON.parse(health.stdout)).toMatchObject({ status: 'healthy' })
-  expect(Date.parse(JSON.parse(health.stdout).backupVerified)).toBeGreaterThan(deletedMs)
+  const health = await klamm('cluster', 'health', '--format', 'json', ...brokers)
+  expect(JSON.parse(health.out)).toMatchObject({ status: 'healthy' })
+  expect(Date.parse(JSON.parse(health.out).backupVerified)).toBeGreaterThan(deletedMs)
   await send('the third order')
   await admin.backUpNow()
-  const [listed] = JSON.parse((await klamm(['backup', 'ls', url, '--json'])).stdout)
+  const [listed] = JSON.parse((await klamm('backup', 'ls', url, '--format', 'json')).out)
   expect(listed.isComplete).toBe(true)
   expect(Date.parse(listed.verified)).toBeGreaterThan(deletedMs)
 
   const dataDirectory = join(root, 'restored')
-  expect(await klamm(['restore', url, '--data', dataDirectory])).toMatchObject({ code: 0 })
+  expect(await klamm('restore', url, '--data', dataDirectory)).toMatchObject({ code: 0 })
   await using copy = await testCluster({ ...options, dataDirectory })
   const values: string[] = []
   const consumer = copy.client().consumer({ groupId: 'g', topics: ['orders'], fromBeginning: true })
-  for await (const { value } of consumer) if (values.push(`${value}`) === 3) break
+  for await (const { value } of consumer.messages()) if (values.push(`${value}`) === 3) break
   expect(values).toEqual(['the first order', 'the second order', 'the third order'])
 })

@@ -15,6 +15,7 @@ import { openSegmentStore } from '../storage/segments/segment-store.ts'
 import { appendRepairs } from './append-repairs.ts'
 import type { Repair } from './core/coordinator-state.ts'
 import { hasAutopilot, newMetadata } from './core/new-metadata.ts'
+import { isTiered } from './core/tiers.ts'
 import { readDisk } from './read-disk.ts'
 import { type LossReport, lossReport } from './report.ts'
 
@@ -33,6 +34,9 @@ export interface RecoveryReport extends LossReport {
   readonly wasStoppedCleanly: boolean
   /** Corruption that is not specific to one log. */
   readonly damages: readonly string[]
+  readonly tieredTopics: readonly string[]
+  /** Whether the tiers are those of the newest restore point, and not only of this disk. */
+  readonly hasReadBackup: boolean
 }
 
 type RecoveryEnv = Pick<Env, 'storage' | 'clock' | 'random' | 'log'>
@@ -57,8 +61,11 @@ export class Recovery {
     this.#basis = basis
   }
 
-  /** Throws StorageError `corrupt` if the directory has no readable metadata. */
-  static plan(data: StoredData): Recovery {
+  /**
+   * `backedUp` is the metadata of the newest restore point, which may know later offloads. Throws
+   * StorageError `corrupt` if the directory has no readable metadata.
+   */
+  static plan(data: StoredData, backedUp?: MetadataImage): Recovery {
     const { meta, raft, image, damages } = data
     if (meta === undefined || image === undefined) {
       throw new StorageError('corrupt', `the cluster's metadata cannot be read: ${damages[0]}`)
@@ -74,6 +81,8 @@ export class Recovery {
       last && last.index > raft.snapshot.index ? last.configuration : raft.snapshot.configuration
     const members = new Set([...image.cluster.brokers.keys(), ...voters.map(each => each.nodeId)])
     const others = [...members].filter(id => id !== brokerId).sort((a, b) => a - b)
+    const next = newMetadata(contents.survivor, raft.hardState.term, backedUp)
+    const tiered = [...next.topics.values()].filter(topic => isTiered(next, topic))
     const report = {
       clusterId,
       brokerId,
@@ -84,9 +93,10 @@ export class Recovery {
       newestRecordMs: contents.newestRecordMs,
       wasStoppedCleanly: meta.isCleanlyClosed,
       damages,
+      tieredTopics: tiered.map(({ name }) => name).sort(),
+      hasReadBackup: backedUp !== undefined,
       ...lossReport(contents, repairs),
     }
-    const next = newMetadata(contents.survivor, raft.hardState.term)
     return new Recovery(report, next, repairs, basisOf(raft))
   }
 

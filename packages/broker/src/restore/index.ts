@@ -1,6 +1,7 @@
 // The entry point `@klamm/broker/restore`.
 
 export { defectText } from '../backup/core/defects.ts'
+export { historyOf } from '../backup/core/history-record.ts'
 export { onlyHistory, RestoreError, timeText } from './core/choice.ts'
 export { layoutOf, type WantedLayout } from './core/layout.ts'
 export { originalBrokers } from './core/restored-metadata.ts'

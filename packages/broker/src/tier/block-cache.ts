@@ -1,14 +1,19 @@
-// Bounds the memory of a broker's reads from the object store: the loaded blocks by their size,
-// and the loads by their number.
+// Bounds the memory of a broker's reads from the object store: the loaded blocks, the lists of
+// extents, and the loads that are running.
+
+import { assert } from '@klamm/base'
 
 const mebibyte = 1024 * 1024
 /** A load holds its extent, and one more in which it looks for transaction markers. */
-const loadBytes = 2 * mebibyte
-const maxLoads = 16
+const extentsPerLoad = 2
+/** The least that a load counts for, which also bounds the requests in flight. */
+const minLoadBytes = 2 * mebibyte
 const maxReadAheadBytes = 16 * mebibyte
 
 export interface Cached {
+  /** Must not change while the cache has the entry. */
   readonly costBytes: number
+  /** Called after the cache has dropped the entry, so that its owner does too. */
   readonly evict: () => void
 }
 
@@ -18,8 +23,9 @@ export class BlockCache {
   readonly #blocks = new Set<Cached>()
   /** The blocks that a reader has left behind. They are evicted first. */
   readonly #spent = new Set<Cached>()
-  readonly #waiting = new Set<() => void>()
-  #freeLoads: number
+  /** The loads that wait for memory, in the order of their calls. */
+  readonly #waiting = new Set<{ readonly bytes: number; readonly start: () => void }>()
+  #loadingBytes = 0
   #sizeBytes = 0
   /** The partitions that have been read lately. */
   readerCount = 0
@@ -27,7 +33,6 @@ export class BlockCache {
   /** Half of `totalBytes` is for the loads. */
   constructor(totalBytes: number) {
     this.#capacityBytes = totalBytes / 2
-    this.#freeLoads = Math.max(1, Math.min(maxLoads, Math.floor(totalBytes / 2 / loadBytes)))
   }
 
   get sizeBytes(): number {
@@ -40,19 +45,25 @@ export class BlockCache {
   }
 
   get hasFreeLoad(): boolean {
-    return this.#freeLoads > 0
+    return this.#waiting.size === 0 && this.#fits(minLoadBytes)
   }
 
-  /** Runs the loads in the order of the calls. */
-  async load<T>(run: () => Promise<T>): Promise<T> {
-    if (this.#freeLoads > 0) this.#freeLoads -= 1
-    else await new Promise<void>(resolve => this.#waiting.add(resolve))
+  /** Runs the loads in the order of the calls. `extentBytes` is the length of the extent. */
+  async load<T>(extentBytes: number, run: () => Promise<T>): Promise<T> {
+    const bytes = Math.max(minLoadBytes, extentsPerLoad * extentBytes)
+    if (this.#waiting.size === 0 && this.#fits(bytes)) this.#loadingBytes += bytes
+    else await new Promise<void>(start => this.#waiting.add({ bytes, start }))
     try {
       return await run()
     } finally {
-      const [next] = this.#waiting
-      if (next === undefined) this.#freeLoads += 1
-      else if (this.#waiting.delete(next)) next()
+      this.#loadingBytes -= bytes
+      assert(this.#loadingBytes >= 0, 'a load must return only the memory that it has taken')
+      for (const next of this.#waiting) {
+        if (!this.#fits(next.bytes)) break
+        this.#waiting.delete(next)
+        this.#loadingBytes += next.bytes
+        next.start()
+      }
     }
   }
 
@@ -70,11 +81,17 @@ export class BlockCache {
     this.#blocks.add(block)
   }
 
+  /** Notes that the reader has gone on to the next block. */
   leave(block: Cached): void {
     if (this.#blocks.delete(block)) this.#spent.add(block)
   }
 
   remove(block: Cached): void {
     if (this.#blocks.delete(block) || this.#spent.delete(block)) this.#sizeBytes -= block.costBytes
+  }
+
+  /** A load that exceeds the capacity runs alone, because its batch must be readable. */
+  #fits(bytes: number): boolean {
+    return this.#loadingBytes === 0 || this.#loadingBytes + bytes <= this.#capacityBytes
   }
 }

@@ -5,6 +5,9 @@ import type { History } from '../backup/history.ts'
 
 /** Enough for one path from the root, and its neighbour, in a partition of a terabyte. */
 const cachedPages = 8
+/** The memory of one decoded extent, and of a page with the usual 32 of them. */
+const extentBytes = 256
+const pageBytes = 32 * extentBytes
 
 /** The methods reject with ObjectStoreError. */
 export class ExtentTree {
@@ -12,6 +15,7 @@ export class ExtentTree {
   /** Later extents are left out: the disk has them, and an unclean election may replace them. */
   readonly endOffset: number
   readonly #roots: readonly Extent[]
+  /** Least recently used first. */
   readonly #pages = new Map<string, readonly Extent[]>()
   readonly #signal: AbortSignal
 
@@ -20,6 +24,12 @@ export class ExtentTree {
     this.endOffset = endOffset
     this.#roots = roots.filter(({ from }) => from < endOffset)
     this.#signal = signal
+  }
+
+  /** The most memory that the tree comes to use. */
+  get costBytes(): number {
+    const hasPages = this.#roots.some(({ level }) => level > 0)
+    return this.#roots.length * extentBytes + (hasPages ? cachedPages * pageBytes : 0)
   }
 
   /** Yields the extents of batches that end after `offset`, skipping all that are not wanted. */
@@ -36,6 +46,7 @@ export class ExtentTree {
     }
   }
 
+  /** An upper bound, because an extent may begin before `offset`. */
   maxTimestamp(offset: number): number {
     return Math.max(-1, ...this.#roots.filter(({ to }) => to > offset).map(e => e.maxTimestamp))
   }
@@ -77,6 +88,7 @@ export class ExtentTree {
   }
 }
 
+/** Includes the end, because an extent that was cut short has fewer batches. */
 export function keyOf({ object, position, to }: Extent): string {
   return `${object} ${position} ${to}`
 }

@@ -22,7 +22,9 @@ export interface TierReaderOptions {
 
 interface Block extends RemoteBlock, Cached {
   readonly batches: readonly LoadedBatch[]
+  /** Whether the batches have their `isAborted` flags. No consumer gets the block before. */
   hasFlags: boolean
+  /** Whether a read of this block has started to load the next ones. */
   hasReadAhead: boolean
 }
 
@@ -35,10 +37,11 @@ const localStepBatches = 4_096
 export class TierReader {
   readonly #options: TierReaderOptions
   readonly #blocks = new Map<string, Block>()
+  /** A download gets an extent's bytes. A load is a download and the search for its markers. */
   readonly #downloads = new Map<string, Promise<Block>>()
   readonly #loads = new Map<string, Promise<Block>>()
   readonly #outcomes = new TransactionOutcomes()
-  #tree: ExtentTree | undefined
+  #tree: (Cached & { readonly tree: ExtentTree }) | undefined
   #describing: Promise<ExtentTree> | undefined
   #isClosed = false
 
@@ -53,6 +56,7 @@ export class TierReader {
     cache.readerCount -= 1
     for (const block of this.#blocks.values()) cache.remove(block)
     this.#blocks.clear()
+    this.#dropTree()
   }
 
   /** Undefined unless the block with `offset` is in memory. */
@@ -92,21 +96,30 @@ export class TierReader {
       return await run(tree)
     } catch (error) {
       if (!(error instanceof ObjectStoreError && error.code === 'missing')) throw error
-      if (this.#tree === tree) this.#tree = undefined
+      if (this.#tree?.tree === tree) this.#dropTree()
       return run(await this.#treeUpTo(endOffset))
     }
   }
 
   /** `endOffset` must not exceed the start of the local log. */
   async #treeUpTo(endOffset: number): Promise<ExtentTree> {
-    while (this.#tree === undefined || this.#tree.endOffset < endOffset) {
+    while (this.#tree === undefined || this.#tree.tree.endOffset < endOffset) {
       this.#checkOpen()
       this.#describing ??= this.#options.describe().finally(() => {
         this.#describing = undefined
       })
-      this.#tree = await this.#describing
+      const tree = await this.#describing
+      this.#checkOpen()
+      this.#dropTree()
+      this.#tree = { tree, costBytes: tree.costBytes, evict: () => this.#dropTree() }
     }
-    return this.#tree
+    this.#options.cache.use(this.#tree)
+    return this.#tree.tree
+  }
+
+  #dropTree(): void {
+    if (this.#tree !== undefined) this.#options.cache.remove(this.#tree)
+    this.#tree = undefined
   }
 
   async #extentAt(tree: ExtentTree, offset: number): Promise<Extent> {
@@ -118,8 +131,9 @@ export class TierReader {
 
   async #readAhead(offset: number): Promise<void> {
     const { cache, scope } = this.#options
-    const tree = this.#tree
-    if (tree === undefined) return
+    if (this.#tree === undefined) return
+    const { tree } = this.#tree
+    cache.use(this.#tree)
     let [bytes, count] = [0, 0]
     try {
       for await (const extent of tree.leaves(offset)) {
@@ -139,7 +153,7 @@ export class TierReader {
     const known = this.#blocks.get(keyOf(extent))
     if (known?.hasFlags === true) return known
     return shared(this.#loads, keyOf(extent), () =>
-      this.#options.cache.load(async () => {
+      this.#options.cache.load(extent.length, async () => {
         const block = await this.#download(history, extent)
         await this.#outcomes.flag(block.batches, block.to, this.#batchesFrom(block.to))
         block.hasFlags = true

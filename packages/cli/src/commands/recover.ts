@@ -3,10 +3,16 @@
 import { createInterface } from 'node:readline/promises'
 import { ConfigError, StorageError } from '@klamm/base/env'
 import { Command } from 'commander'
+import { explaining, openPoint } from '../backup-store.ts'
 import { Exit } from '../exit-codes.ts'
 import type { GlobalOptions } from '../options.ts'
 import { isHumanReadable, printable, printJson, printStatus, write } from '../output.ts'
 import { nextSteps, reportLines } from '../recovery-text.ts'
+
+interface RecoverOptions {
+  readonly yes?: true
+  readonly backup?: string
+}
 
 export function recoverCommand(): Command {
   return new Command('recover')
@@ -15,22 +21,27 @@ export function recoverCommand(): Command {
     )
     .argument('<directory>', 'the data directory of the broker that is left')
     .option('--yes', 'do not ask for confirmation')
-    .action(async (directory: string, { yes }: { readonly yes?: true }, command: Command) => {
+    .option('--backup <url>', "the cluster's backup, which knows the tiers of tiered topics")
+    .action(async (directory: string, options: RecoverOptions, command: Command) => {
       try {
-        await recover(
-          directory,
-          yes === true,
-          isHumanReadable(command.optsWithGlobals<GlobalOptions>()),
-        )
+        const isText = isHumanReadable(command.optsWithGlobals<GlobalOptions>())
+        await explaining(() => recover(directory, options, isText))
       } catch (error) {
         throw explained(error)
       }
     })
 }
 
-async function recover(directory: string, yes: boolean, isText: boolean): Promise<void> {
+async function recover(
+  directory: string,
+  { yes, backup }: RecoverOptions,
+  isText: boolean,
+): Promise<void> {
   const { planRecovery } = await import('@klamm/node/host/recover-directory')
-  const { report, apply } = await planRecovery(directory)
+  const { report, apply } = await planRecovery(
+    directory,
+    backup === undefined ? undefined : history => openPoint(backup, { history }),
+  )
   const canAsk = process.stdin.isTTY === true && process.stderr.isTTY === true
   if (isText) write(printable(reportLines(report).join('\n')))
   // The operator must see what to confirm, wherever the result goes.

@@ -6,6 +6,7 @@ import { uuidFrom } from '@klamm/base'
 import { ConfigError, StorageError, silentLogger } from '@klamm/base/env'
 import { lockDirectory, nodeClock, systemRandom } from '@klamm/base/node'
 import { openLmdbEngine, Recovery, type RecoveryReport, StoredData } from '@klamm/broker'
+import { historyOf, type RestorePoint } from '@klamm/broker/restore'
 import { isUnused } from '../directory/first-start.ts'
 import {
   generationFile,
@@ -32,15 +33,23 @@ export interface DirectoryRecovery {
 
 /**
  * Reads the directory and changes nothing. `path` is that of a broker, or of a cluster on one host.
- * Rejects with StorageError or ConfigError.
+ * `newestPoint` opens the cluster's backup. Rejects with StorageError, ConfigError or its error.
  */
-export async function planRecovery(path: string): Promise<DirectoryRecovery> {
+export async function planRecovery(
+  path: string,
+  newestPoint?: (history: string) => Promise<RestorePoint>,
+): Promise<DirectoryRecovery> {
   const cluster = clusterDirectoryOf(resolve(path))
   await using _running = cluster === undefined ? undefined : await lockDirectory(cluster)
   const directory = cluster === undefined ? resolve(path) : survivorIn(cluster, resolve(path))
   checkOwner(directory)
   await using data = await StoredData.open(directory)
-  const recovery = Recovery.plan(data)
+  const point = data.image && (await newestPoint?.(historyOf(data.image)))
+  if (point !== undefined && point.clusterId !== data.meta?.clusterId) {
+    const { location } = point.history.store
+    throw new ConfigError(`${location} holds the backup of another cluster (${point.clusterId})`)
+  }
+  const recovery = Recovery.plan(data, point?.image)
   const file = generationFile(directory)
   const { lineage, fencedBy } = file.read()
   const generation = generationOf(lineage) + 1

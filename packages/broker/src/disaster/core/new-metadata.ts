@@ -17,6 +17,7 @@ import {
   type TopicImage,
 } from '../../metadata/index.ts'
 import type { Survivor } from './survivor.ts'
+import { tierRecords } from './tiers.ts'
 
 /**
  * Terms and epochs are 32-bit numbers, so their jump allows for two thousand recoveries. A broker
@@ -30,8 +31,12 @@ export const jumps = {
   brokerId: 1_000,
 } as const
 
-/** `term` is the survivor's current Raft term. */
-export function newMetadata(survivor: Survivor, term: number): MetadataImage {
+/** `term` is the survivor's current Raft term. `backedUp` is as for `tierRecords`. */
+export function newMetadata(
+  survivor: Survivor,
+  term: number,
+  backedUp?: MetadataImage,
+): MetadataImage {
   const { image, brokerId } = survivor.disk
   const position: LogPosition = {
     offset: image.position.offset + jumps.logIndex,
@@ -46,6 +51,7 @@ export function newMetadata(survivor: Survivor, term: number): MetadataImage {
     [
       ...kept,
       ...[...image.topics.values()].flatMap(topic => topicConfigs(survivor, topic)),
+      ...tierRecords(survivor, backedUp),
       ...brokerIdRecords(image, brokerId),
       ...autopilotRecords(image, brokerId),
       recoveredRecord,
