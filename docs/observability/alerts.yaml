@@ -163,3 +163,18 @@ groups:
         annotations:
           summary: "The event loop of broker {{ $labels.broker }} is delayed by {{ $value | humanizeDuration }}: the broker is overloaded"
           runbook: docs/operate/runbook.md#overloaded-broker
+
+      - alert: KlammBackupVerificationFailed
+        expr: max by (job) (max_over_time(klamm_backup_verification_failed[15m])) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "An object of the backup was missing, corrupt or unreadable in the last 15 minutes"
+          runbook: docs/operate/runbook.md#damaged-backup
+
+      - alert: KlammBackupPointUnknown
+        expr: max by (job) (klamm_backup_point_timestamp_seconds) == 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "No broker knows of a restore point, so the age of the backup is unknown"
+          runbook: docs/operate/runbook.md#stale-backup
