@@ -42,6 +42,7 @@ const bannedGlobals: readonly Rule[] = [
   banned('Date.now', 'Clock.wallMs'),
   // Log entries, messages, AWS signatures and two libraries need a Date, built from the Clock.
   banned('new Date(', 'Clock.wallMs', [
+    'packages/broker/src/backup/core/time-text.ts',
     'packages/broker/src/restore/core/choice.ts',
     'packages/broker/src/cron/cron.ts',
     'packages/client/src/kafkajs/logger.ts',

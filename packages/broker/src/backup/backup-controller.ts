@@ -21,6 +21,7 @@ import { History } from './history.ts'
 import { ManifestWriter } from './manifest-writer.ts'
 import { OwnerWatch } from './owner-watch.ts'
 import { type Ask, Rounds, servingBrokers } from './rounds.ts'
+import { maySalvage } from './salvage.ts'
 
 export interface BackupControllerOptions {
   readonly brokerId: number
@@ -248,7 +249,7 @@ export class BackupController implements AsyncDisposable {
     const { storeId } = await ensureClaim(store, { clusterId, storeId: uuidFrom(random) }, signal)
     const history = new History(store, historyOf(image()))
     if (lease !== undefined) await history.markLeased(term.term, signal)
-    const isLost = term.unreadableCount >= maxUnreadable
+    const isLost = term.unreadableCount >= maxUnreadable && maySalvage(image())
     const startsOver = isLost ? { image: image(), wallMs: this.#options.clock.wallMs() } : undefined
     if (startsOver) log.error('the newest restore point is unreadable: uploading everything again')
     try {

@@ -159,7 +159,7 @@ export class ManifestWriter {
     return this.#marked.size > 0
   }
 
-  /** Whether the newest manifest is a point, and nothing that it names is known to be unreadable. */
+  /** Whether the newest manifest is a point, and none of its objects is known to be damaged. */
   get isWhole(): boolean {
     if (this.#written?.name.isPoint !== true || this.#isChainBroken) return false
     return [...this.#marked].every(id => {
@@ -169,8 +169,8 @@ export class ManifestWriter {
   }
 
   /**
-   * Whether the records from `tierEnd` on may leave the disks, as far as damage goes. None may while
-   * this store lacks a tier, because the cluster may return to the store that has it.
+   * Whether the records from `tierEnd` on may leave the disks, as far as damage goes. None may
+   * while this store lacks a tier, because the cluster may return to the store that has it.
    */
   mayOffload(id: string, tierEnd: number): boolean {
     if ([...this.#marked].some(each => hasAbsentTier(this.log(each) ?? emptyLog))) return false

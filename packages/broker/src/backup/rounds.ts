@@ -109,7 +109,7 @@ export class Rounds {
     return this.#epochs.get(id)
   }
 
-  /** After a failed round the controller reads the claim, and starts again unless it is the same. */
+  /** After a failed round the controller reads the claim, and starts again if it has changed. */
   async #checkDoubtedClaim(signal: AbortSignal): Promise<void> {
     const { manifests } = this
     const { store } = manifests.history
@@ -132,7 +132,7 @@ export class Rounds {
     throw new RoundFailed(problem)
   }
 
-  /** No leader can upload the records of a tier, and the other partitions must not wait for them. */
+  /** No leader can upload the records of a tier, and other partitions must not wait for them. */
   #markAbsentTiers({ reported }: Cut, wallMs: number): void {
     for (const cut of [...reported.values()].flat()) {
       const stored = this.manifests.log(cut.id) ?? emptyLog

@@ -1,10 +1,11 @@
-// One pass over everything that a restore of one point would read: the manifests of its chain, the
-// index pages, and the data objects. Each object costs one read, of its last byte or of its contents.
+// One pass over everything that a restore of one point would read: the claim, the manifests, the
+// index pages, and the data objects. Each costs one read, of its last byte or of its contents.
 
 import { ObjectStoreError } from '@klamm/base/env'
 import { crc32c } from '@klamm/protocol'
+import { readClaim } from './claim.ts'
 import type { Catalogue, Extent, Piece } from './core/catalogue.ts'
-import { dataFolder, manifestFolder } from './core/names.ts'
+import { claimKey, dataFolder, manifestFolder } from './core/names.ts'
 import type { History } from './history.ts'
 
 /** All that comes before `offset` in the log `id`, and all logs with a smaller id, are checked. */
@@ -29,6 +30,8 @@ export interface PassOptions {
   readonly paced: <T>(read: () => Promise<T>) => Promise<T>
   /** Decides whether to download and checksum this many bytes, or only to read the last one. */
   readonly mayDownload: (bytes: number) => boolean
+  /** The pass ends after this, because the prefix may have been emptied. */
+  readonly onBadClaim: (problem: string) => void
   readonly onBadManifest: (text: string, problem: string) => void
   /** `piece` is an extent at any depth, or the log's retained headers. */
   readonly onBadPiece: (id: string, piece: Piece | Extent, problem: string) => Promise<void>
@@ -49,6 +52,9 @@ interface Named {
  */
 const maxGathered = { pieces: 16_384, objects: 2_048 }
 
+/** A read can be damaged on its way. `History` repeats its own reads. */
+const claimAttempts = 3
+
 export class VerificationPass {
   readonly #options: PassOptions
   /** By object. */
@@ -61,6 +67,8 @@ export class VerificationPass {
 
   async run(): Promise<void> {
     const { catalogue, chain, position = { id: '', offset: 0 } } = this.#options
+    const problem = await this.#claimProblem()
+    if (problem !== undefined) return this.#options.onBadClaim(problem)
     for (const link of chain) await this.#checkManifest(link)
     for (const id of [...catalogue.keys()].sort()) {
       const log = catalogue.get(id)
@@ -70,6 +78,16 @@ export class VerificationPass {
       await this.#walk(id, log.extents, from)
     }
     await this.#checkGathered()
+  }
+
+  async #claimProblem(): Promise<string | undefined> {
+    const { history, signal } = this.#options
+    for (let attempt = 1; ; attempt++) {
+      const found = await this.#read(() => readClaim(history.store, signal))
+      if (found === undefined) return `${claimKey} in ${history.store.location} is missing`
+      if (!(found instanceof ObjectStoreError)) return undefined
+      if (attempt === claimAttempts) return found.message
+    }
   }
 
   async #checkManifest({ text, length }: ChainLink): Promise<void> {

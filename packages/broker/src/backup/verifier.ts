@@ -5,16 +5,14 @@ import type { Random } from '@klamm/base'
 import { type Clock, type Logger, LogThrottle, ObjectStoreError, TaskScope } from '@klamm/base/env'
 import type { MetadataImage } from '../metadata/index.ts'
 import { backupRepairLevel, klammVersion } from '../metadata/records/features.ts'
-import { readClaim } from './claim.ts'
 import { mayMark } from './core/damage.ts'
 import { defectsText } from './core/defects.ts'
 import { RoundFailed, type Verdict } from './core/messages.ts'
-import { claimKey } from './core/names.ts'
 import type { ResolvedSettings } from './core/settings.ts'
 import { sizeOf } from './core/upload-plan.ts'
 import { DamageMarker } from './damage-marker.ts'
 import type { ManifestWriter } from './manifest-writer.ts'
-import { ifDamage, VerificationPass } from './verification-pass.ts'
+import { VerificationPass } from './verification-pass.ts'
 
 export interface VerifierOptions {
   readonly clock: Clock
@@ -136,10 +134,9 @@ export class Verifier implements AsyncDisposable {
 
   async #nextStep(signal: AbortSignal): Promise<void> {
     const { clock, settings, manifests, makePoint } = this.#options
-    if (this.#wantsPoint) {
-      this.#wantsPoint = false
-      await makePoint(signal)
-    }
+    const wantsPoint = this.#wantsPoint && manifests() !== undefined
+    this.#wantsPoint = false
+    if (wantsPoint) await makePoint(signal)
     await clock.sleep(Math.min(settings.intervalMs, maxStepMs), signal)
     const { basis, verification } = manifests() ?? {}
     const isNew = verification?.verifiedMs === undefined && !this.#hasEndedPass
@@ -173,15 +170,12 @@ export class Verifier implements AsyncDisposable {
       this.#errors.log(suppressed => log.error('the backup is damaged', { problem, suppressed }))
     }
     const paced = <T>(read: () => Promise<T>) => this.#paced(manifests, read, signal)
-    const claim = await paced(() => readClaim(history.store, signal).catch(ifDamage))
-    if (claim === undefined || claim instanceof ObjectStoreError) {
-      return found(claim?.message ?? `${claimKey} in ${history.store.location} is missing`)
-    }
     const marker = new DamageMarker({ manifests, image, paced, signal })
     await new VerificationPass({
       ...{ history, catalogue, chain, position, paced, signal },
       mayDownload: length =>
         this.#downloads(length, share >= 1 || random.chance(Math.max(0, share))),
+      onBadClaim: found,
       onBadManifest: (text, problem) => {
         if (manifests.endChainWith(text)) found(problem)
       },

@@ -2,7 +2,8 @@
 
 export { defectText } from '../backup/core/defects.ts'
 export { historyOf } from '../backup/core/history-record.ts'
-export { onlyHistory, RestoreError, timeText } from './core/choice.ts'
+export { timeText } from '../backup/core/time-text.ts'
+export { onlyHistory, RestoreError } from './core/choice.ts'
 export { layoutOf, type WantedLayout } from './core/layout.ts'
 export { originalBrokers } from './core/restored-metadata.ts'
 export { listBackup, noBackup, storedVerification } from './listing.ts'

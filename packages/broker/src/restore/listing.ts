@@ -40,7 +40,7 @@ export async function listBackup(
   return undefined
 }
 
-/** What the history's controller knew when it made its newest point. Rejects with ObjectStoreError. */
+/** What the controller knew at the history's newest point. Rejects with ObjectStoreError. */
 export async function storedVerification(
   store: ObjectStore,
   { id, manifests }: ListedHistory,

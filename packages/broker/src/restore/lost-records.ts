@@ -1,5 +1,5 @@
-// Makes the logs of an incomplete restore point agree again (BAK-7). Groups and transactions get the
-// repairs of `klamm recover`, and the offsets of lost tiered records get batches without records.
+// Makes the logs of an incomplete restore point agree again (BAK-7). Groups and transactions get
+// the repairs of `klamm recover`, and the offsets of lost tiered records get empty batches.
 
 import {
   BatchBuilder,
@@ -77,8 +77,8 @@ export class LostRecords {
   }
 
   /**
-   * The lost records may have included the abort of a transaction, whose records the producer's next
-   * commit would then expose. So every open one is aborted.
+   * The lost records may have included the abort of a transaction, whose records the producer's
+   * next commit would then expose. So every open one is aborted.
    */
   #withoutGap(
     part: LogPart,

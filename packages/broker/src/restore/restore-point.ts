@@ -5,18 +5,13 @@ import { type Catalogue, clipped } from '../backup/core/catalogue.ts'
 import { isDamaged, tierEndOf, withoutUnrepaired } from '../backup/core/damage.ts'
 import { type Defect, defectsOf } from '../backup/core/defects.ts'
 import { compareRounds, type ManifestName, manifestText } from '../backup/core/names.ts'
+import { timeText } from '../backup/core/time-text.ts'
 import { sizeOf } from '../backup/core/upload-plan.ts'
 import { type BackupState, History, type StoredImage } from '../backup/history.ts'
 import { type MetadataImage, supportedFeatures } from '../metadata/index.ts'
 import { logIdOf } from '../partition/replica-id.ts'
 import { decodeImage } from '../quorum/metadata-codec.ts'
-import {
-  choosePoint,
-  type ListedHistory,
-  RestoreError,
-  timeText,
-  type WantedPoint,
-} from './core/choice.ts'
+import { choosePoint, type ListedHistory, RestoreError, type WantedPoint } from './core/choice.ts'
 import { download, type LogPart, type WantedLog } from './download.ts'
 import { type Listing, listBackup, noBackup } from './listing.ts'
 

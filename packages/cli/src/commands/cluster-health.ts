@@ -77,7 +77,7 @@ export function healthCommand(): Command {
         printFields(globals, {
           status,
           reasons: messages,
-          ...(backup && { backupVerified: verifiedText(backup.verifiedMs) }),
+          ...(backup && { backupVerified: await verifiedText(backup.verifiedMs) }),
           ...(unchecked.length > 0 && { unchecked }),
         })
         if (reasons.some(({ problem }) => problem === 'controller'))
@@ -96,8 +96,9 @@ async function examine(admin: Admin, page: string, limit: () => AdminCallOptions
   return { ...facts, reasons: healthOf({ ...facts, brokers }, wording).reasons }
 }
 
-function verifiedText(verifiedMs: number | undefined): string {
-  return verifiedMs === undefined ? 'not yet' : new Date(verifiedMs).toISOString()
+async function verifiedText(verifiedMs: number | undefined): Promise<string> {
+  const { timeText } = await import('@klamm/broker/restore')
+  return verifiedMs === undefined ? 'not yet' : timeText(verifiedMs)
 }
 
 /**

@@ -11,7 +11,7 @@ import type { LogCut, Repair, Repaired } from './messages.ts'
 /** The object that an extent names if the store never had its records. No broker writes it. */
 const absentObject = 'absent'
 
-/** 0.3.0 would restore a marked log as if it were whole, and would ignore a request to repair it. */
+/** 0.3.0 would restore a marked log as if it were whole, and ignore a request to repair it. */
 export function mayMark(image: MetadataImage): boolean {
   return image.featureLevel(klammVersion) >= backupRepairLevel
 }
@@ -80,7 +80,7 @@ export function withRepair(log: StoredLog, repaired: Repaired): StoredLog {
 
 /**
  * Extends the log to `tierEnd` with records that this store lacks, as after it was emptied. They
- * count as written at `wallMs`, so that retention does not delete what another store may still have.
+ * count as written at `wallMs`, so that retention keeps what another store may still have.
  */
 export function withAbsentTier(log: StoredLog, tierEnd: number, wallMs: number): StoredLog {
   assert(log.endOffset < tierEnd, 'only records after the end of the stored log can be absent')
@@ -91,7 +91,7 @@ export function withAbsentTier(log: StoredLog, tierEnd: number, wallMs: number):
   return { ...log, endOffset: tierEnd, lastEpoch: -1, extents: [...log.extents, extent] }
 }
 
-/** For a restore: ends the log before damage that is not in its tier. A gap would break its keys. */
+/** For a restore: ends the log before damage that is not in its tier. A gap could revive keys. */
 export function withoutUnrepaired(log: StoredLog, tierEnd: number): StoredLog {
   const first = log.extents.find(({ damage, to }) => damage !== undefined && to > tierEnd)
   if (first === undefined) return log

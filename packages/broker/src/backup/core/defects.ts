@@ -4,6 +4,7 @@ import type { MetadataImage } from '../../metadata/index.ts'
 import { logIdOf } from '../../partition/replica-id.ts'
 import type { Catalogue, StoredLog } from './catalogue.ts'
 import { isDamaged } from './damage.ts'
+import { timeText } from './time-text.ts'
 
 export type Defect = {
   readonly topic: string
@@ -58,7 +59,7 @@ export function defectText(defect: Defect): string {
     return `${name} lacks tiered records between offsets ${defect.from} and ${defect.to - 1}`
   }
   const { staleMs } = defect
-  const state = staleMs === 0 ? 'empty' : `as of ${new Date(staleMs).toISOString()}`
+  const state = staleMs === 0 ? 'empty' : `as of ${timeText(staleMs)}`
   return `${name} was unavailable, and is ${state}`
 }
 

@@ -7,8 +7,8 @@ import type { LogCut, Uploaded, UploadTask } from './messages.ts'
 
 /**
  * The controller's tasks for one leader. It spends up to `mergeBytes` on uploading small extents
- * again, smallest first: each keeps alive an object that is mostly of other partitions. Repairs stop
- * after `repairBytes`, because a leader finishes them whatever time they take.
+ * again, smallest first: each keeps alive an object that is mostly of other partitions. Repairs
+ * stop after `repairBytes`, because a leader finishes them whatever time they take.
  */
 export function uploadTasks(
   cuts: readonly LogCut[],

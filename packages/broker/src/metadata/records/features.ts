@@ -40,6 +40,7 @@ export const journalLevel = 4
 
 /** The minimum `klammVersion` level at which the controller stores whose clock is wrong. */
 export const clockSkewLevel = 5
+
 /** The minimum `klammVersion` level for repairs of a backup, and for incomplete restore points. */
 export const backupRepairLevel = 5
 

@@ -2,6 +2,7 @@
 
 import type { ManifestName } from '../../backup/core/names.ts'
 import { newestPoint } from '../../backup/core/owners.ts'
+import { timeText } from '../../backup/core/time-text.ts'
 
 export type RestoreErrorCode =
   /** No cluster has used the prefix. */
@@ -113,8 +114,4 @@ function noPoint(location: string, histories: readonly ListedHistory[], atMs: nu
   const oldest = timeText(Math.min(...firsts.map(each => each.timeMs)))
   const message = `${location} has no restore point at or before ${timeText(atMs)}`
   return new RestoreError('noPoint', `${message}; the oldest is of ${oldest}`)
-}
-
-export function timeText(wallMs: number): string {
-  return new Date(wallMs).toISOString()
 }
