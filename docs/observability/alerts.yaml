@@ -3,6 +3,18 @@
 groups:
   - name: klamm
     rules:
+      # The first half stops a day after the last scrape, so that a retired cluster is forgotten.
+      # The second needs no earlier scrape, but a job whose name contains "klamm".
+      - alert: KlammClusterDown
+        expr: >-
+          (max by (job, cluster_id) (max_over_time(klamm_cluster_info[1d])) unless on (job, cluster_id) klamm_cluster_info)
+          or on (job) (max by (job) (up{job=~".*klamm.*"}) == 0)
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "No broker of a cluster in {{ $labels.job }} responds: nothing is served, and no other alert can fire"
+          runbook: docs/operate/runbook.md#restarting-after-a-crash-or-power-loss
+
       - alert: KafkaPartitionsOffline
         expr: sum by (job) (kafka_controller_kafkacontroller_offlinepartitionscount) > 0
         for: 30s
@@ -20,11 +32,13 @@ groups:
           runbook: docs/operate/runbook.md#checking-health
 
       - alert: KafkaNoController
-        expr: sum by (job) (kafka_controller_kafkacontroller_activecontrollercount) != 1
+        expr: >-
+          max by (job, cluster_id) (kafka_server_raftmetrics_current_leader * on (job, instance) group_left (cluster_id) klamm_cluster_info) < 0
+          or on (job) sum by (job) (kafka_controller_kafkacontroller_activecontrollercount) == 0
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "There are {{ $value }} active controllers instead of 1: topic and broker metadata cannot change"
+          summary: "A cluster in {{ $labels.job }} has no controller: a majority of its voters is down, and writes wait or fail"
           runbook: docs/operate/runbook.md#loss-of-quorum
 
       - alert: KafkaUncleanLeaderElection
@@ -65,7 +79,7 @@ groups:
           runbook: docs/operate/runbook.md#stuck-last-stable-offset
 
       - alert: KlammDeadLettersStuck
-        expr: sum by (job, group) (klamm_share_records{state="dead_lettering"}) > 0 and on (job, group) sum by (job, group) (increase(klamm_share_finished_records_total{result="dead_lettered"}[2m])) == 0
+        expr: sum by (job, instance, group) (klamm_share_records{state="dead_lettering"}) > 0 and sum by (job, instance, group) (increase(klamm_share_finished_records_total{result="dead_lettered"}[2m])) == 0
         for: 5m
         labels: { severity: critical }
         annotations:
@@ -94,6 +108,14 @@ groups:
         annotations:
           summary: "Broker {{ $labels.broker }} is crashing repeatedly: check its log output for the cause"
           runbook: docs/operate/runbook.md#restarting-after-a-crash-or-power-loss
+
+      - alert: KlammClockSkew
+        expr: abs(klamm_broker_clock_offset_seconds) > 0
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "The clock of broker {{ $labels.broker }} is off by {{ $value | humanizeDuration }}: jobs may run early or late"
+          runbook: docs/operate/runbook.md#wrong-clock
 
       - alert: KafkaUnderReplicated
         expr: sum by (job) (kafka_server_replicamanager_underreplicatedpartitions) > 0

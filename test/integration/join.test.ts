@@ -1,6 +1,6 @@
 // startBroker with `join`: forming a cluster, joining one, and never having two.
 
-import { mkdtempSync, rmSync } from 'node:fs'
+import { cpSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type BrokerOptions, type ServiceBroker, startBroker } from '@klamm/cluster'
@@ -41,6 +41,12 @@ function until(broker: ServiceBroker, reason: string): Promise<true> {
     const { reasons, cluster } = await broker.health()
     return [...reasons, ...cluster.reasons].join().includes(reason) || undefined
   }, reason)
+}
+
+function recordingLogger() {
+  const messages: string[] = []
+  const log = (message: string): void => void messages.push(message)
+  return { messages, logger: { messageFirst: true, debug() {}, info: log, warn: log, error: log } }
 }
 
 const allReady = (brokers: ServiceBroker[]) => Promise.all(brokers.map(broker => broker.ready()))
@@ -113,4 +119,49 @@ test('bootstrap: false keeps a lone instance from starting empty', async () => {
   const { alone } = await service(1)
   await expect(alone(0, { bootstrap: false })).rejects.toThrow('bootstrap is false')
   await (await alone(0)).ready()
+})
+
+test('a copy of a data directory is refused, and the original keeps working', async () => {
+  const { start, addresses, dataOf } = await service(4)
+  const three = { join: addresses.slice(0, 3) }
+  const { logger, messages: warnings } = recordingLogger()
+  const brokers = await Promise.all([0, 1, 2].map(i => start(i, three)))
+  await allReady(brokers)
+  await brokers[2]?.close()
+  cpSync(dataOf(2), dataOf(3), { recursive: true })
+  const original = await start(2, { ...three, logger, logLevel: 'warn' })
+  await original.ready()
+  const queue = await original.client().queue('mail')
+  const refusal = `another instance has this id: broker ${original.id} already runs at ${addresses[2]}`
+  await expect(start(3, three)).rejects.toThrow(refusal)
+  // The others name the original, even if `join` does not.
+  await expect(start(3, { join: addresses.slice(0, 2) })).rejects.toThrow(refusal)
+  await eventually(
+    async () => warnings.join().includes('another instance has this id') || undefined,
+    'a warning of the original',
+  )
+  await queue.add('a', 'b')
+  await eventually(async () => (await original.health()).isReady || undefined, 'readiness')
+})
+
+test('of two instances with one id that meet later, the younger stops', async () => {
+  const { alone, start, addresses, dataOf } = await service(2)
+  const first = await alone(0)
+  await first.ready()
+  await first.close()
+  cpSync(dataOf(0), dataOf(1), { recursive: true })
+  // Only the older one has the other's address, and finds it when it next looks around.
+  const older = await start(0)
+  await older.ready()
+  const younger = await start(1, { join: addresses.slice(1) })
+  await until(younger, 'another instance has this id')
+  expect(await older.health()).toMatchObject({ isReady: true })
+})
+
+test('a first start and its first queue log a few lines', async () => {
+  const { alone } = await service(1)
+  const { logger, messages } = recordingLogger()
+  const broker = await alone(0, { logger, logLevel: 'info' })
+  await (await broker.client().queue('mail')).add('a', 'b')
+  expect(messages.filter(each => each !== 'slow request').length, `${messages}`).toBeLessThan(10)
 })

@@ -6,8 +6,10 @@ import { createConnection } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Kafka } from '@klamm/client'
+import { startBroker } from '@klamm/cluster'
 import { expect, test } from 'vitest'
 import { eventually } from './eventually.ts'
+import { freePorts } from './free-ports.ts'
 import { klamm } from './klamm-command.ts'
 import { testCluster } from './test-cluster.ts'
 
@@ -38,6 +40,39 @@ test('cluster health reports a lost quorum, although no broker could be fenced',
     'broker 2 does not respond',
     'broker 3 does not respond',
   ])
+})
+
+test('instances with and without a disk are live but not ready without a quorum', async () => {
+  await using directory = await mkdtempDisposable(join(tmpdir(), 'klamm-lost-quorum-'))
+  const firstPort = await freePorts(3)
+  const addresses = [0, 1, 2].map(i => `127.0.0.1:${firstPort + i}`)
+  const warnings: string[] = []
+  const warn = (message: string): void => void warnings.push(message)
+  const logger = { messageFirst: true, debug() {}, info() {}, warn, error: warn }
+  const common = { mode: 'inline', env: {}, logger } as const
+  const voters = Object.fromEntries(addresses.entries())
+  const cluster = '4kq2Jt0hQ3GmDq0mVvY0dw'
+  await using stack = new AsyncDisposableStack()
+  const start = async (options: Parameters<typeof startBroker>[0]) => {
+    const broker = await startBroker({ ...common, ...options })
+    stack.defer(() => broker.close({ timeoutMs: 0 }))
+    return broker
+  }
+  const [left, ...gone] = await Promise.all(
+    [0, 1, 2].map(id => start({ id, cluster, voters, dataDirectory: join(directory.path, `${id}`) })),
+  )
+  const guest = await start({ join: addresses })
+  await Promise.all([left, guest, ...gone].map(each => each?.ready()))
+  await Promise.all(gone.map(each => each.close({ timeoutMs: 0 })))
+  for (const instance of [left, guest]) {
+    const health = await eventually(async () => {
+      const found = await instance?.health()
+      return found?.reasons.join().includes('klamm recover') ? found : undefined
+    }, 'a report of the lost quorum')
+    expect(health).toMatchObject({ isLive: true, isReady: false })
+    expect(health.cluster.status).toBe('unavailable')
+  }
+  expect(warnings).toContain('the cluster has lost its quorum: writes wait or fail')
 })
 
 test('a broker with an empty disk does not report a valid password as invalid', async () => {

@@ -2,6 +2,7 @@
 // default.
 
 import type { Logger } from '@klamm/base/env'
+import { type CrashCount, countStart } from '../directory/crash-count.ts'
 import { defaultPort, ObserveServer } from '../metrics/http.ts'
 import type { RequestStates } from '../metrics/routes.ts'
 import { nodeLogger } from '../run/open-node.ts'
@@ -28,17 +29,32 @@ export async function startHostBroker(
     )
   let broker: HostBroker | undefined
   await using stack = new AsyncDisposableStack()
-  const states = async () => [broker?.state() ?? { brokerId, report: undefined }]
+  let crashes: CrashCount | undefined
+  const states = async () => {
+    const state = broker?.state() ?? { brokerId, report: undefined }
+    const report = state.report && { ...state.report, ...(crashes && { breaks: crashes.count }) }
+    return [{ ...state, report }]
+  }
   stack.use(await openServer(settings, states, log))
   const started = await HostBroker.start(settings, { log, signal, mode: 'standalone' })
   broker = started
   await started.opened
-  void started.failure.then(onFailure)
+  crashes = countStart(settings.dataDirectory, log)
+  let hasFailed = false
+  void started.failure.then(error => {
+    hasFailed = true
+    onFailure(error)
+  })
   const server = stack.move()
   return {
     ids: started.ids,
     ready: () => started.ready(),
-    stop: handOverMs => started.stop(handOverMs).finally(() => server.disposeAsync()),
+    stop: async handOverMs => {
+      await using _server = server
+      const result = await started.stop(handOverMs)
+      if (!hasFailed) crashes?.stoppedInOrder()
+      return result
+    },
   }
 }
 

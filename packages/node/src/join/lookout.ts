@@ -1,7 +1,8 @@
-// Keeps a member in touch with its cluster when addresses change, and notices a second cluster.
+// Keeps a member in touch with its cluster when addresses change, and notices a second cluster or
+// a second instance with its id.
 
 import type { Random } from '@klamm/base'
-import type { Logger } from '@klamm/base/env'
+import { addressText, type Logger } from '@klamm/base/env'
 import type { Broker } from '@klamm/broker'
 import type { Lineage } from '../directory/generation.ts'
 import { isLater } from '../peers/fence.ts'
@@ -78,7 +79,7 @@ export class Lookout {
     const { advertised, identity, lineage, peers, quorum, log } = this.#options
     const targets = entries.map(entry => ({ entry, source: 'listed' as const }))
     const strangers = new Map<string, { at: TcpAddress; text: string }>()
-    const otherGenerations: TcpAddress[] = []
+    const rivals: TcpAddress[] = []
     // An empty instance calls back, and so finds this cluster even if `join` does not lead here.
     const seen = await survey(this.#options, targets, { wants: 'look', from: advertised }, signal)
     for (const { at, address, answer } of seen) {
@@ -88,10 +89,12 @@ export class Lookout {
         continue
       }
       const theirs = answer.lineage ?? ''
-      if (isLater(theirs, lineage) || isLater(lineage, theirs)) otherGenerations.push(at)
+      if (isLater(theirs, lineage) || isLater(lineage, theirs)) rivals.push(at)
       else if (theirs !== lineage)
         strangers.set(address, { at, text: `one recovered from another disk at ${address}` })
       if (theirs !== lineage) continue
+      if (answer.brokerId === identity.brokerId && address !== addressText(advertised))
+        rivals.push(at)
       if (quorum.controllerId !== -1 || answer.brokerId === identity.brokerId) continue
       peers.learn(answer.brokerId, at)
       const { controller } = answer
@@ -102,7 +105,7 @@ export class Lookout {
     const wasAlone = this.#strangers.length === 0
     this.#strangers = [...strangers.values()]
     if (wasAlone && this.warning !== undefined) log.error(this.warning)
-    // The greeting fences the earlier of the two.
-    await greet(this.#options, otherGenerations, signal)
+    // The greeting fences the earlier of two generations, and stops the later of two with one id.
+    await greet(this.#options, rivals, signal)
   }
 }

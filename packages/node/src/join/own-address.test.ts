@@ -1,7 +1,8 @@
 // Which of a machine's addresses an instance advertises.
 
+import { TestClock } from '@klamm/base/testing'
 import { expect, test } from 'vitest'
-import { ownHost } from './own-address.ts'
+import { findOwnHost, ownHost } from './own-address.ts'
 
 const own = ['127.0.0.1/8', 'fe80::1/64', 'fd00::7/64', '172.17.0.1/16', '10.1.2.3/24'].map(
   cidr => {
@@ -25,4 +26,25 @@ test.each([
 
 test('a machine without a network has no address for others', () => {
   expect(ownHost(own.slice(0, 2), ['10.0.0.1'])).toBeUndefined()
+})
+
+test.each([
+  { what: 'waits for the name', listedAtMs: 5_000, host: 'fd00::7', tookMs: 5_000 },
+  { what: 'asks the platform', privateAddress: 'fd00::7', host: 'fd00::7', tookMs: 0 },
+  { what: 'has one IP family', interfaces: own.slice(3), host: '172.17.0.1', tookMs: 0 },
+  { what: 'guesses in the end', host: '172.17.0.1', tookMs: 15_000 },
+])('while join has no address, an instance $what', async given => {
+  const { interfaces = own, privateAddress, listedAtMs = Number.POSITIVE_INFINITY } = given
+  const clock = new TestClock()
+  const startMs = clock.monotonicMs()
+  const elapsedMs = () => clock.monotonicMs() - startMs
+  const resolve = async () => (elapsedMs() < listedAtMs ? Promise.reject(new Error()) : ['fd01::1'])
+  const join = [{ kind: 'tcp', host: 'app.internal', port: 9192 }] as const
+  const finding = findOwnHost(join, { interfaces, privateAddress, resolve, clock })
+  const found = finding.then(host => ({ host, tookMs: elapsedMs() }))
+  for (let i = 0; i < 80; i++) {
+    await new Promise(setImmediate)
+    clock.advance(250)
+  }
+  expect(await found).toEqual({ host: given.host, tookMs: given.tookMs })
 })

@@ -82,3 +82,17 @@ test('/readyz lists the brokers that are not ready, and all brokers with ?verbos
     body: 'ready\n',
   })
 })
+
+test('without a controller a broker is not ready, but stays live and started', async () => {
+  let report = reportWith({ isServing: false })
+  const ask = async () => [stateOf(report)]
+  const statuses = () =>
+    Promise.all(
+      ['/livez', '/startupz', '/readyz'].map(async path => (await responseFor(path, ask)).status),
+    )
+  expect(await statuses()).toEqual([200, 503, 503])
+  report = reportWith({})
+  expect(await statuses()).toEqual([200, 200, 200])
+  report = reportWith({ noController: 'no controller is elected' })
+  expect(await statuses()).toEqual([200, 200, 503])
+})

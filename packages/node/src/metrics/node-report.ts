@@ -6,7 +6,7 @@ import type { Broker, BrokerReport } from '@klamm/broker'
 
 export interface NodeReport extends BrokerReport {
   readonly process: ProcessReport
-  /** The number of crashes; undefined if the broker is not supervised. */
+  /** The number of crashes; undefined if nothing counts them. */
   readonly breaks?: number
 }
 

@@ -66,6 +66,18 @@ export const ownMetrics: Metrics = {
     'Time that client connections were throttled by quotas',
     ({ connections }) => connections.throttledMs / 1_000,
   ),
+  klamm_cluster_info: {
+    type: 'gauge',
+    help: 'Always 1; names the cluster of the brokers behind this endpoint',
+    samples: reports =>
+      reports.slice(0, 1).map(each => ({ labels: { cluster_id: each.clusterId }, value: 1 })),
+  },
+  klamm_broker_clock_offset_seconds: perBroker(
+    'gauge',
+    'How far the clock of the broker is ahead of the others; 0 while they agree within 10 s',
+    ({ brokerId, clockSkews = [] }) =>
+      (clockSkews.find(each => each.brokerId === brokerId)?.offsetMs ?? 0) / 1_000,
+  ),
   klamm_broker_serving: perBroker('gauge', '1 when the broker is unfenced', report =>
     Number(report.isServing),
   ),

@@ -34,15 +34,30 @@ export interface DisklessInstance {
 
 export type Observed = RequestStates | DisklessInstance
 
-export const paths = ['/metrics', '/livez', '/readyz', '/healthz'] as const
+export const paths = ['/metrics', '/livez', '/startupz', '/readyz', '/healthz'] as const
 
 /** `target` is the request's path and query string. */
 export async function responseFor(target: string, observed: Observed): Promise<HttpResponse> {
   const url = new URL(target, 'http://localhost')
   if (url.pathname === '/livez') return text(200, 'ok\n')
+  if (url.pathname === '/startupz') return await startup(observed)
   const response =
     typeof observed === 'function' ? ofBrokers(url, observed) : ofDiskless(url, observed)
   return (await response) ?? text(404, `not found; available paths: ${paths.join(', ')}\n`)
+}
+
+const started = new WeakSet<Observed>()
+
+/**
+ * For a platform that has one check, and replaces an instance that fails it. The last instance of a
+ * cluster is not ready, but has the last copy of the data.
+ */
+async function startup(observed: Observed): Promise<HttpResponse> {
+  if (started.has(observed)) return text(200, 'started\n')
+  const response = await responseFor('/readyz', observed)
+  if (response.status !== 200) return response
+  started.add(observed)
+  return text(200, 'started\n')
 }
 
 async function ofBrokers(

@@ -1,5 +1,6 @@
 // Spreads the news of a recovery. Old members may have a majority of the old quorum among
-// themselves, so each greets the others before it opens, and again when it is fenced.
+// themselves, so each greets the others before it opens, and again when it is fenced. The same
+// greetings find another process with the broker's id.
 
 import { type Address, addressText, type Clock, Deadline } from '@klamm/base/env'
 import type { Broker } from '@klamm/broker'
@@ -8,7 +9,7 @@ import type { PeerHosts } from './peer-hosts.ts'
 
 export interface FenceWatchOptions {
   readonly fence: Fence
-  readonly peers: Pick<PeerHosts, 'exchangeGreetings' | 'knownAddresses'>
+  readonly peers: Pick<PeerHosts, 'exchangeGreetings' | 'knownAddresses' | 'idTaken'>
   /** Where members may be, apart from the addresses that `peers` knows. Never rejects. */
   readonly search?: () => Promise<readonly Address[]>
   readonly clock: Clock
@@ -17,15 +18,19 @@ export interface FenceWatchOptions {
 /** How long one round of greetings may take, in ms. A silent host delays a start by this much. */
 const roundMs = 1_000
 
-/** Rejects with ConfigError if this broker is fenced, or learns now that it is. */
+/** Rejects with ConfigError if this broker is fenced, or another process has its id. */
 export async function checkNotFenced(options: FenceWatchOptions): Promise<void> {
   const { signal } = options.fence
   if (!signal.aborted) await greetAll(options, signal)
   if (signal.aborted) await greetAll(options)
   signal.throwIfAborted()
+  options.peers.idTaken.throwIfAborted()
 }
 
-/** Once `broker` is fenced, fails it and tells the others. Disposal waits until they are told. */
+/**
+ * Fails `broker` once its id is taken, or once it is fenced, which it tells the others. Disposal
+ * waits until they are told.
+ */
 export function failWhenFenced(
   options: FenceWatchOptions,
   broker: Pick<Broker, 'failed'>,
@@ -38,6 +43,9 @@ export function failWhenFenced(
   }
   if (signal.aborted) fail()
   else signal.addEventListener('abort', fail)
+  const { idTaken } = options.peers
+  if (idTaken.aborted) broker.failed(idTaken.reason)
+  else idTaken.addEventListener('abort', () => broker.failed(idTaken.reason))
   return { [Symbol.asyncDispose]: async () => await told }
 }
 

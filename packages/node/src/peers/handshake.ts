@@ -27,6 +27,14 @@ const clientFormat = 'client-1'
  */
 export type BootstrapState = 'empty' | 'waiting' | 'started'
 
+/** One run of a broker's process. */
+export interface Run {
+  /** Tells a process that it has called itself. */
+  readonly token: string
+  /** For how long it has listened, in ms; 0 before it does. */
+  readonly ageMs: number
+}
+
 export interface Greeting extends GenerationClaim {
   readonly clusterId: string
   readonly brokerId: number
@@ -39,6 +47,10 @@ export interface Greeting extends GenerationClaim {
    * switches to the Kafka client protocol.
    */
   readonly isClient?: boolean
+  /** Absent from releases before 0.4.0. */
+  readonly run?: Run | undefined
+  /** In the reply to a broker that does not listen yet: where its id is registered and unfenced. */
+  readonly servingAt?: (Address & { readonly kind: 'tcp' }) | undefined
 }
 
 /** Encodes a handshake message with a length prefix, like all inter-broker frames. */
@@ -50,6 +62,7 @@ export function greetingFrame({ address, isClient, ...who }: Greeting): Uint8Arr
 /** Decodes the JSON of a handshake message. Throws DecodeError if it is invalid. */
 export function readGreeting(value: unknown): Greeting {
   const { klamm, clusterId, brokerId, host, port, standing, lineage, isFenced } = Object(value)
+  const { run, servingAt } = Object(value)
   // No schema library: it would be the only use of one in a broker's thread, and take 2 MB.
   const isValid =
     [formatVersion, clientFormat].includes(klamm) &&
@@ -59,12 +72,17 @@ export function readGreeting(value: unknown): Greeting {
     isInteger(port, 1, 65_535) &&
     ['empty', 'waiting', 'started'].includes(standing) &&
     (lineage === undefined || (typeof lineage === 'string' && isLineage(lineage))) &&
-    [undefined, true, false].includes(isFenced)
+    [undefined, true, false].includes(isFenced) &&
+    (run === undefined || (isText(run?.token, 1, 100) && isInteger(run.ageMs, 0))) &&
+    (servingAt === undefined ||
+      (isText(servingAt?.host, 1, 255) && isInteger(servingAt.port, 1, 65_535)))
   if (!isValid) throw new DecodeError('invalid inter-broker handshake')
   const address = { kind: 'tcp', host, port } as const
   const claim = {
     ...(lineage !== undefined && { lineage }),
     ...(isFenced !== undefined && { isFenced }),
+    ...(run && { run: { token: run.token, ageMs: run.ageMs } }),
+    ...(servingAt && { servingAt: { ...address, host: servingAt.host, port: servingAt.port } }),
   }
   return { clusterId, brokerId, standing, ...claim, address, isClient: klamm === clientFormat }
 }

@@ -21,7 +21,14 @@ import { type GenerationCheck, isLater } from './fence.ts'
 import { receiveFirstFrame } from './first-frame.ts'
 import { type GuestRequest, guestFrame, readGuestRequest } from './guest.ts'
 import { memberReply, type QuorumView, registeredAddress } from './guest-replies.ts'
-import { type BootstrapState, type Greeting, greetingFrame, readGreeting } from './handshake.ts'
+import {
+  type BootstrapState,
+  type Greeting,
+  greetingFrame,
+  type Run,
+  readGreeting,
+} from './handshake.ts'
+import { SameIdWatch } from './same-id.ts'
 
 export interface PeerHostsOptions {
   readonly clusterId: string
@@ -55,6 +62,7 @@ const starting = { forMs: 200, pauseMs: 5 }
 export class PeerHosts implements Network {
   readonly #options: PeerHostsOptions
   readonly #addresses: AddressBook
+  readonly #sameId: SameIdWatch
   /** The connection attempts in progress. */
   readonly #attempts = new Map<AbortController, { brokerId: number; address: string }>()
   readonly #refusals: LogThrottle
@@ -77,8 +85,14 @@ export class PeerHosts implements Network {
       registered: brokerId => this.#quorum && registeredAddress(this.#quorum, brokerId),
       configured: options.contacts,
     })
+    this.#sameId = new SameIdWatch(options.clock, options.log)
     this.#refusals = new LogThrottle(options.clock, rejectionLogIntervalMs)
     this.#connectFailureLog = new LogThrottle(options.clock, rejectionLogIntervalMs)
+  }
+
+  /** Aborts with a ConfigError if another process has had this broker's id for longer. */
+  get idTaken(): AbortSignal {
+    return this.#sameId.signal
   }
 
   /** The error of the last connection attempt, for each voter whose last attempt failed. */
@@ -121,6 +135,7 @@ export class PeerHosts implements Network {
   async listen(_self: Address, onStream: (stream: ByteStream) => void): Promise<Listener> {
     const { sockets, listen, log, clock } = this.#options
     const read = (value: unknown) => readGuestRequest(value) ?? readGreeting(value)
+    if (this.standing === 'started') this.#sameId.listening()
     return sockets.listen(listen, stream => {
       receiveFirstFrame(stream, read, clock).then(
         call =>
@@ -145,7 +160,10 @@ export class PeerHosts implements Network {
   #onPeer(stream: ByteStream, greeting: Greeting, onStream: (stream: ByteStream) => void): void {
     // The check comes first, because it may change this broker's generation.
     const foreign = this.#identityError(greeting, stream)
-    stream.write([this.#ownGreeting()])
+    const { run } = this.#sameId
+    const isStarting = foreign === undefined && !greeting.isClient && greeting.run?.ageMs === 0
+    const servingAt = isStarting ? this.#servingAt(greeting.brokerId) : undefined
+    stream.write([this.#ownGreeting({ run, servingAt })])
     // An empty broker adopts the generation in the response, and calls again.
     const { clusterId, fence } = this.#options
     const willAdopt =
@@ -155,7 +173,13 @@ export class PeerHosts implements Network {
     if (willAdopt) stream.end()
     else if (foreign !== undefined) this.#reject(stream, foreign)
     else if (greeting.isClient) this.#handToClients(stream)
-    else {
+    else if (this.#hasOwnId(greeting)) {
+      stream.end()
+      this.#sameId.met(run, greeting, 'called')
+    } else if (servingAt !== undefined && greeting.standing === 'started') {
+      // The caller may be a copy of the broker there. If not, it calls again once it listens.
+      stream.end()
+    } else {
       this.#called(greeting)
       this.onIncomingPeer?.(greeting)
       this.#connected(greeting)
@@ -168,6 +192,18 @@ export class PeerHosts implements Network {
         this.#quorum.leaderReported(greeting.brokerId)
       onStream(stream)
     }
+  }
+
+  #servingAt(brokerId: number): Greeting['servingAt'] {
+    const quorum = this.#quorum
+    if (!quorum?.image.cluster.isUnfenced(brokerId)) return undefined
+    const address = registeredAddress(quorum, brokerId)
+    return address?.kind === 'tcp' ? address : undefined
+  }
+
+  #hasOwnId({ brokerId, standing }: Greeting): boolean {
+    const areStarted = standing === 'started' && this.standing === 'started'
+    return areStarted && brokerId === this.#options.brokerId
   }
 
   /** An attempt to reach the caller at its previous address could take until it times out. */
@@ -261,14 +297,24 @@ export class PeerHosts implements Network {
     return [...ids].flatMap(id => (id === brokerId ? [] : (this.#addresses.find(id) ?? [])))
   }
 
-  /** Connects only so that both sides check their generations. Silence is no error. */
+  /** Connects only so that both sides check their generations and ids. Silence is no error. */
   async exchangeGreetings(address: Address, signal: AbortSignal): Promise<void> {
+    const servingAt = await this.#checkPeer(address, signal)
+    if (servingAt !== undefined) await this.#checkPeer(servingAt, signal)
+  }
+
+  /** Resolves with the address at which the peer believes this broker to serve. */
+  async #checkPeer(address: Address, signal: AbortSignal): Promise<Address | undefined> {
     try {
-      const { stream, greeting } = await this.#exchange(address, false, signal)
-      this.#identityError(greeting, stream)
+      const { stream, greeting, run } = await this.#exchange(address, false, signal)
+      const foreign = this.#identityError(greeting, stream)
       stream.destroy()
+      if (foreign !== undefined) return undefined
+      if (this.#hasOwnId(greeting)) this.#sameId.met(run, greeting, 'caller')
+      return greeting.servingAt
     } catch (error) {
       if (!(error instanceof NetworkError) && !signal.aborted) throw error
+      return undefined
     }
   }
 
@@ -331,13 +377,14 @@ export class PeerHosts implements Network {
     address: Address,
     isClient: boolean,
     signal: AbortSignal | undefined,
-  ): Promise<{ readonly stream: ByteStream; readonly greeting: Greeting }> {
+  ): Promise<{ readonly stream: ByteStream; readonly greeting: Greeting; readonly run: Run }> {
     const stream = await this.#options.sockets.connect(address, signal)
     try {
-      const own = this.#ownGreeting(isClient)
+      const { run } = this.#sameId
+      const own = this.#ownGreeting({ isClient, run })
       const greeted = receiveFirstFrame(stream, readGreeting, this.#options.clock, signal)
       stream.write([own])
-      return { stream, greeting: await greeted }
+      return { stream, greeting: await greeted, run }
     } catch (error) {
       stream.destroy()
       throw error
@@ -382,9 +429,9 @@ export class PeerHosts implements Network {
     return new NetworkError('unreachable', message)
   }
 
-  #ownGreeting(isClient = false): Uint8Array {
+  #ownGreeting(more: Pick<Greeting, 'isClient' | 'run' | 'servingAt'>): Uint8Array {
     const { clusterId, brokerId, fence, advertised: address } = this.#options
     const { standing } = this
-    return greetingFrame({ clusterId, brokerId, address, standing, isClient, ...fence?.claim })
+    return greetingFrame({ clusterId, brokerId, address, standing, ...more, ...fence?.claim })
   }
 }

@@ -1,0 +1,140 @@
+# Tests of the alert rules: `promtool test rules alerts.test.yaml`.
+rule_files: [alerts.yaml]
+evaluation_interval: 1m
+tests:
+  - name: two healthy clusters under one job
+    interval: 1m
+    input_series:
+      - series: 'klamm_cluster_info{job="shop",instance="a",cluster_id="A"}'
+        values: '1+0x40'
+      - series: 'kafka_server_raftmetrics_current_leader{job="shop",instance="a",broker="1"}'
+        values: '1+0x40'
+      - series: 'kafka_controller_kafkacontroller_activecontrollercount{job="shop",instance="a",broker="1"}'
+        values: '1+0x40'
+      - series: 'klamm_cluster_info{job="shop",instance="b",cluster_id="B"}'
+        values: '1+0x40'
+      - series: 'kafka_server_raftmetrics_current_leader{job="shop",instance="b",broker="1"}'
+        values: '1+0x40'
+      - series: 'kafka_controller_kafkacontroller_activecontrollercount{job="shop",instance="b",broker="1"}'
+        values: '1+0x40'
+    promql_expr_test:
+      - expr: 'ALERTS{alertstate="firing"}'
+        eval_time: 30m
+        exp_samples: []
+
+  - name: one of two clusters has no controller
+    interval: 1m
+    input_series:
+      - series: 'klamm_cluster_info{job="shop",instance="a",cluster_id="A"}'
+        values: '1+0x40'
+      - series: 'kafka_server_raftmetrics_current_leader{job="shop",instance="a",broker="1"}'
+        values: '1+0x40'
+      - series: 'kafka_controller_kafkacontroller_activecontrollercount{job="shop",instance="a",broker="1"}'
+        values: '1+0x40'
+      - series: 'klamm_cluster_info{job="shop",instance="b",cluster_id="B"}'
+        values: '1+0x40'
+      - series: 'kafka_server_raftmetrics_current_leader{job="shop",instance="b",broker="1"}'
+        values: '-1+0x40'
+      - series: 'kafka_controller_kafkacontroller_activecontrollercount{job="shop",instance="b",broker="1"}'
+        values: '0+0x40'
+    promql_expr_test:
+      - expr: 'ALERTS{alertstate="firing"}'
+        eval_time: 30m
+        exp_samples:
+          - labels: 'ALERTS{alertstate="firing",alertname="KafkaNoController",job="shop",cluster_id="B",severity="critical"}'
+            value: 1
+
+  - name: all brokers of one of two clusters are down
+    interval: 1m
+    input_series:
+      - series: 'klamm_cluster_info{job="shop",instance="a",cluster_id="A"}'
+        values: '1+0x40'
+      - series: 'kafka_server_raftmetrics_current_leader{job="shop",instance="a",broker="1"}'
+        values: '1+0x40'
+      - series: 'kafka_controller_kafkacontroller_activecontrollercount{job="shop",instance="a",broker="1"}'
+        values: '1+0x40'
+      - series: 'klamm_cluster_info{job="shop",instance="b",cluster_id="B"}'
+        values: '1+0x5 stale'
+      - series: 'kafka_server_raftmetrics_current_leader{job="shop",instance="b",broker="1"}'
+        values: '1+0x5 stale'
+      - series: 'kafka_controller_kafkacontroller_activecontrollercount{job="shop",instance="b",broker="1"}'
+        values: '1+0x5 stale'
+    promql_expr_test:
+      - expr: 'ALERTS{alertstate="firing"}'
+        eval_time: 7m
+        exp_samples: []
+      - expr: 'ALERTS{alertstate="firing"}'
+        eval_time: 35m
+        exp_samples:
+          - labels: 'ALERTS{alertstate="firing",alertname="KlammClusterDown",job="shop",cluster_id="B",severity="critical"}'
+            value: 1
+
+  - name: all brokers are down, with one alert
+    interval: 1m
+    input_series:
+      - series: 'klamm_cluster_info{job="klamm",instance="a",cluster_id="A"}'
+        values: '1+0x5 stale'
+      - series: 'kafka_server_raftmetrics_current_leader{job="klamm",instance="a",broker="1"}'
+        values: '1+0x5 stale'
+      - series: 'kafka_controller_kafkacontroller_activecontrollercount{job="klamm",instance="a",broker="1"}'
+        values: '1+0x5 stale'
+      - series: 'up{job="klamm",instance="a"}'
+        values: '1+0x5 0+0x35'
+    promql_expr_test:
+      - expr: 'ALERTS{alertstate="firing"}'
+        eval_time: 35m
+        exp_samples:
+          - labels: 'ALERTS{alertstate="firing",alertname="KlammClusterDown",job="klamm",cluster_id="A",severity="critical"}'
+            value: 1
+
+  - name: no broker has ever been scraped
+    interval: 1m
+    input_series:
+      - series: 'up{job="klamm",instance="a"}'
+        values: '0+0x40'
+      - series: 'up{job="other",instance="b"}'
+        values: '0+0x40'
+    promql_expr_test:
+      - expr: 'ALERTS{alertstate="firing"}'
+        eval_time: 30m
+        exp_samples:
+          - labels: 'ALERTS{alertstate="firing",alertname="KlammClusterDown",job="klamm",severity="critical"}'
+            value: 1
+
+  - name: a deploy replaces the instances of a cluster
+    interval: 1m
+    input_series:
+      - series: 'klamm_cluster_info{job="shop",instance="a",cluster_id="A"}'
+        values: '1+0x5 stale'
+      - series: 'kafka_server_raftmetrics_current_leader{job="shop",instance="a",broker="1"}'
+        values: '1+0x5 stale'
+      - series: 'kafka_controller_kafkacontroller_activecontrollercount{job="shop",instance="a",broker="1"}'
+        values: '1+0x5 stale'
+      - series: 'klamm_cluster_info{job="shop",instance="b",cluster_id="A"}'
+        values: '_x6 1+0x35'
+      - series: 'kafka_server_raftmetrics_current_leader{job="shop",instance="b",broker="1"}'
+        values: '_x6 1+0x35'
+      - series: 'kafka_controller_kafkacontroller_activecontrollercount{job="shop",instance="b",broker="1"}'
+        values: '_x6 1+0x35'
+    promql_expr_test:
+      - expr: 'ALERTS{alertstate="firing"}'
+        eval_time: 30m
+        exp_samples: []
+
+  - name: a broker keeps crashing, and another has a wrong clock
+    interval: 1m
+    input_series:
+      - series: 'klamm_broker_restarts_total{job="shop",broker="1"}'
+        values: '0 0 1 1 _ 2 2 _ 3 4+0x5'
+      - series: 'klamm_broker_clock_offset_seconds{job="shop",broker="1"}'
+        values: '0+0x15'
+      - series: 'klamm_broker_clock_offset_seconds{job="shop",broker="2"}'
+        values: '-3600+0x15'
+    promql_expr_test:
+      - expr: 'ALERTS{alertstate="firing"}'
+        eval_time: 12m
+        exp_samples:
+          - labels: 'ALERTS{alertstate="firing",alertname="KafkaBrokerRestarts",job="shop",broker="1",severity="warning"}'
+            value: 1
+          - labels: 'ALERTS{alertstate="firing",alertname="KlammClockSkew",job="shop",broker="2",severity="warning"}'
+            value: 1
