@@ -63,6 +63,8 @@ spec:
             - { name: KLAMM_BROKER_PEERS_SECRET_FILE, value: /etc/klamm/peers-secret }
             - { name: KLAMM_BROKER_METRICS, value: "0.0.0.0:9404" }
             - { name: KLAMM_BROKER_ALLOW_UNAUTHENTICATED, value: metrics }
+            # Pods get their disks back, so a pod that scaling adds need not copy the data.
+            - { name: KLAMM_BROKER_CONFIG_KLAMM_AUTOPILOT_DEPLOY_WINDOW_MS, value: "0" }
             # The next four are only for clients other than broker.client().
             - { name: KLAMM_BROKER_CLIENTS_LISTEN, value: "0.0.0.0:9092" }
             - name: KLAMM_BROKER_CLIENTS_ADVERTISE

@@ -59,7 +59,9 @@ test('instances with and without a disk are live but not ready without a quorum'
     return broker
   }
   const [left, ...gone] = await Promise.all(
-    [0, 1, 2].map(id => start({ id, cluster, voters, dataDirectory: join(directory.path, `${id}`) })),
+    [0, 1, 2].map(id =>
+      start({ id, cluster, voters, dataDirectory: join(directory.path, `${id}`) }),
+    ),
   )
   const guest = await start({ join: addresses })
   await Promise.all([left, guest, ...gone].map(each => each?.ready()))
