@@ -24,9 +24,10 @@ afterAll(() => {
 
 const voters = [1, 2, 3]
 const ids = [...voters, 4]
-const firstPort = await freePorts(2 * ids.length)
+const firstPort = await freePorts(3 * ids.length)
 const clientsAt = (id: number): string => `127.0.0.1:${firstPort + 2 * id - 2}`
 const peersAt = (id: number): string => `127.0.0.1:${firstPort + 2 * id - 1}`
+const metricsAt = (id: number): string => `127.0.0.1:${firstPort + 2 * ids.length + id - 1}`
 
 const truststore = join(directory, 'authority.pem')
 const ca = await authority()
@@ -49,6 +50,7 @@ data: ${join(directory, `data-${id}`)}
 clients: { listen: '${clientsAt(id)}' }
 peers: { listen: '${peersAt(id)}', tls: ${tls} }
 voters: { ${voters.map(voter => `${voter}: '${peersAt(voter)}'`).join(', ')} }
+metrics: '${metricsAt(id)}'
 logLevel: error
 config: { broker.session.timeout.ms: 2000, broker.heartbeat.interval.ms: 200 }
 `,
@@ -101,6 +103,10 @@ const anyName = { checkServerIdentity: () => undefined }
 test('brokers form a cluster, admit a late broker, and re-replicate a lost disk', async () => {
   await Promise.all(voters.map(start))
   await start(4)
+  await end(4, 'SIGKILL')
+  await start(4)
+  const metrics = await (await fetch(`http://${metricsAt(4)}/metrics`)).text()
+  expect(metrics).toContain('\nklamm_broker_restarts_total{broker="4"} 1\n')
   for (const stranger of [undefined, await signed(await authority(), 'broker')]) {
     await expect(greetedAsBroker(stranger)).resolves.toBe(false)
   }
