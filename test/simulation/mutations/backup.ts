@@ -1,6 +1,7 @@
 // Bugs of backup and restore, which the backup simulation must find.
 
 import { NamedObjects } from '../../../packages/broker/src/backup/core/expiry.ts'
+import { NextCatalogue } from '../../../packages/broker/src/backup/core/next-catalogue.ts'
 import { DamageMarker } from '../../../packages/broker/src/backup/damage-marker.ts'
 import { HeldCommits } from '../../../packages/broker/src/backup/held-commits.ts'
 import { ManifestWriter } from '../../../packages/broker/src/backup/manifest-writer.ts'
@@ -79,7 +80,7 @@ export const backupMutations: readonly Mutation[] = [
     method(ManifestWriter.prototype, 'endChainWith', () => () => false),
   ),
   bug(/BAK-1/, 'hides-unavailable-partition', 'an older log in a point gets no mark', () =>
-    method(ManifestWriter.prototype, 'markStale', () => () => {}),
+    method(NextCatalogue.prototype, 'markStale', () => () => {}),
   ),
   bug(/BAK-7/, 'restore-repairs-nothing', 'an incomplete point is restored as it is', () =>
     method(LostRecords.prototype, 'repairs', () => () => []),

@@ -1,7 +1,9 @@
 // A backup notices objects that are missing or changed, and uploads them again (BAK-6).
 
 import { present } from '@klamm/base'
-import { expect, test } from 'vitest'
+import { ObjectStoreError } from '@klamm/base/env'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { History } from '../../../packages/broker/src/backup/history.ts'
 import { restored } from './restored.ts'
 import { numbered, type Site, startSite, topic } from './site.ts'
 
@@ -240,4 +242,40 @@ test('verification reads one object per interval of an idle cluster, and writes 
   expect(site.bucket.counts.get - get).toBeGreaterThan(90)
   expect(site.bucket.counts.get - get).toBeLessThan(105)
   expect(site.bucket.counts.put).toBe(put)
+})
+
+test('a backup whose objects may not be read is not called verified', async () => {
+  const site = await written(onDisk)
+  const denied = new ObjectStoreError('denied', 'the object is archived')
+  const reads = vi.spyOn(History.prototype, 'page').mockRejectedValue(denied)
+  onTestFinished(() => reads.mockRestore())
+  await damaged(site)
+  expect(statuses(site)[0]).toMatchObject({ damage: denied.message, problem: undefined })
+  reads.mockRestore()
+  await verified(site)
+})
+
+test('before klamm.version 5, damage is reported, and no point is incomplete', async () => {
+  const site = await startSite({ configs: onDisk, replicas: [3] })
+  const images = Object.getPrototypeOf(site.cluster.running[0]?.quorum.image)
+  const { featureLevel } = images
+  const level = vi.spyOn(images, 'featureLevel').mockImplementation(function (this: unknown, name) {
+    return name === 'klamm.version' ? 4 : featureLevel.call(this, name)
+  })
+  onTestFinished(() => level.mockRestore())
+  await site.send(values)
+  await site.sleep(2_000)
+  harm(site, holding(site, values[100]))
+  await damaged(site)
+  site.cluster.crash(3, 'process')
+  await site.sleep(30_000)
+  expect(statuses(site)[0]).toMatchObject({
+    damage: expect.stringContaining('a repair needs klamm.version 5'),
+    problem: expect.stringContaining('has no leader'),
+  })
+  expect(keysOf(site, '.incomplete')).toEqual([])
+  level.mockRestore()
+  site.cluster.start(3)
+  await verified(site)
+  expect(await (await restored(site)).readUpTo(values.at(-1))).toEqual(values)
 })

@@ -25,6 +25,7 @@ export interface Collection {
   readonly basis: Round | undefined
   /** A restore to this time must stay possible. */
   readonly oldestMs: number
+  /** For the Bloom filter. A new one each time frees what the last filter kept by mistake. */
   readonly seed: number
   /** Rejects unless this broker is still the controller of `term`. */
   readonly confirm: () => Promise<void>
@@ -40,7 +41,7 @@ export async function collect(
   const { store, id } = history
   const names = await history.manifests(signal)
   const own = names.filter(name => name.term <= term)
-  // What a later owner needs from this one is named by its take-over, which is marked below.
+  // What a later owner needs from this one is named by its take-over, which is read below.
   const next = names[own.length]
   if (next !== undefined && !isTakeOver(next)) throw takenOver(history)
   // A later controller now sees at least these manifests, so it builds on none that is deleted.
@@ -54,7 +55,7 @@ export async function collect(
   for (const name of names.slice(first).filter(each => each.isFull)) {
     const manifest = await history.manifest(manifestText(name), signal)
     // A deposed controller's last manifest can arrive after its successor has read the one before.
-    if (compareRounds(manifest.basis, oldest) < 0) await mark(history, manifest, named, signal)
+    if (compareRounds(manifest.basis, oldest) < 0) await addNamed(history, manifest, named, signal)
   }
   // Newest first, so that every manifest that is left has its parent.
   for (const name of names.slice(0, first).toReversed()) {
@@ -69,7 +70,8 @@ export function takenOver({ store, id }: History): ObjectStoreError {
   return new ObjectStoreError('foreign', `${message}: stop one of them, or use another prefix`)
 }
 
-async function mark(
+/** Adds the objects that a full manifest needs to `named`. */
+async function addNamed(
   history: History,
   { changed }: Manifest,
   named: NamedObjects,
@@ -81,6 +83,7 @@ async function mark(
   }
 }
 
+/** An object of `oldest`'s round or later may belong to a manifest that is still to come. */
 async function sweep(
   { store, id }: History,
   oldest: ManifestName,

@@ -27,24 +27,25 @@ export class DamageMarker {
   async mark(id: string, piece: Piece | Extent): Promise<boolean> {
     if ('from' in piece) return await this.#markExtent(id, piece)
     const { manifests, image } = this.#options
-    const log = manifests.log(id)
-    if (log === undefined || !isSamePiece(piece, log.headers)) return false
-    if (mayMark(image())) manifests.replace(id, { ...log, headers: undefined, lacksHeaders: true })
+    const log = manifests.catalogue.log(id)
+    if (!isSamePiece(piece, log.headers)) return false
+    if (mayMark(image()))
+      manifests.catalogue.replace(id, { ...log, headers: undefined, lacksHeaders: true })
     return true
   }
 
   /** Returns false if the catalogue no longer has the marked extent. */
   unmark(id: string, extent: Extent): boolean {
     const { manifests } = this.#options
-    const log = manifests.log(id)
-    if (log?.extents.includes(extent) !== true) return false
-    manifests.replace(id, withExtents(log, extent, [unmarked(extent)]))
+    const log = manifests.catalogue.log(id)
+    if (!log.extents.includes(extent)) return false
+    manifests.catalogue.replace(id, withExtents(log, extent, [unmarked(extent)]))
     return true
   }
 
   async #markExtent(id: string, piece: Extent): Promise<boolean> {
     const { manifests, image, paced, signal } = this.#options
-    const { startOffset = 0, extents = [] } = manifests.log(id) ?? {}
+    const { startOffset, extents } = manifests.catalogue.log(id)
     const offset = Math.max(piece.from, startOffset)
     const covers = ({ from, to }: Extent) => from <= offset && offset < Math.min(to, piece.to)
     const top = extents.find(covers)
@@ -61,9 +62,9 @@ export class DamageMarker {
       bad = present(page.find(covers), 'an index page covers its offsets')
     }
     if (!mayMark(image())) return true
-    let log = manifests.log(id)
+    let log = manifests.catalogue.log(id)
     // A round has changed the list meanwhile.
-    if (log?.extents.includes(top) !== true) return await this.#markExtent(id, piece)
+    if (!log.extents.includes(top)) return await this.#markExtent(id, piece)
     // A page gives way to its contents, so that only the piece is uploaded again. Nothing of a
     // tier is, so there the page gets the mark, and the list cannot grow with the damage.
     let marked = top
@@ -72,7 +73,10 @@ export class DamageMarker {
       log = withExtents(log, marked, page)
       marked = present(page.find(covers), 'an index page covers its offsets')
     }
-    manifests.replace(id, withExtents(log, marked, [{ ...marked, damage: damageOf(bad) }]))
+    manifests.catalogue.replace(
+      id,
+      withExtents(log, marked, [{ ...marked, damage: damageOf(bad) }]),
+    )
     return true
   }
 }

@@ -4,17 +4,19 @@
 import type { Clock, Timer } from '@klamm/base/env'
 import type { BackupHooks } from '../partition/backup-hooks.ts'
 import type { Partition } from '../partition/partition.ts'
-import type { Mark } from './core/messages.ts'
+import type { ChangePosition } from './core/messages.ts'
 
 export class HeldCommits implements BackupHooks<Partition> {
   readonly #clock: Clock
   readonly #incarnationId: string
   /** The value of `#changeCount` after each partition's last change. */
   readonly #changed = new Map<Partition, number>()
+  /** The partitions whose high watermark would have advanced during the hold. */
   readonly #waiting = new Set<Partition>()
   #changeCount = 0
   /** `#changed` may lack changes up to this count. */
   #lostCount = 0
+  /** Set during a hold. It ends the hold of a controller that has failed. */
   #timer: Timer | undefined
 
   constructor(clock: Clock, incarnationId: string) {
@@ -22,7 +24,7 @@ export class HeldCommits implements BackupHooks<Partition> {
     this.#incarnationId = incarnationId
   }
 
-  get mark(): Mark {
+  get mark(): ChangePosition {
     return { incarnationId: this.#incarnationId, changeCount: this.#changeCount }
   }
 
@@ -43,7 +45,7 @@ export class HeldCommits implements BackupHooks<Partition> {
   }
 
   /** Undefined if that is not known. Forgets the changes up to `since`. */
-  changedSince(since: Mark | undefined): Partition[] | undefined {
+  changedSince(since: ChangePosition | undefined): Partition[] | undefined {
     if (since?.incarnationId !== this.#incarnationId) return undefined
     if (since.changeCount < this.#lostCount) return undefined
     for (const [partition, count] of this.#changed) {

@@ -1,16 +1,14 @@
-// The catalogue of one controller's term: it starts from the history's newest manifest, takes in
-// what the brokers upload, and is written as manifests.
+// Writes the manifests of one controller's term. The first continues the history's newest one.
 
 import { assert, present } from '@klamm/base'
 import type { MetadataImage } from '../metadata/index.ts'
 import { decodeImage, encodeImage } from '../quorum/metadata-codec.ts'
 import { encode, sealed } from './codec.ts'
 import { takenOver } from './collector.ts'
-import { type Catalogue, changesBetween, emptyLog, type StoredLog } from './core/catalogue.ts'
-import { hasAbsentTier, isDamaged, isMarked, mayMark } from './core/damage.ts'
+import { type Catalogue, changesBetween, type StoredLog } from './core/catalogue.ts'
+import { isMarked, mayMark } from './core/damage.ts'
 import { type Defect, defectsOf } from './core/defects.ts'
 import { withPages } from './core/index-pages.ts'
-import type { Uploaded } from './core/messages.ts'
 import {
   compareRounds,
   dataFolder,
@@ -20,9 +18,9 @@ import {
   manifestText,
   type Round,
 } from './core/names.ts'
+import { NextCatalogue } from './core/next-catalogue.ts'
 import { isTakeOver, newestPoint } from './core/owners.ts'
 import type { ResolvedSettings } from './core/settings.ts'
-import { withUploaded } from './core/upload-plan.ts'
 import type { History, Manifest } from './history.ts'
 import { ObjectWriter } from './object-writer.ts'
 import { salvagedTiers } from './salvage.ts'
@@ -55,26 +53,25 @@ interface Written {
 
 export class ManifestWriter {
   readonly history: History
+  readonly catalogue: NextCatalogue
   /** The newest point, also if an earlier controller made it. */
   point: ManifestName | undefined
+  /** The verifier keeps its state here, and the next manifest stores it. */
   verification: Verification = {}
   /** Set after damage was found, because the whole prefix may have been emptied. */
   doubtsClaim = false
   readonly #settings: ResolvedSettings
-  /** What the next manifest will have. */
-  readonly #catalogue: Map<string, StoredLog>
-  /** The logs that have a mark, or have had one since the newest manifest. */
-  readonly #marked = new Set<string>()
   /** The manifests that the newest one needs, itself included, if this term has written it. */
   #chain: readonly ChainLink[] = []
   /** The full manifests that have not been deleted, oldest first. */
   #fulls: ManifestName[]
+  /** The newest manifest that is known to be stored. */
   #written: Written | undefined
   /** The manifests in the open chain; 0 if the next must be full. */
   #chainLength = 0
   /** Set if a manifest of the newest chain is unreadable, until a full one is written. */
   #isChainBroken = false
-  #isChanged = false
+  #isOutdated = false
 
   private constructor(
     history: History,
@@ -87,8 +84,7 @@ export class ManifestWriter {
     this.#fulls = names.filter(name => name.isFull)
     this.point = names.findLast(name => name.isPoint)
     this.#written = written
-    this.#catalogue = new Map(written?.catalogue)
-    for (const [id, log] of this.#catalogue) if (isMarked(log)) this.#marked.add(id)
+    this.catalogue = new NextCatalogue(written?.catalogue ?? new Map())
   }
 
   /** With `startsOver`, only tiers are taken from the store, and all else is uploaded again. */
@@ -126,11 +122,6 @@ export class ManifestWriter {
     return writer
   }
 
-  /** Whether the catalogue has changed since the last manifest. */
-  get isChanged(): boolean {
-    return this.#isChanged
-  }
-
   /** The manifest that the catalogue is derived from. */
   get basis(): Round | undefined {
     return this.#written?.name
@@ -139,11 +130,6 @@ export class ManifestWriter {
   /** The time after which the oldest chain can expire. */
   get expiryMs(): number {
     return (this.#fulls[1]?.timeMs ?? Number.POSITIVE_INFINITY) + this.#settings.retentionMs
-  }
-
-  /** The catalogue of the newest manifest. */
-  get written(): Catalogue {
-    return this.#written?.catalogue ?? new Map()
   }
 
   get chain(): readonly ChainLink[] {
@@ -155,49 +141,20 @@ export class ManifestWriter {
     return this.#written?.defects ?? []
   }
 
-  get hasMarks(): boolean {
-    return this.#marked.size > 0
-  }
-
   /** Whether the newest manifest is a point, and none of its objects is known to be damaged. */
   get isWhole(): boolean {
-    if (this.#written?.name.isPoint !== true || this.#isChainBroken) return false
-    return [...this.#marked].every(id => {
-      const log = this.log(id)
-      return log === this.writtenLog(id) && !isDamaged(log ?? emptyLog)
-    })
-  }
-
-  /**
-   * Whether the records from `tierEnd` on may leave the disks, as far as damage goes. None may
-   * while this store lacks a tier, because the cluster may return to the store that has it.
-   */
-  mayOffload(id: string, tierEnd: number): boolean {
-    if ([...this.#marked].some(each => hasAbsentTier(this.log(each) ?? emptyLog))) return false
-    if (!this.#marked.has(id)) return true
-    const log = this.log(id) ?? emptyLog
-    const awaitsRepair = log.extents.some(({ damage, to }) => damage !== undefined && to > tierEnd)
-    return log === this.writtenLog(id) && !awaitsRepair
-  }
-
-  log(id: string): StoredLog | undefined {
-    return this.#catalogue.get(id)
-  }
-
-  /** The log as the newest manifest has it. */
-  writtenLog(id: string): StoredLog | undefined {
-    return this.#written?.catalogue.get(id)
+    return this.#written?.name.isPoint === true && !this.#isChainBroken && !this.catalogue.hasDamage
   }
 
   /** Whether the last manifest is a point with this metadata and the current catalogue. */
   isCurrent(image: MetadataImage): boolean {
-    if (this.#isChanged || this.#isChainBroken) return false
+    if (this.catalogue.isChanged || this.#isOutdated || this.#isChainBroken) return false
     return this.#written?.image === image && this.#written.name.isPoint
   }
 
   /** Makes the next round write a point even if nothing has changed. */
   outdate(): void {
-    this.#isChanged = true
+    this.#isOutdated = true
   }
 
   /** Whether the next manifest starts a chain. */
@@ -210,41 +167,11 @@ export class ManifestWriter {
     return this.#chainLength === 0
   }
 
-  add(uploaded: Uploaded): void {
-    const before = this.#catalogue.get(uploaded.id)
-    const after = withUploaded(before, uploaded)
-    if (after !== before) this.replace(uploaded.id, after)
-  }
-
-  replace(id: string, log: StoredLog): void {
-    this.#catalogue.set(id, log)
-    if (isMarked(log)) this.#marked.add(id)
-    this.#isChanged = true
-  }
-
-  /** Call when every log but those in `ids` equals the cut. */
-  markStale(ids: ReadonlyMap<string, unknown>): void {
-    for (const id of this.#marked) {
-      const { staleMs, ...log } = this.log(id) ?? emptyLog
-      if (staleMs !== undefined && !ids.has(id)) this.replace(id, log)
-    }
-    for (const id of ids.keys()) {
-      const log = this.log(id)
-      if (log?.staleMs !== undefined) continue
-      const staleMs = log === undefined ? 0 : Math.floor(this.point?.timeMs ?? 0)
-      this.replace(id, { ...(log ?? emptyLog), staleMs })
-    }
-  }
-
   /** Makes the next manifest a full one. Returns false if the newest does not need this one. */
   endChainWith(text: string): boolean {
     if (!this.#chain.some(link => link.text === text)) return false
     this.#isChainBroken = true
     return true
-  }
-
-  keepOnly(exists: (id: string) => boolean): void {
-    for (const id of this.#catalogue.keys()) if (!exists(id)) this.#catalogue.delete(id)
   }
 
   expiredBefore(oldest: Round): void {
@@ -259,8 +186,8 @@ export class ManifestWriter {
     const { store, id } = this.history
     await this.#writePages(point, signal)
     assert(compareRounds(point, this.basis ?? { term: -1, round: 0 }) > 0, 'rounds must ascend')
-    const catalogue = new Map(this.#catalogue)
-    const defects = this.hasMarks ? defectsOf(catalogue, image) : []
+    const catalogue = new Map(this.catalogue.logs)
+    const defects = this.catalogue.hasMarks ? defectsOf(catalogue, image) : []
     const isIncomplete = point.isPoint && defects.length > 0
     const name = {
       ...point,
@@ -283,11 +210,8 @@ export class ManifestWriter {
     this.#written = { name, catalogue, image, defects }
     this.#chain = [...(name.isFull ? [] : this.#chain), { text, length: bytes.length }]
     if (name.isFull) this.#isChainBroken = false
-    // The verifier may have changed a mark during the put.
-    this.#isChanged = [...this.#marked].some(each => this.log(each) !== catalogue.get(each))
-    for (const each of this.#marked) {
-      if (!isMarked(catalogue.get(each) ?? emptyLog) && !this.#isChanged) this.#marked.delete(each)
-    }
+    this.#isOutdated = false
+    this.catalogue.stored(catalogue)
     this.#chainLength += 1
     if (name.isFull) this.#fulls.push(name)
     if (name.isPoint) this.point = name
@@ -301,14 +225,14 @@ export class ManifestWriter {
       put: (name, bytes) => store.put(dataFolder(id) + name, bytes, signal),
     })
     const paged: [id: string, before: StoredLog, after: StoredLog][] = []
-    for (const [logId, log] of this.#catalogue) {
+    for (const [logId, log] of this.catalogue.logs) {
       const after = withPages(log, this.#settings.pageExtents, page => writer.add([encode(page)]))
       if (after !== log) paged.push([logId, log, after])
     }
     await writer.finish()
     for (const [logId, before, after] of paged) {
       // A log that the verifier has marked meanwhile gets its pages in a later round.
-      if (this.log(logId) === before) this.#catalogue.set(logId, after)
+      if (this.catalogue.log(logId) === before) this.catalogue.replace(logId, after)
     }
   }
 }

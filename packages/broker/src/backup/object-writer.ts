@@ -1,6 +1,6 @@
 // Packs pieces into data objects, and stores a few objects at a time.
 
-import { concatBytes } from '@klamm/base'
+import { assert, concatBytes } from '@klamm/base'
 import { crc32c } from '@klamm/protocol'
 import type { Piece } from './core/catalogue.ts'
 
@@ -10,15 +10,19 @@ export interface ObjectWriterOptions {
   readonly put: (name: string, bytes: Uint8Array) => Promise<void>
 }
 
+/** Each put holds one object in memory. */
 const maxPuts = 2
 
 export class ObjectWriter {
   readonly #options: ObjectWriterOptions
+  /** The objects whose put has succeeded. A manifest may name no other (BAK-3). */
   readonly #stored = new Set<string>()
   readonly #puts = new Set<Promise<void>>()
+  /** The contents of the open object, their length, and its number in the round. */
   #chunks: Uint8Array[] = []
   #length = 0
   #count = 0
+  /** The first failed put. No further one starts. */
   #failure: { readonly error: unknown } | undefined
 
   constructor(options: ObjectWriterOptions) {
@@ -33,6 +37,7 @@ export class ObjectWriter {
       this.#chunks.push(chunk)
       this.#length += chunk.length
     }
+    assert(this.#length > position, 'a piece must not be empty, because no range could read it')
     const object = this.#options.nameOf(this.#count)
     return { object, position, length: this.#length - position, crc }
   }

@@ -33,17 +33,23 @@ export interface ParticipantOptions extends PinOptions {
   readonly onStatus: (status: RoundStatus) => void
 }
 
+/** The logs of one cut, which deletion and compaction leave alone until they are uploaded. */
 interface Pins {
   readonly logs: ReadonlyMap<string, PinnedLog>
+  /** Releases the logs after `pinMs`, so that a slow store cannot fill the disk. */
   readonly timer: Timer
+  /** Aborts the puts when the round ends. */
   readonly ended: AbortController
+  /** Set by the timer. The upload then stops where the next round can go on. */
   isLate: boolean
 }
 
 export class Participant {
   readonly #options: ParticipantOptions
+  /** The latest round of any controller. Steps of earlier ones are refused. */
   #round: Round = { term: -1, round: 0 }
   #pins: Pins | undefined
+  /** From the claim that this broker has last read in its own store. */
   #storeId: string | undefined
 
   constructor(options: ParticipantOptions) {
@@ -53,7 +59,7 @@ export class Participant {
   async answer(request: StepRequest, signal: AbortSignal): Promise<StepReply<Step>> {
     try {
       const order = compareRounds(request.round, this.#round)
-      if (order < 0) throw overtaken()
+      if (order < 0) throw superseded()
       if (order > 0) this.endRound()
       this.#round = request.round
       return { reply: await this.#run(request, signal) }
@@ -75,7 +81,7 @@ export class Participant {
     this.#options.commits.release()
     if (pins === undefined) return
     pins.timer.cancel()
-    pins.ended.abort(overtaken())
+    pins.ended.abort(superseded())
     for (const log of pins.logs.values()) log.release()
   }
 
@@ -125,7 +131,7 @@ export class Participant {
   ): Promise<UploadReply> {
     const { clock, store, settings, brokerId } = this.#options
     const pins = this.#pins
-    if (pins === undefined) throw overtaken()
+    if (pins === undefined) throw superseded()
     const { signal } = pins.ended
     const writer = new ObjectWriter({
       objectBytes: settings.objectBytes,
@@ -151,6 +157,6 @@ function cutOf(partition: Partition): LogCut {
   return localStartOffset > cut.startOffset ? { ...cut, localStartOffset } : cut
 }
 
-function overtaken(): RoundFailed {
+function superseded(): RoundFailed {
   return new RoundFailed('a later attempt has begun')
 }

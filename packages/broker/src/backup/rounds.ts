@@ -4,10 +4,15 @@
 import type { Clock } from '@klamm/base/env'
 import type { MetadataImage } from '../metadata/index.ts'
 import { readClaim } from './claim.ts'
-import { emptyLog } from './core/catalogue.ts'
 import { type Cut, checkedCut } from './core/cut.ts'
 import { mayMark, repairable, withAbsentTier } from './core/damage.ts'
-import { type BrokerCut, type Mark, RoundFailed, type Step, type Steps } from './core/messages.ts'
+import {
+  type BrokerCut,
+  type ChangePosition,
+  RoundFailed,
+  type Step,
+  type Steps,
+} from './core/messages.ts'
 import { claimKey, type Round } from './core/names.ts'
 import type { ResolvedSettings } from './core/settings.ts'
 import { lacksTier, uploadTasks } from './core/upload-plan.ts'
@@ -43,6 +48,7 @@ const repairObjects = 16
 /** A partition is left out after this many cuts without it, because most elections are quick. */
 const patientCuts = 3
 
+/** What the controller has while all holds are in force. */
 interface Instant {
   readonly brokers: ReadonlyMap<number, BrokerCut>
   readonly image: MetadataImage
@@ -53,9 +59,11 @@ export class Rounds {
   readonly manifests: ManifestWriter
   readonly storeId: string
   readonly #options: RoundsOptions
-  /** The state at the last point of this term. */
-  #marks = new Map<number, Mark>()
+  /** The brokers' positions at the last point of this term. They report only later changes. */
+  #positions = new Map<number, ChangePosition>()
+  /** The leader epochs at that point. */
   #epochs: Cut['epochs'] = new Map()
+  /** How long the brokers hold their high watermarks at most. */
   #holdMs = minHoldMs
   /** The consecutive cuts that had an unavailable partition. */
   #partialCuts = 0
@@ -76,10 +84,11 @@ export class Rounds {
     await this.#checkDoubtedClaim(signal)
     const ids = servingBrokers(image())
     const changes = await all(ids, id =>
-      ask(id, 'probe', round, { storeId, since: this.#marks.get(id) }),
+      ask(id, 'probe', round, { storeId, since: this.#positions.get(id) }),
     )
     // A marked log may need an upload although it has not changed.
-    const { hasMarks } = manifests
+    const { catalogue } = manifests
+    const { hasMarks } = catalogue
     const isIdle = ![...changes.values()].includes(true) && manifests.isCurrent(image())
     if (isIdle && !hasMarks) return confirm()
     const isFull = manifests.isFullDue(clock.wallMs())
@@ -87,17 +96,18 @@ export class Rounds {
     const cut = checkedCut(instant.image, instant.brokers, this.#epochs)
     this.#awaitUnavailable(cut, instant)
     await confirm()
-    manifests.keepOnly(id => cut.epochs.has(id) || cut.unavailable.has(id))
+    catalogue.keepOnly(id => cut.epochs.has(id) || cut.unavailable.has(id))
     if (mayMark(instant.image)) this.#markAbsentTiers(cut, instant.timeMs)
     const problem = await this.#upload(round, cut, isFull)
     const isPoint = problem === undefined
-    if (isPoint) manifests.markStale(cut.unavailable)
-    if (isPoint ? !manifests.isCurrent(instant.image) : manifests.isChanged) {
+    if (isPoint) catalogue.markStale(cut.unavailable, manifests.point?.timeMs ?? 0)
+    // An unfinished upload gets a manifest too, so that the next controller goes on from there.
+    if (isPoint ? !manifests.isCurrent(instant.image) : catalogue.isChanged) {
       await confirm()
       await manifests.write({ ...round, timeMs: instant.timeMs, isPoint }, instant.image, signal)
     }
     if (!isPoint) throw new RoundFailed(problem)
-    this.#marks = new Map([...instant.brokers].map(([id, { mark }]) => [id, mark]))
+    this.#positions = new Map([...instant.brokers].map(([id, { mark }]) => [id, mark]))
     this.#epochs = cut.epochs
   }
 
@@ -114,7 +124,7 @@ export class Rounds {
     const { manifests } = this
     const { store } = manifests.history
     // A catalogue with marks must not be written into a store that has returned with the objects.
-    if (!manifests.doubtsClaim && !manifests.hasMarks) return
+    if (!manifests.doubtsClaim && !manifests.catalogue.hasMarks) return
     if ((await readClaim(store, signal))?.storeId !== this.storeId) {
       throw new RoundFailed(`${claimKey} in ${store.location} was deleted or replaced`)
     }
@@ -135,9 +145,12 @@ export class Rounds {
   /** No leader can upload the records of a tier, and other partitions must not wait for them. */
   #markAbsentTiers({ reported }: Cut, wallMs: number): void {
     for (const cut of [...reported.values()].flat()) {
-      const stored = this.manifests.log(cut.id) ?? emptyLog
+      const stored = this.manifests.catalogue.log(cut.id)
       if (!lacksTier(stored, cut)) continue
-      this.manifests.replace(cut.id, withAbsentTier(stored, cut.localStartOffset ?? 0, wallMs))
+      this.manifests.catalogue.replace(
+        cut.id,
+        withAbsentTier(stored, cut.localStartOffset ?? 0, wallMs),
+      )
     }
   }
 
@@ -145,8 +158,9 @@ export class Rounds {
     const { clock, ask, image } = this.#options
     const holdMs = this.#holdMs
     const brokers = await all(ids, id =>
-      ask(id, 'hold', round, { since: asksForAll ? undefined : this.#marks.get(id), holdMs }),
+      ask(id, 'hold', round, { since: asksForAll ? undefined : this.#positions.get(id), holdMs }),
     )
+    // The instant counts only if every hold has lasted until its release, and so covers this line.
     const instant = { brokers, image: image(), timeMs: clock.wallMs() }
     const held = await all(ids, id => ask(id, 'release', round, undefined))
     if ([...held.values()].includes(false)) {
@@ -164,15 +178,13 @@ export class Rounds {
     const history = manifests.history.id
     const problems = await all([...reported.keys()], async id => {
       const cuts = reported.get(id) ?? []
-      const storedOf = (log: string) => manifests.log(log)
+      const storedOf = (log: string) => manifests.catalogue.log(log)
       const tasks = uploadTasks(cuts, storedOf, mergeBytes, repairObjects * settings.objectBytes)
       try {
         const { logs, problem } = await ask(id, 'upload', round, { history, tasks })
-        for (const log of logs) manifests.add(log)
+        for (const log of logs) manifests.catalogue.add(log)
         if (problem !== undefined) return `broker ${id}: ${problem}`
-        const isRepaired = cuts.every(
-          cut => repairable(storedOf(cut.id) ?? emptyLog, cut).length === 0,
-        )
+        const isRepaired = cuts.every(cut => repairable(storedOf(cut.id), cut).length === 0)
         return isRepaired ? undefined : `broker ${id}: the repair has not finished yet`
       } catch (error) {
         if (!(error instanceof RoundFailed)) throw error

@@ -1,6 +1,7 @@
 // Uploads what the catalogue lacks of the logs of one cut. What was stored before a failure or the
 // time limit is reported too, so that the next round goes on from there.
 
+import { assert } from '@klamm/base'
 import { type Clock, ObjectStoreError } from '@klamm/base/env'
 import type { TopicConfig } from '../config/topic-config.ts'
 import { batchTimeOf } from '../log/core/append-time.ts'
@@ -31,6 +32,7 @@ interface Work {
   readonly log: PinnedLog
   readonly task: UploadTask
   readonly plan: UploadPlan
+  /** About how much there is to upload. */
   readonly sizeBytes: number
   /** Pieces with the same value are likely to become garbage at the same time. */
   readonly lifetime: string
@@ -173,6 +175,7 @@ function addExtent(
   isFinal: boolean,
   { writer, clock }: UploadOptions,
 ): Extent {
+  assert(from < to, 'an extent must have an offset')
   const piece = writer.add(chunks)
   const times = timesOf(infos, clock.wallMs())
   return { ...piece, from, to, level: 0, sizeBytes: piece.length, ...times, isFinal }
@@ -206,6 +209,7 @@ function resultOf(work: Work, writer: ObjectWriter): Uploaded | undefined {
   const { log, task, plan, from, headers, extents } = work
   if (extents === undefined) return undefined
   if (typeof headers === 'object' && !writer.isStored(headers)) return undefined
+  // The catalogue has no gaps, so nothing after a failed put counts.
   const failed = extents.findIndex(({ extent }) => !writer.isStored(extent))
   const stored = failed < 0 ? extents : extents.slice(0, failed)
   const last = stored.at(-1)

@@ -151,7 +151,8 @@ export class Verifier implements AsyncDisposable {
   /** Rejects with RoundFailed if this broker's term ends first. */
   async #verify(manifests: ManifestWriter, signal: AbortSignal): Promise<void> {
     const { clock, random, log, image } = this.#options
-    const { history, chain, written: catalogue } = manifests
+    const { history, chain } = manifests
+    const catalogue = manifests.catalogue.written
     const { beganMs, position } = manifests.verification.pass ?? { beganMs: clock.wallMs() }
     const wasWhole = manifests.isWhole
     let bytes = chain.reduce((sum, { length }) => sum + length, 0)

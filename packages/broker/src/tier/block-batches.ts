@@ -25,6 +25,7 @@ export function batchesIn(bytes: Uint8Array, to: number): LoadedBatch[] {
       const end = position + header.sizeInBytes
       if (isControlBatch(header)) marker = readMarker(bytes.subarray(position, end), header)
     } catch (error) {
+      // A control batch that cannot be read ends no transaction.
       if (!(error instanceof RecordsError)) throw error
     }
     const lastOffset = header.baseOffset + header.lastOffsetDelta
@@ -46,6 +47,7 @@ const maxOutcomes = 256
 
 /** Remembers the last outcomes, so that a long transaction is searched to its end only once. */
 export class TransactionOutcomes {
+  /** By producer id. */
   readonly #known = new Map<number, Outcome>()
 
   /**

@@ -18,6 +18,7 @@ export interface Cached {
 }
 
 export class BlockCache {
+  /** The limit of the entries, and again of the loads. */
   readonly #capacityBytes: number
   /** Least recently used first. */
   readonly #blocks = new Set<Cached>()
@@ -88,6 +89,7 @@ export class BlockCache {
 
   remove(block: Cached): void {
     if (this.#blocks.delete(block) || this.#spent.delete(block)) this.#sizeBytes -= block.costBytes
+    assert(this.#sizeBytes >= 0, 'an entry must cost the same when it is removed')
   }
 
   /** A load that exceeds the capacity runs alone, because its batch must be readable. */

@@ -1,5 +1,6 @@
 // Loads the blocks of one partition's tier. It exists only while the partition is being read.
 
+import { assert } from '@klamm/base'
 import { ObjectStoreError, type TaskScope } from '@klamm/base/env'
 import type { Extent } from '../backup/core/catalogue.ts'
 import type { History } from '../backup/history.ts'
@@ -36,11 +37,13 @@ const localStepBatches = 4_096
 /** The promises reject with ObjectStoreError or TierUnavailable. */
 export class TierReader {
   readonly #options: TierReaderOptions
+  /** By `keyOf`. Each is counted in the cache, which evicts it. */
   readonly #blocks = new Map<string, Block>()
   /** A download gets an extent's bytes. A load is a download and the search for its markers. */
   readonly #downloads = new Map<string, Promise<Block>>()
   readonly #loads = new Map<string, Promise<Block>>()
   readonly #outcomes = new TransactionOutcomes()
+  /** Where the batches are, as the controller has last described it. It is in the cache too. */
   #tree: (Cached & { readonly tree: ExtentTree }) | undefined
   #describing: Promise<ExtentTree> | undefined
   #isClosed = false
@@ -52,6 +55,7 @@ export class TierReader {
 
   close(): void {
     const { cache } = this.#options
+    assert(!this.#isClosed, 'a reader must leave the count of readers only once')
     this.#isClosed = true
     cache.readerCount -= 1
     for (const block of this.#blocks.values()) cache.remove(block)

@@ -11,10 +11,12 @@ import type { ControllerChannel } from '../network/controller-channel.ts'
 import { logIdOf } from '../partition/replica-id.ts'
 import type { ControllerDriver } from '../quorum/controller-driver.ts'
 
+/** Requests where the store has a partition's batches. */
 interface Describe {
   readonly kind: 'describe'
+  /** From `logIdOf`. */
   readonly id: string
-  /** A controller that is behind this offset may not know the extents of the asker's tier. */
+  /** A controller that is behind this offset may not know the extents of the leader's tier. */
   readonly metadataOffset: number
 }
 
@@ -25,7 +27,9 @@ interface Advance {
 }
 
 interface Description {
+  /** The history whose data folder has the objects. */
   readonly history: string
+  /** As in the newest manifest. Undefined if that has no record of the partition. */
   readonly stored: StoredLog | undefined
 }
 
@@ -86,7 +90,10 @@ export class TierRequests {
     }
     const manifests = rounds?.manifests
     return encode(
-      manifests && { history: manifests.history.id, stored: manifests.writtenLog(request.id) },
+      manifests && {
+        history: manifests.history.id,
+        stored: manifests.catalogue.written.get(request.id),
+      },
     )
   }
 
@@ -117,9 +124,11 @@ function stored(
 ): TierChange[] {
   const id = logIdOf(change)
   // The disk may have the only intact copy.
-  if (rounds?.manifests.mayOffload(id, tierEndOf(image, id)) === false) return []
+  if (rounds?.manifests.catalogue.mayOffload(id, tierEndOf(image, id)) === false) return []
   const log =
-    rounds?.epochOf(id) === change.leaderEpoch ? rounds.manifests.writtenLog(id) : undefined
+    rounds?.epochOf(id) === change.leaderEpoch
+      ? rounds.manifests.catalogue.written.get(id)
+      : undefined
   if (log === undefined) return []
   const startOffset = Math.max(change.tier.startOffset, log.startOffset)
   const { endOffset, lastEpoch } = change.tier.endOffset <= log.endOffset ? change.tier : log

@@ -37,14 +37,16 @@ const lookupTimeoutMs = 10_000
 /** The blocks of a partition are dropped when it has not been read for this long. */
 const idleMs = 30_000
 /** The offsets of one partition for which readers can wait. Others are tried after these. */
-const maxDemands = 64
+const maxAwaited = 64
 
 export class TieredLog implements RemoteLog {
   readonly partition: Partition
   readonly leader: PartitionLeader
   readonly #context: TierContext
-  readonly #demands = new Map<number, 'loading' | 'unreadable'>()
+  /** The offsets for which a fetch waits. A failed load stays here until it may be tried again. */
+  readonly #awaited = new Map<number, 'loading' | 'unreadable'>()
   #reader: TierReader | undefined
+  /** The monotonic time of the last read. */
   #readMs = 0
 
   constructor(partition: Partition, leader: PartitionLeader, context: TierContext) {
@@ -53,16 +55,17 @@ export class TieredLog implements RemoteLog {
     this.#context = context
   }
 
+  /** False once the leader epoch has ended, or the topic is no longer tiered. */
   get isCurrent(): boolean {
     return this.partition.remote === this
   }
 
   blockAt(offset: number): RemoteBlock | 'loading' | 'unreadable' {
     const reader = this.#open()
-    const found = reader.find(offset) ?? this.#demands.get(offset)
-    if (found !== undefined || this.#demands.size >= maxDemands) return found ?? 'loading'
-    this.#demands.set(offset, 'loading')
-    this.#context.scope.spawn('tier read', signal => this.#demand(reader, offset, signal))
+    const found = reader.find(offset) ?? this.#awaited.get(offset)
+    if (found !== undefined || this.#awaited.size >= maxAwaited) return found ?? 'loading'
+    this.#awaited.set(offset, 'loading')
+    this.#context.scope.spawn('tier read', signal => this.#loadAwaited(reader, offset, signal))
     return 'loading'
   }
 
@@ -100,7 +103,7 @@ export class TieredLog implements RemoteLog {
   }
 
   closeIfIdle(nowMs: number): void {
-    if (nowMs - this.#readMs >= idleMs && this.#demands.size === 0) this.close()
+    if (nowMs - this.#readMs >= idleMs && this.#awaited.size === 0) this.close()
   }
 
   close(): void {
@@ -133,12 +136,13 @@ export class TieredLog implements RemoteLog {
     if (stored === undefined || stored.endOffset < logStartOffset) {
       throw new ObjectStoreError('missing', `the backup in ${store.location} lacks the tier`)
     }
+    // Only the extents below the local start are final: an unclean election may replace later ones.
     const source = new History(store, history)
     const tree = new ExtentTree(source, stored.extents, logStartOffset, scope.signal)
     return { tree, storedStart: stored.startOffset }
   }
 
-  async #demand(reader: TierReader, offset: number, signal: AbortSignal): Promise<void> {
+  async #loadAwaited(reader: TierReader, offset: number, signal: AbortSignal): Promise<void> {
     const { clock, warn } = this.#context
     try {
       await reader.load(offset)
@@ -147,12 +151,12 @@ export class TieredLog implements RemoteLog {
       if (!this.isCurrent) return
       warn(this.partition, error.message)
       if (isUnreadable(error)) {
-        this.#demands.set(offset, 'unreadable')
+        this.#awaited.set(offset, 'unreadable')
         this.partition.remoteLoaded()
       }
       await clock.sleep(retryMs[isUnreadable(error) ? 'unreadable' : 'unavailable'], signal)
     }
-    this.#demands.delete(offset)
+    this.#awaited.delete(offset)
     this.partition.remoteLoaded()
   }
 
@@ -178,6 +182,7 @@ export class TieredLog implements RemoteLog {
   }
 }
 
+/** Consumers wait through an outage, but get an error for what waiting will not bring back. */
 function isUnreadable(error: Error): boolean {
   return error instanceof ObjectStoreError && error.code !== 'unavailable'
 }

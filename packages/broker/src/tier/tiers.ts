@@ -36,7 +36,9 @@ const metadataWait = { pollMs: 5, attempts: 1_000 }
 export class Tiers implements AsyncDisposable {
   readonly #options: TiersOptions
   readonly #context: TierContext
+  /** One for each tiered partition that this broker leads, for one leader epoch. */
   readonly #logs = new Map<Partition, TieredLog>()
+  /** A broker that leads no tiered partition runs no task and takes no memory for them. */
   #isStarted = false
 
   constructor(options: TiersOptions) {
@@ -154,6 +156,7 @@ export class Tiers implements AsyncDisposable {
     try {
       const inTier =
         startOffset < logStartOffset ? await log.retainedFrom(clock.wallMs()) : startOffset
+      // A log has no gaps, so local records go only after the whole tier.
       const isTierGone = log.isCurrent && inTier >= tierEndOf(partition)
       return (isTierGone ? await this.#localRetainedFrom(log, config, signal) : undefined) ?? inTier
     } catch (error) {

@@ -11,6 +11,11 @@ test.each<[Partial<BackupFacts>, string | undefined]>([
   [{ intervalMs: 100_000, ageMs: 200_000 }, undefined],
   [{ intervalMs: 100_000, ageMs: 201_000 }, 'the backup has made no restore point for 201 s'],
   [{ pointMs: undefined }, 'no restore point of the backup is known yet'],
+  [{ damage: 'x is missing' }, 'the verification of the backup has failed: x is missing'],
+  [
+    { incomplete: 'y was unavailable' },
+    'the newest restore point is incomplete: y was unavailable',
+  ],
 ])('a backup with %o is reported as: %s', (facts, message) => {
   const backup = { ...current, ...facts }
   const health = healthOf({ controller: 'elected', brokers: [], partitions: {}, backup })

@@ -4,15 +4,19 @@ import type { Extent, Piece } from './catalogue.ts'
 import type { Round } from './names.ts'
 
 /** A position in one broker's sequence of changes. */
-export interface Mark {
+export interface ChangePosition {
+  /** The count starts anew with every run of the broker. */
   readonly incarnationId: string
   readonly changeCount: number
 }
 
+/** One partition, as its leader has it during the hold. */
 export interface LogCut {
+  /** From `logIdOf`, as are the ids below. */
   readonly id: string
   /** -1 if the broker no longer leads the partition. */
   readonly leaderEpoch: number
+  /** The first offset that clients can read. */
   readonly startOffset: number
   /** Set if the records before this offset are only in the store. */
   readonly localStartOffset?: number
@@ -21,7 +25,9 @@ export interface LogCut {
 }
 
 export interface BrokerCut {
-  readonly mark: Mark
+  /** The next round passes it as `since`, if this one makes a point. */
+  readonly mark: ChangePosition
+  /** The last metadata record that the broker has applied. */
   readonly metadataOffset: number
   /** Whether `logs` has every partition that the broker leads, or only the changed ones. */
   readonly hasAll: boolean
@@ -33,7 +39,9 @@ export interface UploadTask {
   readonly id: string
   readonly startOffset: number
   readonly endOffset: number
+  /** The leader compares it with its own log, to notice an unclean election. */
   readonly lastEpoch: number
+  /** Of all stored extents. */
   readonly sizeBytes: number
   /** Set if the extents from this offset on are to be replaced by fewer. */
   readonly mergeFrom: number | undefined
@@ -52,6 +60,7 @@ export interface Repaired {
   readonly extents: readonly Extent[]
 }
 
+/** What a leader has stored of one partition. */
 export interface Uploaded {
   readonly id: string
   readonly startOffset: number
@@ -60,6 +69,7 @@ export interface Uploaded {
   readonly endOffset: number
   readonly lastEpoch: number
   readonly extents: readonly Extent[]
+  /** `same` keeps the stored ones. Undefined if the log has retained none. */
   readonly headers: Piece | 'same' | undefined
   /** Whether `endOffset` is that of the cut. */
   readonly isComplete: boolean
@@ -90,11 +100,14 @@ export interface RoundStatus extends Verdict {
 
 export interface Steps {
   /** Checks that the broker uses the same store. Replies whether it has changed `since`. */
-  probe: { request: { storeId: string; since: Mark | undefined }; reply: boolean }
-  hold: { request: { since: Mark | undefined; holdMs: number }; reply: BrokerCut }
+  probe: { request: { storeId: string; since: ChangePosition | undefined }; reply: boolean }
+  /** Stops the high watermarks for at most `holdMs`, and pins the logs that it reports. */
+  hold: { request: { since: ChangePosition | undefined; holdMs: number }; reply: BrokerCut }
   /** Replies whether the hold lasted until now. */
   release: { request: unknown; reply: boolean }
+  /** Uploads from the pinned logs, and releases them. */
   upload: { request: { history: string; tasks: readonly UploadTask[] }; reply: UploadReply }
+  /** Ends the round, also a failed one, and passes on the state of the backup. */
   end: { request: RoundStatus; reply: true }
 }
 

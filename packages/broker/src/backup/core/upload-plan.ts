@@ -12,12 +12,12 @@ import type { LogCut, Uploaded, UploadTask } from './messages.ts'
  */
 export function uploadTasks(
   cuts: readonly LogCut[],
-  storedOf: (id: string) => StoredLog | undefined,
+  storedOf: (id: string) => StoredLog,
   mergeBytes: number,
   repairBytes = Number.POSITIVE_INFINITY,
 ): UploadTask[] {
   const logs = cuts.map(cut => {
-    const stored = storedOf(cut.id) ?? emptyLog
+    const stored = storedOf(cut.id)
     const stays = (each: Extent) => each.isFinal || each.from < (cut.localStartOffset ?? 0)
     const small = stored.extents.slice(stored.extents.findLastIndex(stays) + 1)
     return { cut, stored, smallFrom: small[0]?.from, smallBytes: sizeOf(small) }
@@ -46,6 +46,7 @@ export function uploadTasks(
     })
 }
 
+/** The leader's log at the cut. */
 export interface LocalLog {
   readonly startOffset: number
   /** Greater than `startOffset` if the log has a tier, whose extents must never be replaced. */
@@ -89,6 +90,7 @@ export function uploadPlan(task: UploadTask, log: LocalLog): UploadPlan | undefi
   // A new leader may still have records that an earlier one has deleted.
   const startOffset = Math.max(log.startOffset, task.startOffset)
   const hasNewStart = startOffset > task.startOffset || task.lacksHeaders === true
+  // Compaction shrinks the log but not its stored extents, so they are replaced at times.
   const wanted = task.sizeBytes > log.wholeAboveBytes ? 0 : (task.mergeFrom ?? task.endOffset)
   const from = Math.max(startOffset, log.localStartOffset, wanted)
   if (from === log.endOffset && !hasNewStart && task.repairs === undefined) return undefined
@@ -115,8 +117,7 @@ export function hasHoles(from: number, batches: readonly Batch[]): boolean {
 }
 
 /** An unfinished upload counts only if the log gains by it, so that no stored record is dropped. */
-export function withUploaded(given: StoredLog | undefined, uploaded: Uploaded): StoredLog {
-  const stored = given ?? emptyLog
+export function withUploaded(stored: StoredLog, uploaded: Uploaded): StoredLog {
   const { startOffset, from, endOffset, lastEpoch, headers } = uploaded
   const isProgress = uploaded.isComplete || uploaded.hasDiverged || endOffset > stored.endOffset
   if (!isProgress) return stored
