@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { RestorePoint } from '@klamm/broker/restore'
 import type { Kafka } from '@klamm/client'
-import { type BrokerOptions, startBroker, startCluster } from '@klamm/cluster'
+import { type BrokerOptions, type ClusterSpec, startBroker, startCluster } from '@klamm/cluster'
 import { openObjectStore } from '@klamm/node/objects/open-object-store'
 import { restoreDirectory } from '@klamm/node/objects/restore-directory'
 import { afterAll, expect, test } from 'vitest'
@@ -61,36 +61,41 @@ test('a cluster of three loses nothing across deploys, and keeps a disk that has
   }
 })
 
-test('an instance whose successor started too early reports that its writes are lost', async () => {
+/** Unlike a single instance, it has no lease. */
+function clusterOf(name: string, spec: ClusterSpec = {}) {
+  const common = { zones: 1, mode: 'inline', dataDirectory: newDisk() } as const
+  return startCluster({ ...common, backup: backupIn(name), ...spec })
+}
+
+test('a cluster whose successor started too early reports that its writes are lost', async () => {
   const errors: string[] = []
   const ignore = (): void => {}
   const error = (fields: object, message: string) => errors.push(message + JSON.stringify(fields))
   const logger = { debug: ignore, info: ignore, warn: ignore, error }
-  await using old = await instance('overlap', { logger })
+  await using old = await clusterOf('overlap', { logger })
   await append(old.client())
   await old.client().admin().backUpNow()
-  await using next = await instance('overlap')
+  await using next = await clusterOf('overlap')
   expect([await append(old.client()), await append(next.client())]).toEqual([1, 1])
   await append(next.client())
   await next.client().admin().backUpNow()
   await old.close()
   expect(errors).toEqual([expect.stringMatching(/lacks the last writes.*a newer copy/)])
   await next.close()
-  await using third = await instance('overlap')
+  await using third = await clusterOf('overlap')
   expect(await append(third.client())).toBe(3)
 })
 
-test('a deploy that is rolled back loses nothing', async () => {
-  await using old = await instance('rollback', { logLevel: 'silent' })
+test('a cluster whose deploy is rolled back loses nothing', async () => {
+  await using old = await clusterOf('rollback', { logLevel: 'silent' })
   await append(old.client())
   await old.client().admin().backUpNow()
-  await using failed = await instance('rollback')
-  await failed.ready()
+  await using failed = await clusterOf('rollback')
   await append(old.client())
   await old.client().admin().backUpNow()
   await failed.close()
   await old.close()
-  await using next = await instance('rollback')
+  await using next = await clusterOf('rollback')
   expect(await append(next.client())).toBe(2)
 })
 

@@ -22,7 +22,14 @@ const bugShards = 4
 
 const deploys: Part = {
   name: 'deploys',
-  args: ['test/chaos/deploys/main.ts', '--stored', '16MiB', 'blue-green-3', 'stop-all'],
+  args: [
+    'test/chaos/deploys/main.ts',
+    '--stored',
+    '16MiB',
+    'blue-green-3',
+    'stop-all',
+    'single-instance',
+  ],
 }
 
 /** The parts whose time varies most come first, and the shortest last. */

@@ -114,6 +114,17 @@ export class KafkaError extends Error {
   }
 }
 
+/** The cause of a connection error from a single instance whose successor has taken over. */
+export class HandedOver extends Error {}
+
+/**
+ * The instance serves again only if its successor ends. Workers and consumers wait for that, but a
+ * call fails at once, so that its caller can turn to the successor.
+ */
+export function isHandedOver(error: unknown): boolean {
+  return error instanceof Error && (error instanceof HandedOver || isHandedOver(error.cause))
+}
+
 /** ERR_ABORTED, with the signal's reason as the cause. */
 export function abortedError(signal: AbortSignal, message = 'aborted by the caller'): KafkaError {
   return new KafkaError('ERR_ABORTED', message, { cause: signal.reason })

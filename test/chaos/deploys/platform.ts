@@ -81,9 +81,13 @@ export class Platform implements AsyncDisposable {
 
   /** Starts instances on the disks that they have, and waits until they are ready. */
   async start(instances: readonly Instance[]): Promise<void> {
-    const started = instances.map(each => this.#spawn(each))
+    for (const each of instances) this.#spawn(each)
+    await this.whenReady(instances)
+  }
+
+  async whenReady(instances: readonly Instance[]): Promise<void> {
     await this.#timed(`${namesOf(instances)} ready`, () =>
-      started.flatMap(({ problems }) => problems).at(0),
+      instances.flatMap(each => this.#running.get(each)?.problems ?? 'it has stopped').at(0),
     )
   }
 
@@ -130,7 +134,7 @@ export class Platform implements AsyncDisposable {
     return join(this.directory, 'ledger')
   }
 
-  #spawn(instance: Instance): Process {
+  #spawn(instance: Instance): void {
     const { index, dataDirectory } = instance
     const addressOf = (i: number) => `127.0.0.1:${this.#options.firstPort + i}`
     const env = {
@@ -160,7 +164,6 @@ export class Platform implements AsyncDisposable {
       if (message.kind === 'filled') started.hasFilled = true
       else started.problems = message.problems.map(each => `instance ${index}: ${each}`)
     })
-    return started
   }
 
   async #terminate(instance: Instance, exitCode: number): Promise<void> {

@@ -4,6 +4,7 @@ import type { Platform } from './platform.ts'
 import { blueGreen } from './scenarios/blue-green.ts'
 import { rollback } from './scenarios/rollback.ts'
 import { rolling } from './scenarios/rolling.ts'
+import { singleInstance } from './scenarios/single-instance.ts'
 import { slowHandOver } from './scenarios/slow-hand-over.ts'
 import { stopAll } from './scenarios/stop-all.ts'
 
@@ -14,5 +15,6 @@ export const scenarios: Readonly<Record<string, (platform: Platform) => Promise<
   'blue-green-5': platform => blueGreen(platform, 5, 5),
   rollback,
   'stop-all': platform => stopAll(platform, 3),
+  'single-instance': singleInstance,
   'slow-hand-over': slowHandOver,
 }

@@ -94,7 +94,7 @@ export function slowUploadScenarioOf(seed: number): Scenario | undefined {
   }
 }
 
-function faultOf(random: Random, durationMs: number): StoreFault {
+export function faultOf(random: Random, durationMs: number): StoreFault {
   const faults = random.pick<Partial<ObjectFaults>>([
     {},
     { delayMs: 400 },

@@ -7,8 +7,12 @@ import { HeldCommits } from '../../../packages/broker/src/backup/held-commits.ts
 import { ManifestWriter } from '../../../packages/broker/src/backup/manifest-writer.ts'
 import { ObjectWriter } from '../../../packages/broker/src/backup/object-writer.ts'
 import { PinnedLog } from '../../../packages/broker/src/backup/pinned-log.ts'
+import { Lease } from '../../../packages/broker/src/lease/lease.ts'
+import { SingleInstance } from '../../../packages/broker/src/lease/single-instance.ts'
 import { BrokerDisk } from '../../../packages/broker/src/restore/broker-disk.ts'
 import { LostRecords } from '../../../packages/broker/src/restore/lost-records.ts'
+import { RestorePoint } from '../../../packages/broker/src/restore/restore-point.ts'
+import { simulateHandOvers } from '../backup/hand-over/simulation.ts'
 import { scenarioOf, slowUploadScenarioOf } from '../backup/scenario.ts'
 import { checkPoints, simulateBackup } from '../backup/simulation.ts'
 import type { RunResult } from '../seeds.ts'
@@ -26,7 +30,50 @@ function bug(invariant: RegExp, name: string, what: string, apply: () => Undo): 
   return { name: `backup-${name}`, what, apply, hunt }
 }
 
+function handOverBug(invariant: RegExp, name: string, what: string, apply: () => Undo): Mutation {
+  const hunt = async (seed: number): Promise<Error | undefined> =>
+    violationOf(invariant, await simulateHandOvers(seed))
+  return { name: `backup-${name}`, what, apply, hunt }
+}
+
+/** Makes every entry of the lease seem to have been known for this long. */
+function withAge(ageMs: number): Undo {
+  return getter(Lease.prototype, 'observed', original => {
+    return function () {
+      const observed = original.call(this)
+      return observed && { ...observed, ageMs }
+    }
+  })
+}
+
 export const backupMutations: readonly Mutation[] = [
+  handOverBug(/LEASE-1/, 'lease-never-ends', 'an instance that thaws goes on serving', () =>
+    getter(Lease.prototype, 'isValid', () => {
+      return function () {
+        return this.isHeld
+      }
+    }),
+  ),
+  handOverBug(/LEASE-1/, 'lease-taken-at-once', 'a successor does not wait for an answer', () =>
+    withAge(Number.POSITIVE_INFINITY),
+  ),
+  handOverBug(/LEASE-2/, 'lease-never-taken', 'nothing takes the lease of a dead instance', () =>
+    withAge(0),
+  ),
+  handOverBug(/LEASE-1/, 'serves-during-last-point', 'writes are taken until the release', () =>
+    getter(SingleInstance.prototype, 'refusal', original => {
+      return function () {
+        return this.isValid ? undefined : original.call(this)
+      }
+    }),
+  ),
+  handOverBug(/LEASE-1/, 'successor-has-bulk-only', 'the last point is not downloaded', () =>
+    method(RestorePoint.prototype, 'at', () => {
+      return async function () {
+        return this
+      }
+    }),
+  ),
   bug(/BAK-1/, 'commits-during-cut', 'each broker is saved at a different moment', () =>
     method(HeldCommits.prototype, 'mayCommit', () => () => true),
   ),

@@ -123,6 +123,8 @@ export class BackupController implements AsyncDisposable {
 
   /** Undefined until this broker, as the active controller, has read the newest manifest. */
   get rounds(): Rounds | undefined {
+    // Another holder of the lease may have written and deleted objects since.
+    if (this.#options.lease?.isValid === false) return undefined
     const term = this.#term
     return term?.term === this.#options.activeTerm() ? term?.rounds : undefined
   }
@@ -210,6 +212,8 @@ export class BackupController implements AsyncDisposable {
     const isUnconfirmed = before.pointMs === undefined && pointMs !== undefined
     const ageMs = Math.max(before.ageMs, isUnconfirmed ? clock.wallMs() - pointMs : 0)
     onStatus({ pointMs, ageMs, problem })
+    // An instance without its lease logs that itself.
+    if (this.#options.lease?.isValid === false) return
     // Single failures are part of every deploy.
     if (before.ageMs < 2 * settings.intervalMs || this.#loggedProblem !== undefined) return
     this.#loggedProblem = problem
@@ -302,7 +306,9 @@ export class BackupController implements AsyncDisposable {
       } catch (error) {
         if (!(error instanceof RoundFailed || error instanceof ObjectStoreError)) throw error
         if (error instanceof ObjectStoreError && error.code === 'foreign') term.takenOver = error
-        log.warn('cannot delete expired restore points', { problem: error.message })
+        // The next holder of the lease deletes them.
+        if (lease?.isValid !== false)
+          log.warn('cannot delete expired restore points', { problem: error.message })
       }
       term.collectMs = clock.monotonicMs() + settings.chainMs / 4
     })

@@ -78,15 +78,20 @@ export class StartGate implements MetadataPublisher {
 
 /**
  * Tells Klamm's client why it cannot connect. Undefined for other clients, which may treat an error
- * in ApiVersions as fatal. So do Klamm's own before 0.3.0, which all report version 0.1.0.
+ * in ApiVersions as fatal. So do Klamm's own before 0.3.0, which all report version 0.1.0. Those of
+ * 0.3.0 know only BROKER_NOT_AVAILABLE.
  */
-function notReadyResponse(frame: Uint8Array): ResponseChunks {
+export function notReadyResponse(
+  frame: Uint8Array,
+  errorCode: number = errorCodes.BROKER_NOT_AVAILABLE,
+): ResponseChunks {
   const { apiKey, apiVersion, correlationId, bodyOffset } = peekRequestHeader(frame)
   if (apiKey !== ApiVersions.key || apiVersion > ApiVersions.versions[1]) return undefined
   const client = decodeRequest(ApiVersions, apiVersion, frame, bodyOffset)
   if (client.clientSoftwareName !== 'klamm' || client.clientSoftwareVersion === '0.1.0') {
     return undefined
   }
-  const response = buildApiVersionsResponse(errorCodes.BROKER_NOT_AVAILABLE, [])
+  const isOld = client.clientSoftwareVersion === '0.3.0'
+  const response = buildApiVersionsResponse(isOld ? errorCodes.BROKER_NOT_AVAILABLE : errorCode, [])
   return encodeResponse(ApiVersions, apiVersion, correlationId, response)
 }

@@ -100,7 +100,8 @@ export class BrokerDisk implements AsyncDisposable {
     for (const { bytes, header } of part.batches) log.append(bytes, header)
     log.transactions.committed(log.logEndOffset)
     // The start may be inside the first batch.
-    if (part.batches.length > 0) log.advanceStart(part.log.stored.startOffset)
+    const { startOffset } = part.log.stored
+    if (startOffset <= log.logEndOffset) log.advanceStart(startOffset)
     this.#log = part.isLast ? undefined : log
     if (part.isLast) this.#complete.push(log)
   }
@@ -124,6 +125,15 @@ export class BrokerDisk implements AsyncDisposable {
     const logs = await appendRepairs(this.#segments, own, image, this.#env.clock, timestamp)
     for (const log of logs) log.transactions.committed(log.logEndOffset)
     this.#complete.push(...logs)
+  }
+
+  /**
+   * Waits until the logs are durable, and deletes those of `ids`. The others can then be continued,
+   * and these written anew.
+   */
+  async settle(ids: readonly string[], signal: AbortSignal): Promise<void> {
+    await this.#until(() => this.#complete.length === 0, signal)
+    await Promise.all(ids.map(id => this.#segments.deleteLog(id)))
   }
 
   /** Resolves when the logs and the metadata are durable. */
@@ -166,7 +176,7 @@ export class BrokerDisk implements AsyncDisposable {
   #open({ log: { id, stored }, batches, retainedHeaders }: LogPart): ReplicaLog {
     const partition = this.#segments.log(id)
     const start = Math.min(stored.startOffset, batches[0]?.header.baseOffset ?? stored.startOffset)
-    if (start > 0) void partition.restart(start, retainedHeaders)
+    if (start > 0 && partition.logEndOffset === 0) void partition.restart(start, retainedHeaders)
     const log = new ReplicaLog(partition, this.#env.clock)
     log.onDurable(() => this.#written.notify())
     return log

@@ -34,10 +34,12 @@ export class RestorePoint {
   /** About how much of that is in tiers, and not on the brokers' disks. */
   readonly tieredBytes: number
   readonly #listing: Listing
+  readonly #state: BackupState
   readonly #logs: readonly (WantedLog & { readonly tierEnd: number })[]
 
   private constructor(listing: Listing, history: History, state: BackupState) {
     this.#listing = listing
+    this.#state = state
     this.clusterId = listing.clusterId
     this.history = history
     this.name = state.name
@@ -92,6 +94,17 @@ export class RestorePoint {
     return new RestorePoint(listing, history, state)
   }
 
+  /** A later point of the same history. Reads only the manifests since this one, and lists none. */
+  async at(name: ManifestName, signal: AbortSignal): Promise<RestorePoint> {
+    const state = await this.history.load(name, [], signal, this.#state)
+    return new RestorePoint(this.#listing, this.history, state)
+  }
+
+  /** The logs without their tiered records, as a broker that continues the history has them. */
+  get untieredLogs(): readonly WantedLog[] {
+    return this.#logs.map(log => after(log, log.tierEnd))
+  }
+
   /** The time of the cut, in ISO 8601. */
   get timeText(): string {
     return timeText(this.name.timeMs)
@@ -113,7 +126,7 @@ export class RestorePoint {
     signal: AbortSignal,
     skipsTiers = false,
   ): AsyncGenerator<LogPart> {
-    const logs = skipsTiers ? this.#logs.map(log => after(log, log.tierEnd)) : this.#logs
+    const logs = skipsTiers ? this.untieredLogs : this.#logs
     const totalBytes = this.sizeBytes - (skipsTiers ? this.tieredBytes : 0)
     let doneBytes = 0
     for await (const part of download(this.history, logs, signal)) {

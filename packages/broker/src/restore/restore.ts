@@ -24,6 +24,8 @@ export interface RestoreOptions extends NewCluster {
    * only if the cluster that wrote it has ended.
    */
   readonly continuesHistory?: boolean | undefined
+  /** Set if the restore holds the history's lease, to the Raft term that it must exceed. */
+  readonly leaseTerm?: number | undefined
   readonly storeSizes?: StoreSizes | undefined
   readonly onProgress?: OnProgress | undefined
 }
@@ -58,8 +60,10 @@ export async function restore(
   const history = continuesHistory
     ? point.history.id
     : newHistoryId(clock.wallMs(), random.below(2 ** 16))
+  const { latest, term } = await point.later(signal)
   const basis = {
-    ...(await point.later(signal)),
+    latest,
+    term: Math.max(term, options.leaseTerm ?? 0),
     image: point.image,
     history,
     keepsTiers: continuesHistory,
@@ -88,7 +92,7 @@ export async function restore(
     for (const disk of disks) await disk.repair(repairs, image, wallMs, signal)
   }
   for (const disk of disks) await disk.flush(image, voters, signal)
-  if (continuesHistory) await takeOver(point, image, false, signal)
+  if (continuesHistory) await takeOver(point, image, options.leaseTerm !== undefined, signal)
   signal.throwIfAborted()
   for (const disk of disks) {
     await disk.finish(present(image.cluster.broker(disk.brokerId), 'it is registered').epoch)

@@ -18,6 +18,8 @@ import type { RegistryContext } from './registry-service.ts'
 const firstRetryMs = 2
 const maxRetryMs = 100
 
+const withoutLease = 'This instance does not hold the lease of its backup'
+
 export class LeaderClient {
   readonly #context: RegistryContext
   /** The requests in flight, each with the broker that it was sent to. */
@@ -42,11 +44,14 @@ export class LeaderClient {
 
   /** Rejects with RegistryError. */
   async send(request: SchemaRegistryRequest, timeoutMs: number): Promise<SchemaRegistryResponse> {
-    const { clock } = this.#context.env
+    const { isLeased, env } = this.#context
+    const { clock } = env
     using deadline = new Deadline(clock, timeoutMs, 'the request to the schema registry')
     try {
       for (let ms = firstRetryMs; !this.#isClosed; ms = Math.min(2 * ms, maxRetryMs)) {
+        if (!isLeased()) throw new RegistryError('unavailable', withoutLease)
         const response = await this.#attempt(request, deadline.signal)
+        if (!isLeased()) throw inDoubt(withoutLease)
         if (response !== undefined) return response
         await clock.sleep(ms, deadline.signal)
       }

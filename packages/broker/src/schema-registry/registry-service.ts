@@ -18,6 +18,8 @@ export interface RegistryContext extends CoordinatorContext {
   readonly send: SendToBroker
   /** Whether the broker's metadata is recent enough to serve clients. */
   readonly isOpen: () => boolean
+  /** False while a single instance does not hold the lease of its backup. */
+  readonly isLeased: () => boolean
   /** Rejects with the signal's reason if it aborts before `isOpen` is true. */
   readonly whenOpen: (signal: AbortSignal) => Promise<void>
   /** Whether `allowed.connections` admits a client's address to a port. */

@@ -12,6 +12,7 @@ import type { OptionalTuning } from '../config/tuning.ts'
 import type { Resumption, UserCredential } from '../metadata/index.ts'
 import type { RecordWorker } from '../records/record-worker.ts'
 import type { Interceptor } from '../request/interception.ts'
+import type { ServingLease } from '../request/lease-gate.ts'
 import type { RegistryContext, RegistryService } from '../schema-registry/registry-service.ts'
 import type { TokenChecks } from '../security/authentication/exchanges.ts'
 import type { UserNames } from '../security/principal.ts'
@@ -65,6 +66,8 @@ export interface BrokerOptions extends StoresOptions, OptionalTuning {
   readonly peerEndpoint?: { readonly host: string; readonly port: number } | undefined
   /** Applies if the Env has an object store. */
   readonly backup?: BackupSettings | undefined
+  /** Set for a single instance that hands over through its backup; see `lease/`. */
+  readonly lease?: ServingLease | undefined
   /** Constructs the schema registry; see `schema-registry/index.ts`. Default: none. */
   readonly schemaRegistry?: ((context: RegistryContext) => RegistryService) | undefined
   /** Fault injection, for testing how clients handle a misbehaving broker. */

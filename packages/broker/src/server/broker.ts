@@ -3,6 +3,7 @@
 import { present } from '@klamm/base'
 import { type Address, Deadline, type Env, once } from '@klamm/base/env'
 import { ampleMemory, type MemoryLimits, memoryLimits } from '../config/memory-limits.ts'
+import type { LeasedBroker } from '../lease/single-instance.ts'
 import {
   autopilotFeature,
   autopilotStatus,
@@ -34,6 +35,7 @@ import {
   leftByLastBroker,
 } from './departure.ts'
 import { type GuardedClock, guardedClockOf } from './guarded-clock.ts'
+import { leasedBroker } from './leased-broker.ts'
 import { startLogTasks } from './log-tasks.ts'
 import { stateReport } from './reporter.ts'
 import { type ReplicaWork, replicaWork, timeSkipped } from './time-skips.ts'
@@ -219,6 +221,11 @@ export class Broker implements AsyncDisposable {
     return this.#registration?.isFenced === false
   }
 
+  /** For the `lease` of the options, once the broker is ready. */
+  asLeased(): LeasedBroker {
+    return leasedBroker(this.#components, this.#env.clock)
+  }
+
   /** Checks the free disk space now, instead of at the next periodic check. */
   checkDiskSpace(): void {
     this.#components.disk.check()
@@ -310,7 +317,9 @@ export class Broker implements AsyncDisposable {
     // because exiting is the fastest way for the other brokers to detect the failure.
     const mayHandOver = this.#brokerEpoch() >= 0 && !this.#hasFailed
     this.#isStopping = true
-    if (mayHandOver && this.#components.backups?.isAlone === true) await this.#makeLastPoint()
+    // With a lease, the last point has been made already, or must not be.
+    const isLast = this.#components.backups?.isAlone === true && this.#options.lease === undefined
+    if (mayHandOver && isLast) await this.#makeLastPoint()
     if (handOverMs === 0) this.announceStop('all')
     const left = handOverMs > 0 && mayHandOver ? await this.#handOver(handOverMs) : undefined
     if (!this.#hasFailed) this.#components.stores.closeCleanly(this.#brokerEpoch())

@@ -4,7 +4,7 @@
 
 import { Backoff } from '@klamm/base'
 import type { ClientCore } from '../core.ts'
-import { abortedError, KafkaError } from '../errors.ts'
+import { abortedError, isHandedOver, KafkaError } from '../errors.ts'
 import { unknownTopicMs } from '../limits.ts'
 import { pause } from '../network/retry.ts'
 import { maxRequestTimeoutMs } from '../options.ts'
@@ -140,7 +140,7 @@ async function run<K, T>(
     for (const [key, value] of results) done.set(key, value)
     const elapsedMs = clock.monotonicMs() - startMs
     const again = (value: T | KafkaError | undefined): boolean =>
-      KafkaError.is(value) && isRetriable(value, elapsedMs)
+      KafkaError.is(value) && isRetriable(value, elapsedMs) && !isHandedOver(value)
     pending = pending.filter(key => again(results.get(key)))
     const waitMs = backoff.failed()
     if (pending.length === 0 || elapsedMs + waitMs > timeoutMs) return

@@ -10,7 +10,7 @@ import {
   type MetadataResponse,
 } from '@klamm/protocol'
 import type { ClientEnv } from '../env.ts'
-import { KafkaError } from '../errors.ts'
+import { isHandedOver, KafkaError } from '../errors.ts'
 import { createdTopicMs, unknownTopicMs } from '../limits.ts'
 import { requestAnyBroker } from '../network/any-broker.ts'
 import type { BrokerAccess, BrokerEndpoint } from '../network/brokers.ts'
@@ -250,7 +250,7 @@ export class Metadata implements Disposable {
       // Retry after a malformed response only if the client already knows a broker. Otherwise the
       // bootstrap address is probably wrong.
       if (error.code === 'ERR_PROTOCOL') return this.#deps.brokers.known.size > 0
-      if (!error.retriable) return false
+      if (!error.retriable || isHandedOver(error)) return false
       if (error.code !== 'UNKNOWN_TOPIC_OR_PARTITION') return true
       return clock.monotonicMs() < unknownUntilMs
     }

@@ -21,7 +21,7 @@ import {
   FrameReader,
   type ResponseOf,
 } from '@klamm/protocol'
-import { KafkaError } from '../errors.ts'
+import { HandedOver, KafkaError } from '../errors.ts'
 import { maxResponseBytes, silentBrokerRefreshMs, silentMs } from '../limits.ts'
 import type { Call } from './call.ts'
 import { Versions } from './versions.ts'
@@ -162,6 +162,18 @@ export class Connection {
       const why = 'it is starting, and needs a majority of the voters to join the cluster'
       const message = `the broker at ${this.#options.address} is not ready: ${why}`
       throw new KafkaError('ERR_CONNECTION', message)
+    }
+    if (response.errorCode === errorCodes.FENCED_LEADER_EPOCH) {
+      const why = "it is handing over to another instance, or cannot reach its backup's store"
+      throw new KafkaError(
+        'ERR_CONNECTION',
+        `the broker at ${this.#options.address} is paused: ${why}`,
+      )
+    }
+    if (response.errorCode === errorCodes.STALE_BROKER_EPOCH) {
+      const cause = new HandedOver('another instance has taken over: repeat the call there')
+      const message = `the broker at ${this.#options.address} no longer serves: ${cause.message}`
+      throw new KafkaError('ERR_CONNECTION', message, { cause })
     }
     if (response.errorCode !== errorCodes.NONE) {
       const code = errorNameOf(response.errorCode)

@@ -3,7 +3,7 @@
 // by at most a second.
 
 import type { Clock } from '@klamm/base/env'
-import { KafkaError } from '../errors.ts'
+import { isHandedOver, KafkaError } from '../errors.ts'
 import { nextCandidateMs } from '../limits.ts'
 
 export interface Candidate {
@@ -51,7 +51,9 @@ export function firstReady<C extends Candidate>(
  * as failed authentication, takes precedence over the generic connection error.
  */
 function noBrokerError(errors: readonly unknown[]): unknown {
-  const permanent = errors.find(error => KafkaError.is(error) && !error.retriable)
+  const permanent = errors.find(
+    error => KafkaError.is(error) && (!error.retriable || isHandedOver(error)),
+  )
   if (permanent !== undefined) return permanent
   if (errors.length === 1) return errors[0]
   const texts = errors.map(error => (error instanceof Error ? error.message : `${error}`))

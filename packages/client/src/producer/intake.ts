@@ -3,7 +3,7 @@
 
 import type { NewRecord } from '@klamm/protocol'
 import type { ClientCore } from '../core.ts'
-import { KafkaError } from '../errors.ts'
+import { isHandedOver, KafkaError } from '../errors.ts'
 import type { TopicInfo, Watch } from '../metadata/metadata.ts'
 import type { Accumulator } from './accumulator/accumulator.ts'
 import type { Failure } from './accumulator/error-actions.ts'
@@ -300,7 +300,8 @@ function expire(calls: readonly SendCall[], nowMs: number, before: Failure | und
 
 /** Whether a metadata error is transient. UNKNOWN_TOPIC_OR_PARTITION counts as permanent. */
 function isTransient(error: unknown): boolean {
-  return KafkaError.is(error) && error.retriable && error.code !== 'UNKNOWN_TOPIC_OR_PARTITION'
+  if (!KafkaError.is(error) || isHandedOver(error)) return false
+  return error.retriable && error.code !== 'UNKNOWN_TOPIC_OR_PARTITION'
 }
 
 function failureOf(error: KafkaError): Failure {

@@ -4,7 +4,7 @@
 import { Backoff } from '@klamm/base'
 import { errorCodes, errorNameOf, InitProducerId } from '@klamm/protocol'
 import type { ClientCore } from '../core.ts'
-import { KafkaError, type KafkaErrorCode } from '../errors.ts'
+import { isHandedOver, KafkaError, type KafkaErrorCode } from '../errors.ts'
 import { shareForOneBroker } from '../limits.ts'
 import type { Accumulator } from './accumulator/accumulator.ts'
 import type { BatchBytes } from './batch-bytes.ts'
@@ -84,7 +84,7 @@ export class ProducerIdRequester {
         const { code, message, retriable } = error
         const failure = { code, message: hintFor(code, message), cause: error }
         // A malformed response may be the result of transient corruption, so retry.
-        if (!retriable && code !== 'ERR_PROTOCOL') {
+        if ((!retriable && code !== 'ERR_PROTOCOL') || isHandedOver(error)) {
           this.#accumulator.onFatalProducerIdFailure(failure)
           return
         }

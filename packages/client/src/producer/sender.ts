@@ -6,7 +6,7 @@ import { present } from '@klamm/base'
 import type { Timer } from '@klamm/base/env'
 import { ApiVersions, Produce, type ProduceRequest, type ProduceResponse } from '@klamm/protocol'
 import type { ClientCore } from '../core.ts'
-import { KafkaError } from '../errors.ts'
+import { isHandedOver, KafkaError } from '../errors.ts'
 import { apiVersionsBody } from '../network/channel.ts'
 import type { Accumulator } from './accumulator/accumulator.ts'
 import type { Failure } from './accumulator/error-actions.ts'
@@ -214,7 +214,7 @@ export class Sender implements Disposable {
     const nowMs = this.#core.env.clock.monotonicMs()
     const { code, message } = error
     // A malformed response may be the result of transient corruption, so retry.
-    const retriable = error.retriable || code === 'ERR_PROTOCOL'
+    const retriable = (error.retriable || code === 'ERR_PROTOCOL') && !isHandedOver(error)
     const failure = { code, message, cause: error, retriable, wasSent }
     for (const { queue, batch } of shipment.batches) {
       this.#accumulator.onNoResponse(queue, batch, failure, nowMs)

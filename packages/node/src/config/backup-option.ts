@@ -30,10 +30,16 @@ export interface BackupOptions {
   /** How long restore points are kept, in ms. The newest is always kept. Default: 24 hours. */
   readonly retentionMs?: number | undefined
   /**
-   * Restores the newest point at the start, if the data directory is empty. Only for a cluster that
-   * one process runs, and whose previous run has ended. Default: false.
+   * Restores the newest point at the start, if the data directory is empty. A single instance takes
+   * over from one that is still running. For `startCluster`, the previous run must have ended.
+   * Default: false.
    */
   readonly restoreIfEmpty?: boolean | undefined
+  /**
+   * For a single instance with `restoreIfEmpty`: how long it serves without reaching the store, and
+   * so how long its successor waits after a crash, in ms. Default: 20 seconds.
+   */
+  readonly leaseMs?: number | undefined
   /**
    * The history that `restoreIfEmpty` continues, such as `original`. Needed if there are several.
    */
@@ -93,7 +99,17 @@ const fields = z.strictObject(
       .optional()
       .describe(
         'Restores the newest point at the start, if the data directory is empty. Only for a ' +
-          'cluster that one process runs, and whose previous run has ended.',
+          'single instance, or a cluster on one host whose previous run has ended.',
+      ),
+    leaseMs: z
+      .number()
+      .int()
+      .min(1_000)
+      .max(3_600_000)
+      .optional()
+      .describe(
+        'For a single instance with `restoreIfEmpty`: for how many milliseconds it serves without ' +
+          'reaching the store, and so how long its successor waits after a crash. Default: 20 seconds.',
       ),
     history: z
       .string()

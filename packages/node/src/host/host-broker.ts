@@ -1,13 +1,16 @@
 // Runs one broker of a multi-host cluster in this thread, for `klamm broker` and `startBroker`.
 
 import { accessSync, constants, mkdirSync } from 'node:fs'
+import { present } from '@klamm/base'
 import { ConfigError, type Logger, type StorageEngine, type Timer } from '@klamm/base/env'
 import { nodeClock, SocketNetwork, systemRandom, systemSecrets } from '@klamm/base/node'
-import { type Broker, type LeftBehind, newUsers } from '@klamm/broker'
+import { type Broker, type BrokerOptions, type LeftBehind, newUsers } from '@klamm/broker'
 import { tuningOf } from '@klamm/broker/config'
+import type { BackupOptions } from '../config/backup-option.ts'
 import { warnOfIgnoredConfigs } from '../config/ignored-configs.ts'
 import { isUnused } from '../directory/first-start.ts'
 import { generationFile } from '../directory/generation.ts'
+import { adoptRestoredBroker } from '../directory/restored.ts'
 import { systemResolve } from '../join/addresses.ts'
 import { Membership, type OpenMember, type Place } from '../join/membership.ts'
 import type { NodeState } from '../metrics/health.ts'
@@ -20,7 +23,7 @@ import type { NodeOptions } from '../run/node-options.ts'
 import { openNode, openStorage, operatorError } from '../run/open-node.ts'
 import type { BrokerSettings } from '../settings/broker-settings.ts'
 import { FixedMembership } from './fixed-membership.ts'
-import { prepareRestored } from './prepare-restored.ts'
+import type { LeasedHost } from './leased-host.ts'
 
 export interface HostBrokerOptions extends PeerNetworkOptions {
   /** Aborts the wait for other instances; `opened` then rejects with `signal.reason`. */
@@ -44,6 +47,12 @@ const waitingLogMs = { first: 3_000, next: 30_000 }
 /** How long `ready` waits for the other voters of a new cluster, and the poll interval, in ms. */
 const firstVotersMs = { most: 10_000, poll: 10 }
 
+/** How long an instance that cannot start tries to release its backup's lease, in ms. */
+const releaseMs = 3_000
+
+/** A single instance's last upload gets at least this many ms, however short the hand-over is. */
+const lastPointMs = 10_000
+
 export class HostBroker {
   readonly #log: Logger
   readonly #stopped = new AbortController()
@@ -52,6 +61,9 @@ export class HostBroker {
   #opened: Promise<void> = Promise.resolve()
   #formed: Promise<void> | undefined
   #broker: Broker | undefined
+  /** Set for a single instance that hands over through its backup. */
+  #leased: LeasedHost | undefined
+  #tellRegistryPort: (() => void) | undefined
   #error: Error | undefined
   #waitingLog: Timer | undefined
   #stopping: Promise<LeftBehind | undefined> | undefined
@@ -69,10 +81,11 @@ export class HostBroker {
     checkWritable(settings.dataDirectory)
     const self = new HostBroker(options.log)
     try {
-      await prepareRestored(settings, options)
-      self.#membership = await membershipOf(settings, options, error => self.#fail(error))
-      await self.#start(options.signal)
+      if (settings.backup?.restoreIfEmpty)
+        await self.#startLeased(settings, settings.backup, options)
+      else await self.#open(settings, options)
     } catch (error) {
+      await self.#leased?.close(releaseMs)
       const findsPeers = (settings.join?.length ?? 0) > 0
       throw operatorError(error, { ...settings, voters: [], findsPeers })
     }
@@ -102,6 +115,7 @@ export class HostBroker {
       const port = this.#broker?.schemaRegistryPort
       if (port !== undefined) tell(port)
     }
+    this.#tellRegistryPort = tellPort
     this.#opened.then(tellPort, tellPort)
   }
 
@@ -125,7 +139,8 @@ export class HostBroker {
       return { brokerId, report: undefined, trouble: `it crashed: ${this.#error.message}` }
     const report = this.#broker && nodeReport(this.#broker)
     const { warning } = this.#membership
-    return { brokerId, report, trouble: this.#waitingFor(), ...(warning && { warning }) }
+    const refusal = this.#leased?.instance.reason
+    return { brokerId, report, trouble: this.#waitingFor(), refusal, ...(warning && { warning }) }
   }
 
   /** See `Broker.leave`. An instance that has not joined has nothing to hand over. */
@@ -146,15 +161,53 @@ export class HostBroker {
     this.#stopped.abort(new Error('the broker stopped before it was ready'))
     this.#stopping ??= this.#opened.then(
       async () => {
+        const limitMs = this.#error === undefined ? Math.max(lastPointMs, handOverMs) : undefined
+        const problem = await this.#leased?.close(limitMs)
         await this.#membership[Symbol.asyncDispose]()
-        return await this.#broker?.stop(handOverMs)
+        const left = await this.#broker?.stop(handOverMs)
+        return problem === undefined ? left : { problem, hasSurvivors: true }
       },
       () => undefined,
     )
     return this.#stopping
   }
 
-  async #start(signal: AbortSignal | undefined): Promise<void> {
+  async #startLeased(
+    settings: BrokerSettings,
+    backup: BackupOptions,
+    options: HostBrokerOptions,
+  ): Promise<void> {
+    const { LeasedHost } = await import('./leased-host.ts')
+    this.#leased = new LeasedHost(settings, backup, options.log, error => this.#fail(error))
+    await this.#leased.prepare(options.signal)
+    await this.#open(settings, options)
+    this.#leased.run({
+      ready: async () => {
+        await this.#opened
+        const broker = present(this.#broker, 'the broker is open')
+        await broker.ready()
+        return broker
+      },
+      stop: async () => {
+        const broker = this.#broker
+        this.#broker = undefined
+        await this.#membership[Symbol.asyncDispose]()
+        await broker?.stop(0)
+      },
+      start: async () => {
+        await this.#open(settings, options)
+        await this.#opened
+        this.#tellRegistryPort?.()
+      },
+    })
+  }
+
+  async #open(settings: BrokerSettings, options: HostBrokerOptions): Promise<void> {
+    const { signal } = options
+    await adoptRestoredBroker(settings.dataDirectory)
+    const lease = this.#leased?.instance
+    this.#membership = await membershipOf(settings, options, lease, error => this.#fail(error))
+    this.#waitingLog?.cancel()
     const ended = signal ? AbortSignal.any([signal, this.#stopped.signal]) : this.#stopped.signal
     const { opened } = await this.#membership.start(ended)
     this.#opened = opened.then(broker => {
@@ -168,6 +221,7 @@ export class HostBroker {
   }
 
   async #whenServing(): Promise<void> {
+    await this.#leased?.instance.whenServing(this.#stopped.signal)
     await this.#opened
     await this.#broker?.ready()
     this.#formed ??= this.#whenFormed()
@@ -213,6 +267,7 @@ export class HostBroker {
 async function membershipOf(
   settings: BrokerSettings,
   options: HostBrokerOptions,
+  lease: BrokerOptions['lease'],
   onFailure: (error: unknown) => void,
 ): Promise<Membership | FixedMembership> {
   const { log, mode = 'inline' } = options
@@ -221,7 +276,7 @@ async function membershipOf(
     async (place, peers, brokerLog) => {
       const firstUsers = await newUsers(settings.users, systemSecrets())
       const node = { ...nodeOptions(settings, place, mode), firstUsers }
-      const env = { peers, clients: peers.clients, log: brokerLog }
+      const env = { peers, clients: peers.clients, log: brokerLog, lease }
       const broker = await openNode(node, env, onFailure, storage)
       const { listeners } = settings
       brokerLog.info('listening', { listeners, peers: settings.peers.advertised })

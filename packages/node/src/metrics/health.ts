@@ -11,6 +11,8 @@ export interface NodeState {
   readonly trouble?: string | undefined
   /** A problem of the cluster that only this broker may know of. */
   readonly warning?: string | undefined
+  /** Why a single instance refuses clients although its broker runs. */
+  readonly refusal?: string | undefined
 }
 
 export interface BrokerHealth {
@@ -39,7 +41,8 @@ export function brokerName(brokerId: number): string {
 }
 
 /** A broker is ready when it is unfenced, has a controller, and all its replicas are in sync. */
-export function brokerHealth({ brokerId, report, trouble }: NodeState): BrokerHealth {
+export function brokerHealth({ brokerId, report, trouble, refusal }: NodeState): BrokerHealth {
+  if (refusal !== undefined) return { brokerId, reasons: [refusal] }
   if (report === undefined) return { brokerId, reasons: [trouble ?? 'it does not respond'] }
   const reasons: string[] = []
   if (!report.isRegistered) reasons.push('the controller has not registered it')
@@ -59,6 +62,10 @@ export function brokerHealth({ brokerId, report, trouble }: NodeState): BrokerHe
 
 /** Uses the report of the broker with the most recent metadata. */
 export function clusterHealth(states: readonly NodeState[]): ClusterHealth {
+  const refusals = states.flatMap(({ brokerId, refusal }) =>
+    refusal ? `${brokerName(brokerId)} refuses clients: ${refusal}` : [],
+  )
+  if (refusals.length > 0) return { status: 'unavailable', reasons: refusals }
   const reports = states.flatMap(({ report }) => report ?? [])
   const latest = reports.toSorted((a, b) => b.cluster.metadataOffset - a.cluster.metadataOffset)[0]
   if (latest === undefined) {

@@ -6,7 +6,13 @@ import { uuidFrom } from '@klamm/base'
 import { silentLogger } from '@klamm/base/env'
 import { lockDirectory, nodeClock, removeTree, systemRandom } from '@klamm/base/node'
 import { openLmdbEngine } from '@klamm/broker'
-import { type OnProgress, RestoreError, type RestorePoint, restore } from '@klamm/broker/restore'
+import {
+  type OnProgress,
+  type RestoredBroker,
+  RestoreError,
+  type RestorePoint,
+  restore,
+} from '@klamm/broker/restore'
 import {
   brokerDirectory,
   isRestorable,
@@ -42,6 +48,23 @@ export async function restoreDirectory(
   { path, brokers: planned, continuesHistory, onProgress }: DirectoryRestore,
   signal: AbortSignal,
 ): Promise<string> {
+  const env = { clock: nodeClock, random: systemRandom(), log: silentLogger }
+  const { history } = await fillDirectory(path, planned, async brokers => {
+    const options = { brokers, continuesHistory, onProgress }
+    return { ...(await restore(point, env, options, signal)), point }
+  })
+  return history
+}
+
+/**
+ * Opens the brokers' empty storages for `write`. Unless that resolves with the point that it has
+ * restored, the directory is left as an unfinished restore.
+ */
+export async function fillDirectory<Result extends { readonly point: RestorePoint | undefined }>(
+  path: string,
+  planned: readonly PlannedBroker[],
+  write: (brokers: readonly RestoredBroker[]) => Promise<Result>,
+): Promise<Result> {
   mkdirSync(path, { recursive: true, mode: 0o700 })
   await using _lock = await lockDirectory(path)
   checkRestorable(path)
@@ -49,7 +72,7 @@ export async function restoreDirectory(
   await removeBrokers(path)
   const random = systemRandom()
   const brokers = planned.map(broker => ({ ...broker, directoryId: uuidFrom(random) }))
-  let history: string
+  let result: Result
   try {
     await using stack = new AsyncDisposableStack()
     const opened = brokers.map(broker => {
@@ -59,18 +82,21 @@ export async function restoreDirectory(
       stack.defer(() => storage.close())
       return { ...broker, storage }
     })
-    const env = { clock: nodeClock, random, log: silentLogger }
-    const options = { brokers: opened, continuesHistory, onProgress }
-    history = (await restore(point, env, options, signal)).history
+    result = await write(opened)
   } catch (error) {
     // The disk may be full.
     await removeBrokers(path).catch(() => undefined)
     throw error
   }
+  const { point } = result
+  if (point === undefined) {
+    await removeBrokers(path)
+    return result
+  }
   const ids = [...point.image.cluster.brokers.keys(), ...brokers.map(each => each.brokerId)]
   const nextBrokerId = Math.max(brokers.length, ...ids) + 1
   writeRestored(path, { clusterId: point.clusterId, brokers, nextBrokerId })
-  return history
+  return result
 }
 
 async function removeBrokers(path: string): Promise<void> {

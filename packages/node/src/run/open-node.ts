@@ -19,6 +19,7 @@ import {
 } from '@klamm/base/node'
 import {
   type Broker,
+  type BrokerOptions,
   type CheckToken,
   type Interceptor,
   type ListenerOptions,
@@ -57,6 +58,7 @@ interface LauncherEnv extends ProcessNetworks {
   readonly resumption?: Resumption | undefined
   /** See `BrokerOptions.expiryClock`. */
   readonly expiryClock?: Clock
+  readonly lease?: BrokerOptions['lease']
   /** How long to wait for another process to unlock the data directory, in ms. Default: 0. */
   readonly lockTimeoutMs?: number
 }
@@ -139,6 +141,7 @@ async function open(
       interceptor,
       schemaRegistry,
       expiryClock: env.expiryClock,
+      lease: env.lease,
       config,
       memory,
       cleaner: new PooledCleaner(),

@@ -58,7 +58,7 @@ export interface RestoreBasis {
  * Terms and epochs are 32-bit numbers, and an instance without a lasting disk may be restored every
  * hour for years. The random parts tell two restores of the same point apart.
  */
-const jumps = { term: 1_000, epoch: 1_000, logIndex: 1e9, producerId: 1e9 } as const
+export const jumps = { term: 1_000, epoch: 1_000, logIndex: 1e9, producerId: 1e9 } as const
 
 const throttleConfigs = ['leader', 'follower'].map(role => `${role}.replication.throttled.replicas`)
 

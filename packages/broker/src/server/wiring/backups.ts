@@ -27,6 +27,7 @@ export function createBackups(
     log: env.log,
     store: env.objects,
     settings: resolvedSettings(options.backup),
+    lease: options.lease,
     image,
     send,
     activeTerm: () => later.quorum.controller.activeTerm,

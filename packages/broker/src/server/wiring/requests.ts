@@ -27,6 +27,7 @@ import type { Quorum } from '../../quorum/quorum.ts'
 import type { Replication } from '../../replication/replication.ts'
 import { advertised } from '../../request/advertised-versions.ts'
 import { Dispatch } from '../../request/dispatch.ts'
+import { whileLeased } from '../../request/lease-gate.ts'
 import { PendingMetadata } from '../../request/pending-metadata.ts'
 import type { SubjectLookup } from '../../request/request-subjects.ts'
 import { StartGate } from '../../request/start-gate.ts'
@@ -96,7 +97,9 @@ export function createStartGate({ env, options, later }: WiringContext): StartGa
     brokerId: options.brokerId,
     publishedEpoch: () => later.partitions.brokerEpoch,
     keepsOrder: () => options.interceptor?.isActive === true,
-    answer: (connection, frame) => later.dispatch.answer(connection, frame),
+    answer: whileLeased(options.lease, (connection, frame) =>
+      later.dispatch.answer(connection, frame),
+    ),
   })
 }
 

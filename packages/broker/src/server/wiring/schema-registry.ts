@@ -19,6 +19,7 @@ export function createSchemaRegistry(
     send,
     confirmNotFenced,
     isOpen: () => later.startGate.isOpen,
+    isLeased: () => options.lease?.refusal === undefined,
     whenOpen: signal => later.startGate.whenOpen(signal),
     mayConnect: (host, port) => mayConnect(connectionLimits(layers()), host, port),
     createTopic: () => later.topicsOnDemand.ensure(schemasTopic),

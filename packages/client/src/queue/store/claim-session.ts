@@ -13,7 +13,7 @@ import {
   jobLimits,
 } from '@klamm/protocol/jobs'
 import { suspicions } from '@klamm/protocol/suspicion'
-import { KafkaError } from '../../errors.ts'
+import { isHandedOver, KafkaError } from '../../errors.ts'
 import { renewalFraction, reservationMs } from '../../share/core/limits.ts'
 import { listenDelayMs, longPollMs, shortPollMs } from '../limits.ts'
 import { type Leaders, mayRetry } from './leaders.ts'
@@ -265,6 +265,8 @@ export class ClaimSession implements Disposable {
     // A queue that is deleted may be created again.
     const isUnknown = KafkaError.is(error) && error.code === 'UNKNOWN_TOPIC_OR_PARTITION'
     if (!isUnknown && !mayRetry(error, nowMs - this.#failingSinceMs)) this.#owner.onFatal(error)
+    // The successor has the claims, and runs the jobs again when those expire.
+    if (isHandedOver(error)) for (const held of [...this.#held.values()]) this.#revoke(held, 'lost')
     if (this.#isClosed) return
     this.#timers.retry ??= this.#clock.setTimer(this.#backoff.failed(), () => {
       this.#timers.retry = undefined

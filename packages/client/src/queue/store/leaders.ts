@@ -7,7 +7,7 @@ import type { JobQueries, JobQuery } from '@klamm/protocol/jobs'
 import { errorOf } from '../../admin/results.ts'
 import { shouldRetry } from '../../admin/retry-loop.ts'
 import type { ClientCore } from '../../core.ts'
-import { KafkaError } from '../../errors.ts'
+import { isHandedOver, KafkaError } from '../../errors.ts'
 import type { Watch } from '../../metadata/metadata.ts'
 import type { Lane } from '../../network/brokers.ts'
 import { retrying } from '../../network/retry.ts'
@@ -136,7 +136,8 @@ export class Leaders implements Disposable {
       deadlineMs: startMs + options.requestTimeoutMs,
       problem: this.core.problem,
       closed: scope.signal,
-      isRetriable: (error: unknown) => mayRetry(error, env.clock.monotonicMs() - startMs),
+      isRetriable: (error: unknown) =>
+        !isHandedOver(error) && mayRetry(error, env.clock.monotonicMs() - startMs),
     }
     return await retrying(env, retries, () => this.send(DescribeJobs, partition, () => text))
   }

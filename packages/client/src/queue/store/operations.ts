@@ -10,7 +10,7 @@ import {
   type JobRefusal,
   jobLimits,
 } from '@klamm/protocol/jobs'
-import { KafkaError } from '../../errors.ts'
+import { isHandedOver, KafkaError } from '../../errors.ts'
 import { pause } from '../../network/retry.ts'
 import { within } from '../../network/with-timeout.ts'
 import { closedError, hasCode, isDenied } from '../errors.ts'
@@ -216,7 +216,7 @@ class AlterSession {
     const body = `{"session":"${this.#id}","sequence":${++this.#sequence},"operations":[${operations}]}`
     const startMs = env.clock.monotonicMs()
     let backoff: Backoff | undefined
-    for (let isRefused = true; ; ) {
+    for (let isRefused = true, attempt = 0; ; attempt++) {
       this.#wasRefused = false
       try {
         return await this.#leaders.send(AlterJobs, this.#partition, () => body)
@@ -225,6 +225,10 @@ class AlterSession {
         this.#wasRefused = isRefused
         const elapsedMs = env.clock.monotonicMs() - startMs
         if (!mayRetry(cause, elapsedMs)) throw cause
+        if (isHandedOver(cause)) {
+          const message = `queue ${this.#leaders.name}: ${(cause as Error).message}`
+          throw new KafkaError('ERR_CONNECTION', message, { cause, mayBeStored: attempt > 0 })
+        }
         if (elapsedMs >= deliveryMs) {
           const problem = `no broker has confirmed the change within ${deliveryMs} ms`
           const message = `queue ${this.#leaders.name}: ${problem}: ${(cause as Error).message}`

@@ -4,6 +4,7 @@ import { Backoff } from '@klamm/base'
 import type { Timer } from '@klamm/base/env'
 import { DescribeJobs } from '@klamm/protocol'
 import { type JobEvent, type JobQueries, jobLimits } from '@klamm/protocol/jobs'
+import { isHandedOver } from '../../errors.ts'
 import { longPollMs } from '../limits.ts'
 import { randomId } from '../records.ts'
 import { isFinished } from './job-reader.ts'
@@ -120,7 +121,7 @@ export class WatchSession implements Disposable {
   #onFailure(error: unknown): void {
     const nowMs = this.#leaders.core.env.clock.monotonicMs()
     this.#failingSinceMs ??= nowMs
-    if (!mayRetry(error, nowMs - this.#failingSinceMs)) {
+    if (!mayRetry(error, nowMs - this.#failingSinceMs) || isHandedOver(error)) {
       const all = [...this.#followers.values()].flatMap(followers => [...followers.keys()])
       this.#followers.clear()
       this.#failingSinceMs = undefined

@@ -1,0 +1,141 @@
+// The lease of a history says which single instance may serve (LEASE-1, decision 89). It is a
+// log of entries, and the last one counts. These rules say which entry an instance appends next.
+//
+//   held ──► asked ──► held       the holder answers, and so keeps the lease
+//            asked ──► held       by another, after the question has gone unanswered for `leaseMs`
+//   held ──► released ──► held    by the successor, or by any other if the successor does not come
+//
+// The holder renews by reading: if no entry follows its `held`, it may serve for `leaseMs` from the
+// start of that read. Any question comes after that start. So only the rates of two clocks are
+// compared, never their times, and an undisturbed holder writes nothing.
+
+import { assert } from '@klamm/base'
+import type { ManifestName } from '../../backup/core/names.ts'
+import { jumps } from '../../restore/core/restored-metadata.ts'
+
+export interface Instance {
+  /** Random for each start. */
+  readonly runId: string
+  /** Random for each data directory. */
+  readonly diskId: string
+  /** For how long it serves after a renewal. Others go by the holder's value, not by their own. */
+  readonly leaseMs: number
+}
+
+export interface Holder extends Instance {
+  /**
+   * If the holder restores, its Raft term jumps from this one. It is above the term of every
+   * earlier holder, even of one whose manifests are still on their way to the store.
+   */
+  readonly term: number
+}
+
+/** Every entry repeats the holder, or the last holder, so that earlier entries are never needed. */
+export type LeaseEntry = {
+  readonly holder: Holder
+  /** The run to which the holder hands over, or that asks it to. */
+  readonly successor?: string | undefined
+} & (
+  | { readonly kind: 'held' }
+  /** Without a successor, it only asks whether the holder is alive. */
+  | { readonly kind: 'asked' }
+  | {
+      readonly kind: 'released'
+      /** It has every write that the holder acknowledged. If undefined, the newest point does. */
+      readonly point?: ManifestName | undefined
+    }
+)
+
+export type Goal =
+  /** Appends nothing but the holder's answers. */
+  | { readonly kind: 'watch' }
+  /** Keeps asking whether the holder is alive, so that the lease of a dead one runs out. */
+  | { readonly kind: 'probe' }
+  /** Takes the lease for an empty disk. `term` is the highest in the backup. */
+  | { readonly kind: 'restore'; readonly term: number; readonly mayAsk: boolean }
+  /** Takes the lease for a disk with data, of this Raft term, unless the data is outdated. */
+  | { readonly kind: 'serve'; readonly term: number }
+  | { readonly kind: 'release'; readonly point: ManifestName | undefined }
+
+export interface Observed {
+  /** Undefined if no instance has held the lease. */
+  readonly entry: LeaseEntry | undefined
+  /** For how long this instance has known the entry; for `asked`, the first of several in a row. */
+  readonly ageMs: number
+  /** Whether this instance has asked before. */
+  readonly hasAsked: boolean
+}
+
+/** Multiples of the holder's `leaseMs`. */
+const waits = {
+  /** For an answer. One clock may run a tenth faster than the other. */
+  answer: 1.1,
+  /** Before a waiting successor asks again, to notice a holder that dies during its upload. */
+  askAgain: 0.25,
+  probeAgain: 0.5,
+  /** For a successor to take a released lease. The last holder goes first: it need not restore. */
+  successor: { byLastHolder: 0.5, byOthers: 1 },
+} as const
+
+export function isHeldBy(entry: LeaseEntry | undefined, { runId }: Instance): boolean {
+  return entry !== undefined && entry.kind !== 'released' && entry.holder.runId === runId
+}
+
+/** Whether `self` may take the lease without asking. */
+export function isFree({ entry, ageMs }: Observed, self: Instance): boolean {
+  if (entry === undefined) return true
+  const { leaseMs, diskId, runId } = entry.holder
+  if (entry.kind === 'released') {
+    if ((entry.successor ?? self.runId) === self.runId) return true
+    const { byLastHolder, byOthers } = waits.successor
+    return ageMs >= leaseMs * (diskId === self.diskId ? byLastHolder : byOthers)
+  }
+  // The lock of the data directory shows that an earlier run on it has ended.
+  if (diskId === self.diskId) return runId !== self.runId
+  return entry.kind === 'asked' && ageMs >= leaseMs * waits.answer
+}
+
+/** Whether another instance may have acknowledged writes that a disk of this Raft term lacks. */
+export function isOutdated(entry: LeaseEntry | undefined, self: Instance, term: number): boolean {
+  if (entry === undefined || entry.holder.diskId === self.diskId) return false
+  // Only a restore after the holder's, as by `klamm restore`, has jumped past the holder's term.
+  const isLater = term >= entry.holder.term + jumps.term
+  const isHolderAlive = entry.kind !== 'asked' && entry.successor === self.runId
+  return !isLater || isHolderAlive
+}
+
+/** The entry that `self` appends now, if any. */
+export function nextEntry(observed: Observed, self: Instance, goal: Goal): LeaseEntry | undefined {
+  const { entry } = observed
+  if (entry !== undefined && isHeldBy(entry, self)) {
+    const { holder, successor } = entry
+    if (goal.kind === 'release') return { kind: 'released', holder, successor, point: goal.point }
+    return entry.kind === 'asked' ? { kind: 'held', holder, successor } : undefined
+  }
+  if (goal.kind === 'watch' || goal.kind === 'release') return undefined
+  if (goal.kind === 'serve' && isOutdated(entry, self, goal.term)) return undefined
+  if (isFree(observed, self)) {
+    if (goal.kind === 'probe') return undefined
+    const keepsDisk = goal.kind === 'serve' && entry?.holder.diskId === self.diskId
+    const above = entry === undefined ? 0 : entry.holder.term + 2 * jumps.term
+    const term = keepsDisk ? entry.holder.term : Math.max(above, goal.term)
+    return { kind: 'held', holder: { ...self, term } }
+  }
+  const mayAsk = goal.kind === 'serve' || (goal.kind === 'restore' && goal.mayAsk)
+  return question(observed, mayAsk ? self.runId : undefined)
+}
+
+function question(
+  { entry, ageMs, hasAsked }: Observed,
+  runId: string | undefined,
+): LeaseEntry | undefined {
+  assert(entry !== undefined, 'a lease that is not free has an entry')
+  const { holder, kind, successor } = entry
+  if (kind === 'released') return undefined
+  // A hand-over that has begun keeps its successor. The next one takes over from that.
+  const asked = { kind: 'asked', holder, successor: successor ?? runId } as const
+  if (asked.successor !== successor) return asked
+  if (kind === 'asked') return undefined
+  const wait = runId === undefined ? waits.probeAgain : waits.askAgain
+  return !hasAsked || ageMs >= holder.leaseMs * wait ? asked : undefined
+}

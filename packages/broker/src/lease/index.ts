@@ -1,0 +1,3 @@
+// The entry point `@klamm/broker/lease`.
+
+export { SingleInstance } from './single-instance.ts'

@@ -1,0 +1,163 @@
+// Restores a single instance onto an empty disk while its predecessor may still be serving: first
+// the bulk of the data, then the lease, and then only what was written meanwhile.
+
+import type { Notifier, ObjectStore } from '@klamm/base/env'
+import type { ManifestName } from '../backup/core/names.ts'
+import type { RestoredBroker, RestoreEnv } from '../restore/broker-disk.ts'
+import {
+  type Continued,
+  continuedPoint,
+  logRestored,
+  progressLog,
+  type WantedBackup,
+} from '../restore/continued-point.ts'
+import { restore } from '../restore/restore.ts'
+import type { RestorePoint } from '../restore/restore-point.ts'
+import { StagedRestore } from '../restore/staged-restore.ts'
+import type { StoreSizes } from '../storage/segments/store-api.ts'
+import type { Lease } from './lease.ts'
+
+export interface SuccessorOptions extends RestoreEnv, WantedBackup {
+  readonly store: ObjectStore
+  readonly broker: RestoredBroker
+  readonly leaseMs: number
+  readonly storeSizes?: StoreSizes | undefined
+  /** If false, it waits until the holder has ended. */
+  readonly mayAsk: boolean
+  readonly leaseOf: (history: string) => Promise<Lease>
+  /** Notified whenever the lease has been read. */
+  readonly updated: Notifier
+}
+
+/** Without a point, nothing was written to the disk, and the instance founds a cluster. */
+export type Restoration = Pick<Continued, 'point' | 'claimedId'>
+
+/** The download is repeated while it takes longer than this many ms, up to `maxPasses` times. */
+const shortPassMs = 3_000
+const maxPasses = 4
+
+/** The writer of a point that is this many ms old is not busy, even if its clock is a bit wrong. */
+const longAgoMs = 600_000
+
+export async function restoreAsSuccessor(
+  options: SuccessorOptions,
+  signal: AbortSignal,
+): Promise<Restoration> {
+  const { store, broker, log, storeSizes, leaseOf } = options
+  const first = await continuedPoint(store, options, 1, signal)
+  if (first.point !== undefined && !first.continuesHistory) {
+    // The restore begins a history of its own, whose lease is free.
+    const all = { brokers: [broker], storeSizes, onProgress: progressLog(options, first.point) }
+    logRestored(log, first, (await restore(first.point, options, all, signal)).history)
+    return first
+  }
+  const lease = await leaseOf(first.history)
+  // An attempt that has failed may have written a take-over, whose term this one must exceed.
+  await release(options, lease, signal)
+  // The lease of a dead holder runs out during the download.
+  lease.pursue({ kind: 'probe' })
+  await using staged = new StagedRestore(options, broker, storeSizes)
+  try {
+    const bulk = await downloadBulk(options, staged, first, signal)
+    const handed = await takeLease(options, lease, bulk.term, signal)
+    // The predecessor has named its last point, so the time without a writer needs no listing.
+    const last =
+      handed !== undefined && bulk.point?.name.isLeased === true
+        ? { ...bulk, point: await bulk.point.at(handed, signal) }
+        : await continuedPoint(store, options, 1, signal)
+    if (last.point !== undefined) {
+      await staged.catchUp(last.point, () => {}, signal)
+      await staged.finish(lease.observed?.entry?.holder.term ?? 0, signal)
+    }
+    logRestored(log, last, last.history)
+    return last
+  } catch (error) {
+    // The predecessor can then come back at once.
+    await release(options, lease, signal).catch(() => undefined)
+    throw error
+  }
+}
+
+async function downloadBulk(
+  options: SuccessorOptions,
+  staged: StagedRestore,
+  first: Continued,
+  signal: AbortSignal,
+): Promise<Continued> {
+  const { clock, store, log, leaseMs } = options
+  for (let [found, pass] = [first, 1]; ; pass++) {
+    const { point } = found
+    if (point === undefined) return found
+    const beganMs = clock.monotonicMs()
+    await staged.catchUp(point, pass === 1 ? progressLog(options, point) : () => {}, signal)
+    const tookMs = clock.monotonicMs() - beganMs
+    const isUnleased = mayHaveUnleasedWriter(point, clock.wallMs())
+    if (!isUnleased && (tookMs < shortPassMs || pass >= maxPasses)) return found
+    if (isUnleased) await clock.sleep(Math.max(0, leaseMs - tookMs), signal)
+    found = await continuedPoint(store, options, 1, signal)
+    if (found.point === undefined || isSame(found.point.name, point.name)) return found
+    if (found.point.name.isLeased === true) continue
+    log.warn(
+      'waiting for an instance that writes to the backup and cannot hand over: stop it. It is ' +
+        'of release 0.3.0, or has no backup.restoreIfEmpty',
+      { point: found.point.timeText },
+    )
+  }
+}
+
+/** Nothing can stop a writer without a lease, so the successor waits until its points cease. */
+function mayHaveUnleasedWriter({ name }: RestorePoint, wallMs: number): boolean {
+  return name.isLeased !== true && wallMs - name.timeMs < longAgoMs
+}
+
+/** Resolves with the predecessor's last point, if it has released the lease with one. */
+async function takeLease(
+  options: SuccessorOptions,
+  lease: Lease,
+  term: number,
+  signal: AbortSignal,
+): Promise<ManifestName | undefined> {
+  const { log, mayAsk } = options
+  let hasLogged = false
+  lease.pursue({ kind: 'restore', term, mayAsk })
+  while (!lease.isHeld) {
+    const entry = lease.observed?.entry
+    if (entry?.kind === 'asked' && !hasLogged) {
+      const { leaseMs } = entry.holder
+      log.info('waiting for the previous instance to hand over, or for its lease', { leaseMs })
+      hasLogged = true
+    }
+    await nextUpdate(options, lease, signal)
+  }
+  lease.pursue({ kind: 'watch' })
+  const { takenFrom } = lease
+  if (takenFrom?.kind === 'asked') {
+    log.warn('the previous instance did not hand over: its writes since the last point are lost')
+  }
+  return takenFrom?.kind === 'released' ? takenFrom.point : undefined
+}
+
+async function release(
+  options: SuccessorOptions,
+  lease: Lease,
+  signal: AbortSignal,
+): Promise<void> {
+  lease.pursue({ kind: 'release', point: undefined })
+  while (lease.isHeld) await nextUpdate(options, lease, signal)
+}
+
+/** Rejects once the store has been failing for as long as a lease lasts, or for good. */
+async function nextUpdate(
+  { clock, leaseMs, updated }: SuccessorOptions,
+  lease: Lease,
+  signal: AbortSignal,
+): Promise<void> {
+  await updated.wait(undefined, signal)
+  if (lease.failure === undefined) return
+  const { error, sinceMs } = lease.failure
+  if (error.code === 'denied' || clock.monotonicMs() - sinceMs >= leaseMs) throw error
+}
+
+function isSame(a: ManifestName, b: ManifestName): boolean {
+  return a.term === b.term && a.round === b.round
+}

@@ -1,0 +1,36 @@
+// Keeps clients away from a single instance that does not hold the lease of its backup (LEASE-1).
+
+import { errorCodes } from '@klamm/protocol'
+import type { Connection, ResponseChunks } from '../network/connection.ts'
+import { notReadyResponse, type StartGateOptions } from './start-gate.ts'
+
+/** After `paused` the broker may serve again. After `handedOver`, another instance serves. */
+export type Refusal = 'paused' | 'handedOver'
+
+export interface ServingLease {
+  /** Whether this broker has the current data, and no other instance can be serving. */
+  readonly isValid: boolean
+  /** Undefined while the broker takes new requests. */
+  readonly refusal: Refusal | undefined
+}
+
+type Answer = StartGateOptions['answer']
+
+/** The error codes of ApiVersions with which Klamm's client is told. */
+const codes = { paused: errorCodes.FENCED_LEADER_EPOCH, handedOver: errorCodes.STALE_BROKER_EPOCH }
+
+export function whileLeased(lease: ServingLease | undefined, answer: Answer): Answer {
+  if (lease === undefined) return answer
+  const refuse = (connection: Connection, response: ResponseChunks): ResponseChunks => {
+    if (response === undefined) connection.reset('the broker does not hold the lease of its backup')
+    return response
+  }
+  return async (connection, frame) => {
+    if (connection.listener === 'peer') return await answer(connection, frame)
+    const { refusal } = lease
+    if (refusal !== undefined) return refuse(connection, notReadyResponse(frame, codes[refusal]))
+    const response = await answer(connection, frame)
+    // The process may have been frozen since the request began.
+    return lease.isValid ? response : refuse(connection, undefined)
+  }
+}

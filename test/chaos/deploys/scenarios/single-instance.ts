@@ -1,0 +1,20 @@
+// One instance whose disk does not last hands over through its backup. The first deploy overlaps.
+// The second is cancelled when its instance is ready, so the one before must serve again.
+
+import { join } from 'node:path'
+import { pathToFileURL } from 'node:url'
+import type { Platform } from '../platform.ts'
+
+export async function singleInstance(platform: Platform): Promise<void> {
+  platform.env = {
+    KLAMM_BROKER_JOIN: undefined,
+    KLAMM_BROKER_EXPECT: undefined,
+    KLAMM_BROKER_BACKUP_URL: pathToFileURL(join(platform.directory, 'backup')).href,
+    KLAMM_BROKER_BACKUP_RESTORE_IF_EMPTY: 'true',
+  }
+  const old = await platform.found(1)
+  const next = await platform.add(1)
+  await platform.remove(old)
+  await platform.remove(await platform.add(1))
+  await platform.whenReady(next)
+}
