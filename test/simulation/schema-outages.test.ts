@@ -38,6 +38,8 @@ const outages: Readonly<Record<string, Answer | 'refused'>> = {
 class ScriptedRegistry {
   readonly schemas = ['first', 'second'].map(doc => JSON.stringify(schemaNamed(doc)))
   outage: Answer | 'refused' | undefined
+  /** The id of a schema that clients may not read. */
+  forbidden: number | undefined
   requests = 0
   readonly #world: Simulation
 
@@ -63,6 +65,9 @@ class ScriptedRegistry {
 
   #answer(path: string, body: string): Answer {
     if (path.startsWith('/schemas/ids/')) {
+      if (Number.parseInt(path.slice(13), 10) === this.forbidden) {
+        return [403, { error_code: 40301, message: 'not allowed' }]
+      }
       const schema = this.schemas[Number(path.split('/')[3]) - 1]
       return schema ? [200, { schema }] : [404, { error_code: 40403, message: 'Schema not found' }]
     }
@@ -324,6 +329,30 @@ describe('a queue', () => {
       registry.outage = undefined
       expect(await result).toEqual({ n: 11 })
       await expectCounts(world, adding, {})
+    }),
+  )
+
+  test(
+    'runs other jobs while it may not read the schema of some, and those once it may',
+    onStore(async (kafka, world) => {
+      const registry = new ScriptedRegistry(world)
+      registry.forbidden = 2
+      const queue = await kafka.queue('orders', { data: registry.serde(), attempts: 1 })
+      const values = [record(2, 1), record(2, 2), record(1, 3), record(2, 4), record(1, 5)]
+      await kafka
+        .producer()
+        .send({ topic: queue.topic, messages: values.map(value => ({ value })) })
+      const seen: number[] = []
+      const events = eventsOf(queue.worker(({ data }) => void seen.push(data.n)))
+      await world.clock.sleep(900)
+      expect(seen).toEqual([3, 5])
+      expect(events[0]).toMatch(/^error: job .* is delayed.*not allowed/)
+      await world.clock.sleep(600_000)
+      expect(registry.requests).toBeLessThan(60)
+      registry.forbidden = undefined
+      await world.clock.sleep(61_000)
+      expect(seen.sort()).toEqual([1, 2, 3, 4, 5])
+      await expectCounts(world, queue, {})
     }),
   )
 

@@ -325,6 +325,8 @@ export type JobOutcome = { readonly claim: Claim } & (
       readonly is: 'released'
       /** The handler was never called, so the claim does not count towards rate limits. */
       readonly isUnstarted?: boolean | undefined
+      /** The job is delayed for this long, and others pass it. Brokers before 0.4.0 refuse it. */
+      readonly delayMs?: number | undefined
     }
   /** The job is waiting again as soon as one of `waits` has ended. */
   | { readonly is: 'suspended'; readonly waits: readonly StepWait[] }
@@ -388,6 +390,10 @@ export interface ClaimedJob extends JobPayload {
   readonly suspicion?: number | undefined
   readonly steps?: readonly JobStep[] | undefined
   readonly hasDependencies?: boolean | undefined
+  /** A failure would make the job a dead letter. Brokers before 0.4.0 do not tell. */
+  readonly isLastAttempt?: boolean | undefined
+  /** About how many groups took turns, if there were several in one of several partitions. */
+  readonly groups?: number | undefined
 }
 
 export interface ClaimJobsResult {
@@ -421,6 +427,8 @@ export interface JobDependency extends FlowLink {
   readonly isResultOmitted?: boolean | undefined
   /** The dependency has not completed, and never will. */
   readonly isDeleted?: boolean | undefined
+  /** The dependency has been retried since this end, when the job had started already. */
+  readonly isRetried?: boolean | undefined
   readonly error?: string | undefined
 }
 

@@ -170,7 +170,7 @@ export class Checkers implements Disposable {
   }
 
   #mayStay(model: Model, job: Job): boolean {
-    const { endings } = this.mail
+    const { endings, retries } = this.mail
     const isFar = job.at > this.#cluster.node(1).wallMs + farMs
     switch (job.state) {
       case 'waiting': {
@@ -186,7 +186,8 @@ export class Checkers implements Disposable {
         return [...job.dependencies].every(([id, { ending, isReopened }]) => {
           const last = endings.get(id)?.at(-1)
           const mayBeRetried = last?.state !== 'completed' && !last?.isDeleted
-          return ending || last === undefined || (isReopened && mayBeRetried)
+          const hasNoEnd = retries.get(id)?.at(-1) === endings.get(id)?.length
+          return hasNoEnd ? !ending : ending || (isReopened && mayBeRetried)
         })
       default:
         return isFinal(job.state)

@@ -111,11 +111,26 @@ export function dependencyChanged(model: Model, job: Job, ref: string, ending: E
       isDeleted === ending.isDeleted,
   )
   must('JOB-7', index >= 0, model, job.id, `has got an end of ${ref} twice, or without a cause`)
-  Object.assign(dependency, { ending, taken: index + 1, isReopened: false })
+  Object.assign(dependency, { ending, taken: index + 1, isReopened: false, isRetried: false })
   model.touched.add(job)
   if (job.state !== 'blocked') return
   if (ending.state !== 'completed' && !job.runsAfterFailure) model.finish(job, 'dead')
   else if ([...job.dependencies.values()].every(each => each.ending)) model.unblock(job)
+}
+
+/** A job that has never started must wait for the dependency again. */
+export function dependencyRetried(model: Model, job: Job, ref: string): void {
+  const dependency = job.dependencies.get(ref)
+  if (dependency?.ending === undefined) return
+  const isRetried = model.mail.retries.get(ref)?.some(count => count >= dependency.taken) === true
+  must('JOB-7', isRetried, model, job.id, `has lost the end of ${ref} without a retry`)
+  model.touched.add(job)
+  const isQueued = job.state === 'waiting' || (job.state === 'delayed' && !job.wasDue)
+  if (job.state === 'blocked' || (isQueued && job.start === 0)) {
+    dependency.ending = undefined
+    if (job.state === 'waiting') job.runAt = undefined
+    model.move(job, 'blocked')
+  } else dependency.isRetried = true
 }
 
 function start(model: Model, job: Job, worker: string): void {

@@ -132,9 +132,12 @@ function retry(model: Model, job: Job): boolean | typeof refused {
     if (job.state === 'completed' || end?.hasFailed) job.steps.delete(name)
   }
   for (const each of dependencies) {
-    if (job.runsAfterFailure || (each.ending?.state ?? 'completed') === 'completed') continue
-    Object.assign(each, { ending: undefined, isReopened: true })
+    const suffices = job.runsAfterFailure || (each.ending?.state ?? 'completed') === 'completed'
+    if (suffices && !each.isRetried) continue
+    Object.assign(each, { ending: undefined, isReopened: true, isRetried: false })
   }
+  const { retries, endings } = model.mail
+  retries.set(job.id, [...(retries.get(job.id) ?? []), endings.get(job.id)?.length ?? 0])
   Object.assign(job, { order: 0, attemptsMade: 0, isSuspect: false })
   Object.assign(job, { result: undefined, runAt: undefined })
   model.move(job, dependencies.every(({ ending }) => ending) ? 'waiting' : 'blocked')

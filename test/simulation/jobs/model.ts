@@ -37,6 +37,8 @@ export interface Dependency {
   taken: number
   /** Set when a retry has discarded a failure. */
   isReopened?: boolean
+  /** The dependency was retried after the job had started. */
+  isRetried?: boolean
 }
 
 export interface Job {
@@ -74,6 +76,8 @@ export class Mail {
   /** The jobs of flows and steps that must still arrive. */
   readonly linked = new Map<string, Place & Links & { readonly job: NewJob }>()
   readonly endings = new Map<string, Ending[]>()
+  /** For each retry of a job, the number of its endings before it. */
+  readonly retries = new Map<string, number[]>()
   /** How often a job with each id has died. */
   readonly deaths = new Map<string, number>()
 }

@@ -16,6 +16,7 @@ import { demand } from '../violation.ts'
 import type { Ending, Job, Model } from './model.ts'
 import {
   dependencyChanged,
+  dependencyRetried,
   type Evidence,
   jobAppeared,
   jobChanged,
@@ -147,11 +148,13 @@ export class StoreChecker implements Evidence {
     else if (this.#request !== undefined) return
     else if (key[0] === 'j') this.#jobChanged(numberIn(key))
     else if (key[0] === 'n' && key[9] === 'd' && value !== '') {
-      const { ref, state, result, isDeleted } = JSON.parse(value) as Partial<Ending> & {
+      const { ref, state, result, isDeleted, isRetried } = JSON.parse(value) as Partial<Ending> & {
         ref: string
+        isRetried?: boolean
       }
       const job = model.jobs.get(numberIn(key))
-      if (job && state) dependencyChanged(model, job, ref, { state, result, isDeleted })
+      if (job && (isRetried || !state)) dependencyRetried(model, job, ref)
+      else if (job && state) dependencyChanged(model, job, ref, { state, result, isDeleted })
     } else if (key[0] === 'i' && value === '') {
       const id = JSON.parse(key.slice(1)) as string
       const { window = 'finished', sinceMs = 0 } = model.reservations.get(id) ?? {}

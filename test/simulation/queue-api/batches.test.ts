@@ -1,5 +1,6 @@
 // Workers that take jobs in batches.
 
+import { UnrecoverableError } from '@klamm/client'
 import { expect, test } from 'vitest'
 import { aborted, eventsOf, expectCounts, jobs, onStore } from './world.ts'
 
@@ -62,6 +63,61 @@ test(
     await expectCounts(world, queue, { dead: 1 })
     expect(await queue.deadLetters.list()).toMatchObject([{ data: 2, attemptsMade: 3 }])
     expect(sizes).toEqual([5, 5, 1, 1, 1, 1, 1])
+  }),
+)
+
+test.each([
+  ['an UnrecoverableError', { attempts: 5 }, {}, new UnrecoverableError('bad row')],
+  ["an error in the queue's only attempt", { attempts: 1 }, {}, new Error('bad row')],
+  ["an error in the jobs' only attempt", { attempts: 5 }, { attempts: 1 }, new Error('bad row')],
+  ['a timeout in the only attempt', { attempts: 1 }, { timeout: 3_000 }, undefined],
+])('%s of a batch makes only the guilty job a dead letter', (_, options, opts, error) =>
+  onStore(async (kafka, world) => {
+    const queue = await kafka.queue<number>('rows', options)
+    await queue.addBulk(jobs(8, opts))
+    const batches: string[] = []
+    const worker = queue.batchWorker(
+      async (batch, { signal }) => {
+        batches.push(batch.map(({ data }) => data).join(''))
+        if (batch.length > 1) batch[0]?.complete(undefined)
+        await world.clock.sleep(1_000)
+        if (batch.some(({ data }) => data === 2)) throw error ?? (await aborted(signal))
+      },
+      { size: 8 },
+    )
+    const events = eventsOf(worker)
+    await world.until(() => events.length >= 8)
+    await expectCounts(world, queue, { dead: 1 })
+    expect(await queue.deadLetters.list()).toMatchObject([{ data: 2, attemptsMade: 1 }])
+    expect(batches).toEqual(['01234567', ...'1234567'])
+    expect(events.filter(event => !event.startsWith('completed'))).toHaveLength(1)
+  })(),
+)
+
+test(
+  'the jobs of a failed batch can be cancelled and given back while they wait to run alone',
+  onStore(async (kafka, world) => {
+    const queue = await kafka.queue<number>('rows', { attempts: 5 })
+    const added = await queue.addBulk(jobs(4))
+    const worker = queue.batchWorker(
+      async batch => {
+        if (batch.length > 1) throw new Error('bad row')
+        await world.clock.sleep(10_000)
+      },
+      { size: 4, maxWait: 1_000 },
+    )
+    worker.pause()
+    // The worker has read the earlier setting.
+    await world.clock.sleep(1_000)
+    await kafka.queue('rows', { attempts: 1 })
+    worker.resume()
+    const events = eventsOf(worker)
+    await world.clock.sleep(3_000)
+    await queue.cancel(added[1]?.id ?? '')
+    await world.clock.sleep(3_000)
+    await worker.close()
+    expect(events).toEqual(['cancelled 1', 'completed 0'])
+    expect(await queue.getWaiting()).toMatchObject([{ attemptsMade: 0 }, { attemptsMade: 0 }])
   }),
 )
 

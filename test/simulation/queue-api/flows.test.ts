@@ -1,6 +1,7 @@
 // Flows: jobs that depend on each other, across queues.
 
-import { bytes, type FlowJob, UnrecoverableError } from '@klamm/client'
+import { bytes, type FlowJob, type Kafka, UnrecoverableError } from '@klamm/client'
+import type { Simulation } from '@klamm/cluster/simulation'
 import { expect, test } from 'vitest'
 import { onStore } from './world.ts'
 
@@ -156,4 +157,85 @@ test(
     expect(ends.map(({ status }) => status)).toEqual(['fulfilled', 'rejected'])
     expect(await mail.getJobCounts()).toMatchObject({ waiting: 1 })
   }),
+)
+
+/** `a` and `b` run until the test ends them. The parent returns the states that it has seen. */
+async function cleanupFlow(kafka: Kafka, world: Simulation) {
+  const [parts, sums] = [await kafka.queue('parts', { partitions: 2 }), await kafka.queue('sums')]
+  const { jobs } = await kafka.addFlow([
+    { ref: 'a', queue: parts, opts: { attempts: 1 } },
+    { ref: 'b', queue: parts },
+    { ref: 'parent', queue: sums, dependsOn: ['a', 'b'], onDependencyFailure: 'run' },
+  ])
+  const running = new Map<string, PromiseWithResolvers<void>>()
+  parts.worker(
+    ({ name }) => {
+      const end = Promise.withResolvers<void>()
+      running.set(name, end)
+      return end.promise
+    },
+    { concurrency: 2 },
+  )
+  const end = async (name: string, how: 'resolve' | 'reject') => {
+    await world.until(() => running.has(name))
+    running.get(name)?.[how]()
+    running.delete(name)
+    await world.clock.sleep(1_000)
+  }
+  const retry = async (name: 'a' | 'parent') => {
+    expect(await (name === 'a' ? parts : sums).retry(jobs[name].id)).toBe(true)
+    await world.clock.sleep(1_000)
+  }
+  const work = () => sums.worker(async job => (await job.dependencies()).a?.state)
+  return { parts, jobs, end, retry, work, parent: () => sums.getJob(jobs.parent.id) }
+}
+
+test.each(['completes', 'dies again', 'is cancelled'] as const)(
+  'a job that runs after failures waits for a dependency that is retried and %s',
+  how =>
+    onStore(async (kafka, world) => {
+      const { parts, jobs, end, retry, work, parent } = await cleanupFlow(kafka, world)
+      work()
+      await end('a', 'reject')
+      await retry('a')
+      await end('b', 'resolve')
+      expect(await parent()).toMatchObject({ state: 'blocked' })
+      if (how === 'is cancelled') await parts.cancel(jobs.a.id)
+      else await end('a', how === 'completes' ? 'resolve' : 'reject')
+      const seen = { completes: 'completed', 'dies again': 'dead', 'is cancelled': 'cancelled' }
+      expect(await jobs.parent.waitUntilFinished()).toBe(seen[how])
+    }, 3)(),
+)
+
+test(
+  'a job that has not started is blocked again by the retry of a dependency',
+  onStore(async (kafka, world) => {
+    const { jobs, end, retry, work, parent } = await cleanupFlow(kafka, world)
+    await end('a', 'reject')
+    await end('b', 'resolve')
+    expect(await parent()).toMatchObject({ state: 'waiting' })
+    await retry('a')
+    work()
+    await world.clock.sleep(1_000)
+    expect(await parent()).toMatchObject({ state: 'blocked' })
+    await end('a', 'resolve')
+    expect(await jobs.parent.waitUntilFinished()).toBe('completed')
+  }),
+)
+
+test.each(['runs', 'has ended'])(
+  'the retry of a completed job gets the new end of a dependency whose retry %s',
+  when =>
+    onStore(async (kafka, world) => {
+      const { end, retry, work, parent } = await cleanupFlow(kafka, world)
+      work()
+      await end('a', 'reject')
+      await end('b', 'resolve')
+      await retry('a')
+      expect(await parent()).toMatchObject({ state: 'completed', result: 'dead' })
+      if (when === 'has ended') await end('a', 'resolve')
+      await retry('parent')
+      if (when === 'runs') await end('a', 'resolve')
+      expect(await parent()).toMatchObject({ state: 'completed', result: 'completed' })
+    })(),
 )

@@ -79,3 +79,27 @@ test(
     )
   }),
 )
+
+test.each([
+  { workers: 1, concurrency: 1, handlerMs: 10 },
+  { workers: 1, concurrency: 8, handlerMs: 0 },
+  { workers: 3, concurrency: 4, handlerMs: 50 },
+])('nine tenants in four partitions get about equal turns: %o', ({ workers, ...each }) =>
+  onStore(async (kafka, world) => {
+    const queue = await kafka.queue<number>('mail', { partitions: 4 })
+    const turns = new Map(Array.from({ length: 9 }, (_, i) => [`tenant-${i}`, 0]))
+    for (const group of turns.keys()) await queue.addBulk(jobs(120, { group }))
+    let total = 0
+    for (let i = 0; i < workers; i++) {
+      queue.worker(
+        async ({ group = '' }) => {
+          if (total++ < 360) turns.set(group, (turns.get(group) ?? 0) + 1)
+          if (each.handlerMs > 0) await world.clock.sleep(each.handlerMs)
+        },
+        { concurrency: each.concurrency },
+      )
+    }
+    await world.until(() => total >= 360)
+    expect([...turns].filter(([, count]) => Math.abs(count - 40) > 6)).toEqual([])
+  }, 3)(),
+)

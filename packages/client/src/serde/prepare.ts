@@ -53,6 +53,11 @@ export function isOutage(error: unknown): error is KafkaError {
   return KafkaError.is(error) && error.code === 'ERR_SERIALIZATION' && error.retriable
 }
 
+/** Whether the serde was refused what this record needs, which says nothing about other records. */
+export function isForbidden({ cause }: KafkaError): boolean {
+  return (cause as { readonly status?: unknown } | null | undefined)?.status === 403
+}
+
 export interface Patience {
   readonly signal: AbortSignal
   /** Called for each failure that will be retried. */

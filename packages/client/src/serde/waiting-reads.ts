@@ -10,6 +10,8 @@ export interface ReadsOwner<T> {
   prepare(item: T): Preparing
   /** The item can be deserialized now, unless there is a `failure`, which is permanent. */
   pass(item: T, failure: KafkaError | undefined): void
+  /** Returns true if the owner has taken an item that cannot be prepared yet, so others go on. */
+  setAside?(item: T, error: KafkaError): boolean
   /** The first item cannot be prepared yet. The owner may take the items and give them back. */
   onOutage(error: KafkaError): void
   /** Items have passed, or the wait has ended. */
@@ -69,7 +71,9 @@ export class WaitingReads<T> implements Disposable {
     const hasEnded = (): boolean => ends.signal.aborted || ends.closed.aborted
     const failure = await preparing.then(ignore, (error: KafkaError) => error)
     if (hasEnded()) return
-    if (isOutage(failure)) {
+    if (isOutage(failure) && this.#items[0] === item && this.#owner.setAside?.(item, failure)) {
+      this.#items.shift()
+    } else if (isOutage(failure)) {
       this.#owner.onOutage(failure)
       await pause(env.clock, this.#backoff.failed(), ends).catch(ignore)
       if (hasEnded()) return

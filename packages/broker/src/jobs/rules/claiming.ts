@@ -21,6 +21,7 @@ import type { Group, Store } from '../state/store.ts'
 import { dueAt } from '../state/timers.ts'
 import type { Worker } from '../state/workers.ts'
 import { digitCount, end, numberAt } from '../table/core/key-parts.ts'
+import { attemptsOf } from './retries.ts'
 import { stepsOf } from './steps.ts'
 
 /** A response may exceed this by one job. */
@@ -39,6 +40,8 @@ interface Claiming {
   length: number
   /** See `maxSkipped`. */
   skipped: number
+  /** See `ClaimedJob.groups`. */
+  groups?: number | undefined
 }
 
 /** Why no job may start now, whatever its group. */
@@ -80,6 +83,9 @@ export function claimJobs(
     if (first === undefined) break
     const group = openGroup(store, JSON.parse(first[1]) as string)
     const before = claiming.jobs.length
+    // A group that has left the rotation out of turn is counted until its place comes up.
+    const isShared = second !== undefined && rules.partitionCount > 1
+    claiming.groups = isShared ? meta.turn - group.turn + 1 : undefined
     // A change of the rules reaches the groups in the rotation only gradually.
     if (groupHeldBy(store, group) !== undefined) settleGroup(store, group)
     else takeTurn(store, claiming, group, second === undefined ? claiming.room : 1)
@@ -158,7 +164,7 @@ function startJob(store: Store, claiming: Claiming, group: Group, number: number
   countStart(group.starts, rateOf(store, group), nowMs)
   store.workers.claimed(worker, [number, job.start], suspicion)
   moveJob(store, job, 'active')
-  jobs.push(claimedJobOf(store, job))
+  jobs.push(claimedJobOf(store, job, claiming.groups))
   claiming.length += job.length
   claiming.room = isAlone || claiming.length >= maxResponseLength ? 0 : claiming.room - 1
   return true
@@ -171,7 +177,7 @@ export function undoStart(store: Store, job: Job): void {
   uncountStart(group.starts, rateOf(store, group), job.startedAt)
 }
 
-function claimedJobOf(store: Store, job: Job): ClaimedJob {
+function claimedJobOf(store: Store, job: Job, groups?: number): ClaimedJob {
   const { data, key, headers } = payloadOf(store, job)
   return {
     claim: [job.number, job.start],
@@ -186,5 +192,7 @@ function claimedJobOf(store: Store, job: Job): ClaimedJob {
     suspicion: job.suspicion || undefined,
     steps: stepsOf(store, job),
     hasDependencies: job.extras?.pending === undefined ? undefined : true,
+    isLastAttempt: job.attemptsMade + 1 >= attemptsOf(store, job) || undefined,
+    groups,
   }
 }

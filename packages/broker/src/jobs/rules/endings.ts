@@ -120,6 +120,6 @@ function report(store: Store, job: Job, ending: Ending, tellsWatchers = true): v
   postEnding(store, id, { ...extras, dependents: dependentsOf(store, job) }, ending)
 }
 
-function dependentsOf({ rows }: Store, job: Job): FlowLink[] | undefined {
+export function dependentsOf({ rows }: Store, job: Job): FlowLink[] | undefined {
   return rows.read<FlowLink[]>(detailKey(job.number, 'dependents'))
 }

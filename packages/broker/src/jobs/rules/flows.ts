@@ -19,7 +19,7 @@ import type { Store } from '../state/store.ts'
 import { setTimer } from '../state/timers.ts'
 import { quoted } from '../table/core/key-parts.ts'
 import { newJob, sizeRefusal } from './adding.ts'
-import { killJob } from './endings.ts'
+import { dependentsOf, killJob } from './endings.ts'
 
 /**
  * How long the end of a dependency is kept for a job that is not here. The job may have been
@@ -108,8 +108,8 @@ export function dependencyEnded(store: Store, id: string, ref: string, ending: E
   }
   const key = dependencyKey(job, ref)
   const before = rows.read<JobDependency>(key)
-  // A dependency that is retried ends again. A dead or cancelled job needs its end for a retry.
-  if (before === undefined || job.state === 'completed') return
+  // A dependency that is retried ends again. A finished job needs that end for its own retry.
+  if (before === undefined) return
   const { topic, partition } = before
   const { length } = job
   const fits = ending.result === undefined || length + ending.result.length <= maxDependentLength
@@ -134,6 +134,40 @@ export function dependencyEnded(store: Store, id: string, ref: string, ending: E
   }
 }
 
+/** Tells the dependents of a job that has been retried. */
+export function reportRetry(store: Store, job: Job): void {
+  const ref = job.extras?.flow?.ref
+  if (ref === undefined || !store.rules.reportsRetries) return
+  for (const each of dependentsOf(store, job) ?? []) {
+    post(store, each, { kind: 'retried', id: each.id, ref })
+  }
+}
+
+/** The job `id` waits for the next end of `ref`: now, or at its own retry if it has started. */
+export function dependencyRetried(store: Store, id: string, ref: string): void {
+  const { rows } = store
+  const job = findDependent(store, id)
+  if (job === undefined) {
+    rows.delete(kinds.early + quoted(id) + quoted(ref))
+    return
+  }
+  const key = dependencyKey(job, ref)
+  const before = rows.read<JobDependency>(key)
+  if (before?.state === undefined) return
+  const { state, length } = job
+  const isQueued = state === 'waiting' || (state === 'delayed' && !job.hasRecord)
+  if (state === 'blocked' || (isQueued && job.start === 0)) {
+    const extras = extrasOf(job)
+    writeDetail(rows, job, key, withoutEnd(before))
+    extras.pending = (extras.pending ?? 0) + 1
+    moveJob(store, job, 'blocked', state === 'blocked' ? job.at : store.nowMs)
+  } else {
+    writeDetail(rows, job, key, { ...before, isRetried: true })
+    lengthChanged(store, job, length)
+    saveJob(store, job)
+  }
+}
+
 /** Handles the timer of an end whose dependent has never arrived. */
 export function expireEarlyEnding({ rows }: Store, key: string): void {
   assert(key[0] === kinds.early, 'the key must be that of an early end')
@@ -148,8 +182,8 @@ export function deletedDependency({ rows }: Store, { number, extras }: Job): str
 }
 
 /**
- * Prepares a finished job for a retry: it waits again for the dependencies that have failed or not
- * ended. Returns how many those are.
+ * Prepares a finished job for a retry: it waits again for the dependencies that have failed, have
+ * not ended or are being retried. Returns how many those are.
  */
 export function reopenDependencies({ rows }: Store, job: Job): number {
   assert(isFinal(job.state), 'only a finished job may wait for a dependency again')
@@ -157,12 +191,17 @@ export function reopenDependencies({ rows }: Store, job: Job): number {
   if (extras?.pending === undefined) return 0
   extras.pending = 0
   for (const each of rows.readAll<JobDependency>(detailKey(job.number, 'dependency'))) {
-    const { ref, topic, partition, id, state } = each
-    if (state === 'completed' || (state !== undefined && extras.runsAfterFailure)) continue
-    writeDetail(rows, job, dependencyKey(job, ref), { ref, topic, partition, id })
+    const { ref, state, isRetried } = each
+    const suffices = state === 'completed' || (state !== undefined && extras.runsAfterFailure)
+    if (suffices && !isRetried) continue
+    writeDetail(rows, job, dependencyKey(job, ref), withoutEnd(each))
     extras.pending += 1
   }
   return extras.pending
+}
+
+function withoutEnd({ ref, topic, partition, id }: JobDependency): FlowLink {
+  return { ref, topic, partition, id }
 }
 
 function dependencyKey({ number }: Job, ref: string): string {

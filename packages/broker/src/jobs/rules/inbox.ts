@@ -4,7 +4,7 @@ import { kinds } from '../state/keys.ts'
 import { delivered, type Message, messagesFor, type Outgoing, postEnding } from '../state/outbox.ts'
 import { commitLength, hasRoom, type Store } from '../state/store.ts'
 import { quoted } from '../table/core/key-parts.ts'
-import { addLinkedJob, dependencyEnded } from './flows.ts'
+import { addLinkedJob, dependencyEnded, dependencyRetried } from './flows.ts'
 import { childEnded } from './steps.ts'
 
 /** A source sends its messages in order, and repeats them until it learns that they arrived. */
@@ -43,5 +43,6 @@ function apply(store: Store, text: string): void {
   if (message.kind === 'job') addLinkedJob(store, message.job, message.links)
   else if (message.kind === 'bullmq') store.kind.receive(store, message.message)
   else if (message.kind === 'child') childEnded(store, message)
+  else if (message.kind === 'retried') dependencyRetried(store, message.id, message.ref)
   else dependencyEnded(store, message.id, message.ref, message.end)
 }

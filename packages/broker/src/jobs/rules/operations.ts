@@ -14,7 +14,7 @@ import { hasRoom, type Store } from '../state/store.ts'
 import { quoted } from '../table/core/key-parts.ts'
 import { addJob, sizeRefusal } from './adding.ts'
 import { cancelJob, deleteJob } from './endings.ts'
-import { addFlow, deletedDependency, reopenDependencies } from './flows.ts'
+import { addFlow, deletedDependency, reopenDependencies, reportRetry } from './flows.ts'
 import { receive } from './inbox.ts'
 import { claimedJob } from './outcomes.ts'
 import { addLogLine, setProgress } from './progress.ts'
@@ -149,6 +149,7 @@ function retryJob(store: Store, job: Job): Result<'retry'> {
   Object.assign(job, { at: store.nowMs, sequence: 0, attemptsMade: 0, suspicion: 0 })
   job.timestamp = Math.min(job.hasRecord ? job.timestamp : job.addedAt, store.nowMs)
   listJob(store, job)
+  reportRetry(store, job)
   return true
 }
 

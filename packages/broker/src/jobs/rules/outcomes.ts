@@ -18,7 +18,7 @@ import type { Worker } from '../state/workers.ts'
 import { digits, numberAt } from '../table/core/key-parts.ts'
 import { undoStart } from './claiming.ts'
 import { completeJob, type JobError, killJob, setError } from './endings.ts'
-import { attemptsOf, backOff } from './retries.ts'
+import { attemptsOf, backOff, postpone } from './retries.ts'
 import { suspendJob, waitsRefusal } from './steps.ts'
 
 /** The job, if the claim is its current one. */
@@ -42,7 +42,8 @@ export function applyOutcome(
   job.settled = start
   if (outcome.is === 'released') {
     if (outcome.isUnstarted === true) undoStart(store, job)
-    moveJob(store, job, 'waiting')
+    if (outcome.delayMs === undefined) moveJob(store, job, 'waiting')
+    else postpone(store, job, outcome.delayMs)
     return job.state
   }
   if (outcome.is === 'failed') {

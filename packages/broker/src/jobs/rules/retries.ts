@@ -2,7 +2,8 @@
 // override the queue's.
 
 import { retryDelayMs } from '../../retry/core/retry-delay.ts'
-import { extrasOf, type Job } from '../state/job.ts'
+import { isOrderKey } from '../state/groups.ts'
+import { extrasOf, groupOf, type Job } from '../state/job.ts'
 import { moveJob } from '../state/states.ts'
 import type { Store } from '../state/store.ts'
 
@@ -19,4 +20,11 @@ export function backOff(store: Store, job: Job): void {
   extrasOf(job).backoffMs = delayMs
   if (delayMs > 0) moveJob(store, job, 'delayed', store.nowMs + delayMs)
   else moveJob(store, job, 'waiting')
+}
+
+/** Delays a job that its worker cannot start. Then it waits behind the others, or holds its key. */
+export function postpone(store: Store, job: Job, delayMs: number): void {
+  if (!isOrderKey(store, groupOf(job))) job.sequence = 0
+  extrasOf(job).backoffMs = delayMs
+  moveJob(store, job, 'delayed', store.nowMs + delayMs)
 }

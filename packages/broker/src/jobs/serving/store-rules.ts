@@ -7,6 +7,7 @@ import { shareGroupConfig } from '../../config/share-group-config.ts'
 import { numberOf } from '../../config/topic-config.ts'
 import { type TickAfter, ticksOf } from '../../cron/cron.ts'
 import type { MetadataImage } from '../../metadata/index.ts'
+import { dependencyRetriesLevel, klammVersion } from '../../metadata/records/features.ts'
 import type { Partition } from '../../partition/partition.ts'
 import { never } from '../state/job.ts'
 import type { StoreRules } from '../state/store.ts'
@@ -56,6 +57,7 @@ export function storeRules(
     deadLetterTopic: dead,
     maxRecordBytes: config.maxMessageBytes,
     partitionCount: count,
+    reportsRetries: image.featureLevel(klammVersion) >= dependencyRetriesLevel,
   }
 }
 

@@ -28,6 +28,8 @@ export type Message =
   | { readonly kind: 'job'; readonly job: NewJob; readonly links: Links }
   /** The dependency `ref` of the job `id` has ended. */
   | { readonly kind: 'dependency'; readonly id: string; readonly ref: string; readonly end: Ending }
+  /** The dependency `ref` of the job `id` has been retried, so it will end again. */
+  | { readonly kind: 'retried'; readonly id: string; readonly ref: string }
   /** The job `id`, which a step has invoked, has ended. */
   | { readonly kind: 'child'; readonly parent: Parent; readonly id: string; readonly end: Ending }
 

@@ -42,6 +42,8 @@ export interface StoreRules {
   /** The topic's `max.message.bytes`. */
   readonly maxRecordBytes: number
   readonly partitionCount: number
+  /** Whether all brokers know the message `retried`. */
+  readonly reportsRetries: boolean
 }
 
 /** A group of jobs. It is stored as JSON, while it has jobs, recent starts or rules. */

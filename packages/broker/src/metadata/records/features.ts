@@ -41,6 +41,9 @@ export const journalLevel = 4
 /** The minimum `klammVersion` level at which the controller stores whose clock is wrong. */
 export const clockSkewLevel = 5
 
+/** The minimum `klammVersion` level at which a job store tells dependents of a job's retry. */
+export const dependencyRetriesLevel = 5
+
 /** The minimum `klammVersion` level for repairs of a backup, and for incomplete restore points. */
 export const backupRepairLevel = 5
 

@@ -111,6 +111,11 @@ export class ClaimSession implements Disposable {
     return this.#canSend && (!this.#isDry || this.#reported.length > 0)
   }
 
+  /** Whether the partition had fewer jobs than the last request asked for. */
+  get isDry(): boolean {
+    return this.#isDry
+  }
+
   get hasOutcomes(): boolean {
     return this.#reported.length > 0 || (this.#current?.reported.length ?? 0) > 0
   }

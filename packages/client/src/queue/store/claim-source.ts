@@ -1,6 +1,7 @@
 // The jobs of one worker, from a job store: shares the worker's free slots among the partitions.
 
 import { once, type Timer } from '@klamm/base/env'
+import { jobLimits } from '@klamm/protocol/jobs'
 import { within } from '../../network/with-timeout.ts'
 import { minBrokerCloseMs } from '../../share/core/limits.ts'
 import { randomId } from '../records.ts'
@@ -8,6 +9,7 @@ import { attemptsOf } from '../settings.ts'
 import { readableConfigs } from '../stored-queue.ts'
 import type { JobSource, WorkerParts } from '../worker/job-source.ts'
 import { type ClaimOwner, ClaimSession } from './claim-session.ts'
+import { PartitionTurns } from './partition-turns.ts'
 import { Slots } from './slots.ts'
 import type { Store } from './store.ts'
 import type { StoreHost } from './store-queue.ts'
@@ -19,8 +21,7 @@ export class ClaimSource<Data, Result> implements JobSource {
   readonly #owner: ClaimOwner
   readonly #sessions: ClaimSession[] = []
   readonly #stopped = Promise.withResolvers<void>()
-  /** The partition that is next to get a free slot. */
-  #turn = 0
+  readonly #turns = new PartitionTurns()
   #pump: Timer | undefined
   #state: 'new' | 'running' | 'stopped' = 'new'
   #subscription: Disposable | undefined
@@ -39,6 +40,9 @@ export class ClaimSource<Data, Result> implements JobSource {
       maxSuspicion: () => this.#slots.suspects.maxSuspicion,
       onJobs: jobs => {
         worker.onReady()
+        for (const { session, job } of jobs) {
+          if (!session.isDry) this.#turns.claimed(session.partition, job.groups)
+        }
         this.#slots.add(jobs)
       },
       wantsSkipped: () => worker.events.has('cancelled'),
@@ -125,16 +129,21 @@ export class ClaimSource<Data, Result> implements JobSource {
       sessions[0]?.update(free)
       return
     }
-    const inTurn = [...sessions.slice(this.#turn), ...sessions.slice(0, this.#turn)]
-    const eager = inTurn.filter(session => session.isEager)
-    const others = inTurn.filter(session => !session.isEager)
-    let left = Math.max(0, free - sessions.reduce((sum, { reserved }) => sum + reserved, 0))
-    eager.forEach((session, i) => {
-      const ask = Math.ceil(left / (eager.length - i))
-      left -= ask
-      if (ask > 0) this.#turn = (session.partition + 1) % sessions.length
-      session.update(ask)
-    })
+    // While a partition's request is under way, another one may fill all slots.
+    const capacity = this.#slots.concurrency * (this.#worker.batching?.size ?? 1)
+    for (const { partition, isDry } of sessions) {
+      this.#turns.limitArrears(partition, isDry ? 0 : capacity)
+    }
+    const eager = sessions.filter(session => session.isEager)
+    const others = sessions.filter(session => !session.isEager)
+    const coming = sessions.map(({ reserved }) => reserved)
+    const left = Math.max(0, free - coming.reduce((sum, jobs) => sum + jobs, 0))
+    const asks = this.#turns.divide(
+      Math.min(left, eager.length * jobLimits.items),
+      eager.map(({ partition }) => partition),
+      coming,
+    )
+    for (const [i, session] of eager.entries()) session.update(asks[i] ?? 0)
     for (const session of others) session.update(isHeld ? 0 : Math.max(1, free))
   }
 

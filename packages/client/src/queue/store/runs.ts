@@ -8,6 +8,7 @@ import type { BatchJob, Job } from '../types.ts'
 import { JobRun, type RunEnd, type Runner } from '../worker/job-run.ts'
 import type { Batching } from '../worker/job-source.ts'
 import type { Attempt, AttemptContext } from './attempt.ts'
+import type { HeldJob } from './claim-session.ts'
 import { bytesOf } from './job-format.ts'
 
 export interface PreparedRun<Data, Result> {
@@ -47,12 +48,16 @@ export function singleRun<Data, Result>(
   return { run, start }
 }
 
-/** The batch is aborted when it loses a claim, or when all its jobs are cancelled. */
+/**
+ * The batch is aborted when it loses a claim, or when all its jobs are cancelled. If a batch of
+ * several fails, `spares` is asked for each job, and returns true if the failure must not end it.
+ */
 export function batchRun<Data, Result>(
   context: AttemptContext<Data, Result>,
   { handler }: Batching<Data, Result>,
   attempts: readonly Attempt<Data, Result>[],
   onEnd: Ended<Data, Result>,
+  spares: (held: HeldJob, error: Error) => boolean,
 ): PreparedRun<Data, Result> {
   const { store, worker } = context
   const ends: (RunEnd<Result> | undefined)[] = []
@@ -73,7 +78,9 @@ export function batchRun<Data, Result>(
   const settings = { clock: store.context.core.env.clock, timeoutMs, steps: () => first.steps }
   let trace: Trace | undefined
   const run: JobRun<Data, Result> = new JobRun(first.job as Job<Data>, settings, end => {
+    const isShared = attempts.length > 1 && (end.type === 'threw' || end.type === 'timeout')
     attempts.forEach((attempt, i) => {
+      if (isShared && ends[i] === undefined && spares(attempt.held, end.error)) return
       const isInnocent = end.type === 'lockLost' && attempt.held.revoked === undefined
       attempt.end(ends[i] ?? (isInnocent ? { type: 'closing', error: end.error } : end))
     })

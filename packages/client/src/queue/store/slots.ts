@@ -2,16 +2,19 @@
 // no slot soon is released to other workers.
 
 import type { Clock, Timer } from '@klamm/base/env'
+import type { ClaimedJob } from '@klamm/protocol/jobs'
 import { suspicions } from '@klamm/protocol/suspicion'
 import type { KafkaError } from '../../errors.ts'
 import { WaitingReads } from '../../serde/waiting-reads.ts'
 import { aloneDelayMs, maxSurplusWaitMs } from '../../share/core/limits.ts'
-import { workerClosedError } from '../errors.ts'
+import { isUnrecoverable, workerClosedError } from '../errors.ts'
 import { prepareJob, preparesJobs } from '../preparing.ts'
+import { errorFields } from '../thrown.ts'
 import type { JobRun } from '../worker/job-run.ts'
 import type { WorkerParts } from '../worker/job-source.ts'
 import { Attempt, type AttemptContext } from './attempt.ts'
 import type { HeldJob } from './claim-session.ts'
+import { ForbiddenJobs } from './forbidden-jobs.ts'
 import { bytesOf } from './job-format.ts'
 import { batchRun, singleRun } from './runs.ts'
 import type { Store } from './store.ts'
@@ -36,6 +39,11 @@ export class Slots<Data, Result> {
   /** The slots that only a terminated thread still occupies. */
   #blocked = 0
   #waiting: HeldJob[] = []
+  /**
+   * The jobs of failed batches that would have become dead letters. Each runs in a batch of its
+   * own. They keep their claims, because another worker would put them in a batch again.
+   */
+  readonly #spared: HeldJob[] = []
   #isBatchDue = false
   #batchTimer: Timer | undefined
   #surplusTimer: Timer | undefined
@@ -71,7 +79,7 @@ export class Slots<Data, Result> {
   get free(): number {
     const size = this.#context.worker.batching?.size ?? 1
     if (this.isHeld || this.#unprepared?.isBusy === true) return 0
-    return Math.max(0, this.#freeSlots * size - this.#waiting.length)
+    return Math.max(0, (this.#freeSlots - this.#spared.length) * size - this.#waiting.length)
   }
 
   get #freeSlots(): number {
@@ -87,12 +95,16 @@ export class Slots<Data, Result> {
   }
 
   start(): void {
+    while (this.#spared.length > 0 && this.#freeSlots > 0 && !this.isHeld) {
+      this.#run(this.#spared.splice(0, 1))
+    }
     while (this.#waiting.length > 0 && this.#freeSlots > 0 && !this.isHeld) {
       const jobs = this.#take()
       if (jobs === undefined) break
       this.#run(jobs)
     }
     if (this.isHeld) {
+      for (const held of this.#spared.splice(0)) if (!held.revoked) release(held, false)
       this.#releaseWaiting()
       this.#releaseUnprepared()
     }
@@ -133,12 +145,14 @@ export class Slots<Data, Result> {
 
   #waitingReads(): WaitingReads<HeldJob> {
     const { store, worker } = this.#context
+    const forbidden = new ForbiddenJobs(this.#clock, worker.onError)
     return new WaitingReads(store.context.core, {
       prepare: ({ job }) => prepareJob(store.format, bytesOf(job.data)),
       pass: (held, failure) => {
         held.data = decodedNow(store, held, failure)
         this.#enqueue(held)
       },
+      setAside: (held, error) => forbidden.postpone(held, error),
       onOutage: error => {
         // Another worker may be able to run the jobs, and no claim can be lost meanwhile.
         this.#releaseUnprepared()
@@ -176,9 +190,21 @@ export class Slots<Data, Result> {
     return this.#waiting.splice(0, batching.size)
   }
 
-  #mustRunSingly({ job: { suspicion, attemptsMade, rules } }: HeldJob): boolean {
-    if (suspicion === suspicions.alone) return true
-    return attemptsMade > 0 && attemptsMade + 1 >= (rules?.attempts ?? this.queueAttempts)
+  #mustRunSingly({ job }: HeldJob): boolean {
+    return job.suspicion === suspicions.alone || (job.attemptsMade > 0 && this.#mayBeLast(job))
+  }
+
+  #mayBeLast({ isLastAttempt, attemptsMade, rules }: ClaimedJob): boolean {
+    return isLastAttempt ?? attemptsMade + 1 >= (rules?.attempts ?? this.queueAttempts)
+  }
+
+  readonly #spare = (held: HeldJob, error: Error): boolean => {
+    const isFinal = this.#mayBeLast(held.job) || isUnrecoverable(errorFields(error))
+    if (!isFinal || held.revoked !== undefined) return false
+    held.holder = undefined
+    this.#spared.push(held)
+    this.#context.onSettled(held)
+    return true
   }
 
   #run(jobs: readonly HeldJob[]): void {
@@ -197,7 +223,7 @@ export class Slots<Data, Result> {
     if (first === undefined) return
     const { batching } = context.worker
     const { run, start } = batching
-      ? batchRun(context, batching, attempts, this.#onEnd)
+      ? batchRun(context, batching, attempts, this.#onEnd, this.#spare)
       : singleRun(context, first, this.#onEnd)
     this.#runs.add(run)
     if (first.held.job.suspicion !== suspicions.alone) start()
@@ -248,6 +274,6 @@ function decodedNow(
   }
 }
 
-function release(held: HeldJob): void {
-  held.session.report(held, { claim: held.job.claim, is: 'released', isUnstarted: true })
+function release(held: HeldJob, isUnstarted = true): void {
+  held.session.report(held, { claim: held.job.claim, is: 'released', isUnstarted })
 }

@@ -105,7 +105,8 @@ function adopt(store: Store, job: Job, given: NewBullmqJob, place: Place): strin
     })
     if (!place.isAttached) tellParent(store, child, 'attached')
     const value = job.state === 'completed' ? (resultOf(store, job) ?? '') : undefined
-    if (value !== undefined) tellParent(store, child, 'completed', { value, now })
+    const isAdopted = place.isAttached
+    if (value !== undefined) tellParent(store, child, 'completed', { value, now, isAdopted })
   }
   emit(store, 'duplicated', job.id)
   return job.id

@@ -45,7 +45,7 @@ export function childChanged(store: Store, message: ChildMessage): void {
 }
 
 /** Returns true if the parent was waiting for the child, and is not any more. */
-function record(store: Store, parent: Job, { child, change }: ChildMessage): boolean {
+function record(store: Store, parent: Job, { child, change, isAdopted }: ChildMessage): boolean {
   const take = (set: ChildSet): boolean => takeChild(store, parent, set, child)
   if (
     change === 'attached' ||
@@ -60,7 +60,13 @@ function record(store: Store, parent: Job, { child, change }: ChildMessage): boo
   if (change === 'completed') addChild(store, parent, 'processed', child)
   else if (change === 'fail') addChild(store, parent, 'failed', child)
   else if (change === 'continue' || change === 'ignore') addChild(store, parent, 'ignored', child)
-  return change !== 'refused'
+  if (parent.state !== 'blocked') return change !== 'refused'
+  // On Redis a flow is one step, and one with a refused child leaves the parent to the next child
+  // that ends. Here the refusal comes from another queue, and may arrive after that end.
+  const fields = fieldsOf(parent)
+  if (change === 'refused') fields.hasRefusedChild = true
+  else if (!isAdopted) fields.hasEndedChild = true
+  return fields.hasEndedChild === true || !fields.hasRefusedChild
 }
 
 function react(store: Store, parent: Job, { child, change, now }: ChildMessage): void {
@@ -80,6 +86,8 @@ function react(store: Store, parent: Job, { child, change, now }: ChildMessage):
     return
   }
   unlistJob(store, parent)
+  fields.hasRefusedChild = undefined
+  fields.hasEndedChild = undefined
   if (fields.delay > 0) putDelayed(store, parent, now, fields.delay)
   else putWaiting(store, parent, !parent.rules?.priority, 'waiting-children')
 }

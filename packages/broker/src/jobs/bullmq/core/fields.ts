@@ -47,6 +47,9 @@ export interface BullmqFields {
   parent?: BullmqParent | undefined
   /** The number of its `child` rows in each set. */
   children?: Record<ChildSet, number> | undefined
+  /** While it waits for children: one was refused, and one has ended since the flow was added. */
+  hasRefusedChild?: boolean | undefined
+  hasEndedChild?: boolean | undefined
   /** The log lines before this one are deleted. */
   firstLog?: number | undefined
   /** Set once the job has a row with its progress or a failure. */
@@ -101,6 +104,8 @@ export interface ChildMessage {
   readonly parent: string
   readonly child: BullmqChild
   readonly change: ChildChange
+  /** The child had completed before its flow was added. */
+  readonly isAdopted?: boolean | undefined
   readonly now: number
 }
 

@@ -77,15 +77,21 @@ export function postMessage(store: Store, topic: string, message: BullmqMessage)
   pendingOf(store).topics.add(topic)
 }
 
+interface ChildDetails {
+  readonly value?: string | undefined
+  readonly now?: number
+  readonly isAdopted?: boolean | undefined
+}
+
 export function tellParent(
   store: Store,
   { id, parent }: Pick<Job, 'id'> & Pick<BullmqFields, 'parent'>,
   change: ChildChange,
-  { value, now = store.nowMs }: { readonly value?: string | undefined; readonly now?: number } = {},
+  { value, now = store.nowMs, isAdopted }: ChildDetails = {},
 ): void {
   if (parent === undefined) return
   const child = { topic: store.address.topic, queue: parent.childQueue, id, value }
-  tell(store, parent.topic, { is: 'child', parent: parent.id, child, change, now })
+  tell(store, parent.topic, { is: 'child', parent: parent.id, child, change, now, isAdopted })
 }
 
 export function asChild(job: Job): Pick<Job, 'id'> & Pick<BullmqFields, 'parent'> {

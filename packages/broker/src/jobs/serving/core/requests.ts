@@ -173,7 +173,7 @@ export const outcomeShape = tagged<JobOutcome, 'is'>('is', {
     stack: optional(text(limits.stackLength)),
     isFinal: optional(boolean),
   },
-  released: { claim, isUnstarted: optional(boolean) },
+  released: { claim, isUnstarted: optional(boolean), delayMs: optional(integer(1, 86_400_000)) },
   suspended: { claim, waits: list(wait, limits.steps, 1) },
 })
 
