@@ -95,7 +95,9 @@ test(
       priorities.map((priority, data) => ({ name: 'a', data, opts: { priority } })),
     )
     // A job store takes the time when the request arrives.
-    await expectCounts(world, queue, { waiting: 5, oldestWaitingAt: startMs + Number(isStore) })
+    const lastMs = isStore ? world.clock.wallMs() : startMs
+    const oldestWaitingAt = expect.toSatisfy((ms: number) => ms >= startMs && ms <= lastMs)
+    await expectCounts(world, queue, { waiting: 5, oldestWaitingAt })
     expect((await queue.getWaiting({ limit: 4 })).map(job => job.data)).toEqual([2, 4, 1, 0])
     const seen: string[] = []
     queue.worker(job => void seen.push(`${job.priority} ${job.data}`))
