@@ -259,7 +259,10 @@ export class Connection {
       this.#isSilent ? silentBrokerRefreshMs : leftMs,
       this.#onSilence,
     )
-    if (this.#isSilent) onSilent()
+    // Unordered responses to other requests keep the connection from counting as silent.
+    const isOverdue = ({ timeoutMs, writtenAtMs }: Call): boolean =>
+      writtenAtMs + Math.max(0, timeoutMs - requestTimeoutMs) + silentMs <= clock.monotonicMs()
+    if (this.#isSilent || (this.#isUnordered && open.some(isOverdue))) onSilent()
   }
 
   /**
