@@ -16,6 +16,7 @@ import { simulateHandOvers } from '../backup/hand-over/simulation.ts'
 import { scenarioOf, slowUploadScenarioOf } from '../backup/scenario.ts'
 import { checkPoints, simulateBackup } from '../backup/simulation.ts'
 import type { RunResult } from '../seeds.ts'
+import { simulateTier } from '../tier/simulation.ts'
 import { Violation } from '../violation.ts'
 import { getter, type Mutation, method, together, type Undo } from './mutation.ts'
 
@@ -123,6 +124,12 @@ export const backupMutations: readonly Mutation[] = [
   bug(/BAK-6/, 'ignores-damaged-object', 'a damaged data object is taken for an expired one', () =>
     method(DamageMarker.prototype, 'mark', () => async () => false),
   ),
+  {
+    name: 'backup-offloads-damaged-records',
+    what: 'records leave the disks although their object is damaged, and nothing reports it',
+    hunt: async seed => violationOf(/TIER-2/, await simulateTier(seed)),
+    apply: () => method(DamageMarker.prototype, 'mark', () => async () => false),
+  },
   bug(/BAK-6/, 'builds-on-damaged-manifest', 'a chain goes on after a damaged manifest', () =>
     method(ManifestWriter.prototype, 'endChainWith', () => () => false),
   ),

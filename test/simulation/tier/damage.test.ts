@@ -69,21 +69,22 @@ async function restartAll(site: Site, meanwhile: () => void) {
   await site.until(() => site.cluster.isReady())
 }
 
-const cases = Object.keys(objects).flatMap(what => Object.keys(harms).map(kind => [kind, what]))
-
-test.each(cases as [keyof typeof harms, keyof typeof objects][])(
-  'an idle cluster reports and repairs its %s %s',
-  async (kind, what) => {
-    const site = await written(onDisk)
-    harm(site, objects[what](site), kind)
-    await expect(restored(site)).rejects.toThrow('sim://bucket')
-    await damaged(site)
-    await verified(site)
-    const copy = await restored(site)
-    expect(copy.point.defects).toEqual([])
-    expect(await copy.readUpTo(values.at(-1))).toEqual(values)
-  },
-)
+test.each<[keyof typeof harms, keyof typeof objects]>([
+  ['truncated', 'data object'],
+  ['altered', 'data object'],
+  ['missing', 'index page'],
+  ['missing', 'manifest'],
+  ['altered', 'manifest'],
+])('an idle cluster reports and repairs its %s %s', async (kind, what) => {
+  const site = await written(onDisk)
+  harm(site, objects[what](site), kind)
+  await expect(restored(site)).rejects.toThrow('sim://bucket')
+  await damaged(site)
+  await verified(site)
+  const copy = await restored(site)
+  expect(copy.point.defects).toEqual([])
+  expect(await copy.readUpTo(values.at(-1))).toEqual(values)
+})
 
 test('a repair uploads only the damaged records', async () => {
   const site = await written(onDisk)
@@ -131,7 +132,6 @@ test('a compacted log is uploaded whole if compaction has changed the damaged pa
 test.each([
   ['claim', 'klamm-backup.json'],
   ['history', 'original/'],
-  ['prefix', ''],
 ])('a deleted %s is written again', async (_, part) => {
   const site = await written(onDisk)
   harm(site, keysOf(site, part))

@@ -1,7 +1,6 @@
 // A few seeds of the simulation of tiered storage. `npm run suite -- sim:tier` runs more.
 
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { DamageMarker } from '../../../packages/broker/src/backup/damage-marker.ts'
 import { Partition } from '../../../packages/broker/src/partition/partition.ts'
 import { TransactionOutcomes } from '../../../packages/broker/src/tier/block-batches.ts'
 import { TierRequests } from '../../../packages/broker/src/tier/tier-requests.ts'
@@ -28,13 +27,4 @@ test.each(Object.entries(bugs))('the checker of %s catches a bug', async (invari
   const bug = apply()
   onTestFinished(() => bug.mockRestore())
   expect((await simulateTier(1, 3_000)).failure).toMatchObject({ invariant })
-})
-
-test('a backup that overlooks a damaged object loses tiered records', async () => {
-  const bug = vi.spyOn(DamageMarker.prototype, 'mark').mockResolvedValue(false)
-  onTestFinished(() => bug.mockRestore())
-  let failure: Error | undefined
-  // These seeds harm objects, but not every harmed object is still needed.
-  for (const seed of [4, 13, 14, 16, 1]) failure ??= (await simulateTier(seed)).failure
-  expect(failure).toMatchObject({ invariant: 'TIER-2' })
 })
