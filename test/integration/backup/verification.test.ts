@@ -1,4 +1,4 @@
-// An object of a running cluster's backup is deleted, as its operator meets that.
+// A deleted object and a partition without a leader, as the operator of a backup meets them.
 
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -53,4 +53,29 @@ test('a deleted object is uploaded again, and the next restore has its records',
   const consumer = copy.client().consumer({ groupId: 'g', topics: ['orders'], fromBeginning: true })
   for await (const { value } of consumer.messages()) if (values.push(`${value}`) === 3) break
   expect(values).toEqual(['the first order', 'the second order', 'the third order'])
+})
+
+test('a point without the leader of a partition is marked in ls, health and restore', async () => {
+  const url = `file://${join(root, 'incomplete')}`
+  const backup = { url, intervalMs: 200 }
+  await using cluster = await testCluster({ mode: 'inline', logLevel: 'silent', backup })
+  const admin = cluster.client().admin()
+  const replicaAssignment = [{ partition: 0, replicas: [3] }]
+  await admin.createTopics({ topics: [{ topic: 'lone', replicaAssignment }] })
+  await cluster
+    .client()
+    .producer()
+    .send({ topic: 'lone', messages: [{ value: 'kept' }] })
+  await admin.backUpNow()
+  await cluster.stop(3)
+  const incomplete = expect.stringContaining('partition 0 of lone was unavailable, and is as of')
+  await expect.poll(() => admin.describeBackup(), patience).toMatchObject({ incomplete })
+
+  const brokers = ['--bootstrap-server', cluster.bootstrapServers.join(',')]
+  expect(await klamm('cluster', 'health', ...brokers)).toMatchObject({ code: 10, out: incomplete })
+  const listed = await klamm('backup', 'ls', url, '--format', 'json')
+  expect(JSON.parse(listed.out)).toMatchObject([{ isComplete: false }])
+  const restored = await klamm('restore', url, '--data', join(root, 'restored-incomplete'))
+  expect(restored).toMatchObject({ code: 0, err: incomplete })
+  expect(restored.err).toContain('--at 20')
 })
