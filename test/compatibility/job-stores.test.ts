@@ -181,7 +181,7 @@ describe.each(recorded)('release %s', (release, { service, backup, outbox }) => 
     for (const [text, values] of outbox) await pool.query(text, values)
     const cluster = stack.use(await startCluster({ mode: 'inline', zones: 1, logLevel: 'error' }))
     const mail = await cluster.client().queue('mail')
-    await mail.add('new', {}, { db: pool })
+    await mail.add('new', {}, { db: pool, autocommit: true })
     stack.use(await cluster.client().outbox({ pool, pollInterval: 20 }))
     await untilCounts(mail, { waiting: 3 })
     expect(await mail.getJob('ada')).toMatchObject({

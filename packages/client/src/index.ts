@@ -219,6 +219,7 @@ export type {
   OutboxOptions,
   Queryable,
   RejectedJob,
+  SqlClient,
 } from './queue/outbox/types.ts'
 export type { Queue } from './queue/queue.ts'
 export type {

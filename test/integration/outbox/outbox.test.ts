@@ -2,6 +2,7 @@
 
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
+import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
 import {
   bytes,
   type Kafka,
@@ -15,6 +16,7 @@ import type { Cluster } from '@klamm/cluster'
 import pg from 'pg'
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
 import { testCluster } from '../test-cluster.ts'
+import { type Db, libraries } from './libraries.ts'
 import { postgresPrograms, startPostgres } from './postgres.ts'
 
 const resources = new AsyncDisposableStack()
@@ -94,10 +96,14 @@ test('a job keeps its options, its bytes and any text', async () => {
   const backoff = { type: 'exponential', delay: 10, maxDelay: 90, jitter: 0.5 } as const
   const opts = { priority: -7, attempts: 9, timeout: 1_234, backoff }
   const [jobId, runAt] = [`${name} id`, Date.UTC(2099, 0)]
-  await queue.add(name, data, { ...opts, jobId, runAt, group: name, db: pool })
-  await queue.add('duplicate', data, { jobId, db: pool })
+  await queue.add(name, data, { ...opts, jobId, runAt, group: name, db: pool, autocommit: true })
+  await queue.add('duplicate', data, { jobId, db: pool, autocommit: true })
   const before = Date.now()
-  const delayed = await queue.add('later', Buffer.alloc(0), { delay: 3_600_000, db: pool })
+  const delayed = await queue.add('later', Buffer.alloc(0), {
+    delay: 3_600_000,
+    db: pool,
+    autocommit: true,
+  })
   const after = Date.now()
   await relayAll('options')
   expect(await queue.getJob(jobId)).toMatchObject({ name, data, opts, runAt, group: name })
@@ -119,7 +125,7 @@ test('a job has the trace context of its add, not that of the relay', async () =
   }
   core.diagnostics.producerSend.subscribe(subscriber)
   try {
-    await queue.add('job', 1, { db: pool })
+    await queue.add('job', 1, { db: pool, autocommit: true })
     await relayAll('traced')
   } finally {
     core.diagnostics.producerSend.unsubscribe(subscriber)
@@ -197,7 +203,7 @@ test('a rejected row is set aside and reported, and can be retried', async () =>
   await queue.drain()
   const large = 'x'.repeat(3_000)
   for (const [jobId, data] of Object.entries({ large, damaged: '', unknown: '', small: 'small' })) {
-    await queue.add('job', data, { jobId, db: pool })
+    await queue.add('job', data, { jobId, db: pool, autocommit: true })
   }
   await pool.query(`UPDATE strict SET job = 'null' WHERE job_id = 'damaged'`)
   await pool.query(`UPDATE strict SET job = '{"id":"x","name":7}' WHERE job_id = 'unknown'`)
@@ -222,9 +228,9 @@ test('the rows of a missing queue wait for it, and hold up no other queue', asyn
   await using present = await queueWithTable('both')
   const open = () => kafka.queue('absent', { outboxTable: 'both', legacy: false })
   const deleted = await open()
-  await deleted.add('job', 'kept', { db: pool })
+  await deleted.add('job', 'kept', { db: pool, autocommit: true })
   await deleted.delete()
-  await present.add('job', 'passes', { db: pool })
+  await present.add('job', 'passes', { db: pool, autocommit: true })
   await using outbox = await relay('both', { lease: 100 })
   const errors: string[] = []
   outbox.on('error', ({ message }) => errors.push(message))
@@ -243,13 +249,13 @@ test('a missing table is a clear error, and any name can be created by relays at
   const table = 'My App.out"; DROP TABLE x; --$1'
   await using queue = await kafka.queue('odd', { outboxTable: table, legacy: false })
   const missing = /table "My App"."out""; DROP TABLE x; --\$1" does not exist; run outboxTableSql/
-  await expect(queue.add('job', 1, { db: pool })).rejects.toThrow(missing)
+  await expect(queue.add('job', 1, { db: pool, autocommit: true })).rejects.toThrow(missing)
   await expect(relay(table)).rejects.toThrow(missing)
   await using relays = new AsyncDisposableStack()
   for (const each of await Promise.all([1, 2, 3].map(() => relay(table, { createTable: true })))) {
     relays.use(each)
   }
-  await queue.add('job', 1, { db: pool })
+  await queue.add('job', 1, { db: pool, autocommit: true })
   await expect.poll(() => dataIn(queue), patiently).toEqual([1])
 })
 
@@ -269,4 +275,99 @@ test('invalid arguments insert nothing, and do not spoil the transaction', async
   await expect(kafka.outbox({ pool: secret })).rejects.toThrow(/^pool must be((?!secret).)*$/)
   await expect(relay('a.b.c')).rejects.toThrow('table must be a name or schema.name')
   await expect(kafka.queue('q', { outboxTable: 'x'.repeat(64) })).rejects.toThrow('63 bytes')
+})
+
+test.for(Object.entries(libraries))(
+  '%s: a commit gives one job, a rollback none, and its pool relays but is refused as db',
+  async ([name, open]) => {
+    await using library = await open(url)
+    const table = `${name.replace('.', '')} "$1?" $$ a$b :c`
+    await using queue = await kafka.queue<string>(name, { outboxTable: table, legacy: false })
+    const add = (data: string) => (db: Db) => queue.add('job', data, { db, jobId: data })
+    await expect(library.transaction(add('early'))).rejects.toThrow('run outboxTableSql()')
+    await expect(add('pooled')(library.pool)).rejects.toThrow(/db is a pool.*autocommit: true/)
+    await using outbox = await relay(table, { pool: library.pool, createTable: true })
+    const reported: string[] = []
+    outbox.on('error', ({ message }) => reported.push(message))
+    outbox.on('rejected', ({ id }) => reported.push(id))
+    const rolledBack = library.transaction(async db => {
+      await add('never')(db)
+      throw new Error('changed my mind')
+    })
+    await expect(rolledBack).rejects.toThrow('changed my mind')
+    const odd = "$2 ? :a \\ ' \0 😀"
+    await library.transaction(add(odd))
+    await queue.add('job', 'alone', { db: library.pool, autocommit: true })
+    const damaged = `(queue, job_id, job) VALUES ($1, 'damaged', 'null')`
+    await pool.query(`INSERT INTO ${pg.escapeIdentifier(table)} ${damaged}`, [name])
+    await expect
+      .poll(() => outbox.getCounts(), patiently)
+      .toMatchObject({ pending: 0, rejected: 1 })
+    expect(await dataIn(queue)).toEqual([odd, 'alone'])
+    expect(await outbox.getRejected()).toMatchObject([{ queue: name, id: 'damaged' }])
+    await expect.poll(() => reported, patiently).toEqual(['damaged'])
+    expect(await outbox.retryRejected()).toBe(1)
+  },
+)
+
+/** A proxy for PostgreSQL. `silence` makes its open connections drop all bytes. */
+async function startProxy() {
+  const pairs: (readonly [client: Socket, server: Socket])[] = []
+  const proxy = createServer(client => {
+    const server = connect(Number(new URL(url).port), '127.0.0.1')
+    for (const each of [client, server]) each.on('error', () => {})
+    client.pipe(server).pipe(client)
+    pairs.push([client, server])
+  })
+  await once(proxy.listen(0, '127.0.0.1'), 'listening')
+  return {
+    url: url.replace(/:\d+/, `:${(proxy.address() as AddressInfo).port}`),
+    silence() {
+      for (const [client, server] of pairs) {
+        client.unpipe(server).resume()
+        server.unpipe(client).resume()
+      }
+    },
+    [Symbol.dispose]() {
+      for (const socket of pairs.flat()) socket.destroy()
+      proxy.close()
+    },
+  }
+}
+
+test('a relay whose only connection goes silent says so, and goes on with a new one', async () => {
+  await using queue = await queueWithTable<string>('silent')
+  using proxy = await startProxy()
+  await using stack = new AsyncDisposableStack()
+  const own = stack.adopt(new pg.Pool({ connectionString: proxy.url, max: 1 }), each => each.end())
+  await own.query('SELECT 1')
+  const outbox = stack.use(await relay('silent', { pool: own, queryTimeout: 2_000 }))
+  const errors: string[] = []
+  outbox.on('error', ({ message }) => errors.push(message))
+  proxy.silence()
+  await transaction('COMMIT', db => queue.add('job', 'after', { db }))
+  await expect.poll(() => dataIn(queue), patiently).toEqual(['after'])
+  expect(errors[0]).toMatch(/took more than 2000 ms|timeout/)
+})
+
+test('a relay emits the loss of an idle connection of its pool, until it is closed', async () => {
+  await using queue = await queueWithTable<string>('idle')
+  await using stack = new AsyncDisposableStack()
+  const config = { connectionString: url, idleTimeoutMillis: 0 }
+  const own = stack.adopt(new pg.Pool(config), each => each.end())
+  const outbox = stack.use(await relay('idle', { pool: own }))
+  const errors: string[] = []
+  outbox.on('error', ({ message }) => errors.push(message))
+  const client = await own.connect()
+  const { rows } = await client.query('SELECT pg_backend_pid() AS pid')
+  // The pool uses the connection that was returned last, so this one stays idle.
+  const other = await own.connect()
+  client.release()
+  other.release()
+  await pool.query('SELECT pg_terminate_backend($1)', [rows[0].pid])
+  await expect.poll(() => errors[0], patiently).toMatch(/terminat/i)
+  await transaction('COMMIT', db => queue.add('job', 'after', { db }))
+  await expect.poll(() => dataIn(queue), patiently).toEqual(['after'])
+  await outbox.close()
+  expect(own.listenerCount('error')).toBe(0)
 })

@@ -46,6 +46,7 @@ const advice: ReadonlyMap<string, string> = new Map([
     concurrency: workerOptionHint('concurrency'),
     timeout: workerOptionHint('timeout'),
     transaction: 'pass it as the last argument of add or addBulk',
+    autocommit: 'pass it as the last argument of add or addBulk',
     db: 'pass it as the last argument of add or addBulk',
     defaultJobOptions: 'set attempts and backoff directly in the options of the queue',
     connection: 'remove it: the queue connects with the options of its Kafka client',

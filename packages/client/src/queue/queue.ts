@@ -81,7 +81,7 @@ export interface QueueHost extends StoreHost {
 export const storeFor = Symbol('storeFor')
 export const switchToStore = Symbol('switchToStore')
 
-const addOptionNames = ['transaction', 'db', 'signal']
+const addOptionNames = ['transaction', 'db', 'autocommit', 'signal']
 const singleAddOptionNames = [...jobOptionNames, ...addOptionNames]
 const noOptions = {}
 

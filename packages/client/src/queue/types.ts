@@ -4,7 +4,7 @@
 import type { TransactionScope } from '../producer/transaction/transaction.ts'
 import type { Serde } from '../serde/serde.ts'
 import type { JobDependency, Steps } from './flow-types.ts'
-import type { Queryable } from './outbox/types.ts'
+import type { Queryable, SqlClient } from './outbox/types.ts'
 
 /** The names of the priorities -1, 0 and 1. */
 export type JobPriority = 'high' | 'normal' | 'low'
@@ -143,10 +143,12 @@ export interface AddOptions {
   /** A transaction from a producer or a pipeline. The jobs are added only if it commits. */
   readonly transaction?: Pick<TransactionScope<never, never>, 'send'> | undefined
   /**
-   * A PostgreSQL connection. The jobs are inserted into the outbox table, as part of its current
+   * A PostgreSQL transaction. The jobs are inserted into the outbox table, as part of that
    * transaction, and `Kafka.outbox` relays them once that commits. `duplicate` is always false.
    */
-  readonly db?: Queryable | undefined
+  readonly db?: Queryable | SqlClient | undefined
+  /** Lets `db` be a pool, so that the jobs belong to no transaction. Default: false. */
+  readonly autocommit?: boolean | undefined
   /** Stops waiting for the broker's acknowledgement. The jobs may be stored anyway. */
   readonly signal?: AbortSignal | undefined
 }

@@ -3,23 +3,29 @@
 
 import type { JobHeader, NewJob } from '@klamm/protocol/jobs'
 import { abortedError, invalid } from '../../errors.ts'
+import { checkOneOf } from '../../option-checks.ts'
 import { type JobAdder, type StoreReceipt, untilAborted } from '../store/job-adder.ts'
 import type { AddOptions, BulkJob } from '../types.ts'
-import { checkQueryable, type NewRow, OutboxTable, type Row } from './table.ts'
-import type { Queryable } from './types.ts'
+import { databaseOf } from './libraries.ts'
+import { type NewRow, OutboxTable, type Row } from './table.ts'
 
 export async function insertJobs<Data>(
   adder: JobAdder<Data>,
   to: { readonly queue: string; readonly table: string | undefined; readonly nowMs: number },
   given: readonly BulkJob<Data>[],
-  { db, transaction, signal }: AddOptions,
+  { db, autocommit, transaction, signal }: AddOptions,
 ): Promise<StoreReceipt[]> {
-  checkQueryable('db', db)
+  const { run, poolAdvice } = databaseOf('db', db)
+  checkOneOf('autocommit', autocommit, [true, false])
+  if (poolAdvice !== undefined && autocommit !== true) {
+    const problem = 'db is a pool, so the job would run even if your transaction rolls back'
+    throw invalid(`${problem}; pass ${poolAdvice}, or set autocommit: true if there is none`)
+  }
   if (transaction !== undefined) throw invalid('db and transaction must not both be set')
   if (signal?.aborted) throw abortedError(signal)
   const jobs = given.map(job => adder.prepare(job))
   if (jobs.length === 0) return []
-  const table = new OutboxTable(db as Queryable, to.table)
+  const table = new OutboxTable(run, to.table)
   const inserted = adder.traced(jobs.length, async headers => {
     await table.insert(
       to.queue,

@@ -8,6 +8,7 @@ import { EventHub } from '../../consumer/events.ts'
 import type { ClientCore } from '../../core.ts'
 import { KafkaError } from '../../errors.ts'
 import { pause } from '../../network/retry.ts'
+import { within } from '../../network/with-timeout.ts'
 import { checkInteger, checkOneOf } from '../../option-checks.ts'
 import { defaultDedupMs, maxTimerMs } from '../limits.ts'
 import { checkNames, limitOf } from '../options.ts'
@@ -15,7 +16,8 @@ import type { Queues } from '../queues.ts'
 import { asError } from '../thrown.ts'
 import type { ListOptions } from '../types.ts'
 import { jobOf } from './jobs.ts'
-import { checkQueryable, maxPolledQueues, OutboxTable, type Row } from './table.ts'
+import { type Database, databaseOf } from './libraries.ts'
+import { maxPolledQueues, OutboxTable, type Row } from './table.ts'
 import { Targets } from './targets.ts'
 import type { OutboxCounts, OutboxEvents, OutboxOptions, RejectedJob } from './types.ts'
 
@@ -27,15 +29,25 @@ const errorPauseMs = 1_000
 
 const defaultCloseMs = 10_000
 
-const optionNames = ['pool', 'table', 'createTable', 'pollInterval', 'lease', 'dedupFor']
+const timeNames = ['pollInterval', 'queryTimeout', 'lease', 'dedupFor'] as const
+const optionNames = ['pool', 'table', 'createTable', ...timeNames]
 
 function checkOutboxOptions(options: OutboxOptions): void {
   checkNames('an outbox', options, optionNames)
-  checkQueryable('pool', options.pool)
   checkOneOf('createTable', options.createTable, [true, false])
-  for (const name of ['pollInterval', 'lease', 'dedupFor'] as const) {
+  for (const name of timeNames) {
     if (options[name] !== undefined) checkInteger(name, options[name], 1, maxTimerMs)
   }
+}
+
+/** A connection can go silent, as in a failover, and most drivers would wait for it forever. */
+function tableOf(core: ClientCore, database: Database, options: OutboxOptions): OutboxTable {
+  const { table, queryTimeout = 10_000 } = options
+  const run = (text: string, values: string[]): Promise<unknown> => {
+    const result = Promise.resolve(database.run(text, values, queryTimeout))
+    return within(result, core.env.clock, queryTimeout, "a statement on the outbox's database")
+  }
+  return new OutboxTable(run, table)
 }
 
 /** Takes ownership of `core` and `queues`. */
@@ -50,10 +62,11 @@ export async function openOutbox(
   queues.owner?.adopt(ownedClient(core, { isConsumer: true, close }))
   try {
     checkOutboxOptions(options)
-    const table = new OutboxTable(options.pool, options.table)
+    const database = databaseOf('pool', options.pool)
+    const table = tableOf(core, database, options)
     await table.open(options.createTable === true)
     outbox = new Outbox(core, table, new Targets(queues, core.scope.signal), options)
-    outbox[start]()
+    outbox[start](database)
     return outbox
   } catch (error) {
     await destroy()
@@ -132,7 +145,12 @@ export class Outbox implements AsyncDisposable {
   }
 
   /** @private */
-  [start](): void {
+  [start](database: Database): void {
+    // Without a listener, the loss of an idle connection would end the process.
+    const stop = database.onIdleError?.(error => this.#report(error))
+    const { signal } = this.#core.scope
+    if (signal.aborted) stop?.()
+    else if (stop !== undefined) signal.addEventListener('abort', stop, { once: true })
     // Not in the core's scope, which would wait for a statement that cannot be aborted.
     void this.#poll().catch((error: unknown) => this.#report(error))
   }

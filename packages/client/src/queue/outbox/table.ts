@@ -1,10 +1,12 @@
 // The outbox table and every statement on it. Parameters and results are text, so that they do not
-// depend on a driver's type conversions. Rows are deleted once they are relayed, and there is no
-// cursor, because row ids are committed out of order.
+// depend on a driver's type conversions, and results have no name that a camel-case plugin changes.
+// Rows are deleted once they are relayed, and there is no cursor, because row ids are committed
+// out of order.
 
 import { invalid } from '../../errors.ts'
 import { formatValue } from '../../option-checks.ts'
-import type { OutboxCounts, Queryable, RejectedJob } from './types.ts'
+import { hasSqlState, rowsOf } from './libraries.ts'
+import type { OutboxCounts, RejectedJob } from './types.ts'
 
 export const defaultOutboxTable = 'klamm_outbox'
 
@@ -65,23 +67,19 @@ export function quotedTable(option: string, table: unknown): string {
   return parts.map(part => `"${part.replaceAll('"', '""')}"`).join('.')
 }
 
-export function checkQueryable(option: string, db: unknown): void {
-  if (typeof (db as Queryable | null | undefined)?.query === 'function') return
-  // The value is not shown, because it may be a connection string or contain a password.
-  const rule = 'a PostgreSQL client or pool with a method query(text, values)'
-  throw invalid(`${option} must be ${rule}, got a value of type ${typeof db} without one`)
-}
-
 const epochMs = (time: string): string => `floor(extract(epoch FROM ${time}) * 1000)::bigint::text`
 const pendingOfQueue = 'NOT rejected AND queue = $1'
 
+/** Runs one statement, and resolves with the driver's result. */
+type Run = (text: string, values: string[]) => unknown
+
 export class OutboxTable {
-  readonly #db: Queryable
+  readonly #run: Run
   readonly #name: string
   readonly #table: string
 
-  constructor(db: Queryable, name: string = defaultOutboxTable) {
-    this.#db = db
+  constructor(run: Run, name: string = defaultOutboxTable) {
+    this.#run = run
     this.#name = name
     this.#table = quotedTable('table', name)
   }
@@ -93,7 +91,7 @@ export class OutboxTable {
     if (await exists()) return
     if (!create) throw this.#missing()
     try {
-      await this.#query(outboxTableSql(this.#name))
+      await this.#execute(outboxTableSql(this.#name))
     } catch (error) {
       // IF NOT EXISTS fails if another connection creates the table at the same moment.
       if (!(await exists())) throw error
@@ -106,7 +104,7 @@ export class OutboxTable {
       FROM json_array_elements($2::text::json) WITH ORDINALITY AS given(r, n) ORDER BY n`
     for (const batch of batchesOf(rows)) {
       const values = batch.map(({ jobId, job, data }) => [storable(jobId), job, data])
-      await this.#query(sql, queue, JSON.stringify(values))
+      await this.#execute(sql, queue, JSON.stringify(values))
     }
   }
 
@@ -148,7 +146,7 @@ export class OutboxTable {
     const sql = `DELETE FROM ${this.#table} WHERE ${pendingOfQueue} AND id = ANY(ARRAY(
       SELECT id FROM ${this.#table} WHERE ${pendingOfQueue}
         AND id = ANY(ARRAY(SELECT unnest($2::text::bigint[]))) ORDER BY id FOR UPDATE))`
-    await this.#query(sql, queue, `{${rowIds.join(',')}}`)
+    await this.#execute(sql, queue, `{${rowIds.join(',')}}`)
   }
 
   /** False if another relay has done so. */
@@ -159,13 +157,14 @@ export class OutboxTable {
   }
 
   async rejected(limit: number): Promise<RejectedJob[]> {
-    const sql = `SELECT queue, job_id, coalesce(error, '') AS error, ${epochMs('added_at')} AS at
-      FROM ${this.#table} WHERE rejected ORDER BY id DESC LIMIT $1::text::integer`
-    const rows = await this.#query<Record<'queue' | 'job_id' | 'error' | 'at', string>>(
+    const sql = `SELECT queue, job_id AS job, coalesce(error, '') AS error,
+      ${epochMs('added_at')} AS at FROM ${this.#table} WHERE rejected
+      ORDER BY id DESC LIMIT $1::text::integer`
+    const rows = await this.#query<Record<'queue' | 'job' | 'error' | 'at', string>>(
       sql,
       `${limit}`,
     )
-    return rows.map(({ queue, job_id: id, error, at }) => ({ queue, id, error, addedAt: +at }))
+    return rows.map(({ queue, job: id, error, at }) => ({ queue, id, error, addedAt: +at }))
   }
 
   async retryRejected(): Promise<number> {
@@ -188,13 +187,17 @@ export class OutboxTable {
     }
   }
 
-  /** The driver's other errors pass unchanged, so that the caller can retry its transaction. */
   async #query<T>(text: string, ...values: string[]): Promise<T[]> {
+    return rowsOf(await this.#execute(text, ...values)) as T[]
+  }
+
+  /** The driver's other errors pass unchanged, so that the caller can retry its transaction. */
+  async #execute(text: string, ...values: string[]): Promise<unknown> {
     try {
-      return (await this.#db.query(text, values)).rows as T[]
+      return await this.#run(text, values)
     } catch (error) {
       const undefinedTable = '42P01'
-      throw (error as { code?: unknown } | null)?.code === undefinedTable ? this.#missing() : error
+      throw hasSqlState(error, undefinedTable) ? this.#missing() : error
     }
   }
 

@@ -1,21 +1,33 @@
 // The public types of the PostgreSQL outbox.
 
-/** A PostgreSQL connection or pool, such as a `Client`, `PoolClient` or `Pool` of `pg`. */
+/** A PostgreSQL connection or pool, such as those of `pg` and TypeORM. */
 export interface Queryable {
   /** Runs one statement with the parameters `$1`, `$2` and so on. */
   query(text: string, values: unknown[]): PromiseLike<{ readonly rows: readonly unknown[] }>
 }
 
+/** A transaction, client or pool of Prisma, Drizzle, Knex, Kysely, postgres.js or Sequelize. */
+export type SqlClient =
+  | { $queryRawUnsafe(...args: never[]): unknown }
+  | { execute(...args: never[]): unknown; selectDistinctOn(...args: never[]): unknown }
+  | { raw(...args: never[]): unknown; queryBuilder(): unknown }
+  | { executeQuery(...args: never[]): unknown; readonly isTransaction: boolean }
+  | { unsafe(...args: never[]): unknown }
+  | { afterCommit(...args: never[]): unknown }
+  | { getDialect(): string }
+
 /** Options of `Kafka.outbox`. */
 export interface OutboxOptions {
   /** Each statement must commit on its own. The relay holds no connection between statements. */
-  readonly pool: Queryable
+  readonly pool: Queryable | SqlClient
   /** The same as the option `outboxTable` of the queues. Default: `klamm_outbox`. */
   readonly table?: string | undefined
   /** Creates the table if it is missing. Default: false. */
   readonly createTable?: boolean | undefined
   /** How often the relay looks for new rows, in ms. Default: 200. */
   readonly pollInterval?: number | undefined
+  /** How long a statement may take before it counts as failed, in ms. Default: 10 s. */
+  readonly queryTimeout?: number | undefined
   /**
    * How long other relays leave alone the rows that this one is sending, in ms. After a crash or an
    * error, the rows are sent again when this time has passed. Default: 5 s.
