@@ -198,3 +198,19 @@ test('addBroker() removes the new broker again if it fails to start', async () =
   await expect(cluster.addBroker()).rejects.toThrow('the port is in use')
   expect([cluster.brokerIds, removed]).toEqual([[1], [2]])
 })
+
+test('every broker learns that the cluster closes before the first one stops', async () => {
+  const launcher = new Script()
+  const launch = launcher.launch.bind(launcher)
+  launcher.launch = async (options, events) => ({
+    ...(await launch(options, events)),
+    async announceStop() {
+      await Promise.resolve()
+      launcher.log.push(`announce ${options.brokerId}`)
+    },
+  })
+  const cluster = new Cluster(launcher, membersOf(1, 2))
+  await cluster.start()
+  await cluster.close()
+  expect(launcher.log.slice(-4)).toEqual(['announce 1', 'announce 2', 'stop 1 all', 'stop 2 all'])
+})

@@ -5,7 +5,7 @@ import { silentLogger } from '@klamm/base/env'
 import { TestClock } from '@klamm/base/testing'
 import { KafkaError } from '@klamm/protocol'
 import type { Entry } from '@klamm/raft'
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { defaultControllerOptions, type MetadataRecord } from '../metadata/index.ts'
 import { testMemory } from '../metrics/testing/test-memory.ts'
 import { settled } from '../testing/turns.ts'
@@ -52,7 +52,7 @@ const ledByTheOther: MetadataRecord = {
   partitionEpoch: 0,
 }
 
-function driving(isLeaderRebalanceEnabled = true) {
+function driving(isLeaderRebalanceEnabled = true, logger = silentLogger) {
   const clock = new TestClock()
   const bugs: unknown[] = []
   const log: Entry[] = []
@@ -70,7 +70,7 @@ function driving(isLeaderRebalanceEnabled = true) {
     memory: testMemory(),
     clock,
     random: seededRandom(1),
-    log: silentLogger,
+    log: logger,
     controller: { ...defaultControllerOptions, clusterId: 'c', staticConfigs: new Map() },
     firstRecords: [],
     balanceIntervalMs: 1_000,
@@ -287,4 +287,23 @@ test.each([
   clock.advance(1_000)
   await commit()
   expect(loader.image.topics.byName('orders')?.partitions[0]?.leader).toBe(leader)
+})
+
+test.each([
+  ['has crashed', 1],
+  ['was shutting down', 0],
+  ['stops with its cluster', 0],
+])('the exit of a broker that %s gives %i warnings', async (how, count) => {
+  const warn = vi.fn()
+  const { driver, elect, run, commit } = driving(
+    false,
+    Object.assign(Object.create(silentLogger), { warn }),
+  )
+  await elect()
+  run([{ ...registration, inControlledShutdown: how === 'was shutting down' }])
+  await commit()
+  if (how === 'stops with its cluster') driver.expectExits()
+  driver.brokerEnded(2, 1)
+  await commit()
+  expect(warn).toHaveBeenCalledTimes(count)
 })

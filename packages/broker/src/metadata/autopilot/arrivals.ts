@@ -4,7 +4,7 @@
 
 import { assert } from '@klamm/base'
 import type { AutopilotConfig } from '../../config/autopilot-config.ts'
-import { isGoing, isGone, type Member, type Members, stays } from './members.ts'
+import { isGone, type Member, type Members, stays } from './members.ts'
 import type { Arrivals, Roles } from './stored.ts'
 import { fullReplication } from './topic-policy.ts'
 
@@ -59,7 +59,8 @@ export class DeployWindow {
 
 /**
  * The brokers that are to have a replica of everything, newest first. A platform stops the older
- * instances, so the replicas on these outlast those of every other broker.
+ * instances, so the replicas on these outlast those of every other broker. One that crashes keeps
+ * its replicas for long enough to restart.
  */
 export function successorsOf(
   { established, recent }: Arrivals,
@@ -70,6 +71,6 @@ export function successorsOf(
   return recent
     .toReversed()
     .flatMap(id => members.get(id) ?? [])
-    .filter(each => !isGoing(each))
+    .filter(each => each.intent === 'stay' && (each.isActive || each.mayReturnSoon))
     .slice(0, Math.min(dataBrokers, fullReplication))
 }

@@ -113,6 +113,17 @@ test('a crash of the old brokers does not cost the new ones their replicas', () 
   expect(cluster.replicasOf('orders')[0]).toEqual([1, 2, 3, 7, 8, 9])
 })
 
+test('a new broker that crashes keeps its replicas, and the old ones wait for it', () => {
+  const cluster = clusterOf(3)
+  cluster.up([4])
+  cluster.run(2_000)
+  cluster.down([4])
+  expect(stop(cluster, [1, 2, 3])).toEqual(['waiting', 'waiting', 'waiting'])
+  expect(cluster.replicasOf('orders')[0]).toContain(4)
+  cluster.up([4], { hasCrashed: true })
+  expect(stop(cluster, [1, 2, 3])).toEqual(['done', 'done', 'done'])
+})
+
 test('brokers that return in a rollback are new again, but not one that has kept its place', () => {
   const cluster = clusterOf(3)
   stop(cluster, [3])

@@ -12,7 +12,9 @@ export function expectedSize(
   members: Members,
   { expectedBrokers, dataBrokers }: AutopilotConfig,
 ): number {
-  const hasLeft = (id: number) => !data.includes(id) && members.get(id)?.intent === 'leave'
+  // Only an operator unregisters a data broker.
+  const hasLeft = (id: number) =>
+    !data.includes(id) && (!members.has(id) || members.get(id)?.intent === 'leave')
   const remaining = (before?.expected ?? 0) - (before?.data.filter(hasLeft).length ?? 0)
   return Math.min(expectedBrokers, dataBrokers, Math.max(data.length, remaining))
 }

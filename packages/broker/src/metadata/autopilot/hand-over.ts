@@ -29,8 +29,8 @@ export function handOverOf(facts: HandOverFacts, { id, intent }: Member): HandOv
   if (votes && !facts.areVotersSettled) return 'waiting'
   if (!repair.lastCopies.has(id)) return 'done'
   // The last copy may stay behind only if the whole cluster stops (PILOT-7). A broker that has just
-  // fallen silent may be about to return.
+  // fallen silent or crashed may be about to return.
   const others = [...members.values()].filter(each => !stopping.includes(each.id))
   if (others.some(stays)) return 'last'
-  return others.every(({ isAbsent }) => isAbsent) ? 'done' : 'waiting'
+  return others.some(({ mayReturnSoon }) => mayReturnSoon) ? 'waiting' : 'done'
 }

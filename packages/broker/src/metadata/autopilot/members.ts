@@ -23,6 +23,8 @@ export interface Member {
   readonly isSettled: boolean
   /** Not active, and either known to have stopped or silent for `settleMs`. */
   readonly isAbsent: boolean
+  /** Not active for less than `settleMs`, in which a broker that has crashed is restarted. */
+  readonly mayReturnSoon: boolean
   /** Not active for klamm.autopilot.replace.after.ms. */
   readonly isExpired: boolean
   /** Whether its process has exited or is about to. */
@@ -104,6 +106,7 @@ export class Attendance {
         isActive,
         isSettled: isActive && hasLasted,
         isAbsent: !isActive && (hasEnded || hasLasted || isExpired),
+        mayReturnSoon: !isActive && !hasLasted && !isExpired,
         isExpired,
         hasEnded,
         isFull: heartbeats.isCordoned(id),
