@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { PilotedCluster, windowConfig } from '../testing/piloted-cluster.ts'
 import { standbyResource } from './standby-marks.ts'
-import { autopilotStatus } from './status.ts'
+import { AutopilotReadiness, autopilotStatus } from './status.ts'
 
 const windowMs = 30_000
 const range = (first: number, count: number) => Array.from({ length: count }, (_, i) => first + i)
@@ -86,6 +86,12 @@ test('if the old brokers stay, the standby replicas go when the window after the
   cluster.run(5_000)
   expect(['orders', 'single', 'placed'].map(name => cluster.replicasOf(name))).toEqual(before)
   expect(cluster.image.configs.of('broker', standbyResource).size).toBe(0)
+})
+
+test('a broker is not ready before its metadata shows that it serves', () => {
+  const readiness = new AutopilotReadiness(4, { brokerEpoch: 0 })
+  readiness.publish({ after: clusterOf(3).image })
+  expect(readiness.reason).toBeDefined()
 })
 
 test('a ready broker keeps its replicas until the newer ones have theirs', () => {

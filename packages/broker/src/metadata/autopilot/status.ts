@@ -27,6 +27,8 @@ export function autopilotStatus(
   return { brokers, awaitedBrokers: roles.awaited, blocked: blocked ?? [], decisions }
 }
 
+const noRole = 'the autopilot has not given it a role yet'
+
 /**
  * Holds a deploy back while the autopilot restores redundancy, and until the new brokers have the
  * data (PILOT-6). A broker that has been ready
@@ -38,7 +40,8 @@ export class AutopilotReadiness {
   readonly #brokerId: number
   readonly #self: { readonly brokerEpoch: number }
   #hasBeenReady = false
-  #reason: string | undefined
+  /** The controller's response can unfence the broker before its own metadata does. */
+  #reason: string | undefined = noRole
 
   /** `self.brokerEpoch` is -1 until the metadata has reached this process's registration. */
   constructor(brokerId: number, self: { readonly brokerEpoch: number }) {
@@ -73,7 +76,7 @@ export class AutopilotReadiness {
     }
     const known = arrivals ? [...arrivals.established, ...arrivals.recent] : [...data, ...standby]
     if (!known.includes(this.#brokerId) || away.some(({ brokerId }) => brokerId === this.#brokerId))
-      return 'the autopilot has not given it a role yet'
+      return noRole
     if (needed.length > 0)
       return `the autopilot is restoring redundancy on broker ${needed.join(', ')}`
     if (copying.length === 0 || !arrivals?.recent.includes(this.#brokerId)) return undefined
