@@ -193,6 +193,8 @@ export type {
   JobDependency,
   JobReference,
   QueueReference,
+  StepContext,
+  StepOptions,
   Steps,
 } from './queue/flow-types.ts'
 export type {

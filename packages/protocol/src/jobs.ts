@@ -43,6 +43,10 @@ export const jobLimits = {
   /** The steps and signals of one job, and the size of their values as base64. */
   steps: 1_000,
   stepsLength: 4 * 1024 * 1024,
+  /** The failures that a step remembers, the length of each, and that of `StepFailure.thrown`. */
+  stepErrors: 10,
+  stepErrorLength: 500,
+  thrownLength: 32_768,
   flowJobs: 1_000,
   flowEdges: 5_000,
   /** The jobs that one worker holds in one partition. */
@@ -235,6 +239,30 @@ export interface JobOperations {
     boolean,
   ]
   /**
+   * Like `step`, but it also stores failures, and returns the number of the end. This one and the
+   * next two need `ClaimJobsResult.numbersSteps`, and are false if the claim is not valid any more.
+   */
+  endStep: [
+    StepStart & {
+      readonly claim: Claim
+      readonly kind: JobStep['kind']
+      readonly startedAt: number
+      readonly value?: Base64 | undefined
+      readonly failure?: StepFailure | undefined
+    },
+    { readonly order?: number | undefined; readonly retryInMs?: number | undefined } | false,
+  ]
+  /**
+   * Starts waits while the attempt goes on, and ends those that are due. Returns the number of the
+   * job's last end, and the time until a wait may be due next.
+   */
+  startWaits: [
+    { readonly claim: Claim; readonly waits: readonly StepWait[] },
+    { readonly ends: number; readonly dueInMs?: number | undefined } | false,
+  ]
+  /** The handler went on after this claim had suspended its job, so the job must run again. */
+  wake: [{ readonly claim: Claim; readonly patienceMs: number }, boolean]
+  /**
    * Adds a dead letter from before the queue was a store as a dead job. False if one with this or a
    * higher offset of the `source` was added before.
    */
@@ -294,17 +322,44 @@ export interface AlterJobsBody {
  */
 export type AlterJobsResult = readonly (JobOperations[keyof JobOperations][1] | JobRefusal)[]
 
-/** What a suspended job waits for. The first request with a name fixes its deadline or child. */
-export type StepWait =
-  | { readonly kind: 'sleep'; readonly name: string; readonly ms: number }
-  | { readonly kind: 'event'; readonly name: string; readonly ms?: number | undefined }
-  | {
-      readonly kind: 'invoke'
-      readonly name: string
-      readonly topic: string
-      readonly partition: number
-      readonly job: NewJob
-    }
+/** Where a handler was when it began a step. A replay keeps to that. */
+export interface StepStart {
+  readonly name: string
+  /** The `order` of the last end that the handler had got, or 0. */
+  readonly after?: number | undefined
+  /** The time since then, which the handler has spent outside steps. */
+  readonly gapMs?: number | undefined
+}
+
+export interface StepFailure {
+  readonly error: string
+  /** What the worker needs to throw the error again. The store does not read it. */
+  readonly thrown?: string | undefined
+  /** A retry of the job does not repeat the step. */
+  readonly isFinal?: boolean | undefined
+  /** If set, the step has not ended: it is tried again after this back-off. */
+  readonly backoff?: JobBackoff | undefined
+}
+
+/** What a job waits for. The first request with a name fixes its deadline or child. */
+export type StepWait = StepStart &
+  (
+    | {
+        readonly kind: 'sleep'
+        readonly ms: number
+        /** A time that takes the place of `ms`. */
+        readonly until?: number | undefined
+      }
+    | { readonly kind: 'event'; readonly ms?: number | undefined }
+    | {
+        readonly kind: 'invoke'
+        readonly topic: string
+        readonly partition: number
+        readonly job: NewJob
+      }
+    /** A wait that has started, or the back-off of a step. */
+    | { readonly kind: 'stored' }
+  )
 
 export type JobOutcome = { readonly claim: Claim } & (
   | {
@@ -319,6 +374,8 @@ export type JobOutcome = { readonly claim: Claim } & (
       readonly stack?: string | undefined
       /** No further attempt. */
       readonly isFinal?: boolean | undefined
+      /** The `order` of each failed step that a retry repeats. */
+      readonly repeats?: readonly number[] | undefined
     }
   /** The job returns to the queue without using an attempt. */
   | {
@@ -364,17 +421,30 @@ export interface ClaimJobsBody {
   readonly leaves?: boolean | undefined
 }
 
-export interface JobStep {
-  readonly name: string
-  readonly kind: 'run' | StepWait['kind']
+/** A name occurs once for each failure that the handler has got, and at most once otherwise. */
+export interface JobStep extends StepStart {
+  readonly kind: 'run' | 'sleep' | 'event' | 'invoke'
   readonly startedAt: number
-  /** Missing while the job waits for the step. */
+  /** Missing while the job waits for the step, and if it has `failedAt`. */
   readonly endedAt?: number | undefined
+  /** When its function failed for good. A worker of 0.3.0 takes the step as not ended. */
+  readonly failedAt?: number | undefined
+  /** The number of its end or failure among those of the job, from 1. */
+  readonly order?: number | undefined
   readonly until?: number | undefined
   /** Missing for a sleep, a wait that timed out, and a child without a result. */
   readonly value?: Base64 | undefined
-  /** Why the child is dead or cancelled. */
+  /** Why the step has failed, or why the child is dead or cancelled. */
   readonly error?: string | undefined
+  readonly thrown?: StepFailure['thrown']
+  readonly isFinal?: StepFailure['isFinal']
+  /** The last failures of its function, oldest first. */
+  readonly errors?: readonly { readonly at: number; readonly error: string }[] | undefined
+  /** How many of its own attempts have failed, and when the next one is due. */
+  readonly attemptsMade?: number | undefined
+  readonly retryAt?: number | undefined
+  /** The time until `retryAt`, by the leader's clock. */
+  readonly retryInMs?: number | undefined
   readonly child?: JobAddress | undefined
 }
 
@@ -389,6 +459,10 @@ export interface ClaimedJob extends JobPayload {
   /** One of `suspicions`, unless it is none. */
   readonly suspicion?: number | undefined
   readonly steps?: readonly JobStep[] | undefined
+  /** The `order` of its last end. Missing if its ends are not numbered. */
+  readonly stepEnds?: number | undefined
+  /** From the `wake` that has led to this claim. */
+  readonly patienceMs?: number | undefined
   readonly hasDependencies?: boolean | undefined
   /** A failure would make the job a dead letter. Brokers before 0.4.0 do not tell. */
   readonly isLastAttempt?: boolean | undefined
@@ -404,6 +478,10 @@ export interface ClaimJobsResult {
   readonly revoked: readonly (readonly [...Claim, reason: 'cancelled' | 'lost'])[]
   /** Jobs that had been due, and were cancelled while no worker had them. Each comes once. */
   readonly skipped?: readonly ClaimedJob[] | undefined
+  /** The numbers of the worker's jobs of which a wait has ended. This is only a hint. */
+  readonly stepped?: readonly number[] | undefined
+  /** Whether the cluster's feature level allows `endStep` and all that comes with it. */
+  readonly numbersSteps?: boolean | undefined
   readonly lockMs: number
 }
 
@@ -576,6 +654,8 @@ export interface JobQueries {
     Page<DescribedJob & { readonly cursor: string }>,
   ]
   dependencies: [PageQuery & { readonly id: string }, Page<JobDependency>]
+  /** The steps of a claimed job whose `order` is above `after`. Null for a claim that has ended. */
+  steps: [{ readonly claim: Claim; readonly after: number }, readonly JobStep[] | null]
   /** The groups that have waiting or active jobs or rules, by name; or only `group`. */
   groups: [
     PageQuery & { readonly group?: string | undefined },

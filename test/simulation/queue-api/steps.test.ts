@@ -143,7 +143,7 @@ test(
     queue.worker(async ({ name }, { step }) => {
       if (name === 'large') await step.run('a', () => 'x'.repeat(1_000_000))
       if (name === 'nowhere') await step.invoke('a', 'unknown')
-      if (name === 'negative') await step.sleep('a', -1)
+      if (name === 'no number') await step.sleep('a', Number.NaN)
       for (let i = 0; ; i++) {
         await step.run(name === 'twice' ? 'a' : `${i}`, () =>
           name === 'heavy' ? 'x'.repeat(900_000) : i,
@@ -151,11 +151,11 @@ test(
       }
     })
     const cases = {
-      large: ['is 1000002 bytes, but the limit is 1000000', 0],
+      large: ['is 1000002 bytes, but the limit is 1000000', 1],
       nowhere: ['queue unknown does not exist', 0],
-      negative: ['the duration of step.sleep must be a number of ms', 0],
+      'no number': ['the duration of step.sleep must be a number of ms', 0],
       twice: ['the step name a is used twice', 1],
-      heavy: ['may hold at most 3145728 bytes', 3],
+      heavy: ['may hold at most 3145728 bytes', 4],
       many: ['the limit of 1000 steps', 1_000],
     } as const
     for (const [name, [message, steps]] of Object.entries(cases)) {

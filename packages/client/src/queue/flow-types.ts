@@ -1,6 +1,6 @@
 // The public types of flows and durable steps. Durations are in ms.
 
-import type { AddedJob, JobOptions } from './types.ts'
+import type { AddedJob, BackoffOptions, JobOptions } from './types.ts'
 
 /**
  * An open `Queue`, or the name of a queue that exists. For a name, the serializers are those of the
@@ -55,21 +55,51 @@ export interface InvokeOptions extends Omit<JobOptions, 'jobId' | 'dedupFor'> {
   readonly name?: string | undefined
 }
 
+/** Options of `Steps.run`. */
+export interface StepOptions {
+  /**
+   * How often the function is called before the handler gets its error. A retry of the job does not
+   * repeat a step that has used up its own attempts.
+   */
+  readonly attempts?: number | undefined
+  /** The wait between `attempts`, in which the job holds no slot. Default: exponential from 1 s. */
+  readonly backoff?: BackoffOptions | false | undefined
+  /** After this long, a call of the function fails with ERR_JOB_TIMEOUT. */
+  readonly timeout?: number | undefined
+}
+
+/** The argument of a step's function, if the step has options. */
+export interface StepContext {
+  /** Aborts at the step's timeout, and when the job's attempt is aborted. */
+  readonly signal: AbortSignal
+  /** Counts the step's own attempts, from 1. */
+  readonly attempt: number
+}
+
 /**
  * The durable steps of a job. A step is known by its name, which must be unique in the job. While a
  * job waits for a step it holds no slot and uses no attempt; then its handler starts from the top.
  */
 export interface Steps {
   /**
-   * Calls `work` and stores its result as JSON. Once that is stored, later runs of the handler get
-   * the result without a call. If `work` throws, nothing is stored.
+   * Calls `work` and stores its result as JSON, or its error. Later runs of the handler get that
+   * without a call. A retry of the job repeats a failed step unless another step has begun since.
    */
   run<T>(name: string, work: () => T | PromiseLike<T>): Promise<T>
+  /** Gives the step attempts or a timeout of its own. */
+  run<T>(
+    name: string,
+    work: (context: StepContext) => T | PromiseLike<T>,
+    options: StepOptions,
+  ): Promise<T>
   /** Waits until `ms` after the first call with this name. */
   sleep(name: string, ms: number): Promise<void>
+  /** Waits until a time, which may have passed. The first call with this name fixes it. */
+  sleepUntil(name: string, time: Date | number): Promise<void>
   /**
    * Resolves with the value of `queue.signal(id, name, value)`, also if the signal came earlier.
-   * Resolves with undefined after `timeout`; by default it waits without a limit.
+   * That is `true` for a signal without a value. Resolves with undefined after `timeout`; by default
+   * it waits without a limit.
    */
   waitForEvent<T = unknown>(
     name: string,

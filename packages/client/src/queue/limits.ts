@@ -138,6 +138,9 @@ export const pollsPerConnection = 100
  */
 export const listenDelayMs = 50
 
+/** How often a running handler's waits are checked, in case the leader's hint has been lost. */
+export const stepPollMs = 5_000
+
 /** How long a change to a job store is retried: as long as a producer retries a record. */
 export const deliveryMs = 120_000
 

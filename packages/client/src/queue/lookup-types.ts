@@ -69,8 +69,12 @@ export interface StepInfo {
   /** The end of a sleep, or the timeout of a wait. */
   readonly until?: number | undefined
   readonly value?: unknown
-  /** Why the invoked job has no result. */
+  /** Why the step or its last attempt has failed, or why the invoked job has no result. */
   readonly error?: string | undefined
+  /** The last 10 failures of its function, oldest first, each cut to 500 characters. */
+  readonly errors?: readonly { readonly at: number; readonly error: string }[] | undefined
+  /** When its next attempt is due. */
+  readonly retryAt?: number | undefined
   readonly child?: JobReference | undefined
 }
 
@@ -79,7 +83,7 @@ export interface JobDetails<Data = unknown, Result = unknown> extends JobInfo<Da
   /** The last 20 attempts that failed, oldest first. */
   readonly attempts: readonly FailedAttempt[]
   readonly log: readonly { readonly at: number; readonly text: string }[]
-  /** In the order of their start. */
+  /** In the order of their start. A step that the handler has tried again is listed each time. */
   readonly steps: readonly StepInfo[]
   /** The jobs of its flow that this job waits for, without their results. */
   readonly dependencies: readonly JobDependency[]

@@ -17,12 +17,12 @@ import { kinds } from '../state/keys.ts'
 import { payloadOf } from '../state/payloads.ts'
 import { allowedStarts, countStart, nextFreeMs, uncountStart } from '../state/rate-window.ts'
 import { moveJob, unlistAsSkipped, waitingPrefix } from '../state/states.ts'
+import { stepsOf } from '../state/step-rows.ts'
 import type { Group, Store } from '../state/store.ts'
 import { dueAt } from '../state/timers.ts'
 import type { Worker } from '../state/workers.ts'
 import { digitCount, end, numberAt } from '../table/core/key-parts.ts'
 import { attemptsOf } from './retries.ts'
-import { stepsOf } from './steps.ts'
 
 /** A response may exceed this by one job. */
 const maxResponseLength = 2 * 1024 * 1024
@@ -160,8 +160,10 @@ function startJob(store: Store, claiming: Claiming, group: Group, number: number
   job.startedAt = nowMs
   meta.claims += 1
   store.tally.delivered += 1
-  countStart(meta.starts, store.rules.rate, nowMs)
-  countStart(group.starts, rateOf(store, group), nowMs)
+  if (job.extras?.hasSuspended !== true) {
+    countStart(meta.starts, store.rules.rate, nowMs)
+    countStart(group.starts, rateOf(store, group), nowMs)
+  }
   store.workers.claimed(worker, [number, job.start], suspicion)
   moveJob(store, job, 'active')
   jobs.push(claimedJobOf(store, job, claiming.groups))
@@ -172,6 +174,7 @@ function startJob(store: Store, claiming: Claiming, group: Group, number: number
 
 /** Takes back the start of a job whose handler was never called, so that it uses no rate limit. */
 export function undoStart(store: Store, job: Job): void {
+  if (job.extras?.hasSuspended === true) return
   const group = openGroup(store, groupOf(job))
   uncountStart(store.meta.starts, store.rules.rate, job.startedAt)
   uncountStart(group.starts, rateOf(store, group), job.startedAt)
@@ -191,6 +194,8 @@ function claimedJobOf(store: Store, job: Job, groups?: number): ClaimedJob {
     attemptsMade: job.attemptsMade,
     suspicion: job.suspicion || undefined,
     steps: stepsOf(store, job),
+    stepEnds: job.extras?.stepEnds,
+    patienceMs: job.extras?.wake?.[0] === job.start - 1 ? job.extras.wake[1] : undefined,
     hasDependencies: job.extras?.pending === undefined ? undefined : true,
     isLastAttempt: job.attemptsMade + 1 >= attemptsOf(store, job) || undefined,
     groups,

@@ -5,7 +5,7 @@ import { delivered, type Message, messagesFor, type Outgoing, postEnding } from 
 import { commitLength, hasRoom, type Store } from '../state/store.ts'
 import { quoted } from '../table/core/key-parts.ts'
 import { addLinkedJob, dependencyEnded, dependencyRetried } from './flows.ts'
-import { childEnded } from './steps.ts'
+import { childEnded } from './waits.ts'
 
 /** A source sends its messages in order, and repeats them until it learns that they arrived. */
 export function receive(store: Store, source: string, { sequence, message }: Outgoing): void {

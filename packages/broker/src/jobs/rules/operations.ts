@@ -19,7 +19,8 @@ import { receive } from './inbox.ts'
 import { claimedJob } from './outcomes.ts'
 import { addLogLine, setProgress } from './progress.ts'
 import { removeScheduler, setScheduler } from './schedulers.ts'
-import { reopenSteps, saveStep, signalJob } from './steps.ts'
+import { endStep, reopenSteps, saveStep } from './steps.ts'
+import { signalJob, startWaits, wakeJob } from './waits.ts'
 
 type Result<N extends keyof JobOperations> = JobOperations[N][1] | JobRefusal
 
@@ -105,6 +106,15 @@ const appliers: {
     const job = claimedJob(store, step.claim)
     return job !== undefined && saveStep(store, job, step)
   },
+  endStep(store, step) {
+    const job = claimedJob(store, step.claim)
+    return job !== undefined && endStep(store, job, step)
+  },
+  startWaits(store, { claim, waits }) {
+    const job = claimedJob(store, claim)
+    return job !== undefined && startWaits(store, job, waits)
+  },
+  wake: wakeJob,
   importDead: (store, given) => store.oldClients.importDead(store, given),
   feed: (store, given) => store.oldClients.applyForwarded(store, given),
   // A queue of that kind has taken the operation.

@@ -9,7 +9,7 @@ import {
   jobLimits,
 } from '@klamm/protocol/jobs'
 import { suspicions } from '@klamm/protocol/suspicion'
-import { deleteDetail, type Job, readJob, writeDetail } from '../state/job.ts'
+import { deleteDetail, extrasOf, type Job, readJob, writeDetail } from '../state/job.ts'
 import { detailKey, kinds } from '../state/keys.ts'
 import { countTotal } from '../state/meta.ts'
 import { moveJob } from '../state/states.ts'
@@ -19,7 +19,8 @@ import { digits, numberAt } from '../table/core/key-parts.ts'
 import { undoStart } from './claiming.ts'
 import { completeJob, type JobError, killJob, setError } from './endings.ts'
 import { attemptsOf, backOff, postpone } from './retries.ts'
-import { suspendJob, waitsRefusal } from './steps.ts'
+import { repeatSteps } from './steps.ts'
+import { suspendJob, waitsRefusal } from './waits.ts'
 
 /** The job, if the claim is its current one. */
 export function claimedJob(store: Store, [number, start]: Claim): Job | undefined {
@@ -49,11 +50,13 @@ export function applyOutcome(
   if (outcome.is === 'failed') {
     store.tally[outcome.isFinal === true ? 'rejected' : 'released'] += 1
     recordFailure(store, job, outcome)
+    const isLast = outcome.isFinal === true || job.attemptsMade >= attemptsOf(store, job)
+    if (outcome.repeats !== undefined) repeatSteps(store, job, outcome.repeats, isLast)
   }
   // The worker has survived the job.
   setSuspicion(store, job, suspicions.none)
   if (outcome.is === 'completed') completeJob(store, job, outcome)
-  else if (outcome.is === 'suspended') suspendJob(store, job, outcome.waits)
+  else if (outcome.is === 'suspended') suspendJob(store, job, outcome.waits, worker.id)
   else if (outcome.isFinal === true) killJob(store, job, 'rejected', outcome)
   else if (job.attemptsMade >= attemptsOf(store, job)) killJob(store, job, 'released', outcome)
   else backOff(store, job)
@@ -158,6 +161,7 @@ export function recordFailure(store: Store, job: Job, { error, stack }: JobError
   const attempt: JobAttempt = { startedAt, endedAt: nowMs, worker, error, stack }
   job.attemptsMade += 1
   setError(store, job, attempt)
+  extrasOf(job).hasSuspended = undefined
   writeDetail(rows, job, detailKey(number, 'attempt', digits(start)), attempt)
   if (start > jobLimits.keptAttempts) {
     const kept = rows.under(detailKey(number, 'attempt'))

@@ -22,13 +22,14 @@ import { groupOf, isFinal, type Job, listedJob, readJob } from '../state/job.ts'
 import { detailKey, kinds } from '../state/keys.ts'
 import { listed } from '../state/listing.ts'
 import { payloadOf, resultOf } from '../state/payloads.ts'
+import { stepsOf } from '../state/step-rows.ts'
 import type { Group, Store } from '../state/store.ts'
 import type { Watcher } from '../state/watchers.ts'
 import { after, end, numberAt, quoted } from '../table/core/key-parts.ts'
 import { queueHeldBy } from './claiming.ts'
 import { errorOf, eventOf } from './endings.ts'
+import { claimedJob } from './outcomes.ts'
 import { describeScheduler, type Scheduler } from './schedulers.ts'
-import { stepsOf } from './steps.ts'
 
 /** What one request may read. It may exceed the length by one job. */
 const maxRead = { jobs: 4_000, length: 2 * 1024 * 1024 }
@@ -66,6 +67,10 @@ const answerers: {
   dependencies(store, query) {
     const job = findDependent(store, query.id)
     return job ? pageOf<JobDependency>(store, detailKey(job.number, 'dependency'), query) : noItems
+  },
+  steps(store, { claim, after: order }) {
+    const job = claimedJob(store, claim)
+    return job ? (stepsOf(store, job) ?? []).filter(step => (step.order ?? 0) > order) : null
   },
   groups(store, query) {
     const prefix = kinds.group + (query.group === undefined ? '' : quoted(query.group))

@@ -17,7 +17,7 @@ import { expireEarlyEnding } from './flows.ts'
 import { receiveOwn } from './inbox.ts'
 import { correctScheduler, runScheduler, type Scheduler } from './schedulers.ts'
 import { expireSession } from './sessions.ts'
-import { resumeJob } from './steps.ts'
+import { runJobTimer } from './waits.ts'
 
 const rowsPerScan = 200
 /** Cron patterns are slow to evaluate. */
@@ -103,7 +103,7 @@ function runTimer(store: Store, timer: string, value: string): void {
   else if (key[0] === kinds.group) wakeGroup(store, key)
   else if (key[0] === kinds.job) {
     const job = readJob(store, numberAt(key))
-    if (job?.state === 'suspended') resumeJob(store, job)
+    if (job?.state === 'suspended') runJobTimer(store, job)
   } else store.kind.runTimer(store, key)
 }
 

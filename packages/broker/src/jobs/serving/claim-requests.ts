@@ -58,7 +58,7 @@ export class ClaimRequests implements LeaderPart {
       throw new KafkaError('GROUP_MAX_SIZE_REACHED', message)
     }
     const worker = leader.view(() => this.#renew(request, signal))
-    const { lockMs } = leader.store.rules
+    const { lockMs, numbersSteps } = leader.store.rules
     if (worker === undefined) throw new KafkaError('REQUEST_TIMED_OUT', 'the request was overtaken')
     const writeError = leader.writeError()
     if (writeError && (request.outcomes.length > 0 || request.leaves === true)) throw writeError
@@ -68,7 +68,7 @@ export class ClaimRequests implements LeaderPart {
       : leader.change(() => this.#apply(worker, request))
     const { waitMs = 0, leaves } = request
     const hasNews = outcomes.length + jobs.length + worker.revoked.length > 0 || skipped
-    if (!hasNews && waitMs > 0 && !leaves) {
+    if (!hasNews && !worker.stepped?.size && waitMs > 0 && !leaves) {
       // A worker with jobs renews its lease with its next request, so that must come in time.
       const waiting = this.#wait(
         worker,
@@ -78,8 +78,10 @@ export class ClaimRequests implements LeaderPart {
       if (jobs.length === 0) mark = leader.mark
     }
     const revoked = worker.revoked.splice(0)
+    const stepped = worker.stepped && [...worker.stepped]
+    worker.stepped = undefined
     await leader.settled(mark, outcomes.length > 0 ? 0 : idleConfirmationMs)
-    return { outcomes, jobs, revoked, skipped, lockMs }
+    return { outcomes, jobs, revoked, skipped, stepped, lockMs, numbersSteps }
   }
 
   beforeCommit(): void {

@@ -7,7 +7,11 @@ import { shareGroupConfig } from '../../config/share-group-config.ts'
 import { numberOf } from '../../config/topic-config.ts'
 import { type TickAfter, ticksOf } from '../../cron/cron.ts'
 import type { MetadataImage } from '../../metadata/index.ts'
-import { dependencyRetriesLevel, klammVersion } from '../../metadata/records/features.ts'
+import {
+  dependencyRetriesLevel,
+  klammVersion,
+  numberedStepsLevel,
+} from '../../metadata/records/features.ts'
 import type { Partition } from '../../partition/partition.ts'
 import { never } from '../state/job.ts'
 import type { StoreRules } from '../state/store.ts'
@@ -58,6 +62,7 @@ export function storeRules(
     maxRecordBytes: config.maxMessageBytes,
     partitionCount: count,
     reportsRetries: image.featureLevel(klammVersion) >= dependencyRetriesLevel,
+    numbersSteps: image.featureLevel(klammVersion) >= numberedStepsLevel,
   }
 }
 

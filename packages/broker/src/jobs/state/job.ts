@@ -30,6 +30,16 @@ export interface Extras {
   /** The count and the length of its steps and signals, so that a limit needs no scan. */
   steps?: number | undefined
   stepsLength?: number | undefined
+  /** The `order` of the last end of a step. Set once a worker has asked for numbered ends. */
+  stepEnds?: number | undefined
+  /** With `stepEnds`: no wait is due before this time. Missing if none has a deadline. */
+  stepsDueAt?: number | undefined
+  /** Set if its attempt has been suspended, so that its next claim is no start for a rate limit. */
+  hasSuspended?: boolean | undefined
+  /** The last `wake`: the start that it named, and its `patienceMs`. */
+  wake?: readonly [start: number, patienceMs: number] | undefined
+  /** The worker in which the handler of a suspended job may yet go on, and the job's deadline. */
+  watch?: readonly [worker: string, suspendedAt: number, deadline: number] | undefined
   /** The number of its next log line. */
   logLines?: number | undefined
   /** The retry delay, while the job waits it out. It limits `at` after the clock has gone back. */

@@ -44,6 +44,8 @@ export interface StoreRules {
   readonly partitionCount: number
   /** Whether all brokers know the message `retried`. */
   readonly reportsRetries: boolean
+  /** See `ClaimJobsResult.numbersSteps`. */
+  readonly numbersSteps: boolean
 }
 
 /** A group of jobs. It is stored as JSON, while it has jobs, recent starts or rules. */

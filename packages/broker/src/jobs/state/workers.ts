@@ -35,6 +35,8 @@ export interface Worker {
   wantsSkipped: boolean
   /** Lost claims that it has not been told of. */
   revoked: ClaimJobsResult['revoked'][number][]
+  /** Its jobs of which a wait has ended, until it is told. */
+  stepped: Set<number> | undefined
 }
 
 export function isShareMember(worker: Worker | undefined): boolean {
@@ -67,6 +69,7 @@ export class Workers {
         hasAlone: false,
         wantsSkipped: false,
         revoked: [],
+        stepped: undefined,
       }
       this.byId.set(id, worker)
     }
@@ -91,6 +94,7 @@ export class Workers {
     this.#byJob.delete(job)
     this.results.delete(job)
     worker.claims.delete(job)
+    worker.stepped?.delete(job)
     if (suspicion !== suspicions.none) worker.suspects -= 1
     if (suspicion === suspicions.alone) worker.hasAlone = false
   }
@@ -102,6 +106,15 @@ export class Workers {
       this.notified.add(worker)
       return
     }
+  }
+
+  /** Tells the worker of an active job that one of its waits has ended. */
+  notifyOfStep(job: number): void {
+    const worker = this.#byJob.get(job)
+    if (worker === undefined) return
+    worker.stepped ??= new Set()
+    worker.stepped.add(job)
+    this.notified.add(worker)
   }
 
   /** Tells the job's worker that it has lost the job. Call it before the claim ends. */

@@ -47,6 +47,9 @@ export const dependencyRetriesLevel = 5
 /** The minimum `klammVersion` level for repairs of a backup, and for incomplete restore points. */
 export const backupRepairLevel = 5
 
+/** The minimum `klammVersion` level at which workers have the ends of a job's steps numbered. */
+export const numberedStepsLevel = 5
+
 /**
  * Level 1 enables transactions, and level 2 the newer transaction protocol (KIP-890), which clients
  * then use. Unlike in Kafka, level 0 disables transactions: brokers without the feature do not

@@ -32,7 +32,14 @@ export function mayAlter(
     case 'progress':
     case 'log':
     case 'step':
+    case 'endStep':
+    case 'wake':
       return mayWork(access, topic, group)
+    case 'startWaits':
+      return (
+        mayWork(access, topic, group) &&
+        operation.waits.every(wait => wait.kind !== 'invoke' || mayAddJobs(access, wait.topic))
+      )
     case 'bullmq':
       return mayCommand(access, topic, group, operation.command)
     case 'deliver':

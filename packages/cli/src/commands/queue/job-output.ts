@@ -118,7 +118,7 @@ const stepColumns: readonly Column<StepInfo>[] = [
   { title: 'STARTED', cell: step => timeText(step.startedAt) },
   {
     title: 'TOOK',
-    cell({ startedAt, endedAt, until }) {
+    cell({ startedAt, endedAt, retryAt, until = retryAt }) {
       if (endedAt !== undefined) return `${endedAt - startedAt} ms`
       return until === undefined ? 'not ended' : `not ended, until ${timeText(until)}`
     },

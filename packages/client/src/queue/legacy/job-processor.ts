@@ -19,6 +19,7 @@ import type { Job } from '../types.ts'
 import { encodeResult, reportedResult } from '../worker/job-result.ts'
 import { JobRun, type RunEnd, type RunSettings } from '../worker/job-run.ts'
 import type { WorkerParts } from '../worker/job-source.ts'
+import { refusedSteps } from '../worker/step-host.ts'
 import { Cancellations } from './cancellations.ts'
 import { EventWriter } from './events/event-writer.ts'
 import { cancels, type JobEvent } from './events/job-event.ts'
@@ -45,8 +46,7 @@ export class JobProcessor<Data, Result> {
     const { onError, timeoutMs } = options
     this.#queue = queue
     this.#options = options
-    const refuse = (): Promise<never> => Promise.reject(needsStore(context, 'a step'))
-    const steps = { begin: refuse, save: refuse, trace: refuse, suspend: () => {} }
+    const steps = refusedSteps(() => needsStore(context, 'a step'))
     this.#settings = { clock: context.core.env.clock, timeoutMs, steps: () => steps }
     this.#progress = new Payloads('progress', context.topics.events, undefined)
     this.#writer = new EventWriter(context, queue.producer(), onError)

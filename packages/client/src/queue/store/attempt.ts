@@ -22,6 +22,7 @@ export interface AttemptContext<Data, Result> {
   readonly store: Store<Data, Result>
   readonly host: StoreHost
   readonly worker: WorkerParts<Data, Result>
+  readonly wakeJob: JobSteps['wakeJob']
   /** Called once for each attempt, when nothing more happens to it. */
   onSettled(held: HeldJob): void
 }
@@ -52,15 +53,22 @@ export class Attempt<Data, Result> implements Holder {
   }
 
   get steps(): JobSteps {
-    this.#steps ??= new JobSteps(this.#context.store, this.#context.host, this.held)
+    const { store, host, wakeJob } = this.#context
+    this.#steps ??= new JobSteps(store, host, this.held, wakeJob)
     return this.#steps
   }
 
   end(end: RunEnd<Result>): void {
     this.#end = end
-    this.#steps?.close()
-    if (this.#writes === undefined) this.#report(end)
-    else void this.#writes.then(() => this.#report(end))
+    const invoked = end.type === 'returned' ? this.#steps?.flush() : undefined
+    const writes = invoked === undefined ? this.#writes : Promise.all([invoked, this.#writes])
+    if (invoked === undefined) this.#steps?.close()
+    if (writes === undefined) this.#report(end)
+    else void writes.then(() => this.#report(end))
+  }
+
+  onStepped(): void {
+    this.#steps?.refresh()
   }
 
   onAnswer(answer: Answer): void {
@@ -147,6 +155,7 @@ export class Attempt<Data, Result> implements Holder {
   #report(end: RunEnd<Result>): void {
     const { store, worker } = this.#context
     const { id, claim } = this.held.job
+    this.#steps?.close()
     if (end.type === 'cancelled' || end.type === 'lockLost') this.onAnswer('stale')
     else if (end.type === 'closing') this.#send({ claim, is: 'released' }, 0)
     else if (end.type === 'suspended') {
@@ -166,7 +175,13 @@ export class Attempt<Data, Result> implements Holder {
     const error = errorText(fields).slice(0, jobLimits.errorLength)
     const stack = stackText(fields)
     const { claim } = this.held.job
-    const outcome = { error, stack, isFinal: isFinal || isUnrecoverable(fields) || undefined }
+    const verdict = this.#steps?.verdict
+    const outcome = {
+      error,
+      stack,
+      isFinal: isFinal || isUnrecoverable(fields) || verdict?.isFinal || undefined,
+      repeats: verdict?.repeats.length ? verdict.repeats : undefined,
+    }
     this.#send({ claim, is: 'failed', ...outcome }, JSON.stringify(outcome).length)
   }
 

@@ -26,6 +26,8 @@ export type Answer = ClaimJobsResult['outcomes'][number] | 'unknown'
 export interface Holder {
   onRevoked(reason: 'cancelled' | 'lost'): void
   onAnswer(answer: Answer): void
+  /** One of the job's waits may have ended. */
+  onStepped(): void
 }
 
 export interface HeldJob {
@@ -74,6 +76,8 @@ export class ClaimSession implements Disposable {
   readonly partition: number
   /** The number of jobs that the request in flight is about to bring. */
   reserved = 0
+  /** As the leader's last response has it. */
+  numbersSteps = false
   readonly #leaders: Leaders
   readonly #clock: Clock
   readonly #owner: ClaimOwner
@@ -242,12 +246,14 @@ export class ClaimSession implements Disposable {
     this.#failingSinceMs = undefined
     this.#answeredAtMs = this.#clock.monotonicMs()
     this.#lockMs = result.lockMs
+    this.numbersSteps = result.numbersSteps === true
     if (ask > 0 && this.#current === undefined) this.#isDry = result.jobs.length < ask
     if (isWaiting && result.jobs.length === 0) this.#isListenDue = true
     for (const [job, start, reason] of result.revoked) {
       const held = this.#held.get(job)
       if (held?.job.claim[1] === start) this.#revoke(held, reason)
     }
+    for (const job of result.stepped ?? []) this.#held.get(job)?.holder?.onStepped()
     for (const job of result.skipped ?? []) {
       this.#owner.onSkipped({ job, session: this, holder: undefined, revoked: 'cancelled' })
     }

@@ -72,10 +72,11 @@ export class JobReader<Data, Result> {
       ...format.info(job),
       attempts,
       log: log.map(([at, text]) => ({ at, text })),
-      steps: steps.map(({ value, child, ...step }) => ({
-        ...step,
-        value: tryDecode(format.values, value, id).value,
-        child: child && referenceTo(child),
+      steps: steps.map(({ name, kind, startedAt, until, error, errors, retryAt, ...step }) => ({
+        ...{ name, kind, startedAt, until, error, errors, retryAt },
+        endedAt: step.endedAt ?? step.failedAt,
+        value: tryDecode(format.values, step.value, id).value,
+        child: step.child && referenceTo(step.child),
       })),
       dependencies: dependencies.map(each => {
         return { ...referenceTo(each), ref: each.ref, state: each.state, error: each.error }

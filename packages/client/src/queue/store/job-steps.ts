@@ -1,50 +1,117 @@
-// The durable steps of one attempt: looks up those that have ended, stores results, and collects
-// what the job is going to wait for.
+// The durable steps of one attempt, as the job store has them: stores results and failures, starts
+// waits, and passes on all ends in the order of their numbers.
+//
+// A store below `klamm.version` 5 numbers nothing. It gets only results, and the waits of a job
+// that suspends; failures and back-offs then stay in memory.
 
-import { type JobStep, jobLimits, type StepWait } from '@klamm/protocol/jobs'
-import type { StepEvent } from '../../diagnostics.ts'
-import { invalid, KafkaError } from '../../errors.ts'
-import { lockLostError } from '../errors.ts'
+import type { Timer } from '@klamm/base/env'
 import {
-  checkDuration,
-  checkJobOptions,
-  checkLabel,
-  checkNames,
-  unnamedJobOptionNames,
-} from '../options.ts'
+  type JobBackoff,
+  type JobOperation,
+  type JobOperations,
+  type JobStep,
+  jobLimits,
+  type StepWait,
+} from '@klamm/protocol/jobs'
+import type { StepEvent } from '../../diagnostics.ts'
+import { KafkaError } from '../../errors.ts'
+import { hasCode, isDenied, lockLostError, UnrecoverableError } from '../errors.ts'
+import type { QueueReference } from '../flow-types.ts'
+import { maxTimerMs, stepPollMs } from '../limits.ts'
 import { whenPrepared } from '../preparing.ts'
+import { backoffRules } from '../settings.ts'
+import { asError } from '../thrown.ts'
 import { queueNameOf } from '../topics.ts'
-import type { EndedStep, StepHost, StepRequest } from '../worker/handler-steps.ts'
+import type {
+  AttemptSteps,
+  FailedTry,
+  StepHistory,
+  StepRequest,
+  Verdict,
+  WakeToken,
+} from '../worker/step-host.ts'
 import type { HeldJob } from './claim-session.ts'
 import { base64Of, bytesOf } from './job-format.ts'
 import { maxOperationsLength } from './operations.ts'
+import { checkStep, timedWaitOf } from './step-requests.ts'
 import type { Store } from './store.ts'
 import type { StoreHost } from './store-queue.ts'
 
-const methodOf = { run: 'run', sleep: 'sleep', event: 'waitForEvent', invoke: 'invoke' } as const
+/** What the steps need of the run of their handler. */
+export interface StepRun {
+  readonly timeoutMs: number | undefined
+  suspend(): void
+  /** Aborts the handler, and fails the attempt. */
+  fail(error: Error): void
+}
 
-export class JobSteps implements StepHost {
-  suspend: () => void = () => {}
+interface Begun {
+  readonly request: StepRequest
+  readonly startedAt: number
+  failures: number
+}
+
+const defaultBackoff = { type: 'exponential', delay: 1_000 } as const
+
+/** Retries until the queue is closed. If the worker is gone before, the store wakes the job. */
+export function wakerOf({ operations }: Store): AttemptSteps['wakeJob'] {
+  return function wake([partition, ...claim], patienceMs) {
+    const operation = { op: 'wake', claim, patienceMs: Math.min(patienceMs, maxTimerMs) } as const
+    operations.runPastLimit(partition, operation).catch((error: unknown) => {
+      if (hasCode(error, 'ERR_DELIVERY_TIMEOUT')) wake([partition, ...claim], patienceMs)
+    })
+  }
+}
+
+export class JobSteps implements AttemptSteps {
+  run: StepRun | undefined
   /** Runs `work` in the tracing context of the attempt. */
   around: <T>(work: () => T) => T = work => work()
+  /** For the outcome of the attempt. */
+  waits: readonly StepWait[] = []
+  verdict: Verdict | undefined
+  readonly wakeJob: AttemptSteps['wakeJob']
   readonly #store: Store
   readonly #host: StoreHost
   readonly #held: HeldJob
-  readonly #known: Map<string, JobStep>
-  readonly #waits = new Map<string, StepWait>()
+  readonly #isNumbered: boolean
+  /** The current step of each name, and the failures that have left their names free. */
+  readonly #steps = new Map<string, JobStep>()
+  readonly #failures: JobStep[] = []
+  #count: number
+  readonly #begun = new Map<string, Begun>()
+  /** The waits that the store has not confirmed, and those of them that have not been sent. */
+  readonly #unconfirmed = new Map<string, StepWait>()
+  #unsent: StepWait[] = []
   #waitsLength = 0
+  readonly #openWaits = new Set<string>()
+  /** The `order` of the last end that was passed on, and the ends that have come before their turn. */
+  #lastEnd: number
+  readonly #early = new Map<number, JobStep>()
+  /** The highest `order` that the store is known to have. */
+  #storedEnd = 0
+  #onEnd: (step: JobStep) => void = () => {}
+  readonly #preparing = new Set<Promise<unknown>>()
+  #isWatching = false
+  #isReading = false
+  #poll: Timer | undefined
   #isClosed = false
   #ended: AbortController | undefined
 
-  constructor(store: Store, host: StoreHost, held: HeldJob) {
+  constructor(store: Store, host: StoreHost, held: HeldJob, wakeJob: AttemptSteps['wakeJob']) {
+    const { steps = [], stepEnds } = held.job
     this.#store = store
     this.#host = host
     this.#held = held
-    this.#known = new Map(held.job.steps?.map(step => [step.name, step]))
+    this.wakeJob = held.session.numbersSteps || stepEnds !== undefined ? wakeJob : ignore
+    this.#isNumbered = this.wakeJob !== ignore
+    this.#count = steps.length
+    this.#lastEnd = stepEnds ?? 0
+    for (const step of steps) this.#keep(step)
   }
 
-  get waits(): StepWait[] {
-    return [...this.#waits.values()]
+  get token(): WakeToken {
+    return [this.#held.session.partition, ...this.#held.job.claim]
   }
 
   /** Aborts when the attempt ends. */
@@ -54,43 +121,79 @@ export class JobSteps implements StepHost {
     return this.#ended.signal
   }
 
-  async begin(request: StepRequest): Promise<EndedStep | undefined> {
-    const { name, kind } = request
-    const { id } = this.#held.job
-    // The handler of an attempt that has ended must not start further work.
-    if (this.#isClosed) return await new Promise(() => {})
-    checkLabel('the name of a step', name)
-    const known = this.#known.get(name)
-    if (known !== undefined && known.kind !== kind) {
-      const problem = `was step.${methodOf[known.kind]} before, and is step.${methodOf[kind]} now`
-      throw invalid(`the step ${name} of job ${id} ${problem}; give it a new name`)
-    }
-    if (known === undefined && this.#known.size >= jobLimits.steps) {
-      const message = `job ${id} has reached the limit of ${jobLimits.steps} steps and signals`
-      throw new KafkaError('MESSAGE_TOO_LARGE', message)
-    }
-    if (known?.endedAt !== undefined) {
-      return { endedAt: known.endedAt, value: await this.#valueOf(known, request) }
-    }
-    this.#known.set(name, { name, kind, startedAt: this.#store.context.core.env.clock.wallMs() })
-    if (request.kind !== 'run') this.#await(await this.#waitOf(request))
-    return undefined
+  open(onEnd: (step: JobStep) => void): StepHistory {
+    this.#onEnd = onEnd
+    const steps = [...this.#failures, ...this.#steps.values()].map(withoutValue)
+    return { steps, patienceMs: this.#held.job.patienceMs ?? 0, timeoutMs: this.run?.timeoutMs }
   }
 
-  async save(name: string, result: unknown): Promise<unknown> {
-    const { format, operations } = this.#store
-    const { job, session } = this.#held
-    const bytes = format.values.encode(result, job.id)
-    const startedAt = this.#known.get(name)?.startedAt ?? 0
-    const step = { name, value: base64Of(bytes), startedAt }
-    const isSaved = await operations.run(session.partition, {
-      op: 'step',
-      claim: job.claim,
-      ...step,
+  async begin(request: StepRequest): Promise<void> {
+    const { name } = request
+    this.#begun.delete(name)
+    checkStep(request)
+    if (!this.#steps.has(name) && ++this.#count > jobLimits.steps) {
+      const problem = `has reached the limit of ${jobLimits.steps} steps and signals`
+      throw new KafkaError('MESSAGE_TOO_LARGE', `job ${this.#held.job.id} ${problem}`)
+    }
+    const startedAt = this.#store.context.core.env.clock.wallMs()
+    this.#begun.set(name, { request, startedAt, failures: 0 })
+  }
+
+  prepare(name: string): Promise<void> {
+    const prepared = this.#prepare(name)
+    this.#preparing.add(prepared)
+    return prepared.finally(() => this.#preparing.delete(prepared))
+  }
+
+  async save(name: string, result: unknown): Promise<void> {
+    const { job } = this.#held
+    const value = base64Of(this.#store.format.values.encode(result, job.id))
+    const step = this.#stepOf(name)
+    const { startedAt } = step
+    const { claim } = job
+    const stored = this.#isNumbered
+      ? await this.#send({ op: 'endStep', claim, ...step, value })
+      : await this.#send({ op: 'step', claim, name, value, startedAt })
+    const order = stored === true ? this.#lastEnd + 1 : stored.order
+    this.#add({ ...step, order, endedAt: startedAt, value })
+  }
+
+  async fail(name: string, { isRetried, ...given }: FailedTry): Promise<number | undefined> {
+    const step = this.#stepOf(name)
+    const begun = this.#begun.get(name) as Begun
+    const options = begun.request.kind === 'run' ? begun.request.options : undefined
+    const backoff = isRetried ? backoffRules(options?.backoff ?? defaultBackoff) : undefined
+    const ending = { ...given, error: given.error.slice(0, jobLimits.errorLength) }
+    const failure = backoff === undefined ? ending : { error: ending.error, backoff }
+    if (!this.#isNumbered && backoff !== undefined) return await this.#backOff(begun, backoff)
+    const { claim } = this.#held.job
+    const { order, retryInMs } = this.#isNumbered
+      ? await this.#send({ op: 'endStep', claim, ...step, failure }).catch(this.#failed)
+      : { order: this.#lastEnd + 1, retryInMs: undefined }
+    if (backoff === undefined) this.#add({ ...step, ...ending, order, failedAt: step.startedAt })
+    return retryInMs
+  }
+
+  async read(name: string, queue: QueueReference | undefined): Promise<unknown> {
+    const { id } = this.#held.job
+    const { kind, value, error, child } = this.#steps.get(name) as JobStep
+    if (error !== undefined && child !== undefined) {
+      const message = `job ${child.id} in queue ${queueNameOf(child.topic)} failed: ${error}`
+      throw new KafkaError('ERR_JOB_FAILED', message)
+    }
+    if (value === undefined) return undefined
+    // A timeout is undefined, so a signal without a value is not.
+    if (kind === 'event' && value === '') return true
+    if (queue === undefined) return this.#store.format.values.decode(bytesOf(value), id)
+    const decoded = this.#host.withStores([queue], 'step.invoke', async ([store]) => {
+      const prepare = () => store?.results.prepareDecoding(bytesOf(value))
+      await whenPrepared(this.#store.context, prepare, { signal: this.ended })
+      return store?.results.decode(bytesOf(value), child?.id ?? id)
     })
-    if (!isSaved) throw lockLostError(job.id, `the step ${name} was not stored`)
-    this.#known.set(name, { ...step, kind: 'run', endedAt: startedAt })
-    return format.values.decode(bytes, job.id)
+    // Only a result that cannot be decoded is the same failure in every run.
+    return await decoded.catch((error: unknown) =>
+      hasCode(error, 'ERR_SERIALIZATION') ? Promise.reject(error) : this.#failed(error),
+    )
   }
 
   trace<T>(name: string, work: () => Promise<T>): Promise<T> {
@@ -102,64 +205,184 @@ export class JobSteps implements StepHost {
     return this.around(() => jobStep.tracePromise(() => event.around(work), event))
   }
 
+  watch(): void {
+    this.#isWatching = this.#isNumbered
+    this.refresh()
+  }
+
+  /** Sends the new waits, and asks whether any wait has ended. */
+  refresh(): void {
+    if (!this.#isWatching || this.#isClosed || this.#openWaits.size === 0) return
+    this.#poll?.cancel()
+    this.#startWaits().then(({ ends, dueInMs = stepPollMs }) => {
+      if (this.#isClosed) return
+      const { clock } = this.#store.context.core.env
+      this.#poll?.cancel()
+      this.#poll = clock.setTimer(Math.min(dueInMs, stepPollMs), () => this.refresh())
+      this.#catchUp(ends)
+    }, ignore)
+  }
+
+  /** For a handler that has returned: adds the jobs that it has invoked without awaiting them. */
+  flush(): Promise<unknown> | undefined {
+    const isInvoking = (): boolean =>
+      [...this.#unconfirmed.values()].some(({ kind }) => kind === 'invoke')
+    if (!this.#isNumbered || (this.#preparing.size === 0 && !isInvoking())) return undefined
+    const prepared = Promise.allSettled(this.#preparing)
+    return prepared.then(() => this.#startWaits()).catch(ignore)
+  }
+
+  suspend(names: readonly string[]): void {
+    this.waits = names.map(name => this.#unconfirmed.get(name) ?? { kind: 'stored', name })
+    this.run?.suspend()
+  }
+
+  wake(patienceMs: number): void {
+    this.wakeJob(this.token, patienceMs)
+  }
+
+  halt(message: string): void {
+    this.run?.fail(new UnrecoverableError(`job ${this.#held.job.id}: ${message}`))
+  }
+
+  judge(verdict: Verdict): void {
+    this.verdict = this.#isNumbered ? verdict : { ...verdict, repeats: [] }
+  }
+
   close(): void {
     this.#isClosed = true
+    this.#poll?.cancel()
     this.#ended?.abort()
   }
 
+  #stepOf(name: string): Pick<JobStep, 'name' | 'kind' | 'after' | 'gapMs' | 'startedAt'> {
+    const { request, startedAt } = this.#begun.get(name) as Begun
+    return { name, kind: request.kind, after: request.after, gapMs: request.gapMs, startedAt }
+  }
+
+  /** A refusal has stored nothing, and is the step's error. Any other failure ends the attempt. */
+  async #send<N extends 'step' | 'endStep' | 'startWaits'>(
+    operation: JobOperation<N> & { readonly op: N },
+  ): Promise<Exclude<JobOperations[N][1], false>> {
+    const { job, session } = this.#held
+    const result = await this.#store.operations
+      .runPastLimit<N>(session.partition, operation)
+      .catch(error => (isRefused(error) ? Promise.reject(error) : this.#failed(error)))
+    if (result === false) this.#failed(lockLostError(job.id, 'its step was not stored'))
+    return result as Exclude<JobOperations[N][1], false>
+  }
+
+  /** The handler must not act on something that a later run of it would not see. */
+  readonly #failed = (error: unknown): never => {
+    if (isRefused(error) || isDenied(error)) this.verdict ??= { repeats: [], isFinal: true }
+    this.run?.fail(asError(error))
+    throw error
+  }
+
+  async #startWaits(): Promise<Exclude<JobOperations['startWaits'][1], false>> {
+    const waits = this.#unsent
+    this.#unsent = []
+    const { claim } = this.#held.job
+    const result = await this.#send({ op: 'startWaits', claim, waits }).catch(this.#failed)
+    for (const wait of waits) {
+      this.#unconfirmed.delete(wait.name)
+      this.#waitsLength -= JSON.stringify(wait).length
+    }
+    return result
+  }
+
+  #add(step: JobStep): void {
+    const { order = 0 } = step
+    if (order > this.#lastEnd) this.#early.set(order, step)
+    while (this.#early.has(this.#lastEnd + 1)) {
+      const next = this.#early.get(this.#lastEnd + 1) as JobStep
+      this.#early.delete(++this.#lastEnd)
+      this.#keep(next)
+      this.#begun.delete(next.name)
+      this.#openWaits.delete(next.name)
+      this.#onEnd(withoutValue(next))
+    }
+    this.#catchUp(order)
+  }
+
+  #keep(step: JobStep): void {
+    if (step.failedAt === undefined) this.#steps.set(step.name, step)
+    else {
+      this.#failures.push(step)
+      if (this.#steps.get(step.name)?.order === undefined && this.#begun.has(step.name)) {
+        this.#steps.delete(step.name)
+      }
+    }
+  }
+
+  /** Reads the ends that others have caused, if the store has some that have not been passed on. */
+  #catchUp(storedEnd: number): void {
+    this.#storedEnd = Math.max(this.#storedEnd, storedEnd)
+    if (this.#storedEnd <= this.#lastEnd || this.#isReading || this.#isClosed) return
+    const { job, session } = this.#held
+    const read = async (): Promise<void> => {
+      const query = { op: 'steps', claim: job.claim, after: this.#lastEnd } as const
+      const steps = await this.#store.leaders.query(session.partition, query)
+      if (steps === null) throw lockLostError(job.id, 'its steps could not be read')
+      for (const step of steps) this.#add(step)
+      this.#isReading = false
+      this.#catchUp(0)
+    }
+    this.#isReading = true
+    read().catch((error: unknown) => this.run?.fail(asError(error)))
+  }
+
+  async #backOff(begun: Begun, { delayMs, maxDelayMs }: JobBackoff): Promise<0> {
+    const ms = Math.min(delayMs * 2 ** begun.failures++, maxDelayMs)
+    await this.#store.context.core.env.clock.sleep(ms, this.ended)
+    return 0
+  }
+
+  async #prepare(name: string): Promise<void> {
+    const { request, startedAt = 0 } = this.#begun.get(name) ?? {}
+    if (request === undefined || request.kind === 'run') return
+    if (!this.#steps.has(name) || !this.#isNumbered) {
+      const { after, gapMs } = request
+      const wait =
+        request.kind === 'invoke'
+          ? await this.#invocationOf(request)
+          : timedWaitOf(request, startedAt, this.#isNumbered)
+      this.#await(this.#isNumbered ? { ...wait, after, gapMs } : wait)
+    }
+    if (this.#steps.get(name)?.endedAt === undefined) this.#openWaits.add(name)
+  }
+
   #await(wait: StepWait): void {
-    this.#waitsLength += JSON.stringify(wait).length
+    const length = this.#waitsLength + JSON.stringify(wait).length
     const limit = maxOperationsLength / 2
-    if (this.#waitsLength > limit) {
+    if (length > limit) {
       const problem = `invokes jobs with more than ${limit} bytes at once, with their data in base64`
       throw new KafkaError('MESSAGE_TOO_LARGE', `job ${this.#held.job.id} ${problem}`)
     }
-    this.#waits.set(wait.name, wait)
+    this.#waitsLength = length
+    this.#unconfirmed.set(wait.name, wait)
+    this.#unsent.push(wait)
   }
 
-  async #waitOf(request: Exclude<StepRequest, { kind: 'run' }>): Promise<StepWait> {
-    const { name } = request
-    if (request.kind === 'sleep') {
-      checkDuration('the duration of step.sleep', request.ms)
-      return { kind: 'sleep', name, ms: Math.ceil(request.ms) }
-    }
-    if (request.kind === 'event') {
-      checkNames('step.waitForEvent', request.options ?? {}, ['timeout'])
-      const ms = request.options?.timeout
-      if (ms !== undefined) checkDuration('timeout', ms)
-      return { kind: 'event', name, ms: ms && Math.ceil(ms) }
-    }
-    const { options: opts = {}, data } = request
-    checkNames('step.invoke', opts, ['name', ...unnamedJobOptionNames])
-    checkJobOptions(opts)
-    checkLabel('the name of a job', opts.name ?? name)
-    return await this.#host.withStores([request.queue], 'step.invoke', async ([store]) => {
+  #invocationOf(request: Extract<StepRequest, { kind: 'invoke' }>): Promise<StepWait> {
+    const { name, options: opts = {}, data } = request
+    return this.#host.withStores([request.queue], 'step.invoke', async ([store]) => {
       const { adder, topic } = store as NonNullable<typeof store>
       await adder.whenSerializable({ signal: this.ended })
       const job = adder.prepare({ name: opts.name ?? name, data, opts })
       const headers = await this.around(() => adder.traced(1, async headers => headers))
-      return {
-        kind: 'invoke',
-        name,
-        topic,
-        partition: adder.partitionOf(job),
-        job: { ...job, headers },
-      }
-    })
-  }
-
-  async #valueOf({ value, error, child }: JobStep, request: StepRequest): Promise<unknown> {
-    const { id } = this.#held.job
-    if (error !== undefined && child !== undefined) {
-      const message = `job ${child.id} in queue ${queueNameOf(child.topic)} failed: ${error}`
-      throw new KafkaError('ERR_JOB_FAILED', message)
-    }
-    if (value === undefined) return undefined
-    if (request.kind !== 'invoke') return this.#store.format.values.decode(bytesOf(value), id)
-    return await this.#host.withStores([request.queue], 'step.invoke', async ([store]) => {
-      const prepare = () => store?.results.prepareDecoding(bytesOf(value))
-      await whenPrepared(this.#store.context, prepare, { signal: this.ended })
-      return store?.results.decode(bytesOf(value), child?.id ?? id)
+      const partition = adder.partitionOf(job)
+      return { kind: 'invoke' as const, name, topic, partition, job: { ...job, headers } }
     })
   }
 }
+
+function withoutValue(step: JobStep): JobStep {
+  return { ...step, value: undefined }
+}
+
+function isRefused(error: unknown): boolean {
+  return hasCode(error, 'MESSAGE_TOO_LARGE', 'ERR_INVALID_ARGUMENT', 'INVALID_RECORD_STATE')
+}
+
+function ignore(): void {}

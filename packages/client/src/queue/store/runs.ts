@@ -10,6 +10,7 @@ import type { Batching } from '../worker/job-source.ts'
 import type { Attempt, AttemptContext } from './attempt.ts'
 import type { HeldJob } from './claim-session.ts'
 import { bytesOf } from './job-format.ts'
+import type { JobSteps } from './job-steps.ts'
 
 export interface PreparedRun<Data, Result> {
   readonly run: JobRun<Data, Result>
@@ -25,11 +26,16 @@ export function singleRun<Data, Result>(
 ): PreparedRun<Data, Result> {
   const { store, worker } = context
   const job = attempt.job as Job<Data>
-  const settings = {
-    clock: store.context.core.env.clock,
-    timeoutMs: attempt.held.job.rules?.timeoutMs ?? worker.timeoutMs,
-    steps: () => Object.assign(attempt.steps, { suspend: () => run.suspend() }),
+  const timeoutMs = attempt.held.job.rules?.timeoutMs ?? worker.timeoutMs
+  const steps = (): JobSteps => {
+    attempt.steps.run ??= {
+      timeoutMs,
+      suspend: () => run.suspend(),
+      fail: error => run.abort('failed', error),
+    }
+    return attempt.steps
   }
+  const settings = { clock: store.context.core.env.clock, timeoutMs, steps }
   let trace: Trace | undefined
   const run: JobRun<Data, Result> = new JobRun(job, settings, end => {
     attempt.end(end)

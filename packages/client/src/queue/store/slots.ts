@@ -16,6 +16,7 @@ import { Attempt, type AttemptContext } from './attempt.ts'
 import type { HeldJob } from './claim-session.ts'
 import { ForbiddenJobs } from './forbidden-jobs.ts'
 import { bytesOf } from './job-format.ts'
+import { wakerOf } from './job-steps.ts'
 import { batchRun, singleRun } from './runs.ts'
 import type { Store } from './store.ts'
 import type { StoreHost } from './store-queue.ts'
@@ -60,7 +61,7 @@ export class Slots<Data, Result> {
       this.suspects.clear(held)
       onChange()
     }
-    this.#context = { store, host, worker, onSettled }
+    this.#context = { store, host, worker, wakeJob: wakerOf(store), onSettled }
     this.#clock = store.context.core.env.clock
     this.#onChange = onChange
     this.suspects = new Suspects(this.#clock, onChange)

@@ -1,100 +1,422 @@
-// The `step` object of a handler. It runs in the handler's thread, where it can tell when the
-// handler has nothing left to do but wait. Job threads import this file, so it imports only types.
+// The `step` object of a handler, for one run from its top. It hands the ends of steps over one per
+// turn of the event loop, in a replay as in the first run, and decides when to suspend the job; see
+// decision 94. Job threads import this file, so it imports almost nothing from the client.
 
-import type { QueueReference, Steps } from '../flow-types.ts'
+import type { Clock, Timer } from '@klamm/base/env'
+import type { JobStep } from '@klamm/protocol/jobs'
+import type { StepContext, StepOptions, Steps } from '../flow-types.ts'
+import { errorFields, errorText } from '../thrown.ts'
+import type { Job } from '../types.ts'
+import { type ErrorClasses, partsOf, restoreThrown, storeThrown } from './step-errors.ts'
+import { callStep, runningStep, stepError } from './step-function.ts'
+import type { StepHistory, StepHost, StepRequest } from './step-host.ts'
+import { hasEnded, StepReplay } from './step-replay.ts'
 
-/** The arguments are the user's, and not validated yet. */
-export type StepRequest = { readonly name: string } & (
-  | { readonly kind: 'run' }
-  | { readonly kind: 'sleep'; readonly ms: number }
-  | { readonly kind: 'event'; readonly options: Parameters<Steps['waitForEvent']>[1] }
-  | {
-      readonly kind: 'invoke'
-      readonly queue: QueueReference
-      readonly data: unknown
-      readonly options: Parameters<Steps['invoke']>[3]
+/** How long a replay waits for a step to begin, beyond twice the time that took at first. */
+const missingStepMs = 1_000
+/** How long a handler stays in memory if a wait that is open may have lost a race. */
+const lingerMs = 50
+/** Roughly what a replay takes for each step. A shorter sleep than the replay stays in memory. */
+const replayMsPerStep = 0.1
+/** How long the running steps of a handler that has thrown get to end and be stored. */
+const drainMs = 30_000
+/** A handler that catches this many errors of an aborted attempt gets no further answer. */
+const maxRefusals = 10
+/** A wait ends this long before the job's timeout, because a job that waits must not time out. */
+const timeoutMarginMs = 20
+
+const methodOf = { run: 'run', sleep: 'sleep', event: 'waitForEvent', invoke: 'invoke' } as const
+const classesOfThread: ErrorClasses = new Map()
+
+export type JobMethods = Pick<Job, 'updateProgress' | 'log' | 'dependencies'>
+
+interface Call {
+  readonly request: StepRequest
+  readonly work: ((context: StepContext) => unknown) | undefined
+  readonly resolve: (value: unknown) => void
+  readonly reject: (error: unknown) => void
+  hasEnded: boolean
+  /** What it has thrown in this run. */
+  failure?: { readonly thrown: unknown }
+}
+
+export class HandlerSteps {
+  readonly #host: StepHost
+  readonly #clock: Clock
+  readonly #classes: ErrorClasses
+  readonly #history: StepHistory
+  readonly #replay: StepReplay<Call>
+  /** By name, unless the call has failed. */
+  readonly #calls = new Map<string, Call>()
+  /** The waits and back-offs that have not ended, each with the timer of its back-off. */
+  readonly #waiting = new Map<Call, Timer | undefined>()
+  /** The stored failures of this run, and what the handler has got for them. */
+  readonly #failures = new Set<JobStep>()
+  readonly #thrown = new Map<unknown, JobStep | 'misuse'>()
+  /** The running functions, and the other work that a suspension would cut short. */
+  readonly #busy = new Set<Promise<unknown>>()
+  readonly #aborts = new Set<AbortController>()
+  readonly #deadlineMs: number
+  #state: 'running' | 'suspended' | 'closed' = 'running'
+  #aborted: { readonly reason: unknown; refusals: number } | undefined
+  /** When the handler last got an end, or started. */
+  #handedAtMs: number
+  /** Whether the handler has begun a step after a pause, which its patience was for. */
+  #hasGoneOn = false
+  #isHanding = false
+  #isWatchDue = false
+  #turn: Timer | undefined
+  #pause: Timer | undefined
+  /** A failure that was not restored exactly, and the new steps held back until it proves harmless. */
+  #doubt: { readonly name: string; readonly starts: (() => void)[] } | undefined
+
+  constructor(host: StepHost, clock: Clock, startedAtMs: number, classes = classesOfThread) {
+    this.#host = host
+    this.#clock = clock
+    this.#classes = classes
+    this.#history = host.open(step => this.#onEnd(step))
+    this.#replay = new StepReplay(this.#history.steps)
+    this.#handedAtMs = startedAtMs
+    this.#deadlineMs = startedAtMs + (this.#history.timeoutMs ?? Number.POSITIVE_INFINITY)
+  }
+
+  readonly steps: Steps = {
+    run: (name: string, work: Call['work'], options?: StepOptions) =>
+      typeof work === 'function'
+        ? this.#call({ kind: 'run', name, options }, work)
+        : Promise.reject(this.#misuse(new TypeError('step.run needs a name and a function'))),
+    sleep: (name, ms) => this.#call({ kind: 'sleep', name, ms }),
+    sleepUntil: (name, time) => this.#call({ kind: 'sleep', name, time }),
+    waitForEvent: (name, options) => this.#call({ kind: 'event', name, options }),
+    invoke: (name, queue, data, options) =>
+      this.#call({ kind: 'invoke', name, queue, data, options }),
+  }
+
+  /** These methods of the job, each of which keeps it from being suspended until it has settled. */
+  tracking({ updateProgress, log, dependencies }: JobMethods): JobMethods {
+    return {
+      updateProgress: progress => this.#track(updateProgress(progress)),
+      log: text => this.#track(log(text)),
+      dependencies: () => (this.#isRunning() ? this.#track(dependencies()) : new Promise(() => {})),
     }
-)
-
-export interface EndedStep {
-  readonly endedAt: number
-  readonly value?: unknown
-}
-
-export interface StepHost {
-  /** Resolves with undefined unless the step has ended. */
-  begin(request: StepRequest): Promise<EndedStep | undefined>
-  /** Stores the result of a step, and resolves with it as later attempts get it. */
-  save(name: string, value: unknown): Promise<unknown>
-  trace<T>(name: string, work: () => Promise<T>): Promise<T>
-  /** Ends the attempt until one of the waits that `begin` has seen is over. */
-  suspend(): void
-}
-
-/** `defer` calls its argument after the pending promise callbacks. */
-export function stepsOn(host: StepHost, defer: (run: () => void) => unknown): Steps {
-  const names = new Set<string>()
-  let busy = 0
-  let hasWait = false
-  const suspendIfIdle = (): void => {
-    if (busy === 0) host.suspend()
   }
-  const inOrder = replayOrder(defer)
-  const step = async <T>(request: StepRequest, work?: () => unknown): Promise<T> => {
-    const { name } = request
-    if (names.has(name)) throw new Error(`the step name ${name} is used twice in one job`)
-    names.add(name)
-    busy += 1
-    try {
-      const begun = host.begin(request)
-      const ended = await (request.kind === 'run' ? begun : inOrder(begun))
-      if (ended !== undefined) return ended.value as T
-      if (request.kind === 'run') {
-        return (await host.trace(name, async () => host.save(name, await work?.()))) as T
-      }
-      hasWait = true
-    } catch (error) {
-      // The handler may try the step again.
-      names.delete(name)
-      throw error
-    } finally {
-      busy -= 1
-      if (busy === 0 && hasWait) defer(suspendIfIdle)
+
+  /** No step starts from now on. */
+  abort(reason: unknown): void {
+    this.#aborted ??= { reason, refusals: 0 }
+    for (const controller of this.#aborts) controller.abort(reason)
+    this.#nextTurn()
+  }
+
+  /** Call when the handler has returned, before its result ends the attempt. */
+  returned(): void {
+    if (!this.#isRunning()) return
+    if (this.#doubt !== undefined && this.#replay.missing !== undefined) this.#halt()
+    this.close()
+  }
+
+  /** Call when the handler has thrown, and await it before the error ends the attempt. */
+  async threw(error: unknown): Promise<void> {
+    if (!this.#isRunning()) return
+    if (this.#doubt !== undefined && this.#replay.missing !== undefined) this.#halt()
+    this.close()
+    if (this.#busy.size > 0) {
+      await new Promise<unknown>(resolve => {
+        this.#pause = this.#clock.setTimer(this.#withinTimeout(drainMs), () => resolve(0))
+        void Promise.allSettled(this.#busy).then(resolve)
+      })
+      this.#pause?.cancel()
     }
-    // An exception would end the attempt too, but the handler could catch it.
-    return await new Promise<T>(() => {})
+    const { passed } = this.#replay
+    const causes = [...partsOf(error)].flatMap(part => this.#thrown.get(part) ?? [])
+    const isLasting = (cause: JobStep | 'misuse'): boolean =>
+      cause === 'misuse' || !!cause.isFinal || !!cause.child || (cause.order ?? 0) <= passed
+    const isFinal = causes.length > 0 && causes.every(isLasting)
+    const isRepeated = (step: JobStep): boolean =>
+      (step.order ?? 0) > passed || (isFinal && causes.includes(step))
+    const repeats = [...this.#failures].filter(isRepeated).flatMap(({ order }) => order ?? [])
+    this.#host.judge({ repeats, isFinal })
   }
-  return {
-    run(name, work) {
-      if (typeof work === 'function') return step({ kind: 'run', name }, work)
-      return Promise.reject(new TypeError('step.run needs a name and a function'))
-    },
-    sleep: (name, ms) => step({ kind: 'sleep', name, ms }),
-    waitForEvent: (name, options) => step({ kind: 'event', name, options }),
-    invoke: (name, queue, data, options) => step({ kind: 'invoke', name, queue, data, options }),
-  }
-}
 
-/**
- * Passes on the waits that begin together in the order in which they ended, so that a race has the
- * same winner each time the handler starts again.
- */
-function replayOrder(
-  defer: (run: () => void) => unknown,
-): (begun: Promise<EndedStep | undefined>) => Promise<EndedStep | undefined> {
-  let beginning = 0
-  const ended: { readonly at: number; readonly resume: () => void }[] = []
-  const flush = (): void => {
-    if (beginning > 0) return
-    for (const { resume } of ended.splice(0).sort((a, b) => a.at - b.at)) resume()
+  /** The attempt is over. */
+  close(): void {
+    if (this.#state === 'running') this.#state = 'closed'
+    for (const timer of [this.#turn, this.#pause, ...this.#waiting.values()]) timer?.cancel()
   }
-  return async begun => {
-    beginning += 1
-    const step = await begun.finally(() => {
-      if (--beginning === 0) defer(flush)
+
+  #track<T>(work: Promise<T>): Promise<T> {
+    const done = (): void => {
+      this.#busy.delete(work)
+      this.#nextTurn()
+    }
+    this.#busy.add(work)
+    this.#nextTurn()
+    work.then(done, done)
+    return work
+  }
+
+  /** Call whenever the handler is heard from. After a suspension, that proves it was not waiting. */
+  #isRunning(): boolean {
+    if (this.#state === 'suspended') {
+      this.#state = 'closed'
+      const elapsedMs = this.#clock.monotonicMs() - this.#handedAtMs
+      if (this.#aborted === undefined) this.#host.wake(Math.ceil(2 * elapsedMs + lingerMs))
+    }
+    return this.#state === 'running'
+  }
+
+  #call<T>(given: StepRequest, work?: Call['work']): Promise<T> {
+    const promise = new Promise((resolve, reject) => {
+      // An exception would end the handler too, but the handler could catch it.
+      if (!this.#isRunning()) return
+      if (this.#pause !== undefined) this.#hasGoneOn = true
+      this.#endPause()
+      this.#nextTurn()
+      if (this.#aborted === undefined) this.#begin(given, work, resolve, reject)
+      else if (++this.#aborted.refusals <= maxRefusals) reject(this.#aborted.reason)
     })
-    if (step !== undefined)
-      await new Promise<void>(resume => ended.push({ at: step.endedAt, resume }))
-    return step
+    // A replay may reject it before the handler has come to await it.
+    promise.catch(() => {})
+    return promise as Promise<T>
+  }
+
+  #begin(given: StepRequest, work: Call['work'], resolve: Call['resolve'], reject: Call['reject']) {
+    const { name, kind } = given
+    const outer = runningStep(this)
+    if (outer !== undefined && kind !== 'run') {
+      const problem = `the step ${name} waits inside the function of the step ${outer}`
+      throw this.#misuse(stepError(`${problem}; call step.${methodOf[kind]} outside step.run`))
+    }
+    if (this.#calls.has(name)) {
+      throw this.#misuse(stepError(`the step name ${name} is used twice in one job`))
+    }
+    const stored = this.#replay.begin(name)
+    if (stored !== undefined && stored.kind !== kind) {
+      const problem = `was step.${methodOf[stored.kind]} before, and is step.${methodOf[kind]} now`
+      this.#replay.putBack(stored)
+      throw this.#misuse(stepError(`the step ${name} ${problem}; give it a new name`))
+    }
+    // A replay skips the function of the outer step, so it must not expect the inner one.
+    const gapMs = Math.floor(this.#clock.monotonicMs() - this.#handedAtMs) || undefined
+    const request = outer === undefined ? { ...given, after: this.#replay.position, gapMs } : given
+    const call = { request, work, resolve, reject, hasEnded: false }
+    this.#calls.set(name, call)
+    const start = (): void => void this.#track(this.#start(call, stored))
+    if (hasEnded(stored)) this.#onEnd(stored)
+    else if (stored === undefined && this.#doubt !== undefined) this.#doubt.starts.push(start)
+    else start()
+  }
+
+  async #start(call: Call, stored: JobStep | undefined): Promise<void> {
+    const begun = this.#host.begin(call.request)
+    // Both calls are made at once, so that the host has them if the handler returns without a wait.
+    const prepared = call.work === undefined ? this.#host.prepare(call.request.name) : undefined
+    const [check, wait] = await Promise.allSettled([begun, prepared])
+    const attempt = (stored?.attemptsMade ?? 0) + 1
+    if (check.status === 'rejected') {
+      const isMisuse = check.reason?.code !== 'ERR_UNSUPPORTED_VERSION'
+      this.#refuse(call, isMisuse ? this.#misuse(check.reason) : check.reason)
+    } else if (wait.status === 'rejected') await this.#fail(call, wait.reason, attempt)
+    else if (call.work === undefined) {
+      if (!call.hasEnded) this.#waiting.set(call, undefined)
+      this.#isWatchDue = true
+    } else if (stored?.retryInMs) this.#backOff(call, attempt, stored.retryInMs)
+    else await this.#try(call, attempt)
+  }
+
+  async #try(call: Call, attempt: number): Promise<void> {
+    const { request, work } = call
+    if (this.#aborted !== undefined) return this.#refuse(call, this.#aborted.reason)
+    if (request.kind !== 'run' || work === undefined || this.#state === 'suspended') return
+    const { name, options } = request
+    const settings = { owner: this, name, attempt, options, clock: this.#clock }
+    try {
+      await this.#host.trace(name, async () =>
+        this.#host.save(name, await callStep(work, settings, this.#aborts)),
+      )
+    } catch (error) {
+      await this.#fail(call, error, attempt)
+    }
+  }
+
+  async #fail(call: Call, thrown: unknown, attempt: number): Promise<void> {
+    // The abort may be why it has failed, and another run of the handler will not have that.
+    if (this.#aborted !== undefined) return this.#refuse(call, thrown)
+    const { request } = call
+    const attempts = request.kind === 'run' ? request.options?.attempts : undefined
+    const fields = errorFields(thrown)
+    const isLasting = fields.name === 'UnrecoverableError' || this.#thrown.get(thrown) === 'misuse'
+    const isRetried = !isLasting && attempt < (attempts ?? 1)
+    call.failure = { thrown }
+    try {
+      const delayMs = await this.#host.fail(request.name, {
+        error: errorText(fields),
+        thrown: storeThrown(thrown, this.#classes),
+        isFinal: isLasting || attempts !== undefined,
+        isRetried,
+      })
+      if (isRetried) this.#backOff(call, attempt + 1, delayMs ?? 0)
+    } catch (error) {
+      this.#refuse(call, error)
+    }
+  }
+
+  #backOff(call: Call, attempt: number, delayMs: number): void {
+    if (this.#state !== 'running') return
+    if (delayMs === 0) return void this.#track(this.#try(call, attempt))
+    const timer = this.#clock.setTimer(delayMs, () => {
+      // A timer has a longest delay.
+      this.#waiting.delete(call)
+      this.#backOff(call, attempt, Math.max(0, delayMs - (2 ** 31 - 1)))
+    })
+    this.#waiting.set(call, timer)
+  }
+
+  /** Rejects a call for which nothing is stored. */
+  #refuse(call: Call, error: unknown): void {
+    this.#calls.delete(call.request.name)
+    if (this.#state === 'running') call.reject(error)
+  }
+
+  #misuse(error: unknown): unknown {
+    this.#thrown.set(error, 'misuse')
+    return error
+  }
+
+  #onEnd(step: JobStep): void {
+    const call = this.#calls.get(step.name)
+    if (call === undefined) this.#replay.endedEarly(step)
+    if (call === undefined || call.hasEnded) return
+    call.hasEnded = true
+    this.#waiting.delete(call)
+    if (step.error !== undefined) this.#failures.add(step)
+    this.#replay.ended(step, call)
+    this.#nextTurn()
+  }
+
+  #nextTurn(): void {
+    if (this.#state !== 'running') return
+    this.#turn ??= this.#clock.setTimer(0, () => {
+      this.#turn = undefined
+      if (!this.#isHanding) this.#onTurn()
+    })
+  }
+
+  /** The handler has done all that it can do at once with the ends that it has got. */
+  #onTurn(): void {
+    const replay = this.#replay
+    if (this.#doubt !== undefined && replay.missing?.after !== replay.position) {
+      const { starts } = this.#doubt
+      this.#doubt = undefined
+      for (const start of starts) start()
+    }
+    const next = replay.take()
+    if (next !== undefined) return void this.#hand(...next)
+    const isAnswerDue = this.#waiting.size > 0 || replay.hasReady || !!this.#doubt?.starts.length
+    if (this.#aborted !== undefined) {
+      const isStuck = isAnswerDue || this.#aborted.refusals > maxRefusals
+      if (isStuck && this.#busy.size === 0) this.#suspend()
+    } else if (replay.missing !== undefined && isAnswerDue) {
+      const ms = missingStepMs + 2 * (replay.missing.gapMs ?? 0)
+      this.#pauseFor(Math.min(ms, this.#withinTimeout(2 * ms) / 2), () => this.#onMissing())
+    } else if (this.#busy.size > 0) this.#endPause()
+    else if (isAnswerDue) this.#onIdle()
+    if (this.#isWatchDue && this.#state === 'running') {
+      this.#isWatchDue = false
+      this.#host.watch()
+    }
+  }
+
+  async #hand(step: JobStep, call: Call): Promise<void> {
+    const { request } = call
+    this.#endPause()
+    this.#isHanding = true
+    try {
+      if (step.failedAt !== undefined) throw this.#thrownBy(step, call)
+      const queue = request.kind === 'invoke' ? request.queue : undefined
+      const value = await this.#host.read(step.name, queue)
+      if (this.#state === 'running') call.resolve(value)
+    } catch (error) {
+      if (step.error !== undefined) this.#thrown.set(error, step)
+      // The handler may try the step again, but a child's end stays what it is.
+      if (step.failedAt === undefined) this.#replay.putBack(step)
+      this.#refuse(call, error)
+    }
+    this.#handedAtMs = this.#clock.monotonicMs()
+    this.#isHanding = false
+    // A turn that is set already might come before the handler's promise callbacks have run.
+    this.#turn?.cancel()
+    this.#turn = undefined
+    this.#nextTurn()
+  }
+
+  #thrownBy({ name, thrown = '{}' }: JobStep, { failure }: Call): unknown {
+    if (failure !== undefined) return failure.thrown
+    const restored = restoreThrown(thrown, this.#classes)
+    if (!restored.isExact) this.#doubt = { name, starts: this.#doubt?.starts ?? [] }
+    return restored.thrown
+  }
+
+  #onMissing(): void {
+    if (this.#doubt !== undefined) this.#halt()
+    else this.#replay.stopExpecting()
+    this.#nextTurn()
+  }
+
+  #halt(): void {
+    const [failed, missing] = [this.#doubt?.name, this.#replay.missing?.name]
+    this.#doubt = undefined
+    this.#host.halt(
+      `after the stored error of the step ${failed}, the handler did not begin the step ${missing} ` +
+        'as it did at first; test the name, code or message of such an error, because its class ' +
+        'and its properties that are objects are not stored',
+    )
+  }
+
+  /** Nothing is left but waits. They do not prove that the handler is awaiting one of them. */
+  #onIdle(): void {
+    const { position } = this.#replay
+    const waits = [...this.#waiting.keys()].map(({ request }) => request)
+    const { patienceMs } = this.#history
+    const isOvertaken = waits.some(({ after }) => after !== position)
+    const isShort = waits.some(each => 'ms' in each && each.ms < position * replayMsPerStep)
+    const busyUntilMs = this.#handedAtMs + patienceMs
+    const ms = Math.max(
+      patienceMs && busyUntilMs - this.#clock.monotonicMs(),
+      isShort ? lingerMs + position * replayMsPerStep : isOvertaken ? lingerMs : 0,
+    )
+    // A handler that needs longer than its timeout must get to time out.
+    const neededUntilMs = this.#handedAtMs + (patienceMs - lingerMs) / 2
+    const mayTimeOut =
+      patienceMs > 0 && !this.#hasGoneOn && neededUntilMs > this.#deadlineMs - 2 * timeoutMarginMs
+    const pauseMs = mayTimeOut ? ms : this.#withinTimeout(ms)
+    if (pauseMs === 0) this.#suspend()
+    else this.#pauseFor(pauseMs, () => this.#suspend())
+  }
+
+  #suspend(): void {
+    const names = [...this.#waiting.keys()].map(({ request }) => request.name)
+    this.close()
+    this.#state = 'suspended'
+    this.#host.suspend(names)
+  }
+
+  /** The pause ends early if the handler begins a step or gets an end. */
+  #pauseFor(ms: number, then: () => void): void {
+    this.#pause ??= this.#clock.setTimer(ms, () => {
+      this.#pause = undefined
+      // An end or a running function may have come since the last turn.
+      if (this.#turn === undefined && !this.#isHanding) then()
+    })
+  }
+
+  #endPause(): void {
+    this.#pause?.cancel()
+    this.#pause = undefined
+  }
+
+  #withinTimeout(ms: number): number {
+    const leftMs = this.#deadlineMs - timeoutMarginMs - this.#clock.monotonicMs()
+    return Math.max(0, Math.min(ms, leftMs))
   }
 }

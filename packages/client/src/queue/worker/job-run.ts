@@ -7,10 +7,11 @@ import type { Steps } from '../flow-types.ts'
 import { abortGraceMs } from '../limits.ts'
 import { asError } from '../thrown.ts'
 import type { Job, JobContext } from '../types.ts'
-import { type StepHost, stepsOn } from './handler-steps.ts'
+import { HandlerSteps } from './handler-steps.ts'
+import type { AttemptSteps } from './step-host.ts'
 
-/** Why an attempt was aborted instead of being ended by its handler. */
-type AbortCause = 'timeout' | 'cancelled' | 'lockLost' | 'closing'
+/** Why an attempt was aborted instead of being ended by its handler. `failed` is for its steps. */
+type AbortCause = 'timeout' | 'cancelled' | 'lockLost' | 'closing' | 'failed'
 
 export type RunEnd<Result> =
   | { readonly type: 'returned'; readonly result: Result }
@@ -28,7 +29,7 @@ export interface RunSettings {
   readonly clock: Clock
   readonly timeoutMs: number | undefined
   /** Returns the same host in each call. */
-  steps(): StepHost
+  steps(): AttemptSteps
 }
 
 /**
@@ -36,17 +37,15 @@ export interface RunSettings {
  * than all other processing of an empty job.
  */
 class LazyContext implements JobContext {
-  readonly #settings: RunSettings
+  readonly #steps: () => HandlerSteps
   #controller: AbortController | undefined
-  #step: Steps | undefined
 
-  constructor(settings: RunSettings) {
-    this.#settings = settings
+  constructor(steps: () => HandlerSteps) {
+    this.#steps = steps
   }
 
   get step(): Steps {
-    this.#step ??= stepsOn(this.#settings.steps(), run => this.#settings.clock.setTimer(0, run))
-    return this.#step
+    return this.#steps().steps
   }
 
   get signal(): AbortSignal {
@@ -73,10 +72,13 @@ export class JobRun<Data, Result> {
   #state: 'new' | 'running' | 'ended' = 'new'
   #aborted: RunEnd<Result> | undefined
   #timer: Timer | undefined
+  #startedAtMs: number | undefined
+  /** Undefined until a handler in this thread uses its `step` object. */
+  #handlerSteps: HandlerSteps | undefined
 
   constructor(job: Job<Data>, settings: RunSettings, onEnd: (end: RunEnd<Result>) => void) {
     this.job = job
-    this.#context = new LazyContext(settings)
+    this.#context = new LazyContext(() => this.#openSteps())
     this.#settings = settings
     this.#onEnd = onEnd
   }
@@ -85,7 +87,7 @@ export class JobRun<Data, Result> {
     return this.#context
   }
 
-  get steps(): StepHost {
+  get steps(): AttemptSteps {
     return this.#settings.steps()
   }
 
@@ -95,11 +97,14 @@ export class JobRun<Data, Result> {
     this.#state = 'running'
     try {
       Promise.resolve(runner(this)).then(
-        result => this.#end({ type: 'returned', result }),
-        (error: unknown) => this.#end({ type: 'threw', error: asError(error) }),
+        result => {
+          this.#handlerSteps?.returned()
+          this.#end({ type: 'returned', result })
+        },
+        (error: unknown) => this.#threw(error),
       )
     } catch (error) {
-      this.#end({ type: 'threw', error: asError(error) })
+      this.#threw(error)
     }
   }
 
@@ -110,6 +115,7 @@ export class JobRun<Data, Result> {
   started(): void {
     const { clock, timeoutMs } = this.#settings
     if (timeoutMs === undefined || this.#aborted !== undefined || this.#state === 'ended') return
+    this.#startedAtMs = clock.monotonicMs()
     this.#timer?.cancel()
     this.#timer = clock.setTimer(timeoutMs, () => {
       const message = `job ${this.job.id} took longer than its timeout of ${timeoutMs} ms`
@@ -132,6 +138,7 @@ export class JobRun<Data, Result> {
     }
     this.#timer?.cancel()
     this.#timer = this.#settings.clock.setTimer(abortGraceMs, () => this.#end(end))
+    this.#handlerSteps?.abort(error)
     LazyContext.abort(this.#context, error)
   }
 
@@ -144,9 +151,28 @@ export class JobRun<Data, Result> {
     if (this.#aborted !== undefined) this.#end(this.#aborted)
   }
 
+  #openSteps(): HandlerSteps {
+    if (this.#handlerSteps !== undefined) return this.#handlerSteps
+    const { clock } = this.#settings
+    const steps = new HandlerSteps(this.steps, clock, this.#startedAtMs ?? clock.monotonicMs())
+    this.#handlerSteps = steps
+    // The job is not suspended while the handler awaits one of its methods.
+    Object.assign(this.job, steps.tracking(this.job))
+    if (this.#state === 'ended') steps.close()
+    else if (this.#aborted !== undefined) steps.abort(this.#context.signal.reason)
+    return steps
+  }
+
+  #threw(thrown: unknown): void {
+    const end = (): void => this.#end({ type: 'threw', error: asError(thrown) })
+    if (this.#handlerSteps === undefined) end()
+    else void this.#handlerSteps.threw(thrown).then(end, end)
+  }
+
   #end(end: RunEnd<Result>): void {
     if (this.#state === 'ended') return
     this.#state = 'ended'
+    this.#handlerSteps?.close()
     this.#timer?.cancel()
     this.#onEnd(this.#aborted ?? end)
   }

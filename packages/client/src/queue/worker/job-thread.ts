@@ -5,22 +5,34 @@
 // behind. The asynchronous context tells whether it belongs to the running job.
 
 import { AsyncLocalStorage } from 'node:async_hooks'
-import { type MessagePort, threadId } from 'node:worker_threads'
+import { type MessagePort, parentPort, threadId } from 'node:worker_threads'
+import { nodeClock } from '@klamm/base/clock'
+import type { JobStep } from '@klamm/protocol/jobs'
 import { type ErrorFields, errorFields, errorWith } from '../thrown.ts'
 import type { Job, JobHandler } from '../types.ts'
-import { type StepHost, stepsOn } from './handler-steps.ts'
+import { HandlerSteps, type JobMethods } from './handler-steps.ts'
+import { stepError } from './step-function.ts'
+import type { StepHistory, StepHost, WakeToken } from './step-host.ts'
 
 export interface ThreadTask {
   /** The file URL of the handler's module. */
   readonly module: string
   readonly job: Omit<Job, 'updateProgress' | 'log' | 'dependencies'>
+  readonly history: StepHistory
+  readonly token: WakeToken
   readonly port: MessagePort
+}
+
+/** A message to the pool, because the port of a job that is suspended has been closed. */
+export interface WakeMessage {
+  readonly wakesJob: WakeToken
+  readonly patienceMs: number
 }
 
 /** `isBroken`: the thread has had an uncaught exception. It then waits to be terminated. */
 export type JobEnd = { readonly isBroken: boolean } & (
   | { readonly type: 'returned'; readonly result: unknown }
-  | { readonly type: 'suspended' }
+  | { readonly type: 'suspended'; readonly names: readonly string[] }
   /** The handler has succeeded, but its result cannot be copied between threads. */
   | { readonly type: 'uncopyable'; readonly error: ErrorFields }
   | { readonly type: 'threw'; readonly error: ErrorFields }
@@ -30,10 +42,10 @@ export type JobEnd = { readonly isBroken: boolean } & (
 
 /** What a handler asks of the worker's own thread. */
 export interface ThreadMethods
-  extends Pick<Job, 'updateProgress' | 'log' | 'dependencies'>,
-    Pick<StepHost, 'begin' | 'save'> {
-  /** Does nothing. Its answer arrives after the thread's pending promise callbacks. */
-  yield(): void
+  extends JobMethods,
+    Pick<StepHost, 'begin' | 'prepare' | 'fail' | 'read' | 'watch' | 'halt' | 'judge'> {
+  /** Gets the value as JSON, because a copy between threads would ignore `toJSON`. */
+  save(name: string, json: string | undefined): Promise<void>
   /** The start and the end of a step's function, for its span. */
   enter(name: string): void
   leave(name: string, error: ErrorFields | undefined): void
@@ -56,6 +68,7 @@ export type FromThread =
 
 export type ToThread =
   | { readonly type: 'abort'; readonly error: ErrorFields }
+  | { readonly type: 'step'; readonly step: JobStep }
   | {
       readonly type: 'answer'
       readonly id: number
@@ -69,7 +82,10 @@ const maxStrayErrors = 10
 /** The job that started the current asynchronous operation, or `module` for the module's import. */
 const origins = new AsyncLocalStorage<ThreadTask | 'module'>()
 let jobCount = 0
-const suspended = Symbol('suspended')
+
+type HandlerEnd = { readonly type: 'returned'; readonly result: unknown } | Suspension
+type Suspension = { readonly type: 'suspended'; readonly names: readonly string[] }
+type Ask = <T>(method: keyof ThreadMethods, ...args: unknown[]) => Promise<T>
 
 async function handlerIn(module: string): Promise<JobHandler> {
   // The bundler would turn a plain `import()` into `require`, which cannot load every ES module.
@@ -111,14 +127,9 @@ export async function run(task: ThreadTask): Promise<void> {
   try {
     const handler = await handlerIn(task.module)
     post({ type: 'started' })
-    const result = await origins.run(task, call, handler, task)
+    const end = await origins.run(task, call, handler, task)
     type = 'uncopyable'
-    const isBroken = uncaught > 0
-    post(
-      result === suspended
-        ? { type: 'suspended', isBroken }
-        : { type: 'returned', result, isBroken },
-    )
+    post({ ...end, isBroken: uncaught > 0 })
   } catch (error) {
     post({ type, error: errorFields(error), isBroken: uncaught > 0 })
   }
@@ -126,54 +137,115 @@ export async function run(task: ThreadTask): Promise<void> {
   process.off('uncaughtException', onUncaught).off('exit', onExit)
 }
 
-function call(handler: JobHandler, { job, port }: ThreadTask): Promise<unknown> {
+function call(handler: JobHandler, task: ThreadTask): Promise<HandlerEnd> {
+  const { job, port } = task
   const abort = new AbortController()
   const answers = new Map<number, (value: unknown, error: ErrorFields | undefined) => void>()
   let lastId = 0
-  port.on('message', (message: ToThread) => {
-    if (message.type === 'abort') return abort.abort(errorWith(message.error))
-    answers.get(message.id)?.(message.value, message.error)
-    answers.delete(message.id)
-  })
-  const ask = <T>(method: keyof ThreadMethods, ...args: unknown[]): Promise<T> =>
-    new Promise((resolve, reject) => {
+  let onEnd: (step: JobStep) => void
+  let isOver = false
+  const ask: Ask = <T>(method: keyof ThreadMethods, ...args: unknown[]) =>
+    new Promise<T>((resolve, reject) => {
+      // A handler that goes on after its suspension must get to its next step, which wakes the job.
+      if (isOver) return resolve(undefined as T)
       port.postMessage({ type: 'call', id: ++lastId, method, args } satisfies FromThread)
       answers.set(lastId, (value, error) =>
         error ? reject(errorWith(error)) : resolve(value as T),
       )
     })
-  const methods: Pick<Job, 'updateProgress' | 'log' | 'dependencies'> = {
-    updateProgress: progress => ask('updateProgress', progress),
-    log(text) {
-      const logged = ask<void>('log', text)
-      // The worker emits the error, so a handler need not await its log lines.
-      logged.catch(() => {})
-      return logged
+  const { promise, resolve, reject } = Promise.withResolvers<HandlerEnd>()
+  const host: StepHost = {
+    ...hostOver(ask, task),
+    open(listener) {
+      onEnd = listener
+      return task.history
     },
-    dependencies: () => ask('dependencies'),
+    suspend(names) {
+      isOver = true
+      resolve({ type: 'suspended', names })
+    },
   }
-  return new Promise((resolve, reject) => {
-    const host: StepHost = {
-      begin: request => ask('begin', request),
-      save: (name, value) => ask('save', name, value),
-      async trace(name, work) {
-        let failure: ErrorFields | undefined
-        void ask('enter', name)
-        try {
-          return await work()
-        } catch (error) {
-          failure = errorFields(error)
-          throw error
-        } finally {
-          void ask('leave', name, failure)
-        }
-      },
-      suspend: () => resolve(suspended),
+  const steps = new HandlerSteps(host, nodeClock, nodeClock.monotonicMs())
+  port.on('message', (message: ToThread) => {
+    if (message.type === 'step') onEnd(message.step)
+    else if (message.type === 'abort') {
+      const reason = errorWith(message.error)
+      steps.abort(reason)
+      abort.abort(reason)
+    } else {
+      answers.get(message.id)?.(message.value, message.error)
+      answers.delete(message.id)
     }
-    const context = {
-      signal: abort.signal,
-      step: stepsOn(host, run => void ask('yield').then(run)),
-    }
-    Promise.resolve(handler({ ...job, ...methods }, context)).then(resolve, reject)
   })
+  // The worker emits the error of a log line, so a handler need not await it.
+  const methods = steps.tracking({
+    updateProgress: progress => ask('updateProgress', progress),
+    log: text => ask('log', text),
+    dependencies: () => ask('dependencies'),
+  })
+  const run = async () =>
+    handler({ ...job, ...methods }, { signal: abort.signal, step: steps.steps })
+  run().then(
+    result => {
+      steps.returned()
+      resolve({ type: 'returned', result })
+    },
+    (error: unknown) => {
+      const end = (): void => reject(error)
+      steps.threw(error).then(end, end)
+    },
+  )
+  return promise
+}
+
+function hostOver(ask: Ask, { job, token }: ThreadTask): Omit<StepHost, 'open' | 'suspend'> {
+  return {
+    begin: async request =>
+      ask('begin', 'data' in request ? { ...request, data: copyable(request.data) } : request),
+    prepare: name => ask('prepare', name),
+    save: async (name, value) => ask('save', name, jsonOf(value, job.id)),
+    fail: (name, failure) => ask('fail', name, failure),
+    read: (name, queue) => ask('read', name, queue),
+    async trace(name, work) {
+      let failure: ErrorFields | undefined
+      void ask('enter', name)
+      try {
+        return await work()
+      } catch (error) {
+        failure = errorFields(error)
+        throw error
+      } finally {
+        void ask('leave', name, failure)
+      }
+    },
+    watch: () => void ask('watch'),
+    halt: message => void ask('halt', message),
+    judge: verdict => void ask('judge', verdict),
+    wake: patienceMs => parentPort?.postMessage({ wakesJob: token, patienceMs } as WakeMessage),
+  }
+}
+
+/**
+ * Applies `toJSON`, which a copy between threads would lose. Dates and bytes stay as they are,
+ * because the queue of an invoked job may have a serializer that needs them.
+ */
+function copyable(value: unknown): unknown {
+  if (typeof value === 'function') return undefined
+  if (typeof value !== 'object' || value === null) return value
+  if (value instanceof Date || ArrayBuffer.isView(value)) return value
+  if ('toJSON' in value && typeof value.toJSON === 'function') return value.toJSON()
+  if (Array.isArray(value)) return value.map(copyable)
+  if (Object.prototype.toString.call(value) !== '[object Object]') return value
+  return Object.fromEntries(Object.entries(value).map(([key, each]) => [key, copyable(each)]))
+}
+
+function jsonOf(value: unknown, id: string): string | undefined {
+  try {
+    const json = JSON.stringify(value)
+    if (json !== undefined || value === undefined) return json
+    throw new TypeError(`${typeof value} cannot be represented as JSON`)
+  } catch (cause) {
+    const message = `the step value of job ${id} cannot be serialized: ${errorFields(cause).message}`
+    throw stepError(message, 'ERR_SERIALIZATION')
+  }
 }

@@ -18,8 +18,13 @@ export class ThreadCalls {
       log,
       dependencies,
       begin: request => run.steps.begin(request),
-      save: (name, value) => run.steps.save(name, value),
-      yield: () => {},
+      prepare: name => run.steps.prepare(name),
+      save: (name, json) => run.steps.save(name, json && JSON.parse(json)),
+      fail: (name, failure) => run.steps.fail(name, failure),
+      read: (name, queue) => run.steps.read(name, queue),
+      watch: () => run.steps.watch(),
+      halt: message => run.steps.halt(message),
+      judge: verdict => run.steps.judge(verdict),
       enter: name => {
         const span = Promise.withResolvers<void>()
         this.#spans.set(name, span)

@@ -22,7 +22,8 @@ import {
 import { asError, errorFields, errorWith } from '../thrown.ts'
 import { MissingResult } from './job-result.ts'
 import type { JobRun } from './job-run.ts'
-import type { FromThread, JobEnd, ThreadTask, ToThread } from './job-thread.ts'
+import type { FromThread, JobEnd, ThreadTask, ToThread, WakeMessage } from './job-thread.ts'
+import type { AttemptSteps } from './step-host.ts'
 import { ThreadCalls } from './thread-calls.ts'
 
 const idleThreadMs = 60_000
@@ -32,6 +33,7 @@ export class ThreadPool implements AsyncDisposable {
   readonly #clock: Clock
   readonly #onError: (error: unknown) => void
   #pool: Promise<Piscina> | undefined
+  #wakeJob: AttemptSteps['wakeJob'] | undefined
 
   /**
    * `onError` receives the errors that belong to no running job, such as that of a leftover timer.
@@ -65,7 +67,7 @@ export class ThreadPool implements AsyncDisposable {
       run.context.signal.throwIfAborted()
       const end = await this.#runOnce(pool, run)
       if (end.type === 'returned') return end.result
-      if (end.type === 'suspended') return run.steps.suspend()
+      if (end.type === 'suspended') return run.steps.suspend(end.names)
       if (end.type === 'uncopyable') return new MissingResult(end.error.message)
       if (end.type === 'threw' || interruptions === maxThreadInterruptions)
         throw errorWith(end.error)
@@ -122,7 +124,7 @@ export class ThreadPool implements AsyncDisposable {
     port.on('message', onMessage)
     signal.addEventListener('abort', onAbort)
     const options = { name: 'run', transferList: [port2], signal: terminate.signal }
-    const failure = await pool.run(this.#task(run, port2), options).then(
+    const failure = await pool.run(this.#task(run, port2, post), options).then(
       () => new Error('the thread sent no result'),
       (error: unknown) => error,
     )
@@ -161,17 +163,32 @@ export class ThreadPool implements AsyncDisposable {
       atomics: 'disabled',
       recordTiming: false,
     })
+    pool.on('message', (message: Partial<WakeMessage> | undefined) => {
+      if (message?.wakesJob) this.#wakeJob?.(message.wakesJob, message.patienceMs ?? 0)
+    })
     return pool.on('error', error => {
       if (!isLateResult(error)) this.#onError(error)
     })
   }
 
-  #task({ job }: JobRun<unknown, unknown>, port: ThreadTask['port']): ThreadTask {
+  #task(
+    { job, steps }: JobRun<unknown, unknown>,
+    port: ThreadTask['port'],
+    post: (message: ToThread) => void,
+  ): ThreadTask {
+    const history = steps.open(step => post({ type: 'step', step }))
+    this.#wakeJob = steps.wakeJob
     const { updateProgress: _, log: _log, dependencies: _dependencies, data, ...fields } = job
     // Copy the bytes: sending a view to a thread would copy the whole fetch response that the view
     // points into.
     const own = data instanceof Uint8Array ? Uint8Array.from(data) : data
-    return { module: this.#module, job: { ...fields, data: own }, port }
+    return {
+      module: this.#module,
+      job: { ...fields, data: own },
+      history,
+      token: steps.token,
+      port,
+    }
   }
 }
 

@@ -43,11 +43,16 @@ export function StepTimeline({ job }: { job: JobDetail }) {
         label="Steps"
         columns={columns}
         rows={steps}
-        rowKey={({ name }) => `step ${name}`}
+        rowKey={step => `step ${steps.indexOf(step)} ${step.name}`}
         detail={step => (
           <div class="stack">
             <p class="muted">Started at {timestamp(step.startedAt)}</p>
             <ErrorBlock error={step.error ?? null} />
+            {step.errors?.map(({ at, error }, i) => (
+              <p key={i} class="muted">
+                Failed at {timestamp(at)}: <Plain text={error} />
+              </p>
+            ))}
             <DataBlock title="Value" data={step.value} />
           </div>
         )}
@@ -63,9 +68,15 @@ function toneOf({ error, endedAt, kind }: Step): Tone {
 }
 
 function Outcome({ step, job }: { step: Step; job: JobDetail }) {
-  const { child, endedAt, until, error, value, kind } = step
+  const { child, endedAt, until, error, value, kind, retryAt } = step
   const waiting = `Waiting${until === undefined ? '' : ` until ${dateTime(until)}`}`
   const unfinished = isFinished(job) ? 'Not finished' : waiting
+  const next = retryAt === undefined || isFinished(job) ? '' : `, next attempt ${dateTime(retryAt)}`
+  const failing = (
+    <>
+      Failed{next}: {codeLine(error ?? null)}
+    </>
+  )
   const isLate = until !== undefined && (endedAt ?? 0) >= until
   const ended =
     kind === 'event' && value === null && isLate
@@ -81,7 +92,7 @@ function Outcome({ step, job }: { step: Step; job: JobDetail }) {
           {': '}
         </>
       )}
-      {endedAt === undefined ? unfinished : ended}
+      {endedAt !== undefined ? ended : error === undefined ? unfinished : failing}
     </>
   )
 }

@@ -19,6 +19,7 @@ import {
   jobLimits as limits,
   type NewJob,
   type SchedulerDefinition,
+  type StepFailure,
   type StepWait,
 } from '@klamm/protocol/jobs'
 import {
@@ -104,6 +105,22 @@ const groupRules = object<GroupRules>({
   isPaused: optional(boolean),
 })
 
+const stepStart = { name, after: optional(count), gapMs: optional(duration) }
+
+const wait = tagged<StepWait, 'kind'>('kind', {
+  sleep: { ...stepStart, ms: duration, until: optional(time) },
+  event: { ...stepStart, ms: optional(duration) },
+  invoke: { ...stepStart, ...target, job },
+  stored: stepStart,
+})
+
+const stepFailure = object<StepFailure>({
+  error: text(limits.errorLength),
+  thrown: optional(text(limits.thrownLength)),
+  isFinal: optional(boolean),
+  backoff: changeableRules.backoff,
+})
+
 export const operationShapeWith = (command: Shape<BullmqCommand>): Shape<JobOperation> =>
   tagged<JobOperation, 'op'>('op', {
     add: { job, partitions: optional(count) },
@@ -138,6 +155,16 @@ export const operationShapeWith = (command: Shape<BullmqCommand>): Shape<JobOper
     progress: { claim, value: payload },
     log: { claim, text: text(limits.logLineLength) },
     step: { claim, name, value: payload, startedAt: time },
+    endStep: {
+      ...stepStart,
+      claim,
+      kind: oneOf(['run', 'sleep', 'event', 'invoke']),
+      startedAt: time,
+      value: optional(payload),
+      failure: optional(stepFailure),
+    },
+    startWaits: { claim, waits: list(wait, limits.steps) },
+    wake: { claim, patienceMs: duration },
     importDead: {
       source: name,
       offset: counter,
@@ -159,12 +186,6 @@ export const alterShape = object<AlterJobsBody>({
   operations: list(checkedLater<JobOperation>(), limits.items, 1),
 })
 
-const wait = tagged<StepWait, 'kind'>('kind', {
-  sleep: { name, ms: duration },
-  event: { name, ms: optional(duration) },
-  invoke: { name, ...target, job },
-})
-
 export const outcomeShape = tagged<JobOutcome, 'is'>('is', {
   completed: { claim, result: optional(payload), error: optional(text(limits.errorLength)) },
   failed: {
@@ -172,6 +193,7 @@ export const outcomeShape = tagged<JobOutcome, 'is'>('is', {
     error: text(limits.errorLength),
     stack: optional(text(limits.stackLength)),
     isFinal: optional(boolean),
+    repeats: optional(list(count, limits.steps)),
   },
   released: { claim, isUnstarted: optional(boolean), delayMs: optional(integer(1, 86_400_000)) },
   suspended: { claim, waits: list(wait, limits.steps, 1) },
@@ -216,6 +238,7 @@ export const queryShapeWith = (
       parts,
     },
     dependencies: { ...page, id },
+    steps: { claim, after: count },
     groups: { ...page, group: optional(label) },
     schedulers: page,
     bullmq: { queries: list(bullmqQuery, limits.items, 1) },

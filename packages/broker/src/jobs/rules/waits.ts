@@ -1,0 +1,213 @@
+// The steps for which a job waits: sleeps, signals and invoked jobs. They end whether the job is
+// suspended or its handler is running.
+
+import type { JobOperations, JobRefusal, JobStep, StepWait } from '@klamm/protocol/jobs'
+import {
+  deleteDetail,
+  extrasOf,
+  isFinal,
+  type Job,
+  never,
+  readJob,
+  saveJob,
+  writeDetail,
+} from '../state/job.ts'
+import { detailKey } from '../state/keys.ts'
+import { type Message, post } from '../state/outbox.ts'
+import { lengthChanged, moveJob } from '../state/states.ts'
+import {
+  charge,
+  endDueWaits,
+  endWait,
+  isNumbered,
+  isOpen,
+  limitRefusal,
+  nextOrder,
+  numberEnds,
+  putStep,
+  readStep,
+  type StepRow,
+} from '../state/step-rows.ts'
+import type { Store } from '../state/store.ts'
+import type { Worker } from '../state/workers.ts'
+import { quoted } from '../table/core/key-parts.ts'
+import { sizeRefusal } from './adding.ts'
+
+/**
+ * A handler that seemed to wait may be awaiting something else, and go on after its job was
+ * suspended. Its worker then wakes the job. If that worker is gone within `watchMs`, another one
+ * has to find out. The first check comes after `firstCheckMs`, and each next one 4 times as late.
+ */
+const [firstCheckMs, watchMs] = [10_000, 160_000]
+
+/** Why an active job cannot start these waits. */
+export function waitsRefusal(
+  store: Store,
+  job: Job,
+  waits: readonly StepWait[],
+): JobRefusal | undefined {
+  const added = waits.filter(({ name }) => readStep(store, job, name) === undefined)
+  for (const wait of added) {
+    const tooLarge = wait.kind === 'invoke' ? sizeRefusal(store, wait.job) : undefined
+    if (tooLarge !== undefined) return tooLarge
+  }
+  return limitRefusal(job, added.length, 0)
+}
+
+export function startWaits(
+  store: Store,
+  job: Job,
+  waits: readonly StepWait[],
+): JobOperations['startWaits'][1] | JobRefusal {
+  const refusal = waitsRefusal(store, job, waits)
+  if (refusal !== undefined) return refusal
+  numberEnds(job)
+  startAll(store, job, waits)
+  endDueWaits(store, job)
+  saveJob(store, job)
+  const { stepEnds: ends = 0, stepsDueAt } = extrasOf(job)
+  return { ends, dueInMs: stepsDueAt && stepsDueAt - store.nowMs }
+}
+
+/** Starts the waits that are new. If one has ended meanwhile, the job is waiting at once. */
+export function suspendJob(
+  store: Store,
+  job: Job,
+  waits: readonly StepWait[],
+  worker: string,
+): void {
+  const { nowMs } = store
+  const extras = extrasOf(job)
+  if (waits.some(({ after }) => after !== undefined)) numberEnds(job)
+  const deadline = startAll(store, job, waits)
+  if (isNumbered(job)) extras.hasSuspended = true
+  if (deadline <= nowMs || extras.wake?.[0] === job.start) resumeJob(store, job)
+  else {
+    const at = isNumbered(job) ? Math.min(deadline, nowMs + firstCheckMs) : deadline
+    extras.watch = at < deadline ? [worker, nowMs, deadline] : undefined
+    moveJob(store, job, 'suspended', at)
+  }
+}
+
+/** Handles the timer of a suspended job: its deadline, or a check of the worker that had it. */
+export function runJobTimer(store: Store, job: Job): void {
+  const { nowMs, workers } = store
+  const extras = extrasOf(job)
+  const [worker = '', suspendedAt = 0, deadline = 0] = extras.watch ?? []
+  const isConnected = (each: Worker | undefined): boolean => each?.isDisconnected === false
+  const isWatched = isConnected(workers.byId.get(worker))
+  if (deadline <= nowMs || (!isWatched && [...workers.byId.values()].some(isConnected))) {
+    resumeJob(store, job)
+    return
+  }
+  const ageMs = Math.max(firstCheckMs, nowMs - suspendedAt)
+  const at = isWatched && ageMs >= watchMs ? deadline : Math.min(deadline, nowMs + 3 * ageMs)
+  if (at === deadline) extras.watch = undefined
+  moveJob(store, job, 'suspended', at)
+}
+
+/** The request may overtake the outcome that suspends the job. */
+export function wakeJob(store: Store, given: JobOperations['wake'][0]): boolean {
+  const [number, start] = given.claim
+  const job = readJob(store, number)
+  if (job?.start !== start || isFinal(job.state)) return false
+  extrasOf(job).wake = [start, given.patienceMs]
+  if (job.state === 'suspended') resumeJob(store, job)
+  else saveJob(store, job)
+  return true
+}
+
+/** A signal that comes before its step is kept for it. */
+export function signalJob(
+  store: Store,
+  job: Job,
+  name: string,
+  value: string,
+): boolean | JobRefusal {
+  const { rows } = store
+  const signalKey = detailKey(job.number, 'signal', quoted(name))
+  const step = readStep(store, job, name)
+  if (isFinal(job.state) || rows.get(signalKey) !== undefined) return false
+  if (step !== undefined && (step.kind !== 'event' || !isOpen(step))) return false
+  if (isNumbered(job) && (step?.until ?? never) <= store.nowMs) return false
+  const refusal = limitRefusal(job, step === undefined ? 1 : 0, value.length)
+  if (refusal !== undefined) return refusal
+  if (step !== undefined) deliver(store, job, step, { value })
+  else {
+    charge(job, 1, value.length)
+    writeDetail(rows, job, signalKey, value)
+    saveJob(store, job)
+  }
+  return true
+}
+
+export function childEnded(store: Store, { parent, id, end }: Message & { kind: 'child' }): void {
+  const job = readJob(store, parent.number)
+  // A dead or cancelled parent keeps the end for its retry.
+  if (job?.id !== parent.id || job.state === 'completed') return
+  const step = readStep(store, job, parent.step)
+  // After a retry, the step may have another child.
+  if (step?.child?.id !== id || !isOpen(step)) return
+  const error =
+    end.state === 'completed'
+      ? (end.error ?? limitRefusal(job, 0, end.result?.length ?? 0)?.message)
+      : (end.error ?? 'the job was cancelled')
+  const before = job.length
+  deliver(store, job, step, error === undefined ? { value: end.result } : { error })
+  lengthChanged(store, job, before)
+}
+
+function deliver(store: Store, job: Job, step: StepRow, end: Pick<JobStep, 'value' | 'error'>) {
+  if (isNumbered(job)) {
+    endDueWaits(store, job)
+    store.workers.notifyOfStep(job.number)
+  }
+  endWait(store, job, step, end)
+  if (job.state === 'suspended') resumeJob(store, job)
+  else saveJob(store, job)
+}
+
+function resumeJob(store: Store, job: Job): void {
+  endDueWaits(store, job)
+  extrasOf(job).watch = undefined
+  moveJob(store, job, 'waiting')
+}
+
+/** Returns the first time at which one of the waits is over, as far as that is known. */
+function startAll(store: Store, job: Job, waits: readonly StepWait[]): number {
+  if (isNumbered(job)) endDueWaits(store, job)
+  let deadline = never
+  for (const wait of waits) {
+    const step = readStep(store, job, wait.name) ?? startWait(store, job, wait)
+    if (step === undefined || !isOpen(step)) deadline = 0
+    else deadline = Math.min(deadline, step.until ?? step.retryAt ?? never)
+  }
+  return deadline
+}
+
+function startWait(store: Store, job: Job, wait: StepWait): StepRow | undefined {
+  if (wait.kind === 'stored') return undefined
+  const { rows, nowMs } = store
+  const { name, kind, after, gapMs } = wait
+  const step = { name, kind, after, gapMs, startedAt: nowMs }
+  // Reaching a new step is progress, which gives the job all its attempts again.
+  job.attemptsMade = 0
+  if (wait.kind === 'invoke') {
+    const parent = { ...store.address, id: job.id, number: job.number, step: name }
+    const { topic, partition } = wait
+    post(store, wait, { kind: 'job', job: wait.job, links: { parent } })
+    return putStep(store, job, { ...step, child: { topic, partition, id: wait.job.id } })
+  }
+  const signalKey = detailKey(job.number, 'signal', quoted(name))
+  const value = kind === 'event' ? rows.read<string>(signalKey) : undefined
+  if (value !== undefined) {
+    deleteDetail(rows, job, signalKey)
+    charge(job, -1, -value.length)
+    return putStep(store, job, { ...step, endedAt: nowMs, order: nextOrder(job), value })
+  }
+  if (wait.ms === undefined) return putStep(store, job, step)
+  const until = Math.min((wait.kind === 'sleep' && wait.until) || nowMs + wait.ms, never)
+  const extras = extrasOf(job)
+  if (isNumbered(job)) extras.stepsDueAt = Math.min(extras.stepsDueAt ?? never, until)
+  return putStep(store, job, { ...step, until })
+}

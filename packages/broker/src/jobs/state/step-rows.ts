@@ -1,0 +1,130 @@
+// The rows of a job's durable steps, their limits, and the sequence in which their ends are
+// numbered. A step that has ended never changes (invariant JOB-7).
+
+import { assert } from '@klamm/base'
+import { type JobRefusal, type JobStep, jobLimits } from '@klamm/protocol/jobs'
+import { digits, quoted } from '../table/core/key-parts.ts'
+import { deleteDetail, extrasOf, type Job, never, writeDetail } from './job.ts'
+import { detailKey } from './keys.ts'
+import type { Store } from './store.ts'
+
+export interface StepRow extends Omit<JobStep, 'retryInMs'> {
+  /** Keeps the order of steps that start in the same ms. */
+  readonly index?: number | undefined
+  /** Set if this failed child has made the job a dead letter, so that a retry invokes it anew. */
+  readonly isRepeated?: boolean | undefined
+}
+
+/** A failure has a key of its own, which leaves the name free for the handler to try again. */
+function keyOf({ number }: Job, { name, failedAt, order = 0 }: Partial<StepRow>): string {
+  const key = detailKey(number, 'step', quoted(name as string))
+  return failedAt === undefined ? key : key + digits(order)
+}
+
+export function readStep({ rows }: Store, job: Job, name: string): StepRow | undefined {
+  const text = rows.get(keyOf(job, { name }))
+  return text === undefined ? undefined : (JSON.parse(text) as StepRow)
+}
+
+export function stepRowsOf({ rows }: Store, job: Job): StepRow[] {
+  return job.extras?.steps ? rows.readAll<StepRow>(detailKey(job.number, 'step')) : []
+}
+
+export function stepsOf(store: Store, job: Job): JobStep[] | undefined {
+  if (!job.extras?.steps) return undefined
+  return stepRowsOf(store, job)
+    .sort((a, b) => a.startedAt - b.startedAt || (a.index ?? 0) - (b.index ?? 0))
+    .map(({ index: _, isRepeated: _isRepeated, ...step }) =>
+      step.retryAt === undefined
+        ? step
+        : { ...step, retryInMs: Math.max(0, step.retryAt - store.nowMs) },
+    )
+}
+
+/** Writes `step` in the place of `earlier`. The caller saves the job. */
+export function putStep(store: Store, job: Job, step: StepRow, earlier?: StepRow): StepRow {
+  if (earlier !== undefined) deleteStep(store, job, earlier)
+  charge(job, 1, lengthOf(step))
+  const row = { ...step, index: earlier?.index ?? job.extras?.steps }
+  writeDetail(store.rows, job, keyOf(job, step), row)
+  return row
+}
+
+export function deleteStep({ rows }: Store, job: Job, step: StepRow): void {
+  deleteDetail(rows, job, keyOf(job, step))
+  charge(job, -1, -lengthOf(step))
+}
+
+/** From now on, the job's ends are numbered. Waits from before may be due already. */
+export function numberEnds(job: Job): void {
+  const extras = extrasOf(job)
+  if (extras.stepEnds !== undefined) return
+  extras.stepEnds = 0
+  if (extras.steps) extras.stepsDueAt = 0
+}
+
+export function isNumbered(job: Job): boolean {
+  return job.extras?.stepEnds !== undefined
+}
+
+/** The number of a new end; undefined if the job's ends are not numbered. */
+export function nextOrder({ extras }: Job): number | undefined {
+  return extras?.stepEnds === undefined ? undefined : ++extras.stepEnds
+}
+
+export function isOpen({ endedAt, failedAt }: StepRow): boolean {
+  return endedAt === undefined && failedAt === undefined
+}
+
+export function endWait(
+  store: Store,
+  job: Job,
+  step: StepRow,
+  end: Pick<JobStep, 'value' | 'error'>,
+): void {
+  assert(isOpen(step), 'a step that has ended must not change')
+  putStep(store, job, { ...step, ...end, endedAt: store.nowMs, order: nextOrder(job) }, step)
+}
+
+/**
+ * Ends the waits whose deadlines have passed, earliest first, and returns whether there were any.
+ * A job with numbered ends does this before each other end, so it needs a timer only while it is
+ * suspended.
+ */
+export function endDueWaits(store: Store, job: Job): boolean {
+  const { extras } = job
+  if (extras === undefined) return false
+  if (isNumbered(job) && (extras.stepsDueAt ?? never) > store.nowMs) return false
+  const timed = stepRowsOf(store, job).filter(step => isOpen(step) && step.until !== undefined)
+  timed.sort((a, b) => (a.until ?? 0) - (b.until ?? 0) || (a.index ?? 0) - (b.index ?? 0))
+  const due = timed.filter(({ until = never }) => until <= store.nowMs)
+  for (const step of due) endWait(store, job, step, {})
+  if (isNumbered(job)) extras.stepsDueAt = timed[due.length]?.until
+  return due.length > 0
+}
+
+/** What a step counts towards `jobLimits.stepsLength`. */
+export function lengthOf({ value = '', thrown = '', errors = [] }: StepRow): number {
+  return errors.reduce((sum, { error }) => sum + error.length, value.length + thrown.length)
+}
+
+/** Counts steps and signals towards the job's limits. */
+export function charge(job: Job, count: number, length: number): void {
+  const extras = extrasOf(job)
+  extras.steps = (extras.steps ?? 0) + count
+  extras.stepsLength = (extras.stepsLength ?? 0) + length
+}
+
+export function limitRefusal(job: Job, count: number, length: number): JobRefusal | undefined {
+  const { steps = 0, stepsLength = 0 } = job.extras ?? {}
+  const refused = 'MESSAGE_TOO_LARGE'
+  if (steps + count > jobLimits.steps) {
+    return {
+      refused,
+      message: `job ${job.id} may have at most ${jobLimits.steps} steps and signals`,
+    }
+  }
+  if (stepsLength + length <= jobLimits.stepsLength) return undefined
+  const limit = `${jobLimits.stepsLength * 0.75} bytes`
+  return { refused, message: `the steps and signals of job ${job.id} may hold at most ${limit}` }
+}

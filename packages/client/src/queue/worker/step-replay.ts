@@ -1,0 +1,92 @@
+// Decides when a handler gets the end of which step: one at a time, in the order in which they were
+// stored, and only once it has begun all the steps that it had begun before (invariant STEP-1). It
+// has no clock and does no I/O. Job threads import this file, so it imports only types.
+
+import type { JobStep } from '@klamm/protocol/jobs'
+
+export function hasEnded(step: JobStep | undefined): step is JobStep {
+  return step !== undefined && (step.endedAt ?? step.failedAt) !== undefined
+}
+
+/** Ends without a number are older than all that have one. */
+function rankOf({ order, endedAt = 0, until = endedAt }: JobStep): number {
+  return order ?? Math.min(endedAt, until) - 2 ** 48
+}
+
+export class StepReplay<Call> {
+  /** The `order` of the last end that the handler has got. */
+  position = 0
+  /** The handler has begun a step, in this attempt or before, after it got the ends up to this. */
+  passed = 0
+  /** The stored steps that the handler has not begun, by name. The next one is last. */
+  readonly #stored = new Map<string, JobStep[]>()
+  /** Those of them whose beginning has a place in the sequence. The first one is last. */
+  #expected: JobStep[]
+  readonly #begun = new Set<JobStep>()
+  /** The ends that the handler is waiting for. The next one is last. */
+  readonly #ready: (readonly [JobStep, Call])[] = []
+  #isSorted = true
+
+  constructor(steps: readonly JobStep[]) {
+    // The failures under a name come before its current step.
+    const placeOf = ({ failedAt, order = 0 }: JobStep) => (failedAt === undefined ? 2 ** 31 : order)
+    for (const step of [...steps].sort((a, b) => placeOf(b) - placeOf(a))) this.putBack(step)
+    this.#expected = steps.filter(({ after }) => after !== undefined)
+    this.#expected.sort((a, b) => (b.after ?? 0) - (a.after ?? 0))
+    this.passed = this.#expected[0]?.after ?? 0
+  }
+
+  /** The first step that the handler has begun in an earlier run, but not in this one. */
+  get missing(): JobStep | undefined {
+    const expected = this.#expected
+    while (this.#begun.delete(expected.at(-1) as JobStep)) expected.pop()
+    return expected.at(-1)
+  }
+
+  get hasReady(): boolean {
+    return this.#ready.length > 0
+  }
+
+  /** What is stored for the step that the handler begins. */
+  begin(name: string): JobStep | undefined {
+    const step = this.#stored.get(name)?.pop()
+    if (step?.after !== undefined) this.#begun.add(step)
+    this.passed = Math.max(this.passed, this.position)
+    return step
+  }
+
+  /** Makes it the step that the next `begin` with its name finds. */
+  putBack(step: JobStep): void {
+    const steps = this.#stored.get(step.name)
+    if (steps === undefined) this.#stored.set(step.name, [step])
+    else steps.push(step)
+  }
+
+  /** For a wait that ends before the handler has begun it in this run. */
+  endedEarly(step: JobStep): void {
+    const open = this.#stored.get(step.name)?.[0]
+    if (open === undefined) this.putBack(step)
+    // The object is also in `#expected`.
+    else Object.assign(open, step)
+  }
+
+  ended(step: JobStep, call: Call): void {
+    this.#ready.push([step, call])
+    this.#isSorted = false
+  }
+
+  /** The next end, unless the handler has yet to begin a step that comes before it. */
+  take(): readonly [JobStep, Call] | undefined {
+    if (!this.#isSorted) this.#ready.reverse().sort(([a], [b]) => rankOf(b) - rankOf(a))
+    this.#isSorted = true
+    const { order = 0 } = this.#ready.at(-1)?.[0] ?? {}
+    if (order > (this.missing?.after ?? order)) return undefined
+    this.position = Math.max(this.position, order)
+    return this.#ready.pop()
+  }
+
+  /** The handler's code has changed, and the missing steps may never begin. */
+  stopExpecting(): void {
+    this.#expected = []
+  }
+}
