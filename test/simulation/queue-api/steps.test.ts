@@ -4,7 +4,7 @@ import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { UnrecoverableError } from '@klamm/client'
 import { expect, onTestFinished, test } from 'vitest'
 import type { ProcessEvent, SendEvent } from '../../../packages/client/src/diagnostics.ts'
-import { eventsOf, expectCounts, onLegacy, onStore } from './world.ts'
+import { aborted, eventsOf, expectCounts, onLegacy, onStore } from './world.ts'
 
 test(
   'a finished step is not repeated, and returns its result as stored from the first time',
@@ -205,5 +205,259 @@ test(
       [false, 't', undefined],
       [false, 't', undefined],
     ])
+  }),
+)
+
+test.each([0, 20, 3_000])('a handler that awaits %i ms after a race goes on', ms =>
+  onStore(async (kafka, world) => {
+    const queue = await kafka.queue('orders', { attempts: 1 })
+    queue.worker(async (job, { step }) => {
+      const winner = await Promise.race([step.waitForEvent('a'), step.waitForEvent('b')])
+      await (ms === 0 ? job.log('x') : world.clock.sleep(ms))
+      return winner
+    })
+    const job = await queue.add('a', 1)
+    await world.until(async () => (await queue.getSummary()).counts.suspended === 1)
+    await queue.signal(job.id, 'a')
+    expect(await job.waitUntilFinished({ timeoutMs: 8_000 })).toBe(true)
+  })(),
+)
+
+test(
+  'a job goes on if its worker stops while the handler only seems to wait',
+  onStore(async (kafka, world) => {
+    const queue = await kafka.queue('orders', { attempts: 1 })
+    const work = (client: typeof queue) =>
+      client.worker(async (_, { step }) => {
+        void step.waitForEvent('never')
+        await world.clock.sleep(5_000)
+        return 'done'
+      })
+    const other = await world.client().queue('orders')
+    work(other)
+    const job = await queue.add('a', 1)
+    await world.until(async () => (await queue.getSummary()).counts.suspended === 1)
+    await other.close()
+    work(queue)
+    expect(await job.waitUntilFinished({ timeoutMs: 60_000 })).toBe('done')
+  }),
+)
+
+test(
+  'a timeout that has won a race wins it again after the signal has come',
+  onStore(async (kafka, world) => {
+    const queue = await kafka.queue('orders')
+    const effects: string[] = []
+    queue.worker(async (_, { step }) => {
+      const late = step.run('a', () => 1).then(() => step.sleep('patience', 100))
+      const isPaid = await Promise.race([step.waitForEvent('paid'), late])
+      await step.run(isPaid ? 'ship' : 'void', () => effects.push(isPaid ? 'ship' : 'void'))
+      await step.sleep('archive', 5_000)
+    })
+    const job = await queue.add('a', 1)
+    await world.clock.sleep(2_000)
+    await queue.signal(job.id, 'paid')
+    await job.waitUntilFinished()
+    expect(effects).toEqual(['void'])
+  }),
+)
+
+test(
+  'a caught failure stays, through a wait, a retry and an operator, and keeps its class',
+  onStore(async kafka => {
+    class Declined extends Error {}
+    const queue = await kafka.queue('orders', { attempts: 2, backoff: false })
+    const effects: string[] = []
+    queue.worker(async (_, { step }) => {
+      const run = (name: string, failures: number) =>
+        step.run(name, () => {
+          effects.push(name)
+          if (effects.filter(each => each === name).length <= failures) throw new Declined(name)
+        })
+      await run('card', 1).catch(error =>
+        error instanceof Declined ? run('invoice', 0) : undefined,
+      )
+      await step.sleep('rest', 1_000)
+      await run('ship', 2)
+    })
+    const job = await queue.add('a', 1)
+    await expect(job.waitUntilFinished()).rejects.toThrow('ship')
+    await queue.retry(job.id)
+    await queue.waitUntilFinished(job.id)
+    expect(effects).toEqual(['card', 'invoice', 'ship', 'ship', 'ship'])
+  }),
+)
+
+test(
+  'an error that cannot be restored fails the job for good before it takes another path',
+  onStore(async kafka => {
+    const queue = await kafka.queue('orders')
+    const effects: string[] = []
+    queue.worker(async (_, { step }) => {
+      const declined = Object.assign(new Error('declined'), { response: { status: 402 } })
+      const error = await step.run('card', () => Promise.reject(declined)).catch(error => error)
+      const next = error.response?.status === 402 ? 'invoice' : 'other card'
+      await step.run(next, () => effects.push(next))
+      await step.sleep('rest', 1_000)
+    })
+    const job = await queue.add('a', 1)
+    await expect(job.waitUntilFinished()).rejects.toThrow('did not begin the step invoice')
+    expect(await queue.getJob(job.id)).toMatchObject({ attemptsMade: 1 })
+    expect(effects).toEqual(['invoice'])
+  }),
+)
+
+test(
+  'an error that no retry can change is final',
+  onStore(async kafka => {
+    const queue = await kafka.queue('orders', { backoff: false })
+    const children = await kafka.queue('children', { attempts: 1 })
+    const fail = () => Promise.reject(new Error('broken'))
+    children.worker(fail)
+    queue.worker(async ({ name }, { step }) => {
+      if (name === 'child') await step.invoke('a', children)
+      if (name === 'own attempts') await step.run('a', fail, { attempts: 2 })
+      if (name === 'undone') await step.run('a', fail).finally(() => step.run('undo', () => 1))
+      await step.run('a', () => Promise.resolve().then(() => step.sleep('b', 1)))
+    })
+    for (const name of ['child', 'own attempts', 'undone', 'nested']) {
+      const job = await queue.add(name, 1)
+      const message = name === 'nested' ? 'call step.sleep outside step.run' : 'broken'
+      await expect(job.waitUntilFinished()).rejects.toThrow(message)
+      expect((await queue.getJob(job.id))?.attempts).toHaveLength(1)
+    }
+  }),
+)
+
+test(
+  'a step that is running when another one fails is stored before the retry',
+  onStore(async (kafka, world) => {
+    const queue = await kafka.queue('orders', { backoff: false })
+    const calls = { mail: 0, crm: 0 }
+    queue.worker((_, { step }) =>
+      Promise.all([
+        step.run('mail', () => world.clock.sleep(300).then(() => ++calls.mail)),
+        step.run('crm', () => (++calls.crm < 3 ? Promise.reject(new Error('down')) : 1)),
+      ]),
+    )
+    await (await queue.add('a', 1)).waitUntilFinished()
+    expect(calls).toEqual({ mail: 1, crm: 3 })
+  }),
+)
+
+test(
+  'no step starts after a cancellation',
+  onStore(async (kafka, world) => {
+    const queue = await kafka.queue('orders')
+    const effects: string[] = []
+    queue.worker(async ({ id }, { step }) => {
+      const optional = () => queue.cancel(id).then(() => effects.push('optional'))
+      await step.run('optional', optional).catch(() => {})
+      await step.run('charge', () => effects.push('charge'))
+    })
+    await queue.add('a', 1)
+    await world.clock.sleep(10_000)
+    expect(effects).toEqual(['optional'])
+  }),
+)
+
+test(
+  'a sleep, a signal and a child end while a step is running',
+  onStore(async (kafka, world) => {
+    const queue = await kafka.queue('orders')
+    const children = await kafka.queue('children')
+    children.worker(() => 'child')
+    queue.worker(async ({ id }, { step }) => {
+      const slow = step.run('slow', () => world.clock.sleep(3_000).then(() => 'slow'))
+      void world.clock.sleep(500).then(() => queue.signal(id, 'go', 'signal'))
+      return [
+        await Promise.race([slow, step.sleep('short', 100).then(() => 'sleep')]),
+        await Promise.race([slow, step.waitForEvent('go')]),
+        await Promise.race([slow, step.invoke('child', children)]),
+      ]
+    })
+    const job = await queue.add('a', 1)
+    expect(await job.waitUntilFinished({ timeoutMs: 1_000 })).toEqual(['sleep', 'signal', 'child'])
+  }),
+)
+
+test(
+  'a sleep ends at its time, or at once if that has passed',
+  onStore(async (kafka, world) => {
+    const queue = await kafka.queue('orders', { attempts: 1 })
+    const startMs = world.clock.wallMs()
+    queue.worker(async (_, { step }) => {
+      await step.sleep('negative', -5)
+      await step.sleepUntil('past', new Date(startMs - 60_000))
+      await step.sleepUntil('eve', startMs + 20_000)
+    })
+    await (await queue.add('a', 1)).waitUntilFinished()
+    expect(Math.floor((world.clock.wallMs() - startMs) / 1_000)).toBe(20)
+  }),
+)
+
+test(
+  'a step with attempts shows its errors, and holds no slot during its back-off',
+  onStore(async (kafka, world) => {
+    const queue = await kafka.queue('orders', { attempts: 1 })
+    const backoff = { type: 'fixed', delay: 20_000, jitter: 0 } as const
+    queue.worker((_, { step }) =>
+      step.run(
+        'charge',
+        async ({ attempt, signal }) => {
+          if (attempt === 1) throw new Error('the bank is busy')
+          return attempt === 2 ? await aborted(signal) : attempt
+        },
+        { attempts: 3, backoff, timeout: 500 },
+      ),
+    )
+    const job = await queue.add('a', 1)
+    await world.clock.sleep(30_000)
+    const failing = await queue.getJob(job.id)
+    const errors = [{ error: 'the bank is busy' }, { error: expect.stringContaining('of 500 ms') }]
+    expect(failing).toMatchObject({ state: 'suspended', steps: [{ endedAt: undefined, errors }] })
+    expect(failing?.steps[0]?.retryAt).toBeCloseTo(world.clock.wallMs() + 10_500, -3)
+    expect(await job.waitUntilFinished()).toBe(3)
+  }),
+)
+
+test(
+  'an attempt uses one start of a rate limit, however often it waits',
+  onStore(async kafka => {
+    const limiter = { max: 2, duration: 3_600_000 }
+    const queue = await kafka.queue('orders', { groups: { limiter } })
+    queue.worker(async (_, { step }) => {
+      for (let i = 0; i < 8; i++) await step.sleep(`${i}`, 1_000)
+    })
+    await (await queue.add('a', 1, { group: 'acme' })).waitUntilFinished({ timeoutMs: 20_000 })
+  }),
+)
+
+test(
+  'steps can be removed, added and reordered under a job, also with a short timeout',
+  onStore(async (kafka, world) => {
+    const queue = await kafka.queue('orders', { attempts: 1 })
+    const effects: string[] = []
+    let names = ['a', 'b', 'c']
+    queue.worker(async (_, { step }) => {
+      for (const name of names) await step.run(name, () => effects.push(name))
+      await step.waitForEvent('go')
+    })
+    const job = await queue.add('a', 1, { timeout: 500 })
+    await world.until(async () => (await queue.getSummary()).counts.suspended === 1)
+    names = ['c', 'new', 'b']
+    await queue.signal(job.id, 'go')
+    await job.waitUntilFinished({ timeoutMs: 2_000 })
+    expect(effects).toEqual(['a', 'b', 'c', 'new'])
+  }),
+)
+
+test(
+  'a job that is invoked without an await is added',
+  onStore(async (kafka, world) => {
+    const [queue, children] = [await kafka.queue('orders'), await kafka.queue('children')]
+    queue.worker((_, { step }) => void step.invoke('a', 'children'))
+    await (await queue.add('a', 1)).waitUntilFinished()
+    await expectCounts(world, children, { waiting: 1 })
   }),
 )

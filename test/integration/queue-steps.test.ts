@@ -1,0 +1,73 @@
+// Steps in module handlers, which need real threads. STEP_SEEDS=N runs more random handlers.
+
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { seededRandom } from '@klamm/base'
+import { nodeClock } from '@klamm/base/node'
+import type { Cluster } from '@klamm/cluster'
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { checkTrial } from '../simulation/steps/checker.ts'
+import { childQueue, programOf } from '../simulation/steps/programs.ts'
+import { addJob, pointsIn, queueOptions, workOnChildren } from '../simulation/steps/simulation.ts'
+import { eventsIn, type ProgramJob } from './queue-handlers/program.ts'
+import stepValues from './queue-handlers/step-values.ts'
+import { testCluster } from './test-cluster.ts'
+
+const [first, count] = [Number(process.env.SEED ?? 1), Number(process.env.STEP_SEEDS ?? 1)]
+const directory = mkdtempSync(join(tmpdir(), 'klamm-steps-'))
+const moduleOf = (name: string): URL => new URL(`./queue-handlers/${name}.ts`, import.meta.url)
+
+let cluster: Cluster
+
+beforeAll(async () => {
+  cluster = await testCluster({ zones: 1, durability: 'memory' })
+})
+
+afterAll(async () => {
+  await cluster?.close()
+  rmSync(directory, { recursive: true })
+})
+
+test('steps have the same values in a module handler as in a function handler', async () => {
+  const kafka = cluster.client()
+  await using echo = await kafka.queue('echo')
+  echo.worker(({ data }) => data)
+  for (const handler of [stepValues, moduleOf('step-values')]) {
+    await using queue = await kafka.queue(`values-${typeof handler}`, { attempts: 1 })
+    queue.worker(handler)
+    expect(await (await queue.add('a', 1)).waitUntilFinished()).toEqual([
+      ...['1250 cents', { type: 'Buffer', data: [104, 105] }, 'a:b', {}, 'ERR_SERIALIZATION'],
+      { price: '1250 cents', link: 'a:b' },
+    ])
+  }
+})
+
+test.each(Array.from({ length: count }, (_, i) => first + i))(
+  'module handler %i takes the same path wherever its thread ends',
+  async seed => {
+    const program = programOf(seededRandom(seed))
+    const kafka = cluster.client()
+    await using children = await kafka.queue<boolean>(childQueue, queueOptions)
+    await using queue = await kafka.queue<ProgramJob>('programs', { ...queueOptions, attempts: 50 })
+    workOnChildren(children)
+    queue.worker(moduleOf('program'), { concurrency: 3 }).on('error', () => {})
+    const run = async (point: number) => {
+      const file = join(directory, `${seed} ${point}`)
+      writeFileSync(file, '')
+      const { id, signals } = await addJob(queue, { program, file, point }, program, nodeClock)
+      await Promise.all([queue.waitUntilFinished(id).catch(() => {}), signals])
+      // An abandoned run may still note events.
+      let latest: string | undefined
+      const events = eventsIn(file).flatMap(({ run, ...event }) => {
+        if (event.is === 'start') latest = run
+        return run === latest || event.is === 'call' || event.is === 'done' ? [event] : []
+      })
+      const [label, job] = [`SEED=${seed}, exit at event ${point}`, await queue.getJob(id)]
+      await checkTrial({ program, label, events, job, mayLoseCalls: true })
+      return events
+    }
+    await Promise.all(pointsIn(await run(-1)).map(run))
+  },
+  120_000,
+)

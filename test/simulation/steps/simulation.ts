@@ -1,0 +1,147 @@
+// Runs one random handler on real brokers in virtual time: once undisturbed, and then once for each
+// thing that it does, with an interruption at that point.
+
+import { seededRandom } from '@klamm/base'
+import type { Clock } from '@klamm/base/env'
+import { Kafka, type Queue, UnrecoverableError } from '@klamm/client'
+import { SimWorld } from '@klamm/sim'
+import { SimCluster } from '../../../packages/testing/src/simulation/sim-cluster.ts'
+import { checkTrial, type Trial } from './checker.ts'
+import { childQueue, type Event, interpret, type Program, programOf, stepsIn } from './programs.ts'
+
+export type Interruption = 'kill' | 'close' | 'cancel' | 'leader'
+
+export const queueOptions = { attempts: 8, backoff: false, partitions: 1 } as const
+
+export function workOnChildren(children: Queue<boolean>): void {
+  children.worker(({ data: fails, name }) => {
+    if (fails) throw new UnrecoverableError(`the child ${name} has failed`)
+    return `the child ${name}`
+  })
+}
+
+/** Adds the job, and sends its signals. One that is due at once is sent before this resolves. */
+export async function addJob<Data>(
+  queue: Queue<Data>,
+  data: Data,
+  program: Program,
+  clock: Pick<Clock, 'sleep'>,
+): Promise<{ readonly id: string; readonly signals: Promise<unknown> }> {
+  const { id } = await queue.add('program', data)
+  const late: Promise<unknown>[] = []
+  for (const step of stepsIn(program)) {
+    if (step.is !== 'event' || step.signalMs === undefined) continue
+    const send = () => queue.signal(id, step.name, `the signal ${step.name}`)
+    if (step.signalMs === 0) await send()
+    else late.push(clock.sleep(step.signalMs).then(send))
+  }
+  return { id, signals: Promise.all(late) }
+}
+
+/** The handler is replayed after each suspension, and only what is new there is a further point. */
+export function pointsIn(events: readonly Event[]): number[] {
+  const texts = events.map(event => JSON.stringify(event))
+  return [...texts.keys()].filter(i => texts.indexOf(texts[i] as string) === i)
+}
+
+/** Rejects with a Violation. */
+export async function simulateSteps(seed: number, kinds: readonly Interruption[]): Promise<void> {
+  const world = new SimWorld({ seed })
+  const brokerIds = kinds.includes('leader') ? [1, 2, 3] : [1]
+  const config = new Map([['default.replication.factor', `${brokerIds.length}`]])
+  const cluster = new SimCluster({ world, brokerIds, config })
+  for (const id of brokerIds) cluster.start(id)
+  await world.scheduler.runUntilTrue(() => cluster.isReady(), 60_000)
+  const site = new Site(cluster, programOf(seededRandom(seed)))
+  await world.scheduler.settle(site.open(), 60_000)
+  const run = async (kind?: Interruption, point?: number): Promise<Trial> => {
+    const trial = await world.scheduler.settle(site.trial(kind, point), 600_000)
+    await checkTrial({ ...trial, label: `SEED=${seed}, ${kind} at event ${point}` })
+    return trial
+  }
+  const { events } = await run()
+  const points = pointsIn(events)
+  for (const kind of kinds) for (const point of points) await run(kind, point)
+}
+
+class Site {
+  readonly #cluster: SimCluster
+  readonly #program: Program
+  readonly #clock: Clock
+  readonly #kafka: Kafka
+  #queue!: Queue<null>
+  #machines = 0
+
+  constructor(cluster: SimCluster, program: Program) {
+    this.#cluster = cluster
+    this.#program = program
+    ;({ kafka: this.#kafka, clock: this.#clock } = this.#start())
+  }
+
+  async open(): Promise<void> {
+    this.#queue = await this.#kafka.queue('programs', queueOptions)
+    workOnChildren(await this.#kafka.queue(childQueue, queueOptions))
+  }
+
+  async trial(kind: Interruption | undefined, point: number | undefined): Promise<Trial> {
+    const [program, queue, clock] = [this.#program, this.#queue, this.#clock]
+    const events: Event[] = []
+    let cancelledAt: number | undefined
+    let interrupted: Promise<unknown> | undefined
+    const { id, signals } = await addJob(queue, null, program, clock)
+    const work = async (): Promise<Queue> => {
+      const { kafka, node, clock: own } = this.#start()
+      let latest: object | undefined
+      const interrupt = async (): Promise<unknown> => {
+        if (kind === 'cancel') return await queue.cancel(id)
+        if (kind === 'leader') return await this.#restartLeader()
+        if (kind === 'close') await worker.close({ timeoutMs: 0 })
+        else [latest] = [undefined, node.crash('process')]
+        if (kind === 'close') await opened.close()
+        working = work()
+        return await working
+      }
+      const opened = await kafka.queue('programs', queueOptions)
+      const worker = opened.worker((job, { step, signal }) => {
+        signal.onabort = () => {
+          if (signal.reason.code === 'ERR_JOB_CANCELLED') cancelledAt = events.length
+        }
+        latest = signal
+        const note = (event: Event): void => {
+          // An aborted handler gets errors that are not stored, and an abandoned one gets nothing.
+          const isEffect = event.is === 'call' || event.is === 'done'
+          if (latest === undefined || (!isEffect && (signal.aborted || latest !== signal))) return
+          if (events.push(event) - 1 === point) interrupted = interrupt()
+        }
+        const calls = (name: string): number =>
+          events.filter(event => event.is === 'call' && event.name === name).length
+        return interpret(program, { step, note, calls, sleep: ms => own.sleep(ms), log: job.log })
+      })
+      worker.on('error', () => {})
+      return opened
+    }
+    let working = work()
+    await queue.waitUntilFinished(id, { timeoutMs: 120_000 }).catch(() => {})
+    await Promise.all([signals, interrupted])
+    const job = await queue.getJob(id)
+    await (await working).close()
+    return { program, label: '', events, job, cancelledAt, mayLoseCalls: kind !== undefined }
+  }
+
+  #start() {
+    const node = this.#cluster.world.node(`machine-${this.#machines++}`)
+    const env = node.start()
+    const brokers = this.#cluster.brokerIds.map(id => `broker-${id}:9092`)
+    return { kafka: new Kafka({ brokers, env }), node, clock: env.clock }
+  }
+
+  async #restartLeader(): Promise<void> {
+    const cluster = this.#cluster
+    const [topic] = await this.#kafka.admin().describeTopics([this.#queue.topic])
+    const leader = topic?.partitions[0]?.leaderId as number
+    cluster.crash(leader, 'process')
+    cluster.start(leader)
+    do await this.#clock.sleep(200)
+    while (!(cluster.isReady() && cluster.isRedundant()))
+  }
+}
