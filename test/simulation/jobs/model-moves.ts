@@ -226,7 +226,7 @@ function backOff(model: Model, job: Job): void {
 function suspend(model: Model, job: Job, waits: readonly StepWait[]): void {
   for (const wait of waits) {
     const { kind, name } = wait
-    if (job.steps.has(name)) continue
+    if (wait.kind === 'stored' || job.steps.has(name)) continue
     const value = job.signals.get(name)
     job.signals.delete(name)
     job.attemptsMade = 0

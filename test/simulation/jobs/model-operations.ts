@@ -45,6 +45,9 @@ export function predict(model: Model, operation: JobOperation): unknown {
       return true
     }
     case 'hold':
+    case 'endStep':
+    case 'startWaits':
+    case 'wake':
     case 'bullmq':
     case 'deliver':
     case 'feed':

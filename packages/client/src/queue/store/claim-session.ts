@@ -27,7 +27,7 @@ export interface Holder {
   onRevoked(reason: 'cancelled' | 'lost'): void
   onAnswer(answer: Answer): void
   /** One of the job's waits may have ended. */
-  onStepped(): void
+  onStepped?(): void
 }
 
 export interface HeldJob {
@@ -253,7 +253,7 @@ export class ClaimSession implements Disposable {
       const held = this.#held.get(job)
       if (held?.job.claim[1] === start) this.#revoke(held, reason)
     }
-    for (const job of result.stepped ?? []) this.#held.get(job)?.holder?.onStepped()
+    for (const job of result.stepped ?? []) this.#held.get(job)?.holder?.onStepped?.()
     for (const job of result.skipped ?? []) {
       this.#owner.onSkipped({ job, session: this, holder: undefined, revoked: 'cancelled' })
     }
