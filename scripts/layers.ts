@@ -100,6 +100,10 @@ const nodeImporters: readonly Permission[] = [
   { files: ['packages/client/src/queue/worker/{thread-pool,job-thread}.ts'], why: 'job threads' },
   { files: ['packages/client/src/queue/thrown.ts'], why: 'formatting values is deterministic' },
   {
+    files: ['packages/client/src/queue/worker/step-{errors,function}.ts'],
+    why: 'comparing values, and telling whether code runs inside a step',
+  },
+  {
     files: ['packages/broker/src/network/connection.ts', 'packages/node/src/objects/within.ts'],
     why: 'the listener limit of a signal',
   },
