@@ -388,7 +388,7 @@ test(
     const startMs = world.clock.wallMs()
     queue.worker(async (_, { step }) => {
       await step.sleep('negative', -5)
-      await step.sleepUntil('past', new Date(startMs - 60_000))
+      await step.sleepUntil('past', startMs - 60_000)
       await step.sleepUntil('eve', startMs + 20_000)
     })
     await (await queue.add('a', 1)).waitUntilFinished()

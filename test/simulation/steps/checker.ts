@@ -1,7 +1,8 @@
-// Compares what a handler has seen and done, over all its runs, with a plain run in memory that gets
-// the ends of its steps in the same order (invariants STEP-1 to STEP-3).
+// Compares what a handler has seen and done, over all its runs, with a plain run in memory that
+// gets the ends of its steps in the same order (invariants STEP-1 to STEP-3).
 
 import { isDeepStrictEqual } from 'node:util'
+import { nodeClock } from '@klamm/base/node'
 import type { JobDetails, Steps } from '@klamm/client'
 import { demand } from '../violation.ts'
 import { type Event, interpret, type Program, stepsIn } from './programs.ts'
@@ -74,11 +75,11 @@ async function plainRun(program: Program, ends: readonly End[]) {
     result => Object.assign(end, { state: 'completed', result }),
     () => Object.assign(end, { state: 'dead' }),
   )
-  await new Promise(setImmediate)
+  await nodeClock.sleep(0)
   for (const { name, value, error } of ends) {
     if (error === undefined) open.get(name)?.resolve(value)
     else open.get(name)?.reject(new Error(error))
-    await new Promise(setImmediate)
+    await nodeClock.sleep(0)
   }
   return { ...end, begun: new Set(open.keys()) }
 }

@@ -98,8 +98,8 @@ export interface Steps {
   sleepUntil(name: string, time: Date | number): Promise<void>
   /**
    * Resolves with the value of `queue.signal(id, name, value)`, also if the signal came earlier.
-   * That is `true` for a signal without a value. Resolves with undefined after `timeout`; by default
-   * it waits without a limit.
+   * That is `true` for a signal without a value. Resolves with undefined after `timeout`; by
+   * default it waits without a limit.
    */
   waitForEvent<T = unknown>(
     name: string,

@@ -85,7 +85,7 @@ export class JobSteps implements AttemptSteps {
   #unsent: StepWait[] = []
   #waitsLength = 0
   readonly #openWaits = new Set<string>()
-  /** The `order` of the last end that was passed on, and the ends that have come before their turn. */
+  /** The `order` of the last end that was passed on, and the ends that have come too early. */
   #lastEnd: number
   readonly #early = new Map<number, JobStep>()
   /** The highest `order` that the store is known to have. */

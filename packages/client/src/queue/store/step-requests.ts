@@ -1,4 +1,4 @@
-// Validates what a handler passes to its `step` object, and turns a wait into its form in a request.
+// Validates what a handler passes to its `step` object, and gives a wait its form in a request.
 
 import { maxScheduleTimeMs } from '@klamm/protocol'
 import type { StepWait } from '@klamm/protocol/jobs'

@@ -67,7 +67,7 @@ export class HandlerSteps {
   #isWatchDue = false
   #turn: Timer | undefined
   #pause: Timer | undefined
-  /** A failure that was not restored exactly, and the new steps held back until it proves harmless. */
+  /** A failure that was not restored exactly, and the new steps that are held back meanwhile. */
   #doubt: { readonly name: string; readonly starts: (() => void)[] } | undefined
 
   constructor(host: StepHost, clock: Clock, startedAtMs: number, classes = classesOfThread) {
@@ -155,7 +155,7 @@ export class HandlerSteps {
     return work
   }
 
-  /** Call whenever the handler is heard from. After a suspension, that proves it was not waiting. */
+  /** Call whenever the handler is heard from. After a suspension, it was not waiting. */
   #isRunning(): boolean {
     if (this.#state === 'suspended') {
       this.#state = 'closed'

@@ -55,7 +55,7 @@ export interface StepHost {
   begin(request: StepRequest): Promise<void>
   /** For a wait, right after `begin`. Rejects if its queue is missing, for example. */
   prepare(name: string): Promise<void>
-  /** Rejects for a value that cannot be stored. This and `fail` also reject if the attempt is over. */
+  /** Rejects for a value that cannot be stored and, like `fail`, if the attempt is over. */
   save(name: string, value: unknown): Promise<void>
   /** Resolves with the back-off, if the step is retried. */
   fail(name: string, failure: FailedTry): Promise<number | undefined>
