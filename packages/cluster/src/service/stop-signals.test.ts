@@ -65,6 +65,14 @@ test('a second signal exits at once, unless it is the same Ctrl-C', async () => 
   expect(steps).toEqual(['exit 143'])
 })
 
+test('on Heroku, a repeated SIGTERM lets the shutdown finish', async () => {
+  const { steps, step, install, signal } = fakeProcess({ DYNO: 'web.1' })
+  install({}, step('close', 1_500))
+  await signal('SIGTERM', 1_000)
+  await signal('SIGTERM', 1_000)
+  expect(steps).toEqual(['close', 'exit 0'])
+})
+
 test.each([
   [{}, 25_000],
   [{ pm_id: '0' }, 1_600],

@@ -84,6 +84,8 @@ export function closeOnSignal(
   const onSignal = async (signal: StopSignal): Promise<void> => {
     if (firstMs !== undefined) {
       if (clock.monotonicMs() - firstMs < sameSignalMs) return
+      // Heroku may repeat its SIGTERM, which must not cut the last upload short.
+      if (signal === 'SIGTERM' && target.env.DYNO !== undefined) return
       log.warn('exiting at once, because of a second signal', { signal })
       return target.exit(exitCodes[signal])
     }

@@ -11,8 +11,8 @@ import { checkNotFenced, failWhenFenced } from '../peers/fence-watch.ts'
 import type { TcpAddress } from '../peers/guest.ts'
 import { PeerHosts } from '../peers/peer-hosts.ts'
 import { currentAddresses } from './addresses.ts'
-import { Lookout } from './lookout.ts'
 import { type Admission, founderId, type Identity, Newcomer } from './newcomer.ts'
+import { PeerDiscovery } from './peer-discovery.ts'
 import type { SurveyEnv } from './survey.ts'
 
 /** The options of a broker that follow from its place in the cluster. */
@@ -52,7 +52,7 @@ export class Membership implements AsyncDisposable {
   readonly #generations: GenerationStore
   #identity: Identity | undefined
   #newcomer: Newcomer | undefined
-  #lookout: Lookout | undefined
+  #discovery: PeerDiscovery | undefined
   #peers: PeerHosts | undefined
 
   constructor(options: MembershipOptions) {
@@ -76,7 +76,7 @@ export class Membership implements AsyncDisposable {
   }
 
   get warning(): string | undefined {
-    return this.#lookout?.warning
+    return this.#discovery?.warning
   }
 
   /** Whether the cluster is about to get more voters, and survive the loss of one only then. */
@@ -174,9 +174,9 @@ export class Membership implements AsyncDisposable {
     if (join.length === 0) return broker
     const { quorum } = broker
     const options = { ...this.#options, identity, lineage: fence.lineage, peers, quorum, log }
-    const lookout = new Lookout({ ...options, random: random.fork('lookout') })
-    this.#lookout = lookout
-    this.#tasks.spawn('lookout', signal => lookout.run(signal))
+    const discovery = new PeerDiscovery({ ...options, random: random.fork('discovery') })
+    this.#discovery = discovery
+    this.#tasks.spawn('peer discovery', signal => discovery.run(signal))
     return broker
   }
 }

@@ -12,7 +12,7 @@ import type { PeerHosts } from '../peers/peer-hosts.ts'
 import type { Identity } from './newcomer.ts'
 import { addressesOf, type SurveyEnv, survey } from './survey.ts'
 
-export interface LookoutOptions extends SurveyEnv {
+export interface PeerDiscoveryOptions extends SurveyEnv {
   readonly join: readonly TcpAddress[]
   readonly advertised: TcpAddress
   readonly identity: Identity
@@ -32,11 +32,11 @@ const checkMs = 1_000
  */
 const routine = { firstMs: 2_000, mostMs: 60_000, instances: 3 }
 
-export class Lookout {
-  readonly #options: LookoutOptions
+export class PeerDiscovery {
+  readonly #options: PeerDiscoveryOptions
   #strangers: readonly { readonly at: TcpAddress; readonly text: string }[] = []
 
-  constructor(options: LookoutOptions) {
+  constructor(options: PeerDiscoveryOptions) {
     this.#options = options
   }
 
