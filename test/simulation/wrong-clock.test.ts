@@ -32,6 +32,14 @@ test('clocks that jump together move no leader, and are followed', async () => {
   expect((await site.claim('worker', { capacity: 1 })).jobs).toHaveLength(1)
 })
 
+test('a record with the new time is accepted as soon as a machine wakes', async () => {
+  const site = await StoreCluster.start({ brokers: 3 })
+  await site.settle(site.admin.createTopics({ topics: [{ topic: 't' }] }))
+  for (const id of site.cluster.brokerIds) site.cluster.node(id).setWallOffset(8 * hourMs)
+  const messages = [{ value: 'a', timestamp: Math.floor(site.wallMs) + 8 * hourMs }]
+  expect(await site.settle(site.kafka.producer().send({ topic: 't', messages }))).toHaveLength(1)
+})
+
 test('two brokers that disagree are reported, and go on leading', async () => {
   const site = await StoreCluster.start({ brokers: 2 })
   const before = leadersOf(site)

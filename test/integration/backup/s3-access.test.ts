@@ -176,10 +176,10 @@ describe('a file or a command', () => {
     expect(message).not.toContain(secret)
   })
 
-  test('a command that fails is reported with its last line of errors', async () => {
-    const credentialsCommand = `echo ${secret}; echo first >&2; echo not logged in >&2; exit 3`
+  test('a command that fails is reported without its output', async () => {
+    const credentialsCommand = `echo ${secret}; echo ${secret} >&2; exit 3`
     await expect(putter(await mockS3(), {}, { credentialsCommand })()).rejects.toThrow(
-      /^backup.credentialsCommand failed: it exited with 3: not logged in$/,
+      /^backup.credentialsCommand failed: it exited with 3; run it in a shell to see why$/,
     )
   })
 
@@ -266,14 +266,18 @@ describe('other services and networks', () => {
     expect(backupInFile.safeParse({ url, ...options }).error?.message).toContain('HTTPS_PROXY')
   })
 
-  test('HTTPS_PROXY carries TLS to the store, unless NO_PROXY names it or the proxy refuses', async () => {
+  test('HTTPS_PROXY carries TLS to the store, unless NO_PROXY names it or the proxy fails', async () => {
     const ca = await authority()
     const s3 = await mockS3(undefined, await signed(ca, 'localhost'))
     const [proxy, unused, refusing] = [await mockProxy(s3), await mockProxy(s3), await mockProxy()]
+    const inspecting = await mockProxy(
+      await mockS3(undefined, await signed(await authority(), 'localhost')),
+    )
     const cases = [
       { HTTPS_PROXY: proxy.url, NO_PROXY: 'host,.test' },
       { https_proxy: unused.url, NO_PROXY: 'example.test, localhost' },
       { HTTPS_PROXY: refusing.url },
+      { HTTPS_PROXY: inspecting.url },
     ]
     // Only a new process can trust another certificate authority.
     const program = `
@@ -292,7 +296,7 @@ describe('other services and networks', () => {
     }
     const args = ['--input-type=module', '-e', program]
     await promisify(execFile)(process.execPath, args, { env, cwd: import.meta.dirname })
-    expect(s3.seen).toHaveLength(6)
+    expect(s3.seen).toHaveLength(8)
     expect(new Set(proxy.seen.map(each => each.url))).toEqual(new Set([`localhost:${s3.port}`]))
     expect([unused.seen.length, refusing.seen.length]).toEqual([0, 1])
   })

@@ -14,6 +14,8 @@ export interface Clock {
   monotonicMs(): number
   /** Milliseconds since the Unix epoch. May jump; used for record timestamps and display only. */
   wallMs(): number
+  /** @private Only a clock whose `wallMs` may hold a jump back has this: the time with the jump. */
+  machineWallMs?(): number
   /**
    * Runs `run` once after `delayMs`, clamped to the platform's maximum of 2^31-1 ms. For a longer
    * delay the caller must set the timer again.

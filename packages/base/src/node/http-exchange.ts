@@ -21,7 +21,7 @@ export interface HttpRequest {
   readonly idleMs: number
   readonly totalMs: number
   readonly tls?: TlsConnectOptions | undefined
-  /** An HTTP proxy. If it opens no tunnel, the request fails with ProxyError. */
+  /** An HTTP proxy, through which the request goes in a tunnel. */
   readonly proxy?: URL | undefined
 }
 

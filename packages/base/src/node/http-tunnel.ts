@@ -4,16 +4,11 @@ import type { ClientRequestArgs, RequestOptions } from 'node:http'
 import type { Socket } from 'node:net'
 import { nodeModule } from './node-module.ts'
 
-/** The proxy could not be reached, or opened no tunnel. Nothing was sent to the destination. */
-export class ProxyError extends Error {
-  override readonly name = 'ProxyError'
-}
-
 /** Calls `done` once. Its error has the proxy's host, but not its password. */
 export function openTunnel(
   proxy: URL,
   { host, port, lookup, timeout }: ClientRequestArgs,
-  done: (result: Socket | ProxyError) => void,
+  done: (result: Socket | Error) => void,
 ): void {
   const authority = `${host?.includes(':') ? `[${host}]` : host}:${port}`
   const headers: Record<string, string> = { host: authority }
@@ -36,7 +31,7 @@ export function openTunnel(
     servername,
   })
   const fail = (problem: string): void =>
-    done(new ProxyError(`the proxy at ${proxy.host} opened no tunnel: ${problem}`))
+    done(new Error(`the proxy at ${proxy.host} opened no tunnel: ${problem}`))
   request.on('timeout', () => request.destroy(new Error(`no response for ${timeout} ms`)))
   request.on('error', error => fail(error.message || Object(error).code))
   request.on('connect', ({ statusCode }, socket) => {

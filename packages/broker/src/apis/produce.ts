@@ -46,7 +46,7 @@ export const produce: Handler<Needs, typeof Produce> = handler({
       acks,
       origin: 'client',
       zstdIsAllowed: apiVersion >= 7,
-      wallMs: clock.wallMs(),
+      wallMs: clock.machineWallMs?.() ?? clock.wallMs(),
       transaction: transactionOf(request.transactionalId, apiVersion),
       budget: recordWork.budget(context.connectionId, credit),
     } as const

@@ -5,6 +5,7 @@
 // that manifest names it, and newer objects are left alone.
 
 import { ObjectStoreError } from '@klamm/base/env'
+import type { Extent } from './core/catalogue.ts'
 import { firstRetained, NamedObjects } from './core/expiry.ts'
 import {
   compareRounds,
@@ -79,7 +80,31 @@ async function addNamed(
 ): Promise<void> {
   for (const { extents, startOffset, headers } of changed) {
     if (headers !== undefined) named.add(headers.object)
-    for await (const { object } of history.extents(extents, startOffset, signal)) named.add(object)
+    await addExtents(history, extents, startOffset, named, signal)
+  }
+}
+
+async function addExtents(
+  history: History,
+  extents: readonly Extent[],
+  startOffset: number,
+  named: NamedObjects,
+  signal: AbortSignal,
+): Promise<void> {
+  for (const extent of extents) {
+    if (extent.to <= startOffset) continue
+    named.add(extent.object)
+    if (extent.level === 0) continue
+    const page = await history.page(extent, signal).catch((error: unknown) => {
+      const round = roundOfData(extent.object)
+      const isLost =
+        error instanceof ObjectStoreError && ['missing', 'corrupt'].includes(error.code)
+      if (!isLost || round === undefined) throw error
+      // The page may be put back. It names no object of a later round, so those can still expire.
+      named.addUpTo(round)
+      return []
+    })
+    await addExtents(history, page, startOffset, named, signal)
   }
 }
 

@@ -454,7 +454,7 @@ export class Broker implements AsyncDisposable {
       mayUnfence: () => this.#components.partitions.mayUnfence,
       hasDiskSpace: () => !this.#components.disk.isFull,
       publishedEpoch: () => this.#components.partitions.brokerEpoch,
-      wallMs: () => this.#guardedClock?.reading() ?? 0,
+      wallMs: () => this.#guardedClock?.machineWallMs() ?? 0,
       metadataOffset: () => this.#components.quorum.image.position.offset,
       onFailure: this.#onFailure,
     })

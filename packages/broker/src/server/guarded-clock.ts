@@ -65,8 +65,11 @@ export class GuardedClock implements Clock {
     return wallMs
   }
 
-  /** The machine's wall time, for a heartbeat. Each reading also looks for a jump. */
-  reading(): number {
+  /**
+   * For a heartbeat, and for the timestamps of producers, whose clocks jump too when a machine
+   * wakes. Each reading also looks for a jump.
+   */
+  machineWallMs(): number {
     this.wallMs()
     return Math.round(this.#base.wallMs())
   }

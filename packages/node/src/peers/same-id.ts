@@ -46,8 +46,9 @@ export class SameIdWatch {
     const { brokerId, address, run } = theirs
     if (run?.token === own.token) return
     const where = addressText(address)
-    const isYounger =
-      role === 'caller' ? own.ageMs <= (run?.ageMs ?? own.ageMs) : own.ageMs < (run?.ageMs ?? 0)
+    // Against an unknown age, only a process that does not listen yet gives way.
+    const theirAgeMs = run?.ageMs ?? 0
+    const isYounger = role === 'caller' ? own.ageMs <= theirAgeMs : own.ageMs < theirAgeMs
     if (isYounger) {
       const message =
         `another instance has this id: broker ${brokerId} already runs at ${where}. If this ` +
@@ -55,7 +56,10 @@ export class SameIdWatch {
       this.#replaced.abort(new ConfigError(message))
       return
     }
-    const message = 'another instance has this id, and was refused: its data directory is a copy'
+    const message =
+      run === undefined
+        ? 'another instance has this id: stop it, because its data directory is a copy'
+        : 'another instance has this id, and was refused: its data directory is a copy'
     this.#warnings.log(() => this.#log.warn(message, { address: where }))
   }
 }

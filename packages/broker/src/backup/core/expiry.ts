@@ -1,6 +1,6 @@
 // Decides which objects of a history may be deleted (BAK-3).
 
-import type { ManifestName } from './names.ts'
+import { compareRounds, type ManifestName, type Round, roundOfData } from './names.ts'
 import { isOutlived, isTakeOver } from './owners.ts'
 
 /**
@@ -28,6 +28,8 @@ const filterBits = 8 * 1024 * 1024
 export class NamedObjects {
   readonly #bits = new Uint8Array(filterBits / 8)
   readonly #seed: number
+  /** Every object of this round or an earlier one counts as named. */
+  #upTo: Round | undefined
 
   constructor(seed: number) {
     this.#seed = seed
@@ -39,7 +41,13 @@ export class NamedObjects {
     }
   }
 
+  addUpTo(round: Round): void {
+    if (this.#upTo === undefined || compareRounds(round, this.#upTo) > 0) this.#upTo = round
+  }
+
   mayHave(name: string): boolean {
+    const round = this.#upTo && roundOfData(name)
+    if (this.#upTo && round && compareRounds(round, this.#upTo) <= 0) return true
     return this.#bitsOf(name).every(bit => ((this.#bits[bit >>> 3] as number) >> (bit & 7)) & 1)
   }
 

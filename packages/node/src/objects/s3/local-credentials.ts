@@ -45,16 +45,16 @@ export function keysFromCommand(command: string): Promise<Keys> {
     killSignal: 'SIGKILL',
     maxBuffer: maxOutputBytes,
   } as const
-  const child = nodeModule('child_process').exec(command, options, (error, stdout, stderr) => {
+  const child = nodeModule('child_process').exec(command, options, (error, stdout) => {
     if (error === null) return resolve(stdout)
-    // Node's message has the command line, which may contain a secret.
+    // Node's message has the command line and its errors, which may contain a secret.
     const end =
       typeof error.code === 'number'
         ? `it exited with ${error.code}`
         : error.killed
           ? `it did not end in ${commandTimeoutMs / 1000} s`
           : `${error.code ?? error.signal}`
-    reject(new Error([end, stderr.trim().split('\n').at(-1)].filter(Boolean).join(': ')))
+    reject(new Error(`${end}; run it in a shell to see why`))
   })
   // A command that asks for a password fails at once.
   child.stdin?.end()

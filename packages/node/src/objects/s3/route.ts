@@ -1,6 +1,6 @@
 // How requests reach a host: directly, or through the proxy of an option or of HTTPS_PROXY.
 
-import { exchange, type HttpRequest, type HttpResponse, ProxyError } from '@klamm/base/node'
+import { exchange, type HttpRequest, type HttpResponse } from '@klamm/base/node'
 import { parseProxy } from '../../config/backup-url.ts'
 import type { Variables } from './variables.ts'
 
@@ -8,7 +8,7 @@ export class Route {
   readonly #proxy: URL | undefined
   readonly #isOptional: boolean
   /** Whether the last response came without the proxy, so that the next request omits it. */
-  #wasDirect = false
+  #isDirect = false
 
   constructor(proxy?: URL, isOptional: boolean = false) {
     this.#proxy = proxy
@@ -24,16 +24,22 @@ export class Route {
   }
 
   async exchange(request: HttpRequest, signal: AbortSignal): Promise<HttpResponse> {
-    const proxy = this.#wasDirect ? undefined : this.#proxy
-    try {
-      return await exchange({ ...request, proxy }, signal)
-    } catch (error) {
-      this.#wasDirect = false
-      if (!(error instanceof ProxyError && this.#isOptional)) throw error
-      const response = await exchange(request, signal).catch(() => Promise.reject(error))
-      this.#wasDirect = true
-      return response
-    }
+    const proxy = this.#proxy
+    const first = exchange({ ...request, proxy: this.#isDirect ? undefined : proxy }, signal)
+    if (proxy === undefined || !this.#isOptional) return await first
+    // A proxy may refuse the host or replace its certificate, and a bucket's policy may refuse the
+    // proxy's address. Every request of a backup can be repeated.
+    const works = (sent: Promise<HttpResponse>): Promise<boolean> =>
+      sent.then(
+        ({ status }) => status !== 403,
+        () => false,
+      )
+    const wasDirect = this.#isDirect
+    if ((await works(first)) || signal.aborted) return await first
+    const second = exchange({ ...request, proxy: wasDirect ? proxy : undefined }, signal)
+    if (!(await works(second))) return await first
+    this.#isDirect = !wasDirect
+    return await second
   }
 }
 
