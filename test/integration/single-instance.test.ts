@@ -3,9 +3,11 @@
 import { existsSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import type { KafkaError } from '@klamm/client'
+import { Kafka, type KafkaError } from '@klamm/client'
 import { type BrokerOptions, type ServiceBroker, startBroker } from '@klamm/cluster'
 import { afterAll, expect, test } from 'vitest'
+import { freePorts } from './free-ports.ts'
+import { startKlamm } from './klamm-process.ts'
 
 const root = mkdtempSync(join(tmpdir(), 'klamm-hand-over-'))
 afterAll(() => rmSync(root, { recursive: true, force: true }))
@@ -23,9 +25,10 @@ async function instance(name: string, options: BrokerOptions = {}) {
   return broker
 }
 
-async function append(broker: ServiceBroker): Promise<number> {
+async function append(broker: Pick<ServiceBroker, 'client'>): Promise<number> {
   const messages = [{ partition: 0, value: 'a' }]
-  const [sent] = await broker.client().producer().send({ topic: 'runs', messages })
+  await using producer = broker.client().producer()
+  const [sent] = await producer.send({ topic: 'runs', messages })
   return Number(sent?.offset)
 }
 
@@ -110,4 +113,39 @@ test('an instance that cannot reach its store pauses, and fails a close that lea
   } finally {
     process.exitCode = undefined
   }
+})
+
+test('klamm broker takes over from a frozen instance, which wakes to refuse and to exit with 1', async () => {
+  const firstPort = await freePorts(4)
+  async function started(port: number, leaseMs: number) {
+    const file = join(newDisk(), 'broker.yaml')
+    const clients = { listen: `127.0.0.1:${port}` }
+    const backup = backupIn('frozen', leaseMs)
+    const ids = { id: 1, cluster: '4kq2Jt0hQ3GmDq0mVvY0dw', voters: `1@127.0.0.1:${port + 1}` }
+    writeFileSync(file, JSON.stringify({ ...ids, dataDirectory: newDisk(), clients, backup }))
+    const run = startKlamm(['broker', '--config', file])
+    let out = ''
+    const output = (): string => {
+      out += run.child.stdout.read() ?? ''
+      return out
+    }
+    await expect.poll(output, patiently).toContain('ready: broker')
+    return { ...run, output, client: () => new Kafka({ brokers: [clients.listen] }) }
+  }
+  const old = await started(firstPort, 2_000)
+  await append(old)
+  {
+    await using admin = old.client().admin()
+    await admin.backUpNow()
+  }
+  old.child.kill('SIGSTOP')
+  const next = await started(firstPort + 2, 15_000)
+  expect(await append(next)).toBe(1)
+  old.child.kill('SIGCONT')
+  await expect(append(old)).rejects.toThrow('another instance has taken over')
+  old.child.kill('SIGTERM')
+  expect(await old.code).toBe(1)
+  await expect.poll(old.output, patiently).toContain('without the writes since the last point')
+  next.child.kill('SIGTERM')
+  expect(await next.code).toBe(0)
 })

@@ -106,6 +106,8 @@ export class SingleInstance implements ServingLease, AsyncDisposable {
     const restoration = await restoreAsSuccessor(
       {
         ...this.#options,
+        // An outdated disk has shown which history is this instance's, among any that a drill adds.
+        history: this.#phase === 'replaced' ? this.#lease?.lease.history : this.#options.history,
         broker,
         mayAsk: !this.#hasServed,
         leaseOf: history => this.#leaseOf(history),

@@ -76,9 +76,9 @@ export function choosePoint(
     })
     .sort((a, b) => b.name.timeMs - a.name.timeMs)
   if (newest === undefined) throw noPoint(location, histories, atMs)
-  const rivals = others.filter(({ name }) => name.timeMs > historyStartMs(newest.history.id))
-  if (rivals.length === 0) return newest
-  const list = [newest, ...rivals].map(
+  const concurrent = others.filter(({ name }) => name.timeMs > historyStartMs(newest.history.id))
+  if (concurrent.length === 0) return newest
+  const list = [newest, ...concurrent].map(
     ({ history, name }) => `${history.id} (${timeText(name.timeMs)})`,
   )
   throw new RestoreError(
