@@ -90,6 +90,7 @@ async function downloadBulk(
     if (point === undefined) return found
     const beganMs = clock.monotonicMs()
     await staged.catchUp(point, pass === 1 ? progressLog(options, point) : () => {}, signal)
+    await staged.buildJobTables(signal)
     const tookMs = clock.monotonicMs() - beganMs
     const isUnleased = mayHaveUnleasedWriter(point, clock.wallMs())
     if (!isUnleased && (tookMs < shortPassMs || pass >= maxPasses)) return found

@@ -9,7 +9,11 @@ import type { BatchInfo } from '../storage/segments/store-api.ts'
  * Reads whole batches, starting with the one that contains `offset`. Returns at least one batch
  * unless the log has none.
  */
-export function batchesFrom(partition: Partition, offset: number, maxBytes: number): Uint8Array[] {
+export function batchesFrom(
+  partition: Pick<Partition, 'key' | 'log' | 'read'>,
+  offset: number,
+  maxBytes: number,
+): Uint8Array[] {
   const read = partition.read(offset, maxBytes, partition.log.logEndOffset, true)
   if (read === undefined) throw new StorageError('corrupt', `the log ${partition.key} is corrupt`)
   return read.chunks.flatMap(splitBatches)

@@ -136,6 +136,11 @@ export class BrokerDisk implements AsyncDisposable {
     await Promise.all(ids.map(id => this.#segments.deleteLog(id)))
   }
 
+  /** For reading, after `settle`. */
+  *logs(ids: readonly string[]): Iterable<readonly [string, ReplicaLog]> {
+    for (const id of ids) yield [id, new ReplicaLog(this.#segments.log(id), this.#env.clock)]
+  }
+
   /** Resolves when the logs and the metadata are durable. */
   async flush(
     image: MetadataImage,

@@ -4,6 +4,9 @@
 import { assert, present } from '@klamm/base'
 import type { StoredLog } from '../backup/core/catalogue.ts'
 import { hasHoles } from '../backup/core/upload-plan.ts'
+import { isTrue } from '../config/topic-config.ts'
+import { buildTables } from '../jobs/table/build-tables.ts'
+import { replicaIdOf } from '../partition/replica-id.ts'
 import type { StoreSizes } from '../storage/segments/store-api.ts'
 import { BrokerDisk, type RestoredBroker, type RestoreEnv } from './broker-disk.ts'
 import { RestoreError } from './core/choice.ts'
@@ -58,6 +61,17 @@ export class StagedRestore implements AsyncDisposable {
     }
     await disk.settle([], signal)
     this.#written = new Map(logs.map(({ id, stored }) => [id, stored]))
+  }
+
+  /** Reads the job stores' logs, which the broker would otherwise do before it serves a queue. */
+  async buildJobTables(signal: AbortSignal): Promise<void> {
+    if (this.#disk === undefined || this.#point === undefined) return
+    const { topics, configs } = this.#point.image
+    const ids = [...this.#written.keys()].filter(id => {
+      const name = topics.byId(replicaIdOf(id).topicId)?.name ?? ''
+      return isTrue(configs.of('topic', name).get('klamm.queue.store'))
+    })
+    await buildTables(this.#broker.storage, this.#disk.logs(ids), this.#env.clock, signal)
   }
 
   /** Takes over the history, in a Raft term above `minTerm`, and finishes the disk. */

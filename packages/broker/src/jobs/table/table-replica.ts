@@ -47,6 +47,8 @@ const checkpointKey = 'checkpoint'
 /** However full the broker's cache is, a table may change this much, so that none starves. */
 const reservedBytes = 256 * 1024
 
+type Source = Pick<Partition, 'key' | 'log' | 'read' | 'highWatermark' | 'leader'>
+
 interface Checkpoint {
   /** The table reflects the log in [builtFrom, nextOffset). */
   readonly builtFrom: number
@@ -67,7 +69,7 @@ interface Sealed {
 
 /** Methods throw StorageError if the stored table is corrupt. */
 export class TableReplica {
-  readonly #partition: Partition
+  readonly #partition: Source
   readonly #store: IndexStore<Uint8Array>
   readonly #cache: PageCache
   readonly #file: { peakLength: number }
@@ -83,7 +85,7 @@ export class TableReplica {
 
   /** `file` adds up the greatest lengths that the tables have had. */
   constructor(
-    partition: Partition,
+    partition: Source,
     store: IndexStore<Uint8Array>,
     cache: PageCache,
     file: { peakLength: number },
