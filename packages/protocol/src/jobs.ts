@@ -57,6 +57,9 @@ export const jobLimits = {
 /** The numeric priorities of the named ones. A lower number runs first. */
 export const namedPriorities = { high: -1, normal: 0, low: 1 } as const
 
+/** The header that says when a job was added, by its client's clock. */
+export const addedHeader = 'klamm.added'
+
 export interface JobBackoff {
   readonly delayMs: number
   /** The delay doubles with each attempt up to this. A fixed back-off has `delayMs` here. */
@@ -94,7 +97,8 @@ export interface NewJob extends JobPayload {
    * Set if the user chose the id. The job is dropped if an earlier one has reserved the id.
    * - A number above 0 reserves it for that long, and while the job has not been due yet.
    * - `finished` reserves it until the job has finished.
-   * - 0 drops nothing, ends a reservation, and replaces a delayed job that has the id.
+   * - 0 drops nothing, ends a reservation, and replaces a job with the id that is delayed or
+   *   waits for a retry. Any other unfinished job with the id gets no further attempt.
    */
   readonly dedup?: number | 'finished' | undefined
   /**
@@ -114,6 +118,11 @@ export interface FlowNode {
   readonly ref: string
   readonly topic: string
   readonly partition: number
+  /**
+   * The count from which the client has computed `partition`. If the topic has more, a job with a
+   * group goes to the partition of that group.
+   */
+  readonly partitions?: number | undefined
   /** Its id must be new, and it must have no `dedup`. */
   readonly job: NewJob
   /** Indexes of earlier nodes. */
@@ -155,25 +164,58 @@ export interface SchedulerDefinition {
 export interface JobOperations {
   /**
    * False for a duplicate. `partitions` is the count from which the client has computed this
-   * partition; if the topic has more, the job is refused with INVALID_PARTITIONS.
+   * partition; if the topic has more, the job is refused with INVALID_PARTITIONS. With
+   * `intent`, the result is null, and nothing is added, unless the id still has that intent.
    */
-  add: [{ readonly job: NewJob; readonly partitions?: number | undefined }, boolean]
+  add: [
+    {
+      readonly job: NewJob
+      readonly partitions?: number | undefined
+      readonly intent?: string | undefined
+    },
+    boolean | null,
+  ]
+  /**
+   * Announces that a job with the id is about to be added to this partition. Returns the id's
+   * intent, which is `token` unless it has one already.
+   */
+  intend: [{ readonly id: string; readonly token: string }, string]
+  /**
+   * Ends the intents of the ids, so that no job which this operation has missed is added later.
+   * Returns whether each is reserved. Refused with INVALID_PARTITIONS while the partition knows of
+   * fewer than `partitions`, because it would accept jobs that were checked in too few.
+   */
+  contest: [{ readonly ids: readonly string[]; readonly partitions: number }, readonly boolean[]]
+  /** For each id, the number of the latest unfinished job with it, or 0. Changes nothing. */
+  unfinished: [{ readonly ids: readonly string[] }, readonly number[]]
+  /** Replaces the job with this id and number by one that another partition has got. */
+  replace: [{ readonly id: string; readonly number: number }, true]
   /**
    * Sent to the partition of the id before a job with it is deduplicated and added to the partition
    * `target`. False while another token holds the id for another target. Without `target`, it ends
-   * the token's hold; otherwise that ends after 5 minutes.
+   * the token's hold; otherwise that ends after 5 minutes. A client that uses intents gives
+   * `takesOver`. If that is true, it gets the hold of any other such client.
    */
   hold: [
-    { readonly id: string; readonly token: string; readonly target?: number | undefined },
+    {
+      readonly id: string
+      readonly token: string
+      readonly target?: number | undefined
+      readonly takesOver?: boolean | undefined
+    },
     boolean,
   ]
-  /** Sent to the partition of any of its nodes, which stores all of them in one commit. */
-  flow: [{ readonly id: string; readonly nodes: readonly FlowNode[] }, true]
+  /**
+   * Sent to the partition of any of its nodes, which stores all of them in one commit. If a node
+   * has `partitions`, the result is the partition of each node.
+   */
+  flow: [{ readonly id: string; readonly nodes: readonly FlowNode[] }, true | readonly number[]]
   /**
    * The state before; null for an unknown id. An active job is cancelled at once, and its worker is
-   * told. Also ends the reservation of the id.
+   * told. Also ends the reservation of the id. With `at`, the time by the client's clock, it also
+   * cancels the jobs that were added until then and reach the partition later.
    */
-  cancel: [{ readonly id: string }, JobState | null]
+  cancel: [{ readonly id: string; readonly at?: number | undefined }, JobState | null]
   /**
    * Deletes a job with its history, and ends the reservation of its id. False if it is unknown or
    * not in the state `only`. Refused for an active job.
@@ -222,9 +264,25 @@ export interface JobOperations {
     true,
   ]
   setScheduler: [{ readonly scheduler: SchedulerDefinition }, true]
+  /**
+   * Sent to partition 0, which has the scheduler set in the partition of its group or id, and
+   * removed from all others. Returns the sequence for the query `delivered`; 0 if that is done.
+   */
+  placeScheduler: [{ readonly scheduler: SchedulerDefinition }, number]
   removeScheduler: [{ readonly id: string }, boolean]
-  /** False if the job is unknown or finished, or has a signal of that name already. */
-  signal: [{ readonly id: string; readonly name: string; readonly value: Base64 }, boolean]
+  /**
+   * False if the job is unknown or finished, or has a signal of that name already. With `at`, as
+   * for `cancel`, it is kept for a job that comes later; the result is `kept` if the id is unknown.
+   */
+  signal: [
+    {
+      readonly id: string
+      readonly name: string
+      readonly value: Base64
+      readonly at?: number | undefined
+    },
+    boolean | 'kept',
+  ]
   /** This one and the next two are false if the claim is not valid any more. */
   progress: [{ readonly claim: Claim; readonly value: Base64 }, boolean]
   log: [{ readonly claim: Claim; readonly text: string }, boolean]
@@ -355,6 +413,8 @@ export type StepWait = StepStart &
         readonly kind: 'invoke'
         readonly topic: string
         readonly partition: number
+        /** As in `FlowNode`. */
+        readonly partitions?: number | undefined
         readonly job: NewJob
       }
     /** A wait that has started, or the back-off of a step. */
@@ -627,13 +687,18 @@ export interface JobEvent {
 /** The queries of DescribeJobs, and their results. */
 export interface JobQueries {
   summary: [Record<never, never>, StoreSummary]
-  /** The latest job with each id. There may be fewer results than ids, but at least one. */
+  /**
+   * The latest unfinished job with each id, or else the latest one. There may be fewer results than
+   * ids, but at least one.
+   */
   find: [
     { readonly ids: readonly string[]; readonly parts?: readonly JobPart[] | undefined },
     readonly (DescribedJob | null)[],
   ]
   /** For each id, whether `add` would drop a job with it. */
   reserved: [{ readonly ids: readonly string[] }, readonly boolean[]]
+  /** Whether the queue's other partitions have this one's messages up to the sequence. */
+  delivered: [{ readonly sequence: number }, boolean]
   /** The key in `Q.later` of the job's latest retry from before the upgrade. */
   retryKey: [{ readonly id: string }, string | null]
   /**

@@ -25,6 +25,8 @@ export const jobHeaders = {
    * are dropped.
    */
   dedup: 'klamm.dedup',
+  /** In a job store: the count from which the producer has computed the record's partition. */
+  partitions: 'klamm.partitions',
   /** On a dead letter, or a retry in a schedule topic: the error that the worker reported. */
   error: 'klamm.error',
   /** On a dead letter: the stack trace and the causes of that error. */

@@ -1,6 +1,8 @@
-// npm run suite -- sim:jobs: job stores under faults against a model, by seed.
+// npm run suite -- sim:jobs: job stores under faults against a model, and with the public
+// client, by seed.
 
 import { runSeeds } from '../seeds.ts'
+import { simulateNames } from './names.ts'
 import { defaultFaultsMs, scenarioOf } from './scenario.ts'
 import { simulateJobs } from './simulation.ts'
 
@@ -8,6 +10,17 @@ await runSeeds({
   name: 'sim:jobs',
   description: 'runs job stores in virtual time, and compares them with a model',
   defaultFaultsMs,
-  counts: ['jobs', 'commits'],
-  simulate: (seed, durationMs, withText) => simulateJobs(scenarioOf(seed, durationMs), withText),
+  counts: ['jobs', 'commits', 'calls'],
+  async simulate(seed, durationMs, withText) {
+    const stores = await simulateJobs(scenarioOf(seed, durationMs), withText)
+    // A run with the client takes much longer.
+    if (seed % 5 !== 0) return { ...stores, calls: 0 }
+    const { failure, traceHash, calls } = await simulateNames(seed, 2 * durationMs)
+    return {
+      ...stores,
+      failure: stores.failure ?? failure,
+      traceHash: stores.traceHash + traceHash,
+      calls,
+    }
+  },
 })

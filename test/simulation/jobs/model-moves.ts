@@ -41,6 +41,7 @@ export function jobAppeared(model: Model, { produced }: Evidence, { id }: JobRow
   if (produced[0]?.id === id) {
     const [{ orderKey, ...job }] = produced.splice(0, 1) as [Evidence['produced'][number]]
     const key = model.settings.isOrdered && orderKey !== undefined ? { group: orderKey } : {}
+    model.makeWayFor(id, false)
     model.create({ ...job, rules: { ...key, ...job.rules } })
   } else if (scheduler !== undefined) {
     const { definition, ticks, last } = scheduler
@@ -188,6 +189,7 @@ function endAttempt(model: Model, evidence: Evidence, job: Job, row: JobRow): vo
     job.isSuspect = true
     const spare = Math.max(2, attempts) - job.attemptsMade
     if (spare < 0 || (spare === 0 && row.state === 'dead')) model.finish(job, 'dead')
+    else if (job.isReplaced) model.finish(job, 'cancelled')
     else if (row.state === 'delayed') backOff(model, job)
     else model.move(job, 'waiting')
   } else {
@@ -199,12 +201,15 @@ function endAttempt(model: Model, evidence: Evidence, job: Job, row: JobRow): vo
 
 function applyOutcome(model: Model, job: Job, outcome: JobOutcome, attempts: number): void {
   job.isSuspect &&= outcome.is === 'released'
-  if (outcome.is === 'released') model.move(job, 'waiting')
-  else if (outcome.is === 'completed') model.finish(job, 'completed', outcome.result)
+  if (outcome.is === 'released') {
+    if (job.isReplaced && !outcome.isUnstarted) model.finish(job, 'cancelled')
+    else model.move(job, 'waiting')
+  } else if (outcome.is === 'completed') model.finish(job, 'completed', outcome.result)
   else if (outcome.is === 'suspended') suspend(model, job, outcome.waits)
   else {
     fail(model, job)
     if (outcome.isFinal || job.attemptsMade >= attempts) model.finish(job, 'dead')
+    else if (job.isReplaced) model.finish(job, 'cancelled')
     else backOff(model, job)
   }
 }

@@ -48,6 +48,11 @@ export function predict(model: Model, operation: JobOperation): unknown {
     case 'endStep':
     case 'startWaits':
     case 'wake':
+    case 'intend':
+    case 'contest':
+    case 'unfinished':
+    case 'replace':
+    case 'placeScheduler':
     case 'bullmq':
     case 'deliver':
     case 'feed':
@@ -61,7 +66,9 @@ export function predict(model: Model, operation: JobOperation): unknown {
 type ById = JobOperation<'cancel' | 'remove' | 'retry' | 'promote' | 'update' | 'signal'>
 
 function onJob(model: Model, operation: ById): JobState | typeof refused | boolean | null {
-  const job = model.latest.get(operation.id)
+  const { op, id } = operation
+  const latest = op === 'remove' || op === 'retry' ? model.latest.get(id) : undefined
+  const job = latest ?? model.current(id)
   if (operation.op === 'cancel') model.reservations.delete(operation.id)
   if (job === undefined) return operation.op === 'cancel' ? null : false
   const { state } = job
@@ -69,7 +76,7 @@ function onJob(model: Model, operation: ById): JobState | typeof refused | boole
   if ('only' in operation && (operation.only ?? state) !== state) return false
   switch (operation.op) {
     case 'cancel':
-      if (!isFinal(state)) model.finish(job, 'cancelled')
+      for (const each of model.unfinished(id)) model.finish(each, 'cancelled')
       return state
     case 'remove':
       return state === 'active' ? refused : remove(model, job)
@@ -80,15 +87,18 @@ function onJob(model: Model, operation: ById): JobState | typeof refused | boole
       return state === 'delayed'
     case 'update':
       return update(model, job, operation)
-    case 'signal': {
-      const { name, value } = operation
-      const step = job.steps.get(name)
-      if (isFinal(state) || job.signals.has(name) || step?.end !== undefined) return false
-      if (step === undefined) job.signals.set(name, value)
-      else model.endWait(job, step, { value })
-      return true
-    }
+    case 'signal':
+      return model.unfinished(id).filter(each => signal(model, each, operation)).length > 0
   }
+}
+
+function signal(model: Model, job: Job, { name, value }: JobOperation<'signal'>): boolean {
+  const step = job.steps.get(name)
+  if (job.signals.has(name) || step?.end !== undefined) return false
+  model.touched.add(job)
+  if (step === undefined) job.signals.set(name, value)
+  else model.endWait(job, step, { value })
+  return true
 }
 
 function claimed(model: Model, [number, start]: Claim): Job | undefined {
@@ -107,7 +117,7 @@ function add(model: Model, given: NewJob): boolean {
     const isLive = earlier !== undefined && !isFinal(earlier.state)
     if (isLive && (window === 'finished' || !earlier.wasDue)) return false
   }
-  if (given.dedup === 0 && earlier?.state === 'delayed' && !earlier.wasDue) model.delete(earlier)
+  if (given.dedup !== undefined) model.makeWayFor(given.id, given.dedup === 0)
   model.create(given)
   return true
 }
@@ -142,7 +152,8 @@ function retry(model: Model, job: Job): boolean | typeof refused {
   const { retries, endings } = model.mail
   retries.set(job.id, [...(retries.get(job.id) ?? []), endings.get(job.id)?.length ?? 0])
   Object.assign(job, { order: 0, attemptsMade: 0, isSuspect: false })
-  Object.assign(job, { result: undefined, runAt: undefined })
+  Object.assign(job, { result: undefined, runAt: undefined, isReplaced: false })
+  job.isEarlier ||= model.latest.get(job.id) !== job
   model.move(job, dependencies.every(({ ending }) => ending) ? 'waiting' : 'blocked')
   return true
 }

@@ -59,6 +59,9 @@ export interface Job {
   order: number
   priority: number
   holdsKey: boolean
+  /** Whether a later job has taken its id, and whether that one replaces it. */
+  isEarlier?: boolean
+  isReplaced?: boolean
   attemptsMade: number
   start: number
   worker: string
@@ -145,6 +148,27 @@ export class Model {
     else this.reservations.delete(id)
     if (dependsOn.length === 0) this.unblock(job)
     return job
+  }
+
+  /** The unfinished jobs that the id reaches, latest first. */
+  unfinished(id: string): Job[] {
+    const latest = this.latest.get(id)
+    const isReached = (job: Job) => job.id === id && (job === latest || job.isEarlier)
+    return [...this.jobs.values()].filter(job => isReached(job) && !isFinal(job.state)).reverse()
+  }
+
+  current(id: string): Job | undefined {
+    return this.unfinished(id)[0] ?? this.latest.get(id)
+  }
+
+  /** Call before a job takes the id. */
+  makeWayFor(id: string, replaces: boolean): void {
+    const [job] = this.unfinished(id)
+    if (job === undefined) return
+    const isRetry = job.state === 'waiting' && job.attemptsMade > 0
+    if (replaces && (job.state === 'delayed' || isRetry)) this.delete(job)
+    else Object.assign(job, { isEarlier: true, isReplaced: job.isReplaced || replaces })
+    this.touched.add(job)
   }
 
   unblock(job: Job): void {

@@ -10,8 +10,9 @@ import {
   type NewJob,
   type StepWait,
 } from '@klamm/protocol/jobs'
+import { partitionOfKey } from '../../../packages/broker/src/jobs/state/placement.ts'
 import type { Job, Model } from './model.ts'
-import { places, type Scenario } from './scenario.ts'
+import { partitionCounts, places, type Scenario } from './scenario.ts'
 
 export const groups: readonly string[] = ['a', 'b', 'ç"\n']
 export const schedulerIds: readonly string[] = ['s0', 's1']
@@ -137,11 +138,11 @@ export class RandomRequests {
         return { op, job: { ...this.#job(), ...chosen } }
       }
       default:
-        return this.#queueOperation(op)
+        return this.#queueOperation(op, model)
     }
   }
 
-  #queueOperation(op: JobOperation['op']): JobOperation {
+  #queueOperation(op: JobOperation['op'], { place }: Model): JobOperation {
     const random = this.#random
     const [group, id] = [random.pick([...groups, '']), random.pick(schedulerIds)]
     if (op === 'pause') return { op, isPaused: random.chance(0.25) }
@@ -166,7 +167,11 @@ export class RandomRequests {
       this.#scenario.hasClockJumps ? 'once' : 'all',
     ] as const)
     const skipsOverlap = missed !== 'all' && random.chance(0.5)
-    const job = { name: 'tick', data: this.value(), rules: this.rules() }
+    // The jobs of any other group would go to another partition; `names.ts` checks that.
+    const { group: drawn = '', ...rules } = this.rules()
+    const isOwn = partitionOfKey(drawn, partitionCounts[place.topic] ?? 1) === place.partition
+    const own = isOwn && drawn !== '' && { group: drawn }
+    const job = { name: 'tick', data: this.value(), rules: { ...rules, ...own } }
     const scheduler = { id, everyMs: random.pick([700, 1_100]), missed, skipsOverlap, ...job }
     return { op: 'setScheduler', scheduler }
   }

@@ -1,6 +1,7 @@
 // A few seeds of the job store simulation. `npm run suite -- sim:jobs` runs more.
 
 import { expect, test } from 'vitest'
+import { simulateNames } from './names.ts'
 import { scenarioOf } from './scenario.ts'
 import { simulateJobs } from './simulation.ts'
 
@@ -8,4 +9,10 @@ test.each([2, 3, 5, 7, 8])('job stores agree with their model with seed %i', asy
   const { failure, jobs } = await simulateJobs(scenarioOf(seed))
   expect(failure).toBeUndefined()
   expect(jobs).toBeGreaterThan(0)
+})
+
+test('callers are told the truth about ids, schedulers and early jobs under faults', async () => {
+  const { failure, calls } = await simulateNames(5)
+  expect(failure).toBeUndefined()
+  expect(calls).toBeGreaterThan(50)
 })

@@ -68,7 +68,7 @@ export class StoreChecker implements Evidence {
   readonly settled = new Set<string>()
   /** The counts after each commit; the index is the commit's number. */
   readonly counts: Record<JobState, number>[]
-  /** The states of the latest job with each id, and the commits that they began with. */
+  /** The states of the job that each id finds, and the commits that they began with. */
   readonly states = new Map<string, [commit: number, state: JobState | null][]>()
   /** The ids in the topic's ordinary records. */
   readonly visibleIds = new Set<string>()
@@ -130,7 +130,7 @@ export class StoreChecker implements Evidence {
     for (const job of model.touched) {
       this.#compare(job)
       const states = this.states.get(job.id) ?? [[0, null]]
-      states.push([commit, model.latest.get(job.id)?.state ?? null])
+      states.push([commit, model.current(job.id)?.state ?? null])
       this.states.set(job.id, states)
     }
     model.touched.clear()

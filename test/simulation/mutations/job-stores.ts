@@ -1,6 +1,7 @@
 // Bugs of job stores. The job store simulation looks for them, and a seed counts only if the
 // checker of the given invariant fails.
 
+import type { JobOperation } from '@klamm/protocol/jobs'
 import { ClaimRequests } from '../../../packages/broker/src/jobs/serving/claim-requests.ts'
 import { Reclaimer } from '../../../packages/broker/src/jobs/serving/reclaimer.ts'
 import { StoreLeader } from '../../../packages/broker/src/jobs/serving/store-leader.ts'
@@ -8,6 +9,8 @@ import { kinds } from '../../../packages/broker/src/jobs/state/keys.ts'
 import type { Store } from '../../../packages/broker/src/jobs/state/store.ts'
 import { Workers } from '../../../packages/broker/src/jobs/state/workers.ts'
 import { Rows } from '../../../packages/broker/src/jobs/table/core/rows.ts'
+import { Operations } from '../../../packages/client/src/queue/store/operations.ts'
+import { simulateNames } from '../jobs/names.ts'
 import { scenarioOf } from '../jobs/scenario.ts'
 import { simulateJobs } from '../jobs/simulation.ts'
 import { upgradeUnderLoad } from '../jobs/upgrade-load.ts'
@@ -20,6 +23,24 @@ function bug(invariant: string, name: string, what: string, apply: () => Undo): 
     return failure instanceof Violation && failure.invariant === invariant ? failure : undefined
   }
   return { name: `job-${name}`, what, apply, hunt }
+}
+
+function nameBug(invariant: string, name: string, what: string, apply: () => Undo): Mutation {
+  const hunt = async (seed: number): Promise<Error | undefined> => {
+    const { failure } = await simulateNames(seed)
+    return failure instanceof Violation && failure.invariant === invariant ? failure : undefined
+  }
+  return { name: `job-name-${name}`, what, apply, hunt }
+}
+
+/** The operations of clients are changed on their way. */
+function sending(change: (operation: JobOperation) => JobOperation): () => Undo {
+  return () =>
+    method(Operations.prototype, 'enqueue', original => {
+      return function (this: Operations, partition, operation, outcomes, index) {
+        original.call(this, partition, change(operation as JobOperation), outcomes, index)
+      }
+    })
 }
 
 function upgradeBug(name: string, what: string, apply: () => Undo): Mutation {
@@ -135,6 +156,45 @@ export const jobStoreMutations: readonly Mutation[] = [
   ),
   bug('JOB-8', 'log-is-never-deleted', 'the log grows with every job', () =>
     method(Reclaimer.prototype, 'deleteLog', () => () => undefined),
+  ),
+  nameBug(
+    'JOB-10',
+    'hold-outlives-client',
+    'no client takes over the id that a dead one was adding',
+    sending(each => (each.op === 'hold' && each.takesOver ? { ...each, takesOver: false } : each)),
+  ),
+  nameBug(
+    'JOB-10',
+    'intent-is-ignored',
+    'a slow client adds its job after another has taken over the id',
+    sending(each => (each.op === 'add' ? { ...each, intent: undefined } : each)),
+  ),
+  nameBug('JOB-11', 'scheduler-stays', 'a scheduler that moves is not removed where it was', () =>
+    method(Rows.prototype, 'delete', original => {
+      return function (key) {
+        if (key[0] !== kinds.scheduler) original.call(this, key)
+      }
+    }),
+  ),
+  nameBug(
+    'JOB-12',
+    'cancel-is-lost',
+    'a job runs that was cancelled in the outbox',
+    overlooking(/^lk/),
+  ),
+  nameBug(
+    'JOB-12',
+    'signal-is-lost',
+    'a signal that comes before its job is dropped',
+    overlooking(/^ls/),
+  ),
+  nameBug(
+    'JOB-13',
+    'stale-count-is-trusted',
+    'a job stays where a client with an old partition count has sent it',
+    beforeWork(store => {
+      store.rules = { ...store.rules, hasNamesLevel: false }
+    }),
   ),
   upgradeBug('revives-jobs', 'the jobs that finished behind an unfinished one run again', () =>
     method(Rows.prototype, 'write', original => {

@@ -12,10 +12,12 @@ import {
   KafkaError,
 } from '@klamm/protocol'
 import {
+  type FlowNode,
   type JobOperation,
   type JobOutcome,
   type JobRefusal,
   jobLimits,
+  type StepWait,
 } from '@klamm/protocol/jobs'
 import { isTrue } from '../config/topic-config.ts'
 import { bullmqQueryShape, bullmqWaitShape, commandShape } from '../jobs/bullmq/core/requests.ts'
@@ -30,6 +32,7 @@ import {
   queryShapeWith,
 } from '../jobs/serving/core/requests.ts'
 import { refusalOf, type Shape } from '../jobs/serving/core/shapes.ts'
+import { partitionOfKey } from '../jobs/state/placement.ts'
 import type { Leading, StoreReplica } from '../jobs/store-replica.ts'
 import { handler, type RequestContext } from '../request/handler.ts'
 import { mayAddJobs, mayAlter, mayQuery, mayWork } from '../security/authorization/job-access.ts'
@@ -77,7 +80,8 @@ export const alterJobs = handler({
       throw new KafkaError('INVALID_REQUEST', 'a request with a session must have a sequence')
     }
     const operations = body.operations.map(
-      each => refusalOf(operationShape, each, 'operation') ?? each,
+      (each): JobOperation | JobRefusal =>
+        refusalOf(operationShape, each, 'operation') ?? withRoutes(needs, each),
     )
     const valid = operations.filter((each): each is JobOperation => !('refused' in each))
     const group = groupOf(needs, request.topic)
@@ -126,7 +130,10 @@ export const claimJobs = handler({
     }
     const outcomes = (body.outcomes ?? []).map(each => {
       const refusal = refusalFor(each)
-      if (refusal === undefined) return each
+      if (refusal === undefined) {
+        if (each.is !== 'suspended') return each
+        return { ...each, waits: routedWaits(needs, each.waits) }
+      }
       const claim = (each as JobOutcome | null)?.claim
       return { ...refusal, claim: claimNameShape(claim) === undefined ? claim : undefined }
     })
@@ -215,6 +222,25 @@ function readyIn({ leading }: StoreReplica): Leading | undefined {
 
 function groupOf({ metadata }: Needs, topic: string): string {
   return metadata.image.configs.of('topic', topic).get('klamm.queue.group')?.trim() ?? topic
+}
+
+function withRoutes(needs: Needs, given: JobOperation): JobOperation {
+  if (given.op === 'flow') return { ...given, nodes: given.nodes.map(node => routed(needs, node)) }
+  return given.op === 'startWaits' ? { ...given, waits: routedWaits(needs, given.waits) } : given
+}
+
+function routedWaits(needs: Needs, waits: readonly StepWait[]): StepWait[] {
+  return waits.map(wait => (wait.kind === 'invoke' ? routed(needs, wait) : wait))
+}
+
+/** Corrects the partition that a client has computed for a group from too low a count. */
+function routed<T extends Omit<FlowNode, 'ref' | 'dependsOn'>>({ metadata }: Needs, target: T): T {
+  const { topic, partitions, job } = target
+  if (partitions === undefined || job.rules?.group === undefined) return target
+  const count = metadata.image.topics.byName(topic)?.partitions.length ?? 0
+  return count > partitions
+    ? { ...target, partition: partitionOfKey(job.rules.group, count) }
+    : target
 }
 
 function checkTarget({ metadata }: Needs, target: { topic: string; partition: number }): void {

@@ -56,6 +56,13 @@ export function waitTimeoutError(queue: string, id: string, timeoutMs: number): 
   return new KafkaError('ERR_JOB_TIMEOUT', message)
 }
 
+export function jobGoneError(queue: string, id: string): KafkaError {
+  const message =
+    `job ${id} is not in queue ${queue} any more: it was removed, or has finished and left the ` +
+    'history; raise the option history of the queue to keep results for longer'
+  return new KafkaError('ERR_JOB_NOT_FOUND', message)
+}
+
 /** Why a finished job has no result; undefined if it has one. */
 export function endError(
   job: string,

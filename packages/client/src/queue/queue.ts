@@ -261,7 +261,8 @@ export class Queue<Data = unknown, Result = unknown> implements AsyncDisposable 
   }
 
   /**
-   * Returns the latest job with this id; undefined if there is none, or its history has expired.
+   * Returns the latest job with this id, an unfinished one first; undefined if there is none, or
+   * its history has expired.
    */
   async getJob(id: string): Promise<JobDetails<Data, Result> | undefined> {
     checkJobId(id)
@@ -351,6 +352,7 @@ export class Queue<Data = unknown, Result = unknown> implements AsyncDisposable 
   /**
    * Sends a JSON value to `step.waitForEvent(name)` of a job, which need not be waiting yet.
    * Resolves with false if the job is unknown or finished, or already has a signal of this name.
+   * A job that is still in an outbox or a transaction gets the signal when it arrives.
    */
   async signal(id: string, name: string, value?: unknown): Promise<boolean> {
     checkJobId(id)

@@ -30,6 +30,8 @@ export interface QueueContext {
   readonly isKlamm: boolean
   /** Whether the cluster's feature level allows job stores. */
   readonly hasStores: boolean
+  /** Whether its stores route jobs and schedulers, and keep changes for jobs that come later. */
+  readonly hasRouting: boolean
 }
 
 type QueueAddress = Pick<QueueContext, 'core' | 'name' | 'topics'>
@@ -64,7 +66,7 @@ export async function findQueue(
 async function clusterKind(
   core: ClientCore,
   signal: AbortSignal | undefined,
-): Promise<Pick<QueueContext, 'isKlamm' | 'hasStores'>> {
+): Promise<Pick<QueueContext, 'isKlamm' | 'hasStores' | 'hasRouting'>> {
   const features = await describeFeatures(core, { signal })
   const levelOf = (feature: string) => features.find(({ name }) => name === feature)?.level
   const isKlamm = levelOf('klamm.version') !== undefined
@@ -78,7 +80,8 @@ async function clusterKind(
     const problem = `queues require ${feature} level ${level}, but the cluster has level ${actual}`
     throw new KafkaError('ERR_UNSUPPORTED_VERSION', `${problem}; ${advice}`)
   }
-  return { isKlamm, hasStores: (levelOf('klamm.version') ?? 0) >= 4 }
+  const level = levelOf('klamm.version') ?? 0
+  return { isKlamm, hasStores: level >= 4, hasRouting: level >= 5 }
 }
 
 /** Uses a single Metadata response, so that all topic states are from the same moment. */

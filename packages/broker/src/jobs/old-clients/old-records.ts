@@ -16,11 +16,12 @@ import {
   retryKeyPrefix,
   textHeader,
 } from '@klamm/protocol'
+import { addedHeader } from '@klamm/protocol/jobs'
 import { batchesFrom } from '../../log-index/log-batches.ts'
 import type { Partition } from '../../partition/partition.ts'
 import { indexedRecordOf } from '../../schedule/schedule-records.ts'
 import { type ProducedRecord, producedJobOf, unreadableBatch } from '../serving/produced-jobs.ts'
-import { addedHeader, type OldEvent } from './core/events.ts'
+import type { OldEvent } from './core/events.ts'
 import type { Forwarded, ForwardedItem } from './core/forwarded.ts'
 
 /** The suffixes of the topics. Of the last three, partition 0 is read. */

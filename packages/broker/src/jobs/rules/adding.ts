@@ -2,13 +2,13 @@
 
 import type { JobRefusal, NewJob } from '@klamm/protocol/jobs'
 import { deleteFact } from '../state/id-facts.ts'
-import { findJob, isReserved, nameJob, takeToken } from '../state/ids.ts'
+import { isReserved, nameJob, takeToken } from '../state/ids.ts'
 import type { Job } from '../state/job.ts'
 import { countTotal } from '../state/meta.ts'
 import { writePayload } from '../state/payloads.ts'
 import { addRecord, listJob } from '../state/states.ts'
 import type { Store } from '../state/store.ts'
-import { deleteJob } from './endings.ts'
+import { makeWayFor } from './reused-ids.ts'
 
 /** Returns false for a duplicate. */
 export function addJob(store: Store, given: NewJob): boolean {
@@ -16,12 +16,8 @@ export function addJob(store: Store, given: NewJob): boolean {
   if (once !== undefined && !takeToken(store, ...once)) return false
   if (dedup && isReserved(store, id, true)) return false
   if (store.kind.isIdTaken(store, id)) return false
-  // Without a window, the job replaces one with its id that has never been due.
-  if (dedup === 0) {
-    deleteFact(store, 'window', id)
-    const earlier = findJob(store, id)
-    if (earlier?.state === 'delayed' && !earlier.hasRecord) deleteJob(store, earlier, true)
-  }
+  if (dedup === 0) deleteFact(store, 'window', id)
+  if (dedup !== undefined) makeWayFor(store, id, dedup === 0)
   const job = newJob(store, given)
   // `listJob` would have to read the payload back for the record.
   if (job.state === 'waiting') addRecord(store, job, given)

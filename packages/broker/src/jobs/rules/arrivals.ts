@@ -2,11 +2,16 @@
 
 import type { ProducedJob } from '../state/adapters.ts'
 import { isOrderKey } from '../state/groups.ts'
+import { isGeneratedId } from '../state/ids.ts'
 import { extrasOf, groupOf } from '../state/job.ts'
+import { post } from '../state/outbox.ts'
+import { otherPartitionOf } from '../state/placement.ts'
 import { listJob, takeSequence } from '../state/states.ts'
 import type { Store } from '../state/store.ts'
 import { newJob } from './adding.ts'
 import { cancelJob, killJob } from './endings.ts'
+import { applyKept } from './kept-changes.ts'
+import { makeWayFor } from './reused-ids.ts'
 
 /** The source of the records in the store's own log. */
 export const ownLog = ''
@@ -17,6 +22,14 @@ export function addProduced(store: Store, source: string, given: ProducedJob): v
   const produced = oldClients.arriving(store, source, given)
   if (produced === undefined) return
   const { attemptsMade, timestamp, error } = produced
+  const { id, rules, dedup } = produced.job
+  const isMisplaced = (produced.partitions ?? Number.POSITIVE_INFINITY) < store.rules.partitionCount
+  const other = isMisplaced ? otherPartitionOf(store, rules) : undefined
+  if (other !== undefined) {
+    post(store, other, { kind: 'produced', produced })
+    return
+  }
+  if (!isGeneratedId(id)) makeWayFor(store, id, dedup === 0)
   const job = newJob(store, produced.job)
   job.hasRecord = true
   job.attemptsMade = attemptsMade
@@ -30,4 +43,5 @@ export function addProduced(store: Store, source: string, given: ProducedJob): v
   listJob(store, job)
   if (error !== undefined) killJob(store, job, 'rejected', { error })
   else if (oldClients.isCancelled(store, job)) cancelJob(store, job)
+  else applyKept(store, job, produced.job)
 }

@@ -75,6 +75,13 @@ export function cancelJob(store: Store, job: Job): void {
   report(store, job, { state: 'cancelled' })
 }
 
+/** Cancels a job whose attempt has just ended. */
+export function endAsReplaced(store: Store, job: Job, tellsWatchers: boolean): void {
+  assert(job.state === 'active', 'a replaced job that is not running must be deleted')
+  moveJob(store, job, 'cancelled')
+  report(store, job, { state: 'cancelled' }, tellsWatchers)
+}
+
 /**
  * A job that has not finished counts as cancelled for others, unless a new job takes its id. The
  * worker of an active job is not told.

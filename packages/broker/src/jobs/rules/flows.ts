@@ -20,6 +20,7 @@ import { setTimer } from '../state/timers.ts'
 import { quoted } from '../table/core/key-parts.ts'
 import { newJob, sizeRefusal } from './adding.ts'
 import { dependentsOf, killJob } from './endings.ts'
+import { applyKept } from './kept-changes.ts'
 
 /**
  * How long the end of a dependency is kept for a job that is not here. The job may have been
@@ -84,6 +85,7 @@ export function addLinkedJob(store: Store, given: NewJob, links: Links): void {
   for (const each of dependencies) writeDetail(rows, job, dependencyKey(job, each.ref), each)
   if (dependencies.length > 0) job.state = 'blocked'
   listJob(store, job)
+  applyKept(store, job, given)
   if (dependencies.length === 0) return
   nameDependent(store, job)
   // Messages from different partitions arrive in any order, so a dependency may have ended.

@@ -4,7 +4,9 @@ import { kinds } from '../state/keys.ts'
 import { delivered, type Message, messagesFor, type Outgoing, postEnding } from '../state/outbox.ts'
 import { commitLength, hasRoom, type Store } from '../state/store.ts'
 import { quoted } from '../table/core/key-parts.ts'
+import { addProduced, ownLog } from './arrivals.ts'
 import { addLinkedJob, dependencyEnded, dependencyRetried } from './flows.ts'
+import { schedulerPlaced, tickArrived } from './schedulers.ts'
 import { childEnded } from './waits.ts'
 
 /** A source sends its messages in order, and repeats them until it learns that they arrived. */
@@ -44,5 +46,8 @@ function apply(store: Store, text: string): void {
   else if (message.kind === 'bullmq') store.kind.receive(store, message.message)
   else if (message.kind === 'child') childEnded(store, message)
   else if (message.kind === 'retried') dependencyRetried(store, message.id, message.ref)
+  else if (message.kind === 'produced') addProduced(store, ownLog, message.produced)
+  else if (message.kind === 'scheduler') schedulerPlaced(store, message)
+  else if (message.kind === 'tick') tickArrived(store, message)
   else dependencyEnded(store, message.id, message.ref, message.end)
 }

@@ -4,23 +4,34 @@ import { assert } from '@klamm/base'
 import type { JobOperation, JobOperations, JobRefusal, JobState } from '@klamm/protocol/jobs'
 import type { OperationResult } from '../state/adapters.ts'
 import { setGroupRules } from '../state/groups.ts'
-import { endReservation, findJob, holdId } from '../state/ids.ts'
-import { groupOf, isFinal, type Job, readJob, saveJob } from '../state/job.ts'
+import { deleteFact, readFact } from '../state/id-facts.ts'
+import {
+  currentJob,
+  endReservation,
+  findJob,
+  holdId,
+  intendId,
+  isReserved,
+  unfinishedJobs,
+} from '../state/ids.ts'
+import { groupOf, isFinal, type Job, listedJob, readJob, saveJob } from '../state/job.ts'
 import { listed } from '../state/listing.ts'
 import { saveMeta, setPaused } from '../state/meta.ts'
 import { deleteResult, payloadOf, replacePayload } from '../state/payloads.ts'
-import { lengthChanged, listJob, moveJob, unlistJob } from '../state/states.ts'
+import { lengthChanged, listAsEarlier, listJob, moveJob, unlistJob } from '../state/states.ts'
 import { hasRoom, type Store } from '../state/store.ts'
 import { quoted } from '../table/core/key-parts.ts'
 import { addJob, sizeRefusal } from './adding.ts'
-import { cancelJob, deleteJob } from './endings.ts'
+import { deleteJob } from './endings.ts'
 import { addFlow, deletedDependency, reopenDependencies, reportRetry } from './flows.ts'
 import { receive } from './inbox.ts'
+import { applyKept, cancelById, signalById } from './kept-changes.ts'
 import { claimedJob } from './outcomes.ts'
 import { addLogLine, setProgress } from './progress.ts'
-import { removeScheduler, setScheduler } from './schedulers.ts'
+import { replaceJob } from './reused-ids.ts'
+import { placeScheduler, removeScheduler, setScheduler } from './schedulers.ts'
 import { endStep, reopenSteps, saveStep } from './steps.ts'
-import { signalJob, startWaits, wakeJob } from './waits.ts'
+import { startWaits, wakeJob } from './waits.ts'
 
 type Result<N extends keyof JobOperations> = JobOperations[N][1] | JobRefusal
 
@@ -39,25 +50,45 @@ export function applyOperation<N extends keyof JobOperations>(
 const appliers: {
   readonly [N in keyof JobOperations]: (store: Store, given: JobOperations[N][0]) => Result<N>
 } = {
-  add(store, { job, partitions }) {
+  add(store, { job, partitions, intent }) {
     const { partitionCount } = store.rules
     // The client has chosen this partition by an old count, and others would look elsewhere.
     if (partitions !== undefined && partitions < partitionCount) {
       const message = `the queue has ${partitionCount} partitions now, not ${partitions}`
       return { refused: 'INVALID_PARTITIONS', message }
     }
-    return sizeRefusal(store, job) ?? addJob(store, job)
+    const tooLarge = sizeRefusal(store, job)
+    if (tooLarge !== undefined) return tooLarge
+    if (intent !== undefined) {
+      if (readFact(store, 'intent', job.id) === intent) deleteFact(store, 'intent', job.id)
+      else if (!isReserved(store, job.id, false)) return null
+    }
+    if (!addJob(store, job)) return false
+    if (job.once !== undefined) applyKept(store, listedJob(store, store.meta.job), job)
+    return true
   },
   hold: holdId,
-  flow: (store, { id, nodes }) => addFlow(store, id, nodes),
-  cancel(store, { id }) {
-    const job = findJob(store, id)
-    const state = job?.state ?? null
-    endReservation(store, id)
-    if (job !== undefined && !isFinal(job.state)) cancelJob(store, job)
-    else store.oldClients.cancellationMissed(store, id)
-    return state
+  intend: intendId,
+  contest(store, { ids, partitions }) {
+    if (partitions > store.rules.partitionCount) {
+      const message = `this broker does not know of all ${partitions} partitions yet`
+      return { refused: 'INVALID_PARTITIONS', message }
+    }
+    store.rows.charge(ids.length * readCost)
+    for (const id of ids) deleteFact(store, 'intent', id)
+    return ids.map(id => isReserved(store, id, false))
   },
+  unfinished(store, { ids }) {
+    store.rows.charge(ids.length * readCost)
+    return ids.map(id => unfinishedJobs(store, id, 1)[0]?.number ?? 0)
+  },
+  replace: (store, { id, number }) => replaceJob(store, id, number),
+  flow(store, { id, nodes }) {
+    const result = addFlow(store, id, nodes)
+    const isRouted = result === true && nodes.some(({ partitions }) => partitions !== undefined)
+    return isRouted ? nodes.map(({ partition }) => partition) : result
+  },
+  cancel: cancelById,
   remove(store, { id, only }) {
     const job = findIn(store, id, only)
     if (job?.state === 'active') return wrongState(job, 'removed; cancel it first')
@@ -70,9 +101,10 @@ const appliers: {
     return job !== undefined && retryJob(store, job)
   },
   promote(store, { id }) {
-    const job = findIn(store, id, 'delayed')
-    if (job !== undefined) moveJob(store, job, 'waiting')
-    return job !== undefined
+    const job = currentJob(store, id)
+    if (job?.state !== 'delayed') return false
+    moveJob(store, job, 'waiting')
+    return true
   },
   update: updateJob,
   bulk,
@@ -86,11 +118,12 @@ const appliers: {
     if (scheduler.pattern !== undefined) store.rows.charge(patternCost)
     return setScheduler(store, scheduler)
   },
-  removeScheduler: (store, { id }) => removeScheduler(store, id),
-  signal(store, { id, name, value }) {
-    const job = findJob(store, id)
-    return job !== undefined && signalJob(store, job, name, value)
+  placeScheduler(store, { scheduler }) {
+    if (scheduler.pattern !== undefined) store.rows.charge(patternCost)
+    return placeScheduler(store, scheduler)
   },
+  removeScheduler: (store, { id }) => removeScheduler(store, id),
+  signal: signalById,
   progress(store, { claim, value }) {
     const job = claimedJob(store, claim)
     if (job === undefined) return false
@@ -129,7 +162,7 @@ const appliers: {
 }
 
 function findIn(store: Store, id: string, state: JobState | undefined): Job | undefined {
-  const job = findJob(store, id)
+  const job = findJob(store, id) ?? currentJob(store, id)
   return state === undefined || job?.state === state ? job : undefined
 }
 
@@ -158,14 +191,17 @@ function retryJob(store: Store, job: Job): Result<'retry'> {
   job.state = reopenDependencies(store, job) > 0 ? 'blocked' : 'waiting'
   Object.assign(job, { at: store.nowMs, sequence: 0, attemptsMade: 0, suspicion: 0 })
   job.timestamp = Math.min(job.hasRecord ? job.timestamp : job.addedAt, store.nowMs)
+  if (job.extras !== undefined) job.extras.isReplaced = undefined
   listJob(store, job)
   reportRetry(store, job)
+  const hasLostId = findJob(store, job.id)?.number !== job.number
+  if (hasLostId && store.rules.hasNamesLevel) listAsEarlier(store, job)
   return true
 }
 
 function updateJob(store: Store, given: JobOperations['update'][0]): Result<'update'> {
   const { id, data, rules, runAt } = given
-  const job = findJob(store, id)
+  const job = currentJob(store, id)
   if (job === undefined) return false
   const isQueued = job.state === 'waiting' || job.state === 'delayed'
   if (runAt !== undefined && !isQueued) return wrongState(job, 'given a new due time')

@@ -19,6 +19,7 @@ import { digits, numberAt } from '../table/core/key-parts.ts'
 import { undoStart } from './claiming.ts'
 import { completeJob, type JobError, killJob, setError } from './endings.ts'
 import { attemptsOf, backOff, postpone } from './retries.ts'
+import { endIfReplaced } from './reused-ids.ts'
 import { repeatSteps } from './steps.ts'
 import { suspendJob, waitsRefusal } from './waits.ts'
 
@@ -43,6 +44,8 @@ export function applyOutcome(
   job.settled = start
   if (outcome.is === 'released') {
     if (outcome.isUnstarted === true) undoStart(store, job)
+    const keepsTurn = outcome.isUnstarted === true && outcome.delayMs === undefined
+    if (!keepsTurn && endIfReplaced(store, job)) return job.state
     if (outcome.delayMs === undefined) moveJob(store, job, 'waiting')
     else postpone(store, job, outcome.delayMs)
     return job.state
@@ -59,7 +62,7 @@ export function applyOutcome(
   else if (outcome.is === 'suspended') suspendJob(store, job, outcome.waits, worker.id)
   else if (outcome.isFinal === true) killJob(store, job, 'rejected', outcome)
   else if (job.attemptsMade >= attemptsOf(store, job)) killJob(store, job, 'released', outcome)
-  else backOff(store, job)
+  else if (!endIfReplaced(store, job)) backOff(store, job)
   return job.state
 }
 
@@ -138,6 +141,7 @@ export function loseAttempt(store: Store, job: Job, worker: Worker, isOnlyOne: b
     killJob(store, job, isGone ? 'disconnected' : 'expired', { error })
     return
   }
+  if (endIfReplaced(store, job)) return
   // Running alone is too slow for all the jobs that a crash interrupts.
   const isNextAlone = made + 1 >= limit && (made > 1 || isOnlyOne)
   setSuspicion(store, job, isNextAlone ? suspicions.alone : suspicions.suspect)

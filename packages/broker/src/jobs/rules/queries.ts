@@ -17,10 +17,11 @@ import {
 } from '@klamm/protocol/jobs'
 import { groupHeldBy } from '../state/groups.ts'
 import { readFact } from '../state/id-facts.ts'
-import { findDependent, findJob, isReserved } from '../state/ids.ts'
+import { currentJob, findDependent, findJob, isReserved } from '../state/ids.ts'
 import { groupOf, isFinal, type Job, listedJob, readJob } from '../state/job.ts'
 import { detailKey, kinds } from '../state/keys.ts'
 import { listed } from '../state/listing.ts'
+import { isDelivered } from '../state/outbox.ts'
 import { payloadOf, resultOf } from '../state/payloads.ts'
 import { stepsOf } from '../state/step-rows.ts'
 import type { Group, Store } from '../state/store.ts'
@@ -54,7 +55,7 @@ const answerers: {
     const found: (DescribedJob | null)[] = []
     let length = 0
     for (const id of ids) {
-      const job = findJob(store, id)
+      const job = currentJob(store, id)
       found.push(job === undefined ? null : describe(store, job, parts))
       length += job === undefined ? 0 : costOf(job, parts.length > 0)
       if (length >= maxRead.length) break
@@ -62,6 +63,7 @@ const answerers: {
     return found
   },
   reserved: (store, { ids }) => ids.map(id => isReserved(store, id, false)),
+  delivered: (store, { sequence }) => isDelivered(store, sequence),
   retryKey: (store, { id }) => readFact(store, 'retry', id) ?? null,
   list: listJobs,
   dependencies(store, query) {
@@ -129,7 +131,7 @@ export function takeEvents(store: Store, watcher: Watcher): JobEvent[] {
   Object.assign(watcher, { events: [], eventsLength: 0 })
   for (const id of watcher.stale) {
     if (length >= maxRead.length) break
-    const job = findJob(store, id)
+    const job = findJob(store, id) ?? currentJob(store, id)
     events.push(job === undefined ? { id, state: null } : eventOf(store, job))
     length += 200 + (job?.length ?? 0)
     if (job !== undefined && isFinal(job.state)) store.watchers.remove(watcher, id)

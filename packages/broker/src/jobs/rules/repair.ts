@@ -23,6 +23,7 @@ const derived: readonly string[] = [
   kinds.turn,
   kinds.dependent,
   kinds.skipped,
+  kinds.earlier,
   kinds.priority,
 ]
 /** The kinds that are useless without their job's row. */

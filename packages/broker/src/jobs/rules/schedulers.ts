@@ -2,9 +2,12 @@
 
 import type { DescribedScheduler, JobRefusal, SchedulerDefinition } from '@klamm/protocol/jobs'
 import { decideTick, firstTick, type PendingTick, resumedTick } from '../../cron/core/cron-ticks.ts'
+import { deleteFact, readFact, writeFact } from '../state/id-facts.ts'
 import { isFinal, never, readJob } from '../state/job.ts'
 import { kinds } from '../state/keys.ts'
 import { countSchedulers } from '../state/meta.ts'
+import { type Message, post } from '../state/outbox.ts'
+import { otherPartitionOf, partitionOfKey } from '../state/placement.ts'
 import type { Store } from '../state/store.ts'
 import { clearTimer, setTimer } from '../state/timers.ts'
 import { quoted } from '../table/core/key-parts.ts'
@@ -25,17 +28,63 @@ export interface Scheduler {
 /** How long a scheduler waits when this broker cannot read its pattern or time zone. */
 const unreadableRetryMs = 60_000
 
-export function setScheduler(store: Store, definition: SchedulerDefinition): true | JobRefusal {
-  const { rows, nowMs } = store
-  const { id, pattern, timeZone, everyMs } = definition
+/** How long a partition remembers the last job of a scheduler in another one. */
+const lastTickMs = 366 * 86_400_000
+
+/** Returns the first tick of a valid scheduler. */
+function checkScheduler(store: Store, definition: SchedulerDefinition): number | JobRefusal {
+  const { id, pattern, everyMs } = definition
   const invalid = (message: string): JobRefusal => ({ refused: 'INVALID_REQUEST', message })
   if ((pattern === undefined) === (everyMs === undefined)) {
     return invalid(`scheduler ${id} must have either a pattern or an interval`)
   }
   const tickAfter = store.ticksOf(definition)
   if (typeof tickAfter === 'string') return invalid(tickAfter)
-  const tooLarge = sizeRefusal(store, definition)
-  if (tooLarge !== undefined) return tooLarge
+  return (
+    sizeRefusal(store, definition) ??
+    tickAfter(store.nowMs) ??
+    invalid(`the pattern of scheduler ${id} never matches again`)
+  )
+}
+
+/**
+ * Every partition gets the messages of partition 0 in one order, so one of them keeps the scheduler
+ * however many clients declare it (invariant JOB-11). Returns the sequence of the last message.
+ */
+export function placeScheduler(store: Store, definition: SchedulerDefinition): number | JobRefusal {
+  const { address, rules, meta } = store
+  const { id } = definition
+  if (address.partition !== 0) {
+    return { refused: 'INVALID_REQUEST', message: `scheduler ${id} must be sent to partition 0` }
+  }
+  const tickMs = checkScheduler(store, definition)
+  if (typeof tickMs !== 'number') return tickMs
+  const own = partitionOfKey(definition.rules?.group ?? id, rules.partitionCount)
+  for (let partition = 0; partition < rules.partitionCount; partition++) {
+    const placed = partition === own ? { definition, tickMs } : undefined
+    const message = { kind: 'scheduler', id, placed } as const
+    if (partition === 0) schedulerPlaced(store, message)
+    else post(store, { ...address, partition }, message)
+  }
+  return rules.partitionCount === 1 ? 0 : meta.message
+}
+
+export function schedulerPlaced(
+  store: Store,
+  { id, placed }: Message & { kind: 'scheduler' },
+): void {
+  if (placed === undefined) removeScheduler(store, id)
+  else keepScheduler(store, placed.definition, placed.tickMs)
+}
+
+export function setScheduler(store: Store, definition: SchedulerDefinition): true | JobRefusal {
+  const tickMs = checkScheduler(store, definition)
+  return typeof tickMs === 'number' ? keepScheduler(store, definition, tickMs) : tickMs
+}
+
+function keepScheduler(store: Store, definition: SchedulerDefinition, tickMs: number): true {
+  const { rows, nowMs } = store
+  const { id, pattern, timeZone, everyMs } = definition
   const key = kinds.scheduler + quoted(id)
   const before = rows.read<Scheduler>(key)
   const old = before?.definition
@@ -49,10 +98,8 @@ export function setScheduler(store: Store, definition: SchedulerDefinition): tru
     rows.write(key, { ...before, definition })
     return true
   }
-  const tickMs = tickAfter(nowMs)
-  if (tickMs === undefined) return invalid(`the pattern of scheduler ${id} never matches again`)
+  const job = before?.job ?? readFact(store, 'tick', id) ?? 0
   removeScheduler(store, id)
-  const job = before?.job ?? 0
   save(store, key, { definition, tick: firstTick(tickMs, 0), writtenMs: nowMs, job })
   countSchedulers(store, 1)
   return true
@@ -61,6 +108,7 @@ export function setScheduler(store: Store, definition: SchedulerDefinition): tru
 export function removeScheduler(store: Store, id: string): boolean {
   const key = kinds.scheduler + quoted(id)
   const scheduler = store.rows.read<Scheduler>(key)
+  deleteFact(store, 'tick', id)
   if (scheduler === undefined) return false
   clearTimer(store, Math.min(scheduler.tick.tickMs, never), key)
   store.rows.delete(key)
@@ -81,12 +129,29 @@ export function runScheduler(store: Store, key: string): void {
     return
   }
   const { isEnqueued, next } = decideTick({ ...tick, policy: missed }, nowMs, tickAfter)
-  const last = skipsOverlap === true ? readJob(store, scheduler.job) : undefined
-  const adds = isEnqueued && (last === undefined || isFinal(last.state))
-  if (adds) addJob(store, { id: `${id}:${tick.tickMs}`, name, data, rules })
-  const job = adds ? store.meta.job : scheduler.job
+  let { job } = scheduler
+  if (isEnqueued && !(skipsOverlap && isUnfinished(store, job))) {
+    const added = { id: `${id}:${tick.tickMs}`, name, data, rules }
+    // Its group has moved if partitions were added since it was declared.
+    const other = otherPartitionOf(store, rules)
+    if (other !== undefined)
+      post(store, other, { kind: 'tick', scheduler: id, job: added, skipsOverlap })
+    else if (addJob(store, added)) job = store.meta.job
+  }
   if (next === undefined) removeScheduler(store, id)
   else save(store, key, { definition, tick: next, writtenMs: nowMs, job })
+}
+
+export function tickArrived(store: Store, message: Message & { kind: 'tick' }): void {
+  const { scheduler: id, job, skipsOverlap } = message
+  if (skipsOverlap && isUnfinished(store, readFact(store, 'tick', id) ?? 0)) return
+  addJob(store, job)
+  if (skipsOverlap) writeFact(store, 'tick', id, store.meta.job, store.nowMs + lastTickMs)
+}
+
+function isUnfinished(store: Store, number: number): boolean {
+  const job = readJob(store, number)
+  return job !== undefined && !isFinal(job.state)
 }
 
 /** Moves a tick back that a clock which was ahead has computed. */

@@ -31,6 +31,7 @@ const interpreted: ReadonlySet<string> = new Set([
   jobHeaders.rules,
   jobHeaders.priority,
   jobHeaders.attempts,
+  jobHeaders.partitions,
 ])
 
 /** Only a compressed batch or a raised `max.message.bytes` allows such a record. */
@@ -55,6 +56,8 @@ export function producedJobOf(
   for (const header of headers) bytes += header.key.length + (header.value?.length ?? 0) + 8
   const fits = bytes <= maxRecordBytes
   const others = fits ? headers.filter(header => !interpreted.has(header.key)) : []
+  const partitions = headerInteger(headers, jobHeaders.partitions) || undefined
+  const replaces = partitions !== undefined && headerText(headers, jobHeaders.dedup) === '0'
   const job = {
     id: isIdValid ? givenId : `${topicName}-${partitionIndex}-${offset}`,
     name: headerText(headers, jobHeaders.name)?.slice(0, jobLimits.labelLength) ?? '',
@@ -62,12 +65,14 @@ export function producedJobOf(
     data: fits ? base64Of(value) : null,
     key: (fits && base64Of(key)) || undefined,
     headers: others.length > 0 ? others.map(headerOf) : undefined,
+    dedup: replaces ? 0 : undefined,
   }
   const tooLarge = `the record has ${bytes} bytes, but a job may have ${maxRecordBytes}`
   const error = problem ?? (fits ? rules : tooLarge)
   return {
     job,
     offset,
+    partitions,
     attemptsMade: Math.min(headerInteger(headers, jobHeaders.attempts) || 0, jobLimits.attempts),
     timestamp,
     error: typeof error === 'string' ? error : undefined,

@@ -9,6 +9,7 @@ import { type TickAfter, ticksOf } from '../../cron/cron.ts'
 import type { MetadataImage } from '../../metadata/index.ts'
 import {
   dependencyRetriesLevel,
+  jobNamesLevel,
   klammVersion,
   numberedStepsLevel,
 } from '../../metadata/records/features.ts'
@@ -63,6 +64,7 @@ export function storeRules(
     partitionCount: count,
     reportsRetries: image.featureLevel(klammVersion) >= dependencyRetriesLevel,
     numbersSteps: image.featureLevel(klammVersion) >= numberedStepsLevel,
+    hasNamesLevel: image.featureLevel(klammVersion) >= jobNamesLevel,
   }
 }
 

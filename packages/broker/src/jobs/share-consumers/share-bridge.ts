@@ -4,7 +4,13 @@
 
 import { totalBytes } from '@klamm/base'
 import { BatchBuilder, type ErrorName, KafkaError, textHeader } from '@klamm/protocol'
-import { type Claim, type ClaimedJob, type JobOutcome, jobLimits } from '@klamm/protocol/jobs'
+import {
+  addedHeader,
+  type Claim,
+  type ClaimedJob,
+  type JobOutcome,
+  jobLimits,
+} from '@klamm/protocol/jobs'
 import { type Suspicion, suspicions } from '@klamm/protocol/suspicion'
 import type { Acknowledgement, ShareError } from '../../share/core/acknowledgements.ts'
 import type { AcquireLimits } from '../../share/core/acquisition-plan.ts'
@@ -12,7 +18,6 @@ import { noOutcomes, outcomesAfter } from '../../share/core/recent-outcomes.ts'
 import { type AcquiredRecords, notAcquired } from '../../share/core/share-partition-state.ts'
 import type { ClaimedRecords, ShareDescription, StoreShare } from '../../share/store-shares.ts'
 import { deliveredAddedAt } from '../old-clients/core/cancellations.ts'
-import { addedHeader } from '../old-clients/core/events.ts'
 import type { ForwardingProgress } from '../old-clients/forwarding-progress.ts'
 import { claimJobs, hasClaimable } from '../rules/claiming.ts'
 import { applyOutcome, claimedJob, loseAttempt, reconcile } from '../rules/outcomes.ts'

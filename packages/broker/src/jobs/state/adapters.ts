@@ -66,6 +66,8 @@ export interface ProducedJob {
   readonly error: string | undefined
   /** Whether a queue client before 0.3.0 may have sent it. */
   readonly isFromOldClient: boolean
+  /** The count from which its producer has computed the partition, if it has said so. */
+  readonly partitions?: number | undefined
 }
 
 /** What clients before 0.3.0 need of a store (`old-clients/core/old-clients.ts`). */

@@ -1,4 +1,4 @@
-// Facts about job ids that a store keeps for a while. Most are for clients before 0.3.0, whose
+// Facts about job ids that a store keeps for a while. Some are for clients before 0.3.0, whose
 // requests reach it through several topics, and so in no fixed order.
 
 import { assert } from '@klamm/base'
@@ -7,6 +7,8 @@ import { never } from './job.ts'
 import { facts, kinds } from './keys.ts'
 import type { Store } from './store.ts'
 import { clearTimer, setTimer } from './timers.ts'
+
+export type KeptSignal = readonly [name: string, value: string, at: number]
 
 /** The value of each fact. */
 interface Facts {
@@ -18,8 +20,16 @@ interface Facts {
   window: true
   /** The key under which a retry from before the upgrade waits in the schedule topic. */
   retry: string
-  /** A client is adding a job with the id to this partition. */
-  hold: readonly [target: number, token: string]
+  /** A client is adding a job with the id to the partition `target`. */
+  hold: readonly [target: number, token: string, usesIntents?: true]
+  /** A job with the id may be added with this token. */
+  intent: string
+  /** The time of the latest cancellation by its client's clock, for jobs that are on their way. */
+  keptCancel: number
+  /** The signals for such jobs, each with that time. */
+  keptSignals: readonly KeptSignal[]
+  /** Under a scheduler's id: the number of the last job that it has sent from another partition. */
+  tick: number
 }
 
 function keyOf(fact: keyof Facts, id: string): string {

@@ -1,10 +1,11 @@
 // Finds jobs by id, and reserves the ids that users choose.
 
-import type { JobOperations } from '@klamm/protocol/jobs'
-import { digits, quoted } from '../table/core/key-parts.ts'
+import { type JobOperations, jobLimits } from '@klamm/protocol/jobs'
+import { digits, numberAt, quoted } from '../table/core/key-parts.ts'
 import { deleteFact, readFact, writeFact } from './id-facts.ts'
-import { isFinal, type Job, jobKey, never, readJob } from './job.ts'
+import { isFinal, type Job, jobKey, listedJob, never, readJob } from './job.ts'
 import { kinds } from './keys.ts'
+import { earlierPrefix } from './states.ts'
 import type { Store } from './store.ts'
 import { setTimer } from './timers.ts'
 
@@ -24,6 +25,28 @@ export function findJob(store: Store, id: string): Job | undefined {
   return row === undefined ? undefined : readJob(store, row[0])
 }
 
+/** The unfinished jobs with the id, latest first. */
+export function unfinishedJobs(store: Store, id: string, limit: number = jobLimits.items): Job[] {
+  const latest = findJob(store, id)
+  const jobs = latest === undefined || isFinal(latest.state) ? [] : [latest]
+  if (jobs.length === limit) return jobs
+  for (const [key] of store.rows.under(earlierPrefix(id), limit - jobs.length)) {
+    const number = never - numberAt(key)
+    if (number !== latest?.number) jobs.push(listedJob(store, number))
+  }
+  return jobs
+}
+
+/** The latest unfinished job with the id, or else the latest one. */
+export function currentJob(store: Store, id: string): Job | undefined {
+  return unfinishedJobs(store, id, 1)[0] ?? findJob(store, id)
+}
+
+/** Whether a client has generated the id, so that no other job has it. */
+export function isGeneratedId(id: string): boolean {
+  return /^[0-9a-z]{1,9}\.[0-9a-z]{10}_[0-9a-z]+$/.test(id)
+}
+
 /** The job with the id that has dependencies, even if it is not the latest one. */
 export function findDependent(store: Store, id: string): Job | undefined {
   const number = store.rows.read<number>(kinds.dependent + quoted(id))
@@ -37,13 +60,29 @@ export function nameDependent({ rows }: Store, job: Job): void {
 /** Longer than a client waits for its turn, and then repeats its request. */
 const holdMs = 300_000
 
-/** Keeps two clients from adding one id to different partitions at the same time. */
-export function holdId(store: Store, { id, token, target }: JobOperations['hold'][0]): boolean {
-  const [heldFor = target, holder = token] = readFact(store, 'hold', id) ?? []
-  if (heldFor !== target && holder !== token) return false
+/**
+ * Lets the clients that add one id to different partitions take turns. A client without intents
+ * relies on its hold, so that is never taken from it.
+ */
+export function holdId(store: Store, given: JobOperations['hold'][0]): boolean {
+  const { id, token, target, takesOver } = given
+  const [heldFor = target, holder = token, usesIntents] = readFact(store, 'hold', id) ?? []
+  if (holder !== token) {
+    if (heldFor !== target && !(takesOver && usesIntents)) return false
+    if (takesOver !== undefined && !usesIntents) return true
+  }
+  const endMs = store.nowMs + holdMs
   if (target === undefined) deleteFact(store, 'hold', id)
-  else writeFact(store, 'hold', id, [target, token], store.nowMs + holdMs)
+  else if (takesOver === undefined) writeFact(store, 'hold', id, [target, token], endMs)
+  else writeFact(store, 'hold', id, [target, token, true], endMs)
   return true
+}
+
+/** Clients that add an id to the same partition share its intent, since that deduplicates them. */
+export function intendId(store: Store, { id, token }: JobOperations['intend'][0]): string {
+  const intent = readFact(store, 'intent', id) ?? token
+  writeFact(store, 'intent', id, intent, store.nowMs + holdMs)
+  return intent
 }
 
 /** Whether a job or a reservation has the id. */

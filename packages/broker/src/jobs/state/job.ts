@@ -46,6 +46,10 @@ export interface Extras {
   backoffMs?: number | undefined
   /** Set while a delayed or suspended job of an ordered queue holds up its key. */
   holdsKey?: boolean | undefined
+  /** A later job has taken its id. While it is unfinished, it has an `earlier` row. */
+  isEarlier?: boolean | undefined
+  /** A later job replaces it, so it gets no further attempt. */
+  isReplaced?: boolean | undefined
 }
 
 /**

@@ -14,7 +14,7 @@ const words = (text: string) => text.split(/\s+/)
 test('each kind of row has the key that it was released with', () => {
   expect(listed(kinds).sort()).toEqual(
     words(`B=bullmq Bd=bullmqDeduplication Bm=bullmqMetrics Bn=bullmqNext Bs=bullmqScheduler
-      E=event K=skipped M=meta P=priority a=active b=blocked c=completed d=delayed e=timer
+      E=event I=earlier K=skipped M=meta P=priority a=active b=blocked c=completed d=delayed e=timer
       f=dependent g=group h=scheduler i!=token i=id j=job k=cancelled l=fact m=outbox n=detail
       o=arrival p=payload q=shared r=result s=session t=turn u=suspended v=inbox
       vd=importedPosition vf=forwardedPosition w=waiting x=dead y=early z=transaction`),
@@ -23,7 +23,11 @@ test('each kind of row has the key that it was released with', () => {
     words(`a=attempt c=child d=dependency e=error f=failure g=signal l=log p=progress s=step
       t=dependents`),
   )
-  expect(listed(facts)).toEqual(words('c=cancelled e=earlier h=hold r=retry w=window'))
+  expect(listed(facts)).toEqual(
+    words(
+      'c=cancelled e=earlier h=hold i=intent k=keptCancel r=retry s=keptSignals t=tick w=window',
+    ),
+  )
   expect(childSets.map(set => childSetKeys[set] + set).sort()).toEqual(
     words('0unprocessed 1processed 2ignored 3failed'),
   )

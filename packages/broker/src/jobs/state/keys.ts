@@ -42,6 +42,8 @@ export const kinds = {
   dead: 'x',
   /** Job number. A cancelled job that no worker has been told of. */
   skipped: 'K',
+  /** Job id, job number. An unfinished job whose id a later one has taken. */
+  earlier: 'I',
 
   // Owner: state/ids.ts
   /** Job id. The number of the latest job with it, and its reservation. */
@@ -153,7 +155,17 @@ export const details = {
 } as const
 
 /** Described in `id-facts.ts`. */
-export const facts = { cancelled: 'c', earlier: 'e', hold: 'h', retry: 'r', window: 'w' } as const
+export const facts = {
+  cancelled: 'c',
+  earlier: 'e',
+  hold: 'h',
+  intent: 'i',
+  keptCancel: 'k',
+  retry: 'r',
+  keptSignals: 's',
+  tick: 't',
+  window: 'w',
+} as const
 
 export const childSetKeys = { unprocessed: '0', processed: '1', ignored: '2', failed: '3' } as const
 

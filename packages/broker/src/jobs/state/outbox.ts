@@ -2,9 +2,10 @@
 // of its cause, and deleted once its target has it. A target takes each message once, by its
 // sequence (invariant JOB-7).
 
-import type { FlowLink, JobAddress, NewJob } from '@klamm/protocol/jobs'
+import type { FlowLink, JobAddress, NewJob, SchedulerDefinition } from '@klamm/protocol/jobs'
 import type { Failure } from '../../retry/core/failure.ts'
 import { digitCount, digits, end, numberAt, quoted } from '../table/core/key-parts.ts'
+import type { ProducedJob } from './adapters.ts'
 import type { Ending, Parent } from './job.ts'
 import { kinds } from './keys.ts'
 import type { Store } from './store.ts'
@@ -26,6 +27,23 @@ export type Message =
   | { readonly kind: 'bullmq'; readonly message: unknown }
   /** Adds a job of a flow, or the child of a step. */
   | { readonly kind: 'job'; readonly job: NewJob; readonly links: Links }
+  /** Sets a scheduler, or without `placed` removes it. Only partition 0 sends it. */
+  | {
+      readonly kind: 'scheduler'
+      readonly id: string
+      readonly placed:
+        | { readonly definition: SchedulerDefinition; readonly tickMs: number }
+        | undefined
+    }
+  /** The job of a scheduler in another partition than that of its group. */
+  | {
+      readonly kind: 'tick'
+      readonly scheduler: string
+      readonly job: NewJob
+      readonly skipsOverlap: boolean | undefined
+    }
+  /** A record that was produced to another partition than that of its group. */
+  | { readonly kind: 'produced'; readonly produced: ProducedJob }
   /** The dependency `ref` of the job `id` has ended. */
   | { readonly kind: 'dependency'; readonly id: string; readonly ref: string; readonly end: Ending }
   /** The dependency `ref` of the job `id` has been retried, so it will end again. */
@@ -90,6 +108,15 @@ export function delivered({ rows, meta }: Store, target: Target, { sequence }: O
   if (rows.get(key) === undefined) return
   rows.delete(key)
   meta.outbox -= 1
+}
+
+/** Whether the queue's partitions have all messages up to the sequence. */
+export function isDelivered({ rows, rules, address }: Store, sequence: number): boolean {
+  for (let partition = 0; partition < rules.partitionCount; partition++) {
+    const [key] = rows.first(prefixOf({ topic: address.topic, partition })) ?? []
+    if (key !== undefined && numberAt(key) <= sequence) return false
+  }
+  return true
 }
 
 /** The targets that have messages. */

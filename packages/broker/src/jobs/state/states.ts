@@ -5,7 +5,7 @@ import { assert, present } from '@klamm/base'
 import { type JobPayload, type JobState, jobLimits } from '@klamm/protocol/jobs'
 import { digits, numberAt, quoted } from '../table/core/key-parts.ts'
 import { isOrderKey, openGroup, settleGroup } from './groups.ts'
-import { groupOf, type Job, jobKey, never, readJob, saveJob } from './job.ts'
+import { extrasOf, groupOf, isFinal, type Job, jobKey, never, readJob, saveJob } from './job.ts'
 import { kinds } from './keys.ts'
 import type { Meta } from './meta.ts'
 import { payloadOf } from './payloads.ts'
@@ -73,6 +73,23 @@ export function unlistAsSkipped({ rows }: Store, job: Job): void {
   rows.delete(kinds.skipped + digits(job.number))
 }
 
+/** Keeps an unfinished job reachable by its id, which a later job has or is about to take. */
+export function listAsEarlier(store: Store, job: Job): void {
+  assert(!isFinal(job.state), 'a finished job must give up its id')
+  extrasOf(job).isEarlier = true
+  store.rows.set(earlierKey(job), '1')
+  saveJob(store, job)
+}
+
+export function earlierPrefix(id: string): string {
+  return kinds.earlier + quoted(id)
+}
+
+/** The latest job comes first. */
+function earlierKey({ id, number }: Job): string {
+  return earlierPrefix(id) + digits(never - number)
+}
+
 /** The prefix of a group's waiting jobs, or of those with one priority. */
 export function waitingPrefix(group: string, priority?: number): string {
   const prefix = group === '' ? `${kinds.waiting}""` : kinds.waiting + quoted(group)
@@ -117,6 +134,7 @@ function list(store: Store, job: Job): boolean {
   else if (isInHistory(state)) dueAt(store, at + rules.history.ms)
   else if (state === 'suspended' && at !== never) setTimer(store, at, jobKey(number))
   rows.set(listKey(job), value)
+  if (job.extras?.isEarlier === true && !isFinal(state)) rows.set(earlierKey(job), '1')
   if (state !== 'delayed' && job.extras !== undefined) job.extras.backoffMs = undefined
   saveJob(store, job)
   meta.counts[state] += 1
@@ -127,6 +145,7 @@ function unlist(store: Store, job: Job): boolean {
   const { rows, meta } = store
   const { state, number, at } = job
   rows.delete(listKey(job))
+  if (job.extras?.isEarlier === true) rows.delete(earlierKey(job))
   if (state === 'waiting' && !isPlain(job)) rows.delete(kinds.arrival + digits(job.sequence))
   if (state === 'active') store.workers.ended(number, job.suspicion)
   if (state === 'cancelled' && job.hasRecord) unlistAsSkipped(store, job)

@@ -46,6 +46,8 @@ export interface StoreRules {
   readonly reportsRetries: boolean
   /** See `ClaimJobsResult.numbersSteps`. */
   readonly numbersSteps: boolean
+  /** Whether the cluster has reached `jobNamesLevel`. */
+  readonly hasNamesLevel: boolean
 }
 
 /** A group of jobs. It is stored as JSON, while it has jobs, recent starts or rules. */

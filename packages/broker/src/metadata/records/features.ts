@@ -44,6 +44,12 @@ export const clockSkewLevel = 5
 /** The minimum `klammVersion` level at which a job store tells dependents of a job's retry. */
 export const dependencyRetriesLevel = 5
 
+/**
+ * The minimum `klammVersion` level at which job stores route jobs and schedulers between their
+ * partitions, and keep track of all unfinished jobs with an id.
+ */
+export const jobNamesLevel = 5
+
 /** The minimum `klammVersion` level for repairs of a backup, and for incomplete restore points. */
 export const backupRepairLevel = 5
 

@@ -22,6 +22,11 @@ export function mayAlter(
   switch (operation.op) {
     case 'add':
     case 'hold':
+    case 'intend':
+    case 'contest':
+    case 'unfinished':
+    case 'replace':
+    case 'placeScheduler':
     case 'cancel':
     case 'signal':
     case 'setScheduler':
@@ -104,7 +109,7 @@ export function mayQuery(access: Access, topic: string, query: JobQuery): boolea
     return isBrief && access.may('describe', 'topic', topic)
   }
   if (query.op === 'bullmqWait') return query.wait.for === 'delivery' && mayAddJobs(access, topic)
-  if (query.op === 'reserved') return mayAddJobs(access, topic)
+  if (query.op === 'reserved' || query.op === 'delivered') return mayAddJobs(access, topic)
   const isForResults =
     query.op === 'watch' ||
     (query.op === 'find' && (query.parts ?? []).every(part => resultParts.includes(part)))

@@ -34,14 +34,15 @@ export async function insertJobs<Data>(
     return jobs.map(({ id, dedup }) => {
       // A wait must not take the end of an earlier job with this id for that of the new one.
       const isReusable = dedup === 0 || dedup === 'finished'
-      return { id, duplicate: false, ...(isReusable && { addedAt: to.nowMs }) }
+      return { id, duplicate: false, isStored: false, ...(isReusable && { addedAt: to.nowMs }) }
     })
   })
   return await (signal === undefined ? inserted : untilAborted(inserted, signal))
 }
 
 function rowOf({ data, ...job }: NewJob, headers: readonly JobHeader[] | undefined): NewRow {
-  return { jobId: job.id, job: JSON.stringify({ ...job, headers }), data }
+  const all = job.headers === undefined ? headers : [...(headers ?? []), ...job.headers]
+  return { jobId: job.id, job: JSON.stringify({ ...job, headers: all }), data }
 }
 
 /** Undefined if someone has damaged the row. The brokers check the other fields. */

@@ -9,7 +9,7 @@ import { checkNames, waitOptionsOf } from '../options.ts'
 import { whenPrepared } from '../preparing.ts'
 import type { AddedJob, AddOptions } from '../types.ts'
 import { sortedFlow } from './flow-graph.ts'
-import { untilAborted } from './job-adder.ts'
+import { type StoreReceipt, untilAborted } from './job-adder.ts'
 import { bytesOf, referenceTo, tryDecode } from './job-format.ts'
 import type { Store } from './store.ts'
 import type { AnyStore, StoreHost } from './store-queue.ts'
@@ -30,18 +30,25 @@ export async function addFlow(
     if (signal?.aborted) throw abortedError(signal)
     const nodes = sorted.map(({ job: given, dependsOn }, i): FlowNode => {
       const { ref, name = ref, data, opts, onDependencyFailure } = given
-      const { adder, topic } = stores[i] as AnyStore
+      const { adder } = stores[i] as AnyStore
       const job = adder.prepare({ name, data, opts })
       const runsAfterFailure = onDependencyFailure === 'run' || undefined
-      return { ref, topic, partition: adder.partitionOf(job), job, dependsOn, runsAfterFailure }
+      return { ref, ...adder.placeOf(job), job, dependsOn, runsAfterFailure }
     })
     const [[first], [{ job, partition }]] = [stores as [AnyStore], nodes as [FlowNode]]
     const id = `flow:${job.id}`
-    await first.adder.traced(nodes.length, headers => {
+    const routed = await first.adder.traced(nodes.length, headers => {
       const traced = nodes.map(node => ({ ...node, job: { ...node.job, headers } }))
       return first.operations.run(partition, { op: 'flow', id, nodes: traced })
     })
-    const added = nodes.map((node, i) => [node.ref, addedJob(host, queues[i] ?? '', node)] as const)
+    const added = nodes.map((node, i) => {
+      const own = routed === true ? node.partition : (routed[i] as number)
+      const isStored = node.topic === first.topic && own === partition
+      return [
+        node.ref,
+        addedJob(host, queues[i] ?? '', node.job, { partition: own, isStored }),
+      ] as const
+    })
     return { id, jobs: Object.fromEntries(added) }
   })
   return await (signal === undefined || signal.aborted ? adding : untilAborted(adding, signal))
@@ -50,12 +57,12 @@ export async function addFlow(
 function addedJob(
   host: StoreHost,
   queue: FlowJob['queue'],
-  { job, partition }: FlowNode,
+  { id, name }: FlowNode['job'],
+  place: Pick<StoreReceipt, 'partition' | 'isStored'>,
 ): AddedJob {
-  const { id, name } = job
   const waitUntilFinished: AddedJob['waitUntilFinished'] = options =>
     host.withStores([queue], 'a flow', ([store]) =>
-      store?.wait({ id, partition }, waitOptionsOf(options)),
+      store?.wait({ id, ...place }, waitOptionsOf(options)),
     )
   return { id, name, duplicate: false, waitUntilFinished }
 }

@@ -39,7 +39,7 @@ export class Groups {
     const given = { concurrency, rate: limiter, isPaused: paused }
     const keeps = ruleNames.filter(name => given[name] === undefined)
     await this.#operations.run(0, { op: 'setGroup', group, rules, keeps })
-    if (this.#leaders.count > 1) await this.#spread(group)
+    await this.#leaders.withCount(async count => count > 1 && (await this.#spread(group)))
   }
 
   async page(options: PageOptions & { readonly id?: string }): Promise<GroupPage> {
@@ -47,20 +47,23 @@ export class Groups {
     const group = options.id
     if (group !== undefined) checkLabel('the id of a group', group)
     const query = { op: 'groups', group, limit: Math.min(limit, jobLimits.items) } as const
-    const sources = Array.from({ length: this.#leaders.count }, (_, partition) => {
-      return (cursor: string | undefined) => this.#leaders.query(partition, { ...query, cursor })
-    })
-    const { items, cursor } = await mergedPage(sources, {
-      limit,
-      cursor: options.cursor,
-      compare: (a, b) => compareIds(a.group, b.group),
-      combine: (a, b) => ({
-        ...a,
-        waiting: a.waiting + b.waiting,
-        active: a.active + b.active,
-        heldBy: a.waiting > 0 ? a.heldBy : b.heldBy,
+    const sourcesOf = (length: number) =>
+      Array.from({ length }, (_, partition) => {
+        return (cursor: string | undefined) => this.#leaders.query(partition, { ...query, cursor })
+      })
+    const { items, cursor } = await this.#leaders.withCount(count =>
+      mergedPage(sourcesOf(count), {
+        limit,
+        cursor: options.cursor,
+        compare: (a, b) => compareIds(a.group, b.group),
+        combine: (a, b) => ({
+          ...a,
+          waiting: a.waiting + b.waiting,
+          active: a.active + b.active,
+          heldBy: a.waiting > 0 ? a.heldBy : b.heldBy,
+        }),
       }),
-    })
+    )
     return { groups: items.map(infoOf), cursor }
   }
 

@@ -2,7 +2,7 @@
 
 import { Buffer } from 'node:buffer'
 import { jobHeaders } from '@klamm/protocol'
-import type { JobHeader, NewJob } from '@klamm/protocol/jobs'
+import { addedHeader, type FlowNode, type JobHeader, type NewJob } from '@klamm/protocol/jobs'
 import type { SendEvent } from '../../diagnostics.ts'
 import { abortedError, invalid, KafkaError } from '../../errors.ts'
 import { isSerialized, type ProducerMessage } from '../../producer/messages.ts'
@@ -10,15 +10,18 @@ import type { Preparing } from '../../serde/prepare.ts'
 import type { JobReceipt } from '../backend.ts'
 import { defaultDedupMs } from '../limits.ts'
 import { type Limit, whenPrepared } from '../preparing.ts'
-import { JobIds } from '../records.ts'
 import type { AddOptions, BulkJob, JobOptions } from '../types.ts'
+import { EarlyIds } from './early-ids.ts'
 import { base64Of, bytesOf, rulesOf, runAtOf } from './job-format.ts'
 import { JobRouter } from './job-router.ts'
 import type { Store } from './store.ts'
+import { type IdKind, StoreIds } from './store-ids.ts'
 
 export interface StoreReceipt extends JobReceipt {
-  /** Where the job is, if it is in the store already. */
+  /** Where the job is, or will be. */
   readonly partition?: number
+  /** Whether the store has had the job. Undefined if only the id is known. */
+  readonly isStored?: boolean
   /** For a job of a transaction whose id an earlier job may have: when it was added. */
   readonly addedAt?: number
 }
@@ -26,22 +29,24 @@ export interface StoreReceipt extends JobReceipt {
 const noOptions: JobOptions = {}
 
 export class JobAdder<Data> {
+  readonly ids: StoreIds
+  readonly earlyIds: EarlyIds
   readonly #store: Store<Data, unknown>
   /** Undefined if the user may not read the queue's settings. */
   readonly #isOrdered: boolean | undefined
-  readonly #ids: JobIds
   readonly #router: JobRouter
 
   constructor(store: Store<Data, unknown>, isOrdered: boolean | undefined) {
     this.#store = store
     this.#isOrdered = isOrdered
-    this.#ids = new JobIds(store.context.core.env.random)
+    this.ids = new StoreIds(store.context.core.env.random, store.leaders.topic)
+    this.earlyIds = new EarlyIds(store.context.core.env.clock)
     this.#router = new JobRouter(store)
   }
 
-  /** Resolves when the calls so far have sent their jobs. */
-  get sent(): Promise<void> | undefined {
-    return this.#router.sent
+  /** Resolves when the calls so far have sent their jobs, or those with the id. */
+  sent(id?: string): Promise<void> | undefined {
+    return this.#router.sent(id)
   }
 
   /** Call before the first job is added. `earlier` must not reject. */
@@ -56,10 +61,10 @@ export class JobAdder<Data> {
   }
 
   /** Builds a job from validated options. Throws if the queue cannot take it. */
-  prepare({ name, data, opts = noOptions }: BulkJob<Data>): NewJob {
+  prepare({ name, data, opts = noOptions }: BulkJob<Data>, kind: IdKind = 'early'): NewJob {
     const nowMs = this.#store.context.core.env.clock.wallMs()
     const { jobId, key, dedupFor = defaultDedupMs } = opts
-    const id = jobId ?? this.#ids.next(nowMs)
+    const id = jobId ?? this.ids.next(nowMs, kind)
     const bytes = base64Of(this.#store.format.data.encode(data, jobId ?? name))
     if (opts === noOptions) return { id, name, data: bytes }
     this.checkAllowed(opts)
@@ -71,6 +76,7 @@ export class JobAdder<Data> {
       rules: rulesOf(opts),
       runAt: runAtOf(opts, nowMs),
       dedup: jobId === undefined ? undefined : dedupFor,
+      headers: jobId === undefined || kind === 'stored' ? undefined : [this.#addedHeader(jobId)],
     }
   }
 
@@ -89,6 +95,14 @@ export class JobAdder<Data> {
 
   partitionOf({ id, rules }: Pick<NewJob, 'id' | 'rules'>): number {
     return this.#store.leaders.partitionOf(rules?.group ?? id)
+  }
+
+  /** Where a job goes that brokers will add. They correct a partition that is out of date. */
+  placeOf(job: NewJob): Pick<FlowNode, 'topic' | 'partition' | 'partitions'> {
+    const { context, leaders } = this.#store
+    const partitions =
+      context.hasRouting && job.rules?.group !== undefined ? leaders.count : undefined
+    return { topic: leaders.topic, partition: this.partitionOf(job), partitions }
   }
 
   add(jobs: readonly NewJob[], { transaction, signal }: AddOptions): Promise<StoreReceipt[]> {
@@ -122,6 +136,23 @@ export class JobAdder<Data> {
     return this.#router.send(jobs)
   }
 
+  #addedHeader(id: string): JobHeader {
+    return [addedHeader, base64Of(Buffer.from(`${this.earlyIds.adding(id)}`))]
+  }
+
+  #dueMessage(job: NewJob): ProducerMessage {
+    const { context, leaders } = this.#store
+    const headers = headersOf(job)
+    if (context.hasRouting && (job.dedup ?? job.rules?.group) !== undefined) {
+      headers.push(
+        [jobHeaders.partitions, `${leaders.count}`],
+        [jobHeaders.dedup, job.dedup?.toString()],
+      )
+    }
+    const partition = this.partitionOf(job)
+    return { key: bytesOf(job.key), value: bytesOf(job.data), headers, partition }
+  }
+
   /** A job that is not due waits in the schedule topic, so that consumers do not see it yet. */
   async #produce(
     jobs: readonly NewJob[],
@@ -132,7 +163,7 @@ export class JobAdder<Data> {
     const due = jobs.filter(job => job.runAt === undefined)
     const delayed = jobs.filter(job => job.runAt !== undefined)
     const records = [
-      { topic: topics.normal, messages: due.map(job => dueMessage(job, this.partitionOf(job))) },
+      { topic: topics.normal, messages: due.map(job => this.#dueMessage(job)) },
       { topic: topics.later, messages: delayed.map(delayedMessage) },
     ]
     const sends = records
@@ -143,20 +174,24 @@ export class JobAdder<Data> {
       })
     await Promise.allSettled(sends)
     await Promise.all(sends)
-    return jobs.map(({ id, dedup }) => ({ id, duplicate: false, ...(dedup === 0 && { addedAt }) }))
+    return jobs.map(({ id, dedup }) => ({
+      id,
+      duplicate: false,
+      isStored: false,
+      ...(dedup === 0 && { addedAt }),
+    }))
   }
 }
 
-function headersOf({ id, name, rules }: NewJob): [string, string | undefined][] {
+type Header = [string, Uint8Array | string | null | undefined]
+
+function headersOf({ id, name, rules, headers = [] }: NewJob): Header[] {
   return [
+    ...headers.map(([key, value]): Header => [key, bytesOf(value)]),
     [jobHeaders.id, id],
     [jobHeaders.name, name],
     [jobHeaders.rules, rules && JSON.stringify(rules)],
   ]
-}
-
-function dueMessage(job: NewJob, partition: number): ProducerMessage {
-  return { key: bytesOf(job.key), value: bytesOf(job.data), headers: headersOf(job), partition }
 }
 
 function delayedMessage(job: NewJob): ProducerMessage {

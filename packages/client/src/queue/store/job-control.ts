@@ -33,14 +33,22 @@ export class JobControl<Data> {
 
   async cancel(id: string): Promise<'removed' | 'requested'> {
     const { operations } = this.#store
-    await this.#adder.sent
-    const states = await operations.everywhere({ op: 'cancel', id })
+    const at = this.#timeOfChange()
+    const cancel = (keeps: boolean) =>
+      operations.everywhere({ op: 'cancel', id, at: keeps ? at : undefined })
+    await this.#adder.sent(id)
+    // Another job with a chosen id may be on its way, whatever the store has.
+    const isChosen = this.#adder.ids.kindOf(id) === undefined
+    let states = await cancel(isChosen)
+    if (!isChosen && at !== undefined && states.every(state => state === null)) {
+      states = await cancel(true)
+    }
     if (states.includes('delayed') || states.includes('blocked')) return 'removed'
     if (states.some(state => state !== null && !isFinished(state))) return 'requested'
     const scheduled = await findScheduled(this.#store, id)
     if (!(await this.#unschedule(scheduled?.scheduleKey ?? id))) {
       // The job may have moved from the schedule topic to the store in between.
-      if (scheduled !== undefined) await operations.everywhere({ op: 'cancel', id })
+      if (scheduled !== undefined) await cancel(false)
       return 'requested'
     }
     // Record the cancellation in the store, for `getJob` and for those who wait for the job.
@@ -56,8 +64,13 @@ export class JobControl<Data> {
 
   async retry(id: string): Promise<boolean> {
     const { leaders, operations } = this.#store
-    const partition = leaders.count === 1 ? 0 : (await this.#reader.find(id))?.partition
-    return partition !== undefined && (await operations.run(partition, { op: 'retry', id }))
+    let isRetried = false
+    return await leaders.withCount(async count => {
+      if (isRetried) return true
+      const partition = count === 1 ? 0 : (await this.#reader.find(id))?.partition
+      isRetried = partition !== undefined && (await operations.run(partition, { op: 'retry', id }))
+      return isRetried
+    })
   }
 
   promote(id: string): Promise<boolean> {
@@ -76,13 +89,25 @@ export class JobControl<Data> {
     return this.#change({ op: 'update', id, data: data && base64Of(data), rules, runAt })
   }
 
-  signal(id: string, name: string, value: unknown): Promise<boolean> {
-    const bytes = this.#store.format.values.encode(value, id)
-    return this.#change({ op: 'signal', id, name, value: base64Of(bytes) })
+  async signal(id: string, name: string, value: unknown): Promise<boolean> {
+    const { format, operations } = this.#store
+    const { ids, earlyIds } = this.#adder
+    const at = this.#timeOfChange()
+    const signal = {
+      op: 'signal',
+      id,
+      name,
+      value: base64Of(format.values.encode(value, id)),
+    } as const
+    if (await this.#change(signal)) return true
+    const isEarly = ids.kindOf(id) === 'early' || earlyIds.has(id)
+    if (at === undefined || (ids.kindOf(id) === 'stored' && !isEarly)) return false
+    const results = await operations.everywhere({ ...signal, at })
+    return results.includes(true) || (isEarly && results.every(result => result === 'kept'))
   }
 
   async remove(id: string): Promise<boolean> {
-    await this.#adder.sent
+    await this.#adder.sent(id)
     const removed = await this.#store.operations.everywhere({ op: 'remove', id })
     const key = (await findScheduled(this.#store, id))?.scheduleKey
     return (key !== undefined && (await this.#unschedule(key))) || removed.includes(true)
@@ -96,7 +121,7 @@ export class JobControl<Data> {
     const order = ['blocked', 'suspended', 'delayed', 'waiting', ...jobStates.filter(isFinished)]
     for (const state of states) checkOneOf('a state to drain', state ?? null, order)
     if (group !== undefined) checkLabel('group', group)
-    await this.#adder.sent
+    await this.#adder.sent()
     let count = states.includes('delayed') ? await this.#drainScheduled(group) : 0
     for (const state of order.filter(each => states.includes(each)) as Bulk['state'][]) {
       count += await this.#bulk({ action: 'remove', state, group })
@@ -116,10 +141,15 @@ export class JobControl<Data> {
     return (await Promise.all(handled)).flat().filter(Boolean).length
   }
 
+  /** Undefined if the stores cannot keep a change for a job that comes later. */
+  #timeOfChange(): number | undefined {
+    return this.#store.context.hasRouting ? this.#adder.earlyIds.changing() : undefined
+  }
+
   async #change(operation: JobOperation<'promote' | 'update' | 'signal'>): Promise<boolean> {
     const apply = async (): Promise<boolean> =>
       (await this.#store.operations.everywhere(operation)).includes(true)
-    await this.#adder.sent
+    await this.#adder.sent(operation.id)
     return (await apply()) || ((await adoptScheduled(this.#store, operation.id)) && (await apply()))
   }
 

@@ -183,10 +183,11 @@ export class JobReader<Data, Result> {
       (state ?? 'delayed') === 'delayed'
         ? listScheduled(context, query, cursor, limit)
         : { items: [] }
-    const partitions = Array.from({ length: leaders.count }, (_, partition) => {
-      return (cursor: string | undefined) =>
-        leaders.query(partition, { ...query, op: 'list', limit, cursor })
-    })
+    const partitions = (length: number) =>
+      Array.from({ length }, (_, partition) => {
+        return (cursor: string | undefined) =>
+          leaders.query(partition, { ...query, op: 'list', limit, cursor })
+      })
     const timeOf = (job: DescribedJob): number => {
       if (state === undefined) return job.addedAt
       return job.finishedAt ?? job.runAt ?? (state === 'waiting' ? job.timestamp : job.addedAt)
@@ -195,11 +196,13 @@ export class JobReader<Data, Result> {
       const byPriority = order === 'run' ? (a.rules?.priority ?? 0) - (b.rules?.priority ?? 0) : 0
       return byPriority || (order === 'newest' ? timeOf(b) - timeOf(a) : timeOf(a) - timeOf(b))
     }
-    return mergedPage([scheduled, ...partitions], {
-      limit: query.limit,
-      cursor: query.cursor,
-      compare,
-    })
+    return leaders.withCount(count =>
+      mergedPage([scheduled, ...partitions(count)], {
+        limit: query.limit,
+        cursor: query.cursor,
+        compare,
+      }),
+    )
   }
 }
 

@@ -1,11 +1,19 @@
 // Sends new jobs to their partitions, in the order of the calls. A call waits while ids are checked
 // in the other partitions, and while earlier jobs are routed again because partitions were added.
+// One whose id another client is adding waits aside, with the later calls for its ids and keys.
 
 import type { NewJob } from '@klamm/protocol/jobs'
 import { KafkaError } from '../../errors.ts'
+import { pause } from '../../network/retry.ts'
 import { hasCode } from '../errors.ts'
 import { deliveryMs } from '../limits.ts'
-import { type CheckedIds, checkIds } from './id-checks.ts'
+import {
+  type CheckedIds,
+  checkIds,
+  findReplaced,
+  type IdToCheck,
+  type Replaced,
+} from './id-checks.ts'
 import type { Outcomes } from './operations.ts'
 import type { Store } from './store.ts'
 
@@ -13,6 +21,24 @@ export interface RoutedJob {
   readonly id: string
   duplicate: boolean
   readonly partition: number
+  /** False for the duplicate of a job that is still being sent. */
+  readonly isStored: boolean
+}
+
+/** A client that has held an id for this long may be dead, so another one goes ahead. */
+const takeOverMs = 2_000
+/** The longest pause before a contested id is checked again. */
+const maxRetryMs = 200
+
+/** What the calls of one round have learnt from the other partitions. */
+interface Checks {
+  /** The first job with each deduplicated id. */
+  readonly owners: Map<string, NewJob>
+  /** The partition to which the first job with each such id has been sent. */
+  readonly placed: Map<string, number>
+  ids?: CheckedIds
+  replaced?: Replaced
+  failure?: unknown
 }
 
 interface Call {
@@ -21,7 +47,12 @@ interface Call {
   readonly receipts: RoutedJob[]
   /** The indexes of the jobs that are to be sent again. Undefined until all were sent once. */
   refused: Set<number> | undefined
+  /** A refused job whose intent another client has ended. */
+  outrun: NewJob | undefined
+  /** Since when one of its ids has been contested, on the monotonic clock. */
+  contestedMs: number | undefined
   failure: unknown
+  readonly promise: Promise<unknown>
   readonly resolve: (receipts: RoutedJob[]) => void
   readonly reject: (error: unknown) => void
 }
@@ -29,6 +60,10 @@ interface Call {
 export class JobRouter {
   readonly #store: Store
   #waiting: Call[] = []
+  /** The calls that wait for a contested id, and their `namesOf`. */
+  readonly #parked: Call[] = []
+  readonly #parkedNames = new Set<string>()
+  #isRetryDue = false
   #isSending = false
   /** Resolves when the calls in `#waiting` have sent their jobs. */
   #round: ReturnType<typeof Promise.withResolvers<void>> | undefined
@@ -45,11 +80,15 @@ export class JobRouter {
     this.#count = store.leaders.count
   }
 
-  /** Resolves when the calls so far have sent their jobs. */
-  get sent(): Promise<void> | undefined {
-    if (!this.#isSending) return undefined
+  /** Resolves when the calls so far have sent their jobs, or those with the id. */
+  sent(id?: string): Promise<void> | undefined {
+    const whenUnparked = async (): Promise<void> => {
+      const isMeant = ({ jobs }: Call): boolean => jobs.some(job => (id ?? job.id) === job.id)
+      await Promise.allSettled(this.#parked.filter(isMeant).map(({ promise }) => promise))
+    }
+    if (!this.#isSending) return this.#parked.length === 0 ? undefined : whenUnparked()
     this.#round ??= Promise.withResolvers()
-    return this.#round.promise
+    return this.#round.promise.then(whenUnparked)
   }
 
   /** Later calls wait for jobs that are on another way to the store. */
@@ -58,23 +97,29 @@ export class JobRouter {
   }
 
   send(jobs: readonly NewJob[]): Promise<RoutedJob[]> {
-    return new Promise((resolve, reject) => {
+    const { promise, resolve, reject } = Promise.withResolvers<RoutedJob[]>()
+    const call: Call = {
+      number: this.#callCount++,
+      jobs,
+      receipts: [],
+      refused: undefined,
+      outrun: undefined,
+      contestedMs: undefined,
+      failure: undefined,
+      promise,
+      resolve,
+      reject,
+    }
+    try {
       this.#store.operations.requireRoom()
-      const number = this.#callCount++
-      const call = {
-        number,
-        jobs,
-        receipts: [],
-        refused: undefined,
-        failure: undefined,
-        resolve,
-        reject,
-      }
-      const needsCheck = this.#count > 1 && jobs.some(job => job.dedup)
+      const needsCheck = this.#count > 1 && jobs.some(job => this.#needsCheck(job))
       const mustWait = needsCheck || this.#count !== this.#store.leaders.count
-      if (mustWait || this.#isSending) this.#wait(call)
+      if (mustWait || this.#isSending || this.#parked.length > 0) this.#wait(call)
       else this.#dispatch(call, undefined)
-    })
+    } catch (error) {
+      reject(error)
+    }
+    return promise
   }
 
   #wait(call: Call): void {
@@ -94,6 +139,11 @@ export class JobRouter {
       if (this.#isStale || this.#count !== leaders.count) {
         failure = await this.#adoptCount().catch((error: unknown) => error)
       }
+      if (this.#isRetryDue) {
+        this.#isRetryDue = false
+        this.#parkedNames.clear()
+        this.#waiting = this.#waiting.concat(this.#parked.splice(0))
+      }
       const [calls, round] = [this.#waiting.sort((a, b) => a.number - b.number), this.#round]
       this.#waiting = []
       this.#round = undefined
@@ -101,7 +151,12 @@ export class JobRouter {
       else for (const { reject } of calls) reject(failure)
       for (const call of calls) operations.pendingLength -= lengthOf(call)
       round?.resolve()
-    } while (this.#waiting.length > 0 || this.#isStale || this.#round !== undefined)
+    } while (
+      this.#waiting.length > 0 ||
+      this.#isStale ||
+      this.#isRetryDue ||
+      this.#round !== undefined
+    )
     this.#isSending = false
   }
 
@@ -120,56 +175,129 @@ export class JobRouter {
   }
 
   /** Never rejects. A failed check fails only the calls that needed it. */
-  async #checkAndDispatch(calls: readonly Call[]): Promise<void> {
-    const owners = new Map<string, NewJob>()
-    for (const job of this.#count === 1 ? [] : calls.flatMap(unsentOf)) {
-      if (job.dedup && !owners.has(job.id)) owners.set(job.id, job)
-    }
-    const targets = new Map([...owners].map(([id, job]) => [id, this.#partitionOf(job)]))
-    let checked: CheckedIds | undefined
-    let failure: unknown
-    try {
-      if (owners.size > 0) checked = await checkIds(this.#store, targets, this.#count)
-    } catch (error) {
-      failure = error
-    }
+  async #checkAndDispatch(all: readonly Call[]): Promise<void> {
+    const calls = all.filter(call => !this.#parkBehindOthers(call))
+    const checks = await this.#check(calls)
+    const { ids, owners, failure } = checks
     for (const call of calls) {
-      const named = unsentOf(call).filter(job => job.dedup)
-      const contested = named.find(({ id }) => checked?.contested.has(id))
-      const error = contested ? this.#contestedError(contested) : named[0] && failure
-      if (error === undefined) this.#dispatch(call, checked && { ...checked, owners })
-      else {
-        for (const job of named) if (owners.get(job.id) === job) checked?.release(job.id)
-        call.reject(error)
+      const named = unsentOf(call).filter(job => this.#needsCheck(job))
+      const contested = named.find(({ id, dedup }) => dedup && ids?.contested.has(id))
+      if (named.length > 0 && failure !== undefined) call.reject(failure)
+      else if (contested !== undefined) this.#retryLater(call, contested)
+      else if (!this.#parkBehindOthers(call)) {
+        this.#dispatch(call, checks)
+        continue
       }
+      // Two clients that kept their ids while they wait could wait for each other.
+      for (const job of named) if (owners.get(job.id) === job) ids?.release(job.id)
     }
   }
 
+  #needsCheck({ dedup }: NewJob): boolean {
+    if (this.#count === 1 || dedup === undefined) return false
+    return dedup !== 0 || this.#store.context.hasRouting
+  }
+
+  async #check(calls: readonly Call[]): Promise<Checks> {
+    const checks: Checks = { owners: new Map(), placed: new Map() }
+    const [named, replacing] = [new Map<string, IdToCheck>(), new Map<string, number>()]
+    const nowMs = this.#store.leaders.core.env.clock.monotonicMs()
+    for (const call of calls) {
+      const takesOver = nowMs - (call.contestedMs ?? nowMs) >= takeOverMs
+      for (const job of unsentOf(call).filter(each => this.#needsCheck(each))) {
+        if (job.dedup === 0) replacing.set(job.id, this.#partitionOf(job))
+        else if (!named.has(job.id)) {
+          named.set(job.id, { target: this.#partitionOf(job), takesOver })
+          checks.owners.set(job.id, job)
+        }
+      }
+    }
+    try {
+      if (replacing.size > 0)
+        checks.replaced = await findReplaced(this.#store, replacing, this.#count)
+      if (named.size > 0) checks.ids = await checkIds(this.#store, named, this.#count)
+    } catch (error) {
+      checks.failure = error
+    }
+    return checks
+  }
+
+  #retryLater(call: Call, contested: NewJob): void {
+    const nowMs = this.#store.leaders.core.env.clock.monotonicMs()
+    call.contestedMs ??= nowMs
+    if (nowMs - call.contestedMs >= deliveryMs) call.reject(this.#contestedError(contested))
+    else this.#park(call)
+  }
+
+  /** A job must not overtake an earlier one with its id or key. */
+  #parkBehindOthers(call: Call): boolean {
+    const isBehind =
+      this.#parked.length > 0 && namesOf(call).some(name => this.#parkedNames.has(name))
+    if (isBehind) this.#park(call)
+    return isBehind
+  }
+
+  #park(call: Call): void {
+    const { leaders, operations } = this.#store
+    const { env, scope } = leaders.core
+    operations.pendingLength += lengthOf(call)
+    for (const name of namesOf(call)) this.#parkedNames.add(name)
+    if (this.#parked.push(call) > 1) return
+    const retry = (): void => {
+      this.#isRetryDue = true
+      void this.#sendWaiting()
+    }
+    const delayMs = 1 + env.random.below(maxRetryMs)
+    pause(env.clock, delayMs, { closed: scope.signal }).then(retry, retry)
+  }
+
   /** A job whose id is reserved in another partition is dropped here. */
-  #dispatch(call: Call, checked: (CheckedIds & { owners: Map<string, NewJob> }) | undefined): void {
+  #dispatch(call: Call, checks: Checks | undefined): void {
     const { jobs, receipts, refused } = call
+    const { operations } = this.#store
     let left = refused?.size ?? jobs.length
+    const done = (): void => {
+      if (--left === 0) this.#ended(call)
+    }
     const outcomes: Outcomes = {
       settle: (index, isAdded, error) => {
         const [job, receipt] = [jobs[index] as NewJob, receipts[index] as RoutedJob]
-        if (checked?.owners.get(job.id) === job) checked.release(job.id)
+        if (checks?.owners.get(job.id) === job) checks.ids?.release(job.id)
         receipt.duplicate = isAdded === false
         if (error !== undefined) this.#failed(call, index, error)
-        if (--left === 0) this.#ended(call)
+        else if (isAdded === null) {
+          call.refused = (call.refused ?? new Set()).add(index)
+          call.outrun = job
+        }
+        const replaced = isAdded === true && job.dedup === 0 && checks?.replaced?.get(job.id)
+        if (!replaced) return done()
+        const replacing = replaced.map(({ partition, number }) =>
+          operations.runPastLimit(partition, { op: 'replace', id: job.id, number }),
+        )
+        void Promise.all(replacing)
+          .catch((thrown: unknown) => this.#failed(call, index, thrown))
+          .then(done)
       },
     }
     call.refused = undefined
     this.#inFlight += 1
     jobs.forEach((job, index) => {
       if (refused?.has(index) === false) return
+      const { id } = job
       const own = this.#partitionOf(job)
-      const partition = job.dedup ? (checked?.reserved.get(job.id) ?? own) : own
-      if (job.dedup) checked?.reserved.set(job.id, partition)
-      receipts[index] = { id: job.id, duplicate: false, partition }
+      const reserved = job.dedup ? checks?.ids?.reserved.get(id) : undefined
+      const partition = reserved ?? (job.dedup ? checks?.placed.get(id) : undefined) ?? own
+      if (job.dedup) checks?.placed.set(id, partition)
+      const isStored = partition === own || reserved !== undefined
+      receipts[index] = { id, duplicate: false, partition, isStored }
       // Any partition will do for a job with a generated id and no group.
       const partitions = (job.dedup ?? job.rules?.group) === undefined ? undefined : this.#count
-      if (partition !== own) outcomes.settle(index, false, undefined)
-      else this.#store.operations.enqueue(own, { op: 'add', job, partitions }, outcomes, index)
+      const intent = job.dedup ? checks?.ids?.intents.get(id) : undefined
+      // Without the hold, the id's reservation could end before the job arrives.
+      const isUnheld =
+        reserved !== undefined && intent === undefined && this.#store.context.hasRouting
+      if (partition !== own || isUnheld) outcomes.settle(index, false, undefined)
+      else operations.enqueue(own, { op: 'add', job, partitions, intent }, outcomes, index)
     })
   }
 
@@ -183,7 +311,10 @@ export class JobRouter {
   }
 
   #ended(call: Call): void {
-    if (call.refused !== undefined) this.#wait(call)
+    const { outrun } = call
+    call.outrun = undefined
+    if (outrun !== undefined) this.#retryLater(call, outrun)
+    else if (call.refused !== undefined) this.#wait(call)
     else if (call.failure === undefined) call.resolve(call.receipts)
     else call.reject(call.failure)
     if (--this.#inFlight === 0) this.#onIdle?.()
@@ -202,6 +333,14 @@ export class JobRouter {
 
 function unsentOf({ jobs, refused }: Call): readonly NewJob[] {
   return refused === undefined ? jobs : jobs.filter((_, index) => refused.has(index))
+}
+
+/** The chosen ids and the order keys of the call's jobs. */
+function namesOf(call: Call): string[] {
+  return unsentOf(call).flatMap(({ id, dedup, key }) => [
+    ...(dedup === undefined ? [] : [`id ${id}`]),
+    ...(key === undefined ? [] : [`key ${key}`]),
+  ])
 }
 
 /** About the length of the call's operations. */

@@ -367,12 +367,11 @@ export class JobSteps implements AttemptSteps {
   #invocationOf(request: Extract<StepRequest, { kind: 'invoke' }>): Promise<StepWait> {
     const { name, options: opts = {}, data } = request
     return this.#host.withStores([request.queue], 'step.invoke', async ([store]) => {
-      const { adder, topic } = store as NonNullable<typeof store>
+      const { adder } = store as NonNullable<typeof store>
       await adder.whenSerializable({ signal: this.ended })
       const job = adder.prepare({ name: opts.name ?? name, data, opts })
       const headers = await this.around(() => adder.traced(1, async headers => headers))
-      const partition = adder.partitionOf(job)
-      return { kind: 'invoke' as const, name, topic, partition, job: { ...job, headers } }
+      return { kind: 'invoke' as const, name, ...adder.placeOf(job), job: { ...job, headers } }
     })
   }
 }

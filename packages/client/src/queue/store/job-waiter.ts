@@ -3,7 +3,7 @@
 import type { JobEvent } from '@klamm/protocol/jobs'
 import { abortedError, KafkaError } from '../../errors.ts'
 import type { Wait } from '../backend.ts'
-import { closedError, endError, waitTimeoutError } from '../errors.ts'
+import { closedError, endError, jobGoneError, waitTimeoutError } from '../errors.ts'
 import { shortPollMs } from '../limits.ts'
 import { whenPrepared } from '../preparing.ts'
 import { timeOfId } from '../records.ts'
@@ -11,20 +11,33 @@ import type { StoreReceipt } from './job-adder.ts'
 import { bytesOf } from './job-format.ts'
 import { isFinished, type JobReader } from './job-reader.ts'
 import type { Store } from './store.ts'
+import type { StoreIds } from './store-ids.ts'
 import { type Follower, WatchSession } from './watch-session.ts'
 
 type AwaitedJob = Omit<StoreReceipt, 'duplicate'>
 
+interface Followed {
+  readonly id: string
+  count: number
+}
+
 export class JobWaiter<Result> {
   readonly #store: Store<unknown, Result>
   readonly #reader: JobReader<unknown, Result>
+  readonly #ids: StoreIds
   readonly #sessions = new Map<number, WatchSession>()
   readonly #waits = new Set<Follower>()
+  /** The waits whose job may come to any partition, and how many of those each follows. */
+  readonly #everywhere = new Map<Follower, Followed>()
   #isClosed = false
 
-  constructor(store: Store<unknown, Result>, reader: JobReader<unknown, Result>) {
+  constructor(store: Store<unknown, Result>, reader: JobReader<unknown, Result>, ids: StoreIds) {
     this.#store = store
     this.#reader = reader
+    this.#ids = ids
+    store.leaders.onChange(() => {
+      for (const [follower, followed] of this.#everywhere) this.#followAll(follower, followed)
+    })
   }
 
   async wait(job: AwaitedJob, { timeoutMs, signal, onProgress }: Wait): Promise<Result> {
@@ -34,10 +47,15 @@ export class JobWaiter<Result> {
     if (signal?.aborted) throw abortedError(signal)
     const { promise, resolve, reject } = Promise.withResolvers<JobEvent>()
     let reported: string | undefined
+    let isMissed = false
     const follower: Follower = {
       onFailure: reject,
-      onEvent(event) {
+      onEvent: event => {
         try {
+          if (event.state === null && !isMissed) {
+            isMissed = true
+            this.#rejectIfGone(job, follower).catch(() => {})
+          }
           const { progress = reported } = event
           if (progress !== reported) onProgress?.(format.progress.decode(bytesOf(progress), id))
           reported = progress
@@ -68,6 +86,7 @@ export class JobWaiter<Result> {
       timer.cancel()
       signal?.removeEventListener('abort', onAbort)
       this.#waits.delete(follower)
+      this.#everywhere.delete(follower)
       for (const session of this.#sessions.values()) session.unfollow(id, follower)
     }
   }
@@ -76,19 +95,59 @@ export class JobWaiter<Result> {
     this.#isClosed = true
     for (const session of this.#sessions.values()) session[Symbol.dispose]()
     this.#sessions.clear()
+    this.#everywhere.clear()
     for (const wait of this.#waits) wait.onFailure(closedError(this.#store.context.name))
   }
 
   async #follow(job: AwaitedJob, follower: Follower): Promise<void> {
-    const { leaders } = this.#store
     const isUnique = job.addedAt === undefined && timeOfId(job.id) !== undefined
     const own = job.partition ?? (isUnique ? undefined : await this.#locate(job, follower))
     if (this.#isClosed || !this.#waits.has(follower)) return
-    for (let partition = 0; partition < leaders.count; partition++) {
-      if ((own ?? partition) !== partition) continue
-      const session = this.#sessions.get(partition) ?? new WatchSession(leaders, partition)
-      this.#sessions.set(partition, session)
-      session.follow(job.id, follower)
+    if (own === undefined) this.#followAll(follower, { id: job.id, count: 0 })
+    else this.#sessionOf(own).follow(job.id, follower)
+  }
+
+  #followAll(follower: Follower, followed: Followed): void {
+    this.#everywhere.set(follower, followed)
+    for (; followed.count < this.#store.leaders.count; followed.count++) {
+      this.#sessionOf(followed.count).follow(followed.id, follower)
+    }
+  }
+
+  #sessionOf(partition: number): WatchSession {
+    const session =
+      this.#sessions.get(partition) ?? new WatchSession(this.#store.leaders, partition)
+    this.#sessions.set(partition, session)
+    return session
+  }
+
+  /**
+   * Call when a partition does not know the id. The pause spares most waits these requests, and
+   * lets the job of a client before 0.3.0 catch up with the reservation of its id.
+   */
+  async #rejectIfGone(job: AwaitedJob, follower: Follower): Promise<void> {
+    const { context, leaders } = this.#store
+    const { env, scope } = context.core
+    const { id } = job
+    const kind = this.#ids.kindOf(id)
+    const wasStored = job.isStored ?? kind === 'stored'
+    if ((kind === 'early' && !wasStored) || job.addedAt !== undefined) return
+    for (let isChecked = false; !isChecked; ) {
+      await env.clock.sleep(shortPollMs, scope.signal)
+      if (!this.#waits.has(follower)) return
+      try {
+        const reserved = (at: number) => leaders.query(at, { op: 'reserved', ids: [id] })
+        if (!(wasStored || (await leaders.each(reserved)).flat().includes(true))) return
+        const found = await this.#reader.find(id)
+        if (found === undefined) follower.onFailure(jobGoneError(context.name, id))
+        else if (job.partition !== undefined && this.#waits.has(follower) && !this.#isClosed) {
+          // A job in another partition has taken the id.
+          this.#followAll(follower, { id, count: 0 })
+        }
+        isChecked = true
+      } catch (error) {
+        isChecked = !(KafkaError.is(error) && error.retriable)
+      }
     }
   }
 

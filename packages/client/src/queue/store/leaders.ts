@@ -40,6 +40,8 @@ export class Leaders implements Disposable {
   readonly #pending = new Set<Pending>()
   readonly #listeners = new Set<() => void>()
   #count: number
+  /** The most partitions that a broker has reported. It is reset if the topic is replaced. */
+  #reportedCount = 0
 
   constructor({ core, name, topics }: QueueContext, polls: Polls) {
     this.core = core
@@ -79,9 +81,26 @@ export class Leaders implements Disposable {
     })
   }
 
-  /** Calls `work` for all partitions at once. */
-  each<T>(work: (partition: number) => Promise<T>): Promise<T[]> {
-    return Promise.all(Array.from({ length: this.#count }, (_, partition) => work(partition)))
+  /** Calls `work` for all partitions at once, and then for those that its responses reveal. */
+  async each<T>(work: (partition: number) => Promise<T>): Promise<T[]> {
+    const results: T[] = []
+    while (results.length < this.#count) {
+      const [first, count] = [results.length, this.#count]
+      const parts = Array.from({ length: count - first }, (_, i) => work(first + i))
+      results.push(...(await Promise.all(parts)))
+      if (this.#reportedCount > count) await this.waitForOtherCount(count)
+    }
+    return results
+  }
+
+  /** Calls `work` with the number of partitions, and again if its responses reveal more. */
+  async withCount<T>(work: (count: number) => Promise<T>): Promise<T> {
+    for (;;) {
+      const count = this.#count
+      const result = await work(count)
+      if (Math.max(this.#count, this.#reportedCount) <= count) return result
+      await this.waitForOtherCount(count)
+    }
   }
 
   /**
@@ -109,7 +128,10 @@ export class Leaders implements Disposable {
     if (isProbe) probed.add(leaderId)
     try {
       const response = await promise
-      if (response.partitionCount > this.#count) core.metadata.invalidate(topic)
+      if (response.partitionCount > this.#count) {
+        this.#reportedCount = Math.max(this.#reportedCount, response.partitionCount)
+        core.metadata.invalidate(topic)
+      }
       if (response.errorCode === 0) return JSON.parse(textOf(response.body)) as T
       const where = { topic, partition, brokerId: leaderId }
       throw errorOf(response.errorCode, response.errorMessage, `queue ${this.name}`, where)
@@ -163,7 +185,9 @@ export class Leaders implements Disposable {
 
   #onMetadata(): void {
     const { topic } = this
-    this.#count = this.core.metadata.cached(topic)?.partitions.length ?? this.#count
+    const count = this.core.metadata.cached(topic)?.partitions.length ?? this.#count
+    if (count < this.#count) this.#reportedCount = 0
+    this.#count = count
     for (const { partition, leaderId, reject } of this.#pending) {
       if ((this.#leaderOf(partition) ?? leaderId) === leaderId) continue
       const message = `${topic}-${partition} has a new leader`

@@ -1,6 +1,9 @@
 // The schedulers of a job store. Those of clients before 0.3.0 are in its schedule topic.
 
 import { type DescribedScheduler, jobLimits } from '@klamm/protocol/jobs'
+import { KafkaError } from '../../errors.ts'
+import { pause } from '../../network/retry.ts'
+import { deliveryMs, shortPollMs } from '../limits.ts'
 import { listSchedulers, removeScheduled, schedulerPrefix } from '../schedule.ts'
 import type { JobScheduler, JobTemplate, RepeatOptions } from '../types.ts'
 import { base64Of, rulesOf } from './job-format.ts'
@@ -12,14 +15,36 @@ export async function setScheduler<Data>(
   { pattern, every, tz, missed = 'once', overlap }: RepeatOptions,
   { name = id, data, opts = {} }: JobTemplate<Data>,
 ): Promise<void> {
-  const { leaders, operations, format } = store
+  const { context, leaders, operations, format } = store
   const rules = rulesOf(opts)
   const job = { name, data: base64Of(format.data.encode(data as Data, name)), rules }
   const times = { pattern, timeZone: tz, everyMs: every, missed }
   const scheduler = { id, ...times, skipsOverlap: overlap === 'skip' || undefined, ...job }
-  const own = leaders.partitionOf(rules?.group ?? id)
-  await operations.run(own, { op: 'setScheduler', scheduler })
-  await removeScheduler(store, id, own)
+  if (context.hasRouting) {
+    await whenDelivered(store, id, await operations.run(0, { op: 'placeScheduler', scheduler }))
+    await removeScheduled(context, store.producer(), `${schedulerPrefix}${id}`)
+  } else {
+    const own = leaders.partitionOf(rules?.group ?? id)
+    await operations.run(own, { op: 'setScheduler', scheduler })
+    await removeScheduler(store, id, own)
+  }
+}
+
+/** Waits until all partitions have the scheduler's messages from partition 0. */
+async function whenDelivered({ leaders }: Store, id: string, sequence: number): Promise<void> {
+  const { env, scope } = leaders.core
+  const startMs = env.clock.monotonicMs()
+  while (sequence > 0 && !(await leaders.query(0, { op: 'delivered', sequence }))) {
+    const elapsedMs = env.clock.monotonicMs() - startMs
+    if (elapsedMs >= deliveryMs) {
+      const problem = `not all partitions have got scheduler ${id} within ${deliveryMs} ms`
+      const message = `queue ${leaders.name}: ${problem}; it takes effect when they are available`
+      throw new KafkaError('ERR_DELIVERY_TIMEOUT', message, { mayBeStored: true })
+    }
+    await pause(env.clock, Math.min(Math.ceil(elapsedMs / 2) + 1, shortPollMs), {
+      closed: scope.signal,
+    })
+  }
 }
 
 export async function removeScheduler(store: Store, id: string, except?: number): Promise<boolean> {

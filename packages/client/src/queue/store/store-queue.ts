@@ -79,11 +79,12 @@ export class StoreQueue<Data, Result> implements QueueBackend<Data, Result> {
     }
     this.#store = store
     this.#host = host
-    this.#waiter = new JobWaiter(store, this.reader)
+    this.#waiter = new JobWaiter(store, this.reader, this.adder.ids)
   }
 
   add(jobs: readonly BulkJob<Data>[], options: AddOptions): Promise<JobReceipt[]> {
-    const prepared = jobs.map(job => this.adder.prepare(job))
+    const kind = options.transaction === undefined ? 'stored' : 'early'
+    const prepared = jobs.map(job => this.adder.prepare(job, kind))
     return this.adder.add(prepared, options)
   }
 
@@ -130,7 +131,7 @@ export class StoreQueue<Data, Result> implements QueueBackend<Data, Result> {
 
   async close(timeoutMs: number): Promise<void> {
     this.#waiter.close()
-    await this.operations.close(timeoutMs, this.adder.sent)
+    await this.operations.close(timeoutMs, this.adder.sent())
     this.#store.leaders[Symbol.dispose]()
   }
 }

@@ -17,11 +17,20 @@ import { isPendingIteration } from './relations.ts'
 import { discard } from './removal.ts'
 import { removeScheduler } from './schedulers.ts'
 
+const unsupported: readonly JobOperation['op'][] = [
+  'setGroup',
+  'setScheduler',
+  'placeScheduler',
+  'importDead',
+  'signal',
+  'replace',
+]
+
 /** Returns undefined for an operation that works as in any queue. */
 export function applyAsBullmq(store: Store, operation: JobOperation): OperationResult | undefined {
   const { op } = operation
   if (op === 'bullmq') return runCommand(store, operation.command)
-  if (op === 'setGroup' || op === 'setScheduler' || op === 'importDead' || op === 'signal') {
+  if (unsupported.includes(op)) {
     const message = `${op} does not work on a BullMQ queue; use BullMQ's API`
     return { refused: 'INVALID_REQUEST', message }
   }

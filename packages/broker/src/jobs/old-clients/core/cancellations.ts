@@ -3,6 +3,7 @@
 
 import type { JobHeader } from '@klamm/protocol/jobs'
 import { readFact, writeFact } from '../../state/id-facts.ts'
+import { isGeneratedId } from '../../state/ids.ts'
 import type { Job } from '../../state/job.ts'
 import { post } from '../../state/outbox.ts'
 import { payloadOf } from '../../state/payloads.ts'
@@ -12,9 +13,6 @@ import { addedAtOf, eventTargets, type OldEvent } from './events.ts'
 
 /** As long as `Q.job-control` keeps a cancellation. */
 const cancellationMs = 30 * 86_400_000
-
-/** An id that a client has generated, and that therefore no other job has. */
-const generatedId = /^[0-9a-z]{1,9}\.[0-9a-z]{10}_[0-9a-z]+$/
 
 /** Call before a running job is cancelled. */
 export function tellShareWorker(store: Store, job: Job): void {
@@ -43,7 +41,7 @@ export function isCancelled(store: Store, job: Job): boolean {
   if (times === undefined) return false
   const addedAt = addedAtOf(store, payloadOf(store, job).headers)
   if (addedAt !== undefined) return addedAt <= times[0]
-  return generatedId.test(job.id) || Math.min(job.addedAt, job.timestamp) <= Math.max(...times)
+  return isGeneratedId(job.id) || Math.min(job.addedAt, job.timestamp) <= Math.max(...times)
 }
 
 /** A worker would skip the job unless it counts as added after the last cancellation of its id. */

@@ -2,7 +2,7 @@
 // and their workers read cancellations from `Q.job-control`. Nothing is written to those topics
 // while there is no sign of such a client.
 
-import type { JobHeader } from '@klamm/protocol/jobs'
+import { addedHeader, type JobHeader } from '@klamm/protocol/jobs'
 import { eventOf } from '../../rules/endings.ts'
 import { type Job, readJob } from '../../state/job.ts'
 import { kinds } from '../../state/keys.ts'
@@ -11,9 +11,6 @@ import { post } from '../../state/outbox.ts'
 import { payloadOf } from '../../state/payloads.ts'
 import { hasRoom, type Store } from '../../state/store.ts'
 import { after, digits, numberAt } from '../../table/core/key-parts.ts'
-
-/** Those clients keep jobs with the same id apart by the time in this header. */
-export const addedHeader = 'klamm.added'
 
 /** How far back they look for events, and so how long a sign of them counts. */
 export const eventsMs = 3_600_000
@@ -56,6 +53,7 @@ export function writeEvent(
   post<OldEvent>(store, eventTargets.events, { ...event, id: job.id, addedAt })
 }
 
+/** Those clients keep jobs with the same id apart by this time. */
 export function addedAtOf(
   { textOf }: Store,
   headers: readonly JobHeader[] | undefined,

@@ -48,6 +48,7 @@ const counter = integer(0, 2 ** 48 - 1)
 const label = text(limits.labelLength)
 const name = text(limits.labelLength, 1)
 const id = text(4 * limits.labelLength, 1)
+const ids = list(id, limits.items)
 const payload = base64(limits.payloadBytes)
 const claim = pair(counter, count)
 const state = oneOf(jobStates)
@@ -77,7 +78,7 @@ const job = object<NewJob>({
   once: optional(pair(name, duration)),
 })
 
-const target = { topic: text(249, 1), partition: count }
+const target = { topic: text(249, 1), partition: count, partitions: optional(count) }
 
 const flowNode = object<FlowNode>({
   ...target,
@@ -123,10 +124,14 @@ const stepFailure = object<StepFailure>({
 
 export const operationShapeWith = (command: Shape<BullmqCommand>): Shape<JobOperation> =>
   tagged<JobOperation, 'op'>('op', {
-    add: { job, partitions: optional(count) },
-    hold: { id, token: name, target: optional(count) },
+    add: { job, partitions: optional(count), intent: optional(name) },
+    intend: { id, token: name },
+    contest: { ids, partitions: count },
+    unfinished: { ids },
+    replace: { id, number: counter },
+    hold: { id, token: name, target: optional(count), takesOver: optional(boolean) },
     flow: { id, nodes: list(flowNode, limits.flowJobs, 1) },
-    cancel: { id },
+    cancel: { id, at: optional(time) },
     remove: { id, only: optional(state) },
     retry: { id, only: optional(state) },
     promote: { id },
@@ -150,8 +155,9 @@ export const operationShapeWith = (command: Shape<BullmqCommand>): Shape<JobOper
       keeps: optional(list(oneOf(['concurrency', 'rate', 'isPaused']), 3)),
     },
     setScheduler: { scheduler },
+    placeScheduler: { scheduler },
     removeScheduler: { id: name },
-    signal: { id, name, value: payload },
+    signal: { id, name, value: payload, at: optional(time) },
     progress: { claim, value: payload },
     log: { claim, text: text(limits.logLineLength) },
     step: { claim, name, value: payload, startedAt: time },
@@ -215,7 +221,6 @@ export const claimShape = object<ClaimJobsBody>({
   leaves: optional(boolean),
 })
 
-const ids = list(id, limits.items)
 const page = { limit: integer(1, limits.items), cursor }
 const parts = optional(list(oneOf(jobParts), jobParts.length))
 
@@ -227,6 +232,7 @@ export const queryShapeWith = (
     summary: {},
     find: { ids, parts },
     reserved: { ids },
+    delivered: { sequence: counter },
     retryKey: { id },
     list: {
       ...page,

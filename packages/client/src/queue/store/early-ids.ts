@@ -1,0 +1,37 @@
+// Helps to cancel and signal a job with a chosen id that has not reached the store yet. The store
+// applies such a change to the jobs that were added before it, and not to one that reuses the id.
+
+import type { Clock } from '@klamm/base/env'
+
+const maxRemembered = 10_000
+
+export class EarlyIds {
+  readonly #clock: Clock
+  /** The latest ids of jobs that were added with `db` or in a transaction. */
+  readonly #ids = new Set<string>()
+  #addedAt = 0
+  #changedAt = 0
+
+  constructor(clock: Clock) {
+    this.#clock = clock
+  }
+
+  /** Returns the time for the job's header. It is after that of every change so far. */
+  adding(id: string): number {
+    this.#ids.delete(id)
+    this.#ids.add(id)
+    if (this.#ids.size > maxRemembered) this.#ids.delete(this.#ids.values().next().value as string)
+    this.#addedAt = Math.max(Math.floor(this.#clock.wallMs()), this.#addedAt, this.#changedAt + 1)
+    return this.#addedAt
+  }
+
+  /** Returns the time for a cancellation or a signal. No job so far has a later one. */
+  changing(): number {
+    this.#changedAt = Math.max(Math.floor(this.#clock.wallMs()), this.#addedAt, this.#changedAt)
+    return this.#changedAt
+  }
+
+  has(id: string): boolean {
+    return this.#ids.has(id)
+  }
+}
