@@ -232,6 +232,20 @@ test.each([
 )
 
 test(
+  'a cancelled job of the outbox does not replace the job that was added after it',
+  onStore(async (kafka, world) => {
+    const queue = await kafka.queue('mail')
+    const outbox = new HeldOutbox()
+    await queue.add('old', 1, { db: outbox.db, jobId: 'a', dedupFor: 0 })
+    await queue.cancel('a')
+    await queue.add('new', 1, { jobId: 'a', dedupFor: 0, delay: hour })
+    await outbox.relay(queue)
+    await world.clock.sleep(1_000)
+    expect(await queue.getJob('a')).toMatchObject({ name: 'new', state: 'delayed' })
+  }),
+)
+
+test(
   'a cancellation or a signal does not reach a job that is added after it',
   onStore(async (kafka, world) => {
     const queue = await kafka.queue('mail')

@@ -10,7 +10,7 @@ import { listJob, takeSequence } from '../state/states.ts'
 import type { Store } from '../state/store.ts'
 import { newJob } from './adding.ts'
 import { cancelJob, killJob } from './endings.ts'
-import { applyKept } from './kept-changes.ts'
+import { applyKept, isCancelledWithSuccessor } from './kept-changes.ts'
 import { makeWayFor } from './reused-ids.ts'
 
 /** The source of the records in the store's own log. */
@@ -29,7 +29,10 @@ export function addProduced(store: Store, source: string, given: ProducedJob): v
     post(store, other, { kind: 'produced', produced })
     return
   }
-  if (!isGeneratedId(id)) makeWayFor(store, id, dedup === 0)
+  if (!isGeneratedId(id)) {
+    if (isCancelledWithSuccessor(store, produced.job)) return
+    makeWayFor(store, id, dedup === 0)
+  }
   const job = newJob(store, produced.job)
   job.hasRecord = true
   job.attemptsMade = attemptsMade

@@ -65,6 +65,16 @@ export function signalById(
   return isKnown || isRepeated ? false : 'kept'
 }
 
+/**
+ * Whether a job that arrives was cancelled, and a later one with its id is unfinished. It is then
+ * dropped, because it would replace that one or end its reservation.
+ */
+export function isCancelledWithSuccessor(store: Store, given: NewJob): boolean {
+  const cancelledAt = readFact(store, 'keptCancel', given.id)
+  if (cancelledAt === undefined || addedAtOf(store, given) > cancelledAt) return false
+  return unfinishedJobs(store, given.id, 1).length > 0
+}
+
 /** Call for a listed job whose id its client may have known before. */
 export function applyKept(store: Store, job: Job, given: NewJob): void {
   const { id } = job

@@ -25,7 +25,7 @@ import { addJob, sizeRefusal } from './adding.ts'
 import { deleteJob } from './endings.ts'
 import { addFlow, deletedDependency, reopenDependencies, reportRetry } from './flows.ts'
 import { receive } from './inbox.ts'
-import { applyKept, cancelById, signalById } from './kept-changes.ts'
+import { applyKept, cancelById, isCancelledWithSuccessor, signalById } from './kept-changes.ts'
 import { claimedJob } from './outcomes.ts'
 import { addLogLine, setProgress } from './progress.ts'
 import { replaceJob } from './reused-ids.ts'
@@ -63,6 +63,7 @@ const appliers: {
       if (readFact(store, 'intent', job.id) === intent) deleteFact(store, 'intent', job.id)
       else if (!isReserved(store, job.id, false)) return null
     }
+    if (job.once !== undefined && isCancelledWithSuccessor(store, job)) return false
     if (!addJob(store, job)) return false
     if (job.once !== undefined) applyKept(store, listedJob(store, store.meta.job), job)
     return true
