@@ -29,6 +29,7 @@ const realTime = [
   'packages/console/ui/**',
   // They replace Node's functions for users' programs, and test that.
   'packages/testing/src/simulation/node-globals{,.test}.ts',
+  'packages/testing/src/check-handler/{shifted-globals,check-handler.test}.ts',
   'test/simulation/programs/**',
   'scripts/**',
   'bench/**',

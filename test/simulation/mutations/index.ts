@@ -27,6 +27,7 @@ import { registryMutations } from './registry.ts'
 import { replicationMutations } from './replication.ts'
 import { shareGroupMutations } from './share-groups.ts'
 import { snapshotMutations } from './snapshots.ts'
+import { stepMutations } from './steps.ts'
 import { storageMutations } from './storage.ts'
 import { transactionMutations } from './transactions.ts'
 
@@ -49,6 +50,7 @@ export const mutations: readonly Mutation[] = [
   ...shareGroupMutations,
   ...queueMutations,
   ...jobStoreMutations,
+  ...stepMutations,
   ...bullmqMutations,
   ...backupMutations,
   ...snapshotMutations,

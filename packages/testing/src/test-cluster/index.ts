@@ -1,5 +1,10 @@
 // @klamm/testing: a cluster for an application's tests, under vitest, Jest or node:test.
 
+export {
+  type CheckedHandler,
+  type CheckHandlerOptions,
+  checkHandler,
+} from '../check-handler/check-handler.ts'
 export type { ControlAccess, ControlOptions } from './control-options.ts'
 export { type FixtureSpec, type TestHooks, useTestCluster } from './fixture.ts'
 export type { SeededTopic, SeededTopics } from './seed.ts'

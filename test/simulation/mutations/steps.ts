@@ -1,0 +1,42 @@
+// Bugs in the replay of durable steps. The simulation of random handlers looks for them.
+
+import { JobSteps } from '../../../packages/client/src/queue/store/job-steps.ts'
+import { HandlerSteps } from '../../../packages/client/src/queue/worker/handler-steps.ts'
+import { StepReplay } from '../../../packages/client/src/queue/worker/step-replay.ts'
+import { type Interruption, simulateSteps } from '../steps/simulation.ts'
+import { getter, type Mutation, method, type Undo, violationOf } from './mutation.ts'
+
+function bug(name: string, what: string, apply: () => Undo, kinds: Interruption[] = []): Mutation {
+  const hunt = (seed: number) => simulateSteps(seed, kinds).then(() => undefined, violationOf)
+  return { name: `step-${name}`, what, apply, hunt }
+}
+
+export const stepMutations: readonly Mutation[] = [
+  bug('replay-does-not-wait', 'a replay hands an end over before earlier steps have begun', () =>
+    getter(StepReplay.prototype, 'missing', () => () => undefined),
+  ),
+  bug('failure-is-forgotten', 'a step whose failure was caught runs again in a replay', () =>
+    method(JobSteps.prototype, 'open', original => {
+      return function (onEnd) {
+        const history = original.call(this, onEnd)
+        return { ...history, steps: history.steps.filter(step => step.failedAt === undefined) }
+      }
+    }),
+  ),
+  bug('job-is-not-woken', 'a handler that goes on after its suspension is not heard', () =>
+    method(JobSteps.prototype, 'wake', () => () => undefined),
+  ),
+  bug('retry-does-not-wait', 'an attempt fails while its other steps are still running', () =>
+    method(HandlerSteps.prototype, 'threw', original => {
+      return async function (error) {
+        void original.call(this, error)
+      }
+    }),
+  ),
+  bug(
+    'starts-after-cancellation',
+    'the handler of a cancelled job starts further steps',
+    () => method(HandlerSteps.prototype, 'abort', () => () => undefined),
+    ['cancel'],
+  ),
+]
