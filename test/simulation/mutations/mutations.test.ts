@@ -45,6 +45,7 @@ const quicklyFound: ReadonlySet<string> = new Set([
   'job-answers-before-commit',
   'job-first-group-takes-all',
   'job-step-is-overwritten',
+  'step-failure-is-forgotten',
   'bull-token-is-not-checked',
   'bull-result-is-lost',
   'bull-events-before-commit',

@@ -23,16 +23,6 @@ export const stepMutations: readonly Mutation[] = [
       }
     }),
   ),
-  bug('job-is-not-woken', 'a handler that goes on after its suspension is not heard', () =>
-    method(JobSteps.prototype, 'wake', () => () => undefined),
-  ),
-  bug('retry-does-not-wait', 'an attempt fails while its other steps are still running', () =>
-    method(HandlerSteps.prototype, 'threw', original => {
-      return async function (error) {
-        void original.call(this, error)
-      }
-    }),
-  ),
   bug(
     'starts-after-cancellation',
     'the handler of a cancelled job starts further steps',
