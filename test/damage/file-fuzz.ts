@@ -24,7 +24,7 @@ const name = 'file'
 type Contents = Map<number, number>
 
 export type FileKind = 'segment' | 'table' | 'large table' | 'state'
-export const fileKinds: readonly FileKind[] = ['segment', 'table', 'large table', 'state']
+export const fileKinds: readonly FileKind[] = ['table', 'state', 'segment', 'large table']
 
 const optionsOf: Readonly<Record<FileKind, EnvironmentOptions>> = {
   segment: { appendOnly: true },

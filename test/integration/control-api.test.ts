@@ -186,6 +186,20 @@ describe('brokers', () => {
     expect(await call('GET /cluster')).toMatchObject({ bootstrapServers })
   })
 
+  test("a broker's disk is corrupted", async () => {
+    expect(await call('POST /brokers/2/corrupt-disk', { target: 'metadata' })).toEqual({
+      file: 'raft',
+    })
+    expect(await running()).toEqual([1, 2, 3])
+    await using admin = cluster.client().admin()
+    // The following tests need the broker's vote back.
+    const caughtUp = async () => {
+      const { voters, highWatermark } = await admin.describeQuorum()
+      return voters.filter(({ logEndOffset }) => logEndOffset >= highWatermark)
+    }
+    await expect.poll(caughtUp).toHaveLength(3)
+  })
+
   test('leaders and coordinators move', async () => {
     await using admin = cluster.client().admin()
     for (const to of [1, 2]) {
@@ -303,6 +317,7 @@ describe('guards and limits', () => {
     ['POST /wait/records', {}, 'topic is required'],
     ['POST /wait/records', { topic: 'a', timeoutMs: 1e9 }, 'timeoutMs must be at most 600000'],
     ['POST /clock/advance', { duration: 'soon' }, 'duration must be a number of ms'],
+    ['POST /brokers/1/corrupt-disk', { how: 'melt' }, 'how'],
     ['POST /brokers/one/kill', undefined, "must be an integer, got 'one'"],
     ['DELETE /faults?id=1', undefined, "unknown query parameter 'id'"],
     ['DELETE /faults', { id: 1 }, "unknown name 'id'"],

@@ -109,6 +109,14 @@ function simulations(scaled: Scaled): Part[] {
       '--seeds',
       `${scaled(20)}`,
     ]),
+    {
+      name: 'damage',
+      args: ['test/damage/main.ts', '--first', '3', '--seeds', `${scaled(2)}`, '--rounds', '16'],
+    },
+    {
+      name: 'damage-files',
+      args: ['test/damage/files-main.ts', '--first', '2', '--seeds', `${scaled(8)}`],
+    },
     // Whole seeds only: a shorter warm-up leaves code to be compiled, which looks like a leak.
     { name: 'fuzz', args: ['test/fuzz/main.ts', '--frames', `${scaled(5) * 20_000}`] },
   ]

@@ -9,6 +9,7 @@ export {
   type DirectoryProblem,
   type DirectoryReport,
 } from './inspect/check.ts'
+export { corruptFile, corruptValues } from './inspect/corrupt.ts'
 export { type DumpedBatch, type DumpOptions, dumpLog } from './inspect/dump.ts'
 export { StoredData } from './inspect/stored-data.ts'
 export type { Resumption, UserCredential } from './metadata/index.ts'
@@ -28,4 +29,5 @@ export type { ReplicaWork } from './server/time-skips.ts'
 export { openLmdbEngine } from './storage/engine/lmdb-engine.ts'
 export { MemoryEngine } from './storage/engine/memory-engine.ts'
 export { storedIdentity, storeIdentity } from './storage/meta-store.ts'
+export { CorruptIndexError } from './storage/segments/index-file.ts'
 export { openSegmentStore } from './storage/segments/segment-store.ts'

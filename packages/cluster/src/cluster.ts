@@ -1,7 +1,14 @@
 // A cluster of brokers owned by this process: starts, stops, kills and restarts its nodes.
 
 import { uuidFrom } from '@klamm/base'
-import { type Address, type Clock, ConfigError, type Logger, type Network } from '@klamm/base/env'
+import {
+  type Address,
+  type Clock,
+  ConfigError,
+  type Logger,
+  type Network,
+  type StorageEngine,
+} from '@klamm/base/env'
 import { loadModule, nodeClock, systemRandom } from '@klamm/base/node'
 import type { Admin, Kafka, KafkaOptions } from '@klamm/client'
 import { registryAddress } from '@klamm/node/config/registry-option'
@@ -77,6 +84,7 @@ export class Cluster implements AsyncDisposable {
     brokerIds: () => this.brokerIds,
     nextBrokerId: () => this.#members.nextBrokerId,
     isRunning: brokerId => this.#isResponsive(brokerId),
+    disks: { whileStopped: (brokerId, use) => this.#whileStopped(brokerId, use) },
     apply: async (brokerId, faults) => {
       const applied = this.#nodes.get(brokerId)?.setFaults(faults)
       // Do not wait for a paused broker: it applies the faults when it resumes.
@@ -450,6 +458,27 @@ export class Cluster implements AsyncDisposable {
   async #launch(brokerId: number): Promise<void> {
     this.#assertOpen(`start broker ${brokerId}`)
     await track(this.#starting, this.#startNode(brokerId))
+  }
+
+  async #whileStopped<T>(
+    brokerId: number,
+    use: (data: string | StorageEngine) => Promise<T>,
+  ): Promise<T> {
+    this.#assertOpen(`corrupt the disk of broker ${brokerId}`)
+    const data = this.#optionsOf(brokerId).dataDirectory ?? this.#launcher.memory?.engine(brokerId)
+    if (data === undefined) throw new ConfigError(`broker ${brokerId} has not started yet`)
+    const isUp = this.#nodes.has(brokerId)
+    if (isUp && !this.#isResponsive(brokerId)) {
+      throw new ConfigError(`broker ${brokerId} is paused: resume or kill it first`)
+    }
+    const wasRestarting = await this.#supervisor?.release(brokerId)
+    if (this.#nodes.has(brokerId)) await this.stop(brokerId)
+    await Promise.allSettled([...this.#stopping, this.#cleanups.get(brokerId)])
+    try {
+      return await use(data)
+    } finally {
+      if (isUp || wasRestarting) await this.restart(brokerId)
+    }
   }
 
   /** Keeps automatically chosen ports, because clients already know them. */

@@ -46,7 +46,7 @@ test('rejects a directory with broker data but no cluster.json, and deletes noth
   const [first = ''] = await directories()
   writeFileSync(join(first, 'records'), 'all there is')
   await clearFirstStartMarker(first)
-  rmSync(join(path, 'cluster.json'))
+  for (const name of ['cluster.json', 'cluster.json.copy']) rmSync(join(path, name))
   await expect(directories()).rejects.toThrow(
     'contains data in broker-1, but its cluster.json is missing',
   )

@@ -14,6 +14,7 @@ import { Forwarders, type ForwardingServices } from './old-clients/forwarders.ts
 import { reportOf } from './report.ts'
 import { MetadataReaders } from './serving/metadata-readers.ts'
 import type { SenderServices } from './serving/outbox-sender.ts'
+import { rewriteBytesOf } from './serving/reclaimer.ts'
 import { ruleSources, storeRules } from './serving/store-rules.ts'
 import { bytesPerStep, StoreReplica } from './store-replica.ts'
 import { PageCache } from './table/core/page-cache.ts'
@@ -94,6 +95,13 @@ export class JobStores implements MetadataPublisher, AsyncDisposable {
 
   replicas(): Iterable<StoreReplica> {
     return this.#replicas.all()
+  }
+
+  /** The disk space that must stay free, so that the space of finished jobs can be freed. */
+  get rewriteBytes(): number {
+    let logBytes = 0
+    for (const { partition } of this.replicas()) logBytes += partition.log.sizeBytes
+    return rewriteBytesOf(logBytes)
   }
 
   report(): JobStoreReport[] {

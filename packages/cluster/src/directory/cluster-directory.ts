@@ -1,13 +1,14 @@
 // The data directory of a single-host cluster. It records the cluster's identity and layout, and is
 // locked so that only one process uses it.
 //
-//    <data>/cluster.json   the cluster's id and brokers (`ClusterRecord`)
+//    <data>/cluster.json   the cluster's id and brokers (`ClusterRecord`); it has a copy
 //    <data>/broker-<id>/   one directory per broker, managed by that broker after its first start
 
-import { mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs'
+import { existsSync, mkdirSync, readdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { ConfigError, StorageError } from '@klamm/base/env'
-import { lockDirectory, type ProcessLock, replaceFile } from '@klamm/base/node'
+import { lockDirectory, type ProcessLock } from '@klamm/base/node'
+import { readWithCopy, repairWithCopy, writeWithCopy } from '@klamm/node/directory/copied-file'
 import { isFirstStart, isUnused, markFirstStart } from '@klamm/node/directory/first-start'
 import { forgetRestored, readRestored } from '@klamm/node/directory/restored'
 import { z } from 'zod'
@@ -64,6 +65,7 @@ export class ClusterDirectory implements AsyncDisposable {
       const record =
         (await readClusterRecord(path)) ?? adopt(path, spec) ?? (await create(path, fresh()))
       checkLayout(path, record, spec)
+      repairWithCopy(join(path, 'cluster.json'))
       forgetRestored(path)
       return new ClusterDirectory(path, record, lock)
     } catch (error) {
@@ -102,13 +104,16 @@ async function acquireLock(path: string): Promise<ProcessLock> {
 
 /** Reads cluster.json, which needs no lock. Returns undefined if `path` holds no cluster yet. */
 export async function readClusterRecord(path: string): Promise<ClusterRecord | undefined> {
-  let text: string
+  const file = join(path, 'cluster.json')
+  let text: string | undefined
   try {
-    text = readFileSync(join(path, 'cluster.json'), 'utf8')
+    text = readWithCopy(file)
   } catch (error) {
-    if (isMissing(error)) return undefined
     throw new ConfigError(`data directory ${path}: ${reason(error)}`, { cause: error })
   }
+  // The copy alone is no cluster: the rest was deleted, or the first start was interrupted.
+  if (text === undefined || (!existsSync(file) && usedDirectory(path) === undefined))
+    return undefined
   const parsed = contentSchema.safeParse(parse(text))
   if (parsed.success) {
     const { formatVersion: _, ...record } = parsed.data
@@ -144,20 +149,25 @@ async function create(path: string, record: ClusterRecord): Promise<ClusterRecor
  * be deleted as leftovers, because the operator may be able to restore cluster.json from a backup.
  */
 function refuseOrphans(path: string): void {
-  for (const name of readdirSync(path)) {
-    if (!/^broker-\d+$/.test(name)) continue
+  const name = usedDirectory(path)
+  if (name === undefined) return
+  throw new ConfigError(
+    `data directory ${path} contains data in ${name}, but its cluster.json is missing: ` +
+      'restore that file, or use another directory',
+  )
+}
+
+/** The name of a broker's directory that has data, if there is one. */
+function usedDirectory(path: string): string | undefined {
+  return readdirSync(path).find(name => {
     const directory = join(path, name)
-    if (isFirstStart(directory) || isUnused(directory)) continue
-    throw new ConfigError(
-      `data directory ${path} contains data in ${name}, but its cluster.json is missing: ` +
-        'restore that file, or use another directory',
-    )
-  }
+    return /^broker-\d+$/.test(name) && !isFirstStart(directory) && !isUnused(directory)
+  })
 }
 
 function write(path: string, record: ClusterRecord): void {
   const text = JSON.stringify({ formatVersion, ...record }, undefined, 2)
-  replaceFile(join(path, 'cluster.json'), `${text}\n`, 0o666)
+  writeWithCopy(join(path, 'cluster.json'), `${text}\n`)
 }
 
 function checkLayout(path: string, record: ClusterRecord, spec: CheckedSpec): void {
@@ -177,10 +187,6 @@ function parse(text: string): unknown {
   } catch {
     return undefined
   }
-}
-
-function isMissing(error: unknown): boolean {
-  return error instanceof Error && 'code' in error && error.code === 'ENOENT'
 }
 
 function reason(error: unknown): string {

@@ -4,6 +4,7 @@ import { type Clock, ConfigError } from '@klamm/base/env'
 import type { Admin } from '@klamm/client'
 import { apiKeys } from '@klamm/protocol'
 import { checkBrokerId, checkText } from './checks.ts'
+import { type BrokerDisks, corruptDisk, type DiskCorruption } from './corrupt-disk.ts'
 import { checkExpiry, expireMember, type MemberExpiry } from './expire-member.ts'
 import {
   anyApiKey,
@@ -40,6 +41,8 @@ interface FaultsOptions {
   readonly nextBrokerId: () => number
   /** False for a broker that is stopped, killed or paused. */
   readonly isRunning: (brokerId: number) => boolean
+  /** Undefined if the brokers' data is out of reach. */
+  readonly disks?: BrokerDisks
   /** Resolves once the broker has applied the faults, or immediately if it is not running. */
   readonly apply: (brokerId: number, faults: NodeFaultList) => Promise<void>
 }
@@ -172,6 +175,18 @@ export class Faults {
     checkExpiry(expiry)
     await using admin = this.#options.admin()
     return await expireMember(admin, expiry)
+  }
+
+  /**
+   * Damages a broker's stored data, and resolves with the name of the file. A running broker is
+   * stopped for that, and is ready again by then; a stopped or killed one stays down. The broker
+   * repairs itself from the others. Throws ConfigError for invalid options, if the broker has no
+   * such data, or if it cannot start with the damage because it has no other broker.
+   */
+  async corruptDisk(corruption: DiskCorruption): Promise<string> {
+    const { disks, brokerIds } = this.#options
+    if (disks === undefined) throw new ConfigError("this cluster's disks cannot be corrupted")
+    return await corruptDisk(disks, brokerIds(), corruption)
   }
 
   /** Heals all faults. */

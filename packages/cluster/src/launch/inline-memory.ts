@@ -33,6 +33,11 @@ export class InlineMemory {
     return broker
   }
 
+  /** Undefined if the broker has a data directory. */
+  engine(brokerId: number): StorageEngine | undefined {
+    return this.#engines.get(brokerId)
+  }
+
   brokers(brokerIds: readonly number[]): Broker[] {
     return brokerIds.flatMap(brokerId => this.#brokers.get(brokerId) ?? [])
   }

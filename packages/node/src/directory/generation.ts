@@ -1,10 +1,9 @@
 // The generation of a data directory: which recoveries from a lost quorum its data descends from
 // (decision 68). A directory of a cluster that was never recovered has no such file.
 
-import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { ConfigError } from '@klamm/base/env'
-import { replaceFile } from '@klamm/base/node'
+import { readWithCopy, repairWithCopy, writeWithCopy } from './copied-file.ts'
 
 /**
  * The random ids of the recoveries, concatenated, oldest first. Their number is the generation. Two
@@ -39,20 +38,29 @@ export interface GenerationStore {
   write(value: StoredGeneration): void
 }
 
+const fileName = 'generation.json'
+
+/** Repairs the file or its copy from the other. Throws ConfigError if neither is valid. */
+export function repairGenerationFile(directory: string): void {
+  generationFile(directory).read()
+  repairWithCopy(join(directory, fileName))
+}
+
 export function generationFile(directory: string): GenerationStore {
-  const path = join(directory, 'generation.json')
+  const path = join(directory, fileName)
   return {
     read() {
       try {
-        const { lineage, fencedBy } = JSON.parse(readFileSync(path, 'utf8'))
+        const text = readWithCopy(path)
+        if (text === undefined) return { lineage: '' }
+        const { lineage, fencedBy } = JSON.parse(text)
         if (isLineage(lineage) && isLineage(fencedBy ?? '')) return { lineage, fencedBy }
         throw new Error('its content is invalid')
       } catch (error) {
-        if (Object(error).code === 'ENOENT') return { lineage: '' }
         throw new ConfigError(`${path} cannot be read: ${Object(error).message}`, { cause: error })
       }
     },
-    write: value => replaceFile(path, `${JSON.stringify(value)}\n`, 0o666),
+    write: value => writeWithCopy(path, `${JSON.stringify(value)}\n`),
   }
 }
 

@@ -9,7 +9,7 @@ import { tuningOf } from '@klamm/broker/config'
 import type { BackupOptions } from '../config/backup-option.ts'
 import { warnOfIgnoredConfigs } from '../config/ignored-configs.ts'
 import { isUnused } from '../directory/first-start.ts'
-import { generationFile } from '../directory/generation.ts'
+import { generationFile, repairGenerationFile } from '../directory/generation.ts'
 import { adoptRestoredBroker } from '../directory/restored.ts'
 import { systemResolve } from '../join/addresses.ts'
 import { Membership, type OpenMember, type Place } from '../join/membership.ts'
@@ -283,6 +283,7 @@ async function membershipOf(
       return broker
     }
   const checkPorts = (): Promise<void> => checkPortsAreFree(settings)
+  repairGenerationFile(settings.dataDirectory)
   const generations = generationFile(settings.dataDirectory)
   // Any other instance learns its cluster from its storage or from its peers.
   const isClusterKnown =

@@ -7,7 +7,8 @@ import { defaultPort, ObserveServer } from '../metrics/http.ts'
 import type { RequestStates } from '../metrics/routes.ts'
 import { nodeLogger } from '../run/open-node.ts'
 import type { BrokerSettings } from '../settings/broker-settings.ts'
-import { HostBroker } from './host-broker.ts'
+import type { HostBroker } from './host-broker.ts'
+import { RestartedBroker } from './restarted-broker.ts'
 
 export type StandaloneBroker = Pick<HostBroker, 'ids' | 'ready' | 'stop'>
 
@@ -27,31 +28,28 @@ export async function startHostBroker(
       'no client listener is configured, so only clients from startBroker can connect; ' +
         'set clients.listen to accept other clients',
     )
-  let broker: HostBroker | undefined
+  let hasFailed = false
+  const broker = new RestartedBroker(settings, { log, signal, mode: 'standalone' }, error => {
+    hasFailed = true
+    onFailure(error)
+  })
   await using stack = new AsyncDisposableStack()
   let crashes: CrashCount | undefined
   const states = async () => {
-    const state = broker?.state() ?? { brokerId, report: undefined }
+    const state = broker.current?.state() ?? { brokerId, report: undefined }
     const report = state.report && { ...state.report, ...(crashes && { breaks: crashes.count }) }
     return [{ ...state, report }]
   }
   stack.use(await openServer(settings, states, log))
-  const started = await HostBroker.start(settings, { log, signal, mode: 'standalone' })
-  broker = started
-  await started.opened
+  await broker.start()
   crashes = countStart(settings.dataDirectory, log)
-  let hasFailed = false
-  void started.failure.then(error => {
-    hasFailed = true
-    onFailure(error)
-  })
   const server = stack.move()
   return {
-    ids: started.ids,
-    ready: () => started.ready(),
+    ids: broker.current?.ids,
+    ready: () => broker.ready(),
     stop: async handOverMs => {
       await using _server = server
-      const result = await started.stop(handOverMs)
+      const result = await broker.stop(handOverMs)
       if (!hasFailed) crashes?.stoppedInOrder()
       return result
     },

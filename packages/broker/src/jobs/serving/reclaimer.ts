@@ -20,6 +20,14 @@ const partLength = 128 * 1024
  */
 const deletionDelayMs = 3_000
 
+/**
+ * The disk space that a store with a log of this size needs before the log can shrink: for the rows
+ * that are logged again, and for the outcomes of its jobs until then.
+ */
+export function rewriteBytesOf(logBytes: number): number {
+  return Math.ceil(logBytes * (1 / growthFactor + 1 / 12))
+}
+
 export class Reclaimer {
   readonly #partition: Partition
   readonly #table: TableReplica

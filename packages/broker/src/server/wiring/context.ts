@@ -48,6 +48,7 @@ export interface WiringContext extends BrokerContext {
    */
   readonly later: {
     readonly partitions: PartitionManager
+    readonly jobStores: { readonly rewriteBytes: number }
     readonly quorum: Quorum
     readonly dispatch: Dispatch<BrokerServices>
     readonly startGate: StartGate

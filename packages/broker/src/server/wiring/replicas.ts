@@ -33,6 +33,7 @@ export function createDiskMonitor(context: WiringContext, stores: BrokerStores):
       if (configuredValue(name, layers()) !== undefined) return configured(name)
       return defaultReserveBytes(configured(name), env.storage.deviceBytes)
     },
+    rewriteBytes: () => context.later.jobStores.rewriteBytes,
     volumeBytes: () => configured('log.dir.max.bytes'),
     onFailure,
   })

@@ -3,7 +3,14 @@
 
 import { type Clock, type Logger, type StorageEngine, TaskScope } from '@klamm/base/env'
 import type { SegmentStore } from '../segments/segment-store.ts'
-import { type Appender, DiskSpace, maxReserveShare, mebibytes, nextCheckMs } from './disk-space.ts'
+import {
+  type Appender,
+  clientReserveBytes,
+  DiskSpace,
+  maxReserveShare,
+  mebibytes,
+  nextCheckMs,
+} from './disk-space.ts'
 
 /**
  * A fast disk can fill up between two periodic checks. So free space is also checked whenever the
@@ -24,6 +31,8 @@ export interface DiskMonitorOptions {
   readonly maxQueuedBytes: number
   /** The current value of log.dir.min.free.bytes, or `defaultReserveBytes`. */
   readonly reserveBytes: () => number
+  /** What must be written before the space of finished jobs can be freed. Default: 0. */
+  readonly rewriteBytes?: () => number
   /** The current value of log.dir.max.bytes; negative means the whole disk. */
   readonly volumeBytes: () => number
   readonly onFailure: (error: unknown) => void
@@ -38,6 +47,7 @@ export class DiskMonitor implements AsyncDisposable {
   #appendedBytes = 0
   #volumeBytes = -1
   #expansions = 0
+  #clientReserveBytes = 0
 
   constructor(options: DiskMonitorOptions) {
     this.#options = options
@@ -93,7 +103,7 @@ export class DiskMonitor implements AsyncDisposable {
     if (store.appendedBytes - this.#appendedBytes >= checkIntervalBytes) this.check()
     if (!this.#space.isRefused(appender)) return undefined
     const free = `the disk of the broker is full: ${mebibytes(this.#freeBytes)} free`
-    return `${free}, ${mebibytes(this.#reserveBytes)} reserved`
+    return `${free}, ${mebibytes(this.#clientReserveBytes)} reserved`
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -102,7 +112,10 @@ export class DiskMonitor implements AsyncDisposable {
 
   async #run(signal: AbortSignal): Promise<void> {
     for (;;) {
-      await this.#options.clock.sleep(nextCheckMs(this.#freeBytes, this.#reserveBytes), signal)
+      await this.#options.clock.sleep(
+        nextCheckMs(this.#freeBytes, this.#clientReserveBytes),
+        signal,
+      )
       this.#options.store.resume()
       this.check()
     }
@@ -132,9 +145,12 @@ export class DiskMonitor implements AsyncDisposable {
     const unwritten = store.queuedBytes
     this.#freeBytes = Math.max(0, freeBytes - unwritten)
     const reserveBytes = this.#reserveBytes
-    if (!this.#space.update(this.#freeBytes, reserveBytes, diskFreeBytes - unwritten)) return
+    const rewriteBytes = this.#options.rewriteBytes?.() ?? 0
+    this.#clientReserveBytes = clientReserveBytes(reserveBytes, rewriteBytes)
+    const onDiskBytes = diskFreeBytes - unwritten
+    if (!this.#space.update(this.#freeBytes, reserveBytes, onDiskBytes, rewriteBytes)) return
     const { refused } = this.#space
-    const room = { freeBytes: this.#freeBytes, reserveBytes, refused }
+    const room = { freeBytes: this.#freeBytes, reserveBytes: this.#clientReserveBytes, refused }
     if (refused.length === 0)
       log.info('disk space recovered: accepting produce requests again', room)
     else log.warn('the disk is full: rejecting produce requests; fetches continue', room)

@@ -50,21 +50,36 @@ export function defaultReserveBytes(usualBytes: number, deviceBytes: number | un
   return Math.min(usualBytes, Math.max(minReserveBytes, shareBytes))
 }
 
-/** Why a new broker cannot use a device: it needs as much space for data as it keeps free. */
+/**
+ * The smallest device. By default it must hold a queue's history, the log of that and the reserve.
+ * An operator who chooses the reserve needs as much space for data as must always be free.
+ */
+const minDeviceBytes = { byDefault: 400 * 1024 * 1024, withChosenReserve: 2 * minFreeBytes }
+
+/** Why a new broker cannot use a device. */
 export function problemWithDevice(
   deviceBytes: number | undefined,
   isReserveChosen: boolean,
 ): string | undefined {
-  const neededBytes = 2 * (isReserveChosen ? minFreeBytes : minReserveBytes)
+  const neededBytes = minDeviceBytes[isReserveChosen ? 'withChosenReserve' : 'byDefault']
   if (deviceBytes === undefined || deviceBytes >= neededBytes) return undefined
   return (
     `the volume of the data directory is too small: it has ${mebibytes(deviceBytes)}, and a ` +
-    `broker needs at least ${mebibytes(neededBytes)}; use a larger volume`
+    `broker needs at least ${mebibytes(neededBytes)}; use a larger volume` +
+    (isReserveChosen ? '' : ', or set log.dir.min.free.bytes and keep less data')
   )
 }
 
 export function mebibytes(bytes: number): string {
   return `${Math.floor(bytes / 1024 / 1024)} MiB`
+}
+
+/**
+ * The free space below which clients are refused. `rewriteBytes` is what the broker has to write
+ * before it can delete finished jobs; followers must still accept that too.
+ */
+export function clientReserveBytes(reserveBytes: number, rewriteBytes: number): number {
+  return Math.max(reserveBytes, reserveFractions.follower * reserveBytes + rewriteBytes)
 }
 
 export class DiskSpace {
@@ -77,8 +92,14 @@ export class DiskSpace {
    *   account.
    * - `reserveBytes` is how much of that space should stay free.
    * - `diskFreeBytes` is the free space on the physical disk.
+   * - `rewriteBytes`: see `clientReserveBytes`.
    */
-  update(freeBytes: number, reserveBytes: number, diskFreeBytes = freeBytes): boolean {
+  update(
+    freeBytes: number,
+    reserveBytes: number,
+    diskFreeBytes = freeBytes,
+    rewriteBytes = 0,
+  ): boolean {
     let hasChanged = false
     for (const appender of appenders) {
       const wasRefused = this.#refused.has(appender)
@@ -86,8 +107,10 @@ export class DiskSpace {
         const returnBytes = Math.min(neededBytes * hysteresisFraction, maxHysteresisBytes)
         return bytes < neededBytes + (wasRefused ? returnBytes : 0)
       }
+      const keptBytes =
+        appender === 'client' ? clientReserveBytes(reserveBytes, rewriteBytes) : reserveBytes
       const isRefused =
-        isTooLittle(freeBytes, reserveFractions[appender] * reserveBytes) ||
+        isTooLittle(freeBytes, reserveFractions[appender] * keptBytes) ||
         isTooLittle(diskFreeBytes, minFreeBytes)
       if (isRefused === wasRefused) continue
       if (isRefused) this.#refused.add(appender)

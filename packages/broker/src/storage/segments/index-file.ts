@@ -64,6 +64,9 @@ export interface SavedLog extends RecordedState {
   readonly snapshot: LogSnapshot | undefined
 }
 
+/** Stops a running broker. Its next start rebuilds the index, so it can be started again at once. */
+export class CorruptIndexError extends StorageError {}
+
 export class IndexFile {
   readonly #engine: () => StorageEngine
   readonly #open = new Map<string, Environment>()
@@ -129,15 +132,22 @@ export class IndexFile {
     const message =
       `page ${id} of the batch index is missing or corrupt. No records were lost: restart the ` +
       'broker, which rebuilds the index from the segments'
-    throw new StorageError('io', message, { cause })
+    throw new CorruptIndexError('io', message, { cause })
   }
 
   freeBytes(): number {
     return this.#engine().freeBytes()
   }
 
-  commit(puts: readonly Put[]): Promise<void> {
-    return this.#environment(indexName).commit(puts)
+  async commit(puts: readonly Put[]): Promise<void> {
+    try {
+      await this.#environment(indexName).commit(puts)
+    } catch (cause) {
+      if (!(cause instanceof StorageError) || cause.code !== 'corrupt') throw cause
+      throw new CorruptIndexError('io', `the batch ${cause.message}; no records were lost`, {
+        cause,
+      })
+    }
   }
 
   /**

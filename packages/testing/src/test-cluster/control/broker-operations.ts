@@ -1,6 +1,7 @@
 // The operations on brokers, leaders, coordinators and the clock.
 
 import { durationMs } from '@klamm/base'
+import { corruptionKinds, corruptionTargets } from '@klamm/cluster/internal/faults/corrupt-disk'
 import { ApiError } from '@klamm/http/errors'
 import { z } from 'zod'
 import type { TestClock } from '../test-clock.ts'
@@ -67,6 +68,24 @@ function knownBroker({ cluster: { brokerIds }, id }: Call): number {
   const known = `the cluster has the broker ids ${brokerIds.join(', ')}`
   throw new ApiError('NOT_FOUND', `there is no broker ${id}: ${known}`)
 }
+
+const corruptDisk = operation({
+  name: 'corruptDisk',
+  method: 'post',
+  path: '/brokers/{id}/corrupt-disk',
+  summary: "Damages a broker's stored data. A running broker is restarted for that.",
+  body: z.strictObject({
+    target: z.enum(corruptionTargets).optional().describe('The kind of data. Default: log.'),
+    how: z.enum(corruptionKinds).optional().describe('Default: overwrite, which hits one block.'),
+    seed: z.int32().min(0).optional().describe('Selects the place. Default: 0.'),
+  }),
+  result: z.object({ file: z.string().describe("Relative to the broker's data directory.") }),
+  async run(call, corruption) {
+    const brokerId = knownBroker(call)
+    const corrupt = () => call.cluster.faults.corruptDisk({ ...corruption, brokerId })
+    return { file: await call.session.alone(`corrupting broker ${brokerId}`, corrupt) }
+  },
+})
 
 const scaling = 'adding or removing a broker'
 
@@ -151,6 +170,7 @@ const advanceClock = operation({
 export const brokerOperations: readonly Operation[] = [
   describeCluster,
   ...(['kill', 'stop', 'restart', 'pause', 'resume'] as const).map(brokerAction),
+  corruptDisk,
   addBroker,
   removeBroker,
   moveLeader,

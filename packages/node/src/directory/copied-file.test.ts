@@ -1,0 +1,43 @@
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { expect, onTestFinished, test } from 'vitest'
+import { readWithCopy, repairWithCopy, writeWithCopy } from './copied-file.ts'
+
+const text = '{"lineage":"abcdefgh","count":12}\n'
+
+function written(): string {
+  const directory = mkdtempSync(join(tmpdir(), 'klamm-copied-'))
+  onTestFinished(() => rmSync(directory, { recursive: true }))
+  const path = join(directory, 'state.json')
+  expect(readWithCopy(path)).toBeUndefined()
+  writeWithCopy(path, text)
+  return path
+}
+
+test.each(['', '.copy'])('no damage to state.json%s changes what is read', suffix => {
+  const path = written()
+  const intact = readFileSync(path + suffix)
+  const damages = [...intact.keys()].flatMap(at => [
+    intact.map((byte, i) => (i === at ? byte ^ (1 << (at % 8)) : byte)),
+    Buffer.from(intact).fill(0xff, at),
+    intact.subarray(0, Math.min(at, intact.length - 2)),
+  ])
+  for (const bytes of damages) {
+    writeFileSync(path + suffix, bytes)
+    expect(readWithCopy(path)).toBe(text)
+  }
+  rmSync(path + suffix)
+  expect(readWithCopy(path)).toBe(text)
+  repairWithCopy(path)
+  expect(readFileSync(path + suffix)).toEqual(intact)
+})
+
+test('what a release without the copy has written replaces the copy', () => {
+  const path = written()
+  const later = '{"lineage":"abcdefghijklmnop"}\n'
+  writeFileSync(path, later)
+  repairWithCopy(path)
+  rmSync(path)
+  expect(readWithCopy(path)).toBe(later)
+})

@@ -1,0 +1,66 @@
+// Starts the broker of `klamm broker` again in its process, if a start repairs what has stopped it.
+
+import { CorruptIndexError } from '@klamm/broker'
+import type { BrokerSettings } from '../settings/broker-settings.ts'
+import { HostBroker, type HostBrokerOptions } from './host-broker.ts'
+
+/** A disk that damages the batch index more often than this needs a person. */
+const maxRestarts = 3
+
+export class RestartedBroker {
+  current: HostBroker | undefined
+  readonly #settings: BrokerSettings
+  readonly #options: HostBrokerOptions
+  readonly #onFailure: (error: unknown) => void
+  #restartCount = 0
+  /** Never rejects. */
+  #restarted: Promise<void> = Promise.resolve()
+  #isStopping = false
+
+  constructor(
+    settings: BrokerSettings,
+    options: HostBrokerOptions,
+    onFailure: (error: unknown) => void,
+  ) {
+    this.#settings = settings
+    this.#options = options
+    this.#onFailure = onFailure
+  }
+
+  async start(): Promise<void> {
+    const broker = await HostBroker.start(this.#settings, this.#options)
+    this.current = broker
+    await broker.opened
+    void broker.failure.then(error => {
+      this.#restarted = this.#restart(broker, error).catch(this.#onFailure)
+    })
+  }
+
+  async ready(): Promise<void> {
+    const broker = this.current
+    try {
+      await broker?.ready()
+    } catch (error) {
+      if (!(error instanceof CorruptIndexError)) throw error
+      await broker?.failure
+      await this.#restarted
+      if (this.current === broker) throw error
+      await this.ready()
+    }
+  }
+
+  async stop(handOverMs: number): ReturnType<HostBroker['stop']> {
+    this.#isStopping = true
+    await this.#restarted
+    return await this.current?.stop(handOverMs)
+  }
+
+  async #restart(failed: HostBroker, error: Error): Promise<void> {
+    if (!(error instanceof CorruptIndexError) || this.#restartCount === maxRestarts) throw error
+    this.#restartCount += 1
+    await failed.stop(0)
+    if (this.#isStopping) return
+    this.#options.log.warn('restarting the broker to rebuild its batch index')
+    await this.start()
+  }
+}
