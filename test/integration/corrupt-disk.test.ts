@@ -113,18 +113,18 @@ test('klamm broker rebuilds a corrupt page of its batch index without exiting', 
     id: 1,
     cluster: '4kq2Jt0hQ3GmDq0mVvY0dw',
     data,
-    durability: 'os',
+
     ...addresses,
   }
   const file = join(temporary(), 'broker.yaml')
   writeFileSync(file, JSON.stringify(settings))
   const run = async (use: (kafka: Kafka) => Promise<void>): Promise<string> => {
-    const { child, code } = startKlamm(['broker', '--config', file])
+    const { child, code, err } = startKlamm(['broker', '--config', file])
     let log = ''
     child.stdout.on('data', chunk => {
       log += chunk
     })
-    await expect.poll(() => log).toContain('ready: broker 1')
+    await expect.poll(() => log + err()).toContain('ready: broker 1')
     await use(new Kafka({ brokers: [clients] }))
     child.kill()
     expect(await code).toBe(0)

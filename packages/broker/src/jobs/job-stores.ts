@@ -25,6 +25,7 @@ export interface JobStoresOptions
     Omit<SenderServices, 'warnings' | 'release' | keyof IndexServices> {
   readonly handOver: ForwardingServices['handOver']
   readonly layers: () => BrokerLayers
+  readonly isDiskFull: () => boolean
   /** For the pages of all tables. */
   readonly cacheBytes: number
   readonly confirmNotFenced: (signal: AbortSignal) => Promise<boolean>
@@ -99,9 +100,9 @@ export class JobStores implements MetadataPublisher, AsyncDisposable {
 
   /** The disk space that must stay free, so that the space of finished jobs can be freed. */
   get rewriteBytes(): number {
-    let logBytes = 0
-    for (const { partition } of this.replicas()) logBytes += partition.log.sizeBytes
-    return rewriteBytesOf(logBytes)
+    let bytes = 0
+    for (const { partition, table } of this.replicas()) bytes += rewriteBytesOf(partition, table)
+    return bytes
   }
 
   report(): JobStoreReport[] {

@@ -11,7 +11,7 @@ import type { TableReplica } from '../table/table-replica.ts'
 import { firstNeededOffset } from './intake.ts'
 
 /** The log may be this many times as large as the table, plus `slackBytes`. */
-const growthFactor = 3
+const growthFactor = { usual: 3, onFullDisk: 1.5 }
 const slackBytes = 512 * 1024
 const partLength = 128 * 1024
 /**
@@ -21,11 +21,12 @@ const partLength = 128 * 1024
 const deletionDelayMs = 3_000
 
 /**
- * The disk space that a store with a log of this size needs before the log can shrink: for the rows
- * that are logged again, and for the outcomes of its jobs until then.
+ * The disk space that a store needs before its log can shrink: for the rows that are logged again,
+ * and for the outcomes of its jobs until then.
  */
-export function rewriteBytesOf(logBytes: number): number {
-  return Math.ceil(logBytes * (1 / growthFactor + 1 / 12))
+export function rewriteBytesOf({ log }: Partition, { tree }: TableReplica): number {
+  const rowBytes = Math.min(tree.root.length, log.sizeBytes / growthFactor.onFullDisk)
+  return Math.ceil(rowBytes + log.sizeBytes / 12)
 }
 
 export class Reclaimer {
@@ -40,11 +41,12 @@ export class Reclaimer {
   }
 
   /** Adds a part to the coming commit if that is due. Returns true if more parts follow. */
-  relog(store: Store): boolean {
+  relog(store: Store, isDiskFull: boolean): boolean {
     const { meta, rows } = store
     const { log } = this.#partition
     if (meta.relog === undefined) {
-      const isDue = log.sizeBytes > growthFactor * rows.tree.root.length + slackBytes
+      const factor = growthFactor[isDiskFull ? 'onFullDisk' : 'usual']
+      const isDue = log.sizeBytes > factor * rows.tree.root.length + slackBytes
       if (!isDue || log.logStartOffset < meta.completeFrom) return false
       meta.relog = { from: log.logEndOffset, key: '' }
     }

@@ -25,6 +25,8 @@ import { Reclaimer } from './reclaimer.ts'
 import { schedulerTicks } from './store-rules.ts'
 
 export interface LeaderOptions {
+  /** Whether the broker refuses new jobs for lack of space. */
+  readonly isDiskFull: () => boolean
   readonly clock: Clock
   readonly random: Random
   readonly log: Logger
@@ -135,6 +137,8 @@ export class StoreLeader {
       return new KafkaError('NOT_ENOUGH_REPLICAS', 'the ISR is below min.insync.replicas')
     }
     const refusal = this.partition.diskRejection(appender)
+    // The next step may be able to shorten the log.
+    if (appender === 'client' && this.#options.isDiskFull()) this.#options.wake()
     return refusal === undefined ? undefined : new KafkaError('KAFKA_STORAGE_ERROR', refusal)
   }
 
@@ -156,7 +160,7 @@ export class StoreLeader {
       const isDone = !upkeep(store) && !hasMore && isTakenIn
       for (const part of this.parts) part.beforeCommit()
       saveGroups(store)
-      const isRelogging = this.#reclaimer.relog(store)
+      const isRelogging = this.#reclaimer.relog(store, this.#options.isDiskFull())
       this.#commit()
       this.#isChanging = false
       if (!isDone || isRelogging) this.#options.wake()
