@@ -26,7 +26,8 @@ const deletionDelayMs = 3_000
  */
 export function rewriteBytesOf({ log }: Partition, { tree }: TableReplica): number {
   const rowBytes = Math.min(tree.root.length, log.sizeBytes / growthFactor.onFullDisk)
-  return Math.ceil(rowBytes + log.sizeBytes / 12)
+  // A batch takes up to a quarter more than its size in the pages of a segment.
+  return Math.ceil(1.25 * rowBytes + log.sizeBytes / 12)
 }
 
 export class Reclaimer {
