@@ -63,7 +63,7 @@ export const programs: Readonly<Record<string, Readonly<Record<string, Program>>
     history: ['test/history/main.ts', 'checks a history that `chaos` has recorded'],
     'power-cuts': ['test/power-cuts/main.ts', 'the disk states that a power cut can leave'],
     damage: ['test/damage/main.ts', 'damaged files of one broker of three, which it must repair'],
-    'damage:files': ['test/damage/files-main.ts', 'damaged bytes of small files, in the engine'],
+    'damage:files': ['test/damage/files/main.ts', 'damaged bytes of small files, in the engine'],
     fuzz: ['test/fuzz/main.ts', 'random and malformed frames against a broker'],
     intrude: ['test/authorization/main.ts', 'random requests against a reference authorizer'],
     memory: ['test/memory/main.ts', 'whether flooded brokers stay within their memory budget'],

@@ -3,6 +3,7 @@
 
 import assert from 'node:assert/strict'
 import type { Random } from '@klamm/base'
+import { nodeClock } from '@klamm/base/node'
 import type { Admin, Kafka, Queue } from '@klamm/client'
 import type { Cluster } from '@klamm/cluster'
 import { eventually } from '../integration/eventually.ts'
@@ -53,7 +54,7 @@ export class Ledger {
     })
     await producer.send({ topic, messages })
     for (const { partition, value } of messages) this.#values[partition]?.push(value)
-    const headers = { 'klamm.at': `${Date.now() + 86_400_000}` }
+    const headers = { 'klamm.at': `${Math.floor(nodeClock.wallMs()) + 86_400_000}` }
     const keys = Array.from({ length: 30 }, () => `scheduled ${this.#scheduledCount++}`)
     await producer.send({ topic: later, messages: keys.map(key => ({ key, value: 'v', headers })) })
     await this.#admin.setOffsets({ groupId, topic, partitions: this.#ends() })

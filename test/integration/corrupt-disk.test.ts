@@ -121,9 +121,12 @@ test('klamm broker rebuilds a corrupt page of its batch index without exiting', 
   const run = async (use: (kafka: Kafka) => Promise<void>): Promise<string> => {
     const { child, code, err } = startKlamm(['broker', '--config', file])
     let log = ''
-    child.stdout.removeAllListeners('readable').resume().on('data', chunk => {
-      log += chunk
-    })
+    child.stdout
+      .removeAllListeners('readable')
+      .resume()
+      .on('data', chunk => {
+        log += chunk
+      })
     await expect.poll(() => log + err()).toContain('ready: broker 1')
     await use(new Kafka({ brokers: [clients] }))
     child.kill()

@@ -5,11 +5,11 @@ import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { expect, test } from 'vitest'
 import { repositoryRoot } from '../../scripts/repository.ts'
-import { bugs } from '../damage/bugs.ts'
 import { damageBroker } from '../damage/damaged-broker.ts'
+import { bugs } from '../damage/files/bugs.ts'
 
 function fuzz(...args: readonly string[]): Promise<{ stdout: string }> {
-  const program = join(repositoryRoot, 'test/damage/files-main.ts')
+  const program = join(repositoryRoot, 'test/damage/files/main.ts')
   return promisify(execFile)(process.execPath, [program, ...args])
 }
 

@@ -115,7 +115,7 @@ function simulations(scaled: Scaled): Part[] {
     },
     {
       name: 'damage-files',
-      args: ['test/damage/files-main.ts', '--first', '2', '--seeds', `${scaled(8)}`],
+      args: ['test/damage/files/main.ts', '--first', '2', '--seeds', `${scaled(8)}`],
     },
     // Whole seeds only: a shorter warm-up leaves code to be compiled, which looks like a leak.
     { name: 'fuzz', args: ['test/fuzz/main.ts', '--frames', `${scaled(5) * 20_000}`] },
@@ -153,6 +153,7 @@ function tests(scaled: Scaled): Part[] {
     test('schemas', 'test/integration/registry/clients.test.ts', 'INTEROP', 'all'),
     test('failover', 'test/integration/failover.test.ts', 'FAILOVER_ROUNDS', scaled(2)),
     test('restore', 'test/integration/restore-disaster.test.ts', 'WITH_RESTORE', 'yes'),
+    test('volume', 'test/integration/small-volume.test.ts', 'WITH_VOLUME', 'yes'),
     test('pm2', 'test/integration/package/pm2.test.ts', 'WITH_PM2', 'yes'),
     test('raft', 'packages/raft/src/safety.test.ts', 'SEEDS', scaled(500)),
     test('coordinators', `${broker}/coordinator/testing/simulation/`, 'SEEDS', scaled(40)),

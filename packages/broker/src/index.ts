@@ -9,7 +9,6 @@ export {
   type DirectoryProblem,
   type DirectoryReport,
 } from './inspect/check.ts'
-export { corruptFile, corruptValues } from './inspect/corrupt.ts'
 export { type DumpedBatch, type DumpOptions, dumpLog } from './inspect/dump.ts'
 export { StoredData } from './inspect/stored-data.ts'
 export type { Resumption, UserCredential } from './metadata/index.ts'
@@ -26,6 +25,7 @@ export { type BackupClosed, type BackupCloseStep, Broker, openBroker } from './s
 export type { BrokerOptions, ListenerOptions } from './server/broker-options.ts'
 export type { LeftBehind } from './server/departure.ts'
 export type { ReplicaWork } from './server/time-skips.ts'
+export { corruptFile, corruptValues } from './storage/engine/corrupt.ts'
 export { openLmdbEngine } from './storage/engine/lmdb-engine.ts'
 export { MemoryEngine } from './storage/engine/memory-engine.ts'
 export { storedIdentity, storeIdentity } from './storage/meta-store.ts'

@@ -25,7 +25,7 @@ export interface JobStoresOptions
     Omit<SenderServices, 'warnings' | 'release' | keyof IndexServices> {
   readonly handOver: ForwardingServices['handOver']
   readonly layers: () => BrokerLayers
-  readonly isDiskFull: () => boolean
+  readonly isSpaceWanted: () => boolean
   /** For the pages of all tables. */
   readonly cacheBytes: number
   readonly confirmNotFenced: (signal: AbortSignal) => Promise<boolean>

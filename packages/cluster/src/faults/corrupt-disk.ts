@@ -23,7 +23,7 @@ export interface DiskCorruption {
    * (`identity`), or what the broker derives from the log: `jobs`, `schedule` or the batch `index`.
    */
   readonly target?: 'log' | 'metadata' | 'identity' | 'jobs' | 'schedule' | 'index' | undefined
-  /** Fills a block with noise (the default), flips a bit, cuts the file's end off, or deletes it. */
+  /** Fills a block with noise (the default), flips a bit, truncates the file, or deletes it. */
   readonly how?: 'overwrite' | 'flipBit' | 'truncate' | 'delete' | undefined
   /** Selects the place. Default: 0. */
   readonly seed?: number | undefined

@@ -42,11 +42,11 @@ export class Reclaimer {
   }
 
   /** Adds a part to the coming commit if that is due. Returns true if more parts follow. */
-  relog(store: Store, isDiskFull: boolean): boolean {
+  relog(store: Store, isSpaceWanted: boolean): boolean {
     const { meta, rows } = store
     const { log } = this.#partition
     if (meta.relog === undefined) {
-      const factor = growthFactor[isDiskFull ? 'onFullDisk' : 'usual']
+      const factor = growthFactor[isSpaceWanted ? 'onFullDisk' : 'usual']
       const isDue = log.sizeBytes > factor * rows.tree.root.length + slackBytes
       if (!isDue || log.logStartOffset < meta.completeFrom) return false
       meta.relog = { from: log.logEndOffset, key: '' }

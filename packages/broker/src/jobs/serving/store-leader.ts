@@ -25,8 +25,8 @@ import { Reclaimer } from './reclaimer.ts'
 import { schedulerTicks } from './store-rules.ts'
 
 export interface LeaderOptions {
-  /** Whether the broker refuses new jobs for lack of space. */
-  readonly isDiskFull: () => boolean
+  /** Whether the disk is too full for new jobs, but has room to log the rows again. */
+  readonly isSpaceWanted: () => boolean
   readonly clock: Clock
   readonly random: Random
   readonly log: Logger
@@ -138,7 +138,7 @@ export class StoreLeader {
     }
     const refusal = this.partition.diskRejection(appender)
     // The next step may be able to shorten the log.
-    if (appender === 'client' && this.#options.isDiskFull()) this.#options.wake()
+    if (appender === 'client' && this.#options.isSpaceWanted()) this.#options.wake()
     return refusal === undefined ? undefined : new KafkaError('KAFKA_STORAGE_ERROR', refusal)
   }
 
@@ -160,7 +160,7 @@ export class StoreLeader {
       const isDone = !upkeep(store) && !hasMore && isTakenIn
       for (const part of this.parts) part.beforeCommit()
       saveGroups(store)
-      const isRelogging = this.#reclaimer.relog(store, this.#options.isDiskFull())
+      const isRelogging = this.#reclaimer.relog(store, this.#options.isSpaceWanted())
       this.#commit()
       this.#isChanging = false
       if (!isDone || isRelogging) this.#options.wake()

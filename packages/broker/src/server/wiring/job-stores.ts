@@ -29,7 +29,7 @@ export function createJobStores(
     cacheBytes: Math.max(minCacheBytes, memory.limits.jobPages),
     hasReplicas: () => later.partitions.brokerEpoch >= 0,
     hasDiskSpace: () => disk.rejection('coordinator') === undefined,
-    isDiskFull: () => disk.isFull,
+    isSpaceWanted: () => disk.shouldRewrite,
     confirmNotFenced,
     onFailure,
   })

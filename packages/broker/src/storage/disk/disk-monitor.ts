@@ -7,6 +7,7 @@ import {
   type Appender,
   clientReserveBytes,
   DiskSpace,
+  leavesRoom,
   maxReserveShare,
   mebibytes,
   nextCheckMs,
@@ -48,6 +49,7 @@ export class DiskMonitor implements AsyncDisposable {
   #volumeBytes = -1
   #expansions = 0
   #clientReserveBytes = 0
+  #canRewrite = false
 
   constructor(options: DiskMonitorOptions) {
     this.#options = options
@@ -63,6 +65,11 @@ export class DiskMonitor implements AsyncDisposable {
   /** Whether client appends are rejected for lack of disk space. */
   get isFull(): boolean {
     return this.#space.isRefused('client')
+  }
+
+  /** Whether clients are refused, and `rewriteBytes` still fit. */
+  get shouldRewrite(): boolean {
+    return this.isFull && this.#canRewrite
   }
 
   /** Whether the write backlog is so large that produce and replication must pause. */
@@ -147,6 +154,7 @@ export class DiskMonitor implements AsyncDisposable {
     const reserveBytes = this.#reserveBytes
     const rewriteBytes = this.#options.rewriteBytes?.() ?? 0
     this.#clientReserveBytes = clientReserveBytes(reserveBytes, rewriteBytes)
+    this.#canRewrite = leavesRoom(this.#freeBytes, reserveBytes, rewriteBytes)
     const onDiskBytes = diskFreeBytes - unwritten
     if (!this.#space.update(this.#freeBytes, reserveBytes, onDiskBytes, rewriteBytes)) return
     const { refused } = this.#space

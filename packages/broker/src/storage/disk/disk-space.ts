@@ -82,6 +82,11 @@ export function clientReserveBytes(reserveBytes: number, rewriteBytes: number): 
   return Math.max(reserveBytes, reserveFractions.follower * reserveBytes + rewriteBytes)
 }
 
+/** Whether coordinators are still accepted after `bytes` more have been written. */
+export function leavesRoom(freeBytes: number, reserveBytes: number, bytes: number): boolean {
+  return freeBytes - bytes >= Math.max(minFreeBytes, reserveFractions.coordinator * reserveBytes)
+}
+
 export class DiskSpace {
   readonly #refused = new Set<Appender>()
 

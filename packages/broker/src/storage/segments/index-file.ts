@@ -64,7 +64,7 @@ export interface SavedLog extends RecordedState {
   readonly snapshot: LogSnapshot | undefined
 }
 
-/** Stops a running broker. Its next start rebuilds the index, so it can be started again at once. */
+/** Stops a running broker. Its next start rebuilds the index, so it can start again at once. */
 export class CorruptIndexError extends StorageError {}
 
 export class IndexFile {

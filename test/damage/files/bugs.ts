@@ -1,9 +1,9 @@
 // Deliberate bugs that only a damaged file reveals. The file fuzz must catch each.
 
-import { LmdbFile } from '../../packages/broker/src/storage/engine/lmdb-file.ts'
-import { TreePage } from '../../packages/broker/src/storage/engine/tree-page.ts'
-import type { Mutation } from '../simulation/mutations/mutation.ts'
-import { method } from '../simulation/mutations/patching.ts'
+import { LmdbFile } from '../../../packages/broker/src/storage/engine/lmdb-file.ts'
+import { TreePage } from '../../../packages/broker/src/storage/engine/tree-page.ts'
+import type { Mutation } from '../../simulation/mutations/mutation.ts'
+import { method } from '../../simulation/mutations/patching.ts'
 
 export const bugs: readonly Mutation[] = [
   {

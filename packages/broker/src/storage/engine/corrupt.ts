@@ -5,10 +5,10 @@ import { closeSync, openSync, readSync, rmSync, truncateSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Random } from '@klamm/base'
 import type { StorageEngine } from '@klamm/base/env'
-import { writeAt } from '../storage/disk/disk-files.ts'
-import { environmentNames } from '../storage/engine/data-directory.ts'
-import { pageHeader } from '../storage/engine/lmdb-header.ts'
-import { LmdbPages } from '../storage/engine/lmdb-pages.ts'
+import { writeAt } from '../disk/disk-files.ts'
+import { environmentNames } from './data-directory.ts'
+import { pageHeader } from './lmdb-header.ts'
+import { LmdbPages } from './lmdb-pages.ts'
 
 /** The names of the storage environments with each kind of data. */
 const namesOf = {

@@ -1,9 +1,9 @@
 // `npm run suite -- damage:files` damages small LMDB files in many ways; see file-fuzz.ts.
 
 import { Command, Option } from 'commander'
+import { parseCount } from '../options.ts'
 import { bugs } from './bugs.ts'
 import { fileKinds, fuzzFile } from './file-fuzz.ts'
-import { parseCount } from './options.ts'
 
 const { first, seeds, damages, bug } = new Command('damage:files')
   .description('damages small LMDB files, and reads and writes them with the storage engine')
