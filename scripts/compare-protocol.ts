@@ -108,6 +108,7 @@ const ownFields: ReadonlySet<string> = new Set([
   'ListTransactions.request.klammPartition',
   'ListTransactions.response.klammShards',
   'Produce.response.responses.partitionResponses.klammDropped',
+  'BrokerHeartbeat.request.klammIsFinishing',
   'BrokerHeartbeat.request.klammIsRoutine',
   'BrokerHeartbeat.request.klammWallMs',
   'DescribeCluster.response.klammNoController',

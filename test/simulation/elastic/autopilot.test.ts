@@ -50,13 +50,14 @@ async function sceneOf(configs: Record<string, string> = {}) {
     await until(() => fleet.brokers.filter(each => each.isServing).length === count)
   }
   await grow(1)
-  await wait(kafka.admin().createTopics({ topics: [{ topic: 'orders', numPartitions: 1 }] }))
+  const admin = kafka.admin()
+  await wait(admin.createTopics({ topics: [{ topic: 'orders', numPartitions: 1 }] }))
   const producer = kafka.producer()
   const send = (value: string) => wait(producer.send({ topic: 'orders', messages: [{ value }] }))
   const settle = () => until(() => new Checker(fleet).unsettled(3) === undefined)
   const replicas = () =>
     fleet.controller ? partitionsOf(fleet.controller.quorum)[0]?.replicas : []
-  return { world, fleet, until, wait, grow, send, settle, replicas }
+  return { world, fleet, until, wait, grow, send, settle, replicas, admin }
 }
 
 test('writes go on while a single replica is copied, at the throttled rate', async () => {
@@ -86,6 +87,50 @@ test('three brokers that stop at once hand everything over to three new ones', a
   expect(await send('second')).toMatchObject([{ offset: 1 }])
   await settle()
   expect(replicas()?.toSorted()).toEqual([4, 5, 6])
+})
+
+test('if all instances stop, the brokers serve until the last has finished its jobs', async () => {
+  const { world, fleet, wait, grow, send, settle } = await sceneOf()
+  await grow(3)
+  await settle()
+  for (const broker of fleet.brokers) broker.announceStop('alone')
+  await world.scheduler.runFor(100)
+  const idle = [1, 2].map(slot => fleet.stop(slot, 25_000))
+  await world.scheduler.runFor(10_000)
+  expect(fleet.brokers).toHaveLength(3)
+  expect(await send('the result')).toMatchObject([{ offset: 0 }])
+  const startMs = world.scheduler.nowMs
+  await wait(Promise.all([...idle, fleet.stop(3, 25_000)]))
+  expect(world.scheduler.nowMs - startMs).toBeLessThan(10_000)
+  expect([...fleet.instances.values()].flatMap(({ left }) => left ?? [])).toEqual([])
+})
+
+test('the last copy is no error, and is not waited for, if the other voters are dead', async () => {
+  const { world, fleet, wait, grow, settle, admin } = await sceneOf({
+    'klamm.autopilot.deploy.window.ms': '0',
+  })
+  await grow(3)
+  await settle()
+  const topic = { topic: 'single', numPartitions: 3, replicationFactor: 1 }
+  await wait(admin.createTopics({ topics: [topic] }))
+  await world.scheduler.runFor(1_000)
+  for (const slot of [1, 2]) fleet.crash(slot, 'power')
+  const startMs = world.scheduler.nowMs
+  await wait(fleet.stop(3, 25_000))
+  expect(fleet.instances.get(3)?.left).toBeUndefined()
+  expect(world.scheduler.nowMs - startMs).toBeLessThan(15_000)
+})
+
+test('a hand-over is due only while another broker goes on, and until it is done', async () => {
+  const { fleet, wait, grow, settle } = await sceneOf()
+  const told: boolean[] = []
+  fleet.brokers[0]?.onHandOverDue(isDue => told.push(isDue))
+  expect(told).toEqual([false])
+  await grow(3)
+  await settle()
+  expect(told).toEqual([false, true])
+  await wait(fleet.stop(1, 25_000))
+  expect(told).toEqual([false, true, false])
 })
 
 test('if all brokers leave at once, the last is refused and keeps working', async () => {

@@ -29,7 +29,8 @@ export const brokerHeartbeat = handler({
     const intent = brokerIntents[request.klammIntent] ?? 'stay'
     const { error, handOver, ...reply } = await controller.run((active, { nowMs }) => {
       const wallMs = request.klammWallMs || undefined
-      const { records, reply } = active.heartbeat({ ...request, wallMs, intent }, nowMs)
+      const heartbeat = { ...request, wallMs, intent, isFinishing: request.klammIsFinishing }
+      const { records, reply } = active.heartbeat(heartbeat, nowMs)
       const handOver = intent === 'stay' ? 'none' : active.handOver(request.brokerId)
       return { records, reply: { ...reply, handOver } }
     })

@@ -79,6 +79,7 @@ export class Registration implements AsyncDisposable {
   #doubtedMs = Number.NEGATIVE_INFINITY
   #wantsShutDown = false
   #intent: Intent = 'stay'
+  #isFinishing = false
   /** The controller's latest answer to `#intent`. */
   #handOver: HandOver | undefined
   readonly #unfenced = Promise.withResolvers<void>()
@@ -149,6 +150,13 @@ export class Registration implements AsyncDisposable {
   set intent(intent: Intent) {
     this.#intent = intent
     this.#handOver = undefined
+    this.#heartbeatDue.notify()
+  }
+
+  /** Whether the process is still finishing requests and jobs. Every heartbeat repeats it. */
+  setFinishing(isFinishing: boolean): void {
+    if (this.#isFinishing === isFinishing) return
+    this.#isFinishing = isFinishing
     this.#heartbeatDue.notify()
   }
 
@@ -236,6 +244,7 @@ export class Registration implements AsyncDisposable {
         cordonedLogDirs: hasDiskSpace() ? [] : request.logDirs,
         klammIntent: brokerIntents.indexOf(this.#intent),
         klammIsRoutine: this.#isRoutine,
+        klammIsFinishing: this.#isFinishing,
         klammWallMs: this.#options.wallMs?.() ?? 0,
       }
       const sentMs = clock.monotonicMs()

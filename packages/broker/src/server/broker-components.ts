@@ -43,6 +43,7 @@ import { BrokerActivity } from './broker-activity.ts'
 import type { BrokerListeners } from './broker-listeners.ts'
 import { type BrokerOptions, brokerTimes } from './broker-options.ts'
 import { forgottenBrokers } from './forgotten-brokers.ts'
+import { HandOverDuty } from './hand-over-duty.ts'
 import { createBackups, createTiers } from './wiring/backups.ts'
 import type { BrokerContext, WiringContext } from './wiring/context.ts'
 import {
@@ -114,6 +115,7 @@ export class BrokerComponents implements AsyncDisposable {
   readonly startHangingCheck: () => AsyncDisposable
   readonly startGate: StartGate
   readonly readiness: AutopilotReadiness
+  readonly handOverDuty: HandOverDuty
   readonly activity: BrokerActivity
   readonly schemaRegistry: RegistryService | undefined
   readonly topicsOnDemand: TopicsOnDemand
@@ -168,6 +170,7 @@ export class BrokerComponents implements AsyncDisposable {
     this.startGate = createStartGate(context)
     this.#pendingMetadata = createPendingMetadata(context)
     this.readiness = new AutopilotReadiness(options.brokerId, this.partitions)
+    this.handOverDuty = new HandOverDuty(options.brokerId, this.partitions)
     const publishers = [
       ...(broker.guardedClock === undefined ? [] : [broker.guardedClock]),
       ...replication.publishers,
@@ -198,8 +201,9 @@ export class BrokerComponents implements AsyncDisposable {
 
   /** These see a change after the partitions and coordinators, and let waiting requests go on. */
   get #lastPublishers(): readonly MetadataPublisher[] {
-    const { listeners, uncleanElections, readiness, startGate } = this
-    return [listeners.quotas, uncleanElections, readiness, startGate, this.#pendingMetadata]
+    const { listeners, uncleanElections, readiness, handOverDuty, startGate } = this
+    const observers = [listeners.quotas, uncleanElections, readiness, handOverDuty]
+    return [...observers, startGate, this.#pendingMetadata]
   }
 
   /** Tells the components when a replica comes or goes, and when its leadership changes. */

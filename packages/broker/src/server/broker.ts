@@ -33,6 +33,7 @@ import {
   type LeftBehind,
   leave,
   leftByLastBroker,
+  leftByUnregistered,
 } from './departure.ts'
 import { type GuardedClock, guardedClockOf } from './guarded-clock.ts'
 import { leasedBroker } from './leased-broker.ts'
@@ -289,6 +290,7 @@ export class Broker implements AsyncDisposable {
     if (this.#isLeaving) throw new Error(`broker ${this.brokerId} is already leaving`)
     this.#isLeaving = true
     this.#hasFailedToLeave = true
+    this.#registration?.setFinishing(false)
     try {
       await leave(this.#departure(), signal)
       this.#hasFailedToLeave = false
@@ -299,11 +301,18 @@ export class Broker implements AsyncDisposable {
 
   /**
    * Says that `stop` will follow. If the broker stops `alone`, the autopilot begins the hand-over,
-   * while the broker still serves. If `all` stop, the exits of the others are no news.
+   * while the broker still serves; should the others stop too, they wait for this one's `stop`.
+   * If `all` stop, the exits of the others are no news.
    */
   announceStop(how: 'alone' | 'all'): void {
     if (how === 'all') this.#components.quorum.controller.expectExits()
-    else if (this.#brokerEpoch() >= 0) announceStop(this.#departure())
+    else if (this.#brokerEpoch() >= 0 && !this.#isStopping && announceStop(this.#departure()))
+      this.#registration?.setFinishing(true)
+  }
+
+  /** Calls `tell` whenever it changes whether ending without a hand-over may leave data behind. */
+  onHandOverDue(tell: (isDue: boolean) => void): void {
+    this.#components.handOverDuty.watch(tell, this.quorum.image)
   }
 
   /**
@@ -317,11 +326,15 @@ export class Broker implements AsyncDisposable {
     // because exiting is the fastest way for the other brokers to detect the failure.
     const mayHandOver = this.#brokerEpoch() >= 0 && !this.#hasFailed
     this.#isStopping = true
+    this.#registration?.setFinishing(false)
     // With a lease, the last point has been made already, or must not be.
     const isLast = this.#components.backups?.isAlone === true && this.#options.lease === undefined
     if (mayHandOver && isLast) await this.#makeLastPoint()
     if (handOverMs === 0) this.announceStop('all')
-    const left = handOverMs > 0 && mayHandOver ? await this.#handOver(handOverMs) : undefined
+    let left: LeftBehind | undefined
+    if (handOverMs > 0 && mayHandOver) left = await this.#handOver(handOverMs)
+    else if (handOverMs > 0 && !this.#hasFailed && this.quorum.controllerId !== -1)
+      left = this.#logged(leftByUnregistered(this.#departure()))
     if (!this.#hasFailed) this.#components.stores.closeCleanly(this.#brokerEpoch())
     await this.#shutDownOnce()
     return left
@@ -375,7 +388,7 @@ export class Broker implements AsyncDisposable {
   }
 
   async #handOver(timeoutMs: number): Promise<LeftBehind | undefined> {
-    const { clock, log } = this.#env
+    const { clock } = this.#env
     const endMs = clock.monotonicMs() + timeoutMs
     const keptMs = Math.min(timeoutMs * transfer.share, transfer.keptMs)
     const departure = this.#departure()
@@ -383,12 +396,15 @@ export class Broker implements AsyncDisposable {
     const left =
       (await handOver(departure, timeoutMs - keptMs, leaderlessMs)) ??
       (this.#hasFailedToLeave && !isBackedUp ? leftByLastBroker(departure) : undefined)
-    if (left !== undefined) {
-      const message = `the broker stops with ${left.problem}`
-      log.error(`${message}: keep its data directory, and start an instance on it again`)
-    }
+    if (this.#logged(left) === undefined) this.#components.handOverDuty.fulfilled()
     const leftMs = Math.min(transfer.mostMs, endMs - clock.monotonicMs())
     await this.#transferLeadership(Math.max(1, leftMs))
+    return left
+  }
+
+  #logged(left: LeftBehind | undefined): LeftBehind | undefined {
+    const advice = 'keep its data directory, and start an instance on it again'
+    if (left !== undefined) this.#env.log.error(`the broker stops with ${left.problem}: ${advice}`)
     return left
   }
 

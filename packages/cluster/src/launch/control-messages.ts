@@ -77,6 +77,8 @@ export type FromNode =
   | { readonly kind: 'ids'; readonly ids: HostIds }
   /** The port of its schema registry. Sent before `ready`. */
   | { readonly kind: 'registryPort'; readonly port: number }
+  /** See `Broker.onHandOverDue`. */
+  | { readonly kind: 'handOverDue'; readonly isDue: boolean }
   /**
    * One line of log output. `unread` counts the characters that the parent has not read yet. The
    * counter is in shared memory, so it is present only if the broker runs in a thread.

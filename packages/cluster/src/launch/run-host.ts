@@ -16,6 +16,7 @@ async function open(parent: NodeParent, settings: BrokerSettings): Promise<Serve
   const broker = await HostBroker.start(settings, { log, mode: 'worker' })
   broker.onIds(ids => parent.post({ kind: 'ids', ids }))
   broker.onRegistryPort(port => parent.post({ kind: 'registryPort', port }))
+  broker.onHandOverDue(isDue => parent.post({ kind: 'handOverDue', isDue }))
   const leaving = new AbortController()
   const leave = (): Promise<void> =>
     broker.leave(leaving.signal).then(

@@ -22,6 +22,8 @@ export interface HostEvents {
   readonly onLog: (line: string) => void
   readonly onIds: (ids: HostIds) => void
   readonly onRegistryPort: (port: number) => void
+  /** See `Broker.onHandOverDue`. */
+  readonly onHandOverDue: (isDue: boolean) => void
   /** Called once if the broker crashes, after it has released its ports and its directory. */
   readonly onFailure: (error: Error) => void
 }
@@ -74,6 +76,7 @@ async function inThread(host: BrokerSettings, events: HostEvents): Promise<HostH
   worker.on('message', (message: FromNode) => {
     if (message.kind === 'ids') events.onIds(message.ids)
     if (message.kind === 'registryPort') events.onRegistryPort(message.port)
+    if (message.kind === 'handOverDue') events.onHandOverDue(message.isDue)
     if (message.kind !== 'state') return
     asked?.resolve(message.state)
     asked = undefined
@@ -137,6 +140,7 @@ async function inline(settings: BrokerSettings, events: HostEvents): Promise<Hos
   const broker = await HostBroker.start(settings, { log })
   broker.onIds(events.onIds)
   broker.onRegistryPort(events.onRegistryPort)
+  broker.onHandOverDue(events.onHandOverDue)
   const stop = (ms: number): Promise<LeftBehind | undefined> =>
     waitForEnd(broker.stop(ms), ms + flushLimitMs, log)
   void broker.failure.then(async error => {

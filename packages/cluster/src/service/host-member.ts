@@ -56,8 +56,6 @@ export class HostMember implements Member {
   #vacancy = 'it is starting'
   #following: Promise<void> | undefined
   #closingSinceMs: number | undefined
-  /** Whether another process of the host goes on after this one has stopped the broker. */
-  #isTakenOver = false
 
   private constructor(options: HostOptions) {
     const { settings } = options
@@ -141,8 +139,7 @@ export class HostMember implements Member {
     } finally {
       left = await this.#release(options)
     }
-    // The process that takes the broker over has its data directory.
-    return this.#isTakenOver ? undefined : left
+    return left
   }
 
   async #prepareStop(options: StopOptions): Promise<void> {
@@ -159,9 +156,8 @@ export class HostMember implements Member {
     }
     using drain = new Deadline(nodeClock, timeoutMs ?? defaultDrainMs, 'draining', signal)
     await owned.server.drain(this.#closingSinceMs ?? 0, drain.signal)
-    this.#isTakenOver = owned.server.isNeeded
     owned.broker.announceStop()
-    if (leave && this.#isTakenOver)
+    if (leave && owned.server.isNeeded)
       log.info('the broker does not leave yet: another process of this host takes it over')
     else if (leave) {
       using limit = new Deadline(nodeClock, timeoutMs ?? defaultLeaveMs, 'leaving', signal)
@@ -297,7 +293,10 @@ export class HostMember implements Member {
     await using _server = server
     using _lock = lock
     try {
-      return await broker.stop(options)
+      const left = await broker.stop(options)
+      // A process that takes the broker over has its data directory. Ask only now, because that
+      // process may have begun to close during the hand-over.
+      return server.isNeeded ? undefined : left
     } finally {
       server.withdraw()
     }

@@ -58,6 +58,8 @@ export class OwnBroker implements BrokerView {
   /** The first launch in this process. Never rejects. */
   #opened: Promise<unknown> = Promise.resolve()
   #lastFailure: Error | undefined
+  /** The broker's last word, which outlasts its crash; see `Broker.onHandOverDue`. */
+  #isHandOverDue = false
 
   constructor(options: OwnBrokerOptions) {
     const { settings, inherited, onLog, onLost } = options
@@ -167,7 +169,11 @@ export class OwnBroker implements BrokerView {
         : handOverUntilMs - nodeClock.monotonicMs()
     const left = await this.#host?.stop(Math.max(1, leftMs))
     this.#host = undefined
-    return left
+    if (left !== undefined || !this.#isHandOverDue) return left
+    const problem = 'data that the others may lack, because it could not hand over'
+    const advice = 'keep its data directory, and start an instance on it again'
+    this.#options.log.error(`the broker stops with ${problem}: ${advice}`)
+    return { problem, hasSurvivors: true }
   }
 
   async #launch(): Promise<void> {
@@ -190,6 +196,9 @@ export class OwnBroker implements BrokerView {
       onLog,
       onIds: ids => this.#update({ ids }),
       onRegistryPort: port => this.#registryIsAt(settings, port),
+      onHandOverDue: isDue => {
+        this.#isHandOverDue = isDue
+      },
       onFailure: error => this.#crashed(error),
     })
     this.#host = host

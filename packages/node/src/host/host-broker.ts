@@ -119,6 +119,12 @@ export class HostBroker {
     this.#opened.then(tellPort, tellPort)
   }
 
+  /** See `Broker.onHandOverDue`. */
+  onHandOverDue(tell: (isDue: boolean) => void): void {
+    const watch = (): void => this.#broker?.onHandOverDue(tell)
+    this.#opened.then(watch, watch)
+  }
+
   /** Resolves on a fatal error. The caller must then stop the broker. */
   get failure(): Promise<Error> {
     return this.#failure.promise

@@ -18,6 +18,7 @@ requestGoldens(
     cordonedLogDirs: [],
     klammIntent: 0,
     klammIsRoutine: false,
+    klammIsFinishing: false,
     klammWallMs: 0,
   },
   {

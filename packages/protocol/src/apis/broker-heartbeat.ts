@@ -49,6 +49,8 @@ export const BrokerHeartbeat = apiSchema({
     klammIntent: int8({ tag: 10_000 }),
     /** Klamm only: the broker concludes nothing from the response, which may therefore be stale. */
     klammIsRoutine: bool({ tag: 10_001 }),
+    /** Klamm only: the broker will stop, but its process is still finishing requests and jobs. */
+    klammIsFinishing: bool({ tag: 10_002 }),
     /** Klamm only: the broker's wall clock, in ms since the epoch; 0 if not to be compared. */
     klammWallMs: int64({ tag: 10_010 }),
   },

@@ -123,6 +123,7 @@ export class Autopilot {
       repair: work,
       storing: new Set([...image.topics.holders, ...data.ids]),
       stopping: roles.stopping,
+      finishing: [...members.keys()].filter(id => heartbeats.isFinishing(id)),
       voterIds,
       wantedVoterIds: wanted,
       isQuorumChanging: quorum.configurationIndex > quorum.commitIndex,

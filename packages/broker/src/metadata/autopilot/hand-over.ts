@@ -11,6 +11,8 @@ export interface HandOverFacts {
   readonly storing: ReadonlySet<number>
   /** See `Roles.stopping`. */
   readonly stopping: readonly number[]
+  /** The brokers whose processes are still finishing requests and jobs before they stop. */
+  readonly finishing: readonly number[]
   readonly voterIds: readonly number[]
   readonly wantedVoterIds: readonly number[]
   /** Whether a change of voters is not committed yet. */
@@ -27,6 +29,9 @@ export function handOverOf(facts: HandOverFacts, { id, intent }: Member): HandOv
   if (facts.isQuorumChanging || (votes && !wantedVoterIds.includes(id))) return 'waiting'
   if (intent === 'leave') return votes || storing.has(id) ? 'waiting' : 'done'
   if (votes && !facts.areVotersSettled) return 'waiting'
+  // If all brokers stop, none takes over, so running jobs need these to record their results.
+  const isInUse = facts.finishing.some(each => members.get(each)?.isActive)
+  if (isInUse && (votes || storing.has(id)) && ![...members.values()].some(stays)) return 'waiting'
   if (!repair.lastCopies.has(id)) return 'done'
   // The last copy may stay behind only if the whole cluster stops (PILOT-7). A broker that has just
   // fallen silent or crashed may be about to return.

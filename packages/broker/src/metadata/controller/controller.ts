@@ -246,6 +246,7 @@ export class Controller {
       this.#heartbeats.touch(brokerId, brokerEpoch, currentMetadataOffset, nowMs)
       this.#heartbeats.cordoned(brokerId, (cordonedLogDirs ?? []).length > 0, nowMs)
       this.#heartbeats.intends(brokerId, request.intent ?? 'stay', request.wantShutDown)
+      this.#heartbeats.finishing(brokerId, request.isFinishing === true)
     }
     const state = this.#state()
     const { records, reply } = heartbeat(state, request, nowMs)

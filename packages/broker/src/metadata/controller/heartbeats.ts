@@ -29,6 +29,8 @@ interface Session {
   intent: Intent | undefined
   /** The autopilot's answer to `intent`. */
   handOver: HandOver
+  /** See `HeartbeatRequest.isFinishing`. */
+  isFinishing: boolean
   /** Whether the broker's process has exited or is about to. */
   hasEnded: boolean
 }
@@ -71,6 +73,7 @@ export class BrokerHeartbeats {
       isCordonApplied: false,
       intent: undefined,
       handOver: 'waiting',
+      isFinishing: false,
       hasEnded: false,
     })
   }
@@ -89,6 +92,17 @@ export class BrokerHeartbeats {
 
   intent(brokerId: number): Intent | undefined {
     return this.#sessions.get(brokerId)?.intent
+  }
+
+  finishing(brokerId: number, isFinishing: boolean): void {
+    const session = this.#sessions.get(brokerId)
+    if (session === undefined || session.isFinishing === isFinishing) return
+    session.isFinishing = isFinishing
+    this.#version += 1
+  }
+
+  isFinishing(brokerId: number): boolean {
+    return this.#sessions.get(brokerId)?.isFinishing === true
   }
 
   answer(brokerId: number, handOver: HandOver): void {

@@ -284,6 +284,8 @@ export interface HeartbeatRequest {
   readonly wallMs?: number | undefined
   /** Default: `stay`. */
   readonly intent?: Intent | undefined
+  /** Whether the broker's process is still finishing requests and jobs before it stops. */
+  readonly isFinishing?: boolean | undefined
 }
 
 export interface HeartbeatReply {

@@ -1,0 +1,48 @@
+// The exit code after `close`, when the broker gives no verdict or shares its host.
+
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { HostBroker } from '@klamm/node/host/host-broker'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { OwnerServer } from './sharing/owner-server.ts'
+import { startBroker } from './start-broker.ts'
+
+async function exitCodeOfClose() {
+  const dataDirectory = mkdtempSync(join(tmpdir(), 'klamm-exit-code-'))
+  const before = process.exitCode
+  onTestFinished(() => {
+    process.exitCode = before
+    rmSync(dataDirectory, { recursive: true })
+  })
+  process.exitCode = 0
+  const broker = await startBroker({ dataDirectory, mode: 'inline', logLevel: 'silent', env: {} })
+  await broker.close()
+  return process.exitCode
+}
+
+test('a cluster of one closes with 0', async () => {
+  expect(await exitCodeOfClose()).toBe(0)
+})
+
+test('a hand-over that was due and did not happen sets 1', async () => {
+  using _ = vi.spyOn(HostBroker.prototype, 'onHandOverDue').mockImplementation(tell => tell(true))
+  expect(await exitCodeOfClose()).toBe(1)
+})
+
+test.each([
+  ['goes on', true, 0],
+  ['begins to close during the hand-over', false, 1],
+])('data left behind, while another process of the host %s', async (_, goesOn, code) => {
+  using isNeeded = vi.spyOn(OwnerServer.prototype, 'isNeeded', 'get').mockReturnValue(true)
+  const { stop } = HostBroker.prototype
+  using _stop = vi.spyOn(HostBroker.prototype, 'stop').mockImplementation(async function (
+    this: HostBroker,
+    ms,
+  ) {
+    await stop.call(this, ms)
+    isNeeded.mockReturnValue(goesOn)
+    return { problem: 'the last copy', hasSurvivors: true }
+  })
+  expect(await exitCodeOfClose()).toBe(code)
+})
