@@ -1,5 +1,6 @@
 // The public types of flows and durable steps. Durations are in ms.
 
+import type { AsJson, DataOf, NameIfChanged, ResultOf } from './inferred-types.ts'
 import type { AddedJob, BackoffOptions, JobOptions } from './types.ts'
 
 /**
@@ -85,8 +86,16 @@ export interface Steps {
    * Calls `work` and stores its result as JSON, or its error. Later runs of the handler get that
    * without a call. A retry of the job repeats a failed step unless another step has begun since.
    */
+  run<T>(name: NameIfChanged<T>, work: () => T | PromiseLike<T>): Promise<AsJson<T>>
+  /** For a value that JSON does not change. */
   run<T>(name: string, work: () => T | PromiseLike<T>): Promise<T>
   /** Gives the step attempts or a timeout of its own. */
+  run<T>(
+    name: NameIfChanged<T>,
+    work: (context: StepContext) => T | PromiseLike<T>,
+    options: StepOptions,
+  ): Promise<AsJson<T>>
+  /** For a value that JSON does not change. */
   run<T>(
     name: string,
     work: (context: StepContext) => T | PromiseLike<T>,
@@ -109,10 +118,10 @@ export interface Steps {
    * Adds one job to a queue, and resolves with its result. Rejects with ERR_JOB_FAILED if that job
    * becomes a dead letter or is cancelled.
    */
-  invoke<T = unknown>(
+  invoke<T = unknown, Q extends QueueReference = QueueReference>(
     name: string,
-    queue: QueueReference,
-    data?: unknown,
+    queue: Q,
+    data?: DataOf<Q>,
     options?: InvokeOptions,
-  ): Promise<T>
+  ): Promise<unknown extends ResultOf<Q> ? T : ResultOf<Q>>
 }
