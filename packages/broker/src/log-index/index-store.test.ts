@@ -8,6 +8,27 @@ import { pack } from '../schedule/core/packed.ts'
 import { openLmdbEngine } from '../storage/engine/lmdb-engine.ts'
 import { IndexStore, scheduleFormat } from './index-store.ts'
 
+test('a shutdown abandons the check of a large file, and the write that waits for it', async () => {
+  const directory = mkdtempSync(join(tmpdir(), 'klamm-schedule-'))
+  onTestFinished(() => rmSync(directory, { recursive: true }))
+  const rows = new Map(Array.from({ length: 1_500 }, (_, i) => [`${i}`, 'x'.repeat(1_000)]))
+  for (const run of ['fill', 'abandon', 'close', 'read']) {
+    const engine = openLmdbEngine({ directory, durability: 'fsync' })
+    const store = new IndexStore(engine, scheduleFormat)
+    const table = store.table('log')
+    if (run === 'fill') await store.commit(new Map([[table, rows]]))
+    else if (run !== 'read') {
+      const waiting = store.commit(new Map([[table, new Map([['0', 'changed']])]]))
+      const rejected = expect(waiting).rejects.toMatchObject({ code: 'closed' })
+      if (run === 'abandon') store.abandonCheck()
+      else await store[Symbol.asyncDispose]()
+      await rejected
+    }
+    if (run !== 'close') expect(table.get('0')).toBe(rows.get('0'))
+    await engine.close()
+  }
+})
+
 test('a table survives a restart, and a truncated file is reported and replaced', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'klamm-schedule-'))
   onTestFinished(() => rmSync(directory, { recursive: true }))

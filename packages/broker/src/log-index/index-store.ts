@@ -157,6 +157,11 @@ export class IndexStore<Value = string> implements AsyncDisposable {
     await this.#environment.commit(puts)
   }
 
+  /** Makes a `commit` reject with StorageError `closed` if it waits for the check of the file. */
+  abandonCheck(): void {
+    this.#environment?.abandonCheck?.()
+  }
+
   async [Symbol.asyncDispose](): Promise<void> {
     await this.#environment?.close()
   }

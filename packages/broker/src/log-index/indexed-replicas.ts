@@ -167,6 +167,7 @@ export class IndexedReplicas<Replica extends { readonly partition: Partition }, 
   async [Symbol.asyncDispose](): Promise<void> {
     this.closeAll()
     this.dueTimes.stop()
+    this.#store.abandonCheck()
     await this.scope[Symbol.asyncDispose]()
     await this.#store[Symbol.asyncDispose]()
   }
@@ -230,7 +231,8 @@ export class IndexedReplicas<Replica extends { readonly partition: Partition }, 
       }
       if (changed.size > 0 || this.#store.needsCommit) await this.#store.commit(changed)
     } catch (error) {
-      this.handleError(error)
+      const isClosed = error instanceof StorageError && error.code === 'closed'
+      if (!isClosed || !this.scope.signal.aborted) this.handleError(error)
       return
     }
     for (const replica of replicas) this.#kind.indexOf(replica).stored()

@@ -6,28 +6,30 @@ import { dirname, join } from 'node:path'
 import { type EnvironmentOptions, type Logger, StorageError } from '@klamm/base/env'
 import { syncFile } from '../disk/disk-files.ts'
 import type { DiskThreads } from './disk-threads.ts'
-import { writeDatabase } from './lmdb-environment.ts'
+import { type BackgroundCheck, writeDatabase } from './lmdb-environment.ts'
 import type { LmdbFile } from './lmdb-file.ts'
 
 /** Up to this size, checking a file takes less time than starting a thread for it. */
 const maxSmallBytes = 1024 * 1024
 
-/** Throws StorageError `corrupt`. Returns a promise if the check goes on in the background. */
+/** Throws StorageError `corrupt`. Returns the check if it goes on in the background. */
 export function checkExisting(
   file: LmdbFile,
   { appendOnly, isDerived }: EnvironmentOptions,
   disk: DiskThreads,
   log: Logger,
-): Promise<void> | undefined {
+): BackgroundCheck | undefined {
   file.checkHeader()
   // Reads check their own pages, and `checkEnd` precedes the first append.
   if (appendOnly === true) return undefined
   if (isDerived === true && statSync(file.path).size > maxSmallBytes) {
     file.checkFreeList()
-    return disk.check(file.path).then(hasRun => {
-      if (hasRun || file.checkAll()) return
+    const abandoned = new AbortController()
+    const done = disk.check(file.path, abandoned.signal).then(hasRun => {
+      if (hasRun || abandoned.signal.aborted || file.checkAll()) return
       throw new StorageError('corrupt', `${file.name} has a corrupt free list`)
     })
+    return { done, abandon: () => abandoned.abort() }
   }
   // The other stores are small, or are read whole at every start.
   if (file.checkAll()) return undefined

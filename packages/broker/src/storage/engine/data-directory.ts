@@ -8,6 +8,7 @@
 //   <directory>/<name>/data.mdb    one environment
 //   <directory>/<name>/born        marks the environment as durably created; see `syncNew`
 //   <directory>/<name>/journal-*   its latest small commits; see journal-records.ts
+//   <directory>/<name>/*.lost-tail its last writes are damaged; see lost-tail.ts
 //   <directory>/.dropped-<name>-1  an environment that is being removed
 //   <directory>/.spare-1           files to reuse for a new environment; see SpareFiles
 //   <directory>/.damaged/<name>    an environment that was replaced; see damaged-files.ts
@@ -33,6 +34,7 @@ import { changeFiles } from './file-steps.ts'
 import { replayJournals } from './journal-replay.ts'
 import { corruptionReasonOf, usedBytesOf } from './lmdb-file.ts'
 import { LmdbPages } from './lmdb-pages.ts'
+import { hasLostTail } from './lost-tail.ts'
 import { warnOfNetworkFileSystem } from './network-file-system.ts'
 import { hasTornTail, salvage, unflushedAmong } from './salvage.ts'
 import { createdMarkerFile, SpareFiles, spareFile } from './spare-files.ts'
@@ -127,7 +129,8 @@ export class DataDirectory {
     if (marker === undefined) return
     if (marker.bootId === this.#bootId && this.#flushPageCache(marker.flushed)) return
     try {
-      salvage(this.path, this.names(), marker.flushed, log)
+      const bootId = this.#hasWriteFailed ? undefined : marker.bootId
+      salvage(this.path, this.names(), { ...marker, bootId }, log)
     } catch (error) {
       throw new StorageError(
         'io',
@@ -317,7 +320,7 @@ export class DataDirectory {
       await this.#disk.change(['rename', join(this.path, name), renamed], ['sync', this.path])
       // If the files cannot be kept, for any reason, delete them.
       let kept: Promise<boolean> | undefined
-      if (kind === 'damaged') kept = this.#damaged.keep(renamed, name)
+      if (kind === 'damaged' || hasLostTail(renamed, name)) kept = this.#damaged.keep(renamed, name)
       else if (kind === 'reusable' && this.#keepsSpares) kept = this.#spares.keep(renamed)
       if ((await kept?.catch(() => false)) !== true) await this.#disk.remove(renamed)
     }

@@ -1,7 +1,7 @@
 // The tasks of a disk thread, and how it runs them. Every module that this one imports is loaded in
 // each such thread.
 
-import { closeSync, openSync, statSync } from 'node:fs'
+import { statSync } from 'node:fs'
 import { join } from 'node:path'
 import type { TaskReply } from '@klamm/base/node'
 import type { MailboxTask } from '@klamm/base/task-mailbox'
@@ -9,6 +9,7 @@ import { writeAt } from '../disk/disk-files.ts'
 import { applyCommits } from './encoded-commit.ts'
 import { changeFiles, type FileStep } from './file-steps.ts'
 import { close, type Database, type DatabaseSettings, flush, open } from './lmdb-database.ts'
+import { ReadableFile } from './readable-file.ts'
 import { checkFreeList, checkTree } from './tree-check.ts'
 
 /** An LMDB environment that the event loop has open. */
@@ -19,7 +20,8 @@ export interface SharedFile extends DatabaseSettings {
 export type DiskTask =
   | { readonly kind: 'write'; readonly file: SharedFile; readonly commits: readonly Uint8Array[] }
   | { readonly kind: 'flush'; readonly file: SharedFile }
-  | { readonly kind: 'check'; readonly path: string }
+  /** `abandoned` is shared memory, in which a 1 ends the check. */
+  | { readonly kind: 'check'; readonly path: string; readonly abandoned: Int32Array }
   | { readonly kind: 'close'; readonly path: string }
   | { readonly kind: 'files'; readonly steps: readonly FileStep[] }
 
@@ -37,7 +39,7 @@ const databases = new Map<string, Database>()
 export function runTask(task: DiskTask): TaskReply {
   try {
     if (task.kind === 'files') changeFiles(task.steps)
-    else if (task.kind === 'check') return check(task.path)
+    else if (task.kind === 'check') return check(task.path, task.abandoned)
     else if (task.kind === 'close') {
       const database = databases.get(task.path)
       databases.delete(task.path)
@@ -54,19 +56,16 @@ export function runTask(task: DiskTask): TaskReply {
   }
 }
 
-function check(path: string): TaskReply {
-  let descriptor: number
+function check(path: string, abandoned: Int32Array): TaskReply {
+  using stack = new DisposableStack()
+  let file: ReadableFile
   try {
-    descriptor = openSync(path, 'r')
+    file = stack.use(new ReadableFile(path))
   } catch (error) {
     return { declined: String(error) }
   }
-  try {
-    checkTree(descriptor, checkFreeList(descriptor))
-    return null
-  } finally {
-    closeSync(descriptor)
-  }
+  checkTree(file, checkFreeList(file), () => Atomics.load(abandoned, 0) === 1)
+  return null
 }
 
 /** The numbers are a file descriptor, a position, and 1 if the write is to be flushed. */

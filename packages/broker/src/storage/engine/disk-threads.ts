@@ -54,9 +54,11 @@ export class DiskThreads implements Disposable {
     return this.#run({ kind: 'flush', file }, { resource: file.path, isLong })
   }
 
-  /** Checks all pages of a data file. Resolves to false if no thread can. */
-  async check(path: string): Promise<boolean> {
-    return (await threads.run({ kind: 'check', path }, { isLong: true })) === undefined
+  /** Checks all pages of a data file, or until `signal` aborts. Resolves to false if no thread can. */
+  async check(path: string, signal: AbortSignal): Promise<boolean> {
+    const abandoned = new Int32Array(new SharedArrayBuffer(4))
+    signal.addEventListener('abort', () => Atomics.store(abandoned, 0, 1))
+    return (await threads.run({ kind: 'check', path, abandoned }, { isLong: true })) === undefined
   }
 
   /** Writes up to 64 KiB to an open file, and flushes it if `flushes` is set. */

@@ -7,11 +7,12 @@
 // damaged one, and takes no user's data for a record. Records have no sequence number: their keys
 // ascend, so the keys give their order and show which of them LMDB has already.
 
-import { readdirSync, readFileSync } from 'node:fs'
+import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { totalBytes } from '@klamm/base'
 import type { Put } from '@klamm/base/env'
 import { crc32c } from '@klamm/protocol'
+import { ReadableFile, unlessDamaged } from './readable-file.ts'
 
 export interface JournalPut {
   readonly key: Uint8Array
@@ -20,6 +21,7 @@ export interface JournalPut {
 
 const [crcAt, sizeAt, headerBytes] = [4, 8, 12]
 const putHeaderBytes = 5
+const blockBytes = 4_096
 
 export function journalName(marker: number): string {
   return `journal-${marker.toString(16).padStart(8, '0')}`
@@ -35,37 +37,64 @@ export interface StoredJournals {
   readonly paths: readonly string[]
   /** The intact records, in the order of their keys. Some may be in LMDB already. */
   readonly records: readonly JournalPut[][]
+  /** Set if a bad block is where the next record would be. */
+  readonly mayLackRecords: boolean
 }
 
 /** Reads the journals in the directory of an LMDB environment. Undefined if there are none. */
 export function readJournals(directory: string): StoredJournals | undefined {
   const paths = journalsIn(directory)
-  const records = paths.flatMap(path => [...recordsIn(path)])
+  const journals = paths.map(readJournal)
+  const records = journals.flatMap(journal => journal.records)
   records.sort((a, b) => Buffer.compare(firstKey(a), firstKey(b)))
-  return paths.length === 0 ? undefined : { paths, records }
+  const mayLackRecords = journals.some(journal => journal.mayLackRecords)
+  return paths.length === 0 ? undefined : { paths, records, mayLackRecords }
 }
 
 export function firstKey(record: readonly JournalPut[]): Uint8Array {
   return (record[0] as JournalPut).key
 }
 
-function* recordsIn(path: string): Generator<JournalPut[]> {
-  const file = readFileSync(path)
+function readJournal(path: string): Omit<StoredJournals, 'paths'> {
+  const { bytes, badBlocks } = readBlocks(path)
   const marker = Buffer.from(path.slice(-8), 'hex')
-  for (let at = file.indexOf(marker); at >= 0 && at + headerBytes <= file.length; ) {
-    const end = at + headerBytes + file.readUInt32BE(at + sizeAt)
+  const records: JournalPut[][] = []
+  // The latest records follow each other from the start of the file, up to here.
+  let next = 0
+  for (let at = bytes.indexOf(marker); at >= 0 && at + headerBytes <= bytes.length; ) {
+    const end = endOfRecord(bytes, at)
     const isIntact =
-      end <= file.length &&
-      crc32c(file.subarray(at + sizeAt, end)) === file.readUInt32BE(at + crcAt)
+      end <= bytes.length &&
+      crc32c(bytes.subarray(at + sizeAt, end)) === bytes.readUInt32BE(at + crcAt)
     if (isIntact) {
       const puts: JournalPut[] = []
-      for (let next = at + headerBytes; next < end; next = endOfPut(file, next)) {
-        puts.push(putAt(file, next))
+      for (let put = at + headerBytes; put < end; put = endOfPut(bytes, put)) {
+        puts.push(putAt(bytes, put))
       }
-      yield puts
+      records.push(puts)
+      if (at === next) next = end
     }
-    at = file.indexOf(marker, isIntact ? end : at + 1)
+    at = bytes.indexOf(marker, isIntact ? end : at + 1)
   }
+  const hasHeader = next + headerBytes <= bytes.length && bytes.indexOf(marker, next) === next
+  const end = hasHeader ? endOfRecord(bytes, next) : next + headerBytes
+  return { records, mayLackRecords: badBlocks.some(at => at < end && at + blockBytes > next) }
+}
+
+/** A bad block reads as zeros. `badBlocks` has the position of each. */
+function readBlocks(path: string): { readonly bytes: Buffer; readonly badBlocks: number[] } {
+  using file = new ReadableFile(path)
+  const bytes = Buffer.alloc(file.size)
+  const badBlocks: number[] = []
+  for (let at = 0; at < bytes.length; at += blockBytes) {
+    const block = bytes.subarray(at, at + blockBytes)
+    if (unlessDamaged(() => file.read(at, block)) === undefined) badBlocks.push(at)
+  }
+  return { bytes, badBlocks }
+}
+
+function endOfRecord(bytes: Buffer, at: number): number {
+  return at + headerBytes + bytes.readUInt32BE(at + sizeAt)
 }
 
 function endOfPut(bytes: Buffer, at: number): number {

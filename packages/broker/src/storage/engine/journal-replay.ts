@@ -16,6 +16,7 @@ import { hasRoomToApply } from './journals.ts'
 import { close, transact } from './lmdb-database.ts'
 import { openDatabase } from './lmdb-environment.ts'
 import { LmdbFile } from './lmdb-file.ts'
+import { markLostTail } from './lost-tail.ts'
 
 /**
  * Everything in the journals of this LMDB environment is durable afterwards. If they cannot be
@@ -25,6 +26,7 @@ export function replayJournals(directory: string, name: string, log: Logger): vo
   const path = join(directory, name)
   const journals = readJournals(path)
   if (journals === undefined) return
+  if (journals.mayLackRecords) markLostTail(path, name)
   // What a killed process has written may be readable, but not durable.
   for (const file of [join(path, 'data.mdb'), ...journals.paths, path]) syncFile(file)
   try {

@@ -11,9 +11,11 @@ import { afterEach, describe, expect, test, vi } from 'vitest'
 import { openSegmentStore } from '../segments/segment-store.ts'
 import { segmentName, sequenceKey, sequenceOfKey } from '../segments/segments.ts'
 import { makeBatch } from '../testing/batches.ts'
+import { failReads } from '../testing/failing-reads.ts'
 import { DiskThreads } from './disk-threads.ts'
 import { journalsIn, readJournals } from './journal-records.ts'
 import { type LmdbEngineOptions, openLmdbEngine } from './lmdb-engine.ts'
+import { LmdbPages } from './lmdb-pages.ts'
 import { openLmdbReader } from './lmdb-reader.ts'
 
 let cleanUp = new AsyncDisposableStack()
@@ -301,6 +303,31 @@ test('a reused file does not bring back the journal of the deleted environment',
   expect(journalsIn(join(directory, segmentName(1)))).toEqual([])
 })
 
+test('a journal is not applied to a damaged leaf before the last', async () => {
+  const { directory, writer } = await started('fsync')
+  const first = writer.values.length
+  for (let i = 0; i < 12; i++) await writer.commit(1_000)
+  await writer.environment.sync()
+  const copy = killed(directory)
+  const file = join(copy, name, 'data.mdb')
+  using pages = new LmdbPages(file)
+  const leaves = [...pages.leavesBelow(pages.metas[0]!.tree.page)]
+  const { page, entries } = leaves.at(-2)!
+  expect(sequenceOfKey(entries[0]!.key)).toBeGreaterThan(first)
+  const damaged = readFileSync(file).fill(0, page * pages.pageBytes, (page + 1) * pages.pageBytes)
+  writeFileSync(file, damaged)
+
+  const engine = open(copy, 'fsync')
+  const environment = engine.open(name, appendOnly)
+  const read = writer.values.map((_, i) => environment.get(sequenceKey(i)))
+  expect(listed(read as Buffer[])).toEqual(listed(writer.values))
+  expect(environment.isWritable?.()).toBe(false)
+  const put = { key: sequenceKey(read.length), value: Uint8Array.of(1) }
+  await expect(environment.commit([put])).rejects.toMatchObject({ code: 'corrupt' })
+  await engine.close()
+  expect(readFileSync(file).equals(damaged)).toBe(true)
+})
+
 describe('a segment store', () => {
   const onFailure = (error: unknown): never => {
     throw error
@@ -342,6 +369,16 @@ describe('a segment store', () => {
     const { copy, end } = await killedStore('fsync')
     damage(copy, end - 3)
     expect(await recovered(copy, 'fsync')).toEqual({ end: end - 3, hasLoss: true })
+  })
+
+  test('reports a bad block of the journal only if records may have been there', async () => {
+    const { copy, end } = await killedStore('fsync')
+    const other = killed(copy)
+    failReads(journalOf(copy), 16_000)
+    expect(await recovered(copy, 'fsync')).toEqual({ end, hasLoss: false })
+    vi.restoreAllMocks()
+    failReads(journalOf(other), 0)
+    expect(await recovered(other, 'fsync')).toEqual({ end: end - 5, hasLoss: true })
   })
 
   test("with durability 'os', keeps the journal's records up to the first gap after a reboot", async () => {

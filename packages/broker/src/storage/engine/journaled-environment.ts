@@ -5,7 +5,13 @@
 
 import { fillFrom } from '@klamm/base'
 import { type Environment, type Put, StorageError } from '@klamm/base/env'
-import { firstKey, JournalRecords, recordBytes, type StoredJournals } from './journal-records.ts'
+import {
+  firstKey,
+  type JournalPut,
+  JournalRecords,
+  recordBytes,
+  type StoredJournals,
+} from './journal-records.ts'
 import { hasRoomToApply, type JournalFile, type Journals } from './journals.ts'
 import type { LmdbEnvironment } from './lmdb-environment.ts'
 
@@ -42,6 +48,8 @@ export class JournaledEnvironment implements Environment {
   readonly #lmdb: LmdbEnvironment
   readonly #options: JournaledEnvironmentOptions
   #journal: Journal | undefined
+  /** Set if applying the journal would make LMDB follow pages that are damaged or unchecked. */
+  readonly #isDamaged: boolean = false
   #inFlight = 0
   /** The latest commit to the journal. */
   #written: Promise<void> = done
@@ -55,7 +63,11 @@ export class JournaledEnvironment implements Environment {
     this.name = lmdb.name
     this.#lmdb = lmdb
     this.#options = options
-    if (options.leftOver !== undefined) this.#journal = leftOverJournal(lmdb, options.leftOver)
+    if (options.leftOver === undefined) return
+    const { paths, records } = options.leftOver
+    const missing = records.filter(record => !isStored(lmdb, firstKey(record)))
+    this.#journal = leftOverJournal(paths, missing)
+    this.#isDamaged = missing[0] !== undefined && !endsBefore(lmdb, firstKey(missing[0]))
   }
 
   get hasFailed(): boolean {
@@ -105,6 +117,7 @@ export class JournaledEnvironment implements Environment {
 
   async #commitToLmdb(puts: readonly Put[]): Promise<void> {
     this.#lmdb.ensureOpen()
+    if (this.#isDamaged) throw new StorageError('corrupt', `${this.name} is damaged`)
     const journal = hasPutsToApply(this.#journal) ? this.#journal : undefined
     const earlier = this.#written
     if (journal !== undefined) journal.isApplying = true
@@ -192,7 +205,7 @@ export class JournaledEnvironment implements Environment {
   }
 
   isWritable(): boolean {
-    return this.#lmdb.isWritable()
+    return this.#lmdb.isWritable() && !this.#isDamaged
   }
 
   reserve(bytes: number): Promise<void> {
@@ -265,18 +278,33 @@ function hasPutsToApply(journal: Journal | undefined): boolean {
   return journal !== undefined && journal.records.end > 0 && !journal.isApplying
 }
 
-function leftOverJournal(lmdb: LmdbEnvironment, stored: StoredJournals): Journal {
-  const missing = stored.records.filter(record => !isStored(lmdb, firstKey(record)))
+function leftOverJournal(paths: readonly string[], missing: readonly JournalPut[][]): Journal {
   const bytes = missing.reduce((sum, record) => sum + recordBytes(record), 0)
   const records = new JournalRecords(bytes, 0)
   for (const record of missing) records.append(record)
   const state = { isWritable: false, isApplying: false, kept: done, isFlushed: true }
-  return { paths: stored.paths, file: undefined, records, ...state }
+  return { paths, file: undefined, records, ...state }
 }
 
 function isStored(lmdb: LmdbEnvironment, key: Uint8Array): boolean {
+  return falseIfCorrupt(() => lmdb.get(key) !== undefined)
+}
+
+/** Whether a put of `key` is an append. */
+function endsBefore(lmdb: LmdbEnvironment, key: Uint8Array): boolean {
+  return falseIfCorrupt(() => {
+    let isEnd = true
+    lmdb.visit(key, undefined, () => {
+      isEnd = false
+      return false
+    })
+    return isEnd
+  })
+}
+
+function falseIfCorrupt(read: () => boolean): boolean {
   try {
-    return lmdb.get(key) !== undefined
+    return read()
   } catch (error) {
     // The intact part of a damaged file must stay readable.
     if (error instanceof StorageError && error.code === 'corrupt') return false

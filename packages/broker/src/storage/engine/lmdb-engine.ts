@@ -24,6 +24,7 @@ import { JournaledEnvironment } from './journaled-environment.ts'
 import { type JournalSizes, Journals } from './journals.ts'
 import { LmdbEnvironment, openDatabase } from './lmdb-environment.ts'
 import { LmdbFile } from './lmdb-file.ts'
+import { hasLostTail } from './lost-tail.ts'
 import { OpenFiles } from './open-files.ts'
 import type { FlushPoint } from './unsynced-marker.ts'
 
@@ -132,7 +133,7 @@ class Engine implements StorageEngine {
     const isReused = isNew && isAppendOnly && this.#directory.createFromSpare(name)
     using stack = new DisposableStack()
     const file = stack.use(new LmdbFile(name, path, options))
-    const checked = isNew ? undefined : checkExisting(file, options, this.#disk, this.#log)
+    const check = isNew ? undefined : checkExisting(file, options, this.#disk, this.#log)
     const use = isFlushing ? 'flushed' : 'unflushed'
     const settings = { path, use, expectedBytes: options.expectedBytes } as const
     const isTemporary = this.durability === 'memory'
@@ -147,7 +148,8 @@ class Engine implements StorageEngine {
       file,
       database,
       open: () => (!isAppendOnly || file.checkEnd() ? openDatabase(settings) : undefined),
-      checked,
+      check,
+      hasLostTail: hasLostTail(path, name),
       files: isAppendOnly ? this.#files : undefined,
       onWriteFailed: isFlushing ? undefined : () => this.#directory.distrustPageCache(),
       isFlushing,

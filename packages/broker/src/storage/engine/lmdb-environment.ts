@@ -68,6 +68,13 @@ export function isReserveKey(key: Uint8Array): boolean {
 /** A value that fills an LMDB page of its own. */
 const pageValue = new Uint8Array(4_000)
 
+/** A thread's check of a file's pages. */
+export interface BackgroundCheck {
+  readonly done: Promise<void>
+  /** Makes `done` settle soon, with pages unchecked. */
+  abandon(): void
+}
+
 export interface LmdbEnvironmentOptions {
   readonly name: string
   readonly path: string
@@ -90,8 +97,10 @@ export interface LmdbEnvironmentOptions {
   readonly onClosed?: (() => void) | undefined
   /** Called when a write or flush has failed, and the disk is not full. */
   readonly onWriteFailed?: (() => void) | undefined
-  /** Resolves when a thread has checked the file's pages. Writes wait for it. */
-  readonly checked?: Promise<void> | undefined
+  /** Writes wait for it. */
+  readonly check?: BackgroundCheck | undefined
+  /** See lost-tail.ts. */
+  readonly hasLostTail?: boolean
   /** For a new LMDB environment: resolves when its creation is durable. Writes wait for it. */
   readonly created?: Promise<void>
   /**
@@ -130,8 +139,10 @@ export class LmdbEnvironment implements Environment {
   #flushedCount = 0
   /** The size of the values that were committed since the last flush began. */
   #unflushedBytes = 0
-  /** Set until `checked` has settled. Never rejects. */
+  /** Set until `check` is done. Never rejects. */
   #checking: Promise<void> | undefined
+  /** What writes reject with once the check has been abandoned. */
+  #abandoned: StorageError | undefined
   #failure: StorageError | undefined
   #closing: Promise<void> | undefined
 
@@ -140,8 +151,8 @@ export class LmdbEnvironment implements Environment {
     this.#options = options
     this.#opened = options.database
     options.files?.use(this)
-    this.#checking = options.checked
-      ?.catch((error: unknown) => {
+    this.#checking = options.check?.done
+      .catch((error: unknown) => {
         const failure = readError(this.name, error)
         const message = `checking ${this.name} failed`
         this.#failure ??=
@@ -198,7 +209,10 @@ export class LmdbEnvironment implements Environment {
 
   isWritable(): boolean {
     this.ensureOpen()
-    const { open, file } = this.#options
+    const { open, file, hasLostTail } = this.#options
+    if (hasLostTail === true) {
+      throw new StorageError('corrupt', `the last writes to ${this.name} are damaged`)
+    }
     return open === undefined ? file.checkEnd() : this.#tryOpen() !== undefined
   }
 
@@ -272,6 +286,7 @@ export class LmdbEnvironment implements Environment {
       try {
         if (this.#checking !== undefined) await this.#checking
         if (this.#failure !== undefined) throw this.#failure
+        if (this.#abandoned !== undefined) throw this.#abandoned
         // Reads keep to this version while the thread writes the next.
         file.read(() => {})
         if (await threads?.disk.write(threads.file, group.commits)) file.changed()
@@ -377,7 +392,14 @@ export class LmdbEnvironment implements Environment {
     if (this.#failure !== undefined) throw this.#failure
   }
 
+  abandonCheck(): void {
+    if (this.#checking === undefined) return
+    this.#abandoned ??= new StorageError('closed', `${this.name} is closed for writes`)
+    this.#options.check?.abandon()
+  }
+
   close(): Promise<void> {
+    this.abandonCheck()
     this.#closing ??= this.#close()
     return this.#closing
   }
@@ -419,6 +441,8 @@ export class LmdbEnvironment implements Environment {
   fail(error: unknown): StorageError {
     const { path, name, log, onWriteFailed } = this.#options
     if (this.#failure !== undefined) return this.#failure
+    // Nothing has been written.
+    if (this.#abandoned !== undefined) return this.#abandoned
     log.error('an LMDB commit failed', { environment: name, cause: String(error) })
     // LMDB reports a full disk as a generic I/O error (a short write), so check the free space.
     const isFull = freeBytes(path) < fullBelowBytes

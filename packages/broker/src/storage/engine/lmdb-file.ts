@@ -1,12 +1,12 @@
 // One LMDB file as the event loop reads it, and the checks that come before LMDB may write to it.
 // Everything here throws StorageError, with the code `corrupt` for damage.
 
-import { closeSync, openSync, statSync } from 'node:fs'
+import { statSync } from 'node:fs'
 import { join } from 'node:path'
 import { type EnvironmentOptions, StorageError } from '@klamm/base/env'
 import { systemCode } from '@klamm/base/node'
-import { Damage } from './lmdb-header.ts'
 import { LmdbPages } from './lmdb-pages.ts'
+import { Damage, ReadableFile, unlessDamaged } from './readable-file.ts'
 import { checkFreeList, checkHeader, checkTree, type PageSet } from './tree-check.ts'
 import { TreeReader } from './tree-reader.ts'
 
@@ -14,7 +14,7 @@ export class LmdbFile implements Disposable {
   readonly name: string
   readonly path: string
   readonly #options: EnvironmentOptions
-  #descriptor: number | undefined
+  #file: ReadableFile | undefined
   #reader: TreeReader | undefined
   /** Set while the tree is being checked in the background. */
   #free: PageSet | undefined
@@ -28,8 +28,8 @@ export class LmdbFile implements Disposable {
 
   /** Reads the version that was the newest at the first call since `changed`. */
   read<T>(use: (reader: TreeReader) => T): T {
-    return this.#guarded(descriptor => {
-      this.#reader ??= new TreeReader(descriptor, { ...this.#options, free: this.#free })
+    return this.#guarded(file => {
+      this.#reader ??= new TreeReader(file, { ...this.#options, free: this.#free })
       return use(this.#reader)
     })
   }
@@ -42,9 +42,9 @@ export class LmdbFile implements Disposable {
 
   /** Checks the header, and that the file is not truncated. This takes constant time. */
   checkHeader(): void {
-    this.#guarded(descriptor => {
-      if (statSync(this.path).size === 0) throw new Damage(emptyReason)
-      checkHeader(descriptor)
+    this.#guarded(file => {
+      if (file.size === 0) throw new Damage(emptyReason)
+      checkHeader(file)
       // Other files are short whenever their last commit has freed pages at the end.
       const reason = this.#options.appendOnly === true ? corruptionReasonOf(this.path) : undefined
       if (reason !== undefined) throw new Damage(reason)
@@ -53,9 +53,9 @@ export class LmdbFile implements Disposable {
 
   /** Checks every page but the values. Returns false if only the free list or flags are damaged. */
   checkAll(): boolean {
-    return this.#guarded(descriptor => {
-      const free = unlessDamaged(() => checkFreeList(descriptor))
-      checkTree(descriptor, free)
+    return this.#guarded(file => {
+      const free = unlessDamaged(() => checkFreeList(file))
+      checkTree(file, free)
       return free !== undefined
     })
   }
@@ -71,8 +71,8 @@ export class LmdbFile implements Disposable {
    */
   checkEnd(): boolean {
     const edge = this.read(reader => reader.pathTo(afterAllKeys))
-    return this.#guarded(descriptor => {
-      const free = unlessDamaged(() => checkFreeList(descriptor))
+    return this.#guarded(file => {
+      const free = unlessDamaged(() => checkFreeList(file))
       if (free === undefined || edge.some(page => free.has(page))) return false
       using pages = new LmdbPages(this.path)
       // A page that appends have freed is an earlier version of a branch or leaf.
@@ -82,24 +82,21 @@ export class LmdbFile implements Disposable {
         return path?.includes(page) === false
       }
       // Otherwise a crash has interrupted a commit, or the free list names a page that is in use.
-      return (
-        [...free].every(isReplaced) ||
-        unlessDamaged(() => checkTree(descriptor, free)) !== undefined
-      )
+      return [...free].every(isReplaced) || unlessDamaged(() => checkTree(file, free)) !== undefined
     })
   }
 
   /** The next use opens the file again. */
   [Symbol.dispose](): void {
-    if (this.#descriptor !== undefined) closeSync(this.#descriptor)
-    this.#descriptor = undefined
+    this.#file?.[Symbol.dispose]()
+    this.#file = undefined
     this.#reader = undefined
   }
 
-  #guarded<T>(use: (descriptor: number) => T): T {
+  #guarded<T>(use: (file: ReadableFile) => T): T {
     try {
-      this.#descriptor ??= openSync(this.path, 'r')
-      return use(this.#descriptor)
+      this.#file ??= new ReadableFile(this.path)
+      return use(this.#file)
     } catch (error) {
       throw readError(this.name, error)
     }
@@ -115,20 +112,10 @@ export function readError(name: string, cause: unknown): unknown {
   if (code === undefined) return cause
   const { message } = cause as Error
   if (code === 'damaged') return new StorageError('corrupt', `${name} ${message}`, { cause })
-  // EIO is how a disk reports a bad block.
-  const isLost = code === 'EIO' || code === 'ENOENT'
+  const isLost = code === 'ENOENT'
   return new StorageError(isLost ? 'corrupt' : 'io', `reading ${name} failed: ${message}`, {
     cause,
   })
-}
-
-function unlessDamaged<T>(check: () => T): T | undefined {
-  try {
-    return check()
-  } catch (error) {
-    if (error instanceof Damage) return undefined
-    throw error
-  }
 }
 
 /** Why a file is not a whole LMDB file. Undefined if it is one. */

@@ -2,13 +2,7 @@
 // two B-trees, and a commit overwrites the older one. The layout is that of the pinned lmdb-js
 // version on a 64-bit machine.
 
-import { readSync } from 'node:fs'
-
-/** A file is not as LMDB wrote it. The message continues a sentence that begins with its name. */
-export class Damage extends Error {
-  /** Survives the way from a disk thread. */
-  readonly code = 'damaged'
-}
+import { Damage, type ReadableFile } from './readable-file.ts'
 
 export interface TreeRoot {
   /** Out of range if the tree is empty. */
@@ -44,9 +38,9 @@ export const maxDepth = 32
 const metaBytes = Buffer.alloc(160)
 
 /** Undefined if there is no meta page at the position `at`. */
-export function readMetaPage(descriptor: number, at: number): MetaPage | undefined {
+export function readMetaPage(file: ReadableFile, at: number): MetaPage | undefined {
   const bytes = metaBytes
-  if (readSync(descriptor, bytes, 0, bytes.length, at) < bytes.length) return undefined
+  if (!file.read(at, bytes)) return undefined
   const [magic, version] = [bytes.readUInt32LE(24), bytes.readUInt32LE(28)]
   if (magic !== 0xbeefc0de || version !== 2) return undefined
   const pageBytes = bytes.readUInt32LE(48)
@@ -72,9 +66,9 @@ function treeRootAt(bytes: Buffer, at: number): TreeRoot {
 }
 
 /** Returns both meta pages, the newer one first. Throws Damage. */
-export function readMetaPages(descriptor: number): readonly [MetaPage, MetaPage] {
-  const even = readMetaPage(descriptor, 0)
-  const odd = even && readMetaPage(descriptor, even.pageBytes)
+export function readMetaPages(file: ReadableFile): readonly [MetaPage, MetaPage] {
+  const even = readMetaPage(file, 0)
+  const odd = even && readMetaPage(file, even.pageBytes)
   if (even === undefined || odd?.pageBytes !== even.pageBytes) {
     throw new Damage('is not an LMDB file')
   }

@@ -2,8 +2,8 @@
 // what it cannot read. It is safe on any input. Its results are well-formed but not necessarily
 // correct, so the caller must verify them with its own checksums. tree-page.ts has the layout.
 
-import { closeSync, fstatSync, openSync, readSync } from 'node:fs'
 import { type MetaPage, maxDepth, pageFlag, pageHeader, readMetaPage } from './lmdb-header.ts'
+import { ReadableFile, unlessDamaged } from './readable-file.ts'
 import { nodeHeaderBytes, overflowFlag } from './tree-page.ts'
 
 const pageHeaderBytes = pageHeader.bytes
@@ -25,15 +25,16 @@ export class LmdbPages implements Disposable {
   /** The readable meta pages, newest first. */
   readonly metas: readonly MetaPage[]
   readonly pageBytes: number
-  readonly #descriptor: number
+  readonly #file: ReadableFile
   readonly #fileBytes: number
 
   constructor(file: string) {
-    this.#descriptor = openSync(file, 'r')
-    this.#fileBytes = fstatSync(this.#descriptor).size
-    const first = readMetaPage(this.#descriptor, 0)
+    this.#file = new ReadableFile(file)
+    this.#fileBytes = this.#file.size
+    const metaAt = (at: number) => unlessDamaged(() => readMetaPage(this.#file, at))
+    const first = metaAt(0)
     this.pageBytes = first?.pageBytes ?? defaultPageBytes
-    this.metas = [first, readMetaPage(this.#descriptor, this.pageBytes)]
+    this.metas = [first, metaAt(this.pageBytes)]
       .filter(meta => meta !== undefined)
       .sort((a, b) => b.transaction - a.transaction)
   }
@@ -127,7 +128,7 @@ export class LmdbPages implements Disposable {
     return page && leafOf(page)
   }
 
-  /** Undefined if the value extends beyond the end of the file. */
+  /** Undefined if the value extends beyond the end of the file, or has a bad block. */
   valueOf({ value }: Entry): Buffer | undefined {
     if (value instanceof Uint8Array) return value
     return this.#read(value.page * this.pageBytes + pageHeaderBytes, value.bytes)
@@ -144,7 +145,7 @@ export class LmdbPages implements Disposable {
   }
 
   [Symbol.dispose](): void {
-    closeSync(this.#descriptor)
+    this.#file[Symbol.dispose]()
   }
 
   /** Yields the B-tree's pages depth-first, in key order. An unreadable `page` is undefined. */
@@ -171,7 +172,7 @@ export class LmdbPages implements Disposable {
   #read(at: number, length: number): Buffer | undefined {
     if (at < 0 || at + length > this.#fileBytes) return undefined
     const bytes = Buffer.allocUnsafeSlow(length)
-    return readSync(this.#descriptor, bytes, 0, length, at) === length ? bytes : undefined
+    return unlessDamaged(() => this.#file.read(at, bytes)) === true ? bytes : undefined
   }
 }
 

@@ -20,6 +20,7 @@ import { readJournals } from './journal-records.ts'
 import { JournaledEnvironment } from './journaled-environment.ts'
 import { LmdbEnvironment } from './lmdb-environment.ts'
 import { LmdbFile } from './lmdb-file.ts'
+import { hasLostTail } from './lost-tail.ts'
 import { OpenFiles } from './open-files.ts'
 import { copyIntact, type Salvaged } from './salvage.ts'
 import { readMarker } from './unsynced-marker.ts'
@@ -37,6 +38,7 @@ class LmdbReader implements StorageEngine {
   readonly #files = new OpenFiles()
   readonly #open = new Set<LmdbEnvironment>()
   readonly #salvaged = new Map<string, Salvaged['outcome']>()
+  readonly #lostTails = new Set<string>()
   /** The temporary directory for the recovered copies of LMDB files that may be half-written. */
   readonly #copies: string = ''
 
@@ -48,8 +50,9 @@ class LmdbReader implements StorageEngine {
     if (marker !== undefined && marker.bootId !== currentBootId()) {
       const copies = mkdtempSync(join(tmpdir(), 'klamm-read-'))
       this.#copies = stack.adopt(copies, path => rmSync(path, { recursive: true }))
-      for (const { name, outcome } of copyIntact(directory, this.list(), marker.flushed, copies)) {
-        if (outcome !== 'damaged') this.#salvaged.set(name, outcome)
+      for (const { name, outcome } of copyIntact(directory, this.list(), marker, copies)) {
+        if (outcome === 'lostTail') this.#lostTails.add(name)
+        else if (outcome !== 'damaged') this.#salvaged.set(name, outcome)
       }
     }
     this.#held = stack.move()
@@ -82,6 +85,8 @@ class LmdbReader implements StorageEngine {
       path,
       file,
       open: undefined,
+      hasLostTail:
+        this.#lostTails.has(name) || leftOver?.mayLackRecords === true || hasLostTail(path, name),
       files: options.appendOnly === true ? this.#files : undefined,
       isFlushing: true,
       log: silentLogger,

@@ -24,6 +24,7 @@ import { inspectStore } from '../segments/load-store.ts'
 import { openSegmentStore } from '../segments/segment-store.ts'
 import { segmentName } from '../segments/segments.ts'
 import { makeBatch } from '../testing/batches.ts'
+import { failReads } from '../testing/failing-reads.ts'
 import { openLmdbEngine } from './lmdb-engine.ts'
 import { LmdbPages } from './lmdb-pages.ts'
 import { openLmdbReader } from './lmdb-reader.ts'
@@ -188,6 +189,44 @@ test('the log ends before the first torn batch', async () => {
   const directory = writer.killed()
   tear(dataFile(directory), batchAt(70).bytes.subarray(3_000, 3_100))
   expect(await recoveredEnd(directory)).toBe(70)
+})
+
+test('the log ends before a bad block among the unflushed writes', async () => {
+  const writer = await running()
+  await writer.append(100)
+  const directory = writer.killed(nothingFlushed)
+  const file = dataFile(directory)
+  failReads(file, readFileSync(file).indexOf(batchAt(70).bytes) + 3_000)
+  expect(await recoveredEnd(directory)).toBe(70)
+})
+
+test('a torn tail behind a damaged flushed batch is lost, and is not written to', async () => {
+  const writer = await running()
+  await writer.append(50)
+  await writer.passOneSecond()
+  await writer.append(50)
+  const [intactTail, tornTail] = [writer.killed(), writer.killed()]
+  const lostTailIn = async (directory: string) => {
+    const engine = openLmdbEngine({ directory, durability: 'os', bootId: 'after' })
+    const store = await openSegmentStore(engine, { log: silentLogger, onFailure })
+    const log = store.log('other')
+    const { bytes, header } = batchAt(log.logEndOffset)
+    log.append(bytes, header)
+    await store.close()
+    await engine.close()
+    return store.lostTail
+  }
+  for (const directory of [intactTail, tornTail]) {
+    tear(dataFile(directory), batchAt(20).bytes.subarray(3_000, 3_100))
+  }
+  expect(await lostTailIn(intactTail)).toBeUndefined()
+  tear(dataFile(tornTail), batchAt(70).bytes.subarray(3_000, 3_100))
+  const before = readFileSync(dataFile(tornTail))
+  // The loss is still known after a start that ends before the store is open.
+  await openLmdbEngine({ directory: tornTail, durability: 'os', bootId: 'after' }).close()
+  expect(await lostTailIn(tornTail)).toMatchObject({ code: 'corrupt' })
+  expect(await lostTailIn(tornTail)).toBeUndefined()
+  expect(readFileSync(dataFile(tornTail)).equals(before)).toBe(true)
 })
 
 test('a volume that lost its page cache without a reboot is recovered as after one', async () => {

@@ -21,7 +21,8 @@ import { removeJournals } from './journal-replay.ts'
 import { writeDatabase } from './lmdb-environment.ts'
 import { LmdbFile } from './lmdb-file.ts'
 import { LmdbPages, lastKeyOf } from './lmdb-pages.ts'
-import { type FlushPoint, markerStep } from './unsynced-marker.ts'
+import { markLostTail } from './lost-tail.ts'
+import { type FlushPoint, markerStep, type UnsyncedMarker } from './unsynced-marker.ts'
 
 /** The name of a complete recovered copy that is about to replace `data.mdb`. */
 const copyFile = 'salvaged.mdb'
@@ -46,8 +47,9 @@ export interface Salvaged {
    *   earlier segment lost writes.
    * - `damaged`: The segment lacks writes that were flushed, which no power cut explains. It stays
    *   as it is, and the segment store reports it as corrupt.
+   * - `lostTail`: Like `damaged`, and its unflushed writes may be torn too.
    */
-  readonly outcome: 'copied' | 'torn' | 'dropped' | 'damaged'
+  readonly outcome: 'copied' | 'torn' | 'dropped' | 'damaged' | 'lostTail'
 }
 
 /**
@@ -72,9 +74,10 @@ export function unflushedAmong(
 export function salvage(
   directory: string,
   names: readonly string[],
-  flushed: FlushPoint | undefined,
+  marker: UnsyncedMarker,
   log: Logger,
 ): void {
+  const { flushed } = marker
   // The scratch directory could fill the disk, so remove it even if an error occurs. If the process
   // crashes, the next start removes the directory because of its `.dropped-` prefix.
   const scratch = join(directory, '.dropped-salvage')
@@ -82,11 +85,12 @@ export function salvage(
   stack.defer(() => rmSync(scratch, { recursive: true, force: true }))
   const dropped: string[] = []
   const all: Salvaged[] = []
-  for (const each of copyIntact(directory, names, flushed, scratch)) {
+  for (const each of copyIntact(directory, names, marker, scratch)) {
     const { name, outcome } = each
     const path = join(directory, name)
     all.push(each)
     if (outcome === 'dropped') dropped.unshift(name)
+    else if (outcome === 'lostTail') markLostTail(path, name)
     else if (outcome === 'torn') {
       renameSync(join(path, 'data.mdb'), join(path, tornFile))
       syncFile(path)
@@ -128,7 +132,7 @@ export function salvage(
 export function* copyIntact(
   directory: string,
   names: readonly string[],
-  flushed: FlushPoint | undefined,
+  { bootId, flushed }: UnsyncedMarker,
   target: string,
 ): Generator<Salvaged> {
   mkdirSync(target, { recursive: true })
@@ -150,7 +154,10 @@ export function* copyIntact(
       const commits = withJournal(intactCommits(pages, id, edge), join(directory, name))
       const keys = copyCommits(commits, join(target, name))
       if ((keys?.end ?? 0) < flushedEnd(edge)) {
-        yield { name, outcome: 'damaged' }
+        // After a failed write, the page cache may show a tail that is not on the disk.
+        const isTorn =
+          bootId === undefined || hasTornTail(directory, [name], { segment: name, edge })
+        yield { name, outcome: isTorn ? 'lostTail' : 'damaged' }
         continue
       }
       // LMDB keys are consecutive numbers that continue from one segment to the next. So missing

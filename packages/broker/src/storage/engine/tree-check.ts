@@ -1,15 +1,8 @@
 // Checks the pages of an existing LMDB file that LMDB would follow, free or overwrite when it
 // writes to the file. All functions throw Damage. A disk thread loads this module.
 
-import { fstatSync } from 'node:fs'
-import {
-  Damage,
-  type MetaPage,
-  numberAt,
-  pageFlag,
-  pageHeader,
-  readMetaPages,
-} from './lmdb-header.ts'
+import { type MetaPage, numberAt, pageFlag, pageHeader, readMetaPages } from './lmdb-header.ts'
+import { Damage, type ReadableFile } from './readable-file.ts'
 import { checkOverflow, corruptPage, readPages, type Tree, TreePage } from './tree-page.ts'
 
 /** The flags that change how LMDB treats the free list or the file, and the one that is set. */
@@ -23,8 +16,8 @@ export class PageSet {
   readonly #lastPage: number
   size = 0
 
-  constructor(descriptor: number, { lastPage, pageBytes }: MetaPage) {
-    if (lastPage < 1 || lastPage > fstatSync(descriptor).size / pageBytes + maxUnwrittenPages) {
+  constructor(file: ReadableFile, { lastPage, pageBytes }: MetaPage) {
+    if (lastPage < 1 || lastPage > file.size / pageBytes + maxUnwrittenPages) {
       throw new Damage('has a corrupt header')
     }
     this.#lastPage = lastPage
@@ -54,12 +47,12 @@ export class PageSet {
 }
 
 /** Checks that damage does not make the version before the newest look like the newest. */
-export function checkHeader(descriptor: number): void {
-  const [newer, older] = readMetaPages(descriptor)
+export function checkHeader(file: ReadableFile): void {
+  const [newer, older] = readMetaPages(file)
   const header = Buffer.alloc(pageHeader.bytes)
   for (const { page } of [older.tree, older.freeList]) {
-    if (page < 2 || (page + 1) * newer.pageBytes > fstatSync(descriptor).size) continue
-    readPages({ descriptor, meta: older, root: older.tree }, page, 0, header)
+    if (page < 2 || (page + 1) * newer.pageBytes > file.size) continue
+    readPages({ file, meta: older, root: older.tree }, page, 0, header)
     // The next commit does not overwrite the roots of either version.
     const isLater = numberAt(header, pageHeader.transactionAt) === newer.transaction + 1
     if (isLater && numberAt(header, 0) === page) throw new Damage('has a corrupt header')
@@ -70,16 +63,16 @@ export function checkHeader(descriptor: number): void {
  * Checks what only writes need: the flags and the free list. Returns the free pages, together with
  * those of the list itself.
  */
-export function checkFreeList(descriptor: number): PageSet {
-  const metas = readMetaPages(descriptor)
+export function checkFreeList(file: ReadableFile): PageSet {
+  const metas = readMetaPages(file)
   const [meta] = metas
   for (const { tree, freeList, pageFlags } of metas) {
     const isUsual = (freeList.flags & freeListFlags.mask) === freeListFlags.integerKeys
     if (isUsual && tree.flags === 0 && pageFlags === pageFlag.meta) continue
     throw new Damage('has a corrupt header')
   }
-  const pages = new PageSet(descriptor, meta)
-  const tree = { descriptor, meta, root: meta.freeList }
+  const pages = new PageSet(file, meta)
+  const tree = { file, meta, root: meta.freeList }
   for (const leaf of checkedLeaves(tree, pages)) {
     for (let slot = 0; slot < leaf.count; slot++) {
       const id = numberAt(Buffer.from(leaf.key(slot)), 0)
@@ -115,21 +108,26 @@ function addFreePages(list: Buffer, pages: PageSet): void {
 
 /**
  * Checks every page of the stored tree, without reading the values. `taken` has the pages that the
- * tree must not use; those that it does use are added, and the set is returned.
+ * tree must not use; those that it does use are added, and the set is returned. The check
+ * ends early once `isAbandoned` returns true.
  */
-export function checkTree(descriptor: number, taken?: PageSet): PageSet {
-  const [meta] = readMetaPages(descriptor)
-  const tree = { descriptor, meta, root: meta.tree }
+export function checkTree(
+  file: ReadableFile,
+  taken?: PageSet,
+  isAbandoned?: () => boolean,
+): PageSet {
+  const [meta] = readMetaPages(file)
+  const tree = { file, meta, root: meta.tree }
   const root = TreePage.root(tree)
   if (root !== undefined && root.transaction !== meta.transaction) throw corruptPage(root.number)
-  const pages = taken ?? new PageSet(descriptor, meta)
-  for (const _ of checkedLeaves(tree, pages));
+  const pages = taken ?? new PageSet(file, meta)
+  for (const _ of checkedLeaves(tree, pages)) if (isAbandoned?.() === true) break
   return pages
 }
 
 function* checkedLeaves(tree: Tree, pages: PageSet): Generator<TreePage> {
   const root = TreePage.root(tree)
-  const filePages = Math.floor(fstatSync(tree.descriptor).size / tree.meta.pageBytes)
+  const filePages = Math.floor(tree.file.size / tree.meta.pageBytes)
   let entryCount = 0
   for (const page of root === undefined ? [] : pagesBelow(root)) {
     pages.add(page.number)

@@ -6,9 +6,7 @@
 // high bits of that number (u16), a key size (u16), the key and, in a leaf, the value. In place of
 // a large value there are its first overflow page, its transaction and its page count (u64 each).
 
-import { readSync } from 'node:fs'
 import {
-  Damage,
   type MetaPage,
   maxDepth,
   numberAt,
@@ -16,6 +14,7 @@ import {
   pageHeader,
   type TreeRoot,
 } from './lmdb-header.ts'
+import { Damage, type ReadableFile } from './readable-file.ts'
 
 export const nodeHeaderBytes = 8
 /** Node flag: the value is stored in overflow pages. */
@@ -28,7 +27,7 @@ const noPage = 2 ** 64
 
 /** One version of one of the two B-trees of an open file. */
 export interface Tree {
-  readonly descriptor: number
+  readonly file: ReadableFile
   readonly meta: MetaPage
   readonly root: TreeRoot
 }
@@ -214,18 +213,15 @@ export class TreePage {
 
 /** Fills `target` with the bytes from `offset` on, counted from the start of the page `number`. */
 export function readPages(
-  { descriptor, meta }: Tree,
+  { file, meta }: Tree,
   number: number,
   offset: number,
   target: Uint8Array,
 ): void {
   const at = number * meta.pageBytes + offset
   if (number < 2 || !Number.isSafeInteger(at + target.length)) throw corruptPage(number)
-  for (let done = 0; done < target.length; ) {
-    const count = readSync(descriptor, target, done, target.length - done, at + done)
-    if (count === 0) throw new Damage(`is truncated, or refers to a page ${number} beyond its end`)
-    done += count
-  }
+  if (file.read(at, target)) return
+  throw new Damage(`is truncated, or refers to a page ${number} beyond its end`)
 }
 
 const overflowHeader = Buffer.alloc(pageHeader.bytes)

@@ -5,7 +5,8 @@
 import { fillFrom } from '@klamm/base'
 import type { EnvironmentOptions } from '@klamm/base/env'
 import { uninitialized } from '../uninitialized.ts'
-import { Damage, pageHeader, readMetaPages } from './lmdb-header.ts'
+import { pageHeader, readMetaPages } from './lmdb-header.ts'
+import { Damage, type ReadableFile } from './readable-file.ts'
 import {
   checkOverflow,
   corruptPage,
@@ -50,9 +51,9 @@ export class TreeReader {
   #root: TreePage | undefined
 
   /** No commit may be in flight. */
-  constructor(descriptor: number, options: TreeReaderOptions) {
-    const [meta] = readMetaPages(descriptor)
-    this.#tree = { descriptor, meta, root: meta.tree }
+  constructor(file: ReadableFile, options: TreeReaderOptions) {
+    const [meta] = readMetaPages(file)
+    this.#tree = { file, meta, root: meta.tree }
     this.#options = options
   }
 

@@ -1,0 +1,81 @@
+// Reads a file, and tells a bad block from a volume that is away for a moment. Both are EIO, but
+// only the first is damage, for which a replica is given up. A disk thread loads this module.
+
+import { closeSync, fstatSync, openSync, readSync, rmSync, writeFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+
+/** A file is not as it was written. The message continues a sentence that begins with its name. */
+export class Damage extends Error {
+  /** Survives the way from a disk thread. */
+  readonly code = 'damaged'
+}
+
+export class ReadableFile implements Disposable {
+  readonly #path: string
+  readonly #descriptor: number
+
+  constructor(path: string) {
+    this.#path = path
+    this.#descriptor = openSync(path, 'r')
+  }
+
+  get size(): number {
+    return fstatSync(this.#descriptor).size
+  }
+
+  /**
+   * Fills `target` with the bytes from `position` on. Returns false if the file ends before. Throws
+   * Damage if a read fails with EIO again after the volume has completed a write.
+   */
+  read(position: number, target: Uint8Array): boolean {
+    try {
+      return this.#read(position, target)
+    } catch (error) {
+      if (!isEio(error)) throw error
+    }
+    const isVolumeUp = acceptsWrites(dirname(this.#path))
+    try {
+      return this.#read(position, target)
+    } catch (cause) {
+      if (!isVolumeUp || !isEio(cause)) throw cause
+      throw new Damage(`has a bad block in the ${target.length} bytes at ${position}`, { cause })
+    }
+  }
+
+  #read(position: number, target: Uint8Array): boolean {
+    for (let done = 0; done < target.length; ) {
+      const count = readSync(this.#descriptor, target, done, target.length - done, position + done)
+      if (count === 0) return false
+      done += count
+    }
+    return true
+  }
+
+  [Symbol.dispose](): void {
+    closeSync(this.#descriptor)
+  }
+}
+
+export function unlessDamaged<T>(read: () => T): T | undefined {
+  try {
+    return read()
+  } catch (error) {
+    if (error instanceof Damage) return undefined
+    throw error
+  }
+}
+
+function isEio(error: unknown): boolean {
+  return (error as NodeJS.ErrnoException).code === 'EIO'
+}
+
+function acceptsWrites(directory: string): boolean {
+  const probe = join(directory, '.probe')
+  try {
+    writeFileSync(probe, 'probe', { flush: true })
+    rmSync(probe, { force: true })
+    return true
+  } catch {
+    return false
+  }
+}
