@@ -16,6 +16,8 @@ import type { CheckedSpec } from '../spec.ts'
 import { type ClusterRecord, restoredRecord } from './cluster-record.ts'
 
 const formatVersion = 2
+/** Adding a broker and removing it again changes only this field. */
+const counter = 'nextBrokerId' satisfies keyof ClusterRecord
 
 const uuid = z.string().length(22)
 
@@ -65,7 +67,7 @@ export class ClusterDirectory implements AsyncDisposable {
       const record =
         (await readClusterRecord(path)) ?? adopt(path, spec) ?? (await create(path, fresh()))
       checkLayout(path, record, spec)
-      repairWithCopy(join(path, 'cluster.json'))
+      repairWithCopy(join(path, 'cluster.json'), counter)
       forgetRestored(path)
       return new ClusterDirectory(path, record, lock)
     } catch (error) {
@@ -107,7 +109,7 @@ export async function readClusterRecord(path: string): Promise<ClusterRecord | u
   const file = join(path, 'cluster.json')
   let text: string | undefined
   try {
-    text = readWithCopy(file)
+    text = readWithCopy(file, counter)
   } catch (error) {
     throw new ConfigError(`data directory ${path}: ${reason(error)}`, { cause: error })
   }

@@ -41,3 +41,14 @@ test('what a release without the copy has written replaces the copy', () => {
   rmSync(path)
   expect(readWithCopy(path)).toBe(later)
 })
+
+test.each([
+  [13, 13],
+  [11, 12],
+])('a counter of 12 that was changed to %i without the copy is %i', (changed, expected) => {
+  const path = written()
+  writeFileSync(path, text.replace('12', `${changed}`))
+  expect(readWithCopy(path, 'count')).toBe(text.replace('12', `${expected}`))
+  repairWithCopy(path, 'count')
+  expect(readFileSync(path, 'utf8')).toBe(text.replace('12', `${expected}`))
+})

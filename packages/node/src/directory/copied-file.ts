@@ -12,29 +12,37 @@ export function writeWithCopy(path: string, text: string): void {
   replaceFile(path, text, 0o666)
 }
 
-/** Returns the copy's text if the file is missing or damaged. Undefined if there is neither. */
-export function readWithCopy(path: string): string | undefined {
+/**
+ * Returns the copy's text if the file is missing or damaged. Undefined if there is neither.
+ * `counter` names a field that only grows, and that may be all that a release changes.
+ */
+export function readWithCopy(path: string, counter?: string): string | undefined {
   const [file, copy] = [readIfThere(path), readIfThere(`${path}.copy`)?.toString()]
   const copied = copy?.slice(copy.indexOf('\n') + 1)
   if (copied === undefined || copy !== copyOf(copied)) return file?.toString()
-  return file === undefined || isDamaged(file, Buffer.from(copied)) ? copied : file.toString()
+  return file === undefined || isDamaged(file, Buffer.from(copied), counter)
+    ? copied
+    : file.toString()
 }
 
 /** Writes the file and its copy again, unless both are intact. Call once the text has been used. */
-export function repairWithCopy(path: string): void {
-  const text = readWithCopy(path)
+export function repairWithCopy(path: string, counter?: string): void {
+  const text = readWithCopy(path, counter)
   if (text === undefined) return
   const [file, copy] = [readIfThere(path), readIfThere(`${path}.copy`)]
   if (file?.toString() !== text || copy?.toString() !== copyOf(text)) writeWithCopy(path, text)
 }
 
-/** No release changes just one byte of such a file, and damage to more leaves no valid JSON. */
-function isDamaged(file: Buffer, copied: Buffer): boolean {
+/**
+ * No release changes just one byte of such a file, except to raise `counter`, where a number that is
+ * too large does no harm. Damage to more bytes leaves no valid JSON.
+ */
+function isDamaged(file: Buffer, copied: Buffer, counter: string | undefined): boolean {
   const changed = file.filter((byte, i) => byte !== copied[i])
-  if (file.length === copied.length && changed.length === 1) return true
   try {
-    JSON.parse(file.toString())
-    return false
+    const value = JSON.parse(file.toString())
+    if (file.length !== copied.length || changed.length !== 1) return false
+    return counter === undefined || !(value[counter] > JSON.parse(copied.toString())[counter])
   } catch {
     return true
   }
