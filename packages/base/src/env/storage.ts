@@ -77,8 +77,8 @@ export interface Environment {
   /** Makes all storage commits so far durable, even if the engine does not flush each one. */
   sync(): Promise<void>
   /**
-   * For a shutdown: if a derived store is still being checked, ends the check. The commits that wait
-   * for it, and all later ones, reject with StorageError `closed`. Reads go on.
+   * For a shutdown: if a derived store is still being checked, ends the check. The commits that
+   * wait for it, and all later ones, reject with StorageError `closed`. Reads go on.
    */
   abandonCheck?(): void
   /** Does what `abandonCheck` does, waits for storage commits in flight, then closes. */

@@ -34,8 +34,8 @@ export function repairWithCopy(path: string, counter?: string): void {
 }
 
 /**
- * No release changes just one byte of such a file, except to raise `counter`, where a number that is
- * too large does no harm. Damage to more bytes leaves no valid JSON.
+ * No release changes just one byte of such a file, except to raise `counter`, where a number that
+ * is too large does no harm. Damage to more bytes leaves no valid JSON.
  */
 function isDamaged(file: Buffer, copied: Buffer, counter: string | undefined): boolean {
   const changed = file.filter((byte, i) => byte !== copied[i])

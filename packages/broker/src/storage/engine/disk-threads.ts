@@ -54,7 +54,7 @@ export class DiskThreads implements Disposable {
     return this.#run({ kind: 'flush', file }, { resource: file.path, isLong })
   }
 
-  /** Checks all pages of a data file, or until `signal` aborts. Resolves to false if no thread can. */
+  /** Checks a data file's pages until `signal` aborts. Resolves to false if no thread can. */
   async check(path: string, signal: AbortSignal): Promise<boolean> {
     const abandoned = new Int32Array(new SharedArrayBuffer(4))
     signal.addEventListener('abort', () => Atomics.store(abandoned, 0, 1))
