@@ -43,6 +43,18 @@ test('steps have the same values in a module handler as in a function handler', 
   }
 })
 
+test('a job that only seems to wait is woken if another job ends its thread', async () => {
+  await using queue = await cluster.client().queue<string>('exits', { attempts: 1 })
+  queue.worker(moduleOf('exits-under-race'), { concurrency: 1 }).on('error', () => {})
+  const file = join(directory, 'loaded')
+  const { id } = await queue.add('race', file)
+  const state = async () => (await queue.getJob(id))?.state
+  await expect.poll(state, { timeout: 60_000 }).toBe('suspended')
+  writeFileSync(file, '')
+  await queue.add('exit', file)
+  expect(await queue.waitUntilFinished(id)).toBe('done')
+}, 120_000)
+
 test.each(Array.from({ length: count }, (_, i) => first + i))(
   'module handler %i takes the same path wherever its thread ends',
   async seed => {

@@ -491,6 +491,8 @@ export interface JobStep extends StepStart {
   readonly failedAt?: number | undefined
   /** The number of its end or failure among those of the job, from 1. */
   readonly order?: number | undefined
+  /** It began after a failure that a retry repeats, so a replay may begin it later, or never. */
+  readonly mayMove?: boolean | undefined
   readonly until?: number | undefined
   /** Missing for a sleep, a wait that timed out, and a child without a result. */
   readonly value?: Base64 | undefined

@@ -317,7 +317,9 @@ test(
     queue.worker(async ({ name }, { step }) => {
       if (name === 'child') await step.invoke('a', children)
       if (name === 'own attempts') await step.run('a', fail, { attempts: 2 })
-      if (name === 'undone') await step.run('a', fail).finally(() => step.run('undo', () => 1))
+      if (name === 'undone') {
+        await step.run('a', fail, { attempts: 1 }).finally(() => step.run('undo', () => 1))
+      }
       await step.run('a', () => Promise.resolve().then(() => step.sleep('b', 1)))
     })
     for (const name of ['child', 'own attempts', 'undone', 'nested']) {
@@ -459,5 +461,132 @@ test(
     queue.worker((_, { step }) => void step.invoke('a', 'children'))
     await (await queue.add('a', 1)).waitUntilFinished()
     await expectCounts(world, children, { waiting: 1 })
+  }),
+)
+
+test(
+  'a retry repeats the failure that the handler has thrown, also after a step in finally',
+  onStore(async (kafka, world) => {
+    const queue = await kafka.queue('orders', { backoff: false })
+    const effects: string[] = []
+    queue.worker(async (_, { step }) => {
+      const run = (name: string, failures = 0) =>
+        step.run(name, () => {
+          effects.push(name)
+          if (effects.filter(each => each === name).length <= failures) throw new Error(name)
+        })
+      await run('card', 1).catch(() => run('invoice'))
+      await Promise.all([run('charge', 2), run('mail')]).finally(() => run('unlock'))
+      await step.sleep('rest', 100)
+    })
+    const startMs = world.clock.wallMs()
+    await (await queue.add('a', 1)).waitUntilFinished()
+    expect(effects).toEqual(['card', 'invoice', 'charge', 'mail', 'unlock', 'charge', 'charge'])
+    // No replay has waited for `unlock` to begin where it did at first.
+    expect(world.clock.wallMs() - startMs).toBeLessThan(1_000)
+  }),
+)
+
+test.each([
+  ['before', 3_000],
+  ['during', 6_500],
+])('a race keeps its winner in a slow replay, if the signal comes %s it', (_when, signalMs) =>
+  onStore(async (kafka, world) => {
+    const queue = await kafka.queue('orders', { attempts: 1 })
+    const effects: string[] = []
+    let loadMs = 20
+    queue.worker(async (_, { step }) => {
+      const [paid, late] = [step.waitForEvent('paid'), step.sleep('late', 10)]
+      await world.clock.sleep(loadMs)
+      const next = (await Promise.race([paid, late])) ? 'ship' : 'void'
+      await step.run(next, () => effects.push(next))
+      loadMs = 20_000
+      await step.sleep('archive', 5_000)
+    })
+    const job = await queue.add('a', 1)
+    await world.clock.sleep(signalMs)
+    await queue.signal(job.id, 'paid')
+    await job.waitUntilFinished()
+    expect(effects).toEqual(['void'])
+  })(),
+)
+
+test.each([
+  ['removed', ['a', 'c']],
+  ['renamed', ['a', 'new', 'c']],
+])('a step that was %s delays a replay only briefly', (_what, changed) =>
+  onStore(async (kafka, world) => {
+    const queue = await kafka.queue('orders', { attempts: 1 })
+    let names = ['a', 'b', 'c']
+    queue.worker(async (_, { step }) => {
+      for (const name of names) await step.run(name, () => name)
+      await step.waitForEvent('go')
+    })
+    const job = await queue.add('a', 1)
+    await world.until(async () => (await queue.getSummary()).counts.suspended === 1)
+    names = changed
+    await queue.signal(job.id, 'go')
+    expect(await job.waitUntilFinished({ timeoutMs: 2_000 })).toBeUndefined()
+  })(),
+)
+
+test.each(['its back-off', 'memory', 'the handler', 'the job'])(
+  'a step that is retried by %s repeats only the inner steps that have failed',
+  by =>
+    onStore(async (kafka, world) => {
+      const queue = await kafka.queue('orders', { attempts: by === 'the job' ? 2 : 1 })
+      const calls = { good: 0, flaky: 0 }
+      queue.worker(async (_, { step }) => {
+        const both = async () => [
+          await step.run('good', () => ++calls.good),
+          await step.run('flaky', () => (++calls.flaky < 2 ? JSON.parse('{') : calls.flaky)),
+        ]
+        const outer = (attempts?: number) => step.run('outer', both, { attempts })
+        if (by === 'the job') return await outer().finally(() => step.run('unlock', () => 1))
+        if (by === 'memory') void step.run('slow', () => world.clock.sleep(5_000))
+        if (by !== 'the handler') return await outer(2)
+        return await outer().catch(() => step.sleep('pause', 1_000).then(() => outer()))
+      })
+      expect(await (await queue.add('a', 1)).waitUntilFinished()).toEqual([1, 2])
+    })(),
+)
+
+test(
+  'inner steps go on while the steps of a handler that has thrown get to end',
+  onStore(async (kafka, world) => {
+    const queue = await kafka.queue('orders', { backoff: false })
+    const calls = { outer: 0, fails: 0 }
+    queue.worker((_, { step }) =>
+      Promise.all([
+        step.run('outer', async () => {
+          calls.outer += 1
+          await step.run('slow', () => world.clock.sleep(300))
+          return await step.run('next', ({ attempt }) => (attempt < 2 ? JSON.parse('{') : 'next'), {
+            attempts: 2,
+          })
+        }),
+        step.run('fails', () => (++calls.fails < 2 ? JSON.parse('{') : 'second')),
+      ]),
+    )
+    const job = await queue.add('a', 1)
+    expect(await job.waitUntilFinished({ timeoutMs: 5_000 })).toEqual(['next', 'second'])
+    expect(calls).toEqual({ outer: 1, fails: 2 })
+  }),
+)
+
+test(
+  'a job that is invoked without an await, and cannot be added, fails each attempt',
+  onStore(async kafka => {
+    const queue = await kafka.queue('orders', { attempts: 2, backoff: false })
+    const never = () => new Promise<void>(() => {})
+    const data = { serialize: String, deserialize: String, prepareSerialize: never }
+    const stuck = await kafka.queue<string>('stuck', { data })
+    queue.worker(({ name }, { step }) => void step.invoke('a', name === 'stuck' ? stuck : name, ''))
+    const cases = { unknown: 'queue unknown does not exist', stuck: 'has not awaited took more' }
+    for (const [name, message] of Object.entries(cases)) {
+      const job = await queue.add(name, 1)
+      await expect(job.waitUntilFinished({ timeoutMs: 25_000 })).rejects.toThrow(message)
+      expect((await queue.getJob(job.id))?.attempts).toHaveLength(2)
+    }
   }),
 )

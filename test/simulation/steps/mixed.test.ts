@@ -81,17 +81,21 @@ test(
     onTestFinished(() => void [level.mockRestore(), send.mockRestore()])
     const [queue, labels] = [await kafka.queue('orders'), await kafka.queue('labels')]
     labels.worker(() => 'label')
+    let charges = 0
     queue.worker(async (job, context) => [
       await context.step.run('own', ({ attempt }) => (attempt < 3 ? JSON.parse('{') : attempt), {
         attempts: 3,
       }),
+      await context.step
+        .run('charge', () => (++charges < 2 ? JSON.parse('{') : charges))
+        .finally(() => context.step.run('unlock', () => 1)),
       ...(await handler(job, context)),
     ])
     const handler = handlerOf([], labels)
     const job = await queue.add('a', 1)
     await world.clock.sleep(1_000)
     await queue.signal(job.id, 'paid', 'paid')
-    expect(await job.waitUntilFinished()).toEqual([3, 'invoice', 'paid', 'label', 'ship'])
+    expect(await job.waitUntilFinished()).toEqual([3, 2, 'invoice', 'paid', 'label', 'ship'])
     const bodies = send.mock.calls.map(([, , body]) => body(0))
     expect(bodies.filter(body => newFields.test(body))).toEqual([])
   }),

@@ -84,7 +84,8 @@ export interface StepContext {
 export interface Steps {
   /**
    * Calls `work` and stores its result as JSON, or its error. Later runs of the handler get that
-   * without a call. A retry of the job repeats a failed step unless another step has begun since.
+   * without a call. A retry of the job repeats a failed step, unless the handler has caught the
+   * error and gone on to another step.
    */
   run<T>(name: NameIfChanged<T>, work: () => T | PromiseLike<T>): Promise<AsJson<T>>
   /** For a value that JSON does not change. */

@@ -141,6 +141,15 @@ export const listenDelayMs = 50
 /** How often a running handler's waits are checked, in case the leader's hint has been lost. */
 export const stepPollMs = 5_000
 
+/**
+ * How long a job that has returned waits for the queue and the serializer of a job that it has
+ * invoked without an await. Well below the time that `close` gives to running jobs.
+ */
+export const lateInvokeMs = 10_000
+
+/** The suspended jobs that are kept for each thread, and so replayed if it is terminated. */
+export const maxSuspendedPerThread = 1_000
+
 /** How long a change to a job store is retried: as long as a producer retries a record. */
 export const deliveryMs = 120_000
 

@@ -90,17 +90,19 @@ export function repeatSteps(
   orders: readonly number[],
   isLast: boolean,
 ): void {
-  const repeated = new Set<number | undefined>(orders)
-  for (const step of stepRowsOf(store, job)) {
-    const { name, kind, startedAt, error, errors } = step
-    if (!repeated.has(step.order) || error === undefined) continue
-    if (step.child !== undefined) {
-      if (isLast) putStep(store, job, { ...step, isRepeated: true }, step)
-    } else if (isLast || step.isFinal !== true) {
-      // The step stays visible with its errors, unless its name is in use again.
-      if (kind !== 'run' || readStep(store, job, name) !== undefined) deleteStep(store, job, step)
-      else putStep(store, job, { name, kind, startedAt, error, errors }, step)
-    }
+  const named = new Set<number | undefined>(orders)
+  const isRepeated = ({ order, error, child, isFinal }: StepRow): boolean =>
+    named.has(order) && error !== undefined && (isLast || (child === undefined && !isFinal))
+  const steps = stepRowsOf(store, job)
+  const first = Math.min(...steps.filter(isRepeated).map(({ order = 0 }) => order))
+  for (const step of steps) {
+    const { name, kind, startedAt, error, errors, after = 0 } = step
+    if (!isRepeated(step)) {
+      if (after >= first && !step.mayMove) putStep(store, job, { ...step, mayMove: true }, step)
+    } else if (step.child !== undefined) putStep(store, job, { ...step, isRepeated: true }, step)
+    // The step stays visible with its errors, unless its name is in use again.
+    else if (kind !== 'run' || readStep(store, job, name)) deleteStep(store, job, step)
+    else putStep(store, job, { name, kind, startedAt, error, errors }, step)
   }
 }
 

@@ -5,7 +5,7 @@ import { type JobOperation, type JobOutcome, jobLimits } from '@klamm/protocol/j
 import { invalid, KafkaError } from '../../errors.ts'
 import { formatValue } from '../../option-checks.ts'
 import { isUnrecoverable, lockLostError } from '../errors.ts'
-import { errorFields, errorText, stackText } from '../thrown.ts'
+import { asError, errorFields, errorText, stackText } from '../thrown.ts'
 import type { Job } from '../types.ts'
 import { encodeResult, reportedResult } from '../worker/job-result.ts'
 import type { RunEnd } from '../worker/job-run.ts'
@@ -60,11 +60,14 @@ export class Attempt<Data, Result> implements Holder {
 
   end(end: RunEnd<Result>): void {
     this.#end = end
-    const invoked = end.type === 'returned' ? this.#steps?.flush() : undefined
+    const flushed = end.type === 'returned' ? this.#steps?.flush() : undefined
+    const invoked = flushed?.catch((error: unknown) => {
+      this.#end = { type: 'threw', error: asError(error) }
+    })
     const writes = invoked === undefined ? this.#writes : Promise.all([invoked, this.#writes])
     if (invoked === undefined) this.#steps?.close()
     if (writes === undefined) this.#report(end)
-    else void writes.then(() => this.#report(end))
+    else void writes.then(() => this.#report(this.#end ?? end))
   }
 
   onStepped(): void {

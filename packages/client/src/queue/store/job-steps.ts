@@ -15,9 +15,10 @@ import {
 } from '@klamm/protocol/jobs'
 import type { StepEvent } from '../../diagnostics.ts'
 import { KafkaError } from '../../errors.ts'
+import { within } from '../../network/with-timeout.ts'
 import { hasCode, isDenied, lockLostError, UnrecoverableError } from '../errors.ts'
 import type { QueueReference } from '../flow-types.ts'
-import { maxTimerMs, stepPollMs } from '../limits.ts'
+import { lateInvokeMs, maxTimerMs, stepPollMs } from '../limits.ts'
 import { whenPrepared } from '../preparing.ts'
 import { backoffRules } from '../settings.ts'
 import { asError } from '../thrown.ts'
@@ -92,6 +93,8 @@ export class JobSteps implements AttemptSteps {
   #storedEnd = 0
   #onEnd: (step: JobStep) => void = () => {}
   readonly #preparing = new Set<Promise<unknown>>()
+  /** The errors of invocations that could not be prepared, until they are stored as failures. */
+  readonly #refusals = new Map<string, unknown>()
   #isWatching = false
   #isReading = false
   #poll: Timer | undefined
@@ -141,7 +144,9 @@ export class JobSteps implements AttemptSteps {
 
   prepare(name: string): Promise<void> {
     const prepared = this.#prepare(name)
+    if (this.#begun.get(name)?.request.kind !== 'invoke') return prepared
     this.#preparing.add(prepared)
+    prepared.catch((error: unknown) => this.#refusals.set(name, error))
     return prepared.finally(() => this.#preparing.delete(prepared))
   }
 
@@ -159,6 +164,7 @@ export class JobSteps implements AttemptSteps {
   }
 
   async fail(name: string, { isRetried, ...given }: FailedTry): Promise<number | undefined> {
+    this.#refusals.delete(name)
     const step = this.#stepOf(name)
     const begun = this.#begun.get(name) as Begun
     const options = begun.request.kind === 'run' ? begun.request.options : undefined
@@ -223,13 +229,21 @@ export class JobSteps implements AttemptSteps {
     }, ignore)
   }
 
-  /** For a handler that has returned: adds the jobs that it has invoked without awaiting them. */
+  /**
+   * For a handler that has returned: adds the jobs that it has invoked without awaiting them.
+   * Rejects if one of them cannot be added.
+   */
   flush(): Promise<unknown> | undefined {
     const isInvoking = (): boolean =>
       [...this.#unconfirmed.values()].some(({ kind }) => kind === 'invoke')
-    if (!this.#isNumbered || (this.#preparing.size === 0 && !isInvoking())) return undefined
-    const prepared = Promise.allSettled(this.#preparing)
-    return prepared.then(() => this.#startWaits()).catch(ignore)
+    const isDue = this.#preparing.size > 0 || this.#refusals.size > 0 || isInvoking()
+    if (!this.#isNumbered || !isDue) return undefined
+    const { clock } = this.#store.context.core.env
+    const what = `preparing a step.invoke that job ${this.#held.job.id} has not awaited`
+    return within(Promise.allSettled(this.#preparing), clock, lateInvokeMs, what).then(() => {
+      for (const error of this.#refusals.values()) throw error
+      return this.#startWaits()
+    })
   }
 
   suspend(names: readonly string[]): void {

@@ -8,12 +8,14 @@ import type { StepContext, StepOptions, Steps } from '../flow-types.ts'
 import { errorFields, errorText } from '../thrown.ts'
 import type { Job } from '../types.ts'
 import { type ErrorClasses, partsOf, restoreThrown, storeThrown } from './step-errors.ts'
-import { callStep, runningStep, stepError } from './step-function.ts'
+import { callStep, type Running, runningStep, stepError } from './step-function.ts'
 import type { StepHistory, StepHost, StepRequest } from './step-host.ts'
 import { hasEnded, StepReplay } from './step-replay.ts'
 
 /** How long a replay waits for a step to begin, beyond twice the time that took at first. */
 const missingStepMs = 1_000
+/** The same, if going on without the step could change the path of a handler that is only slow. */
+const slowHandlerMs = 60_000
 /** How long a handler stays in memory if a wait that is open may have lost a race. */
 const lingerMs = 50
 /** Roughly what a replay takes for each step. A shorter sleep than the replay stays in memory. */
@@ -30,11 +32,15 @@ const classesOfThread: ErrorClasses = new Map()
 
 export type JobMethods = Pick<Job, 'updateProgress' | 'log' | 'dependencies'>
 
-interface Call {
+type Answer = PromiseWithResolvers<unknown>
+
+interface Call extends Answer {
   readonly request: StepRequest
   readonly work: ((context: StepContext) => unknown) | undefined
-  readonly resolve: (value: unknown) => void
-  readonly reject: (error: unknown) => void
+  /** The function that has made the call, unless that is the handler itself. */
+  outer: Running | undefined
+  /** The step has failed before, or one whose function has called it. */
+  readonly isRetry: boolean
   hasEnded: boolean
   /** What it has thrown in this run. */
   failure?: { readonly thrown: unknown }
@@ -52,17 +58,21 @@ export class HandlerSteps {
   readonly #waiting = new Map<Call, Timer | undefined>()
   /** The stored failures of this run, and what the handler has got for them. */
   readonly #failures = new Set<JobStep>()
+  readonly #failedNames = new Set<string>()
   readonly #thrown = new Map<unknown, JobStep | 'misuse'>()
   /** The running functions, and the other work that a suspension would cut short. */
   readonly #busy = new Set<Promise<unknown>>()
   readonly #aborts = new Set<AbortController>()
   readonly #deadlineMs: number
-  #state: 'running' | 'suspended' | 'closed' = 'running'
+  /** `draining`: the handler has thrown, and only the steps inside running ones are served. */
+  #state: 'running' | 'draining' | 'suspended' | 'closed' = 'running'
   #aborted: { readonly reason: unknown; refusals: number } | undefined
   /** When the handler last got an end, or started. */
   #handedAtMs: number
   /** Whether the handler has begun a step after a pause, which its patience was for. */
   #hasGoneOn = false
+  /** Since when the handler has been silent although a step is missing. */
+  #missedAtMs: number | undefined
   #isHanding = false
   #isWatchDue = false
   #turn: Timer | undefined
@@ -97,7 +107,7 @@ export class HandlerSteps {
     return {
       updateProgress: progress => this.#track(updateProgress(progress)),
       log: text => this.#track(log(text)),
-      dependencies: () => (this.#isRunning() ? this.#track(dependencies()) : new Promise(() => {})),
+      dependencies: () => (this.#isHeard() ? this.#track(dependencies()) : new Promise(() => {})),
     }
   }
 
@@ -119,29 +129,45 @@ export class HandlerSteps {
   async threw(error: unknown): Promise<void> {
     if (!this.#isRunning()) return
     if (this.#doubt !== undefined && this.#replay.missing !== undefined) this.#halt()
-    this.close()
-    if (this.#busy.size > 0) {
-      await new Promise<unknown>(resolve => {
-        this.#pause = this.#clock.setTimer(this.#withinTimeout(drainMs), () => resolve(0))
-        void Promise.allSettled(this.#busy).then(resolve)
-      })
-      this.#pause?.cancel()
-    }
     const { passed } = this.#replay
+    if (this.#busy.size > 0) await this.#drain()
+    this.close()
     const causes = [...partsOf(error)].flatMap(part => this.#thrown.get(part) ?? [])
     const isLasting = (cause: JobStep | 'misuse'): boolean =>
-      cause === 'misuse' || !!cause.isFinal || !!cause.child || (cause.order ?? 0) <= passed
+      cause === 'misuse' || !!cause.isFinal || !!cause.child
     const isFinal = causes.length > 0 && causes.every(isLasting)
     const isRepeated = (step: JobStep): boolean =>
-      (step.order ?? 0) > passed || (isFinal && causes.includes(step))
+      (step.order ?? 0) > passed || causes.includes(step)
     const repeats = [...this.#failures].filter(isRepeated).flatMap(({ order }) => order ?? [])
     this.#host.judge({ repeats, isFinal })
   }
 
   /** The attempt is over. */
   close(): void {
-    if (this.#state === 'running') this.#state = 'closed'
+    if (this.#state !== 'suspended') this.#state = 'closed'
     for (const timer of [this.#turn, this.#pause, ...this.#waiting.values()]) timer?.cancel()
+  }
+
+  #drain(): Promise<unknown> {
+    this.#state = 'draining'
+    this.#turn?.cancel()
+    this.#endPause()
+    for (const [call, timer] of this.#waiting) if (!this.#serves(call)) timer?.cancel()
+    this.#handInner()
+    return new Promise(resolve => {
+      this.#pause = this.#clock.setTimer(this.#withinTimeout(drainMs), () => resolve(0))
+      void Promise.allSettled(this.#busy).then(resolve)
+    })
+  }
+
+  #handInner(): void {
+    for (const [step, call] of this.#replay.takeAll()) {
+      if (this.#serves(call)) void this.#answer(step, call)
+    }
+  }
+
+  #serves({ outer }: Pick<Call, 'outer'>): boolean {
+    return this.#state === 'running' || (this.#state === 'draining' && outer !== undefined)
   }
 
   #track<T>(work: Promise<T>): Promise<T> {
@@ -165,32 +191,50 @@ export class HandlerSteps {
     return this.#state === 'running'
   }
 
+  /** Whether the current code gets an answer. */
+  #isHeard(): boolean {
+    return this.#isRunning() || this.#serves({ outer: runningStep(this) })
+  }
+
   #call<T>(given: StepRequest, work?: Call['work']): Promise<T> {
-    const promise = new Promise((resolve, reject) => {
-      // An exception would end the handler too, but the handler could catch it.
-      if (!this.#isRunning()) return
+    const answer: Answer = Promise.withResolvers()
+    const promise = answer.promise as Promise<T>
+    // A replay may reject it before the handler has come to await it.
+    promise.catch(() => {})
+    // An exception would end the handler too, but the handler could catch it.
+    if (!this.#isHeard()) return promise
+    if (this.#state === 'running') {
       if (this.#pause !== undefined) this.#hasGoneOn = true
       this.#endPause()
       this.#nextTurn()
-      if (this.#aborted === undefined) this.#begin(given, work, resolve, reject)
-      else if (++this.#aborted.refusals <= maxRefusals) reject(this.#aborted.reason)
-    })
-    // A replay may reject it before the handler has come to await it.
-    promise.catch(() => {})
-    return promise as Promise<T>
+    }
+    try {
+      if (this.#aborted === undefined) this.#begin(given, work, answer)
+      else if (++this.#aborted.refusals <= maxRefusals) answer.reject(this.#aborted.reason)
+    } catch (error) {
+      answer.reject(error)
+    }
+    return promise
   }
 
-  #begin(given: StepRequest, work: Call['work'], resolve: Call['resolve'], reject: Call['reject']) {
+  #begin(given: StepRequest, work: Call['work'], answer: Answer): void {
     const { name, kind } = given
     const outer = runningStep(this)
     if (outer !== undefined && kind !== 'run') {
-      const problem = `the step ${name} waits inside the function of the step ${outer}`
+      const problem = `the step ${name} waits inside the function of the step ${outer.name}`
       throw this.#misuse(stepError(`${problem}; call step.${methodOf[kind]} outside step.run`))
     }
-    if (this.#calls.has(name)) {
-      throw this.#misuse(stepError(`the step name ${name} is used twice in one job`))
+    const earlier = this.#calls.get(name)
+    if (earlier !== undefined) {
+      if (earlier.outer === outer || earlier.outer?.name !== outer?.name) {
+        throw this.#misuse(stepError(`the step name ${name} is used twice in one job`))
+      }
+      // The outer step is being tried again.
+      earlier.outer = outer
+      return void answer.resolve(earlier.promise)
     }
-    const stored = this.#replay.begin(name)
+    // A retry of the outer step would be pointless if it got the same failures.
+    const stored = this.#replay.begin(name, outer?.isRetry ?? false)
     if (stored !== undefined && stored.kind !== kind) {
       const problem = `was step.${methodOf[stored.kind]} before, and is step.${methodOf[kind]} now`
       this.#replay.putBack(stored)
@@ -199,11 +243,12 @@ export class HandlerSteps {
     // A replay skips the function of the outer step, so it must not expect the inner one.
     const gapMs = Math.floor(this.#clock.monotonicMs() - this.#handedAtMs) || undefined
     const request = outer === undefined ? { ...given, after: this.#replay.position, gapMs } : given
-    const call = { request, work, resolve, reject, hasEnded: false }
+    const isRetry = outer?.isRetry || stored !== undefined || this.#failedNames.has(name)
+    const call = { ...answer, request, work, outer, isRetry, hasEnded: false }
     this.#calls.set(name, call)
     const start = (): void => void this.#track(this.#start(call, stored))
     if (hasEnded(stored)) this.#onEnd(stored)
-    else if (stored === undefined && this.#doubt !== undefined) this.#doubt.starts.push(start)
+    else if (!stored && !outer && this.#doubt !== undefined) this.#doubt.starts.push(start)
     else start()
   }
 
@@ -216,8 +261,10 @@ export class HandlerSteps {
     if (check.status === 'rejected') {
       const isMisuse = check.reason?.code !== 'ERR_UNSUPPORTED_VERSION'
       this.#refuse(call, isMisuse ? this.#misuse(check.reason) : check.reason)
-    } else if (wait.status === 'rejected') await this.#fail(call, wait.reason, attempt)
-    else if (call.work === undefined) {
+    } else if (wait.status === 'rejected') {
+      // A handler that has ended cannot catch the failure, so a retry must not get it.
+      if (this.#state === 'running') await this.#fail(call, wait.reason, attempt)
+    } else if (call.work === undefined) {
       if (!call.hasEnded) this.#waiting.set(call, undefined)
       this.#isWatchDue = true
     } else if (stored?.retryInMs) this.#backOff(call, attempt, stored.retryInMs)
@@ -229,7 +276,8 @@ export class HandlerSteps {
     if (this.#aborted !== undefined) return this.#refuse(call, this.#aborted.reason)
     if (request.kind !== 'run' || work === undefined || this.#state === 'suspended') return
     const { name, options } = request
-    const settings = { owner: this, name, attempt, options, clock: this.#clock }
+    const isRetry = call.isRetry || attempt > 1
+    const settings = { owner: this, name, attempt, isRetry, options, clock: this.#clock }
     try {
       await this.#host.trace(name, async () =>
         this.#host.save(name, await callStep(work, settings, this.#aborts)),
@@ -262,7 +310,7 @@ export class HandlerSteps {
   }
 
   #backOff(call: Call, attempt: number, delayMs: number): void {
-    if (this.#state !== 'running') return
+    if (!this.#serves(call)) return
     if (delayMs === 0) return void this.#track(this.#try(call, attempt))
     const timer = this.#clock.setTimer(delayMs, () => {
       // A timer has a longest delay.
@@ -275,7 +323,7 @@ export class HandlerSteps {
   /** Rejects a call for which nothing is stored. */
   #refuse(call: Call, error: unknown): void {
     this.#calls.delete(call.request.name)
-    if (this.#state === 'running') call.reject(error)
+    if (this.#serves(call)) call.reject(error)
   }
 
   #misuse(error: unknown): unknown {
@@ -290,8 +338,10 @@ export class HandlerSteps {
     call.hasEnded = true
     this.#waiting.delete(call)
     if (step.error !== undefined) this.#failures.add(step)
+    if (step.failedAt !== undefined) this.#failedNames.add(step.name)
     this.#replay.ended(step, call)
-    this.#nextTurn()
+    if (this.#state === 'draining') this.#handInner()
+    else this.#nextTurn()
   }
 
   #nextTurn(): void {
@@ -316,10 +366,8 @@ export class HandlerSteps {
     if (this.#aborted !== undefined) {
       const isStuck = isAnswerDue || this.#aborted.refusals > maxRefusals
       if (isStuck && this.#busy.size === 0) this.#suspend()
-    } else if (replay.missing !== undefined && isAnswerDue) {
-      const ms = missingStepMs + 2 * (replay.missing.gapMs ?? 0)
-      this.#pauseFor(Math.min(ms, this.#withinTimeout(2 * ms) / 2), () => this.#onMissing())
-    } else if (this.#busy.size > 0) this.#endPause()
+    } else if (replay.missing !== undefined && isAnswerDue) this.#awaitMissing(replay.missing)
+    else if (this.#busy.size > 0) this.#endPause()
     else if (isAnswerDue) this.#onIdle()
     if (this.#isWatchDue && this.#state === 'running') {
       this.#isWatchDue = false
@@ -328,26 +376,30 @@ export class HandlerSteps {
   }
 
   async #hand(step: JobStep, call: Call): Promise<void> {
-    const { request } = call
     this.#endPause()
     this.#isHanding = true
-    try {
-      if (step.failedAt !== undefined) throw this.#thrownBy(step, call)
-      const queue = request.kind === 'invoke' ? request.queue : undefined
-      const value = await this.#host.read(step.name, queue)
-      if (this.#state === 'running') call.resolve(value)
-    } catch (error) {
-      if (step.error !== undefined) this.#thrown.set(error, step)
-      // The handler may try the step again, but a child's end stays what it is.
-      if (step.failedAt === undefined) this.#replay.putBack(step)
-      this.#refuse(call, error)
-    }
+    await this.#answer(step, call)
     this.#handedAtMs = this.#clock.monotonicMs()
     this.#isHanding = false
     // A turn that is set already might come before the handler's promise callbacks have run.
     this.#turn?.cancel()
     this.#turn = undefined
     this.#nextTurn()
+  }
+
+  async #answer(step: JobStep, call: Call): Promise<void> {
+    const { request } = call
+    try {
+      if (step.failedAt !== undefined) throw this.#thrownBy(step, call)
+      const queue = request.kind === 'invoke' ? request.queue : undefined
+      const value = await this.#host.read(step.name, queue)
+      if (this.#serves(call)) call.resolve(value)
+    } catch (error) {
+      if (step.error !== undefined) this.#thrown.set(error, step)
+      // The handler may try the step again, but a child's end stays what it is.
+      if (step.failedAt === undefined) this.#replay.putBack(step)
+      this.#refuse(call, error)
+    }
   }
 
   #thrownBy({ name, thrown = '{}' }: JobStep, { failure }: Call): unknown {
@@ -357,10 +409,23 @@ export class HandlerSteps {
     return restored.thrown
   }
 
-  #onMissing(): void {
-    if (this.#doubt !== undefined) this.#halt()
-    else this.#replay.stopExpecting()
-    this.#nextTurn()
+  /** The handler may be busy with an ordinary await, or its code may have changed. */
+  #awaitMissing({ gapMs = 0 }: JobStep): void {
+    const nowMs = this.#clock.monotonicMs()
+    const sinceMs = this.#missedAtMs ?? nowMs
+    const isPatient = this.#doubt ? this.#doubt.starts.length === 0 : this.#replay.mayChangeRace
+    const ms = (isPatient ? slowHandlerMs : missingStepMs) + 2 * gapMs
+    const dueMs = sinceMs + Math.min(ms, (this.#deadlineMs - timeoutMarginMs - sinceMs) / 2)
+    this.#endPause()
+    this.#missedAtMs = sinceMs
+    if (dueMs > nowMs) this.#pauseFor(Math.ceil(dueMs - nowMs), () => this.#nextTurn())
+    else if (this.#doubt !== undefined) {
+      this.#halt()
+      this.#nextTurn()
+    } else if (this.#replay.hasReady) {
+      this.#replay.stopExpecting()
+      this.#nextTurn()
+    } else if (this.#busy.size === 0) this.#onIdle()
   }
 
   #halt(): void {
@@ -413,6 +478,7 @@ export class HandlerSteps {
   #endPause(): void {
     this.#pause?.cancel()
     this.#pause = undefined
+    this.#missedAtMs = undefined
   }
 
   #withinTimeout(ms: number): number {

@@ -10,12 +10,16 @@ export interface StepSettings {
   readonly owner: object
   readonly name: string
   readonly attempt: number
+  readonly isRetry: boolean
   readonly options: StepOptions | undefined
   readonly clock: Clock
 }
 
-interface Running {
+/** One call of a step's function. */
+export interface Running {
   readonly name: string
+  /** The function has failed before, or one that it is called by. */
+  readonly isRetry: boolean
   /** Undefined once the function has ended, although its timers and sockets keep this object. */
   owner: object | undefined
 }
@@ -23,10 +27,10 @@ interface Running {
 const running = new AsyncLocalStorage<Running>()
 let runningCount = 0
 
-/** The name of the step of `owner` whose function has led to the current code, while it runs. */
-export function runningStep(owner: object): string | undefined {
+/** The step of `owner` whose function has led to the current code, while it runs. */
+export function runningStep(owner: object): Running | undefined {
   const step = running.getStore()
-  return step?.owner === owner ? step.name : undefined
+  return step?.owner === owner ? step : undefined
 }
 
 /** An error like a KafkaError, whose class a job thread does not load. */
@@ -37,10 +41,10 @@ export function stepError(message: string, code = 'ERR_INVALID_ARGUMENT'): Error
 /** `aborts` has the controller of the function's signal while it runs. */
 export async function callStep(
   work: (context: StepContext) => unknown,
-  { owner, name, attempt, options, clock }: StepSettings,
+  { owner, name, attempt, isRetry, options, clock }: StepSettings,
   aborts: Set<AbortController>,
 ): Promise<unknown> {
-  const step: Running = { name, owner }
+  const step: Running = { name, isRetry, owner }
   const controller = options && new AbortController()
   const timeoutMs = options?.timeout
   let timer: ReturnType<Clock['setTimer']> | undefined

@@ -31,9 +31,9 @@ export class StepReplay<Call> {
     // The failures under a name come before its current step.
     const placeOf = ({ failedAt, order = 0 }: JobStep) => (failedAt === undefined ? 2 ** 31 : order)
     for (const step of [...steps].sort((a, b) => placeOf(b) - placeOf(a))) this.putBack(step)
-    this.#expected = steps.filter(({ after }) => after !== undefined)
+    this.#expected = steps.filter(({ after, mayMove }) => after !== undefined && !mayMove)
     this.#expected.sort((a, b) => (b.after ?? 0) - (a.after ?? 0))
-    this.passed = this.#expected[0]?.after ?? 0
+    this.passed = Math.max(0, ...steps.map(({ after = 0 }) => after))
   }
 
   /** The first step that the handler has begun in an earlier run, but not in this one. */
@@ -47,9 +47,22 @@ export class StepReplay<Call> {
     return this.#ready.length > 0
   }
 
+  /**
+   * Whether an end is held back that could win a race which it has lost: its step was open when the
+   * missing one began. A new step in the very place of the missing one has replaced it.
+   */
+  get mayChangeRace(): boolean {
+    const place = this.missing?.after ?? -1
+    const open = this.#ready.flatMap(([step]) => ((step.after ?? place + 1) <= place ? step : []))
+    if (open.some(({ after }) => after !== place)) return true
+    return open.length > 0 && open.every(({ name }) => this.#stored.has(name))
+  }
+
   /** What is stored for the step that the handler begins. */
-  begin(name: string): JobStep | undefined {
-    const step = this.#stored.get(name)?.pop()
+  begin(name: string, skipsFailures: boolean): JobStep | undefined {
+    const steps = this.#stored.get(name)
+    while (skipsFailures && steps?.at(-1)?.failedAt !== undefined) steps.pop()
+    const step = steps?.pop()
     if (step?.after !== undefined) this.#begun.add(step)
     this.passed = Math.max(this.passed, this.position)
     return step
@@ -83,6 +96,11 @@ export class StepReplay<Call> {
     if (order > (this.missing?.after ?? order)) return undefined
     this.position = Math.max(this.position, order)
     return this.#ready.pop()
+  }
+
+  /** All ends that are ready, for a handler whose path no longer matters. */
+  takeAll(): (readonly [JobStep, Call])[] {
+    return this.#ready.splice(0)
   }
 
   /** The handler's code has changed, and the missing steps may never begin. */

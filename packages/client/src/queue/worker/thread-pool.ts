@@ -23,15 +23,20 @@ import { asError, errorFields, errorWith } from '../thrown.ts'
 import { MissingResult } from './job-result.ts'
 import type { JobRun } from './job-run.ts'
 import type { FromThread, JobEnd, ThreadTask, ToThread, WakeMessage } from './job-thread.ts'
-import type { AttemptSteps } from './step-host.ts'
+import type { AttemptSteps, WakeToken } from './step-host.ts'
+import { SuspendedJobs } from './suspended-jobs.ts'
 import { ThreadCalls } from './thread-calls.ts'
 
-const idleThreadMs = 60_000
+const idleThreadMs = 65_000
+/** Less than `idleThreadMs`, or else each sleeping job would be woken again and again. */
+const recentSuspensionMs = 60_000
 
 export class ThreadPool implements AsyncDisposable {
   readonly #module: string
   readonly #clock: Clock
   readonly #onError: (error: unknown) => void
+  readonly #suspended: SuspendedJobs<Worker>
+  #isClosed = false
   #pool: Promise<Piscina> | undefined
   #wakeJob: AttemptSteps['wakeJob'] | undefined
 
@@ -42,6 +47,7 @@ export class ThreadPool implements AsyncDisposable {
     this.#module = urlOf(module)
     this.#clock = clock
     this.#onError = onError
+    this.#suspended = new SuspendedJobs(clock, recentSuspensionMs)
   }
 
   /**
@@ -77,6 +83,7 @@ export class ThreadPool implements AsyncDisposable {
 
   /** Waits only briefly for threads that cannot be terminated yet; see `JobRun.leftovers`. */
   async [Symbol.asyncDispose](): Promise<void> {
+    this.#isClosed = true
     const destroyed = this.#pool?.then(pool => pool.destroy()) ?? Promise.resolve()
     await Promise.allSettled([
       within(destroyed, this.#clock, abortGraceMs, 'ending the threads', {}),
@@ -139,6 +146,7 @@ export class ThreadPool implements AsyncDisposable {
     port.close()
     calls.close()
     if (terminate.signal.aborted && thread !== undefined) run.leftovers.push(exitOf(thread))
+    if (end?.type === 'suspended' && thread !== undefined) this.#watch(thread, run.steps.token)
     const isInterrupted = !hasStarted && !signal.aborted
     return (
       end ?? {
@@ -147,6 +155,15 @@ export class ThreadPool implements AsyncDisposable {
         isBroken: true,
       }
     )
+  }
+
+  #watch(thread: Worker, token: WakeToken): void {
+    if (!this.#suspended.add(thread, token)) return
+    void exitOf(thread).then(() => {
+      // The store itself notices a worker that is gone.
+      if (this.#isClosed) return
+      for (const each of this.#suspended.take(thread)) this.#wakeJob?.(each, 0)
+    })
   }
 
   async #open(): Promise<Piscina> {
