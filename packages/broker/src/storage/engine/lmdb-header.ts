@@ -2,7 +2,8 @@
 // two B-trees, and a commit overwrites the older one. The layout is that of the pinned lmdb-js
 // version on a 64-bit machine.
 
-import { Damage, type ReadableFile } from './readable-file.ts'
+import { Damage } from './damage.ts'
+import type { ReadableFile } from './readable-file.ts'
 
 export interface TreeRoot {
   /** Out of range if the tree is empty. */

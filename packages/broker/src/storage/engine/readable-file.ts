@@ -3,12 +3,7 @@
 
 import { closeSync, fstatSync, openSync, readSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-
-/** A file is not as it was written. The message continues a sentence that begins with its name. */
-export class Damage extends Error {
-  /** Survives the way from a disk thread. */
-  readonly code = 'damaged'
-}
+import { Damage } from './damage.ts'
 
 export class ReadableFile implements Disposable {
   readonly #path: string

@@ -1,8 +1,9 @@
 // Checks the pages of an existing LMDB file that LMDB would follow, free or overwrite when it
 // writes to the file. All functions throw Damage. A disk thread loads this module.
 
+import { Damage } from './damage.ts'
 import { type MetaPage, numberAt, pageFlag, pageHeader, readMetaPages } from './lmdb-header.ts'
-import { Damage, type ReadableFile } from './readable-file.ts'
+import type { ReadableFile } from './readable-file.ts'
 import { checkOverflow, corruptPage, readPages, type Tree, TreePage } from './tree-page.ts'
 
 /** The flags that change how LMDB treats the free list or the file, and the one that is set. */

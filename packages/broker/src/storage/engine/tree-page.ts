@@ -6,6 +6,7 @@
 // high bits of that number (u16), a key size (u16), the key and, in a leaf, the value. In place of
 // a large value there are its first overflow page, its transaction and its page count (u64 each).
 
+import { Damage } from './damage.ts'
 import {
   type MetaPage,
   maxDepth,
@@ -14,7 +15,7 @@ import {
   pageHeader,
   type TreeRoot,
 } from './lmdb-header.ts'
-import { Damage, type ReadableFile } from './readable-file.ts'
+import type { ReadableFile } from './readable-file.ts'
 
 export const nodeHeaderBytes = 8
 /** Node flag: the value is stored in overflow pages. */

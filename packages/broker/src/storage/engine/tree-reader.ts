@@ -5,8 +5,9 @@
 import { fillFrom } from '@klamm/base'
 import type { EnvironmentOptions } from '@klamm/base/env'
 import { uninitialized } from '../uninitialized.ts'
+import { Damage } from './damage.ts'
 import { pageHeader, readMetaPages } from './lmdb-header.ts'
-import { Damage, type ReadableFile } from './readable-file.ts'
+import type { ReadableFile } from './readable-file.ts'
 import {
   checkOverflow,
   corruptPage,

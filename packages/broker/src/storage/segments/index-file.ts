@@ -18,6 +18,7 @@ import { type Environment, type Put, type StorageEngine, StorageError } from '@k
 import { crc32c } from '@klamm/protocol'
 import { seal, unseal } from '../sealed-value.ts'
 import { rowDoubles } from './batch-row.ts'
+import { CorruptIndexError } from './corrupt-index-error.ts'
 import type { Page, SavedChunk } from './index-chunk.ts'
 import type { RecordedState, RecordPosition } from './recorded-state.ts'
 import { sequenceKey, sequenceOfKey } from './segments.ts'
@@ -63,9 +64,6 @@ export interface SavedLog extends RecordedState {
   readonly retainedHeaders: Uint8Array
   readonly snapshot: LogSnapshot | undefined
 }
-
-/** Stops a running broker. Its next start rebuilds the index, so it can start again at once. */
-export class CorruptIndexError extends StorageError {}
 
 export class IndexFile {
   readonly #engine: () => StorageEngine
