@@ -6,17 +6,17 @@ tests:
     interval: 1m
     input_series:
       - series: 'klamm_cluster_info{job="shop",instance="a",cluster_id="A"}'
-        values: '1+0x40'
+        values: "1+0x40"
       - series: 'kafka_server_raftmetrics_current_leader{job="shop",instance="a",broker="1"}'
-        values: '1+0x40'
+        values: "1+0x40"
       - series: 'kafka_controller_kafkacontroller_activecontrollercount{job="shop",instance="a",broker="1"}'
-        values: '1+0x40'
+        values: "1+0x40"
       - series: 'klamm_cluster_info{job="shop",instance="b",cluster_id="B"}'
-        values: '1+0x40'
+        values: "1+0x40"
       - series: 'kafka_server_raftmetrics_current_leader{job="shop",instance="b",broker="1"}'
-        values: '1+0x40'
+        values: "1+0x40"
       - series: 'kafka_controller_kafkacontroller_activecontrollercount{job="shop",instance="b",broker="1"}'
-        values: '1+0x40'
+        values: "1+0x40"
     promql_expr_test:
       - expr: 'ALERTS{alertstate="firing"}'
         eval_time: 30m
@@ -26,17 +26,17 @@ tests:
     interval: 1m
     input_series:
       - series: 'klamm_cluster_info{job="shop",instance="a",cluster_id="A"}'
-        values: '1+0x40'
+        values: "1+0x40"
       - series: 'kafka_server_raftmetrics_current_leader{job="shop",instance="a",broker="1"}'
-        values: '1+0x40'
+        values: "1+0x40"
       - series: 'kafka_controller_kafkacontroller_activecontrollercount{job="shop",instance="a",broker="1"}'
-        values: '1+0x40'
+        values: "1+0x40"
       - series: 'klamm_cluster_info{job="shop",instance="b",cluster_id="B"}'
-        values: '1+0x40'
+        values: "1+0x40"
       - series: 'kafka_server_raftmetrics_current_leader{job="shop",instance="b",broker="1"}'
-        values: '-1+0x40'
+        values: "-1+0x40"
       - series: 'kafka_controller_kafkacontroller_activecontrollercount{job="shop",instance="b",broker="1"}'
-        values: '0+0x40'
+        values: "0+0x40"
     promql_expr_test:
       - expr: 'ALERTS{alertstate="firing"}'
         eval_time: 30m
@@ -48,17 +48,17 @@ tests:
     interval: 1m
     input_series:
       - series: 'klamm_cluster_info{job="shop",instance="a",cluster_id="A"}'
-        values: '1+0x40'
+        values: "1+0x40"
       - series: 'kafka_server_raftmetrics_current_leader{job="shop",instance="a",broker="1"}'
-        values: '1+0x40'
+        values: "1+0x40"
       - series: 'kafka_controller_kafkacontroller_activecontrollercount{job="shop",instance="a",broker="1"}'
-        values: '1+0x40'
+        values: "1+0x40"
       - series: 'klamm_cluster_info{job="shop",instance="b",cluster_id="B"}'
-        values: '1+0x5 stale'
+        values: "1+0x5 stale"
       - series: 'kafka_server_raftmetrics_current_leader{job="shop",instance="b",broker="1"}'
-        values: '1+0x5 stale'
+        values: "1+0x5 stale"
       - series: 'kafka_controller_kafkacontroller_activecontrollercount{job="shop",instance="b",broker="1"}'
-        values: '1+0x5 stale'
+        values: "1+0x5 stale"
     promql_expr_test:
       - expr: 'ALERTS{alertstate="firing"}'
         eval_time: 7m
@@ -73,13 +73,13 @@ tests:
     interval: 1m
     input_series:
       - series: 'klamm_cluster_info{job="klamm",instance="a",cluster_id="A"}'
-        values: '1+0x5 stale'
+        values: "1+0x5 stale"
       - series: 'kafka_server_raftmetrics_current_leader{job="klamm",instance="a",broker="1"}'
-        values: '1+0x5 stale'
+        values: "1+0x5 stale"
       - series: 'kafka_controller_kafkacontroller_activecontrollercount{job="klamm",instance="a",broker="1"}'
-        values: '1+0x5 stale'
+        values: "1+0x5 stale"
       - series: 'up{job="klamm",instance="a"}'
-        values: '1+0x5 0+0x35'
+        values: "1+0x5 0+0x35"
     promql_expr_test:
       - expr: 'ALERTS{alertstate="firing"}'
         eval_time: 35m
@@ -91,9 +91,9 @@ tests:
     interval: 1m
     input_series:
       - series: 'up{job="klamm",instance="a"}'
-        values: '0+0x40'
+        values: "0+0x40"
       - series: 'up{job="other",instance="b"}'
-        values: '0+0x40'
+        values: "0+0x40"
     promql_expr_test:
       - expr: 'ALERTS{alertstate="firing"}'
         eval_time: 30m
@@ -105,17 +105,17 @@ tests:
     interval: 1m
     input_series:
       - series: 'klamm_cluster_info{job="shop",instance="a",cluster_id="A"}'
-        values: '1+0x5 stale'
+        values: "1+0x5 stale"
       - series: 'kafka_server_raftmetrics_current_leader{job="shop",instance="a",broker="1"}'
-        values: '1+0x5 stale'
+        values: "1+0x5 stale"
       - series: 'kafka_controller_kafkacontroller_activecontrollercount{job="shop",instance="a",broker="1"}'
-        values: '1+0x5 stale'
+        values: "1+0x5 stale"
       - series: 'klamm_cluster_info{job="shop",instance="b",cluster_id="A"}'
-        values: '_x6 1+0x35'
+        values: "_x6 1+0x35"
       - series: 'kafka_server_raftmetrics_current_leader{job="shop",instance="b",broker="1"}'
-        values: '_x6 1+0x35'
+        values: "_x6 1+0x35"
       - series: 'kafka_controller_kafkacontroller_activecontrollercount{job="shop",instance="b",broker="1"}'
-        values: '_x6 1+0x35'
+        values: "_x6 1+0x35"
     promql_expr_test:
       - expr: 'ALERTS{alertstate="firing"}'
         eval_time: 30m
@@ -125,11 +125,11 @@ tests:
     interval: 1m
     input_series:
       - series: 'klamm_broker_restarts_total{job="shop",broker="1"}'
-        values: '0 0 1 1 _ 2 2 _ 3 4+0x5'
+        values: "0 0 1 1 _ 2 2 _ 3 4+0x5"
       - series: 'klamm_broker_clock_offset_seconds{job="shop",broker="1"}'
-        values: '0+0x15'
+        values: "0+0x15"
       - series: 'klamm_broker_clock_offset_seconds{job="shop",broker="2"}'
-        values: '-3600+0x15'
+        values: "-3600+0x15"
     promql_expr_test:
       - expr: 'ALERTS{alertstate="firing"}'
         eval_time: 12m
