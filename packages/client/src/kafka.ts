@@ -14,7 +14,6 @@ import type { RawData } from './producer/messages.ts'
 import { Producer } from './producer/producer.ts'
 import type { ProducerOptions } from './producer/producer-options.ts'
 import type { AddedFlow, FlowJob } from './queue/flow-types.ts'
-import type { CheckedFlow, FlowResults } from './queue/inferred-types.ts'
 import { type Outbox, openOutbox } from './queue/outbox/outbox.ts'
 import type { OutboxOptions } from './queue/outbox/types.ts'
 import type { Queue } from './queue/queue.ts'
@@ -100,24 +99,22 @@ export class Kafka {
    * the queue. An omitted setting keeps its stored value. All queues of this object, with their
    * workers, share their connections.
    */
-  queue<Data = unknown, Result = unknown, ReadData = Data, ReadResult = Result>(
+  queue<Data = unknown, Result = unknown>(
     name: string,
-    options: QueueOptions<Data, Result, ReadData, ReadResult> = {},
-  ): Promise<Queue<Data, Result, ReadData, ReadResult>> {
-    // Only the serdes tell the values that are written from those that are read.
-    return this.#queues.open(name, options as QueueOptions) as Promise<never>
+    options: QueueOptions<Data, Result> = {},
+  ): Promise<Queue<Data, Result>> {
+    return this.#queues.open(name, options)
   }
 
   /**
    * Adds jobs that depend on each other, in any queues: all of them, or none. A job starts once the
    * jobs in its `dependsOn` have finished, and `job.dependencies()` has their results.
    */
-  addFlow<Ref extends string, const Jobs extends readonly FlowJob<Ref>[] = readonly FlowJob<Ref>[]>(
-    // The first branch is never taken. It lets the compiler infer `Jobs`.
-    jobs: [Jobs] extends [never] ? Jobs : NoInfer<CheckedFlow<Jobs, FlowJob<Ref>>>,
+  addFlow<Ref extends string>(
+    jobs: readonly FlowJob<Ref>[],
     options: { readonly signal?: AbortSignal | undefined } = {},
-  ): Promise<FlowResults<Jobs[number]> & AddedFlow<Jobs[number]['ref']>> {
-    return addFlow(this.#queues, jobs as readonly FlowJob[], options) as Promise<never>
+  ): Promise<AddedFlow<Ref>> {
+    return addFlow(this.#queues, jobs, options)
   }
 
   /**

@@ -1,6 +1,5 @@
 // The public types of flows and durable steps. Durations are in ms.
 
-import type { AsJson, DataOf, NameIfChanged, ResultOf } from './inferred-types.ts'
 import type { AddedJob, BackoffOptions, JobOptions } from './types.ts'
 
 /**
@@ -87,16 +86,8 @@ export interface Steps {
    * without a call. A retry of the job repeats a failed step, unless the handler has caught the
    * error and gone on to another step.
    */
-  run<T>(name: NameIfChanged<T>, work: () => T | PromiseLike<T>): Promise<AsJson<T>>
-  /** For a value that JSON does not change. */
   run<T>(name: string, work: () => T | PromiseLike<T>): Promise<T>
   /** Gives the step attempts or a timeout of its own. */
-  run<T>(
-    name: NameIfChanged<T>,
-    work: (context: StepContext) => T | PromiseLike<T>,
-    options: StepOptions,
-  ): Promise<AsJson<T>>
-  /** For a value that JSON does not change. */
   run<T>(
     name: string,
     work: (context: StepContext) => T | PromiseLike<T>,
@@ -119,10 +110,10 @@ export interface Steps {
    * Adds one job to a queue, and resolves with its result. Rejects with ERR_JOB_FAILED if that job
    * becomes a dead letter or is cancelled.
    */
-  invoke<T = unknown, Q extends QueueReference = QueueReference>(
+  invoke<T = unknown>(
     name: string,
-    queue: Q,
-    data?: DataOf<Q>,
+    queue: QueueReference,
+    data?: unknown,
     options?: InvokeOptions,
-  ): Promise<unknown extends ResultOf<Q> ? T : ResultOf<Q>>
+  ): Promise<T>
 }

@@ -85,34 +85,25 @@ const addOptionNames = ['transaction', 'db', 'autocommit', 'signal']
 const singleAddOptionNames = [...jobOptionNames, ...addOptionNames]
 const noOptions = {}
 
-/** A backend has one type for a value, as it is read. Only a serde looks at what is written. */
-function written<T>(value: unknown): T {
-  return value as T
-}
-
 /**
  * A job queue. Each job runs at least once, and is retried until it completes or is dead-lettered.
- * `Data` and `Result` are written, and `ReadData` and `ReadResult` are read. They differ if a
- * schema has defaults or transforms.
  */
-export class Queue<Data = unknown, Result = unknown, ReadData = Data, ReadResult = Result>
-  implements AsyncDisposable
-{
+export class Queue<Data = unknown, Result = unknown> implements AsyncDisposable {
   readonly name: string
   /** The queue's topic and group id: its name, unless that cannot be the name of a topic. */
   readonly topic: string
-  readonly deadLetters: DeadLetters<ReadData>
+  readonly deadLetters: DeadLetters<Data>
   readonly #context: QueueContext
   readonly #host: QueueHost
   readonly #opened: OpenedQueue
-  readonly #parts: QueueParts<ReadData, ReadResult>
-  readonly #workers = new Set<Worker<ReadData, ReadResult>>()
+  readonly #parts: QueueParts<Data, Result>
+  readonly #workers = new Set<Worker<Data, Result>>()
   /** Undefined unless the serializer of the data has an asynchronous step. */
   readonly #unprepared: WaitingWrites | undefined
   readonly #outboxTable: string | undefined
-  #backend: QueueBackend<ReadData, ReadResult>
+  #backend: QueueBackend<Data, Result>
   /** After an upgrade, it still serves the waits for the jobs that it has added. */
-  #former: QueueBackend<ReadData, ReadResult> | undefined
+  #former: QueueBackend<Data, Result> | undefined
   #producer: Producer | undefined
   #isClosing = false
   #closeAtMs = Number.POSITIVE_INFINITY
@@ -122,7 +113,7 @@ export class Queue<Data = unknown, Result = unknown, ReadData = Data, ReadResult
     context: QueueContext,
     host: QueueHost,
     opened: OpenedQueue,
-    options: QueueOptions<ReadData, ReadResult>,
+    options: QueueOptions<Data, Result>,
   ) {
     const { core, name, topics } = context
     this.name = name
@@ -173,7 +164,7 @@ export class Queue<Data = unknown, Result = unknown, ReadData = Data, ReadResult
     name: string,
     data: Data,
     options?: JobOptions & AddOptions,
-  ): Promise<AddedJob<ReadResult>> {
+  ): Promise<AddedJob<Result>> {
     if (options !== undefined) checkNames('a job', options, singleAddOptionNames)
     const job = { name, data, opts: options }
     checkJob(job, options ?? noOptions)
@@ -189,7 +180,7 @@ export class Queue<Data = unknown, Result = unknown, ReadData = Data, ReadResult
   async addBulk(
     jobs: readonly BulkJob<Data>[],
     options: AddOptions = {},
-  ): Promise<AddedJob<ReadResult>[]> {
+  ): Promise<AddedJob<Result>[]> {
     checkNames('addBulk', options, addOptionNames)
     if (!Array.isArray(jobs))
       throw invalid(`addBulk requires an array of jobs, got ${formatValue(jobs)}`)
@@ -209,12 +200,12 @@ export class Queue<Data = unknown, Result = unknown, ReadData = Data, ReadResult
    * worker threads.
    */
   worker(
-    handler: JobHandler<ReadData, Result> | URL | string,
+    handler: JobHandler<Data, Result> | URL | string,
     options: WorkerOptions = {},
-  ): Worker<ReadData, Result> {
+  ): Worker<Data, Result> {
     this.#requireOpen()
     checkNames('a worker', options, workerOptionNames)
-    return this.#start(new Worker(this.#context, this.#backend, written(handler), options))
+    return this.#start(new Worker(this.#context, this.#backend, handler, options))
   }
 
   /**
@@ -222,9 +213,9 @@ export class Queue<Data = unknown, Result = unknown, ReadData = Data, ReadResult
    * and attempts. A job's last retry runs in a batch of its own, so that no other job can fail it.
    */
   batchWorker(
-    handler: BatchHandler<ReadData, Result>,
+    handler: BatchHandler<Data, Result>,
     options: BatchWorkerOptions,
-  ): Worker<ReadData, Result> {
+  ): Worker<Data, Result> {
     this.#requireOpen()
     const store = this[storeFor]('batchWorker')
     checkNames('a batch worker', options, ['size', 'maxWait', ...workerOptionNames])
@@ -234,13 +225,9 @@ export class Queue<Data = unknown, Result = unknown, ReadData = Data, ReadResult
     if (typeof handler !== 'function') {
       throw invalid(`the handler of a batch worker must be a function, got ${formatValue(handler)}`)
     }
-    const batching = {
-      handler: written<BatchHandler<ReadData, ReadResult>>(handler),
-      size,
-      maxWaitMs,
-    }
+    const batching = { handler, size, maxWaitMs }
     return this.#start(
-      new Worker(this.#context, store, () => undefined as ReadResult, options, batching),
+      new Worker(this.#context, store, () => undefined as Result, options, batching),
     )
   }
 
@@ -262,13 +249,13 @@ export class Queue<Data = unknown, Result = unknown, ReadData = Data, ReadResult
    * Like `AddedJob.waitUntilFinished`, but takes a job id, so it works in any process. The result
    * remains available for as long as the queue's `history`.
    */
-  async waitUntilFinished(id: string, options?: WaitOptions): Promise<ReadResult> {
+  async waitUntilFinished(id: string, options?: WaitOptions): Promise<Result> {
     checkJobId(id)
     return await this.#wait({ id }, this.#backend, options)
   }
 
   /** Returns the status of a job. `getJob` tells more, and also whether the id is unknown. */
-  async getJobStatus(id: string): Promise<JobStatus<ReadResult>> {
+  async getJobStatus(id: string): Promise<JobStatus<Result>> {
     checkJobId(id)
     return await this.#backend.status(id)
   }
@@ -277,13 +264,13 @@ export class Queue<Data = unknown, Result = unknown, ReadData = Data, ReadResult
    * Returns the latest job with this id, an unfinished one first; undefined if there is none, or
    * its history has expired.
    */
-  async getJob(id: string): Promise<JobDetails<ReadData, ReadResult> | undefined> {
+  async getJob(id: string): Promise<JobDetails<Data, Result> | undefined> {
     checkJobId(id)
     return await this[storeFor]('getJob').reader.job(id)
   }
 
   /** Lists jobs page by page, newest first. */
-  async getJobs(filter: JobFilter = {}): Promise<JobPage<ReadData, ReadResult>> {
+  async getJobs(filter: JobFilter = {}): Promise<JobPage<Data, Result>> {
     return await this[storeFor]('getJobs').reader.page(filter)
   }
 
@@ -303,7 +290,7 @@ export class Queue<Data = unknown, Result = unknown, ReadData = Data, ReadResult
   }
 
   /** Lists the due jobs that are not finished, including running ones, in the order they run. */
-  async getWaiting(options: ListOptions = {}): Promise<WaitingJob<ReadData>[]> {
+  async getWaiting(options: ListOptions = {}): Promise<WaitingJob<Data>[]> {
     const limit = limitOf('getWaiting', options)
     try {
       return await this.#backend.waiting(limit)
@@ -316,7 +303,7 @@ export class Queue<Data = unknown, Result = unknown, ReadData = Data, ReadResult
   }
 
   /** Lists delayed jobs, starting with the one that is due soonest. */
-  async getDelayed(options: ListOptions = {}): Promise<DelayedJob<ReadData>[]> {
+  async getDelayed(options: ListOptions = {}): Promise<DelayedJob<Data>[]> {
     return await this.#backend.delayed(limitOf('getDelayed', options))
   }
 
@@ -342,8 +329,8 @@ export class Queue<Data = unknown, Result = unknown, ReadData = Data, ReadResult
   async update(id: string, changes: JobChanges<Data>): Promise<boolean> {
     checkJobId(id)
     const { control } = this[storeFor]('update')
-    const update = async (): Promise<boolean> => await control.update(id, written(changes))
-    return await (changes?.data === undefined ? update() : this.#write(undefined, update))
+    if (changes?.data === undefined) return await control.update(id, changes)
+    return await this.#write(undefined, async () => await control.update(id, changes))
   }
 
   /**
@@ -404,10 +391,7 @@ export class Queue<Data = unknown, Result = unknown, ReadData = Data, ReadResult
     template: JobTemplate<Data> = {},
   ): Promise<void> {
     checkScheduler(id, repeat, template)
-    await this.#write(
-      undefined,
-      async () => await this.#backend.setScheduler(id, repeat, written(template)),
-    )
+    await this.#write(undefined, async () => await this.#backend.setScheduler(id, repeat, template))
   }
 
   /**
@@ -468,7 +452,7 @@ export class Queue<Data = unknown, Result = unknown, ReadData = Data, ReadResult
   }
 
   /** @private Returns the store, or throws that `feature` needs one. */
-  [storeFor](feature: string): StoreQueue<ReadData, ReadResult> {
+  [storeFor](feature: string): StoreQueue<Data, Result> {
     if (this.#backend instanceof StoreQueue) return this.#backend
     throw needsStore(this.#context, feature)
   }
@@ -498,8 +482,7 @@ export class Queue<Data = unknown, Result = unknown, ReadData = Data, ReadResult
     await core[Symbol.asyncDispose]()
   })
 
-  #add(given: readonly BulkJob<Data>[], options: AddOptions): Promise<JobReceipt[]> {
-    const jobs: readonly BulkJob<ReadData>[] = written(given)
+  #add(jobs: readonly BulkJob<Data>[], options: AddOptions): Promise<JobReceipt[]> {
     if (this.#unprepared === undefined) return this.#addNow(this.#backend, jobs, options)
     const [backend, copy] = [this.#backend, [...jobs]]
     return this.#write(options.signal, async () => await this.#addNow(backend, copy, options))
@@ -513,8 +496,8 @@ export class Queue<Data = unknown, Result = unknown, ReadData = Data, ReadResult
   }
 
   #addNow(
-    backend: QueueBackend<ReadData, ReadResult>,
-    jobs: readonly BulkJob<ReadData>[],
+    backend: QueueBackend<Data, Result>,
+    jobs: readonly BulkJob<Data>[],
     options: AddOptions,
   ): Promise<JobReceipt[]> {
     if (options.db === undefined) return backend.add(jobs, options)
@@ -528,7 +511,7 @@ export class Queue<Data = unknown, Result = unknown, ReadData = Data, ReadResult
     if (this.#isClosing || this.#context.core.scope.signal.aborted) throw closedError(this.name)
   }
 
-  #start(worker: Worker<ReadData, ReadResult>): Worker<ReadData, Result> {
+  #start(worker: Worker<Data, Result>): Worker<Data, Result> {
     const closed = new AbortController()
     this.#host.owner?.adopt({
       isConsumer: true,
@@ -543,25 +526,21 @@ export class Queue<Data = unknown, Result = unknown, ReadData = Data, ReadResult
       this.#workers.delete(worker)
       closed.abort()
     })
-    return written(worker)
+    return worker
   }
 
-  #added(
-    name: string,
-    receipt: JobReceipt,
-    backend: QueueBackend<ReadData, ReadResult>,
-  ): AddedJob<ReadResult> {
+  #added(name: string, receipt: JobReceipt, backend: QueueBackend<Data, Result>): AddedJob<Result> {
     const { id, duplicate } = receipt
-    const waitUntilFinished = (options?: WaitOptions): Promise<ReadResult> =>
+    const waitUntilFinished = (options?: WaitOptions): Promise<Result> =>
       this.#wait(receipt, backend, options)
     return { id, name, duplicate, waitUntilFinished }
   }
 
   async #wait(
     job: Pick<JobReceipt, 'id'>,
-    origin: QueueBackend<ReadData, ReadResult>,
+    origin: QueueBackend<Data, Result>,
     options: WaitOptions | undefined,
-  ): Promise<ReadResult> {
+  ): Promise<Result> {
     return await origin.wait(job, waitOptionsOf(options))
   }
 }
