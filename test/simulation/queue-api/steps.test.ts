@@ -435,6 +435,33 @@ test(
   }),
 )
 
+test.each(['its group', 'the queue'])(
+  'a job goes on after its waits while the limit of %s is used up, and no other starts',
+  whose =>
+    onStore(async (kafka, world) => {
+      const limiter = { max: 2, duration: 3_600_000 }
+      const options = whose === 'the queue' ? { limiter } : { groups: { limiter } }
+      const [queue, parts] = [await kafka.queue('orders', options), await kafka.queue('parts')]
+      parts.worker(() => 1)
+      const started = new Set<string>()
+      queue.worker(
+        async ({ name }, { step }) => {
+          started.add(name)
+          for (let i = 0; i < 8; i++) await step.invoke(`${i}`, parts, i)
+        },
+        { concurrency: 4 },
+      )
+      const add = (name: string, priority = 0) => queue.add(name, 1, { group: 'acme', priority })
+      const [a, b] = [await add('a'), await add('b')]
+      await world.until(() => started.size === 2)
+      const urgent = await add('urgent', -1)
+      for (const job of [a, b]) await job.waitUntilFinished({ timeoutMs: 20_000 })
+      expect([...started]).toEqual(['a', 'b'])
+      await world.clock.sleep(3_600_000)
+      await urgent.waitUntilFinished({ timeoutMs: 20_000 })
+    })(),
+)
+
 test(
   'steps can be removed, added and reordered under a job, also with a short timeout',
   onStore(async (kafka, world) => {

@@ -7,6 +7,7 @@ import { suspicions } from '@klamm/protocol/suspicion'
 import {
   endTurn,
   groupHeldBy,
+  hasStartable,
   isOrderKey,
   openGroup,
   rateOf,
@@ -16,7 +17,7 @@ import { groupOf, type Job, listedJob } from '../state/job.ts'
 import { kinds } from '../state/keys.ts'
 import { payloadOf } from '../state/payloads.ts'
 import { allowedStarts, countStart, nextFreeMs, uncountStart } from '../state/rate-window.ts'
-import { moveJob, unlistAsSkipped, waitingPrefix } from '../state/states.ts'
+import { continuingPrefix, moveJob, unlistAsSkipped, waitingPrefix } from '../state/states.ts'
 import { stepsOf } from '../state/step-rows.ts'
 import type { Group, Store } from '../state/store.ts'
 import { dueAt } from '../state/timers.ts'
@@ -34,8 +35,10 @@ const lowPriorityTurn = 11
 interface Claiming {
   readonly worker: Worker
   readonly jobs: ClaimedJob[]
-  /** How many more jobs the limits of the queue and of the worker allow. */
+  /** How many more jobs the concurrency of the queue and of the worker allow. */
   room: number
+  /** How many more attempts the queue's rate limit allows. */
+  starts: number
   /** Of the response so far. */
   length: number
   /** See `maxSkipped`. */
@@ -44,7 +47,7 @@ interface Claiming {
   groups?: number | undefined
 }
 
-/** Why no job may start now, whatever its group. */
+/** Why no job may start now, whatever its group. `rate` holds no job that continues an attempt. */
 export function queueHeldBy(store: Store): StoreSummary['heldBy'] {
   const { meta, rules } = store
   if (meta.isPaused) return 'pause'
@@ -57,7 +60,8 @@ export function hasClaimable(store: Store): boolean {
   if (store.meta.counts.waiting === 0) return false
   const heldBy = queueHeldBy(store)
   if (heldBy === 'rate') dueAt(store, nextFreeMs(store.meta.starts, store.rules.rate) ?? 0)
-  return heldBy === undefined && store.rows.first(kinds.turn) !== undefined
+  else if (heldBy !== undefined) return false
+  return store.rows.first(heldBy === 'rate' ? kinds.continuingTurn : kinds.turn) !== undefined
 }
 
 /** The jobs may exceed `maxLength` by one of them. */
@@ -73,13 +77,13 @@ export function claimJobs(
     jobLimits.items,
     worker.capacity - worker.claims.size,
     (rules.concurrency || Number.POSITIVE_INFINITY) - meta.counts.active,
-    allowedStarts(meta.starts, rules.rate, store.nowMs),
   )
+  const starts = allowedStarts(meta.starts, rules.rate, store.nowMs)
   const length = Math.max(0, maxResponseLength - maxLength)
-  const claiming: Claiming = { worker, jobs: [], room, length, skipped: 0 }
+  const claiming: Claiming = { worker, jobs: [], room, starts, length, skipped: 0 }
   while (claiming.room > 0 && claiming.skipped < maxSkipped) {
     // Groups take turns with one job each. A group that is alone takes all at once.
-    const [first, second] = rows.under(kinds.turn, 2)
+    const [first, second] = rows.under(claiming.starts > 0 ? kinds.turn : kinds.continuingTurn, 2)
     if (first === undefined) break
     const group = openGroup(store, JSON.parse(first[1]) as string)
     const before = claiming.jobs.length
@@ -87,7 +91,7 @@ export function claimJobs(
     const isShared = second !== undefined && rules.partitionCount > 1
     claiming.groups = isShared ? meta.turn - group.turn + 1 : undefined
     // A change of the rules reaches the groups in the rotation only gradually.
-    if (groupHeldBy(store, group) !== undefined) settleGroup(store, group)
+    if (!hasStartable(group, groupHeldBy(store, group))) settleGroup(store, group)
     else takeTurn(store, claiming, group, second === undefined ? claiming.room : 1)
     const isIdle = claiming.jobs.length === before
     if (isIdle) claiming.skipped += 1
@@ -116,7 +120,8 @@ export function takeSkipped(store: Store): ClaimedJob[] | undefined {
 /** Starts up to `count` of the group's jobs. */
 function takeTurn(store: Store, claiming: Claiming, group: Group, count: number): void {
   const { rows, rules, meta } = store
-  const prefix = waitingPrefix(group.name)
+  const wasLimited = isRateUsedUp(store, claiming, group)
+  const prefix = wasLimited ? continuingPrefix(group.name) : waitingPrefix(group.name)
   const isOrdered = isOrderKey(store, group.name)
   const sharesTurns = rules.preventsStarvation && !isOrdered
   const untilLowTurn = lowPriorityTurn - 1 - (meta.claims % lowPriorityTurn)
@@ -131,7 +136,12 @@ function takeTurn(store: Store, claiming: Claiming, group: Group, count: number)
     if (startJob(store, claiming, group, numberAt(value))) left -= 1
     else claiming.skipped += 1
     if (left === 0 || claiming.room === 0 || group.turn === 0) return
+    if (!wasLimited && isRateUsedUp(store, claiming, group)) return
   }
+}
+
+function isRateUsedUp(store: Store, { starts }: Claiming, group: Group): boolean {
+  return starts === 0 || allowedStarts(group.starts, rateOf(store, group), store.nowMs) === 0
 }
 
 /** The job that has waited longest among the first of the second and the third priority. */
@@ -161,6 +171,8 @@ function startJob(store: Store, claiming: Claiming, group: Group, number: number
   meta.claims += 1
   store.tally.delivered += 1
   if (job.extras?.hasSuspended !== true) {
+    assert(claiming.starts > 0, 'an attempt must start only within the rate limit')
+    claiming.starts -= 1
     countStart(meta.starts, store.rules.rate, nowMs)
     countStart(group.starts, rateOf(store, group), nowMs)
   }

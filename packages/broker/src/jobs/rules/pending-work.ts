@@ -6,7 +6,7 @@ import { kinds } from '../state/keys.ts'
 import { nextFreeMs } from '../state/rate-window.ts'
 import type { Store } from '../state/store.ts'
 import { digitCount, numberAt } from '../table/core/key-parts.ts'
-import { queueHeldBy } from './claiming.ts'
+import { hasClaimable, queueHeldBy } from './claiming.ts'
 
 export interface PendingWork {
   /** One phrase for each thing that is under way. It changes only when that makes progress. */
@@ -42,7 +42,7 @@ function nextTimerMs({ rows }: Store): number {
 }
 
 function underWay(store: Store): string[] {
-  const { meta, rows, workers } = store
+  const { meta, workers } = store
   const phrases: string[] = []
   const connected = [...workers.byId.values()].filter(({ isDisconnected }) => !isDisconnected)
   // The newest claims show the progress, if there are too many to list.
@@ -50,8 +50,7 @@ function underWay(store: Store): string[] {
   for (const [number, start] of claims) {
     phrases.push(`job ${readJob(store, number)?.id} is running (start ${start})`)
   }
-  const mayStart = queueHeldBy(store) === undefined && rows.first(kinds.turn) !== undefined
-  if (mayStart && connected.some(({ capacity, claims }) => claims.size < capacity)) {
+  if (hasClaimable(store) && connected.some(({ capacity, claims }) => claims.size < capacity)) {
     phrases.push(`a free worker has not taken any of ${meta.counts.waiting} waiting job(s)`)
   }
   if (meta.outbox > 0) {

@@ -20,7 +20,9 @@ const rowsPerStep = 500
 const derived: readonly string[] = [
   ...jobStates.map(each => kinds[each]),
   kinds.arrival,
+  kinds.continuing,
   kinds.turn,
+  kinds.continuingTurn,
   kinds.dependent,
   kinds.skipped,
   kinds.earlier,
@@ -28,6 +30,8 @@ const derived: readonly string[] = [
 ]
 /** The kinds that are useless without their job's row. */
 const owned: readonly string[] = [kinds.payload, kinds.result, kinds.detail]
+
+const noContinuing = { continuing: undefined, hasContinuingTurn: undefined }
 
 /** The first pass over all keys deletes what is derived, and the second one rebuilds it. */
 const passes = { clear: '1', rebuild: '2' }
@@ -67,7 +71,7 @@ function clear(store: Store, [key, value]: Row): void {
   else if (owned.includes(kind) && !has(kinds.job)) rows.delete(key)
   else if (kind === kinds.group) {
     const { name, rules } = JSON.parse(value) as Group
-    Object.assign(openGroup(store, name), newGroup(name), { rules })
+    Object.assign(openGroup(store, name), newGroup(name), { rules, ...noContinuing })
   }
 }
 

@@ -56,13 +56,20 @@ export function groupHeldBy(store: Store, group: Group): DescribedGroup['heldBy'
   return isOverRate ? 'rate' : undefined
 }
 
+/** Whether the group belongs in the rotation. */
+export function hasStartable(group: Group, heldBy: DescribedGroup['heldBy']): boolean {
+  if (heldBy === undefined) return group.waiting > 0
+  return heldBy === 'rate' && group.continuing !== undefined
+}
+
 /** Updates the group's place in the rotation and its timer. Call it after each change. */
 export function settleGroup(store: Store, group: Group): void {
   assert(store.groups.get(group.name) === group, 'a changed group must be open, or it is not saved')
   const heldBy = groupHeldBy(store, group)
-  const mayStart = group.waiting > 0 && heldBy === undefined
+  const mayStart = hasStartable(group, heldBy)
   if (mayStart && group.turn === 0) joinRotation(store, group)
   if (!mayStart && group.turn !== 0) leaveRotation(store, group)
+  markContinuing(store, group, mayStart)
   // An idle group's timer deletes its row, once its starts have left the window.
   const needsTimer = heldBy === 'rate' || group.waiting + group.active === 0
   const wakeAt = needsTimer ? (nextFreeMs(group.starts, rateOf(store, group)) ?? 0) : 0
@@ -100,15 +107,27 @@ export function wakeGroup(store: Store, key: string): void {
   settleGroup(store, group)
 }
 
-function joinRotation({ meta, rows }: Store, group: Group): void {
+function joinRotation(store: Store, group: Group): void {
+  const { meta, rows } = store
   assert(group.turn === 0, 'a group must have one place in the rotation')
   meta.turn += 1
   group.turn = meta.turn
   rows.set(kinds.turn + digits(group.turn), quoted(group.name))
+  markContinuing(store, group, true)
 }
 
-function leaveRotation({ rows }: Store, group: Group): void {
+function leaveRotation(store: Store, group: Group): void {
   assert(group.turn !== 0, 'a group that leaves the rotation must be in it')
-  rows.delete(kinds.turn + digits(group.turn))
+  markContinuing(store, group, false)
+  store.rows.delete(kinds.turn + digits(group.turn))
   group.turn = 0
+}
+
+function markContinuing({ rows }: Store, group: Group, isInRotation: boolean): void {
+  const isMarked = (isInRotation && group.continuing !== undefined) || undefined
+  if (isMarked === group.hasContinuingTurn) return
+  group.hasContinuingTurn = isMarked
+  const key = kinds.continuingTurn + digits(group.turn)
+  if (isMarked) rows.set(key, quoted(group.name))
+  else rows.delete(key)
 }

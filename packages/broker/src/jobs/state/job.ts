@@ -34,7 +34,7 @@ export interface Extras {
   stepEnds?: number | undefined
   /** With `stepEnds`: no wait is due before this time. Missing if none has a deadline. */
   stepsDueAt?: number | undefined
-  /** Set if its attempt has been suspended, so that its next claim is no start for a rate limit. */
+  /** Set if its attempt has been suspended, so that rate limits ignore its next claim. */
   hasSuspended?: boolean | undefined
   /** The last `wake`: the start that it named, and its `patienceMs`. */
   wake?: readonly [start: number, patienceMs: number] | undefined

@@ -30,6 +30,8 @@ export const kinds = {
   waiting: 'w',
   /** Sequence. The number of a waiting job with a group or a priority, to list it by its age. */
   arrival: 'o',
+  /** As `waiting`, for those of its jobs that continue an attempt after a wait. */
+  continuing: 'W',
   /** Job number. The id and the label of its worker. */
   active: 'a',
   /** Job number, for this one and the next. */
@@ -62,6 +64,8 @@ export const kinds = {
   group: 'g',
   /** Turn. The name of a group that may start a job; they do so in this order. */
   turn: 't',
+  /** As `turn`, for those of its groups that have a `continuing` job. */
+  continuingTurn: 'T',
 
   // Owner: state/timers.ts
   /** Time, and the key of the row that needs attention then. For an id, its key is the value. */

@@ -96,6 +96,11 @@ export function waitingPrefix(group: string, priority?: number): string {
   return priority === undefined ? prefix : prefix + digits(priority + jobLimits.priority).slice(4)
 }
 
+/** The prefix of those of a group's waiting jobs that continue an attempt. */
+export function continuingPrefix(group: string): string {
+  return kinds.continuing + quoted(group)
+}
+
 const plainPrefix = waitingPrefix('', 0)
 
 /** Dead jobs are kept for a time of their own. */
@@ -162,11 +167,20 @@ function count(store: Store, job: Job, step: 1 | -1): boolean {
   const { state } = job
   if (isInHistory(state)) meta.historyLength += step * (job.length + rowsLength)
   if (state === 'delayed' && job.attemptsMade > 0) meta.retrying += step
+  if (state === 'waiting' && job.extras?.hasSuspended === true) countContinuing(store, job, step)
   if (state === 'waiting' && job.priority !== 0) store.kind.countPriority(store, job.priority, step)
   if (state === 'waiting' || state === 'active') openGroup(store, groupOf(job))[state] += step
   else if (job.extras?.holdsKey === true) openGroup(store, groupOf(job)).holding += step
   else return false
   return true
+}
+
+function countContinuing(store: Store, job: Job, step: 1 | -1): void {
+  const group = openGroup(store, groupOf(job))
+  const key = kinds.continuing + listKey(job).slice(1)
+  if (step === 1) store.rows.set(key, digits(job.number))
+  else store.rows.delete(key)
+  group.continuing = (group.continuing ?? 0) + step || undefined
 }
 
 function enterQueue(store: Store, job: Job): void {

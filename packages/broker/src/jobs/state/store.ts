@@ -59,6 +59,10 @@ export interface Group {
   active: number
   /** Delayed and suspended jobs that hold up the key. */
   holding: number
+  /** The waiting jobs that continue an attempt, which no rate limit holds. Missing if none. */
+  continuing?: number | undefined
+  /** Whether it has a `continuingTurn` row. */
+  hasContinuingTurn?: true | undefined
   /** Its place in the rotation; 0 if it may start nothing. */
   turn: number
   /** The time of its timer; 0 without one. */
