@@ -701,6 +701,10 @@ export interface JobQueries {
   reserved: [{ readonly ids: readonly string[] }, readonly boolean[]]
   /** Whether the queue's other partitions have this one's messages up to the sequence. */
   delivered: [{ readonly sequence: number }, boolean]
+  /** Asked of partition 0: whether that many partitions have the kept cancellations and signals. */
+  keptIn: [{ readonly partitions: number }, boolean]
+  /** Whether the dependents of this partition's jobs know of all retries so far. */
+  retriesReported: [Record<never, never>, boolean]
   /** The key in `Q.later` of the job's latest retry from before the upgrade. */
   retryKey: [{ readonly id: string }, string | null]
   /**

@@ -3,6 +3,8 @@
 import { bytes, type FlowJob, type Kafka, UnrecoverableError } from '@klamm/client'
 import type { Simulation } from '@klamm/cluster/simulation'
 import { expect, test } from 'vitest'
+import { StoreLeader } from '../../../packages/broker/src/jobs/serving/store-leader.ts'
+import { method } from '../mutations/patching.ts'
 import { onStore } from './world.ts'
 
 test(
@@ -205,6 +207,34 @@ test.each(['completes', 'dies again', 'is cancelled'] as const)(
       const seen = { completes: 'completed', 'dies again': 'dead', 'is cancelled': 'cancelled' }
       expect(await jobs.parent.waitUntilFinished()).toBe(seen[how])
     }, 3)(),
+)
+
+test.each(['retry', 'redrive'])(
+  'a sibling that ends right after the %s of a dependency does not start their dependent',
+  how =>
+    onStore(async (kafka, world) => {
+      const [slow, quick] = [await kafka.queue('slow'), await kafka.queue('quick')]
+      const { jobs } = await kafka.addFlow([
+        { ref: 'a', queue: slow, opts: { attempts: 1 } },
+        { ref: 'b', queue: quick, opts: { delay: 3_600_000 } },
+        { ref: 'parent', queue: quick, dependsOn: ['a', 'b'], onDependencyFailure: 'run' },
+      ])
+      let runs = 0
+      slow.worker(() => (runs++ === 0 ? Promise.reject(new Error('no')) : world.clock.sleep(3_000)))
+      quick.worker(async job => job.name === 'parent' && (await job.dependencies()).a?.state)
+      await world.clock.sleep(1_000)
+      // Delays the messages of the queue, which leave when their cause is committed.
+      const undo = method(StoreLeader.prototype, 'committed', original => {
+        return async function (this: StoreLeader) {
+          if (this.partition.topicName === 'slow') await this.clock.sleep(1_000)
+          return await original.call(this)
+        }
+      })
+      using _ = { [Symbol.dispose]: undo }
+      await (how === 'retry' ? slow.retry(jobs.a.id) : slow.deadLetters.redrive({ all: true }))
+      await quick.promote(jobs.b.id)
+      expect(await jobs.parent.waitUntilFinished()).toBe('completed')
+    })(),
 )
 
 test(

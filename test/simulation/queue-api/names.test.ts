@@ -3,9 +3,11 @@
 import type { Kafka, Queue } from '@klamm/client'
 import type { Simulation } from '@klamm/cluster/simulation'
 import { expect, test } from 'vitest'
+import { StoreLeader } from '../../../packages/broker/src/jobs/serving/store-leader.ts'
 import { partitionOfKey } from '../../../packages/broker/src/jobs/state/placement.ts'
 import { storeFor } from '../../../packages/client/src/queue/queue.ts'
 import { HeldOutbox } from '../jobs/held-outbox.ts'
+import { method } from '../mutations/patching.ts'
 import { expectCounts, listAll, onStore } from './world.ts'
 
 const hour = 3_600_000
@@ -231,6 +233,79 @@ test.each([
     })(),
 )
 
+test.each(['an outbox', 'a transaction', 'a transaction with a delay'])(
+  'the cancellation and the signal for a job of %s follow it to a new partition',
+  way =>
+    onStore(async (kafka, world) => {
+      const queue = await kafka.queue('mail')
+      const outbox = new HeldOutbox()
+      const started: string[] = []
+      const work = async (via: object) => {
+        const opts = { ...via, group: groups[3], ...(way.endsWith('delay') && { delay: 5_000 }) }
+        const cancelled = [await queue.add('cancelled', 1, opts)]
+        cancelled.push(await queue.add('cancelled', 1, { ...opts, jobId: 'id', dedupFor: 0 }))
+        const paid = await queue.add('paid', 1, opts)
+        // These are copied first, which takes a while.
+        await Promise.all(Array.from({ length: 1_500 }, (_, i) => queue.cancel(`-${i}`)))
+        for (const { id } of cancelled) await queue.cancel(id)
+        expect(await queue.signal(paid.id, 'paid', 7)).toBe(true)
+        const grown = await world.client().queue('mail', { partitions: 4 })
+        grown.worker(({ name }, { step }) => started.push(name) && step.waitForEvent('paid'))
+        await outbox.relay(grown)
+        return paid
+      }
+      const paid = await (way === 'an outbox'
+        ? work({ db: outbox.db })
+        : kafka.producer({ transactionalId: 't' }).transaction(each => work({ transaction: each })))
+      expect(await paid.waitUntilFinished()).toBe(7)
+      await world.until(async () => (await queue.getSummary()).counts.cancelled === 2)
+      expect(started).not.toContain('cancelled')
+    })(),
+)
+
+test(
+  'kept signals have a limit, and one that has reached its job frees its room in all partitions',
+  onStore(async (kafka, world) => {
+    // Filling the room with signals would take seconds.
+    using _ = {
+      [Symbol.dispose]: method(StoreLeader.prototype, 'change', original => {
+        return function <T>(this: StoreLeader, work: (store: StoreLeader['store']) => T) {
+          this.store.meta.keptLength ??= 64 * 1024 * 1024 - 2_000
+          return original.call(this, work) as T
+        }
+      }),
+    }
+    const queue = await kafka.queue('mail', { partitions: 2 })
+    const outbox = new HeldOutbox()
+    const value = 'x'.repeat(1_000)
+    const { id } = await queue.add('job', 1, { db: outbox.db })
+    await queue.signal(id, 'paid', value)
+    const later = await queue.add('job', 1, { db: new HeldOutbox().db })
+    await expect(queue.signal(later.id, 'paid', value)).rejects.toMatchObject({
+      code: 'MESSAGE_TOO_LARGE',
+      message: expect.stringContaining('50331648 bytes of signals'),
+    })
+    await outbox.relay(queue)
+    await world.clock.sleep(1_000)
+    expect(await queue.signal(later.id, 'paid', value)).toBe(true)
+  }),
+)
+
+test(
+  'a signal from within a transaction reaches a delayed job that is promoted',
+  onStore(async (kafka, world) => {
+    const queue = await kafka.queue('mail')
+    waitForPayment(queue)
+    const job = await kafka.producer({ transactionalId: 't' }).transaction(async transaction => {
+      const added = await queue.add('job', 1, { transaction, delay: hour })
+      expect(await queue.signal(added.id, 'paid', 7)).toBe(true)
+      return added
+    })
+    await world.until(() => queue.promote(job.id))
+    expect(await job.waitUntilFinished()).toBe(7)
+  }),
+)
+
 test(
   'a cancelled job of the outbox does not replace the job that was added after it',
   onStore(async (kafka, world) => {
@@ -322,6 +397,8 @@ test.each([
   ['waits for its retry in another partition', 0, 1, false],
   ['is still running in another partition', 2_000, 1, false],
   ['waits for its retry, and a transaction replaces it', 0, 0, true],
+  ['waits for its retry in another partition than that of a transaction', 0, 1, true],
+  ['is still running in another partition than that of a transaction', 2_000, 1, true],
 ])('a replaced job does not run after its successor if it %s', (_, runMs, group, isTransaction) =>
   onStore(async (kafka, world) => {
     const queue = await kafka.queue<number>('mail', { partitions: 4 })

@@ -11,7 +11,8 @@ import type { Store } from '../state/store.ts'
 import { newJob } from './adding.ts'
 import { cancelJob, killJob } from './endings.ts'
 import { applyKept, isCancelledWithSuccessor } from './kept-changes.ts'
-import { makeWayFor } from './reused-ids.ts'
+import { copyKeptOf } from './kept-copies.ts'
+import { makeWayFor, replaceElsewhere } from './reused-ids.ts'
 
 /** The source of the records in the store's own log. */
 export const ownLog = ''
@@ -26,12 +27,14 @@ export function addProduced(store: Store, source: string, given: ProducedJob): v
   const isMisplaced = (produced.partitions ?? Number.POSITIVE_INFINITY) < store.rules.partitionCount
   const other = isMisplaced ? otherPartitionOf(store, rules) : undefined
   if (other !== undefined) {
+    copyKeptOf(store, other, id)
     post(store, other, { kind: 'produced', produced })
     return
   }
   if (!isGeneratedId(id)) {
     if (isCancelledWithSuccessor(store, produced.job)) return
     makeWayFor(store, id, dedup === 0)
+    if (dedup === 0) replaceElsewhere(store, produced.job)
   }
   const job = newJob(store, produced.job)
   job.hasRecord = true

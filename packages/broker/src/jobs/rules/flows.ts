@@ -13,7 +13,7 @@ import {
 import { findDependent, findJob, nameDependent } from '../state/ids.ts'
 import { type Ending, extrasOf, isFinal, type Job, saveJob, writeDetail } from '../state/job.ts'
 import { detailKey, kinds } from '../state/keys.ts'
-import { isLocal, type Links, post } from '../state/outbox.ts'
+import { deadLetters, hasGot, isLocal, type Links, outboxTargets, post } from '../state/outbox.ts'
 import { lengthChanged, listJob, moveJob } from '../state/states.ts'
 import type { Store } from '../state/store.ts'
 import { setTimer } from '../state/timers.ts'
@@ -142,7 +142,16 @@ export function reportRetry(store: Store, job: Job): void {
   if (ref === undefined || !store.rules.reportsRetries) return
   for (const each of dependentsOf(store, job) ?? []) {
     post(store, each, { kind: 'retried', id: each.id, ref })
+    store.meta.retrySequence = store.meta.message
   }
+}
+
+/** Whether the dependents know of all retries so far. */
+export function areRetriesReported(store: Store): boolean {
+  const sequence = store.meta.retrySequence ?? 0
+  return outboxTargets(store).every(
+    target => target.topic === deadLetters.topic || hasGot(store, target, sequence),
+  )
 }
 
 /** The job `id` waits for the next end of `ref`: now, or at its own retry if it has started. */

@@ -6,6 +6,8 @@ import { commitLength, hasRoom, type Store } from '../state/store.ts'
 import { quoted } from '../table/core/key-parts.ts'
 import { addProduced, ownLog } from './arrivals.ts'
 import { addLinkedJob, dependencyEnded, dependencyRetried } from './flows.ts'
+import { cancelCopied, dropSignals, signalCopied } from './kept-changes.ts'
+import { replaceEarlier } from './reused-ids.ts'
 import { schedulerPlaced, tickArrived } from './schedulers.ts'
 import { childEnded } from './waits.ts'
 
@@ -49,5 +51,9 @@ function apply(store: Store, text: string): void {
   else if (message.kind === 'produced') addProduced(store, ownLog, message.produced)
   else if (message.kind === 'scheduler') schedulerPlaced(store, message)
   else if (message.kind === 'tick') tickArrived(store, message)
+  else if (message.kind === 'keptCancel') cancelCopied(store, message.id, message.at)
+  else if (message.kind === 'keptSignal') signalCopied(store, message.id, message.signal)
+  else if (message.kind === 'signalled') dropSignals(store, message.id, message.from, message.to)
+  else if (message.kind === 'replace') replaceEarlier(store, message.id, message.at)
   else dependencyEnded(store, message.id, message.ref, message.end)
 }

@@ -2,24 +2,28 @@
 // its id before it reaches the store, so the change is kept until it does (invariant JOB-12).
 
 import {
-  addedHeader,
   type JobOperations,
   type JobRefusal,
   type JobState,
   jobLimits,
   type NewJob,
 } from '@klamm/protocol/jobs'
-import { deleteFact, readFact, writeFact } from '../state/id-facts.ts'
-import { endReservation, findJob, isGeneratedId, unfinishedJobs } from '../state/ids.ts'
+import { addedAtOf, storedAddedAt } from '../state/added-at.ts'
+import { deleteFact, type KeptSignal, readFact, writeFact } from '../state/id-facts.ts'
+import { endReservation, findJob, unfinishedJobs } from '../state/ids.ts'
 import { isFinal, type Job } from '../state/job.ts'
+import { postToOtherPartitions } from '../state/outbox.ts'
 import type { Store } from '../state/store.ts'
 import { cancelJob } from './endings.ts'
+import { noteKept } from './kept-copies.ts'
 import { signalJob } from './waits.ts'
 
 /** How long a job may take to arrive, for example while no relay of its outbox runs. */
 const keptMs = 7 * 86_400_000
 /** The signals that are kept for one id. They share a row, which each one rewrites. */
 const maxKeptSignals = 100
+/** The length of a partition's kept signals with their ids and names. */
+const maxKeptLength = 64 * 1024 * 1024
 /** The length of all copies of a signal, for the jobs that share an id. */
 const maxCopiedLength = 8 * 1024 * 1024
 
@@ -33,6 +37,7 @@ export function cancelById(store: Store, { id, at }: JobOperations['cancel'][0])
   if (at !== undefined) {
     const latest = Math.max(at, readFact(store, 'keptCancel', id) ?? 0)
     writeFact(store, 'keptCancel', id, latest, store.nowMs + keptMs)
+    noteKept(store)
   }
   return state
 }
@@ -55,14 +60,45 @@ export function signalById(
   const isRepeated = kept.some(([other]) => other === name)
   const all = [...kept, [name, value, at] as const]
   const keptLength = all.reduce((sum, [, each]) => sum + each.length, 0)
-  if (all.length > maxKeptSignals || keptLength > jobLimits.stepsLength) {
+  const isIdFull = all.length > maxKeptSignals || keptLength > jobLimits.stepsLength
+  if (isIdFull || (store.meta.keptLength ?? 0) + value.length > maxKeptLength) {
     if (isKnown || isRepeated) return false
-    const limit = `${maxKeptSignals} signals and ${jobLimits.stepsLength * 0.75} bytes`
-    const message = `job ${id} is not in the queue yet, and at most ${limit} are kept for it`
+    const limit = isIdFull
+      ? `${maxKeptSignals} signals and ${jobLimits.stepsLength * 0.75} bytes are kept for it`
+      : `${maxKeptLength * 0.75} bytes of signals are kept for all such jobs`
+    const message = `job ${id} is not in the queue, and at most ${limit}; signal it once it is there`
     return { refused: 'MESSAGE_TOO_LARGE', message }
   }
   writeFact(store, 'keptSignals', id, all, store.nowMs + keptMs)
+  noteKept(store)
   return isKnown || isRepeated ? false : 'kept'
+}
+
+/** Takes a copy from another partition. */
+export function cancelCopied(store: Store, id: string, at: number): void {
+  if (at <= (readFact(store, 'keptCancel', id) ?? -1)) return
+  writeFact(store, 'keptCancel', id, at, store.nowMs + keptMs)
+  for (const job of unfinishedJobs(store, id)) {
+    if (storedAddedAt(store, job) > at) continue
+    if (findJob(store, id)?.number === job.number) endReservation(store, id)
+    cancelJob(store, job)
+  }
+}
+
+export function signalCopied(store: Store, id: string, signal: KeptSignal): void {
+  const kept = readFact(store, 'keptSignals', id) ?? []
+  if (kept.some(([name, , at]) => name === signal[0] && at === signal[2])) return
+  const all = [...kept, signal].sort((a, b) => a[2] - b[2])
+  writeFact(store, 'keptSignals', id, all, store.nowMs + keptMs)
+  const [job] = unfinishedJobs(store, id, 1)
+  if (job !== undefined) applySignals(store, job, storedAddedAt(store, job))
+}
+
+/** Frees the signals from this span of time, which have reached their job. */
+export function dropSignals(store: Store, id: string, from: number, to: number): void {
+  const left = readFact(store, 'keptSignals', id)?.filter(([, , at]) => at < from || at > to) ?? []
+  if (left.length === 0) deleteFact(store, 'keptSignals', id)
+  else writeFact(store, 'keptSignals', id, left, store.nowMs + keptMs)
 }
 
 /**
@@ -85,15 +121,15 @@ export function applyKept(store: Store, job: Job, given: NewJob): void {
   if (addedAt <= (cancelledAt ?? -1)) {
     endReservation(store, id)
     cancelJob(store, job)
-  } else if (signals?.some(([, , at]) => addedAt <= at)) {
-    for (const [name, value, at] of signals) if (addedAt <= at) signalJob(store, job, name, value)
-    deleteFact(store, 'keptSignals', id)
-  }
+  } else applySignals(store, job, addedAt)
 }
 
-/** By its client's clock. An id that the user chose may have been changed for an earlier job. */
-function addedAtOf({ textOf }: Store, { id, headers }: NewJob): number {
-  const value = headers?.findLast(([key]) => key === addedHeader)?.[1]
-  if (value) return Number(textOf(value))
-  return isGeneratedId(id) ? 0 : Number.POSITIVE_INFINITY
+function applySignals(store: Store, job: Job, from: number): void {
+  const { id } = job
+  const signals = readFact(store, 'keptSignals', id)?.filter(([, , at]) => from <= at) ?? []
+  if (signals.length === 0) return
+  for (const [name, value] of signals) signalJob(store, job, name, value)
+  const to = Math.max(...signals.map(([, , at]) => at))
+  dropSignals(store, id, from, to)
+  postToOtherPartitions(store, { kind: 'signalled', id, from, to })
 }

@@ -65,7 +65,9 @@ const appliers: {
     }
     if (job.once !== undefined && isCancelledWithSuccessor(store, job)) return false
     if (!addJob(store, job)) return false
-    if (job.once !== undefined) applyKept(store, listedJob(store, store.meta.job), job)
+    // The job of a transaction that a client moves here from the schedule topic has `dedup` 0.
+    const isEarly = job.once !== undefined || job.dedup === 0
+    if (isEarly) applyKept(store, listedJob(store, store.meta.job), job)
     return true
   },
   hold: holdId,

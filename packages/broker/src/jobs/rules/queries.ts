@@ -29,6 +29,8 @@ import type { Watcher } from '../state/watchers.ts'
 import { after, end, numberAt, quoted } from '../table/core/key-parts.ts'
 import { queueHeldBy } from './claiming.ts'
 import { errorOf, eventOf } from './endings.ts'
+import { areRetriesReported } from './flows.ts'
+import { isKeptIn } from './kept-copies.ts'
 import { claimedJob } from './outcomes.ts'
 import { describeScheduler, type Scheduler } from './schedulers.ts'
 
@@ -64,6 +66,8 @@ const answerers: {
   },
   reserved: (store, { ids }) => ids.map(id => isReserved(store, id, false)),
   delivered: (store, { sequence }) => isDelivered(store, sequence),
+  keptIn: (store, { partitions }) => isKeptIn(store, partitions),
+  retriesReported: areRetriesReported,
   retryKey: (store, { id }) => readFact(store, 'retry', id) ?? null,
   list: listJobs,
   dependencies(store, query) {

@@ -4,6 +4,7 @@
 
 import { jobStates } from '@klamm/protocol/jobs'
 import { newGroup, openGroup } from '../state/groups.ts'
+import { countFact } from '../state/id-facts.ts'
 import { isNamed, nameDependent, nameJob } from '../state/ids.ts'
 import { listedJob } from '../state/job.ts'
 import { kinds } from '../state/keys.ts'
@@ -39,7 +40,7 @@ const passes = { clear: '1', rebuild: '2' }
 export function startRepair(store: Store, builtFrom: number): void {
   const { meta } = store
   Object.assign(meta, { counts: noCounts(), retrying: 0, schedulers: 0, outbox: 0 })
-  Object.assign(meta, { historyLength: 0, relog: undefined, repair: passes.clear })
+  Object.assign(meta, { historyLength: 0, keptLength: 0, relog: undefined, repair: passes.clear })
   store.kind.resetCounts(store)
   meta.completeFrom = builtFrom
   meta.repairedFrom = builtFrom
@@ -79,6 +80,7 @@ function rebuild(store: Store, [key, value]: Row): void {
   const { meta } = store
   if (key[0] === kinds.outbox) meta.outbox += 1
   else if (key.startsWith(kinds.bullmqScheduler)) meta.schedulers += 1
+  else if (key[0] === kinds.fact) countFact(store, key, 1)
   else if (key[0] === kinds.session) setTimer(store, store.nowMs, key)
   else if (key[0] === kinds.scheduler) {
     meta.schedulers += 1

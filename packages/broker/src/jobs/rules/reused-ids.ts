@@ -1,7 +1,10 @@
 // What becomes of an unfinished job when a later one takes its id.
 
+import type { NewJob } from '@klamm/protocol/jobs'
+import { addedAtOf, storedAddedAt } from '../state/added-at.ts'
 import { findJob, unfinishedJobs } from '../state/ids.ts'
 import { extrasOf, isFinal, type Job, readJob, saveJob } from '../state/job.ts'
+import { postToOtherPartitions } from '../state/outbox.ts'
 import { listAsEarlier } from '../state/states.ts'
 import type { Store } from '../state/store.ts'
 import { deleteJob, endAsReplaced } from './endings.ts'
@@ -30,6 +33,21 @@ export function replaceJob(store: Store, id: string, number: number): true {
     saveJob(store, job)
   }
   return true
+}
+
+/** For the job of a transaction, whose client cannot replace others: it might not commit. */
+export function replaceElsewhere(store: Store, given: NewJob): void {
+  const at = Math.min(addedAtOf(store, given), store.nowMs)
+  if (store.rules.hasNamesLevel) postToOtherPartitions(store, { kind: 'replace', id: given.id, at })
+}
+
+/** Each job has the same time in every comparison, so no two jobs replace each other. */
+export function replaceEarlier(store: Store, id: string, at: number): void {
+  for (const job of unfinishedJobs(store, id)) {
+    if (job.extras?.isReplaced === true) continue
+    const addedAt = Math.min(storedAddedAt(store, job), job.addedAt)
+    if (addedAt < at) replaceJob(store, id, job.number)
+  }
 }
 
 /**

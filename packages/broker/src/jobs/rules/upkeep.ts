@@ -15,6 +15,7 @@ import type { Row } from '../table/core/rows.ts'
 import { deleteJob } from './endings.ts'
 import { expireEarlyEnding } from './flows.ts'
 import { receiveOwn } from './inbox.ts'
+import { copyKept } from './kept-copies.ts'
 import { correctScheduler, runScheduler, type Scheduler } from './schedulers.ts'
 import { expireSession } from './sessions.ts'
 import { runJobTimer } from './waits.ts'
@@ -39,7 +40,7 @@ export function upkeep(store: Store): boolean {
   if (meta.sweeps.clock !== undefined) sweepClock(store, meta.sweeps.clock)
   const isSweeping =
     store.oldClients.upkeep(store) || (meta.sweeps.groups ?? meta.sweeps.clock) !== undefined
-  return hasMessages || !isTrimmed || isSweeping || nowMs >= store.nextDueMs
+  return copyKept(store) || hasMessages || !isTrimmed || isSweeping || nowMs >= store.nextDueMs
 }
 
 /** Call before each commit. Small steps back of the clock add up, until `upkeep` notices them. */

@@ -57,6 +57,7 @@ export function writeFact<N extends keyof Facts>(
   const [key, endMs] = [keyOf(fact, id), Math.min(untilMs, never)]
   store.meta.hasNotes = true
   store.rows.write(key, [endMs, value])
+  countFact(store, key, 1)
   setTimer(store, endMs, key)
 }
 
@@ -66,11 +67,19 @@ export function deleteFact(store: Store, fact: keyof Facts, id: string): void {
   const [untilMs] = store.rows.read<[number]>(key) ?? []
   if (untilMs === undefined) return
   clearTimer(store, untilMs, key)
+  countFact(store, key, -1)
   store.rows.delete(key)
 }
 
 /** Handles the timer of a fact. Each change of a fact clears its timer, so this one has expired. */
-export function expireFact({ rows }: Store, key: string): void {
+export function expireFact(store: Store, key: string): void {
   assert(key[0] === kinds.fact, 'the key must be that of a fact')
-  rows.delete(key)
+  countFact(store, key, -1)
+  store.rows.delete(key)
+}
+
+/** Adds a stored row to `Meta.keptLength`, or takes it out. */
+export function countFact({ meta, rows }: Store, key: string, step: 1 | -1): void {
+  const row = key[1] === facts.keptSignals ? rows.get(key) : undefined
+  if (row !== undefined) meta.keptLength = (meta.keptLength ?? 0) + step * (key.length + row.length)
 }

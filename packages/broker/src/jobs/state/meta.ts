@@ -34,6 +34,16 @@ export interface Meta {
   // Owner: state/id-facts.ts
   /** Set with the first fact. Most stores never have one, and save the look-ups. */
   hasNotes?: boolean | undefined
+  /** The length of the rows of kept signals. */
+  keptLength?: number | undefined
+
+  // Owner: rules/kept-copies.ts
+  /** Set with the first kept change. */
+  kept?: KeptCopies | undefined
+
+  // Owner: rules/flows.ts
+  /** The sequence of the last message that tells a dependent of a retry. */
+  retrySequence?: number | undefined
 
   // Owner: state/outbox.ts
   /** The number of messages in the outbox. */
@@ -86,6 +96,15 @@ export interface Meta {
   // Owner: old-clients/core/events.ts
   /** Until when events are written for older clients, and the earlier ones that are still to be. */
   events?: { readonly untilMs: number; missed?: MissedEvents | undefined } | undefined
+}
+
+interface KeptCopies {
+  /** This many partitions have all kept changes, or will get them from the outbox. */
+  partitions: number
+  /** The next key to copy to the partition after those. */
+  key?: string | undefined
+  /** The sequence of the last copy. */
+  sequence: number
 }
 
 interface MissedEvents {

@@ -6,6 +6,7 @@ import type { FlowLink, JobAddress, NewJob, SchedulerDefinition } from '@klamm/p
 import type { Failure } from '../../retry/core/failure.ts'
 import { digitCount, digits, end, numberAt, quoted } from '../table/core/key-parts.ts'
 import type { ProducedJob } from './adapters.ts'
+import type { KeptSignal } from './id-facts.ts'
 import type { Ending, Parent } from './job.ts'
 import { kinds } from './keys.ts'
 import type { Store } from './store.ts'
@@ -44,6 +45,13 @@ export type Message =
     }
   /** A record that was produced to another partition than that of its group. */
   | { readonly kind: 'produced'; readonly produced: ProducedJob }
+  /** A cancellation or a signal that was kept before the target was a partition of the queue. */
+  | { readonly kind: 'keptCancel'; readonly id: string; readonly at: number }
+  | { readonly kind: 'keptSignal'; readonly id: string; readonly signal: KeptSignal }
+  /** The signals that were kept for `id` between these times have reached their job. */
+  | { readonly kind: 'signalled'; readonly id: string; readonly from: number; readonly to: number }
+  /** A job that was added at this time replaces the earlier ones with its id. */
+  | { readonly kind: 'replace'; readonly id: string; readonly at: number }
   /** The dependency `ref` of the job `id` has ended. */
   | { readonly kind: 'dependency'; readonly id: string; readonly ref: string; readonly end: Ending }
   /** The dependency `ref` of the job `id` has been retried, so it will end again. */
@@ -90,6 +98,13 @@ export function post<M = Message>(store: Store, target: Target, message: NoInfer
   store.hasNewMessages = true
 }
 
+export function postToOtherPartitions(store: Store, message: Message): void {
+  const { address, rules } = store
+  for (let partition = 0; partition < rules.partitionCount; partition++) {
+    if (partition !== address.partition) post(store, { ...address, partition }, message)
+  }
+}
+
 /** The oldest messages for a target, up to about `maxLength`. */
 export function messagesFor({ rows }: Store, target: Target, maxLength: number): Outgoing[] {
   const prefix = prefixOf(target)
@@ -111,12 +126,18 @@ export function delivered({ rows, meta }: Store, target: Target, { sequence }: O
 }
 
 /** Whether the queue's partitions have all messages up to the sequence. */
-export function isDelivered({ rows, rules, address }: Store, sequence: number): boolean {
+export function isDelivered(store: Store, sequence: number): boolean {
+  const { rules, address } = store
   for (let partition = 0; partition < rules.partitionCount; partition++) {
-    const [key] = rows.first(prefixOf({ topic: address.topic, partition })) ?? []
-    if (key !== undefined && numberAt(key) <= sequence) return false
+    if (!hasGot(store, { topic: address.topic, partition }, sequence)) return false
   }
   return true
+}
+
+/** Whether the target has all messages up to the sequence. */
+export function hasGot({ rows }: Store, target: Target, sequence: number): boolean {
+  const [key] = rows.first(prefixOf(target)) ?? []
+  return key === undefined || numberAt(key) > sequence
 }
 
 /** The targets that have messages. */

@@ -40,6 +40,7 @@ const table: [string, Check[], (has: Granted) => boolean][] = [
   ['adding', altering('add', 'hold', 'cancel', 'signal', 'setScheduler', 'removeScheduler'), adds],
   ['routing', altering('intend', 'contest', 'unfinished', 'replace', 'placeScheduler'), adds],
   ['a delivery', asking({ op: 'delivered' }), has => adds(has) || has.read],
+  ['kept changes', asking({ op: 'keptIn' }), has => adds(has) || has.read],
   ['a reserved id', asking({ op: 'reserved' }), has => adds(has) || has.read],
   ['a flow', altering('flow'), has => adds(has) && has.writeOther],
   [

@@ -109,7 +109,7 @@ export function mayQuery(access: Access, topic: string, query: JobQuery): boolea
     return isBrief && access.may('describe', 'topic', topic)
   }
   if (query.op === 'bullmqWait') return query.wait.for === 'delivery' && mayAddJobs(access, topic)
-  if (query.op === 'reserved' || query.op === 'delivered') return mayAddJobs(access, topic)
+  if (['reserved', 'delivered', 'keptIn'].includes(query.op)) return mayAddJobs(access, topic)
   const isForResults =
     query.op === 'watch' ||
     (query.op === 'find' && (query.parts ?? []).every(part => resultParts.includes(part)))

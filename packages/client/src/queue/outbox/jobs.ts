@@ -31,10 +31,17 @@ export async function insertJobs<Data>(
       to.queue,
       jobs.map(job => rowOf(job, headers)),
     )
-    return jobs.map(({ id, dedup }) => {
+    return jobs.map(job => {
+      const { id, dedup } = job
       // A wait must not take the end of an earlier job with this id for that of the new one.
       const isReusable = dedup === 0 || dedup === 'finished'
-      return { id, duplicate: false, isStored: false, ...(isReusable && { addedAt: to.nowMs }) }
+      const receipt = { id, duplicate: false, isStored: false }
+      if (!isReusable) return receipt
+      return {
+        ...receipt,
+        addedAt: to.nowMs,
+        ...(dedup === 0 && { target: adder.partitionOf(job) }),
+      }
     })
   })
   return await (signal === undefined ? inserted : untilAborted(inserted, signal))

@@ -24,6 +24,8 @@ export interface StoreReceipt extends JobReceipt {
   readonly isStored?: boolean
   /** For a job of a transaction whose id an earlier job may have: when it was added. */
   readonly addedAt?: number
+  /** For such a job that replaces the earlier one: the partition that it is sent to. */
+  readonly target?: number
 }
 
 const noOptions: JobOptions = {}
@@ -174,11 +176,11 @@ export class JobAdder<Data> {
       })
     await Promise.allSettled(sends)
     await Promise.all(sends)
-    return jobs.map(({ id, dedup }) => ({
-      id,
+    return jobs.map(job => ({
+      id: job.id,
       duplicate: false,
       isStored: false,
-      ...(dedup === 0 && { addedAt }),
+      ...(job.dedup === 0 && { addedAt, target: this.partitionOf(job) }),
     }))
   }
 }

@@ -16,6 +16,9 @@ import type { Store } from './store.ts'
 
 type Bulk = Pick<JobOperation<'bulk'>, 'action' | 'state' | 'group'>
 
+/** How long a retry waits for the partition of a dependent, which may be offline. */
+const reportMs = 5_000
+
 export class JobControl<Data> {
   readonly #store: Store<Data, unknown>
   readonly #reader: JobReader<Data, unknown>
@@ -69,6 +72,7 @@ export class JobControl<Data> {
       if (isRetried) return true
       const partition = count === 1 ? 0 : (await this.#reader.find(id))?.partition
       isRetried = partition !== undefined && (await operations.run(partition, { op: 'retry', id }))
+      if (isRetried) await this.#retriesReported(partition as number)
       return isRetried
     })
   }
@@ -135,6 +139,22 @@ export class JobControl<Data> {
 
   /** Redrives or removes dead letters, and resolves with their number. */
   async handleDead(op: 'retry' | 'remove', ids: SelectedIds): Promise<number> {
+    const count = await this.#handleDead(op, ids)
+    if (op === 'retry' && count > 0) await this.#store.leaders.each(at => this.#retriesReported(at))
+    return count
+  }
+
+  /**
+   * After this, the end of a sibling cannot start a dependent of a retried job. The retry has
+   * happened, so a failure here is not the caller's.
+   */
+  async #retriesReported(partition: number): Promise<void> {
+    const { context, leaders } = this.#store
+    if (!context.hasRouting) return
+    await leaders.poll(partition, { op: 'retriesReported' }, reportMs).catch(() => {})
+  }
+
+  async #handleDead(op: 'retry' | 'remove', ids: SelectedIds): Promise<number> {
     if (ids === undefined) return await this.#bulk({ action: op, state: 'dead' })
     const possible = [...ids].filter(id => id !== '' && id.length <= 4 * jobLimits.labelLength)
     const handled = possible.map(id => this.#store.operations.everywhere({ op, id, only: 'dead' }))

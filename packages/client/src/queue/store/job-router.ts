@@ -72,6 +72,8 @@ export class JobRouter {
   #count: number
   /** Whether a broker has refused that number. */
   #isStale = false
+  /** This many partitions are known to have the changes that were kept for an outbox's jobs. */
+  #keptIn = 1
   #inFlight = 0
   #onIdle: (() => void) | undefined
 
@@ -193,7 +195,27 @@ export class JobRouter {
     }
   }
 
-  #needsCheck({ dedup }: NewJob): boolean {
+  #needsCheck(job: NewJob): boolean {
+    return this.#needsIdCheck(job) || this.#needsKept(job)
+  }
+
+  #needsKept({ once }: NewJob): boolean {
+    return once !== undefined && this.#keptIn !== this.#count && this.#store.context.hasRouting
+  }
+
+  /** A job that was cancelled in an outbox must not reach a new partition before that news. */
+  async #waitForKept(): Promise<void> {
+    const { leaders } = this.#store
+    const partitions = this.#count
+    if (!(await leaders.poll(0, { op: 'keptIn', partitions }, deliveryMs))) {
+      const problem = `its new partitions have not got the kept cancellations and signals`
+      const message = `queue ${leaders.name}: ${problem} within ${deliveryMs} ms; try again`
+      throw new KafkaError('ERR_DELIVERY_TIMEOUT', message)
+    }
+    this.#keptIn = partitions
+  }
+
+  #needsIdCheck({ dedup }: NewJob): boolean {
     if (this.#count === 1 || dedup === undefined) return false
     return dedup !== 0 || this.#store.context.hasRouting
   }
@@ -204,7 +226,7 @@ export class JobRouter {
     const nowMs = this.#store.leaders.core.env.clock.monotonicMs()
     for (const call of calls) {
       const takesOver = nowMs - (call.contestedMs ?? nowMs) >= takeOverMs
-      for (const job of unsentOf(call).filter(each => this.#needsCheck(each))) {
+      for (const job of unsentOf(call).filter(each => this.#needsIdCheck(each))) {
         if (job.dedup === 0) replacing.set(job.id, this.#partitionOf(job))
         else if (!named.has(job.id)) {
           named.set(job.id, { target: this.#partitionOf(job), takesOver })
@@ -213,6 +235,8 @@ export class JobRouter {
       }
     }
     try {
+      if (calls.some(({ jobs }) => jobs.some(job => this.#needsKept(job))))
+        await this.#waitForKept()
       if (replacing.size > 0)
         checks.replaced = await findReplaced(this.#store, replacing, this.#count)
       if (named.size > 0) checks.ids = await checkIds(this.#store, named, this.#count)

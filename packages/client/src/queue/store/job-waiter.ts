@@ -156,13 +156,19 @@ export class JobWaiter<Result> {
    * unknown. While the job is still outside the store, a watch would report the end of the earlier
    * one.
    */
-  async #locate({ id, addedAt = 0 }: AwaitedJob, follower: Follower): Promise<number | undefined> {
+  async #locate(
+    { id, addedAt = 0, target }: AwaitedJob,
+    follower: Follower,
+  ): Promise<number | undefined> {
     const { env, scope } = this.#store.context.core
     while (this.#waits.has(follower)) {
       try {
         const { job, partition } = (await this.#reader.find(id)) ?? {}
         if (job === undefined) return undefined
-        if (partition !== undefined && (job.finishedAt ?? addedAt) >= addedAt) return partition
+        // An earlier job in another partition will end as cancelled, when this one replaces it.
+        const isElsewhere = (target ?? partition) !== partition
+        const sinceMs = isElsewhere ? job.addedAt : (job.finishedAt ?? addedAt)
+        if (partition !== undefined && sinceMs >= addedAt) return partition
       } catch (error) {
         if (!(KafkaError.is(error) && error.retriable)) throw error
       }

@@ -10,7 +10,7 @@ import type { ClientCore } from '../../core.ts'
 import { isHandedOver, KafkaError } from '../../errors.ts'
 import type { Watch } from '../../metadata/metadata.ts'
 import type { Lane } from '../../network/brokers.ts'
-import { retrying } from '../../network/retry.ts'
+import { pause, retrying } from '../../network/retry.ts'
 import { closedError } from '../errors.ts'
 import { deliveryMs, shortPollMs, upgradeLagMs } from '../limits.ts'
 import { textOf } from '../records.ts'
@@ -162,6 +162,23 @@ export class Leaders implements Disposable {
         !isHandedOver(error) && mayRetry(error, env.clock.monotonicMs() - startMs),
     }
     return await retrying(env, retries, () => this.send(DescribeJobs, partition, () => text))
+  }
+
+  /** Repeats the query until it is answered with true. Resolves with false after `timeoutMs`. */
+  async poll(
+    partition: number,
+    query: JobQuery<'delivered' | 'keptIn' | 'retriesReported'>,
+    timeoutMs: number,
+  ): Promise<boolean> {
+    const { env, scope } = this.core
+    const startMs = env.clock.monotonicMs()
+    while (!(await this.query(partition, query))) {
+      const elapsedMs = env.clock.monotonicMs() - startMs
+      if (elapsedMs >= timeoutMs) return false
+      const delayMs = Math.min(Math.ceil(elapsedMs / 2) + 1, shortPollMs)
+      await pause(env.clock, delayMs, { closed: scope.signal })
+    }
+    return true
   }
 
   [Symbol.dispose](): void {

@@ -6,6 +6,7 @@ import { Buffer } from 'node:buffer'
 import { headerBytes, headerText, jobHeaders } from '@klamm/protocol'
 import {
   type DescribedJob,
+  type JobHeader,
   type JobRules,
   type NewJob,
   namedPriorities,
@@ -80,7 +81,10 @@ export async function adoptScheduled(store: Store, id: string): Promise<boolean>
   const job = await findScheduled(store, id)
   if (job === undefined) return false
   const partition = store.leaders.partitionOf(job.rules?.group ?? id)
-  await store.operations.run(partition, { op: 'add', job: newJobOf(job) })
+  const added: JobHeader = [addedHeader, base64Of(Buffer.from(`${job.addedAt}`))]
+  // With its time, the job gets the signals that were kept while its transaction was open.
+  const headers = [...(job.payload?.headers ?? []), added]
+  await store.operations.run(partition, { op: 'add', job: { ...newJobOf(job), headers } })
   await removeScheduled(store.context, store.producer(), job.scheduleKey)
   return true
 }

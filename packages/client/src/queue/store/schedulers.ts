@@ -2,8 +2,7 @@
 
 import { type DescribedScheduler, jobLimits } from '@klamm/protocol/jobs'
 import { KafkaError } from '../../errors.ts'
-import { pause } from '../../network/retry.ts'
-import { deliveryMs, shortPollMs } from '../limits.ts'
+import { deliveryMs } from '../limits.ts'
 import { listSchedulers, removeScheduled, schedulerPrefix } from '../schedule.ts'
 import type { JobScheduler, JobTemplate, RepeatOptions } from '../types.ts'
 import { base64Of, rulesOf } from './job-format.ts'
@@ -32,19 +31,10 @@ export async function setScheduler<Data>(
 
 /** Waits until all partitions have the scheduler's messages from partition 0. */
 async function whenDelivered({ leaders }: Store, id: string, sequence: number): Promise<void> {
-  const { env, scope } = leaders.core
-  const startMs = env.clock.monotonicMs()
-  while (sequence > 0 && !(await leaders.query(0, { op: 'delivered', sequence }))) {
-    const elapsedMs = env.clock.monotonicMs() - startMs
-    if (elapsedMs >= deliveryMs) {
-      const problem = `not all partitions have got scheduler ${id} within ${deliveryMs} ms`
-      const message = `queue ${leaders.name}: ${problem}; it takes effect when they are available`
-      throw new KafkaError('ERR_DELIVERY_TIMEOUT', message, { mayBeStored: true })
-    }
-    await pause(env.clock, Math.min(Math.ceil(elapsedMs / 2) + 1, shortPollMs), {
-      closed: scope.signal,
-    })
-  }
+  if (sequence === 0 || (await leaders.poll(0, { op: 'delivered', sequence }, deliveryMs))) return
+  const problem = `not all partitions have got scheduler ${id} within ${deliveryMs} ms`
+  const message = `queue ${leaders.name}: ${problem}; it takes effect when they are available`
+  throw new KafkaError('ERR_DELIVERY_TIMEOUT', message, { mayBeStored: true })
 }
 
 export async function removeScheduler(store: Store, id: string, except?: number): Promise<boolean> {

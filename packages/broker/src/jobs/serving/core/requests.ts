@@ -233,6 +233,8 @@ export const queryShapeWith = (
     find: { ids, parts },
     reserved: { ids },
     delivered: { sequence: counter },
+    keptIn: { partitions: counter },
+    retriesReported: {},
     retryKey: { id },
     list: {
       ...page,
