@@ -33,7 +33,7 @@ export class NumberedObjects<T> {
     this.#folder = folder
   }
 
-  /** The last entry that has been read. */
+  /** The last entry that has been read. It stays the same object when it is read again. */
   get last(): Numbered<T> | undefined {
     return this.#last
   }
@@ -57,7 +57,7 @@ export class NumberedObjects<T> {
       // Entries are deleted in order, so if this one is still there, no later one was missing.
       const kept = await this.#read(first, signal)
       const isSame = kept !== undefined && hasBytes(kept, (this.#last ?? kept).bytes)
-      this.#last = isSame ? (entries.at(-1) ?? kept) : undefined
+      this.#last = isSame ? (entries.at(-1) ?? this.#last ?? kept) : undefined
       if (isSame) return
     }
   }

@@ -52,6 +52,7 @@ export class Lease {
   /** Undefined until the first read. */
   #seen: { entry: LeaseEntry | undefined; number: number; sinceMs: number } | undefined
   #hasAsked = false
+  #hasHeld = false
   /** When the last successful read began, and the last `sync`, on the monotonic clock. */
   #readMs = Number.NEGATIVE_INFINITY
   #syncedMs = Number.NEGATIVE_INFINITY
@@ -69,7 +70,7 @@ export class Lease {
   get observed(): Observed | undefined {
     if (this.#seen === undefined) return undefined
     const ageMs = this.#options.clock.monotonicMs() - this.#seen.sinceMs
-    return { entry: this.#seen.entry, ageMs, hasAsked: this.#hasAsked }
+    return { entry: this.#seen.entry, ageMs, hasAsked: this.#hasAsked, hasHeld: this.#hasHeld }
   }
 
   /** Whether the last entry that was read names this instance. It may have been followed since. */
@@ -161,6 +162,7 @@ export class Lease {
     }
     this.#readMs = began.monotonicMs
     this.#noteLast()
+    this.#hasHeld ||= this.isHeld
     if (!this.isHeld) this.#renewed = undefined
     else if (this.#seen?.entry?.kind === 'held' && this.#goal.kind !== 'release') {
       this.#renewed = began

@@ -178,15 +178,15 @@ export class SingleInstance implements ServingLease, AsyncDisposable {
     lease.pursue({ kind: 'serve', term })
     for (; ; await this.#updated.wait(undefined, signal)) {
       signal.throwIfAborted()
-      const entry = lease.observed?.entry
-      if (isOutdated(entry, this.#self, term)) break
+      const { observed } = lease
+      if (observed !== undefined && isOutdated(observed, this.#self, term)) break
       if (this.#phase !== 'serving' && lease.isValid) this.#resume(broker, lease)
       if (this.#phase === 'serving' && isLapsed === lease.isValid) {
         isLapsed = !lease.isValid
         if (isLapsed) log.warn('the broker refuses clients', { reason: this.reason })
         else log.info('the broker serves clients again')
       }
-      if (!this.isValid || entry?.successor === undefined) continue
+      if (!this.isValid || observed?.entry?.successor === undefined) continue
       await this.#handOver(broker, lease, signal)
       lease.pursue({ kind: 'serve', term })
     }
@@ -223,6 +223,7 @@ export class SingleInstance implements ServingLease, AsyncDisposable {
     if (typeof point === 'string') {
       log.warn('cannot hand over to another instance', { problem: point })
       if (this.#phase === 'paused' && lease.isValid) this.#resume(broker, lease)
+      await lease.trim(signal).catch(ignoreStoreError)
       return await clock.sleep(leaseMs / 4, signal)
     }
     lease.pursue({ kind: 'release', point })

@@ -1,6 +1,7 @@
 // Restores a single instance onto an empty disk while its predecessor may still be serving: first
 // the bulk of the data, then the lease, and then only what was written meanwhile.
 
+import { present } from '@klamm/base'
 import type { Notifier, ObjectStore } from '@klamm/base/env'
 import type { ManifestName } from '../backup/core/names.ts'
 import type { RestoredBroker, RestoreEnv } from '../restore/broker-disk.ts'
@@ -59,7 +60,7 @@ export async function restoreAsSuccessor(
   await using staged = new StagedRestore(options, broker, storeSizes)
   try {
     const bulk = await downloadBulk(options, staged, first, signal)
-    const handed = await takeLease(options, lease, bulk.term, signal)
+    const { handed, term } = await takeLease(options, lease, bulk.term, signal)
     // The predecessor has named its last point, so the time without a writer needs no listing.
     const last =
       handed !== undefined && bulk.point?.name.isLeased === true
@@ -67,7 +68,8 @@ export async function restoreAsSuccessor(
         : await continuedPoint(store, options, 1, signal)
     if (last.point !== undefined) {
       await staged.catchUp(last.point, () => {}, signal)
-      await staged.finish(lease.observed?.entry?.holder.term ?? 0, signal)
+      // If another has taken the lease meanwhile, its term is higher, and so its points win.
+      await staged.finish(term, signal)
     }
     logRestored(log, last, last.history)
     return last
@@ -111,13 +113,19 @@ function mayHaveUnleasedWriter({ name }: RestorePoint, wallMs: number): boolean 
   return name.isLeased !== true && wallMs - name.timeMs < longAgoMs
 }
 
-/** Resolves with the predecessor's last point, if it has released the lease with one. */
+interface Taken {
+  /** The term with which this instance has taken the lease. */
+  readonly term: number
+  /** The predecessor's last point, if it has released the lease with one. */
+  readonly handed: ManifestName | undefined
+}
+
 async function takeLease(
   options: SuccessorOptions,
   lease: Lease,
   term: number,
   signal: AbortSignal,
-): Promise<ManifestName | undefined> {
+): Promise<Taken> {
   const { log, mayAsk } = options
   let hasLogged = false
   lease.pursue({ kind: 'restore', term, mayAsk })
@@ -135,7 +143,8 @@ async function takeLease(
   if (takenFrom?.kind === 'asked') {
     log.warn('the previous instance did not hand over: its writes since the last point are lost')
   }
-  return takenFrom?.kind === 'released' ? takenFrom.point : undefined
+  const { holder } = present(lease.observed?.entry, 'a lease that is held has an entry')
+  return { term: holder.term, handed: takenFrom?.kind === 'released' ? takenFrom.point : undefined }
 }
 
 async function release(

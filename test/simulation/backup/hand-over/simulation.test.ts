@@ -66,3 +66,18 @@ test('a successor has read the backlog of a queue before its predecessor stops s
   expect(counts.waiting).toBe(50)
   expect(advance.mock.results.reduce((sum, { value }) => sum + value, 0)).toBeLessThan(10_000)
 })
+
+test('a successor replaces a crashed holder of a long lease', async () => {
+  const world = new SimWorld({ seed: 1 })
+  const { scheduler } = world
+  const bucket = new SimObjectStore(scheduler, world.random('objects'))
+  const onBug = (error: unknown) => expect.fail(`${error}`)
+  const site = { bucket, leaseMs: 120_000, backup: {}, onBug }
+  const old = new Instance(site, world.node('instance-1'))
+  await scheduler.runUntilTrue(() => old.isServing, 60_000)
+  await scheduler.runFor(15_000)
+  old.kill()
+  const next = new Instance(site, world.node('instance-2'))
+  await scheduler.runFor(1.5 * site.leaseMs)
+  expect(next.isServing).toBe(true)
+})

@@ -8,7 +8,7 @@ const restore: Goal = { kind: 'restore', term: 6_500, mayAsk: true }
 const serve: Goal = { kind: 'serve', term: 6_500 }
 
 function step(entry: LeaseEntry, ageMs: number, self: typeof old, goal: Goal) {
-  return nextEntry({ entry, ageMs, hasAsked: true }, self, goal)
+  return nextEntry({ entry, ageMs, hasAsked: true, hasHeld: false }, self, goal)
 }
 
 test('a successor asks, the holder answers and releases, and the successor takes a higher term', () => {
@@ -59,6 +59,19 @@ test('an instance that stands by never asks for a hand-over', () => {
 
 test('another disk is outdated, unless it was restored later and the holder does not answer', () => {
   const held: LeaseEntry = { kind: 'held', holder }
-  expect([4_000, 6_000].map(term => isOutdated(held, next, term))).toEqual([true, false])
-  expect(isOutdated({ ...held, successor: 'next' }, next, 6_000)).toBe(true)
+  expect([4_000, 6_000].map(term => isOutdated(seen(held), next, term))).toEqual([true, false])
+  expect(isOutdated(seen({ ...held, successor: 'next' }), next, 6_000)).toBe(true)
 })
+
+test('a holder gives way to a run on a copy of its directory, and does not take the lease back', () => {
+  const held: LeaseEntry = { kind: 'held', holder }
+  const original = { ...held.holder, runId: 'original' }
+  const observed = { ...seen(held), hasHeld: true }
+  expect(isOutdated(observed, original, held.holder.term)).toBe(true)
+  expect(nextEntry(observed, original, { kind: 'serve', term: held.holder.term })).toBeUndefined()
+  expect(isOutdated(seen(held), original, held.holder.term)).toBe(false)
+})
+
+function seen(entry: LeaseEntry) {
+  return { entry, ageMs: 0, hasAsked: false, hasHeld: false }
+}

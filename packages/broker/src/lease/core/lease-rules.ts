@@ -64,6 +64,8 @@ export interface Observed {
   readonly ageMs: number
   /** Whether this instance has asked before. */
   readonly hasAsked: boolean
+  /** Whether this instance has held the lease before. */
+  readonly hasHeld: boolean
 }
 
 /** Multiples of the holder's `leaseMs`. */
@@ -82,22 +84,32 @@ export function isHeldBy(entry: LeaseEntry | undefined, { runId }: Instance): bo
 }
 
 /** Whether `self` may take the lease without asking. */
-export function isFree({ entry, ageMs }: Observed, self: Instance): boolean {
+export function isFree(observed: Observed, self: Instance): boolean {
+  const { entry, ageMs } = observed
   if (entry === undefined) return true
-  const { leaseMs, diskId, runId } = entry.holder
+  const { leaseMs, runId } = entry.holder
   if (entry.kind === 'released') {
     if ((entry.successor ?? self.runId) === self.runId) return true
     const { byLastHolder, byOthers } = waits.successor
-    return ageMs >= leaseMs * (diskId === self.diskId ? byLastHolder : byOthers)
+    return ageMs >= leaseMs * (isOwnDisk(observed, self) ? byLastHolder : byOthers)
   }
   // The lock of the data directory shows that an earlier run on it has ended.
-  if (diskId === self.diskId) return runId !== self.runId
+  if (isOwnDisk(observed, self)) return runId !== self.runId
   return entry.kind === 'asked' && ageMs >= leaseMs * waits.answer
 }
 
+/**
+ * Whether the holder has used this instance's directory. A run that has come after this one has
+ * not, whatever its `diskId`: it runs on a copy.
+ */
+function isOwnDisk({ entry, hasHeld }: Observed, self: Instance): boolean {
+  return hasHeld ? entry?.holder.runId === self.runId : entry?.holder.diskId === self.diskId
+}
+
 /** Whether another instance may have acknowledged writes that a disk of this Raft term lacks. */
-export function isOutdated(entry: LeaseEntry | undefined, self: Instance, term: number): boolean {
-  if (entry === undefined || entry.holder.diskId === self.diskId) return false
+export function isOutdated(observed: Observed, self: Instance, term: number): boolean {
+  const { entry } = observed
+  if (entry === undefined || isOwnDisk(observed, self)) return false
   // Only a restore after the holder's, as by `klamm restore`, has jumped past the holder's term.
   const isLater = term >= entry.holder.term + jumps.term
   const isHolderAlive = entry.kind !== 'asked' && entry.successor === self.runId
@@ -113,10 +125,10 @@ export function nextEntry(observed: Observed, self: Instance, goal: Goal): Lease
     return entry.kind === 'asked' ? { kind: 'held', holder, successor } : undefined
   }
   if (goal.kind === 'watch' || goal.kind === 'release') return undefined
-  if (goal.kind === 'serve' && isOutdated(entry, self, goal.term)) return undefined
+  if (goal.kind === 'serve' && isOutdated(observed, self, goal.term)) return undefined
   if (isFree(observed, self)) {
     if (goal.kind === 'probe') return undefined
-    const keepsDisk = goal.kind === 'serve' && entry?.holder.diskId === self.diskId
+    const keepsDisk = goal.kind === 'serve' && entry !== undefined && isOwnDisk(observed, self)
     const above = entry === undefined ? 0 : entry.holder.term + 2 * jumps.term
     const term = keepsDisk ? entry.holder.term : Math.max(above, goal.term)
     return { kind: 'held', holder: { ...self, term } }
