@@ -12,6 +12,10 @@ export class Peer<Q extends object, A> implements AsyncDisposable {
     this.#child = fork(entry, args, { execArgv: [...process.execArgv] })
   }
 
+  get pid(): number {
+    return this.#child.pid ?? Number.NaN
+  }
+
   /** Rejects with the child's error, or when the child exits. */
   ask(question: Q): Promise<A> {
     const { promise, resolve, reject } = Promise.withResolvers<A>()

@@ -5,8 +5,8 @@ import { klammBackend } from '@klamm/client/bullmq'
 import { type BullMq, contestant as program } from './bullmq.ts'
 import { type Contestant, loadPeer } from './contestant.ts'
 
-export const contestant: Contestant = (brokers, name) => {
+export const contestant: Contestant = (brokers, name, instance) => {
   const backend = klammBackend(new Kafka({ brokers, logger: 'error' }))
   loadPeer<BullMq>('bullmq').setDefaultBackendFactory(backend)
-  return program(brokers, name)
+  return program(brokers, name, instance)
 }

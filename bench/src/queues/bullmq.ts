@@ -1,9 +1,16 @@
 // BullMQ on ioredis. Completed jobs are removed, as its production guide advises.
 
-import { Completions, type Contestant, loadPeer, type Payload } from './contestant.ts'
+import {
+  type BenchQueue,
+  Completions,
+  type Contestant,
+  loadPeer,
+  type Payload,
+} from './contestant.ts'
 
 export interface BullMq {
   readonly setDefaultBackendFactory: (factory: unknown) => void
+  readonly createPostgresBackend: unknown
   readonly Queue: new (
     name: string,
     options: object,
@@ -25,9 +32,12 @@ export interface BullMq {
 
 const { Queue, Worker } = loadPeer<BullMq>('bullmq')
 
-export const contestant: Contestant = async ([server = ''], name) => {
+export const contestant: Contestant = ([server = ''], name) => {
   const [host, port] = server.split(':')
-  const connection = { host, port: Number(port) }
+  return bullMqQueue(name, { host, port: Number(port) })
+}
+
+export async function bullMqQueue(name: string, connection: object): Promise<BenchQueue> {
   const queue = new Queue(name, { connection, defaultJobOptions: { removeOnComplete: true } })
   await queue.waitUntilReady()
   return {

@@ -1,13 +1,20 @@
 // The process of one system's client, which both adds jobs and handles them. It checks that every
 // job that was added is handled exactly once, and that the server has it as completed.
+// `entrants.ts` bundles it, because stripping types would add to the memory that is measured.
 
-import { randomUUID } from 'node:crypto'
+import { randomBytes, randomUUID } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { serve } from '../clients/peer.ts'
-import type { BenchQueue, Contestant, Payload } from './contestant.ts'
+import type { BenchQueue, Contestant, Instance, Payload, Purpose } from './contestant.ts'
 
 export type Step =
-  | { readonly kind: 'open' }
+  | {
+      readonly kind: 'open'
+      readonly client: string
+      readonly servers: readonly string[]
+      readonly purposes: readonly Purpose[]
+      readonly instance: Instance
+    }
   /** `parallel` calls at a time, each with `perCall` jobs. */
   | {
       readonly kind: 'add'
@@ -19,25 +26,41 @@ export type Step =
   | { readonly kind: 'process'; readonly concurrency: number; readonly hasResults?: true }
   /** Adds jobs at a steady rate for an idle worker. */
   | { readonly kind: 'latency'; readonly perSecond: number }
+  /** Starts a worker that keeps running, for the jobs of all instances. */
+  | { readonly kind: 'serve'; readonly concurrency: number }
+  /** Adds jobs at a steady rate, without waiting for the previous one. */
+  | { readonly kind: 'trickle'; readonly perSecond: number; readonly delayMs: number }
+  /** Returns how many jobs the worker of `serve` has handled. */
+  | { readonly kind: 'handled' }
+  | { readonly kind: 'unfinished' }
 
-export type Request = Step & { readonly jobs: number }
+/** `bytes` is the size of a job's data as JSON. */
+export type Request = Step & { readonly jobs?: number; readonly bytes?: number }
 
 export interface Timing {
   readonly wallMs: number
   readonly cpuMs: number
-  /** For each job of `latency`, the time from the call of `add` to the start of the handler. */
+  /** For each job, from the call of `add`: to its handler in `latency`, to its end in `trickle`. */
   readonly latenciesMs?: readonly number[]
+  /** The answer to `handled` and `unfinished`. */
+  readonly count?: number
 }
 
 /** A step that takes longer has lost a job. */
-const stepLimitMs = 60_000
+const limitMsOf = (jobs: number): number => 120_000 + 5 * jobs
 
-/** With its number, a job is about 100 bytes of JSON. */
-const text = 'x'.repeat(80)
+/** Random, so that a system that compresses gains nothing. */
+const letters = randomBytes(300_000).toString('base64')
+/** About the JSON of a job without its text. */
+const envelopeBytes = 20
 
-const [, , name = '', ...servers] = process.argv
-const { contestant }: { contestant: Contestant } = await import(`./${name}.ts`)
-let queues: Record<'throughput' | 'latency', BenchQueue>
+function payloadOf(n: number, bytes: number): Payload {
+  const start = (n * 7_919) % (letters.length - bytes)
+  return { n, text: letters.slice(start, start + bytes - envelopeBytes) }
+}
+
+const queues = {} as Record<Purpose, BenchQueue>
+let served = 0
 
 class Stopwatch {
   readonly #startMs = performance.now()
@@ -77,15 +100,11 @@ class Handled {
   }
 }
 
-async function add({
-  jobs,
-  parallel,
-  perCall,
-  hasIds,
-}: Request & { kind: 'add' }): Promise<Timing> {
+async function add(step: Step & { kind: 'add' }, jobs: number, bytes: number): Promise<Timing> {
+  const { parallel, perCall, hasIds } = step
   const queue = queues.throughput
   let next = 0
-  const payload = (): Payload => ({ n: next++, text })
+  const payload = (): Payload => payloadOf(next++, bytes)
   const loop = async (): Promise<void> => {
     while (next < jobs) {
       const length = Math.min(perCall, jobs - next)
@@ -103,8 +122,8 @@ async function add({
 }
 
 /** Timed from the start of the first handler, so that connecting and joining are left out. */
-async function work(request: Request & { kind: 'process' }): Promise<Timing> {
-  const { jobs, concurrency, hasResults } = request
+async function work(step: Step & { kind: 'process' }, jobs: number): Promise<Timing> {
+  const { concurrency, hasResults } = step
   const handled = new Handled(jobs)
   let stopwatch: Stopwatch | undefined
   const worker = await queues.throughput.work(concurrency, payload => {
@@ -120,7 +139,7 @@ async function work(request: Request & { kind: 'process' }): Promise<Timing> {
   return timing
 }
 
-async function latency(jobs: number, perSecond: number): Promise<Timing> {
+async function latency(perSecond: number, jobs: number, bytes: number): Promise<Timing> {
   const queue = queues.latency
   // The first job is not measured: it shows that the worker has started.
   const handled = new Handled(jobs + 1)
@@ -132,14 +151,14 @@ async function latency(jobs: number, perSecond: number): Promise<Timing> {
     else latenciesMs.push(performance.now() - (addedMs[payload.n] ?? Number.NaN))
     handled.add(payload)
   })
-  await Promise.all([queue.add({ n: jobs, text }), started.promise])
+  await Promise.all([queue.add(payloadOf(jobs, bytes)), started.promise])
   await sleep(50)
   const stopwatch = new Stopwatch()
   const adds: Promise<unknown>[] = []
   for (let n = 0; n < jobs; n++) {
     await sleep(1_000 / perSecond)
     addedMs[n] = performance.now()
-    adds.push(queue.add({ n, text }))
+    adds.push(queue.add(payloadOf(n, bytes)))
   }
   await Promise.all([...adds, handled.all])
   await worker.confirmed(jobs + 1)
@@ -149,27 +168,60 @@ async function latency(jobs: number, perSecond: number): Promise<Timing> {
   return { ...timing, latenciesMs }
 }
 
+async function trickle(
+  { perSecond, delayMs }: Step & { kind: 'trickle' },
+  jobs: number,
+  bytes: number,
+): Promise<Timing> {
+  const stopwatch = new Stopwatch()
+  const firstMs = performance.now() + delayMs
+  const adds: Promise<number>[] = []
+  for (let n = 0; n < jobs; n++) {
+    const waitMs = firstMs + (1_000 * n) / perSecond - performance.now()
+    if (waitMs > 0) await sleep(waitMs)
+    const startMs = performance.now()
+    adds.push(queues.latency.add(payloadOf(n, bytes)).then(() => performance.now() - startMs))
+  }
+  const latenciesMs = await Promise.all(adds)
+  return { ...stopwatch.read(), latenciesMs }
+}
+
+async function open({ client, servers, purposes, instance }: Step & { kind: 'open' }) {
+  const path = `./${client}.mjs`
+  const { contestant }: { contestant: Contestant } = await import(path)
+  for (const purpose of purposes) queues[purpose] = await contestant(servers, purpose, instance)
+}
+
 async function run(request: Request): Promise<Timing> {
+  const { jobs = 0, bytes = envelopeBytes } = request
+  const stopwatch = new Stopwatch()
   switch (request.kind) {
     case 'add':
-      return add(request)
+      return add(request, jobs, bytes)
     case 'process':
-      return work(request)
+      return work(request, jobs)
     case 'latency':
-      return latency(request.jobs, request.perSecond)
-    case 'open': {
-      const stopwatch = new Stopwatch()
-      const throughput = await contestant(servers, 'throughput')
-      queues = { throughput, latency: await contestant(servers, 'latency') }
+      return latency(request.perSecond, jobs, bytes)
+    case 'trickle':
+      return trickle(request, jobs, bytes)
+    case 'open':
+      await open(request)
       return stopwatch.read()
-    }
+    case 'serve':
+      await queues.latency.work(request.concurrency, () => void served++)
+      return stopwatch.read()
+    case 'handled':
+      return { ...stopwatch.read(), count: served }
+    case 'unfinished':
+      return { ...stopwatch.read(), count: await queues.latency.unfinished() }
   }
 }
 
 serve((request: Request) => {
   const { promise, resolve, reject } = Promise.withResolvers<Timing>()
-  const late = new Error(`${name}: ${JSON.stringify(request)} timed out after ${stepLimitMs} ms`)
-  const timer = setTimeout(reject, stepLimitMs, late)
+  const limitMs = limitMsOf(request.jobs ?? 0)
+  const late = new Error(`${JSON.stringify(request)} timed out after ${limitMs} ms`)
+  const timer = setTimeout(reject, limitMs, late)
   run(request).then(resolve, reject)
   return promise.finally(() => clearTimeout(timer))
 })

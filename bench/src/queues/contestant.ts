@@ -31,10 +31,20 @@ export interface BenchWorker {
   close(): Promise<void>
 }
 
+export type Purpose = 'throughput' | 'latency'
+
+/** One of the processes that use the same queue. */
+export interface Instance {
+  readonly index: number
+  /** Where it may keep data. */
+  readonly directory: string
+}
+
 /** Opens an empty queue that is tuned for this purpose. The server may still be starting. */
 export type Contestant = (
   servers: readonly string[],
-  purpose: 'throughput' | 'latency',
+  purpose: Purpose,
+  instance: Instance,
 ) => Promise<BenchQueue>
 
 /** Counts the `completed` events of a worker. */
@@ -56,7 +66,12 @@ export class Completions {
 
 const cache = fileURLToPath(new URL('../../node_modules/.cache/queues/', import.meta.url))
 
-export const peerVersions = { bullmq: '6.9.0', ioredis: '6.2.0', 'pg-boss': '12.40.0' }
+export const peerVersions = {
+  bullmq: '6.9.0',
+  ioredis: '6.2.0',
+  pg: '8.23.1',
+  'pg-boss': '12.40.0',
+}
 
 /** Installs the peers outside the workspace, so that only this benchmark downloads them. */
 export function installPeers(): void {

@@ -2,16 +2,16 @@
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Kafka } from '@klamm/client'
-import { Completions, type Contestant, type Payload } from './contestant.ts'
+import { type BenchQueue, Completions, type Contestant, type Payload } from './contestant.ts'
 
-export const contestant: Contestant = async (brokers, name) => {
-  const kafka = new Kafka({ brokers, logger: 'error' })
+export const contestant: Contestant = (brokers, name) =>
+  klammQueue(new Kafka({ brokers, logger: 'error' }), name, brokers.length)
+
+export async function klammQueue(kafka: Kafka, name: string, brokers: number): Promise<BenchQueue> {
   await using admin = kafka.admin()
   // A new broker listens before it has joined the cluster.
-  while ((await admin.describeCluster()).brokers.length < brokers.length) await sleep(100)
-  const queue = await kafka.queue<Payload>(name, {
-    replicationFactor: brokers.length,
-  })
+  while ((await admin.describeCluster()).brokers.length < brokers) await sleep(100)
+  const queue = await kafka.queue<Payload>(name, { replicationFactor: brokers })
   return {
     add: payload => queue.add('job', payload),
     addBulk: (payloads, ids) =>

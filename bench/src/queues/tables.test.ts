@@ -1,24 +1,31 @@
 import { expect, test } from 'vitest'
-import type { Sample } from './measure.ts'
-import { reportOf } from './tables.ts'
+import { figuresOf, type Row } from './figures.ts'
+import { linesOf, tableOf } from './tables.ts'
 
-function sample(system: string, row: string, more: Partial<Sample>): Sample {
-  const costs = { wallMs: 1_000, cpuMs: 10, serverCpuMs: 20 }
-  return { system, row, durability: 'os', round: 0, jobs: 1_000, ...costs, ...more }
-}
+const speed: Row = { title: 'jobs/s', better: 'more' }
+const p99: Row = { title: 'p99', better: 'less', percentile: 99 }
+const upTo = (last: number) => Array.from({ length: last }, (_, i) => last - i)
 
-test('the report names the rows that Klamm loses: lower throughput, higher latency', () => {
-  const latenciesMs = Array.from({ length: 100 }, (_, i) => 100 - i)
-  const report = reportOf([
-    sample('klamm', 'process-100', { wallMs: 250 }),
-    sample('bullmq', 'process-100', {}),
-    sample('klamm', 'add-1', { wallMs: 2_000 }),
-    sample('bullmq', 'add-1', {}),
-    sample('klamm', 'latency', { latenciesMs }),
-    sample('bullmq', 'latency', { latenciesMs: [60] }),
-  ])
-  expect(report).toContain('| os | process-100, jobs/s | 4000 | 1000 | 4.0 (4.0 to 4.0) | 1 |')
-  expect(report).toContain('| os | latency p99, ms | 99.0 | 60.0 |')
-  expect(report).toContain('worse in: add-1, jobs/s (os, bullmq); latency p99, ms (os, bullmq).')
-  expect(report).toContain('| os | add-1 | 20.0 + 10.0 | 20.0 + 10.0 |')
+test('ratios are taken within a round, and are bold where Klamm is worse', () => {
+  const table = tableOf(
+    linesOf([
+      ...figuresOf('klamm', 0, [[speed, 400]]),
+      ...figuresOf('bullmq', 0, [[speed, 100]]),
+      ...figuresOf('bullmq', 1, [[speed, 300]]),
+      ...figuresOf('klamm', 1, [[speed, 600]]),
+      ...figuresOf('klamm', 0, [[p99, upTo(100)]]),
+      ...figuresOf('bullmq', 0, [[p99, [33]]]),
+    ]),
+  )
+  expect(table).toContain('| jobs/s | 500 | 200 | 3.0 (2.0 to 4.0) | 2 |')
+  expect(table).toContain('| p99 | 99.0 | 33.0 | **3.0** | 1 |')
+})
+
+test('a percentile is of the values of all rounds, so one slow round shows', () => {
+  const rounds = [
+    [1, 1],
+    [1, 50],
+    [1, 1],
+  ].flatMap((ms, i) => figuresOf('klamm', i, [[p99, ms]]))
+  expect(linesOf(rounds)[0]?.values).toEqual({ klamm: 50 })
 })

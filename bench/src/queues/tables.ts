@@ -1,77 +1,67 @@
-// Formats the samples as Markdown tables, with Klamm's ratio to each other system.
+// Summarizes the figures by row, and formats them with Klamm's ratio to each other system.
 
 import {
   markdownTable,
   medianOf,
   numberText,
   percentileOf,
+  type Spread,
   spreadOf,
   spreadText,
 } from '../report.ts'
-import type { Sample } from './measure.ts'
+import type { Figure } from './figures.ts'
 
-interface Line {
+export interface Line {
   readonly title: string
-  readonly isMoreBetter: boolean
-  /** Pools the samples of one system, from one round or from all. */
-  readonly of: (samples: readonly Sample[]) => number
+  readonly better: 'more' | 'less'
+  readonly rounds: number
+  /** By system. */
+  readonly values: Readonly<Record<string, number>>
+  /** Klamm's value divided by each other system's, within each round. */
+  readonly ratios: Readonly<Record<string, Spread>>
 }
 
-const sum = (values: readonly number[]): number => values.reduce((a, b) => a + b, 0)
-
-function linesOf(row: string): Line[] {
-  if (row !== 'latency') {
-    const of: Line['of'] = all => medianOf(all.map(s => (1_000 * s.jobs) / s.wallMs))
-    return [{ title: `${row}, jobs/s`, isMoreBetter: true, of }]
-  }
-  return [50, 99].map(percent => ({
-    title: `latency p${percent}, ms`,
-    isMoreBetter: false,
-    of: all =>
-      percentileOf(
-        all.flatMap(({ latenciesMs = [] }) => latenciesMs),
-        percent,
-      ),
-  }))
-}
-
-export function reportOf(samples: readonly Sample[]): string {
-  const systems = [...new Set(samples.map(({ system }) => system))]
-  const peers = systems.filter(name => !name.includes('klamm'))
-  const compared = [
-    ...peers.map(peer => ['klamm', peer] as const),
-    ['bullmq-on-klamm', 'bullmq'] as const,
-  ].filter(pair => pair.every(name => systems.includes(name)))
-  const [results, costs, lost]: [string[][], string[][], string[]] = [[], [], []]
-  for (const group of Map.groupBy(samples, s => `${s.durability} ${s.row}`).values()) {
-    const { durability = '', row = '' } = group[0] ?? {}
-    const of = (name: string, all: readonly Sample[] = group) => all.filter(s => s.system === name)
-    const rounds = [...Map.groupBy(group, ({ round }) => round).values()]
-    for (const line of linesOf(row)) {
-      const ratios = compared.map(([ours, peer]) => {
-        const ratio = spreadOf(rounds.map(all => line.of(of(ours, all)) / line.of(of(peer, all))))
-        const isLost = line.isMoreBetter ? ratio.median < 1 : ratio.median > 1
-        if (isLost) lost.push(`${line.title} (${durability}, ${ours === 'klamm' ? peer : ours})`)
-        return spreadText(ratio)
-      })
-      const values = systems.map(name => numberText(line.of(of(name))))
-      results.push([durability, line.title, ...values, ...ratios, `${rounds.length}`])
+export function linesOf(figures: readonly Figure[]): Line[] {
+  return [...Map.groupBy(figures, ({ row }) => row.title)].map(([title, all]) => {
+    const { better = 'more', percentile } = all[0]?.row ?? {}
+    const figureOf = (system: string, among: readonly Figure[]): number => {
+      const values = among.filter(each => each.system === system).flatMap(each => each.values)
+      return percentile === undefined ? medianOf(values) : percentileOf(values, percentile)
     }
-    costs.push([durability, row, ...systems.map(name => costOf(of(name)))])
-  }
-  const ratioTitles = compared.map(pair => pair.join(' ÷ '))
-  const verdict = `Klamm on one node was worse in: ${lost.join('; ') || 'no row'}.`
-  return [
-    markdownTable(['durability', 'row', ...systems, ...ratioTitles, 'rounds'], results),
-    ...(compared.length > 0 ? [verdict] : []),
-    'CPU time per job in µs, servers + client:',
-    markdownTable(['durability', 'row', ...systems], costs),
-  ].join('\n\n')
+    const rounds = [...Map.groupBy(all, ({ round }) => round).values()]
+    const ratioTo = (other: string): Spread =>
+      spreadOf(rounds.map(round => figureOf('klamm', round) / figureOf(other, round)))
+    const systems = [...new Set(all.map(({ system }) => system))]
+    const others = systems.includes('klamm') ? systems.filter(name => name !== 'klamm') : []
+    return {
+      title,
+      better,
+      rounds: rounds.length,
+      values: Object.fromEntries(systems.map(name => [name, figureOf(name, all)])),
+      ratios: Object.fromEntries(others.map(name => [name, ratioTo(name)])),
+    }
+  })
 }
 
-function costOf(samples: readonly Sample[]): string {
-  const jobs = sum(samples.map(each => each.jobs))
-  const perJob = (key: 'cpuMs' | 'serverCpuMs'): string =>
-    numberText((1_000 * sum(samples.map(each => each[key]))) / jobs)
-  return `${perJob('serverCpuMs')} + ${perJob('cpuMs')}`
+/** A ratio is bold where Klamm is worse. */
+export function tableOf(lines: readonly Line[]): string {
+  const systems = [...new Set(lines.flatMap(({ values }) => Object.keys(values)))]
+  const others = [...new Set(lines.flatMap(({ ratios }) => Object.keys(ratios)))]
+  const rows = lines.map(({ title, better, rounds, values, ratios }) => {
+    const ratioText = (ratio: Spread | undefined): string => {
+      if (ratio === undefined) return '–'
+      const text = rounds > 1 ? spreadText(ratio) : numberText(ratio.median)
+      return (better === 'more' ? ratio.median < 1 : ratio.median > 1) ? `**${text}**` : text
+    }
+    const cells = systems.map(name => valueText(values[name]))
+    return [title, ...cells, ...others.map(name => ratioText(ratios[name])), `${rounds}`]
+  })
+  return markdownTable(
+    ['row', ...systems, ...others.map(name => `klamm ÷ ${name}`), 'rounds'],
+    rows,
+  )
+}
+
+export function valueText(value: number | undefined): string {
+  return value === undefined ? '–' : numberText(value)
 }

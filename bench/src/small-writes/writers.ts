@@ -10,7 +10,6 @@ import { firstRecord } from '../against/client.ts'
 import type { Load } from '../against/loads.ts'
 import type { RunningCluster } from '../against/systems/running.ts'
 import { portsPerBroker, type System } from '../against/systems/system.ts'
-import { listening } from '../queues/measure.ts'
 
 export interface Figures {
   readonly perSecond: number
@@ -51,7 +50,7 @@ function oneAtATime(cluster: RunningCluster, write: () => Promise<unknown>): Wri
 }
 
 export const floorWriter: OpenWriter = async (cluster, stack) => {
-  await listening(cluster)
+  await cluster.listening()
   const port = Number(cluster.bootstrapServers[0]?.split(':')[1])
   const socket = stack.adopt(
     connect({ host: '127.0.0.1', port, noDelay: true }),

@@ -22,15 +22,19 @@ export function klammIn(checkout: string, name: string): System {
     name,
     async install() {
       const release = resolve(checkout, 'scripts/release.ts')
-      const cache = fileURLToPath(new URL(`../../../node_modules/.cache/${name}`, import.meta.url))
       // In a child process: the bundler retains hundreds of MB, which would slow down spawning
       // brokers.
       const options = { cwd: checkout, encoding: 'utf8' } as const
-      command = execFileSync(process.execPath, [release, cache], options).trim()
+      command = execFileSync(process.execPath, [release, installationOf(name)], options).trim()
       return `Klamm ${commitOf(resolve(checkout)) || 'of an unknown commit'} (built package)`
     },
     plan: (shape, directory, firstPort) => plan(command, shape, directory, firstPort),
   }
+}
+
+/** The directory in which `install` puts the package of the system with this name. */
+export function installationOf(name: string): string {
+  return fileURLToPath(new URL(`../../../node_modules/.cache/${name}`, import.meta.url))
 }
 
 function commitOf(cwd: string): string | undefined {

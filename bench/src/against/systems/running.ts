@@ -4,9 +4,11 @@ import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import { openSync, readFileSync, rmSync } from 'node:fs'
 import { mkdtemp, rm } from 'node:fs/promises'
-import { createServer } from 'node:net'
+import { connect, createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { anonymousMbOf, cpuSecondsOf } from '../../processes.ts'
 import {
   type ClusterPlan,
   type OwnTool,
@@ -14,9 +16,6 @@ import {
   type Shape,
   type System,
 } from './system.ts'
-
-/** Linux reports CPU time in hundredths of a second. */
-const ticksPerSecond = 100
 
 export class RunningCluster implements AsyncDisposable {
   readonly bootstrapServers: readonly string[]
@@ -73,21 +72,31 @@ export class RunningCluster implements AsyncDisposable {
     }
   }
 
+  /** Resolves when every broker accepts connections. */
+  async listening(): Promise<void> {
+    for (const server of this.bootstrapServers) {
+      const [host = '', port] = server.split(':')
+      for (let isOpen = false; !isOpen; await sleep(100)) {
+        this.check()
+        const socket = connect(Number(port), host)
+        isOpen = await once(socket, 'connect').then(Boolean, () => false)
+        socket.destroy()
+      }
+    }
+  }
+
+  get pids(): number[] {
+    return this.#running().flatMap(({ pid }) => pid ?? [])
+  }
+
   /** User and system CPU time of all brokers and their child processes so far, in seconds. */
   get cpuSeconds(): number {
-    let ticks = 0
-    for (const { pid } of this.#running()) ticks += cpuTicksOf(`${pid}`)
-    return ticks / ticksPerSecond
+    return cpuSecondsOf(this.pids)
   }
 
   /** Anonymous resident memory of all brokers. */
   get memoryMb(): number {
-    let kilobytes = 0
-    for (const { pid } of this.#running()) {
-      const status = readFileSync(`/proc/${pid}/status`, 'latin1')
-      kilobytes += Number(/^RssAnon:\s+(\d+)/m.exec(status)?.[1])
-    }
-    return kilobytes / 1_000
+    return anonymousMbOf(this.pids)
   }
 
   /** The disk space of all brokers. */
@@ -131,28 +140,8 @@ export class RunningCluster implements AsyncDisposable {
   }
 }
 
-/** Includes the children of the process, both running and ended. */
-function cpuTicksOf(pid: string): number {
-  const stat = procFile(`${pid}/stat`)
-  // The process name, in parentheses, may contain spaces.
-  const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ')
-  const children = procFile(`${pid}/task/${pid}/children`).match(/\d+/g) ?? []
-  const ticks = [...fields.slice(11, 15).map(Number), ...children.map(cpuTicksOf)]
-  return ticks.reduce((sum, each) => sum + each, 0)
-}
-
-/** Empty for a process that has just ended. */
-function procFile(path: string): string {
-  try {
-    return readFileSync(`/proc/${path}`, 'latin1')
-  } catch (error) {
-    if (['ENOENT', 'ESRCH'].includes(`${(error as NodeJS.ErrnoException).code}`)) return ''
-    throw error
-  }
-}
-
 /** The first port of a range of consecutive free ports. */
-async function freePorts(minPort: number, count: number): Promise<number> {
+export async function freePorts(minPort: number, count: number): Promise<number> {
   for (let first = minPort; ; first += count) {
     const servers = await Promise.all(Array.from({ length: count }, (_, i) => listen(first + i)))
     for (const server of servers) server?.close()
