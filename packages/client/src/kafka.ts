@@ -14,6 +14,7 @@ import type { RawData } from './producer/messages.ts'
 import { Producer } from './producer/producer.ts'
 import type { ProducerOptions } from './producer/producer-options.ts'
 import type { AddedFlow, FlowJob } from './queue/flow-types.ts'
+import type { CheckedFlow, FlowResults } from './queue/inferred-types.ts'
 import { type Outbox, openOutbox } from './queue/outbox/outbox.ts'
 import type { OutboxOptions } from './queue/outbox/types.ts'
 import type { Queue } from './queue/queue.ts'
@@ -99,22 +100,27 @@ export class Kafka {
    * the queue. An omitted setting keeps its stored value. All queues of this object, with their
    * workers, share their connections.
    */
-  queue<Data = unknown, Result = unknown>(
+  queue<Data = unknown, Result = unknown, ReadData = Data, ReadResult = Result>(
     name: string,
-    options: QueueOptions<Data, Result> = {},
-  ): Promise<Queue<Data, Result>> {
-    return this.#queues.open(name, options)
+    options: QueueOptions<Data, Result, ReadData, ReadResult> = {},
+  ): Promise<Queue<Data, Result, ReadData, ReadResult>> {
+    // Only the serdes tell the values that are written from those that are read.
+    return this.#queues.open(name, options as QueueOptions) as Promise<never>
   }
 
   /**
    * Adds jobs that depend on each other, in any queues: all of them, or none. A job starts once the
    * jobs in its `dependsOn` have finished, and `job.dependencies()` has their results.
    */
-  addFlow<Ref extends string>(
-    jobs: readonly FlowJob<Ref>[],
+  addFlow<
+    Ref extends string,
+    const Jobs extends readonly FlowJob<Ref>[] = readonly FlowJob<Ref>[],
+    Q = unknown,
+  >(
+    jobs: CheckedFlow<Ref, Jobs, Q>,
     options: { readonly signal?: AbortSignal | undefined } = {},
-  ): Promise<AddedFlow<Ref>> {
-    return addFlow(this.#queues, jobs, options)
+  ): Promise<FlowResults<Jobs[number]> & AddedFlow<Jobs[number]['ref']>> {
+    return addFlow(this.#queues, jobs as readonly FlowJob[], options) as Promise<never>
   }
 
   /**

@@ -46,20 +46,26 @@ function writeJson(directory: string, name: string, value: object): void {
 
 beforeAll(async () => void (await installedApplication()), buildTimeoutMs)
 
+/** In the source, private fields would keep this from compiling. */
+const inputTyped = `import type { Queue } from 'klamm'
+export const asInput = (queue: Queue<{ n?: 1 }, 1, { n: 1 }>): Queue<{ n?: 1 }, 1> => queue
+`
+
 test('TypeScript 5 checks all declarations, and compiles a service for Node 20', async () => {
   const directory = await applicationDirectory()
   const tsc = join(await tool('typescript', '5.9.3'), 'bin', 'tsc')
   // The declarations of `klamm/bullmq` need BullMQ; see bullmq.test.ts.
   const subpaths = Object.keys(klamm.entries).filter(name => name !== 'index' && name !== 'bullmq')
   const imports = subpaths.map((name, i) => `export * as entry${i} from 'klamm/${name}'\n`)
-  writeFileSync(join(directory, 'entries.mts'), imports.join(''))
+  writeFileSync(join(directory, 'entries.mts'), [...imports, inputTyped].join(''))
   const compile = (options: object) => {
     const compilerOptions = { target: 'es2022', lib: ['es2022'], strict: true, ...options }
-    writeJson(directory, 'tsconfig.json', { compilerOptions, files: ['typed.ts', 'entries.mts'] })
+    const files = ['typed.ts', 'released-types.ts', 'entries.mts']
+    writeJson(directory, 'tsconfig.json', { compilerOptions, files })
     return run(directory, node, tsc)
   }
   expect(await compile({ module: 'node16', skipDefaultLibCheck: true })).toEqual(printed(''))
-  const bundler = { module: 'esnext', moduleResolution: 'bundler', noEmit: true }
+  const bundler = { module: 'esnext', moduleResolution: 'bundler', noEmit: true, declaration: true }
   expect(await compile({ ...bundler, skipLibCheck: true })).toEqual(printed(''))
   const outcome = await run(directory, await nodeOf(oldestNode), 'typed.js')
   expect(outcome).toEqual(printed('3 true true true\n'))

@@ -1,5 +1,6 @@
 // The public types of flows and durable steps. Durations are in ms.
 
+import type { AsJson, DataOf, NameIfChanged, ResultOf } from './inferred-types.ts'
 import type { AddedJob, BackoffOptions, JobOptions } from './types.ts'
 
 /**
@@ -86,8 +87,16 @@ export interface Steps {
    * without a call. A retry of the job repeats a failed step, unless the handler has caught the
    * error and gone on to another step.
    */
+  run<T>(name: NameIfChanged<T>, work: () => T | PromiseLike<T>): Promise<AsJson<T>>
+  /** For a value that JSON does not change. */
   run<T>(name: string, work: () => T | PromiseLike<T>): Promise<T>
   /** Gives the step attempts or a timeout of its own. */
+  run<T>(
+    name: NameIfChanged<T>,
+    work: (context: StepContext) => T | PromiseLike<T>,
+    options: StepOptions,
+  ): Promise<AsJson<T>>
+  /** For a value that JSON does not change. */
   run<T>(
     name: string,
     work: (context: StepContext) => T | PromiseLike<T>,
@@ -103,6 +112,11 @@ export interface Steps {
    * default it waits without a limit.
    */
   waitForEvent<T = unknown>(
+    name: unknown extends T ? never : NameIfChanged<T>,
+    options?: { readonly timeout?: number | undefined },
+  ): Promise<AsJson<T> | undefined>
+  /** For a value that JSON does not change. */
+  waitForEvent<T = unknown>(
     name: string,
     options?: { readonly timeout?: number | undefined },
   ): Promise<T | undefined>
@@ -110,10 +124,10 @@ export interface Steps {
    * Adds one job to a queue, and resolves with its result. Rejects with ERR_JOB_FAILED if that job
    * becomes a dead letter or is cancelled.
    */
-  invoke<T = unknown>(
+  invoke<T = unknown, Q extends QueueReference = QueueReference>(
     name: string,
-    queue: QueueReference,
-    data?: unknown,
+    queue: Q & QueueReference,
+    data?: DataOf<Q>,
     options?: InvokeOptions,
-  ): Promise<T>
+  ): Promise<unknown extends ResultOf<Q> ? T : ResultOf<Q>>
 }

@@ -85,25 +85,36 @@ const addOptionNames = ['transaction', 'db', 'autocommit', 'signal']
 const singleAddOptionNames = [...jobOptionNames, ...addOptionNames]
 const noOptions = {}
 
+/** A backend has one type for a value, as it is read. Only a serde looks at what is written. */
+function written<T>(value: unknown): T {
+  return value as T
+}
+
 /**
  * A job queue. Each job runs at least once, and is retried until it completes or is dead-lettered.
+ * `Data` and `Result` are written, and `ReadData` and `ReadResult` are read. They differ if a
+ * schema has defaults or transforms.
  */
-export class Queue<Data = unknown, Result = unknown> implements AsyncDisposable {
+export class Queue<Data = unknown, Result = unknown, ReadData = Data, ReadResult = Result>
+  implements AsyncDisposable
+{
   readonly name: string
   /** The queue's topic and group id: its name, unless that cannot be the name of a topic. */
   readonly topic: string
-  readonly deadLetters: DeadLetters<Data>
+  readonly deadLetters: DeadLetters<ReadData>
+  /** Never set. It gives the type of the data to `addFlow` and `step.invoke`. */
+  declare readonly '~data'?: Data
   readonly #context: QueueContext
   readonly #host: QueueHost
   readonly #opened: OpenedQueue
-  readonly #parts: QueueParts<Data, Result>
-  readonly #workers = new Set<Worker<Data, Result>>()
+  readonly #parts: QueueParts<ReadData, ReadResult>
+  readonly #workers = new Set<Worker<ReadData, ReadResult>>()
   /** Undefined unless the serializer of the data has an asynchronous step. */
   readonly #unprepared: WaitingWrites | undefined
   readonly #outboxTable: string | undefined
-  #backend: QueueBackend<Data, Result>
+  #backend: QueueBackend<ReadData, ReadResult>
   /** After an upgrade, it still serves the waits for the jobs that it has added. */
-  #former: QueueBackend<Data, Result> | undefined
+  #former: QueueBackend<ReadData, ReadResult> | undefined
   #producer: Producer | undefined
   #isClosing = false
   #closeAtMs = Number.POSITIVE_INFINITY
@@ -113,7 +124,7 @@ export class Queue<Data = unknown, Result = unknown> implements AsyncDisposable 
     context: QueueContext,
     host: QueueHost,
     opened: OpenedQueue,
-    options: QueueOptions<Data, Result>,
+    options: QueueOptions<ReadData, ReadResult>,
   ) {
     const { core, name, topics } = context
     this.name = name
@@ -164,7 +175,7 @@ export class Queue<Data = unknown, Result = unknown> implements AsyncDisposable 
     name: string,
     data: Data,
     options?: JobOptions & AddOptions,
-  ): Promise<AddedJob<Result>> {
+  ): Promise<AddedJob<ReadResult>> {
     if (options !== undefined) checkNames('a job', options, singleAddOptionNames)
     const job = { name, data, opts: options }
     checkJob(job, options ?? noOptions)
@@ -180,7 +191,7 @@ export class Queue<Data = unknown, Result = unknown> implements AsyncDisposable 
   async addBulk(
     jobs: readonly BulkJob<Data>[],
     options: AddOptions = {},
-  ): Promise<AddedJob<Result>[]> {
+  ): Promise<AddedJob<ReadResult>[]> {
     checkNames('addBulk', options, addOptionNames)
     if (!Array.isArray(jobs))
       throw invalid(`addBulk requires an array of jobs, got ${formatValue(jobs)}`)
@@ -200,12 +211,12 @@ export class Queue<Data = unknown, Result = unknown> implements AsyncDisposable 
    * worker threads.
    */
   worker(
-    handler: JobHandler<Data, Result> | URL | string,
+    handler: JobHandler<ReadData, Result> | URL | string,
     options: WorkerOptions = {},
-  ): Worker<Data, Result> {
+  ): Worker<ReadData, Result> {
     this.#requireOpen()
     checkNames('a worker', options, workerOptionNames)
-    return this.#start(new Worker(this.#context, this.#backend, handler, options))
+    return this.#start(new Worker(this.#context, this.#backend, written(handler), options))
   }
 
   /**
@@ -213,9 +224,9 @@ export class Queue<Data = unknown, Result = unknown> implements AsyncDisposable 
    * and attempts. A job's last retry runs in a batch of its own, so that no other job can fail it.
    */
   batchWorker(
-    handler: BatchHandler<Data, Result>,
+    handler: BatchHandler<ReadData, Result>,
     options: BatchWorkerOptions,
-  ): Worker<Data, Result> {
+  ): Worker<ReadData, Result> {
     this.#requireOpen()
     const store = this[storeFor]('batchWorker')
     checkNames('a batch worker', options, ['size', 'maxWait', ...workerOptionNames])
@@ -225,9 +236,13 @@ export class Queue<Data = unknown, Result = unknown> implements AsyncDisposable 
     if (typeof handler !== 'function') {
       throw invalid(`the handler of a batch worker must be a function, got ${formatValue(handler)}`)
     }
-    const batching = { handler, size, maxWaitMs }
+    const batching = {
+      handler: written<BatchHandler<ReadData, ReadResult>>(handler),
+      size,
+      maxWaitMs,
+    }
     return this.#start(
-      new Worker(this.#context, store, () => undefined as Result, options, batching),
+      new Worker(this.#context, store, () => undefined as ReadResult, options, batching),
     )
   }
 
@@ -249,13 +264,13 @@ export class Queue<Data = unknown, Result = unknown> implements AsyncDisposable 
    * Like `AddedJob.waitUntilFinished`, but takes a job id, so it works in any process. The result
    * remains available for as long as the queue's `history`.
    */
-  async waitUntilFinished(id: string, options?: WaitOptions): Promise<Result> {
+  async waitUntilFinished(id: string, options?: WaitOptions): Promise<ReadResult> {
     checkJobId(id)
     return await this.#wait({ id }, this.#backend, options)
   }
 
   /** Returns the status of a job. `getJob` tells more, and also whether the id is unknown. */
-  async getJobStatus(id: string): Promise<JobStatus<Result>> {
+  async getJobStatus(id: string): Promise<JobStatus<ReadResult>> {
     checkJobId(id)
     return await this.#backend.status(id)
   }
@@ -264,13 +279,13 @@ export class Queue<Data = unknown, Result = unknown> implements AsyncDisposable 
    * Returns the latest job with this id, an unfinished one first; undefined if there is none, or
    * its history has expired.
    */
-  async getJob(id: string): Promise<JobDetails<Data, Result> | undefined> {
+  async getJob(id: string): Promise<JobDetails<ReadData, ReadResult> | undefined> {
     checkJobId(id)
     return await this[storeFor]('getJob').reader.job(id)
   }
 
   /** Lists jobs page by page, newest first. */
-  async getJobs(filter: JobFilter = {}): Promise<JobPage<Data, Result>> {
+  async getJobs(filter: JobFilter = {}): Promise<JobPage<ReadData, ReadResult>> {
     return await this[storeFor]('getJobs').reader.page(filter)
   }
 
@@ -290,7 +305,7 @@ export class Queue<Data = unknown, Result = unknown> implements AsyncDisposable 
   }
 
   /** Lists the due jobs that are not finished, including running ones, in the order they run. */
-  async getWaiting(options: ListOptions = {}): Promise<WaitingJob<Data>[]> {
+  async getWaiting(options: ListOptions = {}): Promise<WaitingJob<ReadData>[]> {
     const limit = limitOf('getWaiting', options)
     try {
       return await this.#backend.waiting(limit)
@@ -303,7 +318,7 @@ export class Queue<Data = unknown, Result = unknown> implements AsyncDisposable 
   }
 
   /** Lists delayed jobs, starting with the one that is due soonest. */
-  async getDelayed(options: ListOptions = {}): Promise<DelayedJob<Data>[]> {
+  async getDelayed(options: ListOptions = {}): Promise<DelayedJob<ReadData>[]> {
     return await this.#backend.delayed(limitOf('getDelayed', options))
   }
 
@@ -329,8 +344,8 @@ export class Queue<Data = unknown, Result = unknown> implements AsyncDisposable 
   async update(id: string, changes: JobChanges<Data>): Promise<boolean> {
     checkJobId(id)
     const { control } = this[storeFor]('update')
-    if (changes?.data === undefined) return await control.update(id, changes)
-    return await this.#write(undefined, async () => await control.update(id, changes))
+    const update = async (): Promise<boolean> => await control.update(id, written(changes))
+    return await (changes?.data === undefined ? update() : this.#write(undefined, update))
   }
 
   /**
@@ -391,7 +406,10 @@ export class Queue<Data = unknown, Result = unknown> implements AsyncDisposable 
     template: JobTemplate<Data> = {},
   ): Promise<void> {
     checkScheduler(id, repeat, template)
-    await this.#write(undefined, async () => await this.#backend.setScheduler(id, repeat, template))
+    await this.#write(
+      undefined,
+      async () => await this.#backend.setScheduler(id, repeat, written(template)),
+    )
   }
 
   /**
@@ -452,7 +470,7 @@ export class Queue<Data = unknown, Result = unknown> implements AsyncDisposable 
   }
 
   /** @private Returns the store, or throws that `feature` needs one. */
-  [storeFor](feature: string): StoreQueue<Data, Result> {
+  [storeFor](feature: string): StoreQueue<ReadData, ReadResult> {
     if (this.#backend instanceof StoreQueue) return this.#backend
     throw needsStore(this.#context, feature)
   }
@@ -482,7 +500,8 @@ export class Queue<Data = unknown, Result = unknown> implements AsyncDisposable 
     await core[Symbol.asyncDispose]()
   })
 
-  #add(jobs: readonly BulkJob<Data>[], options: AddOptions): Promise<JobReceipt[]> {
+  #add(given: readonly BulkJob<Data>[], options: AddOptions): Promise<JobReceipt[]> {
+    const jobs: readonly BulkJob<ReadData>[] = written(given)
     if (this.#unprepared === undefined) return this.#addNow(this.#backend, jobs, options)
     const [backend, copy] = [this.#backend, [...jobs]]
     return this.#write(options.signal, async () => await this.#addNow(backend, copy, options))
@@ -496,8 +515,8 @@ export class Queue<Data = unknown, Result = unknown> implements AsyncDisposable 
   }
 
   #addNow(
-    backend: QueueBackend<Data, Result>,
-    jobs: readonly BulkJob<Data>[],
+    backend: QueueBackend<ReadData, ReadResult>,
+    jobs: readonly BulkJob<ReadData>[],
     options: AddOptions,
   ): Promise<JobReceipt[]> {
     if (options.db === undefined) return backend.add(jobs, options)
@@ -511,7 +530,7 @@ export class Queue<Data = unknown, Result = unknown> implements AsyncDisposable 
     if (this.#isClosing || this.#context.core.scope.signal.aborted) throw closedError(this.name)
   }
 
-  #start(worker: Worker<Data, Result>): Worker<Data, Result> {
+  #start(worker: Worker<ReadData, ReadResult>): Worker<ReadData, Result> {
     const closed = new AbortController()
     this.#host.owner?.adopt({
       isConsumer: true,
@@ -526,21 +545,25 @@ export class Queue<Data = unknown, Result = unknown> implements AsyncDisposable 
       this.#workers.delete(worker)
       closed.abort()
     })
-    return worker
+    return written(worker)
   }
 
-  #added(name: string, receipt: JobReceipt, backend: QueueBackend<Data, Result>): AddedJob<Result> {
+  #added(
+    name: string,
+    receipt: JobReceipt,
+    backend: QueueBackend<ReadData, ReadResult>,
+  ): AddedJob<ReadResult> {
     const { id, duplicate } = receipt
-    const waitUntilFinished = (options?: WaitOptions): Promise<Result> =>
+    const waitUntilFinished = (options?: WaitOptions): Promise<ReadResult> =>
       this.#wait(receipt, backend, options)
     return { id, name, duplicate, waitUntilFinished }
   }
 
   async #wait(
     job: Pick<JobReceipt, 'id'>,
-    origin: QueueBackend<Data, Result>,
+    origin: QueueBackend<ReadData, ReadResult>,
     options: WaitOptions | undefined,
-  ): Promise<Result> {
+  ): Promise<ReadResult> {
     return await origin.wait(job, waitOptionsOf(options))
   }
 }

@@ -2,7 +2,7 @@
 // in ms, and times in ms since the epoch.
 
 import type { TransactionScope } from '../producer/transaction/transaction.ts'
-import type { Serde } from '../serde/serde.ts'
+import type { Deserializer, Serde } from '../serde/serde.ts'
 import type { JobDependency, Steps } from './flow-types.ts'
 import type { Queryable, SqlClient } from './outbox/types.ts'
 
@@ -79,16 +79,24 @@ export interface QueueSettings {
 /** A setting that is specified replaces the stored value; an omitted setting is left unchanged. */
 export type SettingOptions = { readonly [N in keyof QueueSettings]?: QueueSettings[N] | undefined }
 
+/** The second form lets the compiler infer the argument of `serialize` from `deserialize`. */
+type QueueSerde<In, Out> = Serde<In, Out> | (Serde<In> & Deserializer<Out>)
+
 /** Options of `Kafka.queue`. */
-export interface QueueOptions<Data = unknown, Result = unknown> extends SettingOptions {
+export interface QueueOptions<
+  Data = unknown,
+  Result = unknown,
+  ReadData = Data,
+  ReadResult = Result,
+> extends SettingOptions {
   /**
    * Whether to create the queue if it does not exist. If false, the queue must exist and no setting
    * may be given. Default: true.
    */
   readonly create?: boolean | undefined
   /** The formats of job data and of results. Default: `json()`. */
-  readonly data?: Serde<Data> | undefined
-  readonly result?: Serde<Result> | undefined
+  readonly data?: QueueSerde<Data, ReadData> | undefined
+  readonly result?: QueueSerde<Result, ReadResult> | undefined
   /** The table for jobs added with `db`: a name or schema.name. Default: `klamm_outbox`. */
   readonly outboxTable?: string | undefined
   /** Aborts the opening of the queue. */

@@ -1,5 +1,5 @@
 import type { JobHandler } from '@klamm/client'
-import { expect, test } from 'vitest'
+import { expect, expectTypeOf, test } from 'vitest'
 import { checkHandler } from './check-handler.ts'
 
 const day = 86_400_000
@@ -71,4 +71,13 @@ test("bad arguments and the handler's own error are reported", async () => {
   await expect(checkHandler((_, { step }) => step.sleep('', 1))).rejects.toThrow('name of a step')
   const broken: JobHandler = (_, { step }) => step.run('a', () => JSON.parse('{'))
   await expect(checkHandler(broken)).rejects.toThrow(SyntaxError)
+})
+
+test('the data and the result have the types of the handler', async () => {
+  const handler: JobHandler<{ to: string }, string> = ({ data }) => `${data.to}`
+  const { result } = await checkHandler(handler, { data: { to: 'ada' } })
+  expectTypeOf(result).toEqualTypeOf<string>()
+  expect(result).toBe('ada')
+  type Options = NonNullable<Parameters<typeof checkHandler<{ to: string }, string>>[1]>
+  expectTypeOf<Options['data']>().toEqualTypeOf<{ to: string } | undefined>()
 })

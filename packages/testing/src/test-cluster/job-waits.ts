@@ -47,9 +47,9 @@ export async function waitForIdle(
 }
 
 /** Resolves with the job. Rejects at once if it has ended in another state. */
-export async function waitForJob<Data, Result>(
+export async function waitForJob<In, ResultIn, Data, Result>(
   tools: JobWaitTools,
-  queue: string | Queue<Data, Result>,
+  queue: string | Queue<In, ResultIn, Data, Result>,
   jobId: string,
   state: JobState,
   options: WaitOptions = {},

@@ -61,12 +61,12 @@ export interface TestHelpers {
    */
   waitForIdle(queue: string | Pick<Queue, 'name'>, options?: WaitOptions): Promise<void>
   /** Resolves with the job once it has this state. Rejects at once if it has ended in another. */
-  waitForJob<Data = unknown, Result = unknown>(
-    queue: string | Queue<Data, Result>,
+  waitForJob<Data = unknown, Result = unknown, ReadData = Data, ReadResult = Result>(
+    queue: string | Queue<Data, Result, ReadData, ReadResult>,
     jobId: string,
     state: JobState,
     options?: WaitOptions,
-  ): Promise<JobDetails<Data, Result>>
+  ): Promise<JobDetails<ReadData, ReadResult>>
   /**
    * Removes all faults, and resumes or restarts every paused or stopped broker. Topics and groups
    * are not deleted.

@@ -3,11 +3,25 @@
 
 import { KafkaError } from '@klamm/client'
 import { type ClusterSpec, startCluster } from '@klamm/cluster'
-import { json, Kafka, KafkaError as SameError } from 'klamm'
+import { json, Kafka, type Queue, KafkaError as SameError, type Steps } from 'klamm'
 import { KafkaJSError, Kafka as KafkaJs, logLevel } from 'klamm/kafkajs'
 
 /** Fails to compile if the option's type has degraded to `any`. */
 export const isStrict: 'threads' extends ClusterSpec['mode'] ? never : true = true
+
+type Size = { size?: number }
+
+/** Never called. The queue's schema has a default. */
+export async function typedJobs(
+  kafka: Kafka,
+  step: Steps,
+  queue: Queue<Size, number, Required<Size>>,
+): Promise<void> {
+  const { jobs } = await kafka.addFlow([{ ref: 'a', queue, data: { size: 1 } }])
+  const size = (await jobs.a.waitUntilFinished()) + (await step.invoke('a', queue, {}))
+  const date: string = await step.run('a', () => new Date(0))
+  queue.worker(({ data }) => data.size + size + date.length)
+}
 
 async function main(): Promise<void> {
   const config = { 'group.initial.rebalance.delay.ms': 0, 'offsets.topic.num.partitions': 1 }

@@ -175,7 +175,7 @@ export class Worker<Data = unknown, Result = unknown> implements AsyncDisposable
     return this.close()
   }
 
-  /** Runs the worker, and resolves when the worker has stopped. */
+  /** @private Runs the worker, and resolves when the worker has stopped. */
   async [start](): Promise<void> {
     try {
       await this.#threads?.start()
@@ -192,7 +192,7 @@ export class Worker<Data = unknown, Result = unknown> implements AsyncDisposable
     await this.close()
   }
 
-  /** Takes new jobs from another backend. The running jobs finish on the old one. */
+  /** @private Takes new jobs from another backend. The running jobs finish on the old one. */
   [moveTo](backend: QueueBackend<Data, Result>): void {
     if (this.#isClosing) return
     const retired = this.#source
@@ -206,7 +206,7 @@ export class Worker<Data = unknown, Result = unknown> implements AsyncDisposable
     })
   }
 
-  /** Stops at once, without waiting for brokers. */
+  /** @private Stops at once, without waiting for brokers. */
   async [destroy](): Promise<void> {
     this.#isClosing = true
     await Promise.all(this.#sources.map(source => source.destroy()))
