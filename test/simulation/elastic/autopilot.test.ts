@@ -105,7 +105,7 @@ test('if all instances stop, the brokers serve until the last has finished its j
   expect([...fleet.instances.values()].flatMap(({ left }) => left ?? [])).toEqual([])
 })
 
-test('the last copy is no error, and is not waited for, if the other voters are dead', async () => {
+test('the last copy is reported although no other voter answers, since they may only be cut off', async () => {
   const { world, fleet, wait, grow, settle, admin } = await sceneOf({
     'klamm.autopilot.deploy.window.ms': '0',
   })
@@ -115,10 +115,8 @@ test('the last copy is no error, and is not waited for, if the other voters are 
   await wait(admin.createTopics({ topics: [topic] }))
   await world.scheduler.runFor(1_000)
   for (const slot of [1, 2]) fleet.crash(slot, 'power')
-  const startMs = world.scheduler.nowMs
   await wait(fleet.stop(3, 25_000))
-  expect(fleet.instances.get(3)?.left).toBeUndefined()
-  expect(world.scheduler.nowMs - startMs).toBeLessThan(15_000)
+  expect(fleet.instances.get(3)?.left?.problem).toMatch(/^the last complete copy of single-\d$/)
 })
 
 test('a hand-over is due only while another broker goes on, and until it is done', async () => {

@@ -328,11 +328,12 @@ export class Broker implements AsyncDisposable {
     this.#isStopping = true
     this.#registration?.setFinishing(false)
     // With a lease, the last point has been made already, or must not be.
-    const isLast = this.#components.backups?.isAlone === true && this.#options.lease === undefined
-    if (mayHandOver && isLast) await this.#makeLastPoint()
+    const isAlone = this.#components.backups?.isAlone === true
+    const isLast = isAlone && this.#options.lease === undefined
+    const isBackedUp = mayHandOver && isLast ? await this.#makeLastPoint() : isAlone
     if (handOverMs === 0) this.announceStop('all')
     let left: LeftBehind | undefined
-    if (handOverMs > 0 && mayHandOver) left = await this.#handOver(handOverMs)
+    if (handOverMs > 0 && mayHandOver) left = await this.#handOver(handOverMs, isBackedUp)
     else if (handOverMs > 0 && !this.#hasFailed && this.quorum.controllerId !== -1)
       left = this.#logged(leftByUnregistered(this.#departure()))
     if (!this.#hasFailed) this.#components.stores.closeCleanly(this.#brokerEpoch())
@@ -372,12 +373,16 @@ export class Broker implements AsyncDisposable {
     this.#options.onFailure(error)
   }
 
-  /** Closes the listeners first, so that the point has every write that was acknowledged. */
-  async #makeLastPoint(): Promise<void> {
+  /**
+   * Closes the listeners first, so that the point has every write that was acknowledged. Resolves
+   * with whether it was made.
+   */
+  async #makeLastPoint(): Promise<boolean> {
     await this.#components.listeners[Symbol.asyncDispose]()
     await this.#components.schemaRegistry?.closeClients()
     const problem = await this.#uploadNow()
     if (problem !== undefined) this.#env.log.error('the backup lacks the last writes', { problem })
+    return problem === undefined
   }
 
   /** Resolves with the problem, if no point was made. */
@@ -387,12 +392,11 @@ export class Broker implements AsyncDisposable {
     return await uploading?.catch((error: Error) => error.message)
   }
 
-  async #handOver(timeoutMs: number): Promise<LeftBehind | undefined> {
+  async #handOver(timeoutMs: number, isBackedUp: boolean): Promise<LeftBehind | undefined> {
     const { clock } = this.#env
     const endMs = clock.monotonicMs() + timeoutMs
     const keptMs = Math.min(timeoutMs * transfer.share, transfer.keptMs)
     const departure = this.#departure()
-    const isBackedUp = this.#components.backups?.isAlone === true
     const left =
       (await handOver(departure, timeoutMs - keptMs, leaderlessMs)) ??
       (this.#hasFailedToLeave && !isBackedUp ? leftByLastBroker(departure) : undefined)

@@ -95,19 +95,17 @@ export async function handOver(
   if (!announceStop(departure)) return undefined
   const endMs = clock.monotonicMs() + timeoutMs
   let heardMs = clock.monotonicMs()
-  let hasHeard = false
   for (let waitMs = pauseMs.first; ; waitMs = Math.min(2 * waitMs, pauseMs.most)) {
     const answer = await registration.askHandOver(pauseMs.most)
     if (answer === 'done' || answer === 'none') return undefined
     const nowMs = clock.monotonicMs()
     if (answer !== undefined) heardMs = nowMs
-    hasHeard ||= answer !== undefined
     const isOver = answer === 'last' || nowMs >= endMs || hasFailed()
     const isSilent = nowMs - heardMs >= patienceMs
     if (isOver || isSilent) {
       // This broker's metadata may lag behind the controller's verdict.
       const verdict = answer === 'last' ? 'the last complete copy of a partition' : undefined
-      const problem = unsharedOf(departure, { isSilent, hasHeard }) ?? verdict
+      const problem = unsharedOf(departure, isSilent) ?? verdict
       if (problem === undefined) return undefined
       if (isOver) return { problem, hasSurvivors: true }
     }
@@ -125,7 +123,7 @@ export function leftByLastBroker(departure: Departure): LeftBehind | undefined {
 /** For a broker that has not registered, and so cannot hand over, although its cluster runs. */
 export function leftByUnregistered(departure: Departure): LeftBehind | undefined {
   if (storedAutopilot(departure.image()).roles === undefined) return undefined
-  const problem = unsharedOf(departure, { isSilent: false, hasHeard: true })
+  const problem = unsharedOf(departure, false)
   return problem === undefined ? undefined : { problem, hasSurvivors: true }
 }
 
@@ -138,18 +136,13 @@ export function mustHandOver(brokerId: number, image: MetadataImage): boolean {
 }
 
 /** What the brokers that go on would lack. If none goes on, the cluster stops on its disks. */
-function unsharedOf(
-  departure: Departure,
-  controller: { readonly isSilent: boolean; readonly hasHeard: boolean },
-): string | undefined {
+function unsharedOf(departure: Departure, isSilent: boolean): string | undefined {
   const survivors = survivorsOf(departure)
   if (survivors.length === 0) return undefined
   const voterIds = departure.voterIds()
   const keepsQuorum = 2 * voterIds.filter(id => survivors.includes(id)).length > voterIds.length
   // Without a controller nobody is fenced, so the other voters may have crashed long ago.
-  const hasHeir = !controller.isSilent || survivors.some(id => !voterIds.includes(id))
-  // If they have answered during this stop, the silence is more likely an election.
-  if (!hasHeir && !controller.hasHeard) return undefined
+  const hasHeir = !isSilent || survivors.some(id => !voterIds.includes(id))
   const isNeeded = voterIds.includes(departure.brokerId) && !keepsQuorum && hasHeir
   const vote = isNeeded ? 'a vote without which the metadata quorum has no majority' : undefined
   return lastCopiesOf(departure, survivors) ?? vote

@@ -66,7 +66,12 @@ function block(result: Repair, place: Place, outs: readonly number[], obstacle: 
 /** Regular replicas go first: the standby replicas get the partition's turn only if it is free. */
 function repairStandbys(layout: Layout, place: Place, result: Repair): void {
   const { leader, isr, replicas } = place.partition
-  if (leader === noLeader) return
+  if (leader === noLeader) {
+    const holders = holdersOfOffline(place)
+    if (holders.some(id => stays(layout.members.get(id)))) return
+    for (const id of holders) result.lastCopies.add(id)
+    return
+  }
   const hasTurn = !layout.hasChanged(place) && !layout.isRoundFull
   const obstacle = hasTurn ? adjustStandbys(layout, place) : undefined
   if (obstacle !== undefined) block(result, place, [], obstacle)
@@ -85,10 +90,14 @@ function hasStayingCopy({ members }: Layout, { partition }: Place): boolean {
  * An offline partition cannot be copied. It is waited for while a broker with all its records may
  * return, and no longer, or one lost partition would keep every deploy from finishing.
  */
-function holdsUpDeploy({ members }: Layout, { partition }: Place): boolean {
-  const { leader, elr, lastKnownElr } = partition
-  const awaited = elr.length > 0 ? elr : lastKnownElr.slice(0, 1)
-  return leader !== noLeader || awaited.some(id => !isGone(members.get(id)))
+function holdsUpDeploy({ members }: Layout, place: Place): boolean {
+  if (place.partition.leader !== noLeader) return true
+  return holdersOfOffline(place).some(id => !isGone(members.get(id)))
+}
+
+/** The brokers that have all records of a partition without a leader. */
+function holdersOfOffline({ partition: { elr, lastKnownElr } }: Place): readonly number[] {
+  return elr.length > 0 ? elr : lastKnownElr.slice(0, 1)
 }
 
 function isOpen(layout: Layout, place: Place): boolean {
