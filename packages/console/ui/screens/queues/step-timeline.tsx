@@ -71,7 +71,11 @@ function Outcome({ step, job }: { step: Step; job: JobDetail }) {
   const { child, endedAt, until, error, value, kind, retryAt } = step
   const waiting = `Waiting${until === undefined ? '' : ` until ${dateTime(until)}`}`
   const unfinished = isFinished(job) ? 'Not finished' : waiting
-  const next = retryAt === undefined || isFinished(job) ? '' : `, next attempt ${dateTime(retryAt)}`
+  // A date would leave no room for the error.
+  const next =
+    retryAt === undefined || isFinished(job)
+      ? ''
+      : `, retry in ${duration(Math.max(0, retryAt - Date.now()))}`
   const failing = (
     <>
       Failed{next}: {codeLine(error ?? null)}
@@ -79,9 +83,7 @@ function Outcome({ step, job }: { step: Step; job: JobDetail }) {
   )
   const isLate = until !== undefined && (endedAt ?? 0) >= until
   const ended =
-    kind === 'event' && value === null && isLate
-      ? 'Timed out'
-      : codeLine(error ?? (value?.text || null))
+    kind === 'event' && value === null && isLate ? 'Timed out' : codeLine(value?.text || null)
   return (
     <>
       {child !== undefined && (
@@ -92,7 +94,7 @@ function Outcome({ step, job }: { step: Step; job: JobDetail }) {
           {': '}
         </>
       )}
-      {endedAt !== undefined ? ended : error === undefined ? unfinished : failing}
+      {error !== undefined ? failing : endedAt === undefined ? unfinished : ended}
     </>
   )
 }
