@@ -467,7 +467,10 @@ export interface ClaimJobsBody {
   readonly capacity: number
   /** Jobs with a higher suspicion are left for other workers. Default: no limit. */
   readonly maxSuspicion?: number | undefined
-  /** How long to wait if there is nothing to respond with. Ignored with outcomes. */
+  /**
+   * How long to wait if there is nothing to respond with. With outcomes: how long they may wait for
+   * another commit, and their confirmation for a job. Brokers before 0.4.0 then respond at once.
+   */
   readonly waitMs?: number | undefined
   /**
    * All claims of the worker in this partition, apart from `outcomes`. The leader releases the

@@ -149,8 +149,10 @@ export class Load {
       const mishap = isUnlucky && random.pick(['dies', 'leaves', 'hangs', 'loses', 'loses'])
       if (mishap === 'dies') return
       if (mishap === 'hangs') await this.#sleep(4_000)
-      const waitMs = jobs.length + outcomes.length === 0 ? 800 : 0
-      const held = isUnsure || waitMs > 0 ? jobs.map(({ claim }) => claim) : undefined
+      const isIdle = jobs.length + outcomes.length === 0
+      const waitMs = isIdle ? 800 : outcomes.length > 0 ? random.pick([0, 25, 300]) : 0
+      const lists = isUnsure || (isIdle && random.chance(0.5))
+      const held = lists ? jobs.map(({ claim }) => claim) : undefined
       const leaves = mishap === 'leaves'
       const result = await client.claim({ outcomes, capacity, waitMs, held, leaves })
       if (leaves) return

@@ -122,6 +122,17 @@ export const jobStoreMutations: readonly Mutation[] = [
   bug('JOB-4', 'answers-before-commit', 'a response leaves before its change is replicated', () =>
     method(StoreLeader.prototype, 'settled', () => () => Promise.resolve()),
   ),
+  bug('JOB-3', 'confirms-delayed-outcome', 'an outcome that may wait is confirmed at once', () =>
+    method(ClaimRequests.prototype, 'handle', original => {
+      return function (request, signal) {
+        const result = original.call(this, request, signal)
+        if (!request.waitMs || request.outcomes.length === 0) return result
+        result.catch(() => {})
+        const outcomes = request.outcomes.map(() => 'completed' as const)
+        return Promise.resolve({ outcomes, jobs: [], revoked: [], lockMs: 1_000 })
+      }
+    }),
+  ),
   bug(
     'JOB-5',
     'concurrency-is-ignored',

@@ -1,7 +1,7 @@
 // One replica of a job store. It follows the log, and runs the store while it is the leader. This
 // is where the adapters are connected to the store.
 
-import { Notifier } from '@klamm/base/env'
+import { Notifier, type Timer } from '@klamm/base/env'
 import { KafkaError } from '@klamm/protocol'
 import type { Partition } from '../partition/partition.ts'
 import { bullmqQueueOf } from './bullmq/core/bullmq-queue.ts'
@@ -40,6 +40,8 @@ export interface Leading {
 /** The part of the log that one step applies. */
 export const bytesPerStep = 512 * 1024
 const maxWaitMs = 10_000
+/** A follower applies its log when it is this far behind. A new leader applies that in one step. */
+const followerLag = { ms: 500, bytes: bytesPerStep / 2 }
 
 export class StoreReplica {
   readonly partition: Partition
@@ -48,6 +50,9 @@ export class StoreReplica {
   readonly #progress: Notifier
   readonly #unsubscribe: readonly (() => void)[]
   #leading: Leading | undefined
+  /** The size of the log at the last step. */
+  #steppedBytes = 0
+  #lagTimer: Timer | undefined
   #isClosed = false
 
   constructor(options: ReplicaOptions) {
@@ -58,7 +63,9 @@ export class StoreReplica {
     this.#progress = new Notifier(clock)
     const onEvent = (): void => {
       const leader = this.#leading?.leader
-      if (leader === undefined || !leader.isLeading || leader.hasNews) wake()
+      if (leader === undefined && this.#mayLag()) {
+        this.#lagTimer ??= clock.setTimer(followerLag.ms, wake)
+      } else if (leader === undefined || !leader.isLeading || leader.hasNews) wake()
     }
     this.#unsubscribe = [
       partition.subscribe('follower', onEvent),
@@ -93,6 +100,9 @@ export class StoreReplica {
   /** Does a bounded amount of work, and returns it as a number of bytes. */
   step(): number {
     const { table, partition } = this
+    this.#lagTimer?.cancel()
+    this.#lagTimer = undefined
+    this.#steppedBytes = partition.log.sizeBytes
     if (this.leading === undefined) this.#stopLeading()
     const bytes = this.#leading === undefined ? table.advance(bytesPerStep) : 0
     if (this.#leading === undefined && table.isCurrent) this.#startLeading()
@@ -110,10 +120,18 @@ export class StoreReplica {
 
   close(): void {
     this.#isClosed = true
+    this.#lagTimer?.cancel()
     for (const unsubscribe of this.#unsubscribe) unsubscribe()
     this.#stopLeading()
     this.table.close()
     this.#progress.notify()
+  }
+
+  #mayLag(): boolean {
+    const { follower, log } = this.partition
+    return (
+      follower !== undefined && Math.abs(log.sizeBytes - this.#steppedBytes) < followerLag.bytes
+    )
   }
 
   #startLeading(): void {

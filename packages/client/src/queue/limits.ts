@@ -138,6 +138,12 @@ export const pollsPerConnection = 100
  */
 export const listenDelayMs = 50
 
+/**
+ * How long the end of a job may wait at the leader to share a commit and a response with the next
+ * job, if no job is waiting.
+ */
+export const outcomeWaitMs = 25
+
 /** How often a running handler's waits are checked, in case the leader's hint has been lost. */
 export const stepPollMs = 5_000
 

@@ -1,7 +1,8 @@
 // Serves ClaimJobs on a store's leader: outcomes, the workers' leases, and requests that wait for
-// jobs. A new job reaches a waiting request in the commit that adds it.
+// jobs. A new job reaches a waiting request in the commit that adds it, and so may the
+// confirmation of the worker's last outcomes.
 
-import { assert } from '@klamm/base'
+import { assert, present } from '@klamm/base'
 import type { Timer } from '@klamm/base/env'
 import { KafkaError } from '@klamm/protocol'
 import type {
@@ -14,7 +15,9 @@ import type {
 } from '@klamm/protocol/jobs'
 import { claimJobs, hasClaimable, takeSkipped } from '../rules/claiming.ts'
 import { applyOutcome, dropWorker, reconcile } from '../rules/outcomes.ts'
+import { kinds } from '../state/keys.ts'
 import { isShareMember, type Worker } from '../state/workers.ts'
+import { isUnawaited, OutcomeDelay } from './core/outcome-delay.ts'
 import type { LeaderPart, StoreLeader } from './store-leader.ts'
 
 /** An outcome that is invalid has been replaced by its refusal, with its claim if it names one. */
@@ -37,11 +40,23 @@ interface Waiting {
   readonly timer: Timer
 }
 
+/** Outcomes that the next change applies, as if their request arrived just before it. */
+interface Delayed {
+  readonly worker: Worker
+  readonly request: ClaimRequest
+  answers: Answers | undefined
+}
+
 export class ClaimRequests implements LeaderPart {
   readonly #leader: StoreLeader
   /** In the order of their arrival. */
   readonly #waiting = new Map<Worker, Waiting>()
   readonly #connections = new Map<Worker, readonly [AbortSignal, onClose: () => void]>()
+  /** At most one for each request in `#waiting`, or just answered. */
+  #delayed: Delayed[] = []
+  readonly #delay = new OutcomeDelay()
+  /** Whether a job was active when the current change began. */
+  #wasBusy = false
   /** When `step` should next be called. If it comes much later, the broker was blocked. */
   #expectedMs = Number.POSITIVE_INFINITY
 
@@ -63,7 +78,9 @@ export class ClaimRequests implements LeaderPart {
     const writeError = leader.writeError()
     if (writeError && (request.outcomes.length > 0 || request.leaves === true)) throw writeError
     let mark = leader.mark
-    let { outcomes, jobs, skipped } = writeError
+    const isIdle = writeError !== undefined || this.#mayWaitAtOnce(worker, request)
+    const delayed = isIdle && request.outcomes.length > 0 ? this.#put(worker, request) : undefined
+    let { outcomes, jobs, skipped } = isIdle
       ? nothing
       : leader.change(() => this.#apply(worker, request))
     const { waitMs = 0, leaves } = request
@@ -75,13 +92,23 @@ export class ClaimRequests implements LeaderPart {
         worker.claims.size > 0 ? Math.min(waitMs, lockMs / 2) : waitMs,
       )
       jobs = await waiting
-      if (jobs.length === 0) mark = leader.mark
+      if (jobs.length === 0 && delayed === undefined) mark = leader.mark
     }
+    if (delayed !== undefined) outcomes = delayed.answers ?? this.#applyNow(delayed)
     const revoked = worker.revoked.splice(0)
     const stepped = worker.stepped && [...worker.stepped]
     worker.stepped = undefined
     await leader.settled(mark, outcomes.length > 0 ? 0 : idleConfirmationMs)
+    if (delayed !== undefined && jobs.length === 0) this.#delay.ranOut(leader.clock.monotonicMs())
     return { outcomes, jobs, revoked, skipped, stepped, lockMs, numbersSteps }
+  }
+
+  beforeWork(): void {
+    this.#wasBusy = this.#leader.store.meta.counts.active > 0
+    if (this.#delayed.length === 0) return
+    for (const each of this.#delayed.splice(0)) {
+      each.answers = this.#applyOutcomes(each.worker, each.request)
+    }
   }
 
   beforeCommit(): void {
@@ -90,6 +117,7 @@ export class ClaimRequests implements LeaderPart {
       if (!hasClaimable(store)) break
       const jobs = claimJobs(store, worker)
       if (jobs.length === 0) continue
+      this.#delay.started(store.monotonicMs, this.#wasBusy)
       this.#extend(worker)
       this.#answer(worker, jobs)
       this.#leader.spill()
@@ -144,13 +172,46 @@ export class ClaimRequests implements LeaderPart {
     for (const worker of this.#connections.keys()) this.#disconnect(worker)
   }
 
-  #apply(worker: Worker, request: ClaimRequest): Applied {
+  /** Whether the store has nothing for the request, and nothing in the request is urgent. */
+  #mayWaitAtOnce(worker: Worker, { waitMs, held, leaves, outcomes }: ClaimRequest): boolean {
     const { store } = this.#leader
-    const outcomes = request.outcomes.map(outcome => {
+    if (!waitMs || held !== undefined || leaves || store.meta.counts.waiting > 0) return false
+    if (worker.wantsSkipped && store.rows.first(kinds.skipped) !== undefined) return false
+    if (outcomes.length === 0) return true
+    if (!this.#delay.isAllowed(store.monotonicMs)) return false
+    return this.#leader.view(() =>
+      outcomes.every(each => !('refused' in each) && isUnawaited(store, each)),
+    )
+  }
+
+  #put(worker: Worker, request: ClaimRequest): Delayed {
+    const delayed = { worker, request, answers: undefined }
+    this.#delayed.push(delayed)
+    return delayed
+  }
+
+  #applyNow(delayed: Delayed): Answers {
+    const error = this.#leader.writeError()
+    if (error !== undefined) {
+      // The worker repeats them.
+      this.#delayed = this.#delayed.filter(each => each !== delayed)
+      throw error
+    }
+    const answers = this.#leader.change(() => delayed.answers)
+    return present(answers, 'a change must apply the delayed outcomes')
+  }
+
+  #applyOutcomes(worker: Worker, { outcomes }: ClaimRequest): Answers {
+    return outcomes.map(outcome => {
       this.#leader.spill()
       if ('refused' in outcome) return { refused: outcome.refused, message: outcome.message }
-      return applyOutcome(store, worker, outcome)
+      return applyOutcome(this.#leader.store, worker, outcome)
     })
+  }
+
+  #apply(worker: Worker, request: ClaimRequest): Applied {
+    const { store } = this.#leader
+    const outcomes = this.#applyOutcomes(worker, request)
     const held = request.leaves === true ? [] : request.held
     if (held !== undefined) {
       worker.revoked = []
@@ -226,6 +287,7 @@ export class ClaimRequests implements LeaderPart {
   }
 }
 
+type Answers = ClaimJobsResult['outcomes']
 type Applied = Pick<ClaimJobsResult, 'outcomes' | 'jobs' | 'skipped'>
 
 const nothing: Applied = { outcomes: [], jobs: [] }

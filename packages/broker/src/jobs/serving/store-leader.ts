@@ -48,6 +48,8 @@ export interface LeaderOptions {
 
 /** A part of the leader that acts within its commits. */
 export interface LeaderPart {
+  /** Called in each change, before its work. May change the store. */
+  beforeWork?(): void
   /** Called before each commit. May change the store. */
   beforeCommit(): void
   /** Called by `step`. Returns the monotonic time at which it is needed again, if any. */
@@ -156,6 +158,7 @@ export class StoreLeader {
       // The work must see the produced and the due jobs, and can itself make more work due.
       const isTakenIn = takeIn(store, this.partition)
       const hasMore = upkeep(store)
+      for (const part of this.parts) part.beforeWork?.()
       const result = work(store)
       const isDone = !upkeep(store) && !hasMore && isTakenIn
       for (const part of this.parts) part.beforeCommit()

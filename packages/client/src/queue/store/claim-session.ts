@@ -15,7 +15,7 @@ import {
 import { suspicions } from '@klamm/protocol/suspicion'
 import { isHandedOver, KafkaError } from '../../errors.ts'
 import { renewalFraction, reservationMs } from '../../share/core/limits.ts'
-import { listenDelayMs, longPollMs, shortPollMs } from '../limits.ts'
+import { listenDelayMs, longPollMs, outcomeWaitMs, shortPollMs } from '../limits.ts'
 import { type Leaders, mayRetry } from './leaders.ts'
 import { countThatFits } from './operations.ts'
 import type { PollSlot } from './polls.ts'
@@ -89,7 +89,7 @@ export class ClaimSession implements Disposable {
   #sequence = 0
   /** The latest request, until its response. A new one may replace it if it is waiting. */
   #current: Request | undefined
-  #outstanding = 0
+  readonly #outstanding = new Set<Request>()
   /** Whether the last request got fewer jobs than it asked for. */
   #isDry = false
   #listedAtMs = Number.NEGATIVE_INFINITY
@@ -121,7 +121,14 @@ export class ClaimSession implements Disposable {
   }
 
   get hasOutcomes(): boolean {
-    return this.#reported.length > 0 || (this.#current?.reported.length ?? 0) > 0
+    return this.#reported.length > 0 || this.#unanswered.length > 0
+  }
+
+  /** The outcomes of the requests in flight. */
+  get #unanswered(): Reported[] {
+    const all: Reported[] = []
+    for (const { reported } of this.#outstanding) all.push(...reported)
+    return all
   }
 
   get #canSend(): boolean {
@@ -139,7 +146,8 @@ export class ClaimSession implements Disposable {
   update(ask: number): void {
     if (!this.#canSend) return
     const current = this.#current
-    if (this.#reported.length > 0 || (ask > 0 && !this.#isDry)) this.#send(ask, false)
+    if (this.#reported.length > 0) this.#send(ask, ask > 0 && this.#mayOutcomesWait())
+    else if (ask > 0 && !this.#isDry) this.#send(ask, false)
     else if (current !== undefined) {
       const isSame = this.#leaders.count === 1 ? ask === current.ask : ask > 0 === current.ask > 0
       if (!isSame || (this.#held.size > 0 && !current.renews)) this.#send(ask, true)
@@ -165,10 +173,17 @@ export class ClaimSession implements Disposable {
     this.#isClosed = true
     for (const timer of Object.values(this.#timers)) timer?.cancel()
     this.#slot[Symbol.dispose]()
-    const unanswered = [...(this.#current?.reported ?? []), ...this.#reported]
+    const unanswered = [...this.#unanswered, ...this.#reported]
     this.#current = undefined
+    this.#outstanding.clear()
     this.#reported = []
     for (const { held } of unanswered) held.holder?.onAnswer('unknown')
+  }
+
+  /** A request that waits can be followed by another, but busy workers must collect outcomes. */
+  #mayOutcomesWait(): boolean {
+    if (!this.#isDry || this.#outstanding.size > 1) return false
+    return this.#reported.every(({ outcome }) => outcome.is === 'completed')
   }
 
   #send(ask: number, isWaiting: boolean): void {
@@ -176,22 +191,23 @@ export class ClaimSession implements Disposable {
     const maxSuspicion = this.#owner.maxSuspicion()
     const renews = this.#held.size > 0
     let kept = this.#held.size
-    for (const { held } of reported) if (this.#holds(held)) kept -= 1
+    for (const { held } of [...this.#unanswered, ...reported]) if (this.#holds(held)) kept -= 1
     const body: ClaimJobsBody = {
       worker: this.#owner.id,
       sequence: ++this.#sequence,
       label: this.#owner.label,
       outcomes: reported.length === 0 ? undefined : reported.map(({ outcome }) => outcome),
       capacity: ask === 0 ? 0 : Math.min(kept + ask, jobLimits.capacity),
-      held: this.#claimsToList(reported, isWaiting),
+      held: this.#claimsToList(reported, isWaiting && reported.length === 0),
       maxSuspicion: maxSuspicion < suspicions.alone ? maxSuspicion : undefined,
       wantsSkipped: this.#owner.wantsSkipped() || undefined,
     }
     const idleMs = body.maxSuspicion === undefined ? longPollMs : shortPollMs
-    const maxWaitMs = renews ? Math.min(idleMs, Math.ceil(this.#lockMs * renewalFraction)) : idleMs
+    const pollMs = renews ? Math.min(idleMs, Math.ceil(this.#lockMs * renewalFraction)) : idleMs
+    const maxWaitMs = reported.length > 0 ? Math.min(pollMs, outcomeWaitMs) : pollMs
     const request = { ask, isWaiting, renews, reported }
     this.#current = request
-    this.#outstanding += 1
+    this.#outstanding.add(request)
     this.#isListenDue = false
     this.#cancel('listen')
     this.#reserve(isWaiting ? 0 : ask)
@@ -212,7 +228,7 @@ export class ClaimSession implements Disposable {
   #claimsToList(reported: readonly Reported[], isWaiting: boolean): Claim[] | undefined {
     const nowMs = this.#clock.monotonicMs()
     const isDue = nowMs - this.#listedAtMs >= (isWaiting ? listClaimsMs : 10 * listClaimsMs)
-    if (!isDue || this.#outstanding > 0) return undefined
+    if (!isDue || this.#outstanding.size > 0) return undefined
     this.#listedAtMs = nowMs
     const ending = new Set(reported.map(({ held }) => held))
     return [...this.#held.values()].filter(held => !ending.has(held)).map(({ job }) => job.claim)
@@ -232,7 +248,7 @@ export class ClaimSession implements Disposable {
   /** Returns false if the session is closed. */
   #ended(request: Request): boolean {
     if (this.#isClosed) return false
-    this.#outstanding -= 1
+    this.#outstanding.delete(request)
     if (this.#current === request) {
       this.#current = undefined
       this.#reserve(0)
@@ -247,8 +263,9 @@ export class ClaimSession implements Disposable {
     this.#answeredAtMs = this.#clock.monotonicMs()
     this.#lockMs = result.lockMs
     this.numbersSteps = result.numbersSteps === true
-    if (ask > 0 && this.#current === undefined) this.#isDry = result.jobs.length < ask
-    if (isWaiting && result.jobs.length === 0) this.#isListenDue = true
+    const isLatest = this.#current === undefined
+    if (ask > 0 && (isLatest || reported.length > 0)) this.#isDry = result.jobs.length < ask
+    if (isWaiting && reported.length + result.jobs.length === 0) this.#isListenDue = true
     for (const [job, start, reason] of result.revoked) {
       const held = this.#held.get(job)
       if (held?.job.claim[1] === start) this.#revoke(held, reason)
