@@ -312,11 +312,19 @@ export interface JobOperations {
   ]
   /**
    * Starts waits while the attempt goes on, and ends those that are due. Returns the number of the
-   * job's last end, and the time until a wait may be due next.
+   * job's last end, the time until a wait may be due next, and the first few of the waits that it
+   * has ended, each with the number of its end.
    */
   startWaits: [
     { readonly claim: Claim; readonly waits: readonly StepWait[] },
-    { readonly ends: number; readonly dueInMs?: number | undefined } | false,
+    (
+      | {
+          readonly ends: number
+          readonly dueInMs?: number | undefined
+          readonly due?: readonly (readonly [name: string, order: number])[] | undefined
+        }
+      | false
+    ),
   ]
   /** The handler went on after this claim had suspended its job, so the job must run again. */
   wake: [{ readonly claim: Claim; readonly patienceMs: number }, boolean]

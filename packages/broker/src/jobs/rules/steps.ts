@@ -57,9 +57,9 @@ function storeEnd(store: Store, job: Job, given: Given, numbers: boolean): Store
   const refusal = limitRefusal(job, earlier === undefined ? 1 : 0, length)
   if (refusal !== undefined) return refusal
   if (numbers) numberEnds(job)
-  if (isNumbered(job) && endDueWaits(store, job)) store.workers.notifyOfStep(job.number)
+  if (isNumbered(job) && endDueWaits(store, job).length > 0) store.workers.notifyOfStep(job.number)
   const order = step.retryAt === undefined ? nextOrder(job) : undefined
-  putStep(store, job, { ...step, order }, earlier)
+  putStep(store, job, Object.assign(step, { order }), earlier)
   // Progress gives the job all its attempts again.
   if (given.failure === undefined) job.attemptsMade = 0
   saveJob(store, job)
@@ -68,8 +68,11 @@ function storeEnd(store: Store, job: Job, given: Given, numbers: boolean): Store
 
 function rowOf({ nowMs, random }: Store, given: Given, earlier: StepRow | undefined): StepRow {
   const { name, kind, after, gapMs, value, failure } = given
-  const step = { name, kind, after, gapMs, startedAt: earlier?.startedAt ?? given.startedAt }
-  if (failure === undefined) return { ...step, endedAt: nowMs, value, errors: earlier?.errors }
+  const startedAt = earlier?.startedAt ?? given.startedAt
+  if (failure === undefined) {
+    return { name, kind, after, gapMs, startedAt, endedAt: nowMs, value, errors: earlier?.errors }
+  }
+  const step = { name, kind, after, gapMs, startedAt }
   const { error, thrown, isFinal, backoff } = failure
   const latest = { at: nowMs, error: error.slice(0, jobLimits.stepErrorLength) }
   const errors = [...(earlier?.errors ?? []), latest].slice(-jobLimits.stepErrors)

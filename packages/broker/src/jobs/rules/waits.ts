@@ -16,12 +16,14 @@ import { detailKey } from '../state/keys.ts'
 import { type Message, post } from '../state/outbox.ts'
 import { lengthChanged, moveJob } from '../state/states.ts'
 import {
+  addDeadline,
   charge,
   endDueWaits,
   endWait,
   isNumbered,
   isOpen,
   limitRefusal,
+  maxNamedWaits,
   nextOrder,
   numberEnds,
   putStep,
@@ -62,11 +64,13 @@ export function startWaits(
   const refusal = waitsRefusal(store, job, waits)
   if (refusal !== undefined) return refusal
   numberEnds(job)
+  const ended = endDueWaits(store, job)
   startAll(store, job, waits)
-  endDueWaits(store, job)
+  ended.push(...endDueWaits(store, job))
   saveJob(store, job)
   const { stepEnds: ends = 0, stepsDueAt } = extrasOf(job)
-  return { ends, dueInMs: stepsDueAt && stepsDueAt - store.nowMs }
+  const due = ended.slice(0, maxNamedWaits).map(({ name, order = 0 }) => [name, order] as const)
+  return { ends, dueInMs: stepsDueAt && stepsDueAt - store.nowMs, due }
 }
 
 /** Starts the waits that are new. If one has ended meanwhile, the job is waiting at once. */
@@ -207,7 +211,6 @@ function startWait(store: Store, job: Job, wait: StepWait): StepRow | undefined 
   }
   if (wait.ms === undefined) return putStep(store, job, step)
   const until = Math.min((wait.kind === 'sleep' && wait.until) || nowMs + wait.ms, never)
-  const extras = extrasOf(job)
-  if (isNumbered(job)) extras.stepsDueAt = Math.min(extras.stepsDueAt ?? never, until)
+  addDeadline(job, name, until)
   return putStep(store, job, { ...step, until })
 }

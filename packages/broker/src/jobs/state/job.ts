@@ -34,6 +34,8 @@ export interface Extras {
   stepEnds?: number | undefined
   /** With `stepEnds`: no wait is due before this time. Missing if none has a deadline. */
   stepsDueAt?: number | undefined
+  /** With `stepsDueAt`: the names of all open waits with a deadline, unless they are too many. */
+  timedWaits?: readonly string[] | undefined
   /** Set if its attempt has been suspended, so that rate limits ignore its next claim. */
   hasSuspended?: boolean | undefined
   /** The last `wake`: the start that it named, and its `patienceMs`. */

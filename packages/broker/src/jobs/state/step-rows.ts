@@ -15,6 +15,9 @@ export interface StepRow extends Omit<JobStep, 'retryInMs'> {
   readonly isRepeated?: boolean | undefined
 }
 
+/** A job's row and a response name this many waits. Any more are found by a scan of its steps. */
+export const maxNamedWaits = 4
+
 /** A failure has a key of its own, which leaves the name free for the handler to try again. */
 function keyOf({ number }: Job, { name, failedAt, order = 0 }: Partial<StepRow>): string {
   const key = detailKey(number, 'step', quoted(name as string))
@@ -45,7 +48,7 @@ export function stepsOf(store: Store, job: Job): JobStep[] | undefined {
 export function putStep(store: Store, job: Job, step: StepRow, earlier?: StepRow): StepRow {
   if (earlier !== undefined) deleteStep(store, job, earlier)
   charge(job, 1, lengthOf(step))
-  const row = { ...step, index: earlier?.index ?? job.extras?.steps }
+  const row = Object.assign({}, step, { index: earlier?.index ?? job.extras?.steps })
   writeDetail(store.rows, job, keyOf(job, step), row)
   return row
 }
@@ -81,26 +84,42 @@ export function endWait(
   job: Job,
   step: StepRow,
   end: Pick<JobStep, 'value' | 'error'>,
-): void {
+): StepRow {
   assert(isOpen(step), 'a step that has ended must not change')
-  putStep(store, job, { ...step, ...end, endedAt: store.nowMs, order: nextOrder(job) }, step)
+  const extras = extrasOf(job)
+  extras.timedWaits = extras.timedWaits?.filter(name => name !== step.name)
+  if (extras.timedWaits?.length === 0) extras.timedWaits = extras.stepsDueAt = undefined
+  const ended = Object.assign({}, step, end, { endedAt: store.nowMs, order: nextOrder(job) })
+  return putStep(store, job, ended, step)
+}
+
+/** Call for each new wait with a deadline. */
+export function addDeadline(job: Job, name: string, until: number): void {
+  if (!isNumbered(job)) return
+  const extras = extrasOf(job)
+  const others = extras.stepsDueAt === undefined ? [] : extras.timedWaits
+  const names = others && [...others.filter(each => each !== name), name]
+  extras.timedWaits = names && names.length <= maxNamedWaits ? names : undefined
+  extras.stepsDueAt = Math.min(extras.stepsDueAt ?? never, until)
 }
 
 /**
- * Ends the waits whose deadlines have passed, earliest first, and returns whether there were any.
- * A job with numbered ends does this before each other end, so it needs a timer only while it is
- * suspended.
+ * Ends the waits whose deadlines have passed, earliest first, and returns them. A job with
+ * numbered ends does this before each other end, so it needs a timer only while it is suspended.
  */
-export function endDueWaits(store: Store, job: Job): boolean {
+export function endDueWaits(store: Store, job: Job): StepRow[] {
   const { extras } = job
-  if (extras === undefined) return false
-  if (isNumbered(job) && (extras.stepsDueAt ?? never) > store.nowMs) return false
-  const timed = stepRowsOf(store, job).filter(step => isOpen(step) && step.until !== undefined)
+  if (extras === undefined) return []
+  if (isNumbered(job) && (extras.stepsDueAt ?? never) > store.nowMs) return []
+  const named = extras.timedWaits?.flatMap(name => readStep(store, job, name) ?? [])
+  const timed = (named ?? stepRowsOf(store, job)).filter(
+    step => isOpen(step) && step.until !== undefined,
+  )
   timed.sort((a, b) => (a.until ?? 0) - (b.until ?? 0) || (a.index ?? 0) - (b.index ?? 0))
   const due = timed.filter(({ until = never }) => until <= store.nowMs)
-  for (const step of due) endWait(store, job, step, {})
-  if (isNumbered(job)) extras.stepsDueAt = timed[due.length]?.until
-  return due.length > 0
+  extras.timedWaits = extras.stepsDueAt = undefined
+  for (const { name, until = never } of timed.slice(due.length)) addDeadline(job, name, until)
+  return due.map(step => endWait(store, job, step, {}))
 }
 
 /** What a step counts towards `jobLimits.stepsLength`. */

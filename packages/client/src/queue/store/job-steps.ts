@@ -153,14 +153,13 @@ export class JobSteps implements AttemptSteps {
   async save(name: string, result: unknown): Promise<void> {
     const { job } = this.#held
     const value = base64Of(this.#store.format.values.encode(result, job.id))
-    const step = this.#stepOf(name)
-    const { startedAt } = step
+    const { kind, after, gapMs, startedAt } = this.#stepOf(name)
     const { claim } = job
     const stored = this.#isNumbered
-      ? await this.#send({ op: 'endStep', claim, ...step, value })
+      ? await this.#send({ op: 'endStep', claim, name, kind, after, gapMs, startedAt, value })
       : await this.#send({ op: 'step', claim, name, value, startedAt })
     const order = stored === true ? this.#lastEnd + 1 : stored.order
-    this.#add({ ...step, order, endedAt: startedAt, value })
+    this.#add({ name, kind, after, gapMs, startedAt, order, endedAt: startedAt, value })
   }
 
   async fail(name: string, { isRetried, ...given }: FailedTry): Promise<number | undefined> {
@@ -220,11 +219,17 @@ export class JobSteps implements AttemptSteps {
   refresh(): void {
     if (!this.#isWatching || this.#isClosed || this.#openWaits.size === 0) return
     this.#poll?.cancel()
-    this.#startWaits().then(({ ends, dueInMs = stepPollMs }) => {
+    this.#startWaits().then(({ ends, dueInMs = stepPollMs, due = [] }) => {
       if (this.#isClosed) return
       const { clock } = this.#store.context.core.env
       this.#poll?.cancel()
       this.#poll = clock.setTimer(Math.min(dueInMs, stepPollMs), () => this.refresh())
+      for (const [name, order] of due) {
+        // The others are read from the store.
+        if (!this.#openWaits.has(name) || order !== this.#lastEnd + 1) break
+        const { kind, after, gapMs, startedAt } = this.#stepOf(name)
+        this.#add({ name, kind, after, gapMs, startedAt, order, endedAt: startedAt })
+      }
       this.#catchUp(ends)
     }, ignore)
   }
@@ -307,9 +312,9 @@ export class JobSteps implements AttemptSteps {
 
   #add(step: JobStep): void {
     const { order = 0 } = step
-    if (order > this.#lastEnd) this.#early.set(order, step)
-    while (this.#early.has(this.#lastEnd + 1)) {
-      const next = this.#early.get(this.#lastEnd + 1) as JobStep
+    if (order > this.#lastEnd + 1) this.#early.set(order, step)
+    let next = order === this.#lastEnd + 1 ? step : undefined
+    for (; next !== undefined; next = this.#early.get(this.#lastEnd + 1)) {
       this.#early.delete(++this.#lastEnd)
       this.#keep(next)
       this.#begun.delete(next.name)
@@ -361,7 +366,7 @@ export class JobSteps implements AttemptSteps {
         request.kind === 'invoke'
           ? await this.#invocationOf(request)
           : timedWaitOf(request, startedAt, this.#isNumbered)
-      this.#await(this.#isNumbered ? { ...wait, after, gapMs } : wait)
+      this.#await(this.#isNumbered ? Object.assign(wait, { after, gapMs }) : wait)
     }
     if (this.#steps.get(name)?.endedAt === undefined) this.#openWaits.add(name)
   }
@@ -391,7 +396,7 @@ export class JobSteps implements AttemptSteps {
 }
 
 function withoutValue(step: JobStep): JobStep {
-  return { ...step, value: undefined }
+  return step.value === undefined ? step : { ...step, value: undefined }
 }
 
 function isRefused(error: unknown): boolean {

@@ -217,8 +217,8 @@ export class HandlerSteps {
     return promise
   }
 
-  #begin(given: StepRequest, work: Call['work'], answer: Answer): void {
-    const { name, kind } = given
+  #begin(request: StepRequest, work: Call['work'], answer: Answer): void {
+    const { name, kind } = request
     const outer = runningStep(this)
     if (outer !== undefined && kind !== 'run') {
       const problem = `the step ${name} waits inside the function of the step ${outer.name}`
@@ -241,10 +241,13 @@ export class HandlerSteps {
       throw this.#misuse(stepError(`the step ${name} ${problem}; give it a new name`))
     }
     // A replay skips the function of the outer step, so it must not expect the inner one.
-    const gapMs = Math.floor(this.#clock.monotonicMs() - this.#handedAtMs) || undefined
-    const request = outer === undefined ? { ...given, after: this.#replay.position, gapMs } : given
+    if (outer === undefined && !hasEnded(stored)) {
+      const gapMs = Math.floor(this.#clock.monotonicMs() - this.#handedAtMs) || undefined
+      Object.assign(request, { after: this.#replay.position, gapMs })
+    }
     const isRetry = outer?.isRetry || stored !== undefined || this.#failedNames.has(name)
-    const call = { ...answer, request, work, outer, isRetry, hasEnded: false }
+    const { promise, resolve, reject } = answer
+    const call = { promise, resolve, reject, request, work, outer, isRetry, hasEnded: false }
     this.#calls.set(name, call)
     const start = (): void => void this.#track(this.#start(call, stored))
     if (hasEnded(stored)) this.#onEnd(stored)
@@ -256,14 +259,18 @@ export class HandlerSteps {
     const begun = this.#host.begin(call.request)
     // Both calls are made at once, so that the host has them if the handler returns without a wait.
     const prepared = call.work === undefined ? this.#host.prepare(call.request.name) : undefined
-    const [check, wait] = await Promise.allSettled([begun, prepared])
+    const preparing = prepared?.then(undefined, (thrown: unknown) => ({ thrown }))
+    try {
+      await begun
+    } catch (error) {
+      const isMisuse = (error as { code?: string })?.code !== 'ERR_UNSUPPORTED_VERSION'
+      return this.#refuse(call, isMisuse ? this.#misuse(error) : error)
+    }
+    const refusal = preparing && (await preparing)
     const attempt = (stored?.attemptsMade ?? 0) + 1
-    if (check.status === 'rejected') {
-      const isMisuse = check.reason?.code !== 'ERR_UNSUPPORTED_VERSION'
-      this.#refuse(call, isMisuse ? this.#misuse(check.reason) : check.reason)
-    } else if (wait.status === 'rejected') {
+    if (refusal !== undefined) {
       // A handler that has ended cannot catch the failure, so a retry must not get it.
-      if (this.#state === 'running') await this.#fail(call, wait.reason, attempt)
+      if (this.#state === 'running') await this.#fail(call, refusal.thrown, attempt)
     } else if (call.work === undefined) {
       if (!call.hasEnded) this.#waiting.set(call, undefined)
       this.#isWatchDue = true
@@ -345,10 +352,11 @@ export class HandlerSteps {
   }
 
   #nextTurn(): void {
-    if (this.#state !== 'running') return
+    // A turn that is set while an end is handed over might come before the handler has reacted.
+    if (this.#state !== 'running' || this.#isHanding) return
     this.#turn ??= this.#clock.setTimer(0, () => {
       this.#turn = undefined
-      if (!this.#isHanding) this.#onTurn()
+      this.#onTurn()
     })
   }
 
@@ -377,13 +385,12 @@ export class HandlerSteps {
 
   async #hand(step: JobStep, call: Call): Promise<void> {
     this.#endPause()
+    this.#turn?.cancel()
+    this.#turn = undefined
     this.#isHanding = true
     await this.#answer(step, call)
     this.#handedAtMs = this.#clock.monotonicMs()
     this.#isHanding = false
-    // A turn that is set already might come before the handler's promise callbacks have run.
-    this.#turn?.cancel()
-    this.#turn = undefined
     this.#nextTurn()
   }
 

@@ -90,7 +90,8 @@ export class StepReplay<Call> {
 
   /** The next end, unless the handler has yet to begin a step that comes before it. */
   take(): readonly [JobStep, Call] | undefined {
-    if (!this.#isSorted) this.#ready.reverse().sort(([a], [b]) => rankOf(b) - rankOf(a))
+    if (!this.#isSorted && this.#ready.length > 1)
+      this.#ready.reverse().sort(([a], [b]) => rankOf(b) - rankOf(a))
     this.#isSorted = true
     const { order = 0 } = this.#ready.at(-1)?.[0] ?? {}
     if (order > (this.missing?.after ?? order)) return undefined
