@@ -617,3 +617,96 @@ test(
     }
   }),
 )
+
+test.each([
+  ['takes 70 s', 70_000, undefined, false],
+  ['takes 5 minutes', 300_000, undefined, false],
+  ['takes most of the timeout', 1_400, 2_000, false],
+  ['follows a removed step', 500, undefined, true],
+])('a race keeps its winner in a replay that %s', (_what, slowMs, timeout, removes) =>
+  onStore(async (kafka, world) => {
+    const queue = await kafka.queue('orders', { attempts: 1 })
+    const effects: string[] = []
+    let loadMs = 20
+    queue.worker(async (_, { step }) => {
+      if (!removes || loadMs === 20) await step.run('old', () => 1)
+      await step.run('first', () => 1)
+      const [paid, late] = [step.waitForEvent('paid'), step.sleep('late', 10)]
+      await world.clock.sleep(loadMs)
+      const next = (await Promise.race([paid, late])) ? 'ship' : 'void'
+      await step.run('notify', () => 1)
+      await step.run(next, () => effects.push(next))
+      loadMs = slowMs
+      await step.sleep('archive', 5_000)
+    })
+    const job = await queue.add('a', 1, { timeout })
+    await world.clock.sleep(3_000)
+    await queue.signal(job.id, 'paid')
+    await job.waitUntilFinished({ timeoutMs: 5 * slowMs + 10_000 })
+    expect(effects).toEqual(['void'])
+  })(),
+)
+
+test(
+  'a job goes on without a removed step, also if an ordinary await follows',
+  onStore(async (kafka, world) => {
+    const queue = await kafka.queue('orders', { attempts: 1 })
+    const effects: string[] = []
+    let names = ['a', 'b', 'c', 'd', 'e']
+    queue.worker(async (_, { step }) => {
+      for (const name of names) {
+        await step.run(name, () => effects.push(name))
+        await world.clock.sleep(200)
+      }
+      await step.waitForEvent('go')
+    })
+    const job = await queue.add('a', 1)
+    await world.until(async () => (await queue.getSummary()).counts.suspended === 1)
+    names = ['a', 'c', 'e', 'new']
+    await queue.signal(job.id, 'go')
+    await job.waitUntilFinished({ timeoutMs: 10_000 })
+    expect(effects).toEqual(['a', 'b', 'c', 'd', 'e', 'new'])
+  }),
+)
+
+test.each(['return', 'run', 'sleep'])(
+  'a refused invoke that is ignored before a %s fails the job, unlike one that is caught',
+  next =>
+    onStore(async kafka => {
+      const queue = await kafka.queue('orders', { attempts: 2, backoff: false })
+      const children = await kafka.queue('children', { attempts: 1 })
+      children.worker(() => Promise.reject(new Error('broken')))
+      queue.worker(async ({ name, data: catches }, { step }) => {
+        if (name === 'twice') await step.run('a', () => 1)
+        const options = name === 'option' ? { attempts: -1 } : {}
+        const invoked = step.invoke('a', name === 'queue' ? 'unknown' : children, 1, options)
+        if (catches) await invoked.catch(() => {})
+        if (next === 'run') await step.run('b', () => 1)
+        if (next === 'sleep') await step.sleep('b', 1_000)
+      })
+      const cases = { queue: 'does not exist', option: 'attempts', twice: 'is used twice' }
+      for (const [name, message] of Object.entries(cases)) {
+        await expect((await queue.add(name, false)).waitUntilFinished()).rejects.toThrow(message)
+        await (await queue.add(name, true)).waitUntilFinished()
+      }
+      await (await queue.add('the child fails', false)).waitUntilFinished()
+    })(),
+)
+
+test(
+  'a retry adds the job of an ignored invoke that was refused',
+  onStore(async (kafka, world) => {
+    const queue = await kafka.queue('orders', { attempts: 1 })
+    queue.worker(async (_, { step }) => {
+      void step.invoke('a', 'later')
+      await step.sleep('b', 1_000)
+      await step.run('c', () => 1)
+    })
+    const job = await queue.add('a', 1)
+    await expect(job.waitUntilFinished()).rejects.toThrow('does not exist')
+    const later = await kafka.queue('later')
+    await queue.retry(job.id)
+    await queue.waitUntilFinished(job.id)
+    await expectCounts(world, later, { waiting: 1 })
+  }),
+)

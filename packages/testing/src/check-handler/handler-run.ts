@@ -40,7 +40,7 @@ export abstract class HandlerRun implements StepHost {
     const call = async (): Promise<HandlerEnd> => {
       try {
         const result = await this.#handler(this.#job(), context)
-        steps.returned()
+        await steps.returned()
         return { is: 'returned', result, json: JSON.stringify(result) }
       } catch (error) {
         return { is: 'threw', error }
@@ -80,6 +80,7 @@ export abstract class HandlerRun implements StepHost {
   suspend(): void {}
   wake(): void {}
   judge(): void {}
+  async rerun(): Promise<void> {}
 
   abstract prepare(name: string): Promise<void>
   abstract save(name: string, value: unknown): Promise<void>

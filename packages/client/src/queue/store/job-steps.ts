@@ -260,6 +260,12 @@ export class JobSteps implements AttemptSteps {
     this.wakeJob(this.token, patienceMs)
   }
 
+  async rerun(patienceMs: number): Promise<void> {
+    const { claim } = this.#held.job
+    const wake = { op: 'wake', claim, patienceMs: Math.min(patienceMs, maxTimerMs) } as const
+    await this.#send(wake).catch(this.#failed).catch(ignore)
+  }
+
   halt(message: string): void {
     this.run?.fail(new UnrecoverableError(`job ${this.#held.job.id}: ${message}`))
   }
@@ -280,7 +286,7 @@ export class JobSteps implements AttemptSteps {
   }
 
   /** A refusal has stored nothing, and is the step's error. Any other failure ends the attempt. */
-  async #send<N extends 'step' | 'endStep' | 'startWaits'>(
+  async #send<N extends 'step' | 'endStep' | 'startWaits' | 'wake'>(
     operation: JobOperation<N> & { readonly op: N },
   ): Promise<Exclude<JobOperations[N][1], false>> {
     const { job, session } = this.#held

@@ -7,15 +7,13 @@ import type { JobStep } from '@klamm/protocol/jobs'
 import type { StepContext, StepOptions, Steps } from '../flow-types.ts'
 import { errorFields, errorText } from '../thrown.ts'
 import type { Job } from '../types.ts'
+import { MissingSteps } from './missing-steps.ts'
+import { onObserved } from './observed.ts'
 import { type ErrorClasses, partsOf, restoreThrown, storeThrown } from './step-errors.ts'
 import { callStep, type Running, runningStep, stepError } from './step-function.ts'
 import type { StepHistory, StepHost, StepRequest } from './step-host.ts'
 import { hasEnded, StepReplay } from './step-replay.ts'
 
-/** How long a replay waits for a step to begin, beyond twice the time that took at first. */
-const missingStepMs = 1_000
-/** The same, if going on without the step could change the path of a handler that is only slow. */
-const slowHandlerMs = 60_000
 /** How long a handler stays in memory if a wait that is open may have lost a race. */
 const lingerMs = 50
 /** Roughly what a replay takes for each step. A shorter sleep than the replay stays in memory. */
@@ -24,6 +22,8 @@ const replayMsPerStep = 0.1
 const drainMs = 30_000
 /** A handler that catches this many errors of an aborted attempt gets no further answer. */
 const maxRefusals = 10
+/** A loop that catches a misuse for ever would never let the event loop turn. */
+const maxMisuses = 1_000
 /** A wait ends this long before the job's timeout, because a job that waits must not time out. */
 const timeoutMarginMs = 20
 
@@ -41,9 +41,11 @@ interface Call extends Answer {
   outer: Running | undefined
   /** The step has failed before, or one whose function has called it. */
   readonly isRetry: boolean
-  hasEnded: boolean
+  end?: JobStep
   /** What it has thrown in this run. */
   failure?: { readonly thrown: unknown }
+  /** Resolves once the host has checked its arguments or, after that, has stored its failure. */
+  checked?: Promise<unknown>
 }
 
 export class HandlerSteps {
@@ -52,6 +54,9 @@ export class HandlerSteps {
   readonly #classes: ErrorClasses
   readonly #history: StepHistory
   readonly #replay: StepReplay<Call>
+  readonly #missing: MissingSteps
+  /** The calls of `step.invoke` whose promises no code has looked at. */
+  readonly #unobserved = new Set<Pick<Call, 'end' | 'failure' | 'checked'>>()
   /** By name, unless the call has failed. */
   readonly #calls = new Map<string, Call>()
   /** The waits and back-offs that have not ended, each with the timer of its back-off. */
@@ -73,7 +78,14 @@ export class HandlerSteps {
   #hasGoneOn = false
   /** Since when the handler has been silent although a step is missing. */
   #missedAtMs: number | undefined
+  /** The name of the last step that was missing for too long. */
+  #skipped = ''
+  #misuses = 0
   #isHanding = false
+  /** From an end until the next turn. */
+  #isReacting = false
+  /** Resolves when this run has been suspended for one that replaces it. */
+  #replaced: Promise<void> | undefined
   #isWatchDue = false
   #turn: Timer | undefined
   #pause: Timer | undefined
@@ -88,6 +100,7 @@ export class HandlerSteps {
     this.#replay = new StepReplay(this.#history.steps)
     this.#handedAtMs = startedAtMs
     this.#deadlineMs = startedAtMs + (this.#history.timeoutMs ?? Number.POSITIVE_INFINITY)
+    this.#missing = new MissingSteps(this.#history.patienceMs, this.#deadlineMs - timeoutMarginMs)
   }
 
   readonly steps: Steps = {
@@ -104,9 +117,13 @@ export class HandlerSteps {
 
   /** These methods of the job, each of which keeps it from being suspended until it has settled. */
   tracking({ updateProgress, log, dependencies }: JobMethods): JobMethods {
+    const track = (work: Promise<void>): Promise<void> => {
+      if (this.#isReacting) this.#missing.heard(0, 0)
+      return this.#track(work)
+    }
     return {
-      updateProgress: progress => this.#track(updateProgress(progress)),
-      log: text => this.#track(log(text)),
+      updateProgress: progress => track(updateProgress(progress)),
+      log: text => track(log(text)),
       dependencies: () => (this.#isHeard() ? this.#track(dependencies()) : new Promise(() => {})),
     }
   }
@@ -118,16 +135,29 @@ export class HandlerSteps {
     this.#nextTurn()
   }
 
-  /** Call when the handler has returned, before its result ends the attempt. */
-  returned(): void {
-    if (!this.#isRunning()) return
+  /**
+   * Call when the handler has returned, and await it before the result ends the attempt. Rejects
+   * with the refusal of a `step.invoke` that the handler has ignored.
+   */
+  async returned(): Promise<void> {
+    if (!this.#isRunning()) return await this.#replaced
     if (this.#doubt !== undefined && this.#replay.missing !== undefined) this.#halt()
+    for (const start of this.#doubt?.starts ?? []) start()
     this.close()
+    const calls = [...this.#unobserved]
+    for (const call of calls) await call.checked
+    const refused = calls.filter(({ failure, end }) => failure || end?.failedAt !== undefined)
+    if (refused[0] === undefined) return
+    const { failure, end } = refused[0]
+    const { thrown } = failure ?? restoreThrown(end?.thrown ?? '{}', this.#classes)
+    const repeats = refused.flatMap(({ end }) => end?.order ?? [])
+    this.#host.judge({ repeats, isFinal: this.#thrown.get(thrown) === 'misuse' })
+    throw thrown
   }
 
   /** Call when the handler has thrown, and await it before the error ends the attempt. */
   async threw(error: unknown): Promise<void> {
-    if (!this.#isRunning()) return
+    if (!this.#isRunning()) return await this.#replaced
     if (this.#doubt !== undefined && this.#replay.missing !== undefined) this.#halt()
     const { passed } = this.#replay
     if (this.#busy.size > 0) await this.#drain()
@@ -187,8 +217,21 @@ export class HandlerSteps {
       this.#state = 'closed'
       const elapsedMs = this.#clock.monotonicMs() - this.#handedAtMs
       if (this.#aborted === undefined) this.#host.wake(Math.ceil(2 * elapsedMs + lingerMs))
+    } else if (this.#state === 'running' && runningStep(this) === undefined) {
+      const nowMs = this.#clock.monotonicMs()
+      const patienceMs = this.#missing.heard(nowMs, this.#isReacting ? 0 : nowMs - this.#handedAtMs)
+      if (patienceMs !== undefined) this.#replaced = this.#replace(patienceMs)
     }
     return this.#state === 'running'
+  }
+
+  /** The handler may have got an end too early, so nothing that it does from now on counts. */
+  async #replace(patienceMs: number): Promise<void> {
+    const names = [...this.#waiting.keys()].map(({ request }) => request.name)
+    await this.#drain()
+    this.close()
+    await this.#host.rerun(patienceMs)
+    this.#host.suspend(names.length > 0 ? names : [this.#skipped])
   }
 
   /** Whether the current code gets an answer. */
@@ -208,16 +251,25 @@ export class HandlerSteps {
       this.#endPause()
       this.#nextTurn()
     }
+    if (this.#aborted !== undefined) {
+      if (++this.#aborted.refusals <= maxRefusals) answer.reject(this.#aborted.reason)
+      return promise
+    }
+    let call: Pick<Call, 'failure'> | undefined
     try {
-      if (this.#aborted === undefined) this.#begin(given, work, answer)
-      else if (++this.#aborted.refusals <= maxRefusals) answer.reject(this.#aborted.reason)
-    } catch (error) {
-      answer.reject(error)
+      call = this.#begin(given, work, answer)
+    } catch (thrown) {
+      call = { failure: { thrown } }
+      answer.reject(thrown)
+    }
+    if (given.kind === 'invoke' && call !== undefined) {
+      this.#unobserved.add(call)
+      onObserved(promise, () => this.#unobserved.delete(call))
     }
     return promise
   }
 
-  #begin(request: StepRequest, work: Call['work'], answer: Answer): void {
+  #begin(request: StepRequest, work: Call['work'], answer: Answer): Call | undefined {
     const { name, kind } = request
     const outer = runningStep(this)
     if (outer !== undefined && kind !== 'run') {
@@ -247,12 +299,13 @@ export class HandlerSteps {
     }
     const isRetry = outer?.isRetry || stored !== undefined || this.#failedNames.has(name)
     const { promise, resolve, reject } = answer
-    const call = { promise, resolve, reject, request, work, outer, isRetry, hasEnded: false }
+    const call: Call = { promise, resolve, reject, request, work, outer, isRetry }
     this.#calls.set(name, call)
     const start = (): void => void this.#track(this.#start(call, stored))
     if (hasEnded(stored)) this.#onEnd(stored)
     else if (!stored && !outer && this.#doubt !== undefined) this.#doubt.starts.push(start)
     else start()
+    return call
   }
 
   async #start(call: Call, stored: JobStep | undefined): Promise<void> {
@@ -260,19 +313,23 @@ export class HandlerSteps {
     // Both calls are made at once, so that the host has them if the handler returns without a wait.
     const prepared = call.work === undefined ? this.#host.prepare(call.request.name) : undefined
     const preparing = prepared?.then(undefined, (thrown: unknown) => ({ thrown }))
+    if (call.request.kind === 'invoke') call.checked = begun.catch(() => {})
     try {
       await begun
     } catch (error) {
       const isMisuse = (error as { code?: string })?.code !== 'ERR_UNSUPPORTED_VERSION'
+      call.failure = { thrown: error }
       return this.#refuse(call, isMisuse ? this.#misuse(error) : error)
     }
     const refusal = preparing && (await preparing)
     const attempt = (stored?.attemptsMade ?? 0) + 1
     if (refusal !== undefined) {
       // A handler that has ended cannot catch the failure, so a retry must not get it.
-      if (this.#state === 'running') await this.#fail(call, refusal.thrown, attempt)
+      if (this.#state !== 'running') return
+      call.checked = this.#fail(call, refusal.thrown, attempt)
+      await call.checked
     } else if (call.work === undefined) {
-      if (!call.hasEnded) this.#waiting.set(call, undefined)
+      if (call.end === undefined) this.#waiting.set(call, undefined)
       this.#isWatchDue = true
     } else if (stored?.retryInMs) this.#backOff(call, attempt, stored.retryInMs)
     else await this.#try(call, attempt)
@@ -335,14 +392,18 @@ export class HandlerSteps {
 
   #misuse(error: unknown): unknown {
     this.#thrown.set(error, 'misuse')
+    if (++this.#misuses === maxMisuses) {
+      this.#host.halt(`the handler keeps catching this error: ${errorFields(error).message}`)
+      this.abort(error)
+    }
     return error
   }
 
   #onEnd(step: JobStep): void {
     const call = this.#calls.get(step.name)
     if (call === undefined) this.#replay.endedEarly(step)
-    if (call === undefined || call.hasEnded) return
-    call.hasEnded = true
+    if (call === undefined || call.end !== undefined) return
+    call.end = step
     this.#waiting.delete(call)
     if (step.error !== undefined) this.#failures.add(step)
     if (step.failedAt !== undefined) this.#failedNames.add(step.name)
@@ -363,6 +424,7 @@ export class HandlerSteps {
   /** The handler has done all that it can do at once with the ends that it has got. */
   #onTurn(): void {
     const replay = this.#replay
+    this.#isReacting = false
     if (this.#doubt !== undefined && replay.missing?.after !== replay.position) {
       const { starts } = this.#doubt
       this.#doubt = undefined
@@ -387,7 +449,7 @@ export class HandlerSteps {
     this.#endPause()
     this.#turn?.cancel()
     this.#turn = undefined
-    this.#isHanding = true
+    this.#isHanding = this.#isReacting = true
     await this.#answer(step, call)
     this.#handedAtMs = this.#clock.monotonicMs()
     this.#isHanding = false
@@ -417,12 +479,12 @@ export class HandlerSteps {
   }
 
   /** The handler may be busy with an ordinary await, or its code may have changed. */
-  #awaitMissing({ gapMs = 0 }: JobStep): void {
+  #awaitMissing({ name, gapMs = 0 }: JobStep): void {
     const nowMs = this.#clock.monotonicMs()
     const sinceMs = this.#missedAtMs ?? nowMs
-    const isPatient = this.#doubt ? this.#doubt.starts.length === 0 : this.#replay.mayChangeRace
-    const ms = (isPatient ? slowHandlerMs : missingStepMs) + 2 * gapMs
-    const dueMs = sinceMs + Math.min(ms, (this.#deadlineMs - timeoutMarginMs - sinceMs) / 2)
+    const dueMs = this.#doubt
+      ? this.#missing.dueAtMs(sinceMs, gapMs, this.#doubt.starts.length === 0)
+      : this.#missing.skipAtMs(sinceMs, gapMs, this.#replay.mayChangeRace)
     this.#endPause()
     this.#missedAtMs = sinceMs
     if (dueMs > nowMs) this.#pauseFor(Math.ceil(dueMs - nowMs), () => this.#nextTurn())
@@ -430,7 +492,10 @@ export class HandlerSteps {
       this.#halt()
       this.#nextTurn()
     } else if (this.#replay.hasReady) {
-      this.#replay.stopExpecting()
+      this.#skipped = name
+      this.#missedAtMs = undefined
+      this.#missing.skipped(sinceMs, nowMs)
+      this.#replay.skipMissing()
       this.#nextTurn()
     } else if (this.#busy.size === 0) this.#onIdle()
   }

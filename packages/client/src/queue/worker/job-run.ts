@@ -98,8 +98,10 @@ export class JobRun<Data, Result> {
     try {
       Promise.resolve(runner(this)).then(
         result => {
-          this.#handlerSteps?.returned()
-          this.#end({ type: 'returned', result })
+          const end = (): void => this.#end({ type: 'returned', result })
+          if (this.#handlerSteps === undefined) return end()
+          const fail = (error: unknown): void => this.#end({ type: 'threw', error: asError(error) })
+          void this.#handlerSteps.returned().then(end, fail)
         },
         (error: unknown) => this.#threw(error),
       )

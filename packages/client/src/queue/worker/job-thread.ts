@@ -43,7 +43,7 @@ export type JobEnd = { readonly isBroken: boolean } & (
 /** What a handler asks of the worker's own thread. */
 export interface ThreadMethods
   extends JobMethods,
-    Pick<StepHost, 'begin' | 'prepare' | 'fail' | 'read' | 'watch' | 'halt' | 'judge'> {
+    Pick<StepHost, 'begin' | 'prepare' | 'fail' | 'read' | 'watch' | 'rerun' | 'halt' | 'judge'> {
   /** Gets the value as JSON, because a copy between threads would ignore `toJSON`. */
   save(name: string, json: string | undefined): Promise<void>
   /** The start and the end of a step's function, for its span. */
@@ -186,10 +186,7 @@ function call(handler: JobHandler, task: ThreadTask): Promise<HandlerEnd> {
   const run = async () =>
     handler({ ...job, ...methods }, { signal: abort.signal, step: steps.steps })
   run().then(
-    result => {
-      steps.returned()
-      resolve({ type: 'returned', result })
-    },
+    result => steps.returned().then(() => resolve({ type: 'returned', result }), reject),
     (error: unknown) => {
       const end = (): void => reject(error)
       steps.threw(error).then(end, end)
@@ -219,6 +216,7 @@ function hostOver(ask: Ask, { job, token }: ThreadTask): Omit<StepHost, 'open' |
       }
     },
     watch: () => void ask('watch'),
+    rerun: patienceMs => ask('rerun', patienceMs),
     halt: message => void ask('halt', message),
     judge: verdict => void ask('judge', verdict),
     wake: patienceMs => parentPort?.postMessage({ wakesJob: token, patienceMs } as WakeMessage),

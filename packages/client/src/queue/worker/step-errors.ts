@@ -19,7 +19,7 @@ const [maxLength, shortMessageLength] = [32_000, 4_096]
 
 const builtIn = [AggregateError, Error, EvalError, RangeError, ReferenceError, SyntaxError]
 const builtInClasses = new Map<string, object>(
-  [...builtIn, TypeError, URIError].map(({ name, prototype }) => [name, prototype]),
+  [...builtIn, TypeError, URIError, DOMException].map(({ name, prototype }) => [name, prototype]),
 )
 
 export function storeThrown(thrown: unknown, classes: ErrorClasses): string {
@@ -49,7 +49,7 @@ export function restoreThrown(
   const error = errorWith(stored.error)
   if (prototype !== undefined) Object.setPrototypeOf(error, prototype)
   // As in most errors, so that the two are equal in a comparison and as JSON.
-  if (Reflect.get(prototype ?? {}, 'name') === error.name) Reflect.deleteProperty(error, 'name')
+  if (nameOf(prototype) === error.name) Reflect.deleteProperty(error, 'name')
   return { thrown: error, isExact: prototype !== undefined && !stored.isPartial }
 }
 
@@ -62,6 +62,15 @@ export function partsOf(thrown: unknown): Set<unknown> {
     if (part instanceof AggregateError) for (const each of part.errors) parts.add(each)
   }
   return parts
+}
+
+/** A getter that reads a private field throws on anything that its class has not constructed. */
+function nameOf(prototype: object = {}): unknown {
+  try {
+    return Reflect.get(prototype, 'name')
+  } catch {
+    return undefined
+  }
 }
 
 /** Undefined unless JSON keeps the value as it is. */

@@ -68,6 +68,8 @@ export interface StepHost {
   suspend(names: readonly string[]): void
   /** The handler has gone on after `suspend`. */
   wake(patienceMs: number): void
+  /** Call before `suspend`, so that the job runs again at once. */
+  rerun(patienceMs: number): Promise<void>
   /** Fails the attempt for good, whatever the handler does. */
   halt(message: string): void
   /** Call before the handler's error ends the attempt. */
@@ -91,6 +93,7 @@ export function refusedSteps(error: () => Error): AttemptSteps {
   return {
     ...{ begin: refuse, prepare: refuse, save: refuse, fail: refuse, read: refuse, trace: refuse },
     ...{ watch: ignore, suspend: ignore, wake: ignore, halt: ignore, judge: ignore },
+    rerun: refuse,
     open: () => ({ steps: [], patienceMs: 0 }),
     token: [0, 0, 0],
     wakeJob: ignore,

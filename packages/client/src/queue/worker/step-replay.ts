@@ -104,8 +104,9 @@ export class StepReplay<Call> {
     return this.#ready.splice(0)
   }
 
-  /** The handler's code has changed, and the missing steps may never begin. */
-  stopExpecting(): void {
-    this.#expected = []
+  /** Stops expecting the steps for which `take` has just held an end back. */
+  skipMissing(): void {
+    const { order = 0 } = this.#ready.at(-1)?.[0] ?? {}
+    while (order > (this.missing?.after ?? order)) this.#expected.pop()
   }
 }

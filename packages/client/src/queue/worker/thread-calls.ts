@@ -23,6 +23,7 @@ export class ThreadCalls {
       fail: (name, failure) => run.steps.fail(name, failure),
       read: (name, queue) => run.steps.read(name, queue),
       watch: () => run.steps.watch(),
+      rerun: patienceMs => run.steps.rerun(patienceMs),
       halt: message => run.steps.halt(message),
       judge: verdict => run.steps.judge(verdict),
       enter: name => {
