@@ -1,5 +1,6 @@
 // Bugs in the replay of durable steps. The simulation of random handlers looks for them.
 
+import { AsyncLocalStorage } from 'node:async_hooks'
 import { JobSteps } from '../../../packages/client/src/queue/store/job-steps.ts'
 import { HandlerSteps } from '../../../packages/client/src/queue/worker/handler-steps.ts'
 import { StepReplay } from '../../../packages/client/src/queue/worker/step-replay.ts'
@@ -14,6 +15,22 @@ function bug(name: string, what: string, apply: () => Undo, kinds: Interruption[
 export const stepMutations: readonly Mutation[] = [
   bug('replay-does-not-wait', 'a replay hands an end over before earlier steps have begun', () =>
     getter(StepReplay.prototype, 'missing', () => () => undefined),
+  ),
+  bug('race-has-another-winner', 'a replay hands ends over in the order of their beginnings', () =>
+    method(StepReplay.prototype, 'ended', original => {
+      return function (step, call) {
+        const until = step.startedAt
+        original.call(this, { ...step, order: undefined, endedAt: until, until }, call)
+      }
+    }),
+  ),
+  bug('waits-inside-a-step', 'a wait inside the function of a step is not refused', () =>
+    method(AsyncLocalStorage.prototype, 'getStore', original => {
+      return function () {
+        const store = original.call(this)
+        return store?.isRetry === undefined ? store : undefined
+      }
+    }),
   ),
   bug('failure-is-forgotten', 'a step whose failure was caught runs again in a replay', () =>
     method(JobSteps.prototype, 'open', original => {

@@ -1,11 +1,11 @@
 // Compares what a handler has seen and done, over all its runs, with a plain run in memory that
-// gets the ends of its steps in the same order (invariants STEP-1 to STEP-3).
+// gets the ends of its steps in the same order (invariants STEP-1 to STEP-4).
 
 import { isDeepStrictEqual } from 'node:util'
 import { nodeClock } from '@klamm/base/node'
 import type { JobDetails, Steps } from '@klamm/client'
 import { demand } from '../violation.ts'
-import { type Event, interpret, type Program, stepsIn } from './programs.ts'
+import { type Event, interpret, type Program, stepsIn, waitsInside } from './programs.ts'
 
 export interface Trial {
   readonly program: Program
@@ -30,6 +30,12 @@ export async function checkTrial(trial: Trial): Promise<void> {
   if (job?.state === 'cancelled') return
   must('JOB-8', job?.state === 'completed' || job?.state === 'dead', `the job is ${job?.state}`)
 
+  for (const { name } of stepsIn(program).filter(waitsInside)) {
+    const isWrong = (event: Event): boolean =>
+      event.is === 'end' && event.name === name && !event.error?.endsWith('outside step.run')
+    must('STEP-4', !events.some(isWrong), `the wait inside the step ${name} was not refused`)
+  }
+
   let [before, seen]: [End[], End[]] = [[], []]
   let hasThrown = false
   const [ended, done] = [new Set<string>(), new Set<string>()]
@@ -45,6 +51,7 @@ export async function checkTrial(trial: Trial): Promise<void> {
       seen.push(event)
       if (event.error === undefined) ended.add(event.name)
     } else if (event.is === 'done') done.add(event.name)
+    else if (event.is === 'got') ended.add(event.name)
     else if (event.is === 'call') {
       const isStored = (trial.mayLoseCalls ? ended : done).has(event.name)
       must('STEP-2', !isStored, `the step ${event.name} has run again`)

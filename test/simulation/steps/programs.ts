@@ -5,7 +5,14 @@ import type { Random } from '@klamm/base'
 import type { Steps } from '@klamm/client'
 
 export type Step = { readonly name: string; readonly pauseMs: number } & (
-  | { readonly is: 'run'; readonly ms: number; readonly fails: number; readonly attempts?: number }
+  | {
+      readonly is: 'run'
+      readonly ms: number
+      readonly fails: number
+      readonly attempts?: number
+      /** A step that its function takes first. One that waits must be refused. */
+      readonly inner?: Step
+    }
   | { readonly is: 'sleep'; readonly ms: number }
   | { readonly is: 'event'; readonly timeout?: number; readonly signalMs?: number }
   | { readonly is: 'invoke'; readonly fails: boolean }
@@ -31,6 +38,8 @@ export type Event =
   | { readonly is: 'start' | 'threw' }
   /** The handler begins a step; its function is called; its function returns. */
   | { readonly is: 'begin' | 'call' | 'done'; readonly name: string }
+  /** The function of a step has got the result of this inner one. */
+  | { readonly is: 'got'; readonly name: string }
   | { readonly is: 'end'; readonly name: string; readonly value?: unknown; readonly error?: string }
 
 export interface World {
@@ -61,7 +70,8 @@ export function programOf(random: Random): Program {
       return { ...step, is, ...random.pick(times) }
     }
     const own = random.below(4) === 0 ? { attempts: 2 } : {}
-    return { ...step, is: 'run', ms: ms(), fails: random.pick([0, 0, 1, 2]), ...own }
+    const inner = random.below(4) === 0 ? { inner: stepOf() } : {}
+    return { ...step, is: 'run', ms: ms(), fails: random.pick([0, 0, 1, 2]), ...own, ...inner }
   }
   const partOf = (depth: number): Part => {
     if (depth === 0 || count > 6 || random.below(5) === 0) return stepOf()
@@ -80,6 +90,12 @@ export function programOf(random: Random): Program {
 export function stepsIn({ parts }: Program): Step[] {
   const flat = (part: Part): Step[] => ('parts' in part ? part.parts.flatMap(flat) : [part])
   return parts.flatMap(({ part }) => flat(part))
+}
+
+/** Whether the step's function, or that of an inner step, takes a step that waits. */
+export function waitsInside(step: Step): boolean {
+  const inner = step.is === 'run' ? step.inner : undefined
+  return inner !== undefined && (inner.is !== 'run' || waitsInside(inner))
 }
 
 export async function interpret(program: Program, world: World): Promise<unknown> {
@@ -153,6 +169,10 @@ function begin(part: Step, world: World): Promise<unknown> {
     world.note({ is: 'call', name })
     const call = world.calls(name)
     if (part.ms > 0) await world.sleep(part.ms)
+    if (part.inner !== undefined) {
+      await begin(part.inner, world)
+      world.note({ is: 'got', name: part.inner.name })
+    }
     if (call <= part.fails) throw new RangeError(`call ${call} of ${name} has failed`)
     world.note({ is: 'done', name })
     return `call ${call} of ${name}`
