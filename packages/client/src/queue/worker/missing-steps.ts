@@ -42,9 +42,9 @@ export class MissingSteps {
   }
 
   /**
-   * Call when the handler is heard from, `delayMs` after it has got an end. If it may have been slow,
-   * this returns the patience of a run that must replace this one. That run waits longer, and so
-   * either sees the step begin, or sees the handler react to the end again.
+   * Call when the handler is heard from, `delayMs` after it has got an end. If it may have been
+   * slow, this returns the patience of a run that must replace this one. That run waits longer, and
+   * so either sees the step begin, or sees the handler react to the end again.
    */
   heard(nowMs: number, delayMs: number): number | undefined {
     const sinceMs = this.#silentSinceMs
