@@ -6,6 +6,7 @@ import { expect, onTestFinished, test } from 'vitest'
 import { add, base64, StoreCluster } from '../jobs/store-cluster.ts'
 import { batchesOf } from '../log-reading.ts'
 import { Application, claim, obliterate } from './calls.ts'
+import { refuseChildLate } from './late-refusal.ts'
 
 /** Has the BullMQ queue `b`, and a worker that has claimed nothing yet. */
 async function start() {
@@ -162,40 +163,7 @@ test.each([
 ])(
   'a parent learns late of a refused child; its other child %s, so it is %s',
   async (how, state) => {
-    const config = { 'default.replication.factor': '3' }
-    const site = await StoreCluster.start({ brokers: 3, config })
-    const app = new Application(site.world.node('app').start(), [1, 2, 3])
-    const [parents, producer, worker] = [app.open('b'), app.open(), app.worker('b')]
-    const taken = { queue: 'c', id: 'taken' }
-    const complete = async () => {
-      const job = await site.settle(claim(worker, 'token'))
-      await site.settle(worker.moveToCompleted(job as never, 1, false, 'token', false))
-    }
-    await site.settle(app.addFlow(producer, [{ queue: 'b', id: 'first', children: [taken] }]))
-    if (how === 'had completed before the flow') {
-      await site.settle(app.add(parents, 1, { jobId: 'other' }))
-      await complete()
-    }
-    const configure = (count: number) => {
-      const configs = { 'min.insync.replicas': count }
-      return site.settle(
-        site.admin.alterConfigs({ resources: [{ type: 'topic', name: 'c', configs }] }),
-      )
-    }
-    // The queue of the refused child accepts no writes for now.
-    await configure(3)
-    const leaders = ['b', 'c'].map(name => site.leader(name)?.brokerId)
-    site.cluster.crash([1, 2, 3].find(id => !leaders.includes(id)) as number, 'process')
-    await site.runFor(15_000)
-    const children = [{ queue: 'b', id: 'other' }, taken]
-    app.addFlow(producer, [{ queue: 'b', id: 'second', children }]).catch(() => {})
-    await site.runFor(1_000)
-    if (how === 'has completed') await complete()
-    if (how === 'was removed') await site.settle(parents.remove('other', false))
-    expect(await site.settle(parents.getState('second'))).toBe('waiting-children')
-    await configure(2)
-    await site.runFor(10_000)
-    expect(await site.settle(parents.getState('second'))).toBe(state)
+    expect(await refuseChildLate(how)).toEqual(['waiting-children', state])
   },
 )
 

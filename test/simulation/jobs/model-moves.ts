@@ -96,7 +96,8 @@ export function jobChanged(model: Model, evidence: Evidence, job: Job, row: JobR
   if (row.state === 'active') start(model, job, evidence.rows.worker(job.number) ?? '')
   else if (state === 'active') endAttempt(model, evidence, job, row)
   else if (row.state === 'waiting' && (state === 'delayed' || state === 'suspended')) {
-    must('JOB-5', job.at <= model.nowMs, model, id, `${change} before ${job.at}`)
+    const at = state === 'suspended' ? Math.min(job.at, job.checkAt ?? job.at) : job.at
+    must('JOB-5', at <= model.nowMs, model, id, `${change} before ${at}`)
     if (state === 'delayed') model.move(job, 'waiting')
     else model.resume(job)
   } else must(state === 'blocked' ? 'JOB-5' : 'JOB-3', false, model, id, `${change} for no reason`)
@@ -112,6 +113,9 @@ export function dependencyChanged(model: Model, job: Job, ref: string, ending: E
       isDeleted === ending.isDeleted,
   )
   must('JOB-7', index >= 0, model, job.id, `has got an end of ${ref} twice, or without a cause`)
+  const isUntold = dependency.ending !== undefined && !dependency.isRetried
+  const followsRetry = model.mail.retries.get(ref)?.includes(index) === true
+  must('JOB-5', !(isUntold && followsRetry), model, job.id, `was not told of the retry of ${ref}`)
   Object.assign(dependency, { ending, taken: index + 1, isReopened: false, isRetried: false })
   model.touched.add(job)
   if (job.state !== 'blocked') return
@@ -147,15 +151,21 @@ function start(model: Model, job: Job, worker: string): void {
       ? `${counts.active} jobs run`
       : model.obstacleOf(group, others)
   must('JOB-5', obstacle === undefined, model, id, `started although ${obstacle}`)
-  countStart(model, id, undefined, settings.rate)
-  countStart(model, id, group, model.rateOf(group))
+  if (!job.continues) {
+    countStart(model, id, undefined, settings.rate)
+    countStart(model, id, group, model.rateOf(group))
+  }
+  // A job that continues passes those that a rate limit may be holding.
+  const passesGroups = job.continues && settings.rate.max > 0
+  const passesJobs = passesGroups || (job.continues && model.rateOf(group) !== undefined)
   const ahead = others
     .filter(each => each.state === 'waiting' && (!each.isSuspect || model.isOrderKey(group)))
+    .filter(each => each.continues || !passesJobs)
     .find(({ priority, order }) => (priority - job.priority || order - job.order) < 0)
   must('JOB-6', ahead === undefined, model, id, `has overtaken ${ahead?.id}`)
   const waiting = [...model.jobs.values()].filter(each => each.state === 'waiting')
   passedBy.delete(group)
-  for (const other of new Set(waiting.map(groupOf))) {
+  for (const other of new Set(passesGroups ? [] : waiting.map(groupOf))) {
     if (other === group || !model.mayStart(other)) continue
     const passers = passedBy.get(other) ?? new Set()
     must('JOB-6', !passers.has(group), model, id, `is its group's second while "${other}" waits`)
@@ -208,7 +218,9 @@ function applyOutcome(model: Model, job: Job, outcome: JobOutcome, attempts: num
   else if (outcome.is === 'suspended') suspend(model, job, outcome.waits)
   else {
     fail(model, job)
-    if (outcome.isFinal || job.attemptsMade >= attempts) model.finish(job, 'dead')
+    const isLast = outcome.isFinal || job.attemptsMade >= attempts
+    repeatSteps(job, outcome.repeats ?? [], isLast)
+    if (isLast) model.finish(job, 'dead')
     else if (job.isReplaced) model.finish(job, 'cancelled')
     else backOff(model, job)
   }
@@ -216,6 +228,7 @@ function applyOutcome(model: Model, job: Job, outcome: JobOutcome, attempts: num
 
 function fail(model: Model, job: Job): void {
   job.attemptsMade += 1
+  job.continues = false
   model.totals.failed += 1
 }
 
@@ -228,23 +241,26 @@ function backOff(model: Model, job: Job): void {
   job.isBackingOff = delayMs > 0
 }
 
-function suspend(model: Model, job: Job, waits: readonly StepWait[]): void {
-  for (const wait of waits) {
-    const { kind, name } = wait
-    if (wait.kind === 'stored' || job.steps.has(name)) continue
-    const value = job.signals.get(name)
-    job.signals.delete(name)
-    job.attemptsMade = 0
-    if (wait.kind === 'invoke') {
-      model.mail.linked.set(wait.job.id, wait)
-      job.steps.set(name, { kind, child: wait.job.id })
-    } else if (value !== undefined) job.steps.set(name, { kind, end: { value } })
-    else job.steps.set(name, { kind, until: wait.ms && model.nowMs + wait.ms })
+/** The failed steps that the next attempt runs again. Each stays visible under its name. */
+function repeatSteps(job: Job, orders: readonly number[], isLast: boolean): void {
+  const repeated = job.failures.filter(
+    each => orders.includes(each.order) && (isLast || !each.isFinal),
+  )
+  job.failures = job.failures.filter(each => !repeated.includes(each))
+  for (const { name } of repeated) {
+    if (!job.steps.has(name)) job.steps.set(name, { kind: 'run', retry: { attemptsMade: 0 } })
   }
+}
+
+function suspend(model: Model, job: Job, waits: readonly StepWait[]): void {
+  if (waits.some(({ after }) => after !== undefined)) job.ends ??= 0
+  model.startWaits(job, waits)
+  job.continues = job.ends !== undefined
+  job.checkAt = job.continues ? model.nowMs + 10_000 : undefined
   const deadlines = waits.map(({ name }) => {
     const step = job.steps.get(name)
-    return step?.end ? 0 : (step?.until ?? Number.POSITIVE_INFINITY)
+    return !step || step.end ? 0 : (step.until ?? step.retry?.at ?? Number.POSITIVE_INFINITY)
   })
-  if (Math.min(...deadlines) <= model.nowMs) model.resume(job)
+  if (Math.min(...deadlines) <= model.nowMs || job.wokenStart === job.start) model.resume(job)
   else model.move(job, 'suspended', Math.min(...deadlines))
 }

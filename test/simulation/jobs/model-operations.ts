@@ -39,15 +39,15 @@ export function predict(model: Model, operation: JobOperation): unknown {
       return claimed(model, operation.claim) !== undefined
     case 'step': {
       const job = claimed(model, operation.claim)
-      if (job === undefined || job.steps.has(operation.name)) return job !== undefined
-      job.steps.set(operation.name, { kind: 'run', end: { value: operation.value } })
-      job.attemptsMade = 0
-      return true
+      if (job !== undefined && !job.steps.get(operation.name)?.end) endRun(model, job, operation)
+      return job !== undefined
     }
-    case 'hold':
     case 'endStep':
     case 'startWaits':
+      return onNumberedSteps(model, operation)
     case 'wake':
+      return wake(model, operation.claim)
+    case 'hold':
     case 'intend':
     case 'contest':
     case 'unfinished':
@@ -61,6 +61,46 @@ export function predict(model: Model, operation: JobOperation): unknown {
     default:
       return onJob(model, operation)
   }
+}
+
+function onNumberedSteps(model: Model, operation: JobOperation<'endStep' | 'startWaits'>) {
+  const job = claimed(model, operation.claim)
+  if (job === undefined) return false
+  const earlier = operation.op === 'endStep' ? job.steps.get(operation.name) : undefined
+  if (earlier?.end) return { order: earlier.orders?.[0] }
+  job.ends ??= 0
+  if (operation.op === 'endStep') return endRun(model, job, operation)
+  model.startWaits(job, operation.waits)
+  return { ends: job.ends }
+}
+
+type RunEnd = Pick<JobOperation<'endStep'>, 'name' | 'value' | 'failure'>
+
+function endRun(model: Model, job: Job, { name, value, failure }: RunEnd) {
+  if (job.ends !== undefined) model.endDueWaits(job)
+  if (failure?.backoff !== undefined) {
+    const { delayMs, maxDelayMs } = failure.backoff
+    const made = job.steps.get(name)?.retry?.attemptsMade ?? 0
+    const retryInMs = Math.min(maxDelayMs, delayMs * 2 ** made)
+    const retry = { attemptsMade: made + 1, at: model.nowMs + retryInMs }
+    job.steps.set(name, { kind: 'run', retry })
+    return { retryInMs }
+  }
+  job.steps.set(name, model.ended(job, { kind: 'run' }, { value }))
+  if (failure === undefined) job.attemptsMade = 0
+  else {
+    job.steps.delete(name)
+    job.failures.push({ name, order: job.ends ?? 0, isFinal: failure.isFinal === true })
+  }
+  return { order: job.ends }
+}
+
+function wake(model: Model, [number, start]: Claim): boolean {
+  const job = model.jobs.get(number)
+  if (job?.start !== start || isFinal(job.state)) return false
+  job.wokenStart = start
+  if (job.state === 'suspended') model.resume(job)
+  return true
 }
 
 type ById = JobOperation<'cancel' | 'remove' | 'retry' | 'promote' | 'update' | 'signal'>
@@ -95,6 +135,7 @@ function onJob(model: Model, operation: ById): JobState | typeof refused | boole
 function signal(model: Model, job: Job, { name, value }: JobOperation<'signal'>): boolean {
   const step = job.steps.get(name)
   if (job.signals.has(name) || step?.end !== undefined) return false
+  if (job.ends !== undefined && step?.until !== undefined && step.until <= model.nowMs) return false
   model.touched.add(job)
   if (step === undefined) job.signals.set(name, value)
   else model.endWait(job, step, { value })
@@ -144,6 +185,7 @@ function retry(model: Model, job: Job): boolean | typeof refused {
   for (const [name, { end }] of job.steps) {
     if (job.state === 'completed' || end?.hasFailed) job.steps.delete(name)
   }
+  if (job.state === 'completed') job.failures = []
   for (const each of dependencies) {
     const suffices = job.runsAfterFailure || (each.ending?.state ?? 'completed') === 'completed'
     if (suffices && !each.isRetried) continue
@@ -151,7 +193,7 @@ function retry(model: Model, job: Job): boolean | typeof refused {
   }
   const { retries, endings } = model.mail
   retries.set(job.id, [...(retries.get(job.id) ?? []), endings.get(job.id)?.length ?? 0])
-  Object.assign(job, { order: 0, attemptsMade: 0, isSuspect: false })
+  Object.assign(job, { order: 0, attemptsMade: 0, isSuspect: false, continues: false })
   Object.assign(job, { result: undefined, runAt: undefined, isReplaced: false })
   job.isEarlier ||= model.latest.get(job.id) !== job
   model.move(job, dependencies.every(({ ending }) => ending) ? 'waiting' : 'blocked')

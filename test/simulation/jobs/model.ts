@@ -10,6 +10,7 @@ import type {
   JobState,
   NewJob,
   SchedulerDefinition,
+  StepWait,
 } from '@klamm/protocol/jobs'
 import type { Place, Settings } from './scenario.ts'
 
@@ -24,6 +25,17 @@ export interface Step {
   readonly until?: number | undefined
   readonly child?: string | undefined
   end?: { readonly value?: Base64 | undefined; readonly hasFailed?: boolean } | undefined
+  /** The range of numbers that its end may have: waits with one deadline end in any order. */
+  orders?: readonly [number, number] | undefined
+  /** Set while a run that has failed may be tried again. */
+  readonly retry?: { readonly attemptsMade: number; readonly at?: number } | undefined
+}
+
+/** The stored failure of a run, whose name is free again. */
+export interface Failure {
+  readonly name: string
+  readonly order: number
+  readonly isFinal: boolean
 }
 
 export interface Links {
@@ -72,6 +84,15 @@ export interface Job {
   readonly dependencies: Map<string, Dependency>
   readonly steps: Map<string, Step>
   readonly signals: Map<string, Base64>
+  failures: Failure[]
+  /** The number of its last end; undefined until its ends are numbered. */
+  ends?: number | undefined
+  /** Whether its next claim continues an attempt, and so is free of rate limits. */
+  continues?: boolean
+  /** The start whose worker has asked for it to run again. */
+  wokenStart?: number
+  /** From this time a suspended job may be resumed, in case its worker has gone. */
+  checkAt?: number | undefined
 }
 
 /** What the stores of a run tell each other. Linked jobs have ids that are unique in the run. */
@@ -139,6 +160,7 @@ export class Model {
       dependencies: new Map(dependsOn.map(each => [each, { taken: 0 }])),
       steps: new Map(),
       signals: new Map(),
+      failures: [],
     }
     this.counts.blocked += 1
     this.jobs.set(job.number, job)
@@ -219,14 +241,49 @@ export class Model {
 
   /** Ends the steps whose time has come, and makes the job waiting. */
   resume(job: Job): void {
-    for (const step of job.steps.values()) {
-      if (step.until !== undefined && step.until <= this.nowMs) step.end ??= {}
-    }
+    this.endDueWaits(job)
     this.move(job, 'waiting')
   }
 
+  endDueWaits(job: Job): void {
+    const isDue = ({ end, until }: Step) => !end && until !== undefined && until <= this.nowMs
+    const due = [...job.steps.values()].filter(isDue)
+    for (const step of due) step.end = {}
+    const { ends } = job
+    if (ends === undefined) return
+    const deadlines = due.map(({ until = 0 }) => until).sort((a, b) => a - b)
+    for (const step of due) {
+      const { until = 0 } = step
+      step.orders = [ends + 1 + deadlines.indexOf(until), ends + 1 + deadlines.lastIndexOf(until)]
+    }
+    job.ends = ends + due.length
+  }
+
+  /** Returns the step with the next number, if the job's ends have numbers. */
+  ended(job: Job, step: Step, end: Step['end']): Step {
+    if (job.ends !== undefined) step.orders = [++job.ends, job.ends]
+    return Object.assign(step, { end })
+  }
+
+  startWaits(job: Job, waits: readonly StepWait[]): void {
+    if (job.ends !== undefined) this.endDueWaits(job)
+    for (const wait of waits) {
+      const { kind, name } = wait
+      if (wait.kind === 'stored' || job.steps.has(name)) continue
+      const value = job.signals.get(name)
+      job.signals.delete(name)
+      job.attemptsMade = 0
+      if (wait.kind === 'invoke') {
+        this.mail.linked.set(wait.job.id, wait)
+        job.steps.set(name, { kind, child: wait.job.id })
+      } else if (value !== undefined) job.steps.set(name, this.ended(job, { kind }, { value }))
+      else job.steps.set(name, { kind, until: wait.ms && this.nowMs + wait.ms })
+    }
+  }
+
   endWait(job: Job, step: Step, end: Step['end']): void {
-    step.end = end
+    if (job.ends !== undefined) this.endDueWaits(job)
+    this.ended(job, step, end)
     this.touched.add(job)
     if (job.state === 'suspended') this.resume(job)
   }

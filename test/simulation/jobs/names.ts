@@ -55,7 +55,7 @@ class Run {
     const kafka = world.client()
     let partitions = 1 + this.#random.below(3)
     const queue = await this.#persistently(() => kafka.queue('mail', { partitions }))
-    const early = await this.#persistently(() => kafka.queue('early', { partitions: 3 }))
+    const early = await this.#persistently(() => kafka.queue('early', { partitions }))
     for (const name of ['a', 'b', 'c'])
       world.program(name, process => this.#compete(process.client(), process.clock))
     const changing = this.#changeEarlyJobs(kafka, early)
@@ -63,7 +63,9 @@ class Run {
     for (let i = 0; i < 2; i++) {
       await world.clock.sleep(durationMs / 3)
       partitions += 1 + this.#random.below(2)
-      await this.#persistently(() => world.client().queue('mail', { partitions }))
+      for (const name of ['mail', 'early']) {
+        await this.#persistently(() => world.client().queue(name, { partitions }))
+      }
     }
     await world.clock.sleep(durationMs / 3)
     this.#isOver = true

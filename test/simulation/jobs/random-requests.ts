@@ -2,6 +2,7 @@
 
 import type { Random } from '@klamm/base'
 import {
+  type Claim,
   type ClaimedJob,
   type JobOperation,
   type JobOutcome,
@@ -25,6 +26,8 @@ export class RandomRequests {
   readonly #wallMs: () => number
   /** Each seed leaves some kinds out, and prefers others. */
   readonly #kinds: readonly JobOperation['op'][]
+  /** Whether workers ask for numbered ends, as those of 0.3.0 do not. */
+  readonly #numbersEnds: boolean
   #count = 0
 
   constructor(random: Random, scenario: Scenario, wallMs: () => number) {
@@ -36,7 +39,9 @@ export class RandomRequests {
       ...(['setGroup', 'setScheduler', 'removeScheduler', 'signal'] as const),
     ]
     const some = kinds.flatMap(kind => this.#times(random.pick([0, 1, 1, 3]), () => kind))
-    this.#kinds = [...some, ...this.#times(8, () => 'add' as const)]
+    this.#numbersEnds = random.fork('steps').chance(0.6)
+    const wakes = this.#numbersEnds ? (['wake'] as const) : []
+    this.#kinds = [...some, ...wakes, ...this.#times(8, () => 'add' as const)]
   }
 
   /** Base64 that no other call returns. */
@@ -63,6 +68,7 @@ export class RandomRequests {
   reports({ claim }: ClaimedJob): JobOperation[] {
     const random = this.#random
     return this.#times(1 + random.below(3), () => {
+      if (this.#numbersEnds && random.chance(0.7)) return this.#numberedStep(claim)
       const value = this.value()
       return random.pick<JobOperation>([
         { op: 'progress', claim, value },
@@ -72,15 +78,39 @@ export class RandomRequests {
     })
   }
 
-  outcome({ claim }: ClaimedJob): JobOutcome {
+  outcome({ claim, steps = [] }: ClaimedJob): JobOutcome {
     const random = this.#random
     const is = random.pick(['completed', 'completed', 'completed', 'failed', 'failed'] as const)
     if (random.chance(0.07)) return { claim, is: 'released' }
     if (random.chance(0.25)) {
-      return { claim, is: 'suspended', waits: this.#times(1 + random.below(2), () => this.#wait()) }
+      return { claim, is: 'suspended', waits: this.#waits() }
     }
     if (is === 'completed') return { claim, is, result: this.value() }
-    return { claim, is, error: 'no\n\u2028\ud800', isFinal: random.chance(0.2) }
+    const failed = steps.filter(({ failedAt }) => failedAt !== undefined && random.chance(0.7))
+    const repeats = failed.length > 0 && { repeats: failed.map(({ order = 0 }) => order) }
+    return { claim, is, error: 'no\n\u2028\ud800', isFinal: random.chance(0.2), ...repeats }
+  }
+
+  #numberedStep(claim: Claim): JobOperation {
+    const random = this.#random
+    if (random.chance(0.1)) return { op: 'wake', claim, patienceMs: 10 }
+    if (random.chance(0.3)) return { op: 'startWaits', claim, waits: this.#waits() }
+    const backoff = { delayMs: 100, maxDelayMs: 300, jitter: 0 }
+    const end = random.pick([
+      { value: this.value() },
+      { failure: { error: 'no', backoff } },
+      { failure: { error: 'no', isFinal: random.chance(0.3) } },
+    ])
+    const name = random.pick(['run0', 'run1'])
+    return { op: 'endStep', claim, kind: 'run', name, after: 0, startedAt: 1, ...end }
+  }
+
+  #waits(): StepWait[] {
+    const random = this.#random
+    const waits = this.#times(1 + random.below(2), () => this.#wait())
+    if (!this.#numbersEnds || random.chance(0.2)) return waits
+    if (random.chance(0.2)) waits.push({ kind: 'stored', name: random.pick(['run0', 'run1']) })
+    return waits.map(wait => ({ ...wait, after: 0 }))
   }
 
   #wait(): StepWait {
@@ -120,6 +150,10 @@ export class RandomRequests {
         return { op, id: idOf(() => true), ...only }
       case 'retry':
         return { op, id: idOf(({ state }) => state === 'dead' || state === 'cancelled'), ...only }
+      case 'wake': {
+        const job = model.current(idOf(({ state }) => state === 'suspended'))
+        return { op, claim: [job?.number ?? 1, job?.start || 1], patienceMs: 10 }
+      }
       case 'promote':
         return { op, id: idOf(({ state }) => state === 'delayed') }
       case 'signal': {

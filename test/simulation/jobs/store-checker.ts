@@ -40,9 +40,12 @@ export interface SentRequest {
   expected?: string
 }
 
-/** Results as text, with the reasons of refusals left out. */
+/** Results as text, with the reasons of refusals left out, and `dueInMs`, which may be early. */
 export function resultsText(results: readonly unknown[]): string {
-  return JSON.stringify(results, (_, value) => (value?.refused === undefined ? value : refused))
+  return JSON.stringify(results, (key, value) => {
+    if (key === 'dueInMs') return undefined
+    return value?.refused === undefined ? value : refused
+  })
 }
 
 /** What a worker must be told about the job that it claims. */
@@ -188,6 +191,7 @@ export class StoreChecker implements Evidence {
     this.settled.add(`${[number, row.settled]}`)
     if (job.start === start) return
     const steps = [...job.steps].map(([name, { end }]) => [name, end?.value] as const)
+    for (const { name } of job.failures) steps.push([name, undefined])
     this.claims.set(`${[number, job.start]}`, claimText(job.worker, job, steps))
   }
 
@@ -209,8 +213,13 @@ export class StoreChecker implements Evidence {
     for (const name of stepNames) {
       const [stored, step] = [rows.step(number, name), job.steps.get(name)]
       const found = stored && `${[stored.endedAt !== undefined, stored.value, !!stored.error]}`
-      const expected = step && `${[!!step.end, step.end?.value, !!step.end?.hasFailed]}`
+      const expected =
+        step && `${[!!step.end, step.end?.value, !!(step.retry ?? step.end?.hasFailed)]}`
       same('JOB-7', `step ${name}`, found, expected)
+      const [low = 0, high = 0] = step?.orders ?? []
+      const order = stored?.order ?? 0
+      same('JOB-7', `end of ${name}`, order, Math.min(Math.max(order, low), high))
+      same('JOB-5', `retry of ${name}`, stored?.retryAt, step?.retry?.at)
     }
     for (const [ref, { ending }] of job.dependencies) {
       same('JOB-7', `dependency ${ref}`, rows.dependency(number, ref)?.state, ending?.state)

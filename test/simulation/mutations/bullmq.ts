@@ -7,6 +7,7 @@ import { kinds } from '../../../packages/broker/src/jobs/state/keys.ts'
 import { Rows } from '../../../packages/broker/src/jobs/table/core/rows.ts'
 import { Link } from '../../../packages/client/src/bullmq/link.ts'
 import { Session } from '../../../packages/client/src/bullmq/session.ts'
+import { refuseChildLate } from '../bullmq/late-refusal.ts'
 import { scenarioOf } from '../bullmq/scenario.ts'
 import { simulateBullmq } from '../bullmq/simulation.ts'
 import { Violation } from '../violation.ts'
@@ -31,6 +32,21 @@ function sending(change: (command: BullmqCommand) => BullmqCommand): () => Undo 
 }
 
 export const bullmqMutations: readonly Mutation[] = [
+  {
+    name: 'bull-late-refusal-blocks-parent',
+    what: 'a parent waits for good if a child is refused after its siblings have ended',
+    apply: () =>
+      method(Rows.prototype, 'setFields', original => {
+        return function (key, integers, texts, more) {
+          const forgetful = texts.map(text => text.replace('EndedChild":true', 'EndedChild":false'))
+          original.call(this, key, integers, forgetful, more)
+        }
+      }),
+    async hunt() {
+      const [, state] = await refuseChildLate('has completed')
+      return state === 'waiting' ? undefined : new Violation('BULL-2', `the parent is ${state}`)
+    },
+  },
   bug(
     'BULL-1',
     'token-is-not-checked',

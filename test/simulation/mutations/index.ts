@@ -30,6 +30,7 @@ import { snapshotMutations } from './snapshots.ts'
 import { stepMutations } from './steps.ts'
 import { storageMutations } from './storage.ts'
 import { transactionMutations } from './transactions.ts'
+import { workerMutations } from './workers.ts'
 
 export const mutations: readonly Mutation[] = [
   ...replicationMutations,
@@ -50,6 +51,7 @@ export const mutations: readonly Mutation[] = [
   ...shareGroupMutations,
   ...queueMutations,
   ...jobStoreMutations,
+  ...workerMutations,
   ...stepMutations,
   ...bullmqMutations,
   ...backupMutations,

@@ -1,7 +1,7 @@
 // Bugs of job stores. The job store simulation looks for them, and a seed counts only if the
 // checker of the given invariant fails.
 
-import type { JobOperation } from '@klamm/protocol/jobs'
+import type { JobOperation, JobStep } from '@klamm/protocol/jobs'
 import { ClaimRequests } from '../../../packages/broker/src/jobs/serving/claim-requests.ts'
 import { Reclaimer } from '../../../packages/broker/src/jobs/serving/reclaimer.ts'
 import { StoreLeader } from '../../../packages/broker/src/jobs/serving/store-leader.ts'
@@ -147,6 +147,22 @@ export const jobStoreMutations: readonly Mutation[] = [
     'the rate limit counts only the starts of one commit',
     beforeWork(({ meta }) => meta.starts.splice(0)),
   ),
+  bug(
+    'JOB-5',
+    'retry-is-not-reported',
+    'a job does not wait for a dependency that is retried',
+    beforeWork(store => {
+      store.rules = { ...store.rules, reportsRetries: false }
+    }),
+  ),
+  bug('JOB-7', 'ends-share-a-number', 'the end of a step does not get the next number', () =>
+    method(Rows.prototype, 'write', original => {
+      return function (key, value) {
+        const isWait = /^n.{8}s"(sleep|event|child)/.test(key) && (value as JobStep).order
+        return original.call(this, key, isWait ? { ...(value as JobStep), order: 1 } : value)
+      }
+    }),
+  ),
   bug('JOB-6', 'first-group-takes-all', 'the first group is served until it is empty', () =>
     method(Rows.prototype, 'under', original => {
       return function (prefix, limit, from) {
@@ -198,6 +214,14 @@ export const jobStoreMutations: readonly Mutation[] = [
     'signal-is-lost',
     'a signal that comes before its job is dropped',
     overlooking(/^ls/),
+  ),
+  nameBug(
+    'JOB-12',
+    'new-partition-misses-changes',
+    'a kept cancellation or signal does not reach a partition that is added later',
+    beforeWork(({ meta }) => {
+      meta.kept = undefined
+    }),
   ),
   nameBug(
     'JOB-13',

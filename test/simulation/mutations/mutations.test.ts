@@ -8,6 +8,7 @@ import { simulate } from '../simulation.ts'
 import { mutations } from './index.ts'
 import { search } from './mutation.ts'
 import { recordedSeeds } from './recorded-seeds.ts'
+import { workerMutations } from './workers.ts'
 
 /** Most are found within 8 seeds. The higher limit allows for changes that shift the seeds. */
 const quicklyFound: ReadonlySet<string> = new Set([
@@ -103,6 +104,10 @@ const passingRuns = new Set(
 test.each(quick)('the bug $name is caught', async mutation => {
   const firstSeed = lastFoundAt[mutation.name] ?? limits.firstSeed
   expect(await search(mutation, { ...limits, firstSeed, passingRuns })).toBeDefined()
+})
+
+test.each(workerMutations)('the program for $name passes without it', async ({ hunt }) => {
+  expect(await hunt?.(1)).toBeUndefined()
 })
 
 test('a seed that also fails without the bug does not count as finding it', async () => {
