@@ -26,6 +26,8 @@ export class Checkers implements Disposable {
   readonly #replicas = new Map<Replica, { replica: StoreReplica; store: StoreChecker }>()
   /** The lock duration from each offset on, by partition and leader epoch. */
   readonly #versions = new Map<string, [offset: number, lockMs: number][]>()
+  /** Where each log began when it was last checked. */
+  readonly #logStarts = new WeakMap<Replica, number>()
   readonly #undo: Undo
 
   constructor(cluster: SimCluster, scenario: Scenario) {
@@ -69,6 +71,7 @@ export class Checkers implements Disposable {
         store.committed(batch, () => this.#settingsAt(store, batch))
       }
     }
+    for (const [partition, { store }] of this.#replicas) this.#checkReferences(partition, store)
   }
 
   /** Returns how many replicas were up to date, and so could be compared. */
@@ -102,7 +105,8 @@ export class Checkers implements Disposable {
       const batches = readable(() => [...batchesOf(partition, 0, store.endOffset)])
       if (batches === undefined || partition.highWatermark < store.endOffset) continue
       for (const { header, bytes } of batches) {
-        if (!isControlBatch(header) || header.producerId >= 0) continue
+        if (!isControlBatch(header) || header.producerId >= 0 || header.baseSequence === -3)
+          continue
         const text = Buffer.from([...readRecords(bytes, header)][0]?.value ?? []).toString()
         for (const [key, value] of changesOf(text)) rows.apply(key, value)
       }
@@ -126,8 +130,9 @@ export class Checkers implements Disposable {
   oversizedLog(): string | undefined {
     for (const [partition, { store }] of this.#replicas) {
       const { sizeBytes } = partition.log
-      if (!this.#isRunning(partition) || sizeBytes <= 3 * store.rows.length + 530_000) continue
-      return `${store.name} has ${store.rows.length} bytes, but a log of ${sizeBytes}`
+      const liveBytes = store.rows.length + store.rows.referencedBytes
+      if (!this.#isRunning(partition) || sizeBytes <= 3 * liveBytes + 530_000) continue
+      return `${store.name} has ${liveBytes} bytes, but a log of ${sizeBytes}`
     }
     return undefined
   }
@@ -166,6 +171,17 @@ export class Checkers implements Disposable {
       demand('JOB-2', left === undefined, () => `${name} has no job, but the row ${left}`)
       const length = rows.meta?.historyLength
       demand('JOB-2', length === 0, () => `${name} has no job, but a history of ${length} bytes`)
+    }
+  }
+
+  #checkReferences(partition: Replica, { name, rows }: StoreChecker): void {
+    const { logStartOffset } = partition.log
+    if (this.#logStarts.get(partition) === logStartOffset) return
+    this.#logStarts.set(partition, logStartOffset)
+    for (const [key, offset] of rows.references) {
+      demand('JOB-14', offset >= logStartOffset, () => {
+        return `${name}: broker ${partition.brokerId} has deleted offset ${offset} of the row ${key}`
+      })
     }
   }
 

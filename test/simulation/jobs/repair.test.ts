@@ -2,6 +2,7 @@
 
 import type { ClaimedJob, FlowNode } from '@klamm/protocol/jobs'
 import { expect, test } from 'vitest'
+import { isStateBatch } from '../../../packages/broker/src/jobs/table/state-batches.ts'
 import { add, StoreCluster } from './store-cluster.ts'
 
 function node(id: string, dependsOn: number[]): FlowNode {
@@ -46,7 +47,9 @@ test('an unclean leader keeps the jobs that it has whole, and can run them all',
   site.cluster.start(2)
   await site.until(() => {
     const log = replicaOn(2)?.log
-    return log !== undefined && log.logStartOffset > 0 && log.sizeBytes > 500_000
+    if (log === undefined || log.logStartOffset === 0) return false
+    // The first commit has the jobs' own rows, and the second one some of their data.
+    return [...log.batches(log.logStartOffset, log.logEndOffset)].filter(isStateBatch).length >= 2
   })
   site.cluster.crash(1, 'process')
   await site.until(() => site.leader('r')?.brokerId === 2)

@@ -82,7 +82,7 @@ export function scenarioOf(seed: number, durationMs: number = defaultFaultsMs): 
   return {
     ...faultsOf(random, seed, durationMs),
     settings: { q: versions(), r: versions() },
-    dataLength: random.chance(0.2) ? 24_000 : 0,
+    dataLength: random.chance(0.2) ? 24_000 : (seed % 2) * 400,
     producer: random.pick(['none', 'none', 'plain', 'plain', 'transactional']),
     workersPerStore: 1 + random.below(2),
     mishapProbability: random.pick([0, 0.05, 0.2]),

@@ -95,7 +95,13 @@ export class StoreChecker implements Evidence {
     this.endOffset = endOffset
     const records = [...readRecords(bytes, header)]
     const { producerId, baseSequence } = header
-    if (isControlBatch(header) && producerId < 0) {
+    if (baseSequence === -2 || baseSequence === -3) {
+      for (const { offset, value } of records)
+        this.rows.records.set(offset, textOf(value, 'base64'))
+    }
+    if (baseSequence === -3)
+      this.#must('JOB-14', isControlBatch(header), () => 'moved data is visible')
+    else if (isControlBatch(header) && producerId < 0) {
       this.#commit(header, textOf(records[0]?.value, 'utf8') ?? '', settings())
     } else if (isControlBatch(header)) {
       if (records[0]?.key?.[3] === 1) this.produced.push(...(this.#open.get(producerId) ?? []))
@@ -123,11 +129,16 @@ export class StoreChecker implements Evidence {
       model.passedBy.clear()
       model.starts.clear()
     }
+    const placed: Job[] = []
     for (const [key, value] of changesOf(changes)) {
       // The store forgets the starts that a clock which is ahead takes for old.
       if (this.hasClockJumps) model.starts.clear()
       if (this.rows.apply(key, value)) this.#changed(key, value)
+      // Data that is only moved must stay the same too.
+      const job = key[0] === 'p' ? model.jobs.get(numberIn(key)) : undefined
+      if (job !== undefined) placed.push(job)
     }
+    for (const job of placed) if (!model.touched.has(job)) this.#compare(job)
     this.#must('JOB-4', this.#request === undefined, () => 'a commit has a part of a request')
     const commit = this.counts.push({ ...model.counts }) - 1
     for (const job of model.touched) {
@@ -242,6 +253,7 @@ export class StoreChecker implements Evidence {
     }
     same('retrying', meta?.retrying, retrying)
     same('the number of payloads', rows.countOf('p'), model.jobs.size)
+    same('the size of referenced data', meta?.referencedBytes ?? 0, rows.referencedBytes)
     same('the count of messages', meta?.outbox, rows.countOf('m'))
     same('the count of schedulers', meta?.schedulers, model.schedulers.size)
   }

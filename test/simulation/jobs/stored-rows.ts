@@ -23,6 +23,7 @@ export interface MetaRow {
   readonly outbox: number
   readonly schedulers: number
   readonly historyLength: number
+  readonly referencedBytes?: number
 }
 
 /** The first letter of the keys of each state's list. */
@@ -53,6 +54,11 @@ function integerOf(text: string): number {
   return zigzag % 2 === 0 ? zigzag / 2 : -(zigzag + 1) / 2
 }
 
+function referenceIn(row: string): { offset: number; bytes: number } | undefined {
+  const [, offset, length] = /^@(\d+),(\d+)/.exec(row) ?? []
+  return offset === undefined ? undefined : { offset: +offset, bytes: (3 * Number(length)) >> 2 }
+}
+
 export function* changesOf(text: string): Generator<readonly [key: string, value: string]> {
   const lines = text.split('\n')
   for (let i = 0; i + 1 < lines.length; i += 2) yield [lines[i] ?? '', lines[i + 1] ?? '']
@@ -62,6 +68,11 @@ export class StoredRows {
   readonly all = new Map<string, string>()
   /** The size of all keys and values. */
   length = 0
+  /** The values of the records that the store has appended, as base64, by offset. */
+  readonly records = new Map<number, string | undefined>()
+  /** The offset that each row with a reference names, and the size of all their data. */
+  readonly references = new Map<string, number>()
+  referencedBytes = 0
   readonly #counts = new Map<string, number>()
 
   /** Returns false if the row was already so. */
@@ -73,6 +84,11 @@ export class StoredRows {
     else this.all.set(key, value)
     this.#counts.set(key.charAt(0), this.countOf(key.charAt(0)) + step)
     this.length += byteLength(value) - byteLength(before) + step * byteLength(key)
+    if (key[0] !== 'p') return true
+    const [old, reference] = [referenceIn(before), referenceIn(value)]
+    this.referencedBytes += (reference?.bytes ?? 0) - (old?.bytes ?? 0)
+    if (reference === undefined) this.references.delete(key)
+    else this.references.set(key, reference.offset)
     return true
   }
 
@@ -99,6 +115,8 @@ export class StoredRows {
 
   data(number: number): string | null | undefined {
     const text = this.all.get(keyOf('p', number))
+    const reference = referenceIn(text ?? '')
+    if (reference !== undefined) return this.records.get(reference.offset)
     return text?.[0] === '{' ? (JSON.parse(text) as { data: string | null }).data : text?.slice(1)
   }
 

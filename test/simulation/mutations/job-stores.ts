@@ -80,11 +80,22 @@ export const jobStoreMutations: readonly Mutation[] = [
     'the log is deleted although some rows were not logged again',
     () =>
       method(Rows.prototype, 'relog', () => {
-        return function (from) {
+        return function (from, _length, to = '~') {
           for (const [key, value] of this.under('', Number.POSITIVE_INFINITY, from)) {
-            if (key[0] !== kinds.scheduler) this.set(key, value)
+            if (key[0] !== kinds.scheduler && key < to) this.set(key, value)
           }
           return undefined
+        }
+      }),
+  ),
+  bug(
+    'JOB-14',
+    'reclaims-live-data',
+    'rows are logged again without the data that they refer to',
+    () =>
+      method(Rows.prototype, 'relog', original => {
+        return function (from, length) {
+          return original.call(this, from, length)
         }
       }),
   ),

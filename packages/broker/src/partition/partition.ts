@@ -279,6 +279,7 @@ export class Partition {
       offsets: this.#offsets(),
       epochs: this.log.epochs,
       firstOpenOffset: () => this.log.transactions.firstOpenOffset,
+      awaitsReplacements: () => this.config.isJobStore,
       lossIsAccepted: leaderRecoveryState === 'recovering' || !isInIsrOrElr,
     })
     return true

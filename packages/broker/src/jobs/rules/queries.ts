@@ -121,7 +121,7 @@ export function summaryOf(store: Store): StoreSummary {
     outbox: meta.outbox,
     totals: { ...meta.totals },
     lastError: meta.lastError,
-    bytes: rows.tree.root.length,
+    bytes: rows.tree.root.length + (meta.referencedBytes ?? 0),
     workers: workers
       .slice(0, jobLimits.items)
       .map(({ label, capacity, claims }) => ({ label, capacity, active: claims.size })),

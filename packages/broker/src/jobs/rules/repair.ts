@@ -9,6 +9,7 @@ import { isNamed, nameDependent, nameJob } from '../state/ids.ts'
 import { listedJob } from '../state/job.ts'
 import { kinds } from '../state/keys.ts'
 import { noCounts, saveMeta } from '../state/meta.ts'
+import { isWhole, recountPayload } from '../state/payloads.ts'
 import { listJob } from '../state/states.ts'
 import { commitLength, type Group, type Store } from '../state/store.ts'
 import { setTimer } from '../state/timers.ts'
@@ -41,6 +42,7 @@ export function startRepair(store: Store, builtFrom: number): void {
   const { meta } = store
   Object.assign(meta, { counts: noCounts(), retrying: 0, schedulers: 0, outbox: 0 })
   Object.assign(meta, { historyLength: 0, keptLength: 0, relog: undefined, repair: passes.clear })
+  meta.referencedBytes = undefined
   store.kind.resetCounts(store)
   meta.completeFrom = builtFrom
   meta.repairedFrom = builtFrom
@@ -66,10 +68,12 @@ export function repairStep(store: Store, position: string): void {
 function clear(store: Store, [key, value]: Row): void {
   const { rows } = store
   const kind = key.slice(0, 1)
-  const has = (other: string): boolean => rows.get(other + key.slice(1, 9)) !== undefined
+  const rowOf = (other: string): string | undefined => rows.get(other + key.slice(1, 9))
+  const hasPayload = (row = rowOf(kinds.payload)): boolean =>
+    row !== undefined && isWhole(row, store.meta.completeFrom)
   if (derived.includes(kind)) rows.delete(key)
-  else if (kind === kinds.job && !has(kinds.payload)) rows.delete(key)
-  else if (owned.includes(kind) && !has(kinds.job)) rows.delete(key)
+  else if (kind === kinds.job && !hasPayload()) rows.delete(key)
+  else if (owned.includes(kind) && rowOf(kinds.job) === undefined) rows.delete(key)
   else if (kind === kinds.group) {
     const { name, rules } = JSON.parse(value) as Group
     Object.assign(openGroup(store, name), newGroup(name), { rules, ...noContinuing })
@@ -79,6 +83,7 @@ function clear(store: Store, [key, value]: Row): void {
 function rebuild(store: Store, [key, value]: Row): void {
   const { meta } = store
   if (key[0] === kinds.outbox) meta.outbox += 1
+  else if (key[0] === kinds.payload) recountPayload(store, value)
   else if (key.startsWith(kinds.bullmqScheduler)) meta.schedulers += 1
   else if (key[0] === kinds.fact) countFact(store, key, 1)
   else if (key[0] === kinds.session) setTimer(store, store.nowMs, key)

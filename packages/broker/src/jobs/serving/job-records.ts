@@ -1,16 +1,20 @@
-// The ordinary records that a store's leader appends for jobs that have become due, so that plain
-// consumers of the queue's topic see them.
+// The records that a store's leader appends beside its rows. A job that has become due gets an
+// ordinary record, so that plain consumers of the queue's topic see it. Data that rows refer to is
+// in that record if it can be, and otherwise in a control batch, which consumers skip.
 
 import { Buffer } from 'node:buffer'
 import {
   BatchBuilder,
   type BatchHeader,
+  type BatchOptions,
   jobHeaders,
   type NewRecord,
   type RecordHeader,
   textHeader,
 } from '@klamm/protocol'
-import type { JobRecord } from '../state/store.ts'
+import { payloadLogged } from '../state/payloads.ts'
+import type { JobRecord, Store } from '../state/store.ts'
+import { dataKey, dataSequence } from '../table/state-batches.ts'
 
 /**
  * The base sequence of the ordinary batches that the store writes itself, whose records are jobs
@@ -18,32 +22,60 @@ import type { JobRecord } from '../state/store.ts'
  */
 const ownSequence = -2
 
-const maxBatchBytes = 256 * 1024
+/** A batch is read whole for one job's data, so one that rows refer to is small, or has one record. */
+const maxBatchBytes = { referenced: 8 * 1024, other: 256 * 1024 }
 
 export function isOwnBatch(header: Pick<BatchHeader, 'baseSequence' | 'producerId'>): boolean {
   return header.producerId < 0 && header.baseSequence === ownSequence
 }
 
-export function jobRecordBatches(jobs: readonly JobRecord[], wallMs: number): Uint8Array[] {
-  const builders = [new BatchBuilder()]
-  for (const job of jobs) {
-    const record = recordOf(job, wallMs)
-    const { recordCount, sizeInBytes } = builders.at(-1) as BatchBuilder
-    const bytes = sizeInBytes + (record.value?.length ?? 0)
-    if (recordCount > 0 && bytes > maxBatchBytes) builders.push(new BatchBuilder())
-    builders.at(-1)?.append(record)
-  }
-  return builders.map(builder => builder.build({ baseSequence: ownSequence }))
+/**
+ * Returns the batches that the commit must append at `offset`, before its rows. Writes the rows that
+ * refer to them.
+ */
+export function takeRecordBatches(store: Store, offset: number): Uint8Array[] {
+  const { newRecords, unloggedPayloads, nowMs } = store
+  const maxBytes = maxBatchBytes[unloggedPayloads.size > 0 ? 'referenced' : 'other']
+  let next = offset
+  const ordinary = newRecords.splice(0).map(job => {
+    if (unloggedPayloads.get(job.number)?.data === job.payload.data)
+      payloadLogged(store, job.number, next)
+    next += 1
+    return recordOf(job, nowMs)
+  })
+  const hidden = [...unloggedPayloads].map(([number, { data }]) => {
+    payloadLogged(store, number, next++)
+    return { key: dataKey, value: bytesOf(data), timestamp: nowMs }
+  })
+  return [
+    ...batchesOf(ordinary, maxBytes, { baseSequence: ownSequence }),
+    ...batchesOf(hidden, maxBytes, { baseSequence: dataSequence, isControl: true }),
+  ]
 }
 
 /** A job as the record that a Kafka client would have produced. */
 export function recordOf(
-  { id, name, payload }: JobRecord,
+  { id, name, payload }: Omit<JobRecord, 'number'>,
   timestamp: number,
 ): NewRecord & { readonly headers: RecordHeader[] } {
   const headers = [textHeader(jobHeaders.id, id), textHeader(jobHeaders.name, name)]
   for (const [key, value] of payload.headers ?? []) headers.push({ key, value: bytesOf(value) })
   return { key: bytesOf(payload.key ?? null), value: bytesOf(payload.data), headers, timestamp }
+}
+
+function batchesOf(
+  records: readonly NewRecord[],
+  maxBytes: number,
+  options: BatchOptions,
+): Uint8Array[] {
+  const builders: BatchBuilder[] = []
+  for (const record of records) {
+    const last = builders.at(-1)
+    if (last === undefined || last.sizeInBytes + (record.value?.length ?? 0) > maxBytes)
+      builders.push(new BatchBuilder())
+    builders.at(-1)?.append(record)
+  }
+  return builders.map(builder => builder.build(options))
 }
 
 function bytesOf(base64: string | null): Uint8Array | null {

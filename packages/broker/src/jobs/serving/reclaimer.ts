@@ -1,16 +1,23 @@
-// Keeps a store's log in proportion to its rows (invariant JOB-8). Once the log is much larger than
-// the table, the leader logs every row again, a part in each commit, and then deletes the log
-// before the first part. No tombstone or compaction is needed: a replica that starts there gets
+// Keeps a store's log in proportion to its rows and the data that they refer to (invariant JOB-8).
+// Once the log is much larger, the leader logs all of that again, a part in each commit, and then
+// deletes the log before the first part.
+// No tombstone or compaction is needed: a replica that starts there gets
 // every row that exists.
 
+import { StorageError } from '@klamm/base/env'
 import type { PartitionLeader } from '../../partition/core/partition-leader.ts'
 import type { Partition } from '../../partition/partition.ts'
-import { saveMeta } from '../state/meta.ts'
+import { kinds } from '../state/keys.ts'
+import { type Meta, readMeta, saveMeta } from '../state/meta.ts'
+import { relogPayloads } from '../state/payloads.ts'
 import type { Store } from '../state/store.ts'
+import { end } from '../table/core/key-parts.ts'
+import type { PageTree } from '../table/core/page-tree.ts'
+import { Rows } from '../table/core/rows.ts'
 import type { TableReplica } from '../table/table-replica.ts'
 import { firstNeededOffset } from './intake.ts'
 
-/** The log may be this many times as large as the table, plus `slackBytes`. */
+/** The log may be this many times as large as what is live in it, plus `slackBytes`. */
 const growthFactor = { usual: 3, onFullDisk: 1.5 }
 const slackBytes = 512 * 1024
 const partLength = 128 * 1024
@@ -25,9 +32,30 @@ const deletionDelayMs = 3_000
  * and for the outcomes of its jobs until then.
  */
 export function rewriteBytesOf({ log }: Partition, { tree }: TableReplica): number {
-  const rowBytes = Math.min(tree.root.length, log.sizeBytes / growthFactor.onFullDisk)
+  let rowBytes = log.sizeBytes / growthFactor.onFullDisk
+  try {
+    // The tables of small stores are left on disk.
+    if (rowBytes > slackBytes)
+      rowBytes = Math.min(rowBytes, liveBytesOf(tree, readMeta(new Rows(tree))))
+  } catch (error) {
+    // The replica finds the damage when it next uses its table.
+    if (!(error instanceof StorageError)) throw error
+  }
   // A batch takes up to a quarter more than its size in the pages of a segment.
   return Math.ceil(1.25 * rowBytes + log.sizeBytes / 12)
+}
+
+function liveBytesOf({ root }: PageTree, meta: Meta | undefined): number {
+  return root.length + (meta?.referencedBytes ?? 0)
+}
+
+/** Logs about `length` bytes again. Returns the key to go on with, or undefined at the end. */
+function relogPart(store: Store, { from, key }: NonNullable<Meta['relog']>, length: number) {
+  const { rows, meta } = store
+  const afterPayloads = kinds.payload + end
+  if (meta.referencedBytes === undefined || key >= afterPayloads) return rows.relog(key, length)
+  if (key < kinds.payload) return rows.relog(key, length, kinds.payload) ?? kinds.payload
+  return relogPayloads(store, key, length, from) ?? afterPayloads
 }
 
 export class Reclaimer {
@@ -47,13 +75,13 @@ export class Reclaimer {
     const { log } = this.#partition
     if (meta.relog === undefined) {
       const factor = growthFactor[isSpaceWanted ? 'onFullDisk' : 'usual']
-      const isDue = log.sizeBytes > factor * rows.tree.root.length + slackBytes
+      const isDue = log.sizeBytes > factor * liveBytesOf(rows.tree, meta) + slackBytes
       if (!isDue || log.logStartOffset < meta.completeFrom) return false
       meta.relog = { from: log.logEndOffset, key: '' }
     }
     const { relog } = meta
     // A part is at least as large as the other changes, so that it ends under any load.
-    const next = rows.relog(relog.key, Math.max(partLength, rows.changedLength))
+    const next = relogPart(store, relog, Math.max(partLength, rows.changedLength))
     if (next !== undefined) {
       relog.key = next
       return true

@@ -4,7 +4,7 @@
 import { Buffer } from 'node:buffer'
 import { assert, type Random } from '@klamm/base'
 import type { Clock, Logger, Timer } from '@klamm/base/env'
-import { type ErrorName, KafkaError, patchBatchStart } from '@klamm/protocol'
+import { type ErrorName, isControlBatch, KafkaError, patchBatchStart } from '@klamm/protocol'
 import { clockToleranceMs } from '../../cron/core/cron-ticks.ts'
 import type { PartitionLeader } from '../../partition/core/partition-leader.ts'
 import type { Partition } from '../../partition/partition.ts'
@@ -17,10 +17,11 @@ import { never } from '../state/job.ts'
 import { firstMeta, type Meta, readMeta, saveMeta } from '../state/meta.ts'
 import { hasRoom, newStore, type Store, type StoreRules } from '../state/store.ts'
 import { Rows } from '../table/core/rows.ts'
-import { isStateBatch, stateBatch } from '../table/state-batches.ts'
+import { stateBatch } from '../table/state-batches.ts'
 import type { TableReplica } from '../table/table-replica.ts'
 import { skipOwnBatches, takeIn } from './intake.ts'
-import { jobRecordBatches } from './job-records.ts'
+import { takeRecordBatches } from './job-records.ts'
+import { LoggedData } from './logged-data.ts'
 import { Reclaimer } from './reclaimer.ts'
 import { schedulerTicks } from './store-rules.ts'
 
@@ -69,6 +70,7 @@ export class StoreLeader {
   readonly #options: LeaderOptions
   readonly #leader: PartitionLeader
   readonly #reclaimer: Reclaimer
+  readonly #data: LoggedData
   /** The wall clock less the monotonic one. At first, the wall time is that of the last commit. */
   #clockOffsetMs: number
   #commitCount = 0
@@ -84,6 +86,8 @@ export class StoreLeader {
     this.#options = options
     this.#leader = leader
     this.#reclaimer = new Reclaimer(partition, table)
+    this.#data = new LoggedData(partition)
+    const dataAt = (offset: number): string => this.#data.at(offset)
     const rows = new Rows(table.tree)
     const { logStartOffset, logEndOffset } = partition.log
     const upgrade = partition.config.isUpgradedQueue ? 'state' : undefined
@@ -93,7 +97,7 @@ export class StoreLeader {
     }
     const address = { topic: partition.topicName, partition: partition.partitionIndex }
     const tools = { ticksOf: schedulerTicks, textOf, kind: options.kindOf(meta), oldClients }
-    this.store = newStore({ rows, meta, rules, address, random, ...tools })
+    this.store = newStore({ rows, meta, rules, address, random, dataAt, ...tools })
     this.#clockOffsetMs = meta.clockMs - clock.monotonicMs()
     this.#readClock()
     if (meta.completeFrom < table.builtFrom) {
@@ -182,6 +186,8 @@ export class StoreLeader {
     } catch (error) {
       if (this.isLeading) this.#options.onError(error)
       throw notLeading()
+    } finally {
+      this.#data.forget()
     }
   }
 
@@ -279,7 +285,7 @@ export class StoreLeader {
 
   #commit(): void {
     const { store, partition } = this
-    const { rows, meta, newRecords, nowMs } = store
+    const { rows, meta, newRecords, unloggedPayloads, nowMs } = store
     const { log } = partition
     saveGroups(store)
     if (rows.changedLength === 0) return
@@ -287,10 +293,11 @@ export class StoreLeader {
     const append = (batch: Uint8Array): void => {
       const header = patchBatchStart(batch, log.logEndOffset, this.#leader.leaderEpoch)
       log.append(batch, header)
-      partition.traffic.appended(isStateBatch(header) ? 0 : header.recordCount, batch.byteLength)
+      partition.traffic.appended(isControlBatch(header) ? 0 : header.recordCount, batch.byteLength)
     }
     // The records come first. If a leader change keeps only them, the client adds the jobs again.
-    if (newRecords.length > 0) jobRecordBatches(newRecords.splice(0), nowMs).forEach(append)
+    if (newRecords.length + unloggedPayloads.size > 0)
+      takeRecordBatches(store, log.logEndOffset).forEach(append)
     if (isTakenIn) skipOwnBatches(store, log.logEndOffset + 1)
     recordTime(store)
     saveMeta(store)

@@ -12,6 +12,7 @@ import {
   jobNamesLevel,
   klammVersion,
   numberedStepsLevel,
+  payloadReferencesLevel,
 } from '../../metadata/records/features.ts'
 import type { Partition } from '../../partition/partition.ts'
 import { never } from '../state/job.ts'
@@ -65,6 +66,7 @@ export function storeRules(
     reportsRetries: image.featureLevel(klammVersion) >= dependencyRetriesLevel,
     numbersSteps: image.featureLevel(klammVersion) >= numberedStepsLevel,
     hasNamesLevel: image.featureLevel(klammVersion) >= jobNamesLevel,
+    referencesPayloads: image.featureLevel(klammVersion) >= payloadReferencesLevel,
   }
 }
 

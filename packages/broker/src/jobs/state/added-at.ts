@@ -3,7 +3,7 @@
 import { addedHeader, type NewJob } from '@klamm/protocol/jobs'
 import { isGeneratedId } from './ids.ts'
 import type { Job } from './job.ts'
-import { payloadOf } from './payloads.ts'
+import { keyAndHeadersOf } from './payloads.ts'
 import type { Store } from './store.ts'
 
 /** Without a header, every change is for a job with a generated id, and none for another one. */
@@ -18,5 +18,5 @@ export function addedAtOf(
 }
 
 export function storedAddedAt(store: Store, job: Job): number {
-  return addedAtOf(store, { id: job.id, headers: payloadOf(store, job).headers })
+  return addedAtOf(store, { id: job.id, headers: keyAndHeadersOf(store, job).headers })
 }

@@ -20,7 +20,7 @@ export const kinds = {
   detail: 'n',
 
   // Owner: state/payloads.ts
-  /** Job number. The job's data, with the key and headers of its record. */
+  /** Job number. The job's data or its offset, with the key and headers of its record. */
   payload: 'p',
   /** Job number. The result of a completed job. */
   result: 'r',

@@ -27,6 +27,10 @@ export interface Meta {
   /** The last `Job.sequence`. */
   sequence: number
 
+  // Owner: state/payloads.ts
+  /** The size of the data in the log that rows refer to. Missing if there is none. */
+  referencedBytes?: number | undefined
+
   // Owner: state/groups.ts
   /** The last `Group.turn`. */
   turn: number
@@ -84,7 +88,7 @@ export interface Meta {
   intakeOffset: number
 
   // Owner: serving/reclaimer.ts
-  /** Every row has been logged at or after this offset. */
+  /** Every row, and the data that it refers to, has been logged at or after this offset. */
   completeFrom: number
   /** While all rows are being logged again: the offset at which that began, and the next key. */
   relog?: { readonly from: number; key: string } | undefined

@@ -1,30 +1,114 @@
 // A job's payload and result. They can be large, so they are read only when they are sent.
+//
+// Data that is not small stays in a record of the log (invariant JOB-14), and the payload's row is
+// one of these:
+// - `=` and the data, if the job has no key and no headers;
+// - the payload as JSON;
+// - `@`, the offset of the record, a comma, the length of the data as base64, and the key and the
+//   headers as JSON if there are any.
 
-import type { JobPayload } from '@klamm/protocol/jobs'
-import { digits } from '../table/core/key-parts.ts'
+import type { Base64, JobPayload } from '@klamm/protocol/jobs'
+import { after, digits, end, numberAt } from '../table/core/key-parts.ts'
 import type { Job } from './job.ts'
 import { kinds } from './keys.ts'
 import type { Store } from './store.ts'
 
-export function payloadOf({ rows }: Store, { number }: Job): JobPayload {
-  const value = rows.get(payloadKey(number)) ?? '{"data":null}'
-  return value[0] === '{' ? (JSON.parse(value) as JobPayload) : { data: value.slice(1) }
+/** For shorter data, a reference would save less than it costs to read. */
+const minReferencedLength = 192
+
+interface Reference {
+  readonly offset: number
+  readonly dataLength: number
+  /** The key and the headers as JSON, or empty. */
+  readonly rest: string
+}
+
+/** A payload whose data the coming commit appends. That commit writes its row. */
+export interface UnloggedPayload {
+  readonly data: Base64
+  readonly rest: string
+}
+
+export function payloadOf(store: Store, { number }: Job): JobPayload {
+  const unlogged = store.unloggedPayloads.get(number)
+  if (unlogged !== undefined) return joined(unlogged.data, unlogged.rest)
+  const row = store.rows.get(payloadKey(number)) ?? '{"data":null}'
+  const reference = referenceIn(row)
+  if (reference !== undefined) return joined(store.dataAt(reference.offset), reference.rest)
+  return row[0] === '{' ? (JSON.parse(row) as JobPayload) : { data: row.slice(1) }
+}
+
+/** The payload without its data, which saves reading that. */
+export function keyAndHeadersOf(store: Store, job: Job): Omit<JobPayload, 'data'> {
+  const reference = referenceIn(store.rows.get(payloadKey(job.number)) ?? '')
+  return reference === undefined ? payloadOf(store, job) : joined('', reference.rest)
 }
 
 /** Stores the payload of a new job, and returns its length. */
-export function writePayload({ rows }: Store, number: number, payload: JobPayload): number {
+export function writePayload(store: Store, number: number, payload: JobPayload): number {
   const { data, key, headers } = payload
-  // A payload that has only data is stored as an `=` and the data, which needs no parsing.
-  const isBare = data !== null && key === undefined && headers === undefined
-  const text = isBare ? `=${data}` : JSON.stringify({ data, key, headers })
-  rows.set(payloadKey(number), text)
+  const isBare = key === undefined && headers === undefined
+  if (data !== null && data.length >= minReferencedLength && store.rules.referencesPayloads) {
+    const rest = isBare ? '' : JSON.stringify({ key, headers })
+    return logLater(store, number, { data, rest })
+  }
+  const text = isBare && data !== null ? `=${data}` : JSON.stringify({ data, key, headers })
+  store.rows.set(payloadKey(number), text)
   return text.length
 }
 
 /** Changes the job's length, like `writeResult` and `deleteResult`. The caller saves the job. */
 export function replacePayload(store: Store, job: Job, payload: JobPayload): void {
-  job.length -= store.rows.get(payloadKey(job.number))?.length ?? 0
+  job.length -= deletePayload(store, job.number)
   job.length += writePayload(store, job.number, payload)
+}
+
+/** Call when the record at `offset` has the data of a job in `Store.unloggedPayloads`. */
+export function payloadLogged(store: Store, number: number, offset: number): void {
+  const { data, rest } = store.unloggedPayloads.get(number) as UnloggedPayload
+  store.unloggedPayloads.delete(number)
+  store.rows.set(payloadKey(number), `@${offset},${data.length}${rest}`)
+}
+
+/**
+ * Like `Rows.relog`, for the rows of payloads. Data from before `offset` is logged again too.
+ * Returns undefined after the last of them.
+ */
+export function relogPayloads(
+  store: Store,
+  from: string,
+  length: number,
+  offset: number,
+): string | undefined {
+  const { rows } = store
+  const found: [key: string, row: string, moved: Reference | undefined][] = []
+  let left = length
+  rows.tree.scan(from, kinds.payload + end, (key, row) => {
+    const reference = referenceIn(row)
+    const moved = reference !== undefined && reference.offset < offset ? reference : undefined
+    found.push([key, row, moved])
+    left -= key.length + row.length + (moved?.dataLength ?? 0)
+    return left > 0
+  })
+  for (const [key, row, moved] of found) {
+    if (moved === undefined) rows.set(key, row)
+    else {
+      countReferenced(store, -moved.dataLength)
+      logLater(store, numberAt(key), { data: store.dataAt(moved.offset), rest: moved.rest })
+    }
+  }
+  const last = found.at(-1)
+  return left > 0 || last === undefined ? undefined : after(last[0])
+}
+
+/** Whether a payload's row has its data, or refers to a record from `logStartOffset` on. */
+export function isWhole(row: string, logStartOffset: number): boolean {
+  return (referenceIn(row)?.offset ?? logStartOffset) >= logStartOffset
+}
+
+/** For a repair, which has reset the count. */
+export function recountPayload(store: Store, row: string): void {
+  countReferenced(store, referenceIn(row)?.dataLength ?? 0)
 }
 
 export function resultOf({ rows }: Store, { number }: Job): string | undefined {
@@ -45,9 +129,56 @@ export function deleteResult({ rows }: Store, job: Job): void {
 }
 
 /** For a job that is deleted. */
-export function deletePayloadAndResult({ rows }: Store, { number, state }: Job): void {
-  rows.delete(payloadKey(number))
-  if (state === 'completed') rows.delete(resultKey(number))
+export function deletePayloadAndResult(store: Store, { number, state }: Job): void {
+  deletePayload(store, number)
+  if (state === 'completed') store.rows.delete(resultKey(number))
+}
+
+/** Returns the length that the payload had. */
+function deletePayload(store: Store, number: number): number {
+  const { rows, unloggedPayloads } = store
+  const key = payloadKey(number)
+  const row = rows.get(key) ?? ''
+  rows.delete(key)
+  const unlogged = unloggedPayloads.get(number)
+  if (unlogged !== undefined) {
+    unloggedPayloads.delete(number)
+    countReferenced(store, -unlogged.data.length)
+    return unlogged.data.length + unlogged.rest.length
+  }
+  const reference = referenceIn(row)
+  if (reference === undefined) return row.length
+  countReferenced(store, -reference.dataLength)
+  return reference.dataLength + reference.rest.length
+}
+
+function logLater(store: Store, number: number, payload: UnloggedPayload): number {
+  const length = payload.data.length + payload.rest.length
+  store.unloggedPayloads.set(number, payload)
+  store.rows.charge(length)
+  countReferenced(store, payload.data.length)
+  return length
+}
+
+/** `dataLength` is negative for a reference that ends. */
+function countReferenced({ meta }: Store, dataLength: number): void {
+  meta.referencedBytes = (meta.referencedBytes ?? 0) + Math.trunc(0.75 * dataLength) || undefined
+}
+
+function referenceIn(row: string): Reference | undefined {
+  if (row[0] !== '@') return undefined
+  const comma = row.indexOf(',')
+  const brace = row.indexOf('{', comma)
+  const restAt = brace === -1 ? row.length : brace
+  return {
+    offset: Number(row.slice(1, comma)),
+    dataLength: Number(row.slice(comma + 1, restAt)),
+    rest: row.slice(restAt),
+  }
+}
+
+function joined(data: Base64, rest: string): JobPayload {
+  return rest === '' ? { data } : { data, ...(JSON.parse(rest) as Omit<JobPayload, 'data'>) }
 }
 
 function payloadKey(number: number): string {

@@ -60,7 +60,7 @@ export function startSequencesAt(meta: Meta, sequence: number): void {
 export function addRecord(store: Store, job: Job, payload: JobPayload): void {
   assert(!job.hasRecord, 'a job must get one record')
   job.hasRecord = true
-  store.newRecords.push({ id: job.id, name: job.name, payload })
+  store.newRecords.push({ number: job.number, id: job.id, name: job.name, payload })
 }
 
 /** Lists a job that is being cancelled for the one worker that will report that. */

@@ -4,6 +4,7 @@
 
 import type { Random } from '@klamm/base'
 import type {
+  Base64,
   GroupRules,
   JobAddress,
   JobPayload,
@@ -15,6 +16,7 @@ import type { Failure } from '../../retry/core/failure.ts'
 import type { Rows } from '../table/core/rows.ts'
 import type { OldClients, QueueKind } from './adapters.ts'
 import type { Meta } from './meta.ts'
+import type { UnloggedPayload } from './payloads.ts'
 import type { Starts } from './rate-window.ts'
 import { Watchers } from './watchers.ts'
 import { Workers } from './workers.ts'
@@ -48,6 +50,8 @@ export interface StoreRules {
   readonly numbersSteps: boolean
   /** Whether the cluster has reached `jobNamesLevel`. */
   readonly hasNamesLevel: boolean
+  /** Whether all brokers can read a payload whose row refers to a record. */
+  readonly referencesPayloads: boolean
 }
 
 /** A group of jobs. It is stored as JSON, while it has jobs, recent starts or rules. */
@@ -75,6 +79,7 @@ export interface Group {
 
 /** A job that has become due, for the ordinary record that plain consumers see. */
 export interface JobRecord {
+  readonly number: number
   readonly id: string
   readonly name: string
   readonly payload: JobPayload
@@ -94,6 +99,8 @@ export interface StoreOptions {
   ) => ((ms: number) => number | undefined) | string
   /** Decodes base64 as UTF-8. */
   readonly textOf: (base64: string) => string
+  /** The value of a record in the store's log. */
+  readonly dataAt: (offset: number) => Base64
 }
 
 export interface Store extends Omit<StoreOptions, 'rules'> {
@@ -114,6 +121,8 @@ export interface Store extends Omit<StoreOptions, 'rules'> {
   readonly groups: Map<string, Group>
   /** The records that this commit appends. */
   readonly newRecords: JobRecord[]
+  /** By job number. Only `payloads.ts` changes them. */
+  readonly unloggedPayloads: Map<number, UnloggedPayload>
   readonly workers: Workers
   readonly watchers: Watchers
 }
@@ -139,6 +148,7 @@ export function newStore(options: StoreOptions): Store {
     },
     groups: new Map(),
     newRecords: [],
+    unloggedPayloads: new Map(),
     workers: new Workers(),
     watchers: new Watchers(),
   }

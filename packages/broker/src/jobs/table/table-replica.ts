@@ -47,6 +47,15 @@ const checkpointKey = 'checkpoint'
 /** However full the broker's cache is, a table may change this much, so that none starves. */
 const reservedBytes = 256 * 1024
 
+/** A batch without rows is not read from this size on, and counts as that much work. */
+const skipped = { minBytes: 4 * 1024, costBytes: 256 }
+
+/** Adjacent batches. */
+interface Run {
+  readonly offset: number
+  bytes: number
+}
+
 type Source = Pick<Partition, 'key' | 'log' | 'read' | 'highWatermark' | 'leader'>
 
 interface Checkpoint {
@@ -130,15 +139,14 @@ export class TableReplica {
   advance(maxBytes: number): number {
     this.#handleTruncation()
     if (this.isCurrent || this.isFull) return 0
-    const batches = batchesFrom(this.#partition, this.#nextOffset, maxBytes)
-    if (batches.length === 0) this.#nextOffset = this.#partition.log.logEndOffset
-    let bytes = 1
-    for (const batch of batches) {
-      const header = readBatchHeader(batch)
-      if (isStateBatch(header)) applyChanges(this.#tree, changesIn(batch, header))
-      this.#nextOffset = header.baseOffset + header.lastOffsetDelta + 1
-      bytes += batch.length
+    const { runs, bytes, endOffset } = this.#nextRuns(maxBytes)
+    for (const run of runs) {
+      for (const batch of batchesFrom(this.#partition, run.offset, run.bytes)) {
+        const header = readBatchHeader(batch)
+        if (isStateBatch(header)) applyChanges(this.#tree, changesIn(batch, header))
+      }
     }
+    this.#nextOffset = endOffset
     return bytes
   }
 
@@ -177,6 +185,29 @@ export class TableReplica {
   close(): void {
     this.#unseal()
     this.#tree.close()
+  }
+
+  /** The next parts of the log that are worth reading, which leaves out most data of jobs. */
+  #nextRuns(maxBytes: number): { runs: Run[]; bytes: number; endOffset: number } {
+    const { log } = this.#partition
+    const runs: Run[] = []
+    let run: Run | undefined
+    let bytes = 1
+    for (const batch of log.batches(this.#nextOffset, log.logEndOffset)) {
+      if (bytes >= maxBytes) return { runs, bytes, endOffset: batch.baseOffset }
+      if (batch.sizeInBytes >= skipped.minBytes && !isStateBatch(batch)) {
+        run = undefined
+        bytes += skipped.costBytes
+        continue
+      }
+      if (run === undefined) {
+        run = { offset: Math.max(batch.baseOffset, this.#nextOffset), bytes: 0 }
+        runs.push(run)
+      }
+      run.bytes += batch.sizeInBytes
+      bytes += batch.sizeInBytes
+    }
+    return { runs, bytes, endOffset: log.logEndOffset }
   }
 
   #seal(): Sealed {

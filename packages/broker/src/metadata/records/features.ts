@@ -56,6 +56,9 @@ export const backupRepairLevel = 5
 /** The minimum `klammVersion` level at which workers have the ends of a job's steps numbered. */
 export const numberedStepsLevel = 5
 
+/** The minimum `klammVersion` level at which a job's row refers to its data in the log. */
+export const payloadReferencesLevel = 5
+
 /**
  * Level 1 enables transactions, and level 2 the newer transaction protocol (KIP-890), which clients
  * then use. Unlike in Kafka, level 0 disables transactions: brokers without the feature do not

@@ -23,6 +23,11 @@ export interface FollowerOptions {
   readonly lossIsAccepted: boolean
   /** The first offset of the oldest transaction that is open in the log; undefined if none is. */
   readonly firstOpenOffset?: () => number | undefined
+  /**
+   * Whether the leader deletes records only after it has appended what replaces them, as that of a
+   * job store does. The follower then keeps them until it has the replacements too.
+   */
+  readonly awaitsReplacements?: () => boolean
 }
 
 /** The fetch parameters for this partition. */
@@ -97,6 +102,9 @@ export class PartitionFollower {
   readonly #epochs: EpochCache
   readonly #lossIsAccepted: boolean
   readonly #firstOpenOffset: FollowerOptions['firstOpenOffset']
+  readonly #awaitsReplacements: FollowerOptions['awaitsReplacements']
+  /** A log start of the leader, and the high watermark that it had by then. */
+  #deletion: { readonly logStartOffset: number; readonly afterOffset: number } | undefined
   /** The records from this offset on were fetched from the current leader. */
   #fetchedFrom: number
   #logStartOffset: number
@@ -118,6 +126,7 @@ export class PartitionFollower {
     this.#epochs = options.epochs
     this.#lossIsAccepted = options.lossIsAccepted
     this.#firstOpenOffset = options.firstOpenOffset
+    this.#awaitsReplacements = options.awaitsReplacements
     this.#fetchedFrom = offsets.logEndOffset
     this.#logStartOffset = offsets.logStartOffset
     this.#highWatermark = offsets.highWatermark
@@ -265,6 +274,7 @@ export class PartitionFollower {
     this.#fetchedFrom = Math.min(this.#fetchedFrom, logEndOffset)
     this.#leaderHighWatermark = -1
     this.#leaderLogStartOffset = -1
+    this.#deletion = undefined
     this.#state = 'fetching'
   }
 
@@ -386,10 +396,21 @@ export class PartitionFollower {
       this.#highWatermark = highWatermark
       this.#effects.push({ kind: 'highWatermarkAdvanced', highWatermark })
     }
-    const logStartOffset = Math.min(this.#leaderLogStartOffset, this.#highWatermark)
+    const logStartOffset = Math.min(this.#deletableOffset(), this.#highWatermark)
     if (logStartOffset > this.#logStartOffset) {
       this.#logStartOffset = logStartOffset
       this.#effects.push({ kind: 'logStartAdvanced', logStartOffset })
     }
+  }
+
+  #deletableOffset(): number {
+    const logStartOffset = this.#leaderLogStartOffset
+    if (logStartOffset <= this.#logStartOffset || this.#awaitsReplacements?.() !== true) {
+      return logStartOffset
+    }
+    const deletion = this.#deletion ?? { logStartOffset, afterOffset: this.#leaderHighWatermark }
+    const isDue = this.#highWatermark >= deletion.afterOffset
+    this.#deletion = isDue ? undefined : deletion
+    return isDue ? deletion.logStartOffset : this.#logStartOffset
   }
 }

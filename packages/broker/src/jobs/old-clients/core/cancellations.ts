@@ -6,7 +6,7 @@ import { readFact, writeFact } from '../../state/id-facts.ts'
 import { isGeneratedId } from '../../state/ids.ts'
 import type { Job } from '../../state/job.ts'
 import { post } from '../../state/outbox.ts'
-import { payloadOf } from '../../state/payloads.ts'
+import { keyAndHeadersOf } from '../../state/payloads.ts'
 import type { Store } from '../../state/store.ts'
 import { isShareMember } from '../../state/workers.ts'
 import { addedAtOf, eventTargets, type OldEvent } from './events.ts'
@@ -17,7 +17,7 @@ const cancellationMs = 30 * 86_400_000
 /** Call before a running job is cancelled. */
 export function tellShareWorker(store: Store, job: Job): void {
   if (!isShareMember(store.workers.of(job.number))) return
-  const { headers } = payloadOf(store, job)
+  const { headers } = keyAndHeadersOf(store, job)
   const addedAt = Math.max(store.nowMs, deliveredAddedAt(store, job.id, headers) ?? 0)
   rememberCancellation(store, job.id, addedAt, store.nowMs)
   post<OldEvent>(store, eventTargets.control, { type: 'cancelled', id: job.id, addedAt })
@@ -39,7 +39,7 @@ export function rememberCancellation(
 export function isCancelled(store: Store, job: Job): boolean {
   const times = readFact(store, 'cancelled', job.id)
   if (times === undefined) return false
-  const addedAt = addedAtOf(store, payloadOf(store, job).headers)
+  const addedAt = addedAtOf(store, keyAndHeadersOf(store, job).headers)
   if (addedAt !== undefined) return addedAt <= times[0]
   return isGeneratedId(job.id) || Math.min(job.addedAt, job.timestamp) <= Math.max(...times)
 }

@@ -8,7 +8,7 @@ import { type Job, readJob } from '../../state/job.ts'
 import { kinds } from '../../state/keys.ts'
 import { saveMeta } from '../../state/meta.ts'
 import { post } from '../../state/outbox.ts'
-import { payloadOf } from '../../state/payloads.ts'
+import { keyAndHeadersOf } from '../../state/payloads.ts'
 import { hasRoom, type Store } from '../../state/store.ts'
 import { after, digits, numberAt } from '../../table/core/key-parts.ts'
 
@@ -49,7 +49,7 @@ export function writeEvent(
   event: Pick<OldEvent, 'type' | 'value' | 'error'>,
 ): void {
   if (store.nowMs >= (store.meta.events?.untilMs ?? 0)) return
-  const addedAt = addedAtOf(store, payloadOf(store, job).headers) ?? job.addedAt
+  const addedAt = addedAtOf(store, keyAndHeadersOf(store, job).headers) ?? job.addedAt
   post<OldEvent>(store, eventTargets.events, { ...event, id: job.id, addedAt })
 }
 

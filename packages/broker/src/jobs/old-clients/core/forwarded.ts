@@ -11,7 +11,7 @@ import { readFact, writeFact } from '../../state/id-facts.ts'
 import { findJob } from '../../state/ids.ts'
 import { isFinal, type Job, readJob } from '../../state/job.ts'
 import { kinds } from '../../state/keys.ts'
-import { payloadOf } from '../../state/payloads.ts'
+import { keyAndHeadersOf } from '../../state/payloads.ts'
 import type { Store } from '../../state/store.ts'
 import { isShareMember } from '../../state/workers.ts'
 import { quoted } from '../../table/core/key-parts.ts'
@@ -114,7 +114,7 @@ function jobsWith(store: Store, id: string): Job[] {
 }
 
 function addedAt(store: Store, job: Job): number | undefined {
-  return addedAtOf(store, payloadOf(store, job).headers)
+  return addedAtOf(store, keyAndHeadersOf(store, job).headers)
 }
 
 function cancel(store: Store, { id, addedAt = 0, appendedAt }: ForwardedEvent): void {

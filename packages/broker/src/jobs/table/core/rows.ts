@@ -74,10 +74,10 @@ export class Rows {
 
   /**
    * Logs about `length` bytes of rows again, from the key `from` on. Returns the key to go on with,
-   * or undefined at the end of the table.
+   * or undefined on reaching `to`.
    */
-  relog(from: string, length: number): string | undefined {
-    const last = this.tree.copyRows(from, end, this.#changes, this.#changes.length + length)
+  relog(from: string, length: number, to: string = end): string | undefined {
+    const last = this.tree.copyRows(from, to, this.#changes, this.#changes.length + length)
     return last === undefined ? undefined : after(last)
   }
 

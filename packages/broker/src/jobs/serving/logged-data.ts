@@ -1,0 +1,50 @@
+// Reads the data of jobs from the records that their rows refer to.
+
+import { Buffer } from 'node:buffer'
+import { StorageError } from '@klamm/base/env'
+import { openRecords, readBatchHeader } from '@klamm/protocol'
+import type { Base64 } from '@klamm/protocol/jobs'
+import { batchesFrom } from '../../log-index/log-batches.ts'
+import type { Partition } from '../../partition/partition.ts'
+import { isDataBatch } from '../table/state-batches.ts'
+import { isOwnBatch } from './job-records.ts'
+
+const none: readonly (Uint8Array | null)[] = []
+
+export class LoggedData {
+  readonly #partition: Partition
+  /** The values of the batch that was read last. Jobs mostly start in the order of their records. */
+  #values = none
+  #baseOffset = 0
+
+  constructor(partition: Partition) {
+    this.#partition = partition
+  }
+
+  /** Throws StorageError if the log has no such record, which has the table built again. */
+  at(offset: number): Base64 {
+    const value = this.#values[offset - this.#baseOffset] ?? this.#read(offset)
+    return Buffer.from(value.buffer, value.byteOffset, value.length).toString('base64')
+  }
+
+  /** Frees the memory. */
+  forget(): void {
+    this.#values = none
+  }
+
+  #read(offset: number): Uint8Array {
+    const { log, key } = this.#partition
+    const isInLog = offset >= log.logStartOffset && offset < log.logEndOffset
+    const [batch] = isInLog ? batchesFrom(this.#partition, offset, 0) : []
+    const header = batch && readBatchHeader(batch)
+    const values: (Uint8Array | null)[] = []
+    if (batch && header && (isOwnBatch(header) || isDataBatch(header))) {
+      for (const cursor = openRecords(batch, header); cursor.next(); ) values.push(cursor.value)
+      this.#baseOffset = header.baseOffset
+    }
+    this.#values = values
+    const value = values[offset - this.#baseOffset]
+    if (value) return value
+    throw new StorageError('corrupt', `the log ${key} has no data of a job at offset ${offset}`)
+  }
+}

@@ -1,0 +1,126 @@
+// The data of jobs that rows refer to in the log.
+
+import { headerText, isControlBatch, readRecords } from '@klamm/protocol'
+import { expect, test } from 'vitest'
+import { batchesOf } from '../log-reading.ts'
+import { add, base64, StoreCluster } from './store-cluster.ts'
+
+const dataOf = (id: string, bytes: number) => base64(id.padEnd(bytes, '.'))
+
+/** Adds and removes jobs until the leader has deleted all that its log has now. */
+async function churn(site: StoreCluster, topic = 'q'): Promise<void> {
+  const { logEndOffset } = site.leader(topic)!.log
+  const job = { data: dataOf('', 500_000), runAt: site.wallMs + 1e9 }
+  while (site.leader(topic)!.log.logStartOffset < logEndOffset) {
+    await site.alter([add('churn', job)], topic)
+    await site.alter([{ op: 'remove', id: 'churn' }], topic)
+    await site.runFor(1_000)
+  }
+}
+
+function visibleIds(site: StoreCluster) {
+  const leader = site.leader()!
+  return [...batchesOf(leader, 0, leader.log.logEndOffset)]
+    .filter(({ header }) => !isControlBatch(header))
+    .flatMap(({ bytes }) => [...readRecords(bytes)])
+    .map(({ headers }) => headerText(headers, 'klamm.id'))
+}
+
+test.each([200, 20_000])('the log has the data of a job of %i bytes once', async bytes => {
+  const site = await StoreCluster.start()
+  const ids = Array.from({ length: 100 }, (_, i) => `job${i}`)
+  await site.alter(ids.map(id => add(id, { data: dataOf(id, bytes) })))
+  expect(site.leader()!.log.sizeBytes).toBeLessThan(ids.length * (bytes + 250))
+  expect(visibleIds(site)).toEqual(ids)
+  expect((await site.ask({ op: 'summary' })).bytes).toBeGreaterThan(ids.length * bytes)
+  const { jobs } = await site.claim('w', { capacity: 50 })
+  expect(jobs.map(({ data }) => data)).toEqual(ids.slice(0, 50).map(id => dataOf(id, bytes)))
+})
+
+test('old jobs keep their data when the log is deleted, and no consumer sees them again', async () => {
+  const site = await StoreCluster.start({ brokers: 3 })
+  const headers = [['trace', base64('{1}')]] as const
+  const payloads = {
+    dead: { data: dataOf('dead', 300) },
+    keyed: { data: dataOf('keyed', 30_000), key: base64('key'), headers },
+    delayed: { data: dataOf('delayed', 30_000) },
+    updated: { data: dataOf('updated', 9_000), headers },
+    replaced: { data: dataOf('replaced', 400) },
+    shrunk: { data: base64('shrunk') },
+  }
+  const first = dataOf('first', 5_000)
+  await site.alter([add('dead', { ...payloads.dead, rules: { attempts: 1 } })])
+  const { jobs: failing } = await site.claim('v', { capacity: 1 })
+  const outcomes = failing.map(({ claim }) => ({ claim, is: 'failed', error: 'no' }) as const)
+  await site.claim('v', { outcomes })
+  await site.alter([
+    add('keyed', payloads.keyed),
+    add('delayed', { ...payloads.delayed, runAt: site.wallMs + 1e9 }),
+    add('updated', { data: first, headers }),
+    add('shrunk', { data: first }),
+    add('replaced', { data: first }),
+    { op: 'update', id: 'replaced', ...payloads.replaced },
+    add('removed', { data: first }),
+    { op: 'remove', id: 'removed' },
+  ])
+  await site.alter([
+    { op: 'update', id: 'updated', data: payloads.updated.data },
+    { op: 'update', id: 'shrunk', ...payloads.shrunk },
+  ])
+  await churn(site)
+  expect(visibleIds(site)).toEqual([])
+
+  const { brokerId } = site.leader()!
+  site.cluster.crash(brokerId, 'process')
+  await site.alter([
+    { op: 'promote', id: 'delayed' },
+    { op: 'retry', id: 'dead' },
+  ])
+  const { jobs } = await site.claim('w', { capacity: 10 })
+  const found = jobs.map(({ id, data, key, headers }) => [id, { data, key, headers }])
+  expect(Object.fromEntries(found)).toEqual(payloads)
+  expect(visibleIds(site)).toEqual(['delayed'])
+  expect(site.cluster.failures).toEqual([])
+})
+
+test('a follower that lags keeps its data until it has the copy, for an unclean election', async () => {
+  const site = await StoreCluster.start({ brokers: 3 })
+  const configs = {
+    'klamm.queue.store': true,
+    'klamm.queue.group': 'r',
+    'min.insync.replicas': 1,
+    'unclean.leader.election.enable': true,
+  }
+  const replicaAssignment = [{ partition: 0, replicas: [1, 2] }]
+  await site.settle(
+    site.admin.createTopics({ topics: [{ topic: 'r', configs, replicaAssignment }] }),
+  )
+  const logOn = (brokerId: number) =>
+    site.cluster.broker(brokerId)?.partitions.all.find(({ topicName }) => topicName === 'r')?.log
+  const ids = Array.from({ length: 100 }, (_, i) => `job${i}`)
+  const updates = ids.map(id => ({ op: 'update', id, data: dataOf(id, 60_000) }) as const)
+  await site.alter(
+    ids.map(id => add(id, { data: dataOf(id, 60_000) })),
+    'r',
+  )
+  await site.alter(updates, 'r')
+  await site.alter(updates.slice(0, 90), 'r')
+  // The removals make the leader log everything again, while the follower is away.
+  const from = logOn(1)!.logEndOffset
+  const removals = ids.slice(80).map(id => ({ op: 'remove', id }) as const)
+  await site.runFor(5_000)
+  expect(logOn(1)!.logStartOffset).toBe(0)
+  site.cluster.crash(2, 'process')
+  await site.alter(removals, 'r')
+  await site.until(() => logOn(1)!.logStartOffset >= from)
+  expect(logOn(1)!.logStartOffset).toBe(from)
+
+  site.cluster.start(2)
+  await site.until(() => (logOn(2)?.durableEndOffset ?? 0) > from + 5)
+  site.cluster.crash(1, 'process')
+  await site.until(() => site.leader('r')?.brokerId === 2)
+  expect(logOn(2)!.logEndOffset).toBeLessThan(from + 80)
+  const found = await site.ask({ op: 'find', ids: ['job79'], parts: ['data'] }, 'r')
+  expect(found[0]?.payload?.data).toBe(dataOf('job79', 60_000))
+  expect(await site.counts('r')).toEqual({ waiting: 80 })
+})
