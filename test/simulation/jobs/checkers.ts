@@ -222,6 +222,12 @@ export class Checkers implements Disposable {
   }
 
   #changing({ partition, store }: StoreLeader): void {
+    const { log } = partition
+    const { meta, rows } = store
+    const isDue =
+      log.sizeBytes > 1.5 * (rows.tree.root.length + (meta.referencedBytes ?? 0)) + 20_000
+    if (this.#scenario.reclaimsOften && isDue && log.logStartOffset >= meta.completeFrom)
+      meta.relog ??= { from: log.logEndOffset, key: '' }
     const key = `${partitionName(partition)} ${partition.leader?.leaderEpoch}`
     const versions = this.#versions.get(key) ?? []
     if (versions.length === 0) this.onElected?.(partition.brokerId)

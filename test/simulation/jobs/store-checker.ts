@@ -254,6 +254,8 @@ export class StoreChecker implements Evidence {
     same('retrying', meta?.retrying, retrying)
     same('the number of payloads', rows.countOf('p'), model.jobs.size)
     same('the size of referenced data', meta?.referencedBytes ?? 0, rows.referencedBytes)
+    const first = Math.min(...rows.references.values())
+    this.#must('JOB-14', first >= (meta?.completeFrom ?? 0), () => `${first} was not logged again`)
     same('the count of messages', meta?.outbox, rows.countOf('m'))
     same('the count of schedulers', meta?.schedulers, model.schedulers.size)
   }

@@ -24,6 +24,7 @@ export interface MetaRow {
   readonly schedulers: number
   readonly historyLength: number
   readonly referencedBytes?: number
+  readonly completeFrom: number
 }
 
 /** The first letter of the keys of each state's list. */

@@ -93,9 +93,14 @@ export const jobStoreMutations: readonly Mutation[] = [
     'reclaims-live-data',
     'rows are logged again without the data that they refer to',
     () =>
-      method(Rows.prototype, 'relog', original => {
-        return function (from, length) {
-          return original.call(this, from, length)
+      method(Reclaimer.prototype, 'relog', original => {
+        return function (store, isSpaceWanted) {
+          const { relog } = store.meta
+          if (relog?.key === kinds.payload) {
+            relog.key = `${kinds.payload}~`
+            store.rows.relog(kinds.payload, Number.POSITIVE_INFINITY, relog.key)
+          }
+          return original.call(this, store, isSpaceWanted)
         }
       }),
   ),
