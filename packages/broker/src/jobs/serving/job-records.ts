@@ -22,7 +22,7 @@ import { dataKey, dataSequence } from '../table/state-batches.ts'
  */
 const ownSequence = -2
 
-/** A batch is read whole for one job's data, so one that rows refer to is small, or has one record. */
+/** A batch is read whole for one job, so one that rows refer to is small, or has one record. */
 const maxBatchBytes = { referenced: 8 * 1024, other: 256 * 1024 }
 
 export function isOwnBatch(header: Pick<BatchHeader, 'baseSequence' | 'producerId'>): boolean {
@@ -30,8 +30,8 @@ export function isOwnBatch(header: Pick<BatchHeader, 'baseSequence' | 'producerI
 }
 
 /**
- * Returns the batches that the commit must append at `offset`, before its rows. Writes the rows that
- * refer to them.
+ * Returns the batches that the commit must append at `offset`, before its rows. Writes the rows
+ * that refer to them.
  */
 export function takeRecordBatches(store: Store, offset: number): Uint8Array[] {
   const { newRecords, unloggedPayloads, nowMs } = store

@@ -13,7 +13,7 @@ const none: readonly (Uint8Array | null)[] = []
 
 export class LoggedData {
   readonly #partition: Partition
-  /** The values of the batch that was read last. Jobs mostly start in the order of their records. */
+  /** The values of the batch that was read last. Jobs mostly start in the log's order. */
   #values = none
   #baseOffset = 0
 
