@@ -179,7 +179,7 @@ export class Checkers implements Disposable {
     if (this.#logStarts.get(partition) === logStartOffset) return
     this.#logStarts.set(partition, logStartOffset)
     for (const [key, offset] of rows.references) {
-      demand('JOB-14', offset >= logStartOffset, () => {
+      demand('JOB-15', offset >= logStartOffset, () => {
         return `${name}: broker ${partition.brokerId} has deleted offset ${offset} of the row ${key}`
       })
     }

@@ -100,7 +100,7 @@ export class StoreChecker implements Evidence {
         this.rows.records.set(offset, textOf(value, 'base64'))
     }
     if (baseSequence === -3)
-      this.#must('JOB-14', isControlBatch(header), () => 'moved data is visible')
+      this.#must('JOB-15', isControlBatch(header), () => 'moved data is visible')
     else if (isControlBatch(header) && producerId < 0) {
       this.#commit(header, textOf(records[0]?.value, 'utf8') ?? '', settings())
     } else if (isControlBatch(header)) {
@@ -255,7 +255,7 @@ export class StoreChecker implements Evidence {
     same('the number of payloads', rows.countOf('p'), model.jobs.size)
     same('the size of referenced data', meta?.referencedBytes ?? 0, rows.referencedBytes)
     const first = Math.min(...rows.references.values())
-    this.#must('JOB-14', first >= (meta?.completeFrom ?? 0), () => `${first} was not logged again`)
+    this.#must('JOB-15', first >= (meta?.completeFrom ?? 0), () => `${first} was not logged again`)
     same('the count of messages', meta?.outbox, rows.countOf('m'))
     same('the count of schedulers', meta?.schedulers, model.schedulers.size)
   }

@@ -89,7 +89,7 @@ export const jobStoreMutations: readonly Mutation[] = [
       }),
   ),
   bug(
-    'JOB-14',
+    'JOB-15',
     'reclaims-live-data',
     'rows are logged again without the data that they refer to',
     () =>

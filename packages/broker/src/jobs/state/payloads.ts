@@ -1,6 +1,6 @@
 // A job's payload and result. They can be large, so they are read only when they are sent.
 //
-// Data that is not small stays in a record of the log (invariant JOB-14), and the payload's row is
+// Data that is not small stays in a record of the log (invariant JOB-15), and the payload's row is
 // one of these:
 // - `=` and the data, if the job has no key and no headers;
 // - the payload as JSON;
