@@ -1,5 +1,7 @@
 // Which thread runs a task, and when threads start and exit.
 
+import { setTimeout as sleep } from 'node:timers/promises'
+import { setEnvironmentData } from 'node:worker_threads'
 import { expect, test } from 'vitest'
 import type { TestTask } from '../testing/task-thread.ts'
 import {
@@ -98,3 +100,28 @@ test('small tasks run once each, between other tasks and beside one another', as
     expect(await results).toEqual([expected(i), ...(i % 5 === 0 ? [expected(i + 1)] : [])])
   }
 })
+
+test.each([0.02, 20])(
+  'an idle event loop blocks for a small task for at most %d ms',
+  async blockMs => {
+    const { until, open } = blocker()
+    setEnvironmentData('gate', until)
+    const { pool, threadOf } = poolOf({ threadsPerUser: 1, times: { blockMs, noBlockingMs: 0 } })
+    using _ = pool.use()
+    const thread = await threadOf()
+    setEnvironmentData('gate', undefined as never)
+    const small = async (i: number): Promise<unknown> => {
+      // Makes the event loop idle.
+      await sleep(1)
+      return pool.runSmall({ numbers: [i], bytes: new Uint8Array() }, true).catch(e => e.message)
+    }
+    // Only this event loop can end the task.
+    const stuck = small(-1)
+    await sleep(5).then(open)
+    expect(await stuck).toBeUndefined()
+    for (let i = 0; i < 100; i++) {
+      expect([await small(-1), await small(i)]).toEqual([undefined, `${i}:`])
+    }
+    expect(await threadOf()).toBe(thread)
+  },
+)

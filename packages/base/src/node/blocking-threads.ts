@@ -38,6 +38,10 @@ const defaultTimes = {
   unusedMs: 1_000,
   /** After a thread has failed to start, none is started for this long. */
   retryMs: 10_000,
+  /** The longest that an idle event loop blocks for a small task. */
+  blockMs: 1,
+  /** After that was not enough, it does not block for this long. */
+  noBlockingMs: 100,
 }
 
 export interface BlockingThreadsOptions {
@@ -77,6 +81,9 @@ export class BlockingThreads<Task> {
   #userCount = 0
   #growth: NodeJS.Timeout | undefined
   #sweep: NodeJS.Timeout | undefined
+  /** How long the event loop had been idle in all when the last reply came. */
+  #loopIdleMs = 0
+  #blocksFromMs = 0
   #startFailure = { declined: '', atMs: Number.NEGATIVE_INFINITY }
 
   constructor(options: BlockingThreadsOptions) {
@@ -117,11 +124,17 @@ export class BlockingThreads<Task> {
     })
   }
 
-  /** Like `run`, but cheaper. The bytes, at most 64 KiB, must stay as they are until it ends. */
-  runSmall(task: MailboxTask): Promise<Declined | undefined> {
+  /**
+   * Like `run`, but cheaper. The bytes, at most 64 KiB, must stay as they are until it ends. With
+   * `mayBlock`, an event loop that has time to spare waits a moment for the end, to save the reply.
+   */
+  runSmall(task: MailboxTask, mayBlock = false): Promise<Declined | undefined> {
     return new Promise((resolve, reject) => {
-      this.#waiting.push({ task, isForMailbox: true, resolve, reject })
+      const job = { task, isForMailbox: true, resolve, reject }
+      this.#waiting.push(job)
       this.#dispatch()
+      // In the next turn, because sockets send at the end of this one.
+      if (mayBlock && this.#hasTime) setImmediate(() => setImmediate(() => this.#blockFor(job)))
     })
   }
 
@@ -147,6 +160,19 @@ export class BlockingThreads<Task> {
   get #canGrow(): boolean {
     const isFull = this.#liveCount >= this.#options.threadsPerUser * Math.max(this.#userCount, 1)
     return !isFull && performance.now() - this.#startFailure.atMs >= this.#times.retryMs
+  }
+
+  /** Whether the event loop has been idle since the last reply, and tasks are quick. */
+  get #hasTime(): boolean {
+    return loopIdleMs() > this.#loopIdleMs && performance.now() >= this.#blocksFromMs
+  }
+
+  #blockFor(job: Job): void {
+    const thread = this.#threads.find(({ sent }) => sent[0] === job)
+    if (thread === undefined) return
+    const end = thread.mailbox.waitForSuccess(this.#times.blockMs)
+    if (end === 'timeout') this.#blocksFromMs = performance.now() + this.#times.noBlockingMs
+    else if (end) this.#replied(thread, null)
   }
 
   #dispatch(): void {
@@ -236,6 +262,7 @@ export class BlockingThreads<Task> {
 
   #replied(thread: Thread, reply: TaskReply): void {
     thread.lastUsedMs = performance.now()
+    this.#loopIdleMs = loopIdleMs()
     const job = thread.sent.shift()
     if (job === undefined) {
       thread.state = 'ready'
@@ -265,6 +292,11 @@ export class BlockingThreads<Task> {
     // The DOM's `setTimeout`, as under jsdom, returns a number.
     this.#sweep.unref?.()
   }
+}
+
+/** Always 0 in a runtime that does not count it. */
+function loopIdleMs(): number {
+  return performance.nodeTiming?.idleTime ?? 0
 }
 
 function send(thread: Thread, job: Job): void {

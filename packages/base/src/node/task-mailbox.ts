@@ -1,5 +1,6 @@
 // Passes small tasks to a thread through shared memory. That takes half the CPU time of a message,
-// which is cloned and has to wake the thread's event loop. The replies are ordinary messages.
+// which is cloned and has to wake the thread's event loop. A reply is an ordinary message,
+// unless the parent is blocked in `waitForSuccess`.
 
 import { isBun } from './is-bun.ts'
 
@@ -12,11 +13,14 @@ export interface MailboxTask {
 const maxMailboxBytes = 64 * 1024
 
 /** The indexes of the int32 fields. `unread` counts the messages that the thread has yet to see. */
-const [state, unread, byteCount, firstNumber] = [0, 1, 2, 3]
+const [state, unread, progress, byteCount, firstNumber] = [0, 1, 2, 3, 4]
 const fieldCount = 8
 
 /** The thread is in its event loop, or waits for the mailbox, or has a task in it. */
 const [away, listening, filled] = [0, 1, 2]
+
+/** The values of `progress`. `awaited` is `running` while the parent is blocked. */
+const [running, awaited, succeeded, failed] = [0, 1, 2, 3]
 
 /** After a task, the thread waits this long for the next before it returns to its event loop. */
 const listenMs = isBun ? 0 : 100
@@ -41,10 +45,20 @@ export class TaskMailbox {
     const fields = this.#fields
     fields.set(numbers, firstNumber)
     fields[byteCount] = bytes.length
+    fields[progress] = running
     this.#bytes.set(bytes)
     if (Atomics.exchange(fields, state, filled) !== listening) return false
     Atomics.notify(fields, state)
     return true
+  }
+
+  /** Blocks until the last task ends. If that returns true, the task gets no reply. */
+  waitForSuccess(timeoutMs: number): boolean | 'timeout' {
+    const fields = this.#fields
+    if (Atomics.compareExchange(fields, progress, running, awaited) !== running) return false
+    Atomics.wait(fields, progress, awaited, timeoutMs)
+    const reached = Atomics.compareExchange(fields, progress, awaited, running)
+    return reached === awaited ? 'timeout' : reached === succeeded
   }
 
   /** Call with every message to the thread. Makes it return to its event loop. */
@@ -61,14 +75,17 @@ export class TaskMailbox {
     Atomics.sub(this.#fields, unread, 1)
   }
 
-  /** In the thread: runs the task in the mailbox, and those that follow it soon. */
+  /** In the thread: runs the task in the mailbox, and those that follow soon. Null is success. */
   serve<Reply>(run: (task: MailboxTask) => Reply, reply: (result: Reply) => void): void {
     const fields = this.#fields
     const numbers = fields.subarray(firstNumber)
     do {
       const result = run({ numbers, bytes: this.#bytes.subarray(0, fields[byteCount]) })
       Atomics.store(fields, state, listening)
-      reply(result)
+      const end = result === null ? succeeded : failed
+      const isAwaited = Atomics.exchange(fields, progress, end) === awaited
+      if (isAwaited) Atomics.notify(fields, progress)
+      if (!isAwaited || end === failed) reply(result)
       if (Atomics.load(fields, unread) === 0) Atomics.wait(fields, state, listening, listenMs)
     } while (Atomics.compareExchange(fields, state, listening, away) === filled)
   }

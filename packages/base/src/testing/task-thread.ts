@@ -1,8 +1,9 @@
 // A thread of `BlockingThreads` for tests. A task fails with the id of its thread as the message,
-// which is the only way for it to return a result. A small task fails with its contents.
+// which is the only way for it to return a result. A small task fails with its contents,
+// unless its number is negative: then it waits for the gate in the environment data, and succeeds.
 
-import { parentPort, threadId, workerData } from 'node:worker_threads'
-import { TaskMailbox } from '../node/task-mailbox.ts'
+import { getEnvironmentData, parentPort, threadId, workerData } from 'node:worker_threads'
+import { type MailboxTask, TaskMailbox } from '../node/task-mailbox.ts'
 
 export interface TestTask {
   /** The task blocks until the first element is not 0. */
@@ -11,13 +12,20 @@ export interface TestTask {
 }
 
 const mailbox = new TaskMailbox(workerData as SharedArrayBuffer)
-const fail = (failed: string): void => parentPort?.postMessage({ failed })
+const reply = (failed: string | null): void =>
+  parentPort?.postMessage(failed === null ? null : { failed })
+
+function runSmall({ numbers, bytes }: MailboxTask): string | null {
+  if ((numbers[0] as number) >= 0) return `${numbers[0]}:${bytes}`
+  Atomics.wait(getEnvironmentData('gate') as Int32Array, 0, 0)
+  return null
+}
 
 parentPort?.on('message', (task: TestTask | null) => {
   mailbox.messageReceived()
-  if (task === null) return mailbox.serve(({ numbers, bytes }) => `${numbers[0]}:${bytes}`, fail)
+  if (task === null) return mailbox.serve(runSmall, reply)
   if (task.until !== undefined) Atomics.wait(task.until, 0, 0)
   if (task.exits === true) process.exit(1)
-  fail(`${threadId}`)
+  reply(`${threadId}`)
 })
 parentPort?.postMessage(null)

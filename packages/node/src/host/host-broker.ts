@@ -309,7 +309,7 @@ async function membershipOf(
     })
   }
   const sockets = await peerSockets(settings.peers, options)
-  const storage = await openStorage(settings, log)
+  const storage = await openStorage(settings, log, mode)
   return new Membership({
     join: settings.join,
     expect: settings.mayBootstrap === false ? undefined : settings.expect,

@@ -108,7 +108,7 @@ async function open(
     (await (await import('../registry-listener/open-registry.ts')).openRegistry(registry, around))
   const objects =
     backup && (await import('../objects/open-object-store.ts')).openObjectStore(backup)
-  const openOwn = (): Promise<StorageEngine> => openStorage(options, log)
+  const openOwn = (): Promise<StorageEngine> => openStorage(options, log, options.memory.mode)
   const engine = storage ?? (await retryWhileLocked(openOwn, lockTimeoutMs))
   const broker = await openBroker(
     {
@@ -256,10 +256,16 @@ async function retryWhileLocked<T>(openIt: () => Promise<T>, lockTimeoutMs: numb
 export async function openStorage(
   { dataDirectory, durability }: Pick<NodeOptions, 'dataDirectory' | 'durability'>,
   log: Logger,
+  mode: NodeOptions['memory']['mode'] = 'inline',
 ): Promise<StorageEngine> {
   if (dataDirectory === undefined) return new MemoryEngine()
   mkdirSync(dataDirectory, { recursive: true, mode: 0o700 })
-  return openLmdbEngine({ directory: dataDirectory, durability, log })
+  return openLmdbEngine({
+    directory: dataDirectory,
+    durability,
+    log,
+    ownsThread: mode !== 'inline',
+  })
 }
 
 const replicatedCorruptionAdvice =

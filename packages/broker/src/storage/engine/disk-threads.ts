@@ -32,10 +32,12 @@ export class DiskThreads implements Disposable {
   readonly #log: Logger
   /** Undefined with durability 'memory', where nothing waits for the disk and no thread is kept. */
   readonly #use: Disposable | undefined
+  readonly #ownsThread: boolean
   #hasWarned = false
 
-  constructor(durability: Durability, log: Logger) {
+  constructor(durability: Durability, log: Logger, ownsThread = false) {
     this.#log = log
+    this.#ownsThread = ownsThread
     this.#use = durability === 'memory' ? undefined : threads.use()
   }
 
@@ -68,7 +70,8 @@ export class DiskThreads implements Disposable {
     bytes: Uint8Array,
     flushes: boolean,
   ): Promise<void> {
-    const refusal = await threads.runSmall({ numbers: [descriptor, position, +flushes], bytes })
+    const task = { numbers: [descriptor, position, +flushes], bytes }
+    const refusal = await threads.runSmall(task, flushes && this.#ownsThread)
     if (!this.#hasRun(refusal)) writeAt(descriptor, position, bytes, flushes)
   }
 

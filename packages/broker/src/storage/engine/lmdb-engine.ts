@@ -36,6 +36,8 @@ export interface LmdbEngineOptions {
    */
   readonly durability: Durability
   readonly log?: Logger
+  /** Set if no application shares the event loop, which may then wait a moment for a flush. */
+  readonly ownsThread?: boolean
   /** Overrides the boot id of the operating system; for tests. */
   readonly bootId?: string
   /** The maximum number of append-only LMDB environments that are open at once; for tests. */
@@ -88,7 +90,7 @@ class Engine implements StorageEngine {
     this.#direct = durability === 'os' ? new DirectCommits(clock) : undefined
     using stack = new DisposableStack()
     // First, so that the thread starts while the directory recovers.
-    this.#disk = stack.use(new DiskThreads(durability, log))
+    this.#disk = stack.use(new DiskThreads(durability, log, options.ownsThread))
     this.#directory = new DataDirectory(directory, durability, this.#disk, bootId, log)
     this.deviceBytes = deviceBytes(directory)
     const sizes = options.journalSizes
