@@ -191,7 +191,12 @@ test('a BullMQ queue answers odd and invalid requests, and its counts equal its 
     const operations = () => [1, 2, 3, 4].map(() => operationOf(random, app.now))
     const given = isQuery ? queryOf(random, app.now) : { operations: operations() }
     const text = JSON.stringify(distorted(random, given, random.pick([0, 0, 0.03, 0.1])))
-    const request = { topic: i % 40 < 30 ? 'b' : 'c', partitionIndex: 0, body: Buffer.from(text) }
+    const request = {
+      topic: i % 40 < 30 ? 'b' : 'c',
+      partitionIndex: 0,
+      body: Buffer.from(text),
+      data: [],
+    }
     const sent = connection.request(isQuery ? DescribeJobs : AlterJobs, 0, request)
     const response = await site.settle(sent).catch(error => {
       throw new Error(`no response to ${text}`, { cause: site.cluster.failures[0]?.error ?? error })

@@ -55,7 +55,7 @@ test('a job store answers odd and invalid requests, and its counts equal its lis
     ])
     const text = JSON.stringify(distorted(random, body, random.pick([0, 0.03, 0.1])))
     const bytes = Buffer.from(random.chance(0.02) ? text.slice(0, -1) : text)
-    const request = { topic: 'q', partitionIndex: 0, body: bytes }
+    const request = { topic: 'q', partitionIndex: 0, body: bytes, data: [] }
     const response = await site.settle(connection.request(api, 0, request)).catch(error => {
       throw new Error(`no response to ${text}`, { cause: site.cluster.failures[0]?.error ?? error })
     })

@@ -344,6 +344,7 @@ export {
   type FrameReaderOptions,
 } from './frame.ts'
 export { peekRequestHeader, type RequestHeader } from './header.ts'
+export * from './job-bytes.ts'
 export { defaultMaxFrameBytes, maxStringBytes, minBytesByReference } from './limits.ts'
 export { decodePrincipal, encodePrincipal, type PrincipalData } from './principal-data.ts'
 export * from './queue.ts'

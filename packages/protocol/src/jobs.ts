@@ -7,6 +7,16 @@ import type { BullmqCommand, BullmqQuery, BullmqWait } from './bullmq.ts'
 /** Bytes as base64 text. */
 export type Base64 = string
 
+/** Large data of a job, in memory. It stands for its base64, which is what JSON makes of it. */
+export interface JobBytes {
+  readonly bytes: Uint8Array
+  /** Of the base64. */
+  readonly length: number
+  toJSON(): Base64
+}
+
+export type JobData = Base64 | JobBytes
+
 /**
  * `blocked` jobs wait for their dependencies, and `suspended` jobs for a step. The last three
  * states are final, until a job is retried.
@@ -80,15 +90,15 @@ export interface JobRules {
 
 export type JobHeader = readonly [key: string, value: Base64 | null]
 
-export interface JobPayload {
+export interface JobPayload<Data = Base64> {
   /** Null for a produced record without a value. */
-  readonly data: Base64 | null
+  readonly data: Data | null
   /** The record's key, and those of its headers that the store does not interpret. */
   readonly key?: Base64 | undefined
   readonly headers?: readonly JobHeader[] | undefined
 }
 
-export interface NewJob extends JobPayload {
+export interface NewJob extends JobPayload<JobData> {
   readonly id: string
   readonly name: string
   readonly rules?: JobRules | undefined
@@ -521,7 +531,7 @@ export interface JobStep extends StepStart {
   readonly child?: JobAddress | undefined
 }
 
-export interface ClaimedJob extends JobPayload {
+export interface ClaimedJob extends JobPayload<JobData> {
   readonly claim: Claim
   readonly id: string
   readonly name: string

@@ -150,7 +150,8 @@ export class Model {
   }
 
   create(given: NewJob, { dependsOn = [], runsAfterFailure = false }: Links = {}): Job {
-    const { id, data, rules = {}, dedup } = given
+    const { id, rules = {}, dedup } = given
+    const data = given.data as Base64 | null
     const runAt = (given.runAt ?? 0) > this.nowMs ? given.runAt : undefined
     const job: Job = {
       ...{ number: ++this.totals.added, id, addedAt: this.nowMs, state: 'blocked', rules, data },

@@ -1,6 +1,6 @@
 // The data of jobs that rows refer to in the log.
 
-import { headerText, isControlBatch, readRecords } from '@klamm/protocol'
+import { AlterJobs, headerText, isControlBatch, readRecords } from '@klamm/protocol'
 import { expect, test } from 'vitest'
 import { batchesOf } from '../log-reading.ts'
 import { add, base64, StoreCluster } from './store-cluster.ts'
@@ -123,4 +123,21 @@ test('a follower that lags keeps its data until it has the copy, for an unclean 
   const found = await site.ask({ op: 'find', ids: ['job79'], parts: ['data'] }, 'r')
   expect(found[0]?.payload?.data).toBe(dataOf('job79', 60_000))
   expect(await site.counts('r')).toEqual({ waiting: 80 })
+})
+
+test('data beside the JSON is refused unless it belongs to a job and is within the limit', async () => {
+  const site = await StoreCluster.start()
+  const job = { op: 'add', job: { id: 'a', name: 'job', data: true } }
+  const send = (operations: unknown[], sizes: number[]) => {
+    const data = sizes.map(size => new Uint8Array(size))
+    return site.settle(site.send(AlterJobs, 'q', () => ({ operations }), '', data))
+  }
+  await expect(send([job, job], [10])).rejects.toThrow('must belong to one added job')
+  await expect(send([null, { op: 'add' }], [10])).rejects.toThrow('must belong to one added job')
+  await expect(send([job], [9_000_000])).rejects.toThrow('MESSAGE_TOO_LARGE')
+  expect(await send([job], [])).toMatchObject([{ refused: 'INVALID_REQUEST' }])
+  expect(await send([job], [1_048_577])).toMatchObject([{ refused: 'MESSAGE_TOO_LARGE' }])
+  expect(await site.counts()).toEqual({})
+  expect(await send([job], [3])).toEqual([true])
+  expect((await site.claim('w', { capacity: 1 })).jobs).toMatchObject([{ data: 'AAAA' }])
 })

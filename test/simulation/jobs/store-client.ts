@@ -92,7 +92,8 @@ export class StoreClient {
     }
     for (const job of result.jobs) {
       const steps = (job.steps ?? []).map(({ name, value }) => [name, value] as const)
-      const [got, committed] = [claimText(this.name, job, steps), store.claims.get(`${job.claim}`)]
+      const got = claimText(this.name, { ...job, data: job.data as string | null }, steps)
+      const committed = store.claims.get(`${job.claim}`)
       this.#must('JOB-3', got === committed, () => `got ${got} as ${job.claim}, not ${committed}`)
     }
     for (const [number, start] of result.revoked) {
@@ -133,7 +134,12 @@ export class StoreClient {
     const client = this.#client
     const { topic, partition } = this.#store.model.place
     this.#leader ??= (await client.topic(topic))?.leaders.get(partition)
-    const request = { topic, partitionIndex: partition, body: Buffer.from(JSON.stringify(body)) }
+    const request = {
+      topic,
+      partitionIndex: partition,
+      body: Buffer.from(JSON.stringify(body)),
+      data: [],
+    }
     const response =
       this.#leader &&
       (await client.ask(this.#leader, to => to.request(api, 0, request), this.#timeoutMs))

@@ -133,6 +133,7 @@ export class StoreCluster {
     topic: string,
     body: () => unknown,
     sender = '',
+    data: Uint8Array[] = [],
   ): Promise<T> {
     const random = this.world.random(`client ${sender}`)
     const options = { env: this.#env, random, bootstrap: this.#bootstrap }
@@ -142,9 +143,11 @@ export class StoreCluster {
       if (this.cluster.failures.length > 0) throw this.cluster.failures[0]!.error
       const brokerId = this.leader(topic)?.brokerId
       if (brokerId === undefined) continue
-      const request = { topic, partitionIndex: 0, body: Buffer.from(JSON.stringify(body())) }
+      const request = { topic, partitionIndex: 0, body: Buffer.from(JSON.stringify(body())), data }
       const address = { host: `broker-${brokerId}`, port: 9092 }
-      const response = await client.ask(address, to => to.request(api, 0, request))
+      const response = await client.ask(address, to =>
+        to.request(api, data.length > 0 ? 1 : 0, request),
+      )
       if (response === undefined) continue
       const error = errorNameOf(response.errorCode)
       if (error === 'NONE') return JSON.parse(Buffer.from(response.body).toString())

@@ -15,7 +15,7 @@ function actAsOld(isOld: (clientId: string) => boolean): string[] {
   spy.mockImplementation(async function (this: Leaders, api, partition, body, options) {
     const result = (await send.call(this, api, partition, body, options)) as ClaimJobsResult
     if (!isOld(this.core.clientId)) return result
-    bodies.push(body(0))
+    bodies.push(body(0) as string)
     if (result?.lockMs === undefined) return result
     const jobs = result.jobs.map(({ stepEnds: _, patienceMs: _patienceMs, ...job }) => ({
       ...job,
@@ -96,7 +96,7 @@ test(
     await world.clock.sleep(1_000)
     await queue.signal(job.id, 'paid', 'paid')
     expect(await job.waitUntilFinished()).toEqual([3, 2, 'invoice', 'paid', 'label', 'ship'])
-    const bodies = send.mock.calls.map(([, , body]) => body(0))
+    const bodies = send.mock.calls.map(([, , body]) => body(0) as string)
     expect(bodies.filter(body => newFields.test(body))).toEqual([])
   }),
 )

@@ -78,8 +78,8 @@ const promised = [
   'DeleteShareGroupOffsets 0-0',
   'DescribeSchedule 0-0',
   'DescribeSharePartitions 0-0',
-  'AlterJobs 0-0',
-  'ClaimJobs 0-0',
+  'AlterJobs 0-1',
+  'ClaimJobs 0-1',
   'DescribeJobs 0-0',
   'Backup 0-0',
 ]

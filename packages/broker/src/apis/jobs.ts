@@ -1,17 +1,21 @@
 // AlterJobs (10002), ClaimJobs (10003) and DescribeJobs (10004), Klamm only: the requests to the
 // leader of a job store. Sent by the queue client, and AlterJobs also between brokers.
+// Version 1 of the first two carries the data of large jobs as bytes.
 
 import { Buffer } from 'node:buffer'
 import {
   AlterJobs,
+  attachData,
   ClaimJobs,
   DescribeJobs,
+  detachData,
   errorCodes,
   type JobsRequest,
   type JobsResponse,
   KafkaError,
 } from '@klamm/protocol'
 import {
+  type ClaimJobsResult,
   type FlowNode,
   type JobOperation,
   type JobOutcome,
@@ -39,20 +43,34 @@ import { mayAddJobs, mayAlter, mayQuery, mayWork } from '../security/authorizati
 import type { BrokerServices } from './services.ts'
 
 type Needs = Pick<BrokerServices, 'jobStores' | 'metadata' | 'partitions'>
-type Serve = (needs: Needs, context: RequestContext, request: JobsRequest) => Promise<unknown>
+/** May put bytes into `data`, the field of the response. */
+type Serve = (
+  needs: Needs,
+  context: RequestContext,
+  request: JobsRequest,
+  data: Uint8Array[],
+) => Promise<unknown>
 
 const operationShape = operationShapeWith(commandShape)
 const queryShape = queryShapeWith(bullmqQueryShape, bullmqWaitShape)
 const noBody = new Uint8Array(0)
 
 function refuse(_request: JobsRequest, errorCode: number): JobsResponse {
-  return { throttleTimeMs: 0, errorCode, errorMessage: null, partitionCount: 0, body: noBody }
+  return {
+    throttleTimeMs: 0,
+    errorCode,
+    errorMessage: null,
+    partitionCount: 0,
+    body: noBody,
+    data: [],
+  }
 }
 
 function handlerOf(serve: Serve) {
   return async (needs: Needs, context: RequestContext, request: JobsRequest) => {
     try {
-      const body = Buffer.from(JSON.stringify(await serve(needs, context, request)))
+      const data: Uint8Array[] = []
+      const body = Buffer.from(JSON.stringify(await serve(needs, context, request, data)))
       const partitionCount =
         needs.metadata.image.topics.byName(request.topic)?.partitions.length ?? 0
       return {
@@ -61,6 +79,7 @@ function handlerOf(serve: Serve) {
         errorMessage: null,
         partitionCount,
         body,
+        data,
       }
     } catch (error) {
       if (!(error instanceof KafkaError)) throw error
@@ -71,13 +90,16 @@ function handlerOf(serve: Serve) {
 
 export const alterJobs = handler({
   schema: AlterJobs,
-  versions: [0, 0],
+  versions: [0, 1],
   refuse,
   handle: handlerOf(async (needs, context, request) => {
     const { access, listener } = context
     const body = parse(request, alterShape, listener === 'peer')
     if (body.session !== undefined && body.sequence === undefined) {
       throw new KafkaError('INVALID_REQUEST', 'a request with a session must have a sequence')
+    }
+    if (request.data.length > 0 && !attachData(body.operations.map(addedBy), request.data)) {
+      throw new KafkaError('INVALID_REQUEST', 'each item of data must belong to one added job')
     }
     const operations = body.operations.map(
       (each): JobOperation | JobRefusal =>
@@ -110,9 +132,9 @@ export const alterJobs = handler({
 
 export const claimJobs = handler({
   schema: ClaimJobs,
-  versions: [0, 0],
+  versions: [0, 1],
   refuse,
-  handle: handlerOf(async (needs, { access, signal }, request) => {
+  handle: handlerOf(async (needs, { access, signal, apiVersion }, request, data) => {
     const checkAccess = (): void => {
       if (!access.isEnforced || mayWork(access, request.topic, groupOf(needs, request.topic)))
         return
@@ -145,7 +167,7 @@ export const claimJobs = handler({
     const { claims } = readyIn(replica) ?? (await replica.whenLeading())
     const result = await claims.handle({ ...body, outcomes }, signal)
     checkAccess()
-    return result
+    return apiVersion === 0 ? result : detached(result, data)
   }),
 })
 
@@ -181,17 +203,27 @@ export const describeJobs = handler({
   }),
 })
 
+/** The operation has not been checked yet. */
+function addedBy(operation: JobOperation | null): unknown {
+  return operation?.op === 'add' ? operation.job : undefined
+}
+
+function detached(result: ClaimJobsResult, data: Uint8Array[]): object {
+  return { ...result, jobs: result.jobs.map(job => detachData(job, data)) }
+}
+
 function isAdd(operation: JobOperation): boolean {
   const name = operation.op === 'bullmq' ? operation.command.do : operation.op
   return name === 'add' || name === 'flow'
 }
 
-function parse<T>({ body }: JobsRequest, shape: Shape<T>, isUnlimited = false): T {
+function parse<T>({ body, data }: JobsRequest, shape: Shape<T>, isUnlimited = false): T {
   const { requestLength } = jobLimits
   const bytes = Buffer.from(body.buffer, body.byteOffset, body.length)
   const text = isUnlimited || body.length <= 3 * requestLength ? bytes.toString() : undefined
-  if (text === undefined || (text.length > requestLength && !isUnlimited)) {
-    const message = `the request has ${body.length} bytes, but the limit is ${requestLength}`
+  const dataBytes = data.reduce((sum, { length }) => sum + length, 0)
+  if (text === undefined || (text.length + dataBytes > requestLength && !isUnlimited)) {
+    const message = `the request has ${body.length + dataBytes} bytes, but the limit is ${requestLength}`
     throw new KafkaError('MESSAGE_TOO_LARGE', message)
   }
   let value: unknown

@@ -167,6 +167,12 @@ export class Payloads<T> {
     throw new KafkaError('MESSAGE_TOO_LARGE', message, { topic: this.#context.topic })
   }
 
+  /** Like `encode`, but the bytes are not those of the caller or of its serializer. */
+  encodeToKeep(value: T, job: string): Uint8Array {
+    const bytes = this.encode(value, job)
+    return this.#isDefault ? bytes : Buffer.from(bytes)
+  }
+
   /** Throws ERR_SERIALIZATION. */
   decode(bytes: Uint8Array | null, job: string): T {
     if (this.#isDefault && (bytes === null || bytes.length === 0)) return undefined as T

@@ -23,7 +23,12 @@ export function describeJobs<N extends Exclude<keyof JobQueries, 'watch'>>(
   query: JobQuery<N> & { readonly op: N },
   options: AdminCallOptions = {},
 ): Promise<JobQueries[N][1]> {
-  const request = { topic, partitionIndex: partition, body: Buffer.from(JSON.stringify(query)) }
+  const request = {
+    topic,
+    partitionIndex: partition,
+    body: Buffer.from(JSON.stringify(query)),
+    data: [],
+  }
   return requestLeader(core, { topic, partition }, options, async (brokerId, deadline) => {
     const sent = { signal: deadline.signal, timeoutMs: deadline.remainingMs() }
     const response = await core.brokers.request(brokerId, DescribeJobs, request, sent)

@@ -1,12 +1,29 @@
 // AlterJobs (key 10002), ClaimJobs (10003) and DescribeJobs (10004), Klamm only: requests to the
 // leader of a job store's partition. Their bodies are JSON, with the types in jobs.ts.
+//
+// Version 1 of AlterJobs and ClaimJobs has the field `data`, for large jobs. The job of an `add`, or
+// one of a response's `jobs`, has `true` as its data if that is the next item of this field.
 
-import { apiSchema, bytes, int16, int32, type Message, nullableString, string } from '../schema.ts'
+import {
+  apiSchema,
+  array,
+  bytes,
+  int16,
+  int32,
+  type Message,
+  nullableString,
+  string,
+} from '../schema.ts'
 
 const messages = {
-  versions: [0, 0],
+  versions: [0, 1],
   flexibleSince: 0,
-  request: { topic: string(), partitionIndex: int32(), body: bytes() },
+  request: {
+    topic: string(),
+    partitionIndex: int32(),
+    body: bytes(),
+    data: array(bytes(), { since: 1 }),
+  },
   response: {
     /** How long the client is throttled because of a quota violation, in ms. */
     throttleTimeMs: int32(),
@@ -20,6 +37,7 @@ const messages = {
     partitionCount: int32(),
     /** Empty after an error. */
     body: bytes(),
+    data: array(bytes(), { since: 1 }),
   },
 } as const
 
@@ -30,7 +48,12 @@ export const AlterJobs = apiSchema({ key: 10_002, name: 'AlterJobs', ...messages
 export const ClaimJobs = apiSchema({ key: 10_003, name: 'ClaimJobs', ...messages })
 
 /** A `JobQuery`, answered with its result in `JobQueries`. */
-export const DescribeJobs = apiSchema({ key: 10_004, name: 'DescribeJobs', ...messages })
+export const DescribeJobs = apiSchema({
+  key: 10_004,
+  name: 'DescribeJobs',
+  ...messages,
+  versions: [0, 0],
+})
 
 export interface JobsRequest extends Message<typeof AlterJobs.request> {}
 export interface JobsResponse extends Message<typeof AlterJobs.response> {}

@@ -103,7 +103,12 @@ export class LogOffsets {
     const [topic, leader] = [image().topics.byId(at.topicId)?.name, this.#leaderOf(at)]
     if (topic === undefined || leader === noLeader) return undefined
     using deadline = new Deadline(clock, timeoutMs, 'counting jobs', signal)
-    const request = { topic, partitionIndex: at.partition, body: Buffer.from('{"op":"summary"}') }
+    const request = {
+      topic,
+      partitionIndex: at.partition,
+      body: Buffer.from('{"op":"summary"}'),
+      data: [],
+    }
     try {
       const { errorCode, body } = await send(leader, DescribeJobs, 0, request, deadline.signal)
       if (errorCode !== errorCodes.NONE) return undefined

@@ -268,7 +268,7 @@ class Forwarder implements AsyncDisposable {
     const body = Buffer.from(JSON.stringify({ operations }))
     using deadline = new Deadline(clock, responseTimeoutMs, `forwarding to ${store.name}`, signal)
     try {
-      const request = { topic: store.name, partitionIndex, body }
+      const request = { topic: store.name, partitionIndex, body, data: [] }
       const response = await send(brokerId, AlterJobs, 0, request, deadline.signal)
       if (response.errorCode !== 0) return undefined
       return (JSON.parse(Buffer.from(response.body).toString()) as [number | null])[0]

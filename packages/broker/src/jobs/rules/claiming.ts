@@ -15,7 +15,7 @@ import {
 } from '../state/groups.ts'
 import { groupOf, type Job, listedJob } from '../state/job.ts'
 import { kinds } from '../state/keys.ts'
-import { payloadOf } from '../state/payloads.ts'
+import { rawPayloadOf } from '../state/payloads.ts'
 import { allowedStarts, countStart, nextFreeMs, uncountStart } from '../state/rate-window.ts'
 import { continuingPrefix, moveJob, unlistAsSkipped, waitingPrefix } from '../state/states.ts'
 import { stepsOf } from '../state/step-rows.ts'
@@ -193,7 +193,7 @@ export function undoStart(store: Store, job: Job): void {
 }
 
 function claimedJobOf(store: Store, job: Job, groups?: number): ClaimedJob {
-  const { data, key, headers } = payloadOf(store, job)
+  const { data, key, headers } = rawPayloadOf(store, job)
   return {
     claim: [job.number, job.start],
     id: job.id,

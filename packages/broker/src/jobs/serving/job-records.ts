@@ -2,16 +2,17 @@
 // ordinary record, so that plain consumers of the queue's topic see it. Data that rows refer to is
 // in that record if it can be, and otherwise in a control batch, which consumers skip.
 
-import { Buffer } from 'node:buffer'
 import {
   BatchBuilder,
   type BatchHeader,
   type BatchOptions,
+  bytesOfJobData,
   jobHeaders,
   type NewRecord,
   type RecordHeader,
   textHeader,
 } from '@klamm/protocol'
+import type { JobData } from '@klamm/protocol/jobs'
 import { payloadLogged } from '../state/payloads.ts'
 import type { JobRecord, Store } from '../state/store.ts'
 import { dataKey, dataSequence } from '../table/state-batches.ts'
@@ -78,6 +79,6 @@ function batchesOf(
   return builders.map(builder => builder.build(options))
 }
 
-function bytesOf(base64: string | null): Uint8Array | null {
-  return base64 === null ? null : Buffer.from(base64, 'base64')
+function bytesOf(data: JobData | null): Uint8Array | null {
+  return data === null ? null : bytesOfJobData(data)
 }

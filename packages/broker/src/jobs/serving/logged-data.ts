@@ -1,9 +1,8 @@
 // Reads the data of jobs from the records that their rows refer to.
 
-import { Buffer } from 'node:buffer'
 import { StorageError } from '@klamm/base/env'
-import { openRecords, readBatchHeader } from '@klamm/protocol'
-import type { Base64 } from '@klamm/protocol/jobs'
+import { jobDataOf, openRecords, readBatchHeader } from '@klamm/protocol'
+import type { JobData } from '@klamm/protocol/jobs'
 import { batchesFrom } from '../../log-index/log-batches.ts'
 import type { Partition } from '../../partition/partition.ts'
 import { isDataBatch } from '../table/state-batches.ts'
@@ -22,9 +21,8 @@ export class LoggedData {
   }
 
   /** Throws StorageError if the log has no such record, which has the table built again. */
-  at(offset: number): Base64 {
-    const value = this.#values[offset - this.#baseOffset] ?? this.#read(offset)
-    return Buffer.from(value.buffer, value.byteOffset, value.length).toString('base64')
+  at(offset: number): JobData {
+    return jobDataOf(this.#values[offset - this.#baseOffset] ?? this.#read(offset))
   }
 
   /** Frees the memory. */

@@ -175,7 +175,7 @@ export class OutboxSender implements LeaderPart {
     const operations = messages.map(each => ({ op: 'deliver', source, ...each }))
     const body = Buffer.from(JSON.stringify({ operations }))
     using deadline = new Deadline(clock, responseTimeoutMs, `sending jobs to ${topic}`, signal)
-    const request = { topic, partitionIndex: partition, body }
+    const request = { topic, partitionIndex: partition, body, data: [] }
     const response = await this.#services.send(leader, AlterJobs, 0, request, deadline.signal)
     if (response.errorCode !== 0) return errorNameOf(response.errorCode)
     return (JSON.parse(Buffer.from(response.body).toString()) as unknown[]).length

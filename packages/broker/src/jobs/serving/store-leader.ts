@@ -87,7 +87,7 @@ export class StoreLeader {
     this.#leader = leader
     this.#reclaimer = new Reclaimer(partition, table)
     this.#data = new LoggedData(partition)
-    const dataAt = (offset: number): string => this.#data.at(offset)
+    const dataAt = (offset: number) => this.#data.at(offset)
     const rows = new Rows(table.tree)
     const { logStartOffset, logEndOffset } = partition.log
     const upgrade = partition.config.isUpgradedQueue ? 'state' : undefined

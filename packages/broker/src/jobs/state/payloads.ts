@@ -7,7 +7,7 @@
 // - `@`, the offset of the record, a comma, the length of the data as base64, and the key and the
 //   headers as JSON if there are any.
 
-import type { Base64, JobPayload } from '@klamm/protocol/jobs'
+import type { Base64, JobData, JobPayload } from '@klamm/protocol/jobs'
 import { after, digits, end, numberAt } from '../table/core/key-parts.ts'
 import type { Job } from './job.ts'
 import { kinds } from './keys.ts'
@@ -25,11 +25,17 @@ interface Reference {
 
 /** A payload whose data the coming commit appends. That commit writes its row. */
 export interface UnloggedPayload {
-  readonly data: Base64
+  readonly data: JobData
   readonly rest: string
 }
 
-export function payloadOf(store: Store, { number }: Job): JobPayload {
+export function payloadOf(store: Store, job: Job): JobPayload {
+  const payload = rawPayloadOf(store, job)
+  return { ...payload, data: payload.data && base64Of(payload.data) }
+}
+
+/** Like `payloadOf`, but large data stays bytes. */
+export function rawPayloadOf(store: Store, { number }: Job): JobPayload<JobData> {
   const unlogged = store.unloggedPayloads.get(number)
   if (unlogged !== undefined) return joined(unlogged.data, unlogged.rest)
   const row = store.rows.get(payloadKey(number)) ?? '{"data":null}'
@@ -41,18 +47,19 @@ export function payloadOf(store: Store, { number }: Job): JobPayload {
 /** The payload without its data, which saves reading that. */
 export function keyAndHeadersOf(store: Store, job: Job): Omit<JobPayload, 'data'> {
   const reference = referenceIn(store.rows.get(payloadKey(job.number)) ?? '')
-  return reference === undefined ? payloadOf(store, job) : joined('', reference.rest)
+  return reference === undefined ? rawPayloadOf(store, job) : joined('', reference.rest)
 }
 
 /** Stores the payload of a new job, and returns its length. */
-export function writePayload(store: Store, number: number, payload: JobPayload): number {
+export function writePayload(store: Store, number: number, payload: JobPayload<JobData>): number {
   const { data, key, headers } = payload
   const isBare = key === undefined && headers === undefined
   if (data !== null && data.length >= minReferencedLength && store.rules.referencesPayloads) {
     const rest = isBare ? '' : JSON.stringify({ key, headers })
     return logLater(store, number, { data, rest })
   }
-  const text = isBare && data !== null ? `=${data}` : JSON.stringify({ data, key, headers })
+  const text =
+    isBare && data !== null ? `=${base64Of(data)}` : JSON.stringify({ data, key, headers })
   store.rows.set(payloadKey(number), text)
   return text.length
 }
@@ -177,7 +184,11 @@ function referenceIn(row: string): Reference | undefined {
   }
 }
 
-function joined(data: Base64, rest: string): JobPayload {
+function base64Of(data: JobData): Base64 {
+  return typeof data === 'string' ? data : data.toJSON()
+}
+
+function joined(data: JobData, rest: string): JobPayload<JobData> {
   return rest === '' ? { data } : { data, ...(JSON.parse(rest) as Omit<JobPayload, 'data'>) }
 }
 

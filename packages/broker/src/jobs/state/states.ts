@@ -2,13 +2,13 @@
 // counts, so the two agree (invariant JOB-2).
 
 import { assert, present } from '@klamm/base'
-import { type JobPayload, type JobState, jobLimits } from '@klamm/protocol/jobs'
+import { type JobData, type JobPayload, type JobState, jobLimits } from '@klamm/protocol/jobs'
 import { digits, numberAt, quoted } from '../table/core/key-parts.ts'
 import { isOrderKey, openGroup, settleGroup } from './groups.ts'
 import { extrasOf, groupOf, isFinal, type Job, jobKey, never, readJob, saveJob } from './job.ts'
 import { kinds } from './keys.ts'
 import type { Meta } from './meta.ts'
-import { payloadOf } from './payloads.ts'
+import { rawPayloadOf } from './payloads.ts'
 import type { Store } from './store.ts'
 import { clearTimer, dueAt, setTimer } from './timers.ts'
 
@@ -57,7 +57,7 @@ export function startSequencesAt(meta: Meta, sequence: number): void {
 }
 
 /** Has the commit append the ordinary record of a job that is due for the first time. */
-export function addRecord(store: Store, job: Job, payload: JobPayload): void {
+export function addRecord(store: Store, job: Job, payload: JobPayload<JobData>): void {
   assert(!job.hasRecord, 'a job must get one record')
   job.hasRecord = true
   store.newRecords.push({ number: job.number, id: job.id, name: job.name, payload })
@@ -192,7 +192,7 @@ function enterQueue(store: Store, job: Job): void {
   if (job.hasRecord) return
   job.timestamp = job.at
   store.rows.charge(job.length)
-  addRecord(store, job, payloadOf(store, job))
+  addRecord(store, job, rawPayloadOf(store, job))
 }
 
 /**

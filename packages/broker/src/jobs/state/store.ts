@@ -4,9 +4,9 @@
 
 import type { Random } from '@klamm/base'
 import type {
-  Base64,
   GroupRules,
   JobAddress,
+  JobData,
   JobPayload,
   JobRate,
   SchedulerDefinition,
@@ -82,7 +82,7 @@ export interface JobRecord {
   readonly number: number
   readonly id: string
   readonly name: string
-  readonly payload: JobPayload
+  readonly payload: JobPayload<JobData>
 }
 
 export interface StoreOptions {
@@ -100,7 +100,7 @@ export interface StoreOptions {
   /** Decodes base64 as UTF-8. */
   readonly textOf: (base64: string) => string
   /** The value of a record in the store's log. */
-  readonly dataAt: (offset: number) => Base64
+  readonly dataAt: (offset: number) => JobData
 }
 
 export interface Store extends Omit<StoreOptions, 'rules'> {

@@ -1,6 +1,7 @@
 // Turns jobs into rows of the outbox table, and rows into jobs. A row has the job in the form in
 // which it is sent to a job store, so the relay needs neither its options nor its serde.
 
+import { isJobBytes } from '@klamm/protocol'
 import type { JobHeader, NewJob } from '@klamm/protocol/jobs'
 import { abortedError, invalid } from '../../errors.ts'
 import { checkOneOf } from '../../option-checks.ts'
@@ -49,7 +50,11 @@ export async function insertJobs<Data>(
 
 function rowOf({ data, ...job }: NewJob, headers: readonly JobHeader[] | undefined): NewRow {
   const all = job.headers === undefined ? headers : [...(headers ?? []), ...job.headers]
-  return { jobId: job.id, job: JSON.stringify({ ...job, headers: all }), data }
+  return {
+    jobId: job.id,
+    job: JSON.stringify({ ...job, headers: all }),
+    data: isJobBytes(data) ? data.toJSON() : data,
+  }
 }
 
 /** Undefined if someone has damaged the row. The brokers check the other fields. */

@@ -1,7 +1,7 @@
 // Adds jobs to a job store: with AlterJobs, or as records of a transaction.
 
 import { Buffer } from 'node:buffer'
-import { jobHeaders } from '@klamm/protocol'
+import { jobDataOf, jobHeaders } from '@klamm/protocol'
 import { addedHeader, type FlowNode, type JobHeader, type NewJob } from '@klamm/protocol/jobs'
 import type { SendEvent } from '../../diagnostics.ts'
 import { abortedError, invalid, KafkaError } from '../../errors.ts'
@@ -67,7 +67,7 @@ export class JobAdder<Data> {
     const nowMs = this.#store.context.core.env.clock.wallMs()
     const { jobId, key, dedupFor = defaultDedupMs } = opts
     const id = jobId ?? this.ids.next(nowMs, kind)
-    const bytes = base64Of(this.#store.format.data.encode(data, jobId ?? name))
+    const bytes = jobDataOf(this.#store.format.data.encodeToKeep(data, jobId ?? name))
     if (opts === noOptions) return { id, name, data: bytes }
     this.checkAllowed(opts)
     return {

@@ -1,11 +1,13 @@
 // Translates between the public form of jobs and their form in the job store's requests.
 
 import { Buffer } from 'node:buffer'
+import { bytesOfJobData } from '@klamm/protocol'
 import {
   type Base64,
   type DescribedJob,
   type JobAddress,
   type JobBackoff,
+  type JobData,
   type JobPayload,
   type JobRules,
   namedPriorities,
@@ -25,8 +27,8 @@ export function base64Of(bytes: Uint8Array): Base64 {
   return buffer.toString('base64')
 }
 
-export function bytesOf(text: Base64 | null | undefined): Buffer | null {
-  return text === null || text === undefined ? null : Buffer.from(text, 'base64')
+export function bytesOf(data: JobData | null | undefined): Buffer | null {
+  return data === null || data === undefined ? null : bytesOfJobData(data)
 }
 
 /** Undefined if the options have none of the rules. */
@@ -87,7 +89,10 @@ export class JobFormat<Data, Result> {
     this.#isOrdered = isOrdered
   }
 
-  ruleFields(rules: JobRules | undefined, payload: JobPayload | undefined): RuleFields {
+  ruleFields(
+    rules: JobRules | undefined,
+    payload: Pick<JobPayload, 'key'> | undefined,
+  ): RuleFields {
     if (rules === undefined && payload?.key === undefined) return withoutRules
     const { group, priority = 0 } = rules ?? {}
     const recordKey = bytesOf(payload?.key)?.toString()

@@ -2,8 +2,15 @@
 
 import { Buffer } from 'node:buffer'
 import { murmur2, partitionOfHash } from '@klamm/base'
-import { type AlterJobs, type ClaimJobs, DescribeJobs } from '@klamm/protocol'
-import type { JobQueries, JobQuery } from '@klamm/protocol/jobs'
+import {
+  type AlterJobs,
+  attachData,
+  type ClaimJobs,
+  DescribeJobs,
+  type JobsRequest,
+  type JobsResponse,
+} from '@klamm/protocol'
+import type { ClaimJobsResult, JobQueries, JobQuery } from '@klamm/protocol/jobs'
 import { errorOf } from '../../admin/results.ts'
 import { shouldRetry } from '../../admin/retry-loop.ts'
 import type { ClientCore } from '../../core.ts'
@@ -23,6 +30,13 @@ export interface SendOptions {
   readonly lane?: Lane | undefined
   /** The longest that the broker may hold the request. */
   readonly waitMs?: number | undefined
+}
+
+/** A body that has large jobs, in its form for each version. */
+export interface BodyWithData {
+  readonly inline: () => string
+  readonly detached: string
+  readonly data: readonly Uint8Array[]
 }
 
 interface Pending {
@@ -110,7 +124,7 @@ export class Leaders implements Disposable {
   async send<T>(
     api: JobsApi,
     partition: number,
-    body: (waitMs: number) => string,
+    body: (waitMs: number) => string | BodyWithData,
     { lane, waitMs = 0 }: SendOptions = {},
   ): Promise<T> {
     const { core, topic } = this
@@ -118,7 +132,12 @@ export class Leaders implements Disposable {
     const { probed } = this.polls
     const isProbe = waitMs > 0 && !probed.has(leaderId)
     const askedMs = isProbe ? Math.min(waitMs, shortPollMs) : waitMs
-    const request = { topic, partitionIndex: partition, body: Buffer.from(body(askedMs)) }
+    const content = body(askedMs)
+    const request = (version: number) => ({
+      topic,
+      partitionIndex: partition,
+      ...fieldsOf(content, version),
+    })
     const options = { lane, timeoutMs: core.options.requestTimeoutMs + askedMs }
     const sent = core.brokers.request(leaderId, api, request, options)
     const { promise, resolve, reject } = Promise.withResolvers<Awaited<typeof sent>>()
@@ -132,7 +151,7 @@ export class Leaders implements Disposable {
         this.#reportedCount = Math.max(this.#reportedCount, response.partitionCount)
         core.metadata.invalidate(topic)
       }
-      if (response.errorCode === 0) return JSON.parse(textOf(response.body)) as T
+      if (response.errorCode === 0) return resultOf(response) as T
       const where = { topic, partition, brokerId: leaderId }
       throw errorOf(response.errorCode, response.errorMessage, `queue ${this.name}`, where)
     } catch (error) {
@@ -212,6 +231,21 @@ export class Leaders implements Disposable {
     }
     for (const listener of this.#listeners) listener()
   }
+}
+
+function fieldsOf(
+  body: string | BodyWithData,
+  version: number,
+): Pick<JobsRequest, 'body' | 'data'> {
+  if (typeof body === 'string') return { body: Buffer.from(body), data: [] }
+  if (version === 0) return { body: Buffer.from(body.inline()), data: [] }
+  return { body: Buffer.from(body.detached), data: body.data }
+}
+
+function resultOf({ body, data }: JobsResponse): unknown {
+  const result: unknown = JSON.parse(textOf(body))
+  if (data.length === 0 || attachData((result as ClaimJobsResult).jobs, data)) return result
+  throw new KafkaError('ERR_PROTOCOL', 'the data of a response does not match its jobs')
 }
 
 /** Whether to repeat a request that has been failing for `elapsedMs`. */

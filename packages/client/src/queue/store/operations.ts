@@ -2,7 +2,7 @@
 // that were waiting. The leader recognizes a repeated request, so each operation takes effect once.
 
 import { Backoff } from '@klamm/base'
-import { AlterJobs } from '@klamm/protocol'
+import { AlterJobs, detachData, isJobBytes } from '@klamm/protocol'
 import {
   type AlterJobsResult,
   type JobOperation,
@@ -16,7 +16,7 @@ import { within } from '../../network/with-timeout.ts'
 import { closedError, hasCode, isDenied } from '../errors.ts'
 import { deliveryMs, maxPendingLength } from '../limits.ts'
 import { randomId } from '../records.ts'
-import { type Leaders, mayRetry } from './leaders.ts'
+import { type BodyWithData, type Leaders, mayRetry } from './leaders.ts'
 
 /** The length of all operations in a request, which leaves room for the rest of the body. */
 export const maxOperationsLength = jobLimits.requestLength - 4_096
@@ -46,8 +46,37 @@ export interface Outcomes {
 interface Waiting {
   readonly op: keyof JobOperations
   readonly text: string
+  /** An `add` whose data is not in `text`. */
+  readonly large:
+    | { readonly operation: JobOperation; readonly data: readonly Uint8Array[] }
+    | undefined
+  /** Of the text with the data in it. */
+  readonly length: number
   readonly outcomes: Outcomes
   readonly index: number
+}
+
+function encoded(operation: JobOperation): Pick<Waiting, 'text' | 'large' | 'length'> {
+  if (operation.op !== 'add' || !isJobBytes(operation.job.data)) {
+    const text = JSON.stringify(operation)
+    return { text, large: undefined, length: text.length }
+  }
+  const data: Uint8Array[] = []
+  const text = JSON.stringify({ ...operation, job: detachData(operation.job, data) })
+  return { text, large: { operation, data }, length: text.length + operation.job.data.length }
+}
+
+function bodyOf(
+  session: string,
+  sequence: number,
+  batch: readonly Waiting[],
+): string | BodyWithData {
+  const joined = (textOf: (operation: Waiting) => string): string =>
+    `{"session":"${session}","sequence":${sequence},"operations":[${batch.map(textOf).join(',')}]}`
+  const detached = joined(({ text }) => text)
+  if (!batch.some(({ large }) => large !== undefined)) return detached
+  const inline = () => joined(({ text, large }) => (large ? JSON.stringify(large.operation) : text))
+  return { inline, detached, data: batch.flatMap(({ large }) => large?.data ?? []) }
 }
 
 export function isRefusal(result: unknown): result is JobRefusal {
@@ -113,10 +142,10 @@ export class Operations {
     index: number,
   ): void {
     const { name } = this.#leaders
-    const text = JSON.stringify(operation)
+    const { text, large, length } = encoded(operation as JobOperation)
     if (this.#isClosed) outcomes.settle(index, undefined, closedError(name))
-    else if (text.length > maxOperationsLength) {
-      const size = `takes ${text.length} bytes with its data in base64`
+    else if (length > maxOperationsLength) {
+      const size = `takes ${length} bytes with its data in base64`
       const message = `the ${operation.op} ${size}, but the limit is ${maxOperationsLength}`
       outcomes.settle(
         index,
@@ -127,7 +156,7 @@ export class Operations {
       const session =
         this.#sessions.get(partition) ?? new AlterSession(this, this.#leaders, partition)
       this.#sessions.set(partition, session)
-      session.add({ op: operation.op, text, outcomes, index })
+      session.add({ op: operation.op, text, large, length, outcomes, index })
     }
   }
 
@@ -178,7 +207,7 @@ class AlterSession {
   }
 
   add(operation: Waiting): void {
-    this.#owner.pendingLength += operation.text.length + entryLength
+    this.#owner.pendingLength += operation.length + entryLength
     this.#waiting.push(operation)
     this.sending ??= this.#sendAll()
   }
@@ -206,14 +235,13 @@ class AlterSession {
 
   #batch(): Waiting[] {
     const batch = this.#waiting.slice(this.#next, this.#next + jobLimits.items)
-    const count = countThatFits(batch, ({ text }) => text.length + 1)
+    const count = countThatFits(batch, ({ length }) => length + 1)
     return batch.slice(0, this.#apart > 0 ? Math.min(count, countAlike(batch)) : count)
   }
 
   async #send(batch: readonly Waiting[]): Promise<AlterJobsResult> {
     const { env, options, scope } = this.#leaders.core
-    const operations = batch.map(({ text }) => text).join(',')
-    const body = `{"session":"${this.#id}","sequence":${++this.#sequence},"operations":[${operations}]}`
+    const body = bodyOf(this.#id, ++this.#sequence, batch)
     const startMs = env.clock.monotonicMs()
     let backoff: Backoff | undefined
     for (let isRefused = true, attempt = 0; ; attempt++) {
@@ -253,8 +281,8 @@ class AlterSession {
     })
   }
 
-  #end({ text, outcomes, index }: Waiting, result: unknown, error: unknown): void {
-    this.#owner.pendingLength -= text.length + entryLength
+  #end({ length, outcomes, index }: Waiting, result: unknown, error: unknown): void {
+    this.#owner.pendingLength -= length + entryLength
     if (this.#apart > 0) this.#apart -= 1
     outcomes.settle(index, result, error)
   }

@@ -27,6 +27,7 @@ import {
   boolean,
   checkedLater,
   integer,
+  jobData,
   list,
   number,
   object,
@@ -69,7 +70,7 @@ export const rulesShape = object<JobRules>({ ...changeableRules, group: optional
 const job = object<NewJob>({
   id,
   name: label,
-  data: or(null, payload),
+  data: or(null, jobData(limits.payloadBytes)),
   key: optional(payload),
   headers: optional(list(pair(label, or(null, payload)), limits.items)),
   rules: optional(rulesShape),

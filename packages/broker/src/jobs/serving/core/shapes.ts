@@ -1,6 +1,6 @@
 // Checks the shape of JSON from a client. A check returns what is wrong, or undefined.
 
-import type { JobRefusal } from '@klamm/protocol/jobs'
+import type { JobBytes, JobData, JobRefusal } from '@klamm/protocol/jobs'
 
 export interface Problem {
   /** Where in the value, such as `.job.id`. */
@@ -54,6 +54,16 @@ export function base64(maxBytes: number): Shape<string> {
     if (typeof value !== 'string' || !base64Pattern.test(value)) return expected('base64')
     const bytes = Math.floor(value.length * 0.75)
     return bytes - 2 > maxBytes ? tooLarge(bytes, maxBytes, 'bytes') : undefined
+  }
+}
+
+/** Like `base64`, but also accepts bytes that have come beside the JSON. No JSON looks like them. */
+export function jobData(maxBytes: number): Shape<JobData> {
+  const text = base64(maxBytes)
+  return value => {
+    const bytes = (value as Partial<JobBytes> | null | undefined)?.bytes
+    if (!(bytes instanceof Uint8Array)) return text(value)
+    return bytes.length > maxBytes ? tooLarge(bytes.length, maxBytes, 'bytes') : undefined
   }
 }
 
