@@ -34,7 +34,7 @@ export function bytesOfJobData(data: JobData): Buffer {
   return typeof data === 'string' ? Buffer.from(data, 'base64') : bufferOf(data.bytes)
 }
 
-/** For version 1 of a message: moves the job's bytes to `data`, and leaves `true` in their place. */
+/** For version 1: moves the job's bytes to `data`, and leaves `true` in their place. */
 export function detachData(job: { readonly data: JobData | null }, data: Uint8Array[]): object {
   if (!isJobBytes(job.data)) return job
   data.push(job.data.bytes)

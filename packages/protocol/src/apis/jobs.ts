@@ -1,8 +1,8 @@
 // AlterJobs (key 10002), ClaimJobs (10003) and DescribeJobs (10004), Klamm only: requests to the
 // leader of a job store's partition. Their bodies are JSON, with the types in jobs.ts.
 //
-// Version 1 of AlterJobs and ClaimJobs has the field `data`, for large jobs. The job of an `add`, or
-// one of a response's `jobs`, has `true` as its data if that is the next item of this field.
+// Version 1 of AlterJobs and ClaimJobs has the field `data`, for large jobs. The job of an `add`,
+// or one of a response's `jobs`, has `true` as its data if that is the next item of this field.
 
 import {
   apiSchema,

@@ -57,7 +57,7 @@ export function base64(maxBytes: number): Shape<string> {
   }
 }
 
-/** Like `base64`, but also accepts bytes that have come beside the JSON. No JSON looks like them. */
+/** Like `base64`, but also accepts bytes from beside the JSON. No JSON looks like them. */
 export function jobData(maxBytes: number): Shape<JobData> {
   const text = base64(maxBytes)
   return value => {
