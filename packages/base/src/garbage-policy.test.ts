@@ -12,13 +12,17 @@ class Thread {
     ceilingBytes: 600 * mebibyte,
   })
   readonly #heap: number
+  readonly #backgroundMs: number
+  #backgroundEndMs = Number.POSITIVE_INFINITY
   #garbage = 0
   #resident = 0
   #nowMs = 0
   #activeMs = 0
 
-  constructor(heap: number) {
+  /** `backgroundMs` is how long a background collection takes. */
+  constructor(heap: number, backgroundMs = 200) {
     this.#heap = heap
+    this.#backgroundMs = backgroundMs
   }
 
   run(seconds: number, garbagePerSecond: number, busyFraction: number): void {
@@ -29,10 +33,16 @@ class Thread {
       this.#garbage += (garbagePerSecond * ms) / 1_000
       this.#resident = Math.max(this.#resident, this.#garbage)
       this.peak = Math.max(this.peak, this.#garbage)
+      if (this.#nowMs >= this.#backgroundEndMs) {
+        this.#backgroundEndMs = Number.POSITIVE_INFINITY
+        this.#garbage = 0
+        this.#policy.collectionEnded()
+      }
       const action = this.#policy.decide(this.#sample())
       if (action !== undefined) this.actions.push(action)
       if (action === 'trim') this.#resident = this.#garbage
-      if (action !== 'collect' && action !== 'shrink') continue
+      if (action === 'start') this.#backgroundEndMs = this.#nowMs + this.#backgroundMs
+      if (action !== 'collect') continue
       this.#garbage = 0
       this.#policy.collected(this.#sample(), 20)
     }
@@ -49,21 +59,39 @@ class Thread {
   }
 }
 
-test('garbage stays near its limit under load, and memory is returned once afterwards', () => {
+test('garbage stays below its limit without a pause, and memory is returned once afterwards', () => {
   const thread = new Thread(20)
   thread.run(2, 0, 0)
   thread.run(60, 30, 0.9)
-  expect(thread.peak).toBeLessThan(50)
-  expect(thread.actions).not.toContain('trim')
-  thread.actions.length = 0
+  expect(thread.peak).toBeLessThan(40)
+  expect(new Set(thread.actions.splice(0))).toEqual(new Set(['start']))
   thread.run(600, 0, 0)
-  expect(thread.actions).toEqual(['shrink', 'trim'])
+  expect(thread.actions.slice(-2)).toEqual(['start', 'trim'])
+  expect(thread.actions.filter(action => action === 'trim')).toHaveLength(1)
 })
 
-test('an idle thread returns the memory of its start, and is never paused again', () => {
+test('a light load that comes and goes is never paused', () => {
+  const thread = new Thread(20)
+  for (let i = 0; i < 20; i++) {
+    thread.run(10, 5, 0.15)
+    thread.run(10, 1, 0.04)
+  }
+  expect(thread.actions).not.toContain('collect')
+})
+
+test('if V8 starts no background collection, a pause keeps garbage near its limit', () => {
+  const thread = new Thread(20, Number.POSITIVE_INFINITY)
+  thread.run(2, 0, 0)
+  thread.run(60, 30, 0.9)
+  expect(thread.peak).toBeLessThan(50)
+  thread.run(30, 0, 0)
+  expect(thread.actions).toContain('trim')
+})
+
+test('an idle thread returns the memory of its start, and is then left alone', () => {
   const thread = new Thread(20)
   thread.run(10, 0.01, 0.01)
-  expect(thread.actions.splice(0)).toEqual(['shrink', 'trim'])
+  expect(thread.actions.splice(0)).toEqual(['start', 'trim'])
   thread.run(600, 0.01, 0.01)
   expect(thread.actions).toEqual([])
 })

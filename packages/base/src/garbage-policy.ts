@@ -10,11 +10,11 @@ export interface GarbageLimits {
 }
 
 /**
- * - `collect`: a full garbage collection.
- * - `shrink`: a slower one that also compacts the heap and releases its free pages.
+ * - `start`: starting a full garbage collection that runs in the background.
+ * - `collect`: a full garbage collection in one pause.
  * - `trim`: making the allocator release its free memory.
  */
-export type GarbageAction = 'collect' | 'shrink' | 'trim'
+export type GarbageAction = 'start' | 'collect' | 'trim'
 
 export interface MemorySample {
   readonly nowMs: number
@@ -27,19 +27,25 @@ export interface MemorySample {
 }
 
 /**
- * A requested collection is not incremental, and pauses the thread for about 1 ms per MiB of heap.
- * A larger heap is therefore left to V8, unless memory is above the ceiling.
+ * A collection costs about 1 ms per MiB of heap. A larger heap is therefore left to V8, unless
+ * memory is above the ceiling.
  */
 const maxCollectedHeapBytes = 128 * mebibyte
 
-/** Requested collections take at most this fraction of the time. */
+/** A background collection starts at this part of the limit, so that it can end below the limit. */
+const startFraction = 0.5
+
+/** A background collection that has not ended after this long was never started. */
+const maxBackgroundMs = 3_000
+
+/** Collections in one pause take at most this fraction of the time. */
 const maxCollectingFraction = 0.2
 
 /** A load has ended once the event loop is busy for less than `fraction` of `ms`. */
 const quiet = { ms: 5_000, fraction: 0.1 } as const
 
-/** Less growth of resident memory than this is not worth a pause. */
-const minReleaseBytes = 16 * mebibyte
+/** Less growth of resident memory than this is not worth a collection. */
+const minReleaseBytes = 32 * mebibyte
 
 const checkMs = { busy: 100, quiet: 1_000 } as const
 
@@ -51,6 +57,9 @@ export class GarbagePolicy {
   #floorBytes = Number.POSITIVE_INFINITY
   #heapFloorBytes = Number.POSITIVE_INFINITY
   #mayCollectMs = 0
+  /** When the background collection in progress is given up. */
+  #backgroundEndMs = 0
+  #hasCollectionEnded = false
   #windowStart: MemorySample | undefined
   /** Whether the memory that the start left behind has yet to be returned. */
   #isStarting = true
@@ -58,8 +67,8 @@ export class GarbagePolicy {
   #hadLoad = false
   /** The least resident memory since memory was last returned. */
   #residentFloorBytes = Number.POSITIVE_INFINITY
-  /** The remaining steps of returning memory, one per check. */
-  #steps: GarbageAction[] = []
+  /** Whether to trim the allocator when the background collection has ended. */
+  #mustTrim = false
 
   constructor(limits: GarbageLimits) {
     this.#limits = limits
@@ -70,29 +79,46 @@ export class GarbagePolicy {
     return this.#isBusy ? checkMs.busy : checkMs.quiet
   }
 
-  /** After `collect` and `shrink`, the caller must call `collected`. */
+  /** After `collect` the caller must call `collected`, and after `start`, `collectionEnded`. */
   decide(sample: MemorySample): GarbageAction | undefined {
+    const { garbageBytes, ceilingBytes } = this.#limits
     const usedBytes = sample.heapBytes + sample.bufferBytes
     this.#isBusy = isBusyBetween(this.#last ?? sample, sample)
     this.#last = sample
+    if (this.#hasCollectionEnded) this.#setFloor(sample)
     this.#floorBytes = Math.min(this.#floorBytes, usedBytes)
     this.#heapFloorBytes = Math.min(this.#heapFloorBytes, sample.heapBytes)
     const isHeapSmall = this.#heapFloorBytes <= maxCollectedHeapBytes
-    const hasTooMuchGarbage =
-      usedBytes - this.#floorBytes > this.#limits.garbageBytes &&
-      (isHeapSmall || usedBytes > this.#limits.ceilingBytes)
-    if (hasTooMuchGarbage && sample.nowMs >= this.#mayCollectMs) return 'collect'
-    if (this.#steps.length === 0 && this.#hasLoadEnded(sample)) {
-      // Buffers are freed in the background after a collection, so trimming comes one check later.
-      this.#steps = isHeapSmall ? ['shrink', 'trim'] : ['trim']
+    const grownBytes = isHeapSmall || usedBytes > ceilingBytes ? usedBytes - this.#floorBytes : 0
+    if (grownBytes > garbageBytes && sample.nowMs >= this.#mayCollectMs) return 'collect'
+    if (sample.nowMs < this.#backgroundEndMs) return undefined
+    if (this.#mustTrim) {
+      this.#mustTrim = false
+      return 'trim'
     }
-    return this.#steps.shift()
+    this.#mustTrim = this.#hasLoadEnded(sample)
+    if (!isHeapSmall || !(this.#mustTrim || grownBytes > startFraction * garbageBytes)) {
+      return undefined
+    }
+    this.#backgroundEndMs = sample.nowMs + maxBackgroundMs
+    return 'start'
   }
 
   collected(sample: MemorySample, durationMs: number): void {
+    this.#setFloor(sample)
+    this.#mayCollectMs = sample.nowMs + durationMs / maxCollectingFraction - durationMs
+  }
+
+  /** Buffers are freed a little later, so the next sample shows what is alive. */
+  collectionEnded(): void {
+    this.#hasCollectionEnded = true
+  }
+
+  #setFloor(sample: MemorySample): void {
     this.#floorBytes = sample.heapBytes + sample.bufferBytes
     this.#heapFloorBytes = sample.heapBytes
-    this.#mayCollectMs = sample.nowMs + durationMs / maxCollectingFraction - durationMs
+    this.#backgroundEndMs = 0
+    this.#hasCollectionEnded = false
   }
 
   /** Whether the thread has become quiet and holds memory that is worth returning. */
@@ -110,7 +136,7 @@ export class GarbagePolicy {
       this.#hadLoad = true
       return false
     }
-    // A steady light load also grows memory again and again, and must not be paused each time.
+    // A steady light load also grows memory again and again, and must not be trimmed each time.
     const worthBytes = this.#hadLoad ? minReleaseBytes : minReleaseBytes + this.#limits.garbageBytes
     if (!this.#isStarting && residentBytes - this.#residentFloorBytes < worthBytes) return false
     this.#isStarting = false

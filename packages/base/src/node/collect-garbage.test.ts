@@ -20,3 +20,23 @@ test('a heap that has grown is collected, and one that has not is left alone', (
   const args = ['--input-type=module', '--eval', program]
   expect(execFileSync(process.execPath, args, { encoding: 'utf8' }).trim()).toBe('0,1,1')
 })
+
+test.each(['', 'collectByAllMemory()'])('V8 starts marking in the background: %s', tuning => {
+  const program = `
+    const { startCollection } = await import('${new URL('collect-garbage.ts', import.meta.url)}')
+    const { collectByAllMemory } = await import('${new URL('collector.ts', import.meta.url)}')
+    ${tuning}
+    // With these flags, V8 leaves a heap of less than 8 MB alone.
+    globalThis.kept = Array.from({ length: 300_000 }, (_, i) => ({ i }))
+    gc()
+    const alive = setInterval(() => registry, 100)
+    const registry = new FinalizationRegistry(() => clearInterval(alive))
+    registry.register({})
+    startCollection()
+    console.log('buffers', process.memoryUsage().arrayBuffers < 2 ** 25 ? 'freed' : 'kept')`
+  const flags = ['--expose-gc', '--trace-gc', '--no-memory-reducer', '--input-type=module']
+  const options = { encoding: 'utf8', timeout: 20_000 } as const
+  const printed = execFileSync(process.execPath, [...flags, '--eval', program], options)
+  expect(printed).toContain('buffers freed')
+  expect(printed.match(/Mark-Compact.*/g)?.at(-1)).toContain('since start of marking')
+})

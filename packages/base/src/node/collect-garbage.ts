@@ -1,16 +1,15 @@
-// Requests a full garbage collection. It pauses the thread, so it is only for Klamm's own threads.
+// Full garbage collections on demand. They are only for Klamm's own threads (decision 98).
 
+import { Buffer } from 'node:buffer'
 import { getHeapStatistics, setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
+import { MessageChannel } from 'node:worker_threads'
 import { isBun } from './is-bun.ts'
 
 let collector = globalThis.gc
 
-/**
- * With `shrinks`, V8 also compacts the heap and releases its free pages, including those of the
- * young generation. That takes a few times as long.
- */
-export function collectGarbage({ shrinks }: { readonly shrinks: boolean }): void {
+/** Pauses the thread for the whole collection, about 1 ms per MiB of heap. */
+export function collectGarbage(): void {
   if (isBun) return
   if (collector === undefined) {
     // The flag adds `gc` to contexts that are created while it is set. If another thread clears it
@@ -19,19 +18,33 @@ export function collectGarbage({ shrinks }: { readonly shrinks: boolean }): void
     collector = runInNewContext('globalThis.gc')
     setFlagsFromString('--no-expose-gc')
   }
-  if (shrinks) collector?.({ type: 'major', execution: 'sync', flavor: 'last-resort' })
-  else collector?.()
+  collector?.()
 }
 
-const quietMs = 3_000
+/** V8 starts marking when buffers have grown by 64 MiB since its last full collection. */
+const minPressureBytes = 65 * 1024 * 1024
 
-/** Shrinks the heap once, as soon as the returned function has not been called for `quietMs`. */
-export function collectOnceQuiet(): () => void {
-  let timer: NodeJS.Timeout | undefined = setTimeout(() => {
-    timer = undefined
-    collectGarbage({ shrinks: true })
-  }, quietMs).unref()
-  return () => void timer?.refresh()
+/**
+ * Makes V8 start one of its own collections, which marks in the background while the thread goes
+ * on. Node.js has no call for that, so this allocates a large buffer, which is never written and
+ * therefore never resident, and frees it at once. V8 is free to ignore it.
+ */
+export function startCollection(): void {
+  const { used_heap_size, external_memory, heap_size_limit } = getHeapStatistics()
+  // With the flags of `collectByAllMemory`, memory has to triple. Near half of the heap's limit, V8
+  // would collect in one pause.
+  const wantedBytes = minPressureBytes + 3 * (used_heap_size + external_memory)
+  const bytes = Math.max(minPressureBytes, Math.min(wantedBytes, heap_size_limit / 4))
+  // Sending a buffer to a closed port frees it. Node 20 has no `ArrayBuffer.transfer`.
+  const { port1 } = new MessageChannel()
+  port1.close()
+  try {
+    const { buffer } = Buffer.allocUnsafeSlow(Math.floor(bytes))
+    port1.postMessage(undefined, [buffer])
+  } catch (error) {
+    // The address space is limited.
+    if (!(error instanceof RangeError)) throw error
+  }
 }
 
 const growth = { bytes: 3 * 1024 * 1024, checkEvery: 64 } as const
@@ -49,7 +62,7 @@ export function collectAfterGrowth(): () => void {
     const usedBytes = getHeapStatistics().used_heap_size
     floorBytes = Math.min(floorBytes, usedBytes)
     if (usedBytes - floorBytes < growth.bytes) return
-    collectGarbage({ shrinks: false })
+    collectGarbage()
     floorBytes = getHeapStatistics().used_heap_size
   }
 }

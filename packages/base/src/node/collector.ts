@@ -2,7 +2,7 @@
 // short-lived external memory for records. By default V8 runs a full collection for every 10 MB of
 // external memory, and those collections account for half the cost of producing.
 
-import { setFlagsFromString } from 'node:v8'
+import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8'
 
 /**
  * The percentage by which memory usage may grow between two full garbage collections. By default,
@@ -64,19 +64,23 @@ export function collectByAllMemory(): void {
   block.transfer(0)
 }
 
-/** Whether `stopYoungGenerationGrowth` has changed a flag. */
+/** Whether `limitYoungGeneration` has changed a flag. */
 let isYoungFixed = false
 
-/** Whether the young generation could grow again after it has shrunk. */
-export function canYoungGenerationGrow(): boolean {
-  return !isYoungFixed
+/**
+ * Lets the young generation grow only while its two halves have less than `bytes` together. Call it
+ * repeatedly: V8 takes a limit only at its start. Does nothing unless V8 is already tuned.
+ */
+export function limitYoungGeneration(bytes: number): void {
+  if (!isTuned) return
+  const young = getHeapSpaceStatistics().find(({ space_name }) => space_name === 'new_space')
+  fixYoungGeneration((young?.space_size ?? 0) >= bytes)
 }
 
-/** Keeps the young generation at its current size. Does nothing unless V8 is already tuned. */
-export function stopYoungGenerationGrowth(): void {
-  if (!isTuned || isYoungFixed) return
-  isYoungFixed = true
-  setFlagsFromString('--semi-space-growth-factor=1')
+function fixYoungGeneration(isFixed: boolean): void {
+  if (isFixed === isYoungFixed) return
+  isYoungFixed = isFixed
+  setFlagsFromString(`--semi-space-growth-factor=${isFixed ? 1 : 2}`)
 }
 
 /**
@@ -132,12 +136,11 @@ export function withDefaultV8Flags(work: () => void): void {
   setFlagsFromString('--wasm-code-gc')
   setFlagsFromString(`--scavenger-max-new-space-capacity-mb=${youngMb.usual}`)
   const wasYoungFixed = isYoungFixed
-  isYoungFixed = false
-  setFlagsFromString('--semi-space-growth-factor=2')
+  fixYoungGeneration(false)
   try {
     work()
   } finally {
     collectByAllMemory()
-    if (wasYoungFixed) stopYoungGenerationGrowth()
+    fixYoungGeneration(wasYoungFixed)
   }
 }

@@ -1,36 +1,41 @@
 // Keeps the garbage of this thread within a limit, and returns memory to the operating system after
-// the start and after a load (decision 61). V8 does neither: it knows nothing of a budget for
-// buffers, and it does not collect in a thread that has stopped allocating.
+// the start and after a load (decisions 61 and 98). V8 does neither: it knows nothing of a budget
+// for buffers, and it does not collect in a thread that has stopped allocating.
 
 import { performance } from 'node:perf_hooks'
 import { getHeapStatistics } from 'node:v8'
 import { type GarbageLimits, GarbagePolicy } from '../garbage-policy.ts'
-import { collectGarbage } from './collect-garbage.ts'
-import { canYoungGenerationGrow, stopYoungGenerationGrowth } from './collector.ts'
+import { collectGarbage, startCollection } from './collect-garbage.ts'
+import { limitYoungGeneration } from './collector.ts'
 import { isBun } from './is-bun.ts'
 import { trimAllocator } from './trim-allocator.ts'
 
 export interface MemoryKeeperOptions extends GarbageLimits {
-  /** Whether V8's young generation must stay small. Has an effect only in Klamm's own processes. */
-  readonly isYoungGenerationFixed: boolean
+  /** The size at which V8's young generation stops growing, in Klamm's own processes. */
+  readonly youngBytes: number
 }
 
 let timer: NodeJS.Timeout | undefined
 
 /**
  * Watches this thread until it exits; a second call replaces the first. Call it only in a thread
- * that runs nothing but a broker, because a collection pauses the thread.
+ * that runs nothing but a broker, because a collection can pause the thread.
  */
 export function keepMemory(options: MemoryKeeperOptions): void {
   // Bun's collector counts buffers, and also runs in an idle thread.
   if (isBun) return
   const policy = new GarbagePolicy(options)
+  // Only a full collection finalizes an object.
+  const collections = new FinalizationRegistry<void>(() => policy.collectionEnded())
   const check = (): void => {
-    if (options.isYoungGenerationFixed) stopYoungGenerationGrowth()
+    limitYoungGeneration(options.youngBytes)
     const action = policy.decide(sample())
-    if (action === 'collect' || action === 'shrink') {
+    if (action === 'start') {
+      collections.register({}, undefined)
+      startCollection()
+    } else if (action === 'collect') {
       const startedMs = performance.now()
-      collectGarbage({ shrinks: action === 'shrink' && canYoungGenerationGrow() })
+      collectGarbage()
       policy.collected(sample(), performance.now() - startedMs)
     } else if (action === 'trim') trimAllocator()
     timer = setTimeout(check, policy.nextCheckMs).unref()

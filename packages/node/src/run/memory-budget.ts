@@ -51,22 +51,28 @@ function totalBytesOf({ bytes, mode, brokerCount }: MemoryPlacement, containerBy
 }
 
 /**
- * The limit for V8's young generation that fits the budget, in MiB; undefined if V8's own choice
- * fits. V8 chooses by the size of the container, and on a large machine takes up to 192 MiB.
+ * The most that one half of V8's young generation may have. V8 doubles it under any steady load, on
+ * a large machine up to 64 MiB, and all of it stays resident.
  */
-export function youngGenerationMiB(placement: MemoryPlacement): number | undefined {
-  const totalBytes = totalBytesOf(placement, containerBytes())
-  if (totalBytes >= 2_048 * mebibyte) return undefined
-  // V8 rounds a semi-space, which is a third of the young generation, up to a power of two.
-  return 3 * 2 ** Math.floor(Math.log2(totalBytes / mebibyte / 48))
+const maxSemiSpaceMiB = { thread: 8, process: 16 } as const
+
+/** The size of one half of V8's young generation that the budget allows: a power of two. */
+function semiSpaceMiB(placement: MemoryPlacement): number {
+  return 2 ** Math.floor(Math.log2(totalBytesOf(placement, containerBytes()) / mebibyte / 48))
+}
+
+/** The size at which the young generation of a process with such a broker stops growing. */
+export function youngGenerationBytes(placement: MemoryPlacement): number {
+  // It can double more than once between two checks, for which a small budget has no room.
+  const hasRoom = semiSpaceMiB(placement) > maxSemiSpaceMiB.process
+  return hasRoom ? 2 * maxSemiSpaceMiB.process * mebibyte : 0
 }
 
 /** The options of the worker thread that runs such a broker. */
 export function threadLimits(placement: MemoryPlacement): Pick<WorkerOptions, 'resourceLimits'> {
-  const maxYoungGenerationSizeMb = youngGenerationMiB(placement)
-  return maxYoungGenerationSizeMb === undefined
-    ? {}
-    : { resourceLimits: { maxYoungGenerationSizeMb } }
+  // V8 takes a third of this limit for each half.
+  const maxYoungGenerationSizeMb = 3 * Math.min(semiSpaceMiB(placement), maxSemiSpaceMiB.thread)
+  return { resourceLimits: { maxYoungGenerationSizeMb } }
 }
 
 export function thisMachine(): Machine {

@@ -36,7 +36,7 @@ import { iamSettingsOf, mechanismsOf } from '../config/iam-listeners.ts'
 import { cleartextMechanisms } from '../config/listeners.ts'
 import { clearFirstStartMarker, isFirstStart } from '../directory/first-start.ts'
 import { listenError } from './listen-error.ts'
-import { memoryBudget, thisMachine, youngGenerationMiB } from './memory-budget.ts'
+import { memoryBudget, thisMachine, youngGenerationBytes } from './memory-budget.ts'
 import type { NodeOptions } from './node-options.ts'
 
 /** The networks over which a broker is reached, apart from its client listeners. */
@@ -151,8 +151,7 @@ async function open(
   )
   if (dataDirectory !== undefined) await clearFirstStartMarker(dataDirectory)
   if (options.memory.mode !== 'inline') {
-    const isYoungGenerationFixed = youngGenerationMiB(options.memory) !== undefined
-    keepMemory({ ...memoryLimits(memory), isYoungGenerationFixed })
+    keepMemory({ ...memoryLimits(memory), youngBytes: youngGenerationBytes(options.memory) })
   }
   return broker
 }

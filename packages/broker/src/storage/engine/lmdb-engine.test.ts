@@ -344,6 +344,26 @@ test.each(['fsync', 'os'] as const)(
   },
 )
 
+test.each(['fsync', 'os'] as const)(
+  'with durability %s, LMDB keeps only the newest segments open, and reopens an older one',
+  async durability => {
+    const engine = open(await temporary(), { durability })
+    const key = Uint8Array.of(1)
+    const names = ['rolled-0', 'rolled-1', 'rolled-2', 'rolled-3']
+    const environments = []
+    for (const [i, name] of names.entries()) {
+      const environment = engine.open(name, { appendOnly: true })
+      await environment.commit([{ key, value: Uint8Array.of(i) }])
+      await environment.sync()
+      environments.push(environment)
+    }
+    expect(names.filter(name => databases().has(name))).toEqual(['rolled-2', 'rolled-3'])
+    expect(environments.map(each => each.get(key)?.[0])).toEqual([0, 1, 2, 3])
+    await environments[0]?.commit([{ key: Uint8Array.of(2), value: key }])
+    expect(environments[0]?.get(Uint8Array.of(2))?.[0]).toBe(1)
+  },
+)
+
 function flagsOf(name: string): number {
   const address = databases().get(name)?.env.address
   return Reflect.get(lmdb, 'nativeAddon').getEnvFlags(address)

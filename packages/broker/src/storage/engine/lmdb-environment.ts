@@ -122,7 +122,7 @@ export class LmdbEnvironment implements Environment {
   readonly #options: LmdbEnvironmentOptions
   /** The LMDB database, while the file is open for writing. */
   #opened: Database | undefined
-  /** Resolves when the disk threads have closed the file after every call of `suspend`. */
+  /** Resolves when the disk threads have closed the file after every `suspendWrites`. */
   #suspended: Promise<unknown> | undefined
   /** The number of storage commits and flushes in flight. */
   #busyCount = 0
@@ -151,6 +151,7 @@ export class LmdbEnvironment implements Environment {
     this.#options = options
     this.#opened = options.database
     options.files?.use(this)
+    if (options.database !== undefined) options.files?.openedForWrites(this)
     this.#checking = options.check?.done
       .catch((error: unknown) => {
         const failure = readError(this.name, error)
@@ -192,6 +193,12 @@ export class LmdbEnvironment implements Environment {
   }
 
   suspend(): boolean {
+    if (!this.suspendWrites()) return false
+    this.#options.file[Symbol.dispose]()
+    return true
+  }
+
+  suspendWrites(): boolean {
     if (!this.#closeIfIdle()) return false
     // There is no need to wait, because lmdb-js can safely reopen a file that a thread has open.
     this.#suspended = Promise.all([this.#suspended, this.#release()]).then(() => {})
@@ -203,7 +210,6 @@ export class LmdbEnvironment implements Environment {
     if (isBusy || !this.isOpen) return false
     if (this.#opened !== undefined) close(this.#opened)
     this.#opened = undefined
-    this.#options.file[Symbol.dispose]()
     return true
   }
 
@@ -218,7 +224,9 @@ export class LmdbEnvironment implements Environment {
 
   #tryOpen(): Database | undefined {
     this.#options.files?.use(this)
-    this.#opened ??= this.#options.open?.()
+    if (this.#opened !== undefined) return this.#opened
+    this.#opened = this.#options.open?.()
+    if (this.#opened !== undefined) this.#options.files?.openedForWrites(this)
     return this.#opened
   }
 
@@ -352,6 +360,7 @@ export class LmdbEnvironment implements Environment {
     // LMDB keeps the pages of its largest transaction in memory until the file is closed.
     await this.#release()
     if (!this.#closeIfIdle()) return
+    this.#options.file[Symbol.dispose]()
     this.#use()
     this.#options.file.read(() => {})
   }

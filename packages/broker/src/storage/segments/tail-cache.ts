@@ -8,8 +8,15 @@ import type { Appended } from './log-state.ts'
 const entryBytes = 256
 
 /**
+ * Small batches would fill `maxBytes` only after minutes, when no reader needs the oldest any more,
+ * and each is several objects for the garbage collector to mark.
+ */
+const maxBatches = 4_096
+
+/**
  * A batch stays in the cache at least until it is durable, even if the cache exceeds `maxBytes`. A
- * durable batch is evicted once it is no longer within the most recent `maxBytes` of appended data.
+ * durable batch is evicted once it is no longer within the most recent `maxBytes` of appended data,
+ * or among the most recent `maxBatches`.
  *
  * A batch that `PartitionLog.uncache` evicts early still counts toward `maxBytes`, on purpose. If
  * it did not, the other batches would stay cached for longer. They would then reach V8's old
@@ -31,7 +38,7 @@ export class TailCache {
 
   /** Evicts the oldest batches. Call when batches have become durable. */
   trim(): void {
-    while (this.#bytes > this.#maxBytes) {
+    while (this.#bytes > this.#maxBytes || this.#items.size > maxBatches) {
       const oldest = this.#items.peek()
       // Stop at the first batch that is not durable. Batches become durable in order, so no later
       // batch is durable either.
