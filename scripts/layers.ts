@@ -60,6 +60,7 @@ const pureModules = [
   '@klamm/protocol/batch-header',
   '@klamm/protocol/bullmq',
   '@klamm/protocol/jobs',
+  '@klamm/protocol/job-output',
   '@klamm/protocol/suspicion',
   '@klamm/protocol/replica-health',
 ]

@@ -223,6 +223,7 @@ export type {
   RejectedJob,
   SqlClient,
 } from './queue/outbox/types.ts'
+export type { OutputEntry, OutputOptions, OutputRequest } from './queue/output-types.ts'
 export type { Queue } from './queue/queue.ts'
 export type {
   AddedJob,

@@ -100,10 +100,10 @@ export class Kafka {
    * the queue. An omitted setting keeps its stored value. All queues of this object, with their
    * workers, share their connections.
    */
-  queue<Data = unknown, Result = unknown, ReadData = Data, ReadResult = Result>(
+  queue<Data = unknown, Result = unknown, ReadData = Data, ReadResult = Result, Output = unknown>(
     name: string,
-    options: QueueOptions<Data, Result, ReadData, ReadResult> = {},
-  ): Promise<Queue<Data, Result, ReadData, ReadResult>> {
+    options: QueueOptions<Data, Result, ReadData, ReadResult, Output> = {},
+  ): Promise<Queue<Data, Result, ReadData, ReadResult, Output>> {
     // Only the serdes tell the values that are written from those that are read.
     return this.#queues.open(name, options as QueueOptions) as Promise<never>
   }

@@ -3,6 +3,7 @@
 // fields are left out, never null.
 
 import type { BullmqCommand, BullmqQuery, BullmqWait } from './bullmq.ts'
+import type { OutputAnswer, OutputRead, OutputWrite, WrittenOutput } from './job-output.ts'
 
 /** Bytes as base64 text. */
 export type Base64 = string
@@ -296,6 +297,8 @@ export interface JobOperations {
   /** This one and the next two are false if the claim is not valid any more. */
   progress: [{ readonly claim: Claim; readonly value: Base64 }, boolean]
   log: [{ readonly claim: Claim; readonly text: string }, boolean]
+  /** Appends to the job's output. Needs `ClaimJobsResult.numbersSteps`. False as for `log`. */
+  write: [OutputWrite & { readonly claim: Claim }, boolean]
   /** Saves the result of `step.run`. A saved step never changes. */
   step: [
     {
@@ -546,6 +549,7 @@ export interface ClaimedJob extends JobPayload<JobData> {
   readonly stepEnds?: number | undefined
   /** From the `wake` that has led to this claim. */
   readonly patienceMs?: number | undefined
+  readonly output?: WrittenOutput | undefined
   readonly hasDependencies?: boolean | undefined
   /** A failure would make the job a dead letter. Brokers before 0.4.0 do not tell. */
   readonly isLastAttempt?: boolean | undefined
@@ -748,6 +752,8 @@ export interface JobQueries {
   dependencies: [PageQuery & { readonly id: string }, Page<JobDependency>]
   /** The steps of a claimed job whose `order` is above `after`. Null for a claim that has ended. */
   steps: [{ readonly claim: Claim; readonly after: number }, readonly JobStep[] | null]
+  /** There may be fewer answers than reads, but at least one. */
+  output: [{ readonly reads: readonly OutputRead[] }, readonly OutputAnswer[]]
   /** The groups that have waiting or active jobs or rules, by name; or only `group`. */
   groups: [
     PageQuery & { readonly group?: string | undefined },
@@ -767,6 +773,8 @@ export interface JobQueries {
       readonly watcher: string
       readonly add?: readonly string[] | undefined
       readonly remove?: readonly string[] | undefined
+      /** The watcher also gets an event when a job has written output. */
+      readonly wantsOutput?: boolean | undefined
       readonly waitMs: number
     },
     { readonly isNew: boolean; readonly events: readonly JobEvent[] },

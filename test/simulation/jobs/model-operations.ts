@@ -57,6 +57,7 @@ export function predict(model: Model, operation: JobOperation): unknown {
     case 'deliver':
     case 'feed':
     case 'importDead':
+    case 'write':
       return refused
     default:
       return onJob(model, operation)

@@ -24,6 +24,7 @@ export interface QueueParts<Data, Result> {
   readonly context: QueueContext
   readonly data: Payloads<Data>
   readonly results: Payloads<Result>
+  readonly output: Payloads<unknown>
   /** Creates the producer on first use. */
   producer(): Producer
 }

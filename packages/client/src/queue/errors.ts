@@ -36,6 +36,11 @@ export function needsStore(
   return new KafkaError('ERR_UNSUPPORTED_VERSION', `${problem}; ${advice}`)
 }
 
+export function needsOutputLevel(feature: string): KafkaError {
+  const advice = 'update all brokers, then run klamm cluster upgrade'
+  return new KafkaError('ERR_UNSUPPORTED_VERSION', `${feature} needs klamm.version 5; ${advice}`)
+}
+
 export function cancelledError(id: string): KafkaError {
   return new KafkaError('ERR_JOB_CANCELLED', `job ${id} was cancelled`)
 }

@@ -176,3 +176,21 @@ export const maxPageRounds = 20
  * timeout has expired.
  */
 export const minFlushMs = 2_000
+
+/** How long `job.write` collects values, because a commit for each token would be too dear. */
+export const outputLingerMs = 40
+
+/** The length of a job's unconfirmed output at which `job.write` makes the handler wait. */
+export const outputBufferLength = 256 * 1024
+
+/** The readers of output of one `Queue`. Each holds a page of it. */
+export const maxOutputReaders = 10_000
+
+/** How long a reader of output waits for a job that is on its way from an outbox or transaction. */
+export const earlyJobMs = 60_000
+
+/**
+ * When a browser reconnects to an event stream, and how often an idle one gets a comment: proxies
+ * close a connection that is silent for 30 or 60 s.
+ */
+export const eventStreamMs = { reconnect: 1_000, heartbeat: 15_000 } as const

@@ -8,6 +8,7 @@ import { invalid } from '../errors.ts'
 import { checkInteger, checkNumber, checkOneOf, formatValue } from '../option-checks.ts'
 import { defaultWaitMs, maxLabelLength, maxListed, maxTimerMs, yearMs } from './limits.ts'
 import { quotedTable } from './outbox/table.ts'
+import type { OutputOptions } from './output-types.ts'
 import { checkBackoff, checkSettings, settingNames } from './settings.ts'
 import type {
   JobOptions,
@@ -113,12 +114,13 @@ export function checkQueueOptions<D, R>(options: QueueOptions<D, R>): void {
     'create',
     'data',
     'result',
+    'output',
     'outboxTable',
     'signal',
   ])
   if (options.outboxTable !== undefined) quotedTable('outboxTable', options.outboxTable)
   checkOneOf('create', options.create, [true, false])
-  for (const name of ['data', 'result'] as const) {
+  for (const name of ['data', 'result', 'output'] as const) {
     const serde = options[name]
     if (serde === undefined) continue
     if (typeof serde?.serialize === 'function' && typeof serde.deserialize === 'function') continue
@@ -191,6 +193,11 @@ export function waitOptionsOf(options: WaitOptions = {}): WaitOptions & { timeou
   const { timeoutMs = defaultWaitMs } = options
   checkInteger('timeoutMs', timeoutMs, 1, maxTimerMs)
   return { ...options, timeoutMs }
+}
+
+export function checkOutputOptions(options: OutputOptions): void {
+  checkNames('output', options, ['after', 'follow', 'signal'])
+  checkOneOf('follow', options.follow, [true, false])
 }
 
 export function limitOf(

@@ -12,10 +12,11 @@ import type { QueueContext } from './stored-queue.ts'
 export interface JobPayloads {
   readonly data: Payloads<unknown>
   readonly results: Payloads<unknown>
+  readonly output: Payloads<unknown>
 }
 
-export function preparesJobs({ data, results }: JobPayloads): boolean {
-  return data.preparesDecoding || results.preparesEncoding
+export function preparesJobs({ data, results, output }: JobPayloads): boolean {
+  return data.preparesDecoding || results.preparesEncoding || output.preparesEncoding
 }
 
 /**
@@ -23,11 +24,13 @@ export function preparesJobs({ data, results }: JobPayloads): boolean {
  * an outage cannot lose the result of work that is done. If that serializer fails permanently, the
  * job runs, and its result is reported as missing.
  */
-export function prepareJob({ data, results }: JobPayloads, bytes: Uint8Array | null): Preparing {
-  const forResult = results.prepareEncoding()?.catch((error: unknown) => {
-    if (isOutage(error)) throw error
-  })
-  return allPrepared([data.prepareDecoding(bytes), forResult])
+export function prepareJob(payloads: JobPayloads, bytes: Uint8Array | null): Preparing {
+  const forWriting = [payloads.results, payloads.output].map(each =>
+    each.prepareEncoding()?.catch((error: unknown) => {
+      if (isOutage(error)) throw error
+    }),
+  )
+  return allPrepared([payloads.data.prepareDecoding(bytes), ...forWriting])
 }
 
 export interface Limit {

@@ -28,15 +28,18 @@ import {
   checkJobOptions,
   checkLabel,
   checkNames,
+  checkOutputOptions,
   checkScheduler,
   jobOptionNames,
   limitOf,
   waitOptionsOf,
 } from './options.ts'
 import { insertJobs } from './outbox/jobs.ts'
+import type { OutputEntry, OutputOptions, OutputRequest } from './output-types.ts'
 import { Payloads } from './records.ts'
 import { schedulerPrefix } from './schedule.ts'
 import { deleteQueue, type OpenedQueue } from './setup.ts'
+import { outputResponse } from './store/output-response.ts'
 import { type StoreHost, StoreQueue } from './store/store-queue.ts'
 import { isJobStore } from './store/upkeep.ts'
 import { type QueueContext, readSettings } from './stored-queue.ts'
@@ -95,8 +98,13 @@ function written<T>(value: unknown): T {
  * `Data` and `Result` are written, and `ReadData` and `ReadResult` are read. They differ if a
  * schema has defaults or transforms.
  */
-export class Queue<Data = unknown, Result = unknown, ReadData = Data, ReadResult = Result>
-  implements AsyncDisposable
+export class Queue<
+  Data = unknown,
+  Result = unknown,
+  ReadData = Data,
+  ReadResult = Result,
+  Output = unknown,
+> implements AsyncDisposable
 {
   readonly name: string
   /** The queue's topic and group id: its name, unless that cannot be the name of a topic. */
@@ -138,6 +146,7 @@ export class Queue<Data = unknown, Result = unknown, ReadData = Data, ReadResult
       context,
       data: new Payloads('data', topics.normal, options.data),
       results: new Payloads('result', topics.events, options.result),
+      output: new Payloads('output value', `${topics.normal}.output`, options.output),
       producer: () => {
         this.#producer ??= new Producer(core, { allowAutoTopicCreation: false })
         return this.#producer
@@ -211,7 +220,7 @@ export class Queue<Data = unknown, Result = unknown, ReadData = Data, ReadResult
    * worker threads.
    */
   worker(
-    handler: JobHandler<ReadData, Result> | URL | string,
+    handler: JobHandler<ReadData, Result, Output> | URL | string,
     options: WorkerOptions = {},
   ): Worker<ReadData, Result> {
     this.#requireOpen()
@@ -267,6 +276,31 @@ export class Queue<Data = unknown, Result = unknown, ReadData = Data, ReadResult
   async waitUntilFinished(id: string, options?: WaitOptions): Promise<ReadResult> {
     checkJobId(id)
     return await this.#wait({ id }, this.#backend, options)
+  }
+
+  /**
+   * Yields the values that the job's handler has passed to `job.write`, and then those that it
+   * writes, until the job has finished. After the last one it throws ERR_JOB_FAILED for a dead job,
+   * and ERR_JOB_CANCELLED for a cancelled one. Throws ERR_JOB_NOT_FOUND for an unknown job.
+   */
+  async *output(
+    id: string,
+    options: OutputOptions = {},
+  ): AsyncIterableIterator<OutputEntry<Output>> {
+    checkJobId(id)
+    checkOutputOptions(options)
+    yield* this[storeFor]('output').outputs.entries(id, options) as AsyncIterable<
+      OutputEntry<Output>
+    >
+  }
+
+  /**
+   * Returns `output` as server-sent events, from the request's `Last-Event-ID` on. The data of each
+   * message is an `OutputEntry` as JSON, and that of the event `end` has the job's `state`. Check
+   * first that the request's user may see the job.
+   */
+  async outputResponse(id: string, request: OutputRequest): Promise<Response> {
+    return await outputResponse(this[storeFor]('outputResponse').outputs, id, request)
   }
 
   /** Returns the status of a job. `getJob` tells more, and also whether the id is unknown. */

@@ -152,7 +152,7 @@ export class Payloads<T> {
   }
 
   /** Throws ERR_SERIALIZATION or MESSAGE_TOO_LARGE. */
-  encode(value: T, job: string): Uint8Array {
+  encode(value: T, job: string, maxBytes: number = maxPayloadBytes): Uint8Array {
     if (value === undefined && this.#isDefault) return noBytes
     let bytes: Uint8Array
     try {
@@ -161,8 +161,8 @@ export class Payloads<T> {
     } catch (cause) {
       throw this.#failed(job, 'serialized', cause)
     }
-    if (bytes.length <= maxPayloadBytes) return bytes
-    const size = `is ${bytes.length} bytes, but the limit is ${maxPayloadBytes}`
+    if (bytes.length <= maxBytes) return bytes
+    const size = `is ${bytes.length} bytes, but the limit is ${maxBytes}`
     const message = `the ${this.#what} of job ${job} ${size}; store it elsewhere and pass a reference`
     throw new KafkaError('MESSAGE_TOO_LARGE', message, { topic: this.#context.topic })
   }

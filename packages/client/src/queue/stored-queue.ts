@@ -63,7 +63,7 @@ export async function findQueue(
   return { core, name, topics, ...(await clusterKind(core, signal)) }
 }
 
-async function clusterKind(
+export async function clusterKind(
   core: ClientCore,
   signal: AbortSignal | undefined,
 ): Promise<Pick<QueueContext, 'isKlamm' | 'hasStores' | 'hasRouting'>> {

@@ -88,6 +88,7 @@ export interface QueueOptions<
   Result = unknown,
   ReadData = Data,
   ReadResult = Result,
+  Output = unknown,
 > extends SettingOptions {
   /**
    * Whether to create the queue if it does not exist. If false, the queue must exist and no setting
@@ -97,6 +98,8 @@ export interface QueueOptions<
   /** The formats of job data and of results. Default: `json()`. */
   readonly data?: QueueSerde<Data, ReadData> | undefined
   readonly result?: QueueSerde<Result, ReadResult> | undefined
+  /** The format of the values of `job.write`. Default: `json()`. */
+  readonly output?: QueueSerde<Output, Output> | undefined
   /** The table for jobs added with `db`: a name or schema.name. Default: `klamm_outbox`. */
   readonly outboxTable?: string | undefined
   /** Aborts the opening of the queue. */
@@ -205,7 +208,7 @@ interface JobFields {
 }
 
 /** A job as its handler receives it. */
-export interface Job<Data = unknown> extends JobFields {
+export interface Job<Data = unknown, Output = unknown> extends JobFields {
   readonly data: Data
   /** When the job was added or, if it was delayed, became due. */
   readonly timestamp: number
@@ -213,6 +216,11 @@ export interface Job<Data = unknown> extends JobFields {
   updateProgress(progress: unknown): Promise<void>
   /** Adds a line to the log that `getJob` returns: up to 1,000 lines of 4,096 characters. */
   log(text: string): Promise<void>
+  /**
+   * Appends a value to the output that `Queue.output` reads. Resolves when the value is buffered,
+   * and waits while the buffer is full. It is stored before the next step ends, or the job does.
+   */
+  write(value: Output): Promise<void>
   /** For a job of a flow, how the jobs that it depends on have ended, by their `ref`. */
   dependencies(): Promise<Record<string, JobDependency>>
 }
@@ -229,8 +237,8 @@ export interface JobContext {
 }
 
 /** Runs one attempt of a job: it returns the job's result, or throws to fail the attempt. */
-export type JobHandler<Data = unknown, Result = unknown> = (
-  job: Job<Data>,
+export type JobHandler<Data = unknown, Result = unknown, Output = unknown> = (
+  job: Job<Data, Output>,
   context: JobContext,
 ) => Result | PromiseLike<Result>
 

@@ -99,6 +99,7 @@ export abstract class HandlerRun implements StepHost {
       timestamp: Date.UTC(2030, 0),
       updateProgress: nothing,
       log: nothing,
+      write: nothing,
       dependencies: async () => structuredClone(dependencies),
     }
   }

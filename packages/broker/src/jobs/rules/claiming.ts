@@ -15,6 +15,7 @@ import {
 } from '../state/groups.ts'
 import { groupOf, type Job, listedJob } from '../state/job.ts'
 import { kinds } from '../state/keys.ts'
+import { writtenOutputOf } from '../state/output.ts'
 import { rawPayloadOf } from '../state/payloads.ts'
 import { allowedStarts, countStart, nextFreeMs, uncountStart } from '../state/rate-window.ts'
 import { continuingPrefix, moveJob, unlistAsSkipped, waitingPrefix } from '../state/states.ts'
@@ -208,6 +209,7 @@ function claimedJobOf(store: Store, job: Job, groups?: number): ClaimedJob {
     steps: stepsOf(store, job),
     stepEnds: job.extras?.stepEnds,
     patienceMs: job.extras?.wake?.[0] === job.start - 1 ? job.extras.wake[1] : undefined,
+    output: writtenOutputOf(store, job),
     hasDependencies: job.extras?.pending === undefined ? undefined : true,
     isLastAttempt: job.attemptsMade + 1 >= attemptsOf(store, job) || undefined,
     groups,

@@ -17,6 +17,7 @@ import {
 import { groupOf, isFinal, type Job, listedJob, readJob, saveJob } from '../state/job.ts'
 import { listed } from '../state/listing.ts'
 import { saveMeta, setPaused } from '../state/meta.ts'
+import { appendOutput } from '../state/output.ts'
 import { deleteResult, payloadOf, replacePayload } from '../state/payloads.ts'
 import { lengthChanged, listAsEarlier, listJob, moveJob, unlistJob } from '../state/states.ts'
 import { hasRoom, type Store } from '../state/store.ts'
@@ -137,6 +138,13 @@ const appliers: {
   log(store, { claim, text }) {
     const job = claimedJob(store, claim)
     return job !== undefined && addLogLine(store, job, text)
+  },
+  write(store, write) {
+    if (!store.rules.numbersSteps) {
+      return { refused: 'INVALID_REQUEST', message: 'job output needs klamm.version 5' }
+    }
+    const job = claimedJob(store, write.claim)
+    return job !== undefined && appendOutput(store, job, write)
   },
   step(store, step) {
     const job = claimedJob(store, step.claim)

@@ -12,6 +12,7 @@ import { suspicions } from '@klamm/protocol/suspicion'
 import { deleteDetail, extrasOf, type Job, readJob, writeDetail } from '../state/job.ts'
 import { detailKey, kinds } from '../state/keys.ts'
 import { countTotal } from '../state/meta.ts'
+import { suspendOutput } from '../state/output.ts'
 import { moveJob } from '../state/states.ts'
 import { hasRoom, type Store } from '../state/store.ts'
 import type { Worker } from '../state/workers.ts'
@@ -56,6 +57,7 @@ export function applyOutcome(
     const isLast = outcome.isFinal === true || job.attemptsMade >= attemptsOf(store, job)
     if (outcome.repeats !== undefined) repeatSteps(store, job, outcome.repeats, isLast)
   }
+  if (outcome.is === 'suspended') suspendOutput(job)
   // The worker has survived the job.
   setSuspicion(store, job, suspicions.none)
   if (outcome.is === 'completed') completeJob(store, job, outcome)

@@ -32,6 +32,7 @@ import { errorOf, eventOf } from './endings.ts'
 import { areRetriesReported } from './flows.ts'
 import { isKeptIn } from './kept-copies.ts'
 import { claimedJob } from './outcomes.ts'
+import { readOutputs } from './output.ts'
 import { describeScheduler, type Scheduler } from './schedulers.ts'
 
 /** What one request may read. It may exceed the length by one job. */
@@ -78,6 +79,7 @@ const answerers: {
     const job = claimedJob(store, claim)
     return job ? (stepsOf(store, job) ?? []).filter(step => (step.order ?? 0) > order) : null
   },
+  output: (store, { reads }) => readOutputs(store, reads, maxRead.length),
   groups(store, query) {
     const prefix = kinds.group + (query.group === undefined ? '' : quoted(query.group))
     const { items, cursor } = pageOf<Group>(store, prefix, query)

@@ -31,7 +31,7 @@ const derived: readonly string[] = [
   kinds.priority,
 ]
 /** The kinds that are useless without their job's row. */
-const owned: readonly string[] = [kinds.payload, kinds.result, kinds.detail]
+const owned: readonly string[] = [kinds.payload, kinds.result, kinds.detail, kinds.output]
 
 const noContinuing = { continuing: undefined, hasContinuingTurn: undefined }
 

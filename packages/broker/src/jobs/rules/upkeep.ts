@@ -7,6 +7,7 @@ import { expireFact } from '../state/id-facts.ts'
 import { expireReservation } from '../state/ids.ts'
 import { never, readJob } from '../state/job.ts'
 import { kinds } from '../state/keys.ts'
+import { deleteOutputRows } from '../state/output.ts'
 import { moveJob } from '../state/states.ts'
 import { hasRoom, type Store } from '../state/store.ts'
 import { dueAt, takeTimer } from '../state/timers.ts'
@@ -102,6 +103,7 @@ function runTimer(store: Store, timer: string, value: string): void {
   else if (key[0] === kinds.early) expireEarlyEnding(store, key)
   else if (key[0] === kinds.fact) expireFact(store, key)
   else if (key[0] === kinds.group) wakeGroup(store, key)
+  else if (key[0] === kinds.output) deleteOutputRows(store, key)
   else if (key[0] === kinds.job) {
     const job = readJob(store, numberAt(key))
     if (job?.state === 'suspended') runJobTimer(store, job)

@@ -35,6 +35,7 @@ export class WatchRequests implements LeaderPart {
       throw new KafkaError('POLICY_VIOLATION', `a partition lets clients wait for at most ${what}`)
     }
     const watcher = watchers.open(query.watcher)
+    watcher.wantsOutput = query.wantsOutput
     this.#answer(watcher)
     for (const id of remove) watchers.remove(watcher, id)
     for (const id of add) watchers.add(watcher, id)

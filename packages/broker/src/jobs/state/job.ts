@@ -15,6 +15,19 @@ export interface Parent extends JobAddress {
   readonly step: string
 }
 
+/** The size of a job's output, and who has written to it last. */
+export interface Output {
+  readonly count: number
+  readonly length: number
+  /** The length of its `keptOutput` details. */
+  keptLength: number
+  /** The highest attempt that readers were told. */
+  attempt: number
+  /** The last claim that has written, and whether that has ended by suspending the job. */
+  readonly start: number
+  isSuspended?: boolean
+}
+
 /**
  * What few jobs have. A job without it has no detail rows. It is stored as JSON, so the names of
  * the fields are a stored format. The queue's kind may add fields of its own.
@@ -44,6 +57,7 @@ export interface Extras {
   watch?: readonly [worker: string, suspendedAt: number, deadline: number] | undefined
   /** The number of its next log line. */
   logLines?: number | undefined
+  output?: Output | undefined
   /** The retry delay, while the job waits it out. It limits `at` after the clock has gone back. */
   backoffMs?: number | undefined
   /** Set while a delayed or suspended job of an ordered queue holds up its key. */

@@ -14,15 +14,15 @@ const words = (text: string) => text.split(/\s+/)
 test('each kind of row has the key that it was released with', () => {
   expect(listed(kinds).sort()).toEqual(
     words(`B=bullmq Bd=bullmqDeduplication Bm=bullmqMetrics Bn=bullmqNext Bs=bullmqScheduler
-      E=event I=earlier K=skipped M=meta P=priority T=continuingTurn W=continuing
+      E=event I=earlier K=skipped M=meta O=output P=priority T=continuingTurn W=continuing
       a=active b=blocked c=completed d=delayed e=timer
       f=dependent g=group h=scheduler i!=token i=id j=job k=cancelled l=fact m=outbox n=detail
       o=arrival p=payload q=shared r=result s=session t=turn u=suspended v=inbox
       vd=importedPosition vf=forwardedPosition w=waiting x=dead y=early z=transaction`),
   )
   expect(listed(details)).toEqual(
-    words(`a=attempt c=child d=dependency e=error f=failure g=signal l=log p=progress s=step
-      t=dependents`),
+    words(`a=attempt c=child d=dependency e=error f=failure g=signal l=log o=keptOutput
+      p=progress s=step t=dependents`),
   )
   expect(listed(facts)).toEqual(
     words(

@@ -25,6 +25,13 @@ export const kinds = {
   /** Job number. The result of a completed job. */
   result: 'r',
 
+  // Owner: state/output.ts
+  /**
+   * Job number, and then: `v` and the count of values so far, for the attempt, step and values of
+   * one write; or `s` and a step's name, for its last attempt.
+   */
+  output: 'O',
+
   // Owner: state/states.ts
   /** Group, priority, sequence. The job number. */
   waiting: 'w',
@@ -150,6 +157,8 @@ export const details = {
   signal: 'g',
   /** Line number. The time and the text. */
   log: 'l',
+  /** Their length so far. The hashes of output that a replay must not write again. */
+  keptOutput: 'o',
   /** Nothing. The last progress. */
   progress: 'p',
   /** Name. `JobStep`. */

@@ -14,6 +14,7 @@ export interface Watcher {
   eventsLength: number
   /** The ids whose current state is to be sent. */
   readonly stale: Set<string>
+  wantsOutput?: boolean | undefined
   /** On the monotonic clock. */
   expiresMs: number
 }
@@ -70,17 +71,29 @@ export class Watchers {
     assert(this.#count >= this.#byId.size, 'each watched id must have a watcher')
   }
 
+  emitOutput(id: string): void {
+    for (const watcher of this.#byId.get(id) ?? []) {
+      if (watcher.wantsOutput) this.#tell(watcher, { id, state: 'active' }, eventOverhead)
+    }
+  }
+
   emit(event: JobEvent, isLast: boolean): void {
     const { id, progress, result, error } = event
     const length = eventOverhead + (progress?.length ?? 0) + (result ?? error ?? '').length
     for (const watcher of [...(this.#byId.get(id) ?? [])]) {
-      this.notified.add(watcher)
-      if (watcher.eventsLength >= maxEventsLength) watcher.stale.add(id)
-      else {
-        watcher.events.push(event)
-        watcher.eventsLength += length
-        if (isLast) this.remove(watcher, id)
-      }
+      if (this.#tell(watcher, event, length) && isLast) this.remove(watcher, id)
     }
+  }
+
+  /** False if the watcher has no room for the event. */
+  #tell(watcher: Watcher, event: JobEvent, length: number): boolean {
+    this.notified.add(watcher)
+    if (watcher.eventsLength >= maxEventsLength) {
+      watcher.stale.add(event.id)
+      return false
+    }
+    watcher.events.push(event)
+    watcher.eventsLength += length
+    return true
   }
 }

@@ -53,7 +53,10 @@ export const jobNamesLevel = 5
 /** The minimum `klammVersion` level for repairs of a backup, and for incomplete restore points. */
 export const backupRepairLevel = 5
 
-/** The minimum `klammVersion` level at which workers have the ends of a job's steps numbered. */
+/**
+ * The minimum `klammVersion` level at which workers have the ends of a job's steps numbered, and
+ * write its output.
+ */
 export const numberedStepsLevel = 5
 
 /** The minimum `klammVersion` level at which a job's row refers to its data in the log. */

@@ -36,6 +36,7 @@ export function mayAlter(
       return mayAddJobs(access, topic) && operation.nodes.every(n => mayAddJobs(access, n.topic))
     case 'progress':
     case 'log':
+    case 'write':
     case 'step':
     case 'endStep':
     case 'wake':
@@ -112,6 +113,7 @@ export function mayQuery(access: Access, topic: string, query: JobQuery): boolea
   if (['reserved', 'delivered', 'keptIn'].includes(query.op)) return mayAddJobs(access, topic)
   const isForResults =
     query.op === 'watch' ||
+    query.op === 'output' ||
     (query.op === 'find' && (query.parts ?? []).every(part => resultParts.includes(part)))
   return isForResults && access.may('read', 'topic', `${topic}.job-events`)
 }

@@ -158,6 +158,7 @@ export class JobProcessor<Data, Result> {
         await this.#writer.write({ type: 'progress', id, addedAt, value })
       },
       log: () => Promise.reject(needsStore(this.#queue.context, 'job.log')),
+      write: () => Promise.reject(needsStore(this.#queue.context, 'job.write')),
       dependencies: async () => ({}),
     }
   }

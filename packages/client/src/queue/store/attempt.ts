@@ -4,17 +4,19 @@
 import { type JobOperation, type JobOutcome, jobLimits } from '@klamm/protocol/jobs'
 import { invalid, KafkaError } from '../../errors.ts'
 import { formatValue } from '../../option-checks.ts'
-import { isUnrecoverable, lockLostError } from '../errors.ts'
+import { hasCode, isUnrecoverable, lockLostError } from '../errors.ts'
 import { asError, errorFields, errorText, stackText } from '../thrown.ts'
 import type { Job } from '../types.ts'
 import { encodeResult, reportedResult } from '../worker/job-result.ts'
 import type { RunEnd } from '../worker/job-run.ts'
 import type { WorkerParts } from '../worker/job-source.ts'
+import type { WritePlace } from '../worker/step-host.ts'
 import type { Answer, HeldJob, Holder } from './claim-session.ts'
 import { dependenciesOf } from './flows.ts'
 import { base64Of, bytesOf } from './job-format.ts'
 import { JobSteps } from './job-steps.ts'
 import { isRefusal, refusalError } from './operations.ts'
+import { OutputWriter } from './output-writer.ts'
 import type { Store } from './store.ts'
 import type { StoreHost } from './store-queue.ts'
 
@@ -34,6 +36,8 @@ export class Attempt<Data, Result> implements Holder {
   onRevoked: (reason: 'cancelled' | 'lost') => void = ignore
   readonly #context: AttemptContext<Data, Result>
   #steps: JobSteps | undefined
+  #output: OutputWriter | undefined
+  #hasWriteFailed = false
   /** Progress and log lines on their way. The outcome waits for them, because it ends the claim. */
   #writes: Promise<unknown> | undefined
   #end: RunEnd<Result> | undefined
@@ -55,11 +59,14 @@ export class Attempt<Data, Result> implements Holder {
   get steps(): JobSteps {
     const { store, host, wakeJob } = this.#context
     this.#steps ??= new JobSteps(store, host, this.held, wakeJob)
+    this.#steps.output = this.#output
     return this.#steps
   }
 
   end(end: RunEnd<Result>): void {
     this.#end = end
+    const written = this.#output?.end(end.type === 'suspended')
+    if (written !== undefined) this.#writes = Promise.all([this.#writes, written])
     const flushed = end.type === 'returned' ? this.#steps?.flush() : undefined
     const invoked = flushed?.catch((error: unknown) => {
       this.#end = { type: 'threw', error: asError(error) }
@@ -121,6 +128,7 @@ export class Attempt<Data, Result> implements Holder {
         await this.#write({ op: 'progress', claim, value }).catch(this.#context.worker.onError)
       },
       log: text => this.#log(text),
+      write: (value, place?: WritePlace) => this.#writeOutput(value, place),
       dependencies: async () =>
         claimed.hasDependencies
           ? await dependenciesOf(store, host, session.partition, id, this.steps.ended)
@@ -144,6 +152,26 @@ export class Attempt<Data, Result> implements Holder {
     return written
   }
 
+  /** Also emits the first failure, because a handler need not await its writes. */
+  #writeOutput(value: unknown, place: WritePlace | undefined): Promise<void> {
+    const { store, worker } = this.#context
+    const write = async (): Promise<void> => {
+      if (this.#end !== undefined) {
+        throw invalid(`job.write was called after the attempt of job ${this.held.job.id} had ended`)
+      }
+      this.#output ??= new OutputWriter(store, this.held, error => this.#steps?.run?.fail(error))
+      if (this.#steps !== undefined) this.#steps.output = this.#output
+      return this.#output.write(value, place)
+    }
+    const written = write()
+    written.catch((error: unknown) => {
+      if (this.#hasWriteFailed || hasCode(error, 'ERR_JOB_CANCELLED', 'ERR_LOCK_LOST')) return
+      this.#hasWriteFailed = true
+      worker.onError(error)
+    })
+    return written
+  }
+
   async #write(operation: JobOperation<'progress' | 'log'>): Promise<void> {
     if (this.#end !== undefined || this.held.revoked !== undefined) return
     const written = this.#context.store.operations.run(this.held.session.partition, operation)
@@ -155,7 +183,11 @@ export class Attempt<Data, Result> implements Holder {
     await written
   }
 
-  #report(end: RunEnd<Result>): void {
+  #report(given: RunEnd<Result>): void {
+    // Its readers would take an output with a gap for the whole.
+    const lost = 'error' in given ? undefined : this.#output?.failure
+    const end = lost === undefined ? given : { type: 'threw' as const, error: lost }
+    this.#end = end
     const { store, worker } = this.#context
     const { id, claim } = this.held.job
     this.#steps?.close()

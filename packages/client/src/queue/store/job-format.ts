@@ -71,6 +71,7 @@ const withoutRules: RuleFields = { key: undefined, priority: 'normal' }
 export class JobFormat<Data, Result> {
   readonly data: Payloads<Data>
   readonly results: Payloads<Result>
+  readonly output: Payloads<unknown>
   readonly progress: Payloads<unknown>
   /** The values of steps and signals. */
   readonly values: Payloads<unknown>
@@ -78,12 +79,13 @@ export class JobFormat<Data, Result> {
   readonly #isOrdered: boolean | undefined
 
   constructor(
-    { data, results }: { readonly data: Payloads<Data>; readonly results: Payloads<Result> },
+    { data, results, output }: Pick<JobFormat<Data, Result>, 'data' | 'results' | 'output'>,
     topic: string,
     isOrdered: boolean | undefined,
   ) {
     this.data = data
     this.results = results
+    this.output = output
     this.progress = new Payloads('progress', topic, undefined)
     this.values = new Payloads('step value', topic, undefined)
     this.#isOrdered = isOrdered

@@ -34,6 +34,7 @@ import type {
 import type { HeldJob } from './claim-session.ts'
 import { base64Of, bytesOf } from './job-format.ts'
 import { maxOperationsLength } from './operations.ts'
+import type { OutputWriter } from './output-writer.ts'
 import { checkStep, timedWaitOf } from './step-requests.ts'
 import type { Store } from './store.ts'
 import type { StoreHost } from './store-queue.ts'
@@ -71,6 +72,8 @@ export class JobSteps implements AttemptSteps {
   /** For the outcome of the attempt. */
   waits: readonly StepWait[] = []
   verdict: Verdict | undefined
+  /** Undefined until the handler has written. */
+  output: OutputWriter | undefined
   readonly wakeJob: AttemptSteps['wakeJob']
   readonly #store: Store
   readonly #host: StoreHost
@@ -91,7 +94,7 @@ export class JobSteps implements AttemptSteps {
   readonly #early = new Map<number, JobStep>()
   /** The highest `order` that the store is known to have. */
   #storedEnd = 0
-  #onEnd: (step: JobStep) => void = () => {}
+  #onEnd: (step: JobStep) => void = ignore
   readonly #preparing = new Set<Promise<unknown>>()
   /** The errors of invocations that could not be prepared, until they are stored as failures. */
   readonly #refusals = new Map<string, unknown>()
@@ -125,6 +128,7 @@ export class JobSteps implements AttemptSteps {
   }
 
   open(onEnd: (step: JobStep) => void): StepHistory {
+    if (this.#onEnd !== ignore) this.output?.restart()
     this.#onEnd = onEnd
     const steps = [...this.#failures, ...this.#steps.values()].map(withoutValue)
     return { steps, patienceMs: this.#held.job.patienceMs ?? 0, timeoutMs: this.run?.timeoutMs }
@@ -164,6 +168,7 @@ export class JobSteps implements AttemptSteps {
 
   async fail(name: string, { isRetried, ...given }: FailedTry): Promise<number | undefined> {
     this.#refusals.delete(name)
+    this.output?.stepEnded(name)
     const step = this.#stepOf(name)
     const begun = this.#begun.get(name) as Begun
     const options = begun.request.kind === 'run' ? begun.request.options : undefined
@@ -290,6 +295,9 @@ export class JobSteps implements AttemptSteps {
     operation: JobOperation<N> & { readonly op: N },
   ): Promise<Exclude<JobOperations[N][1], false>> {
     const { job, session } = this.#held
+    // A step that is stored without its output would never write that again.
+    if (this.output?.failure !== undefined) this.#failed(this.output.failure)
+    this.output?.keep()
     const result = await this.#store.operations
       .runPastLimit<N>(session.partition, operation)
       .catch(error => (isRefused(error) ? Promise.reject(error) : this.#failed(error)))

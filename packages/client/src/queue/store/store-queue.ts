@@ -26,6 +26,7 @@ import { JobReader } from './job-reader.ts'
 import { JobWaiter } from './job-waiter.ts'
 import { Leaders } from './leaders.ts'
 import { Operations } from './operations.ts'
+import { OutputReaders } from './output-readers.ts'
 import type { Polls } from './polls.ts'
 import { removeScheduler, schedulersOf, setScheduler } from './schedulers.ts'
 import type { Store } from './store.ts'
@@ -57,6 +58,8 @@ export class StoreQueue<Data, Result> implements QueueBackend<Data, Result> {
   readonly #store: Store<Data, Result>
   readonly #host: StoreHost
   readonly #waiter: JobWaiter<Result>
+  #outputs: OutputReaders | undefined
+  #isClosed = false
 
   constructor(parts: QueueParts<Data, Result>, opened: OpenedQueue, host: StoreHost) {
     const { context, producer } = parts
@@ -80,6 +83,12 @@ export class StoreQueue<Data, Result> implements QueueBackend<Data, Result> {
     this.#store = store
     this.#host = host
     this.#waiter = new JobWaiter(store, this.reader, this.adder.ids)
+  }
+
+  get outputs(): OutputReaders {
+    this.#outputs ??= new OutputReaders(this.#store, this.reader, this.adder.ids)
+    if (this.#isClosed) this.#outputs.close()
+    return this.#outputs
   }
 
   add(jobs: readonly BulkJob<Data>[], options: AddOptions): Promise<JobReceipt[]> {
@@ -130,7 +139,9 @@ export class StoreQueue<Data, Result> implements QueueBackend<Data, Result> {
   }
 
   async close(timeoutMs: number): Promise<void> {
+    this.#isClosed = true
     this.#waiter.close()
+    this.#outputs?.close()
     await this.operations.close(timeoutMs, this.adder.sent())
     this.#store.leaders[Symbol.dispose]()
   }

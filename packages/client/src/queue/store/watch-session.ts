@@ -21,6 +21,7 @@ const unsent = Number.POSITIVE_INFINITY
 export class WatchSession implements Disposable {
   readonly #leaders: Leaders
   readonly #partition: number
+  readonly #wantsOutput: true | undefined
   readonly #slot: PollSlot
   readonly #backoff: Backoff
   /**
@@ -38,7 +39,8 @@ export class WatchSession implements Disposable {
   #failingSinceMs: number | undefined
   #isClosed = false
 
-  constructor(leaders: Leaders, partition: number) {
+  constructor(leaders: Leaders, partition: number, wantsOutput?: true) {
+    this.#wantsOutput = wantsOutput
     const { env, options } = leaders.core
     this.#leaders = leaders
     this.#partition = partition
@@ -90,7 +92,7 @@ export class WatchSession implements Disposable {
     const pending = { isWaiting: !hasChanges }
     this.#pending = pending
     const body = (waitMs: number): string =>
-      JSON.stringify({ op: 'watch', watcher, add, remove, waitMs })
+      JSON.stringify({ op: 'watch', watcher, add, remove, wantsOutput: this.#wantsOutput, waitMs })
     const options = { lane: this.#slot.lane, waitMs: hasChanges ? 0 : longPollMs }
     this.#leaders.send<JobQueries['watch'][1]>(DescribeJobs, this.#partition, body, options).then(
       result => {

@@ -11,7 +11,7 @@ import { MissingSteps } from './missing-steps.ts'
 import { onObserved } from './observed.ts'
 import { type ErrorClasses, partsOf, restoreThrown, storeThrown } from './step-errors.ts'
 import { callStep, type Running, runningStep, stepError } from './step-function.ts'
-import type { StepHistory, StepHost, StepRequest } from './step-host.ts'
+import type { PlacedWrite, StepHistory, StepHost, StepRequest } from './step-host.ts'
 import { hasEnded, StepReplay } from './step-replay.ts'
 
 /** How long a handler stays in memory if a wait that is open may have lost a race. */
@@ -30,7 +30,7 @@ const timeoutMarginMs = 20
 const methodOf = { run: 'run', sleep: 'sleep', event: 'waitForEvent', invoke: 'invoke' } as const
 const classesOfThread: ErrorClasses = new Map()
 
-export type JobMethods = Pick<Job, 'updateProgress' | 'log' | 'dependencies'>
+export type JobMethods = Pick<Job, 'updateProgress' | 'log' | 'dependencies' | 'write'>
 
 type Answer = PromiseWithResolvers<unknown>
 
@@ -116,7 +116,7 @@ export class HandlerSteps {
   }
 
   /** These methods of the job, each of which keeps it from being suspended until it has settled. */
-  tracking({ updateProgress, log, dependencies }: JobMethods): JobMethods {
+  tracking({ updateProgress, log, dependencies, write }: JobMethods): JobMethods {
     const track = (work: Promise<void>): Promise<void> => {
       if (this.#isReacting) this.#missing.heard(0, 0)
       return this.#track(work)
@@ -125,6 +125,11 @@ export class HandlerSteps {
       updateProgress: progress => track(updateProgress(progress)),
       log: text => track(log(text)),
       dependencies: () => (this.#isHeard() ? this.#track(dependencies()) : new Promise(() => {})),
+      write: value => {
+        if (!this.#isHeard()) return new Promise(() => {})
+        const place = { step: runningStep(this)?.name, isReplaying: this.#replay.isBehind }
+        return this.#track((write as PlacedWrite)(value, place))
+      },
     }
   }
 

@@ -12,12 +12,12 @@ import { type ErrorFields, errorFields, errorWith } from '../thrown.ts'
 import type { Job, JobHandler } from '../types.ts'
 import { HandlerSteps, type JobMethods } from './handler-steps.ts'
 import { stepError } from './step-function.ts'
-import type { StepHistory, StepHost, WakeToken } from './step-host.ts'
+import type { PlacedWrite, StepHistory, StepHost, WakeToken } from './step-host.ts'
 
 export interface ThreadTask {
   /** The file URL of the handler's module. */
   readonly module: string
-  readonly job: Omit<Job, 'updateProgress' | 'log' | 'dependencies'>
+  readonly job: Omit<Job, keyof JobMethods>
   readonly history: StepHistory
   readonly token: WakeToken
   readonly port: MessagePort
@@ -181,6 +181,8 @@ function call(handler: JobHandler, task: ThreadTask): Promise<HandlerEnd> {
   const methods = steps.tracking({
     updateProgress: progress => ask('updateProgress', progress),
     log: text => ask('log', text),
+    write: async (...[value, place]: Parameters<PlacedWrite>) =>
+      ask('write', copyable(value), place),
     dependencies: () => ask('dependencies'),
   })
   const run = async () =>

@@ -45,6 +45,17 @@ export interface Verdict {
   readonly isFinal: boolean
 }
 
+/** Where a handler is when it calls `job.write`. */
+export interface WritePlace {
+  /** The step whose function is running. */
+  readonly step: string | undefined
+  /** Whether an earlier run of the handler has got further. */
+  readonly isReplaying: boolean
+}
+
+/** `job.write`, as the `step` object of the handler calls it. */
+export type PlacedWrite = (value: unknown, place?: WritePlace) => Promise<void>
+
 export interface StepHost {
   /**
    * Call first in each run of the handler. `onEnd` then gets each new end once it is stored, in the

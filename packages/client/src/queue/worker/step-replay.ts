@@ -26,6 +26,7 @@ export class StepReplay<Call> {
   /** The ends that the handler is waiting for. The next one is last. */
   readonly #ready: (readonly [JobStep, Call])[] = []
   #isSorted = true
+  readonly #lastStored: number
 
   constructor(steps: readonly JobStep[]) {
     // The failures under a name come before its current step.
@@ -33,6 +34,7 @@ export class StepReplay<Call> {
     for (const step of [...steps].sort((a, b) => placeOf(b) - placeOf(a))) this.putBack(step)
     this.#expected = steps.filter(({ after, mayMove }) => after !== undefined && !mayMove)
     this.#expected.sort((a, b) => (b.after ?? 0) - (a.after ?? 0))
+    this.#lastStored = Math.max(0, ...steps.map(({ order = 0 }) => order))
     this.passed = Math.max(0, ...steps.map(({ after = 0 }) => after))
   }
 
@@ -41,6 +43,11 @@ export class StepReplay<Call> {
     const expected = this.#expected
     while (this.#begun.delete(expected.at(-1) as JobStep)) expected.pop()
     return expected.at(-1)
+  }
+
+  /** Whether the handler has yet to begin or get something that was stored before this run. */
+  get isBehind(): boolean {
+    return this.position < this.#lastStored || this.missing !== undefined
   }
 
   get hasReady(): boolean {

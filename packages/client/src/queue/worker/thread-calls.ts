@@ -11,11 +11,12 @@ export class ThreadCalls {
   readonly #spans = new Map<string, PromiseWithResolvers<void>>()
 
   constructor(run: JobRun<unknown, unknown>, post: (message: ToThread) => void) {
-    const { updateProgress, log, dependencies } = run.job
+    const { updateProgress, log, write, dependencies } = run.job
     this.#post = post
     this.#methods = {
       updateProgress,
       log,
+      write,
       dependencies,
       begin: request => run.steps.begin(request),
       prepare: name => run.steps.prepare(name),

@@ -195,7 +195,14 @@ export class ThreadPool implements AsyncDisposable {
   ): ThreadTask {
     const history = steps.open(step => post({ type: 'step', step }))
     this.#wakeJob = steps.wakeJob
-    const { updateProgress: _, log: _log, dependencies: _dependencies, data, ...fields } = job
+    const {
+      updateProgress: _,
+      log: _log,
+      write: _write,
+      dependencies: _dependencies,
+      data,
+      ...fields
+    } = job
     // Copy the bytes: sending a view to a thread would copy the whole fetch response that the view
     // points into.
     const own = data instanceof Uint8Array ? Uint8Array.from(data) : data

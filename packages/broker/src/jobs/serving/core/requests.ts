@@ -2,6 +2,7 @@
 // know are arguments.
 
 import type { BullmqCommand, BullmqQuery, BullmqWait } from '@klamm/protocol/bullmq'
+import { type OutputRead, outputLimits } from '@klamm/protocol/job-output'
 import {
   type AlterJobsBody,
   type Claim,
@@ -161,6 +162,14 @@ export const operationShapeWith = (command: Shape<BullmqCommand>): Shape<JobOper
     signal: { id, name, value: payload, at: optional(time) },
     progress: { claim, value: payload },
     log: { claim, text: text(limits.logLineLength) },
+    write: {
+      claim,
+      values: list(base64(outputLimits.valueBytes), limits.items),
+      step: optional(name),
+      isFirst: optional(boolean),
+      restarts: optional(boolean),
+      keeps: optional(text(outputLimits.values * outputLimits.hashLength)),
+    },
     step: { claim, name, value: payload, startedAt: time },
     endStep: {
       ...stepStart,
@@ -222,6 +231,7 @@ export const claimShape = object<ClaimJobsBody>({
   leaves: optional(boolean),
 })
 
+const outputRead = object<OutputRead>({ id, number: optional(counter), after: count })
 const page = { limit: integer(1, limits.items), cursor }
 const parts = optional(list(oneOf(jobParts), jobParts.length))
 
@@ -248,9 +258,16 @@ export const queryShapeWith = (
     },
     dependencies: { ...page, id },
     steps: { claim, after: count },
+    output: { reads: list(outputRead, limits.items, 1) },
     groups: { ...page, group: optional(label) },
     schedulers: page,
     bullmq: { queries: list(bullmqQuery, limits.items, 1) },
     bullmqWait: { wait: bullmqWait },
-    watch: { watcher: name, add: optional(ids), remove: optional(ids), waitMs },
+    watch: {
+      watcher: name,
+      add: optional(ids),
+      remove: optional(ids),
+      wantsOutput: optional(boolean),
+      waitMs,
+    },
   })
