@@ -226,6 +226,14 @@ export type {
 export type { OutputEntry, OutputOptions, OutputRequest } from './queue/output-types.ts'
 export type { Queue } from './queue/queue.ts'
 export type {
+  Enqueue,
+  EnqueueOptions,
+  KeyState,
+  StateFilter,
+  StateInfo,
+  StatePage,
+} from './queue/state-types.ts'
+export type {
   AddedJob,
   AddOptions,
   BatchHandler,

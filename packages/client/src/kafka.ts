@@ -100,10 +100,18 @@ export class Kafka {
    * the queue. An omitted setting keeps its stored value. All queues of this object, with their
    * workers, share their connections.
    */
-  queue<Data = unknown, Result = unknown, ReadData = Data, ReadResult = Result, Output = unknown>(
+  queue<
+    Data = unknown,
+    Result = unknown,
+    ReadData = Data,
+    ReadResult = Result,
+    Output = unknown,
+    State = unknown,
+    ReadState = State,
+  >(
     name: string,
-    options: QueueOptions<Data, Result, ReadData, ReadResult, Output> = {},
-  ): Promise<Queue<Data, Result, ReadData, ReadResult, Output>> {
+    options: QueueOptions<Data, Result, ReadData, ReadResult, Output, State, ReadState> = {},
+  ): Promise<Queue<Data, Result, ReadData, ReadResult, Output, State, ReadState>> {
     // Only the serdes tell the values that are written from those that are read.
     return this.#queues.open(name, options as QueueOptions) as Promise<never>
   }

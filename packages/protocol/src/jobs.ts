@@ -58,6 +58,11 @@ export const jobLimits = {
   stepErrors: 10,
   stepErrorLength: 500,
   thrownLength: 32_768,
+  /** The jobs that one job enqueues, and their length as JSON. */
+  enqueued: 1_000,
+  enqueuedLength: 4 * 1024 * 1024,
+  /** The further jobs of its key that one claim may carry. */
+  followers: 255,
   flowJobs: 1_000,
   flowEdges: 5_000,
   /** The jobs that one worker holds in one partition. */
@@ -442,12 +447,34 @@ export type StepWait = StepStart &
     | { readonly kind: 'stored' }
   )
 
+/** A job for the store of any queue. The fields are those of `FlowNode`. */
+export type EnqueuedJob = Pick<FlowNode, 'topic' | 'partition' | 'partitions' | 'job'>
+
+/** The new state of a job's key. Null deletes it. */
+export interface StateChange {
+  readonly value: Base64 | null
+  readonly ttlMs?: number | undefined
+}
+
+export interface StoredState {
+  readonly key: string
+  readonly value: Base64
+  readonly updatedAt: number
+  readonly expiresAt?: number | undefined
+}
+
+/** The order key of a record whose key is not text is this, and its bytes in hexadecimal. */
+export const binaryKeyPrefix = 'hex:'
+
 export type JobOutcome = { readonly claim: Claim } & (
   | {
       readonly is: 'completed'
       readonly result?: Base64 | undefined
       /** Why the result is missing. It is the `error` of the completed job and of its event. */
       readonly error?: string | undefined
+      /** These two take effect in the commit that completes the job. They need level 5. */
+      readonly state?: StateChange | undefined
+      readonly enqueued?: readonly EnqueuedJob[] | undefined
     }
   | {
       readonly is: 'failed'
@@ -499,6 +526,11 @@ export interface ClaimJobsBody {
    * but only if no other request of the worker is outstanding.
    */
   readonly held?: readonly Claim[] | undefined
+  /**
+   * Only in a queue with state. Each job comes with the state of its key, and with up to this many
+   * `followers`, which may exceed the capacity.
+   */
+  readonly followers?: number | undefined
   /** Whether the worker wants `skipped`. */
   readonly wantsSkipped?: boolean | undefined
   /** The worker's last request: all its remaining claims are released. */
@@ -551,6 +583,13 @@ export interface ClaimedJob extends JobPayload<JobData> {
   readonly patienceMs?: number | undefined
   readonly output?: WrittenOutput | undefined
   readonly hasDependencies?: boolean | undefined
+  /** The state of its key, if it has any and the worker has given `followers`. */
+  readonly state?: Base64 | undefined
+  /**
+   * Set for a follower: the number of the job before it, which is earlier in the response. It runs
+   * after that one, with the state that it leaves. Its outcome is stale unless that has completed.
+   */
+  readonly follows?: number | undefined
   /** A failure would make the job a dead letter. Brokers before 0.4.0 do not tell. */
   readonly isLastAttempt?: boolean | undefined
   /** About how many groups took turns, if there were several in one of several partitions. */
@@ -674,6 +713,8 @@ export interface StoreSummary {
   /** Why no waiting job may start now. `groups`: each group with one is at its limit or paused. */
   readonly heldBy?: 'pause' | 'concurrency' | 'rate' | 'groups' | undefined
   readonly schedulers: number
+  /** The number of keys with state. Missing unless the queue has `klamm.state`. */
+  readonly states?: number | undefined
   /** Messages for other partitions and the dead letter topic that are not delivered yet. */
   readonly outbox: number
   /** Since the partition became a store. `failed` counts attempts. */
@@ -760,6 +801,12 @@ export interface JobQueries {
     Page<DescribedGroup & { readonly cursor: string }>,
   ]
   schedulers: [PageQuery, Page<DescribedScheduler>]
+  state: [{ readonly key: string }, StoredState | null]
+  /** In the order of the UTF-8 of the keys as JSON. */
+  states: [
+    PageQuery & { readonly prefix?: string | undefined },
+    Page<StoredState & { readonly cursor: string }>,
+  ]
   /** This one and the next only in a BullMQ queue. There may be fewer answers, but at least one. */
   bullmq: [{ readonly queries: readonly BullmqQuery[] }, readonly unknown[]]
   bullmqWait: [{ readonly wait: BullmqWait }, unknown]

@@ -57,6 +57,7 @@ export const queueGroupConfigs = {
   backoffJitter: 'klamm.backoff.jitter',
   backoffTopic: 'klamm.backoff.topic',
   ordered: 'klamm.ordered',
+  state: 'klamm.state',
   rateMax: 'klamm.rate.max',
   rateWindowMs: 'klamm.rate.window.ms',
   priorityTopics: 'klamm.priority.topics',

@@ -16,6 +16,7 @@ import {
 } from '@klamm/protocol'
 import {
   type ClaimJobsResult,
+  type EnqueuedJob,
   type FlowNode,
   type JobOperation,
   type JobOutcome,
@@ -38,6 +39,7 @@ import {
 import { refusalOf, type Shape } from '../jobs/serving/core/shapes.ts'
 import { partitionOfKey } from '../jobs/state/placement.ts'
 import type { Leading, StoreReplica } from '../jobs/store-replica.ts'
+import { keyStateLevel, klammVersion } from '../metadata/records/features.ts'
 import { handler, type RequestContext } from '../request/handler.ts'
 import { mayAddJobs, mayAlter, mayQuery, mayWork } from '../security/authorization/job-access.ts'
 import type { BrokerServices } from './services.ts'
@@ -145,6 +147,9 @@ export const claimJobs = handler({
     const body = parse(request, claimShape)
     const refusalFor = (outcome: JobOutcome): JobRefusal | undefined => {
       const invalid = refusalOf(outcomeShape, outcome, 'outcome')
+      if (invalid === undefined && outcome.is === 'completed') {
+        return outcome.enqueued && enqueuedRefusal(needs, access, outcome.enqueued)
+      }
       if (invalid !== undefined || outcome.is !== 'suspended') return invalid
       const wait = outcome.waits.find(w => w.kind === 'invoke' && !mayAddJobs(access, w.topic))
       const message = `not authorized to add the job of step ${wait?.name} to its queue`
@@ -153,6 +158,9 @@ export const claimJobs = handler({
     const outcomes = (body.outcomes ?? []).map(each => {
       const refusal = refusalFor(each)
       if (refusal === undefined) {
+        if (each.is === 'completed' && each.enqueued !== undefined) {
+          return { ...each, enqueued: each.enqueued.map(job => routed(needs, job)) }
+        }
         if (each.is !== 'suspended') return each
         return { ...each, waits: routedWaits(needs, each.waits) }
       }
@@ -164,6 +172,7 @@ export const claimJobs = handler({
       const message = `BullMQ has created the queue ${request.topic}; use its Worker`
       throw new KafkaError('INVALID_REQUEST', message)
     }
+    if (body.followers !== undefined) checkHasState(needs, request.topic)
     const { claims } = readyIn(replica) ?? (await replica.whenLeading())
     const result = await claims.handle({ ...body, outcomes }, signal)
     checkAccess()
@@ -283,6 +292,38 @@ function checkTarget({ metadata }: Needs, target: { topic: string; partition: nu
     throw new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', message)
   }
   if (!isTrue(configs.of('topic', topic).get('klamm.queue.store'))) throw notAStore(topic)
+}
+
+function enqueuedRefusal(
+  { metadata: { image } }: Needs,
+  access: RequestContext['access'],
+  jobs: readonly EnqueuedJob[],
+): JobRefusal | undefined {
+  if (image.featureLevel(klammVersion) < keyStateLevel) {
+    const message = `enqueue needs ${klammVersion} ${keyStateLevel}; run klamm cluster upgrade`
+    return { refused: 'INVALID_REQUEST', message }
+  }
+  for (const { topic, partition } of jobs) {
+    if (!mayAddJobs(access, topic)) {
+      const message = `not authorized to enqueue a job: it needs Write on the topic ${topic}`
+      return { refused: 'INVALID_REQUEST', message }
+    }
+    const isStore = isTrue(image.configs.of('topic', topic).get('klamm.queue.store'))
+    if (!isStore || image.topics.byName(topic)?.partitions[partition] === undefined) {
+      // This broker may not know of a new queue yet, so the job's next attempt may succeed.
+      const message = `cannot enqueue a job: the queue with the topic ${topic} does not exist`
+      return { refused: 'INVALID_PARTITIONS', message }
+    }
+  }
+  return undefined
+}
+
+/** Workers retry this error for a while, because the config may be on its way to this broker. */
+function checkHasState(needs: Needs, topic: string): void {
+  const configs = needs.metadata.image.configs.of('group', groupOf(needs, topic))
+  if (isTrue(configs.get('klamm.state'))) return
+  const advice = 'open it once with the option state, as a user who may change its configs'
+  throw new KafkaError('INVALID_TOPIC_EXCEPTION', `the queue ${topic} has no state; ${advice}`)
 }
 
 function notAStore(topic: string): KafkaError {

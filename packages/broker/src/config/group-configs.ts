@@ -148,6 +148,11 @@ export const groupConfigs = {
     min: 1,
     doc: 'The period to which klamm.rate.max applies.',
   },
+  'klamm.state': {
+    type: 'boolean',
+    default: 'false',
+    doc: 'Whether an ordered job store keeps state per key. Its topic then gets no more partitions.',
+  },
   'share.assignment.interval.ms': { type: 'int', default: '1000', min: 0, ignored: true },
   'share.auto.offset.reset': {
     type: 'string',

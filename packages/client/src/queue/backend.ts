@@ -25,6 +25,8 @@ export interface QueueParts<Data, Result> {
   readonly data: Payloads<Data>
   readonly results: Payloads<Result>
   readonly output: Payloads<unknown>
+  /** Undefined without the queue option `state`. */
+  readonly state: Payloads<unknown> | undefined
   /** Creates the producer on first use. */
   producer(): Producer
 }

@@ -36,8 +36,8 @@ export function needsStore(
   return new KafkaError('ERR_UNSUPPORTED_VERSION', `${problem}; ${advice}`)
 }
 
-export function needsOutputLevel(feature: string): KafkaError {
-  const advice = 'update all brokers, then run klamm cluster upgrade'
+export function needsLevel5(feature: string): KafkaError {
+  const advice = 'update all brokers, run klamm cluster upgrade, and open the queue again'
   return new KafkaError('ERR_UNSUPPORTED_VERSION', `${feature} needs klamm.version 5; ${advice}`)
 }
 

@@ -194,3 +194,9 @@ export const earlyJobMs = 60_000
  * close a connection that is silent for 30 or 60 s.
  */
 export const eventStreamMs = { reconnect: 1_000, heartbeat: 15_000 } as const
+
+/**
+ * For how long a worker starts the further jobs of a key that came with one claim. They count as
+ * active meanwhile, and neither a pause nor another key's turn can come between them.
+ */
+export const keyRunMs = 50

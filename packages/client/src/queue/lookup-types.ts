@@ -184,6 +184,8 @@ export interface QueueSummary {
   /** Since the queue was created or upgraded. `failed` counts attempts. */
   readonly totals: Readonly<Record<'added' | 'completed' | 'failed' | 'dead', number>>
   readonly lastError: { readonly at: number; readonly error: string } | undefined
+  /** The number of keys with state. Missing if the queue keeps no state. */
+  readonly states?: number | undefined
   /** The size of the stored jobs, on one replica. */
   readonly bytes: number
   /** The connected workers, each with the number of its running jobs. */

@@ -115,18 +115,22 @@ export function checkQueueOptions<D, R>(options: QueueOptions<D, R>): void {
     'data',
     'result',
     'output',
+    'state',
     'outboxTable',
     'signal',
   ])
   if (options.outboxTable !== undefined) quotedTable('outboxTable', options.outboxTable)
   checkOneOf('create', options.create, [true, false])
-  for (const name of ['data', 'result', 'output'] as const) {
+  for (const name of ['data', 'result', 'output', 'state'] as const) {
     const serde = options[name]
     if (serde === undefined) continue
     if (typeof serde?.serialize === 'function' && typeof serde.deserialize === 'function') continue
     throw invalid(
       `${name} must be a serde such as json(schema) or bytes(), got ${formatValue(serde)}`,
     )
+  }
+  if (options.state !== undefined && options.ordered === false) {
+    throw invalid('state requires ordered: true, because the jobs of a key change it in turn')
   }
   const given = settingNames.find(name => options[name] !== undefined)
   if (options.create === false && given !== undefined) {

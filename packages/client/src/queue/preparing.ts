@@ -13,9 +13,11 @@ export interface JobPayloads {
   readonly data: Payloads<unknown>
   readonly results: Payloads<unknown>
   readonly output: Payloads<unknown>
+  readonly state?: Payloads<unknown> | undefined
 }
 
-export function preparesJobs({ data, results, output }: JobPayloads): boolean {
+export function preparesJobs({ data, results, output, state }: JobPayloads): boolean {
+  if (state?.preparesDecoding || state?.preparesEncoding) return true
   return data.preparesDecoding || results.preparesEncoding || output.preparesEncoding
 }
 
@@ -24,13 +26,23 @@ export function preparesJobs({ data, results, output }: JobPayloads): boolean {
  * an outage cannot lose the result of work that is done. If that serializer fails permanently, the
  * job runs, and its result is reported as missing.
  */
-export function prepareJob(payloads: JobPayloads, bytes: Uint8Array | null): Preparing {
-  const forWriting = [payloads.results, payloads.output].map(each =>
-    each.prepareEncoding()?.catch((error: unknown) => {
-      if (isOutage(error)) throw error
-    }),
-  )
-  return allPrepared([payloads.data.prepareDecoding(bytes), ...forWriting])
+export function prepareJob(
+  { data, results, output, state }: JobPayloads,
+  bytes: Uint8Array | null,
+  stateBytes: Uint8Array | null = null,
+): Preparing {
+  // The handler gets the permanent failures of the state's serde when it uses the state.
+  const others = [
+    results.prepareEncoding(),
+    output.prepareEncoding(),
+    state?.prepareEncoding(),
+    stateBytes === null ? undefined : state?.prepareDecoding(stateBytes),
+  ]
+  return allPrepared([data.prepareDecoding(bytes), ...others.map(each => each?.catch(ifOutage))])
+}
+
+function ifOutage(error: unknown): void {
+  if (isOutage(error)) throw error
 }
 
 export interface Limit {

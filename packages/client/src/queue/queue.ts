@@ -39,6 +39,7 @@ import type { OutputEntry, OutputOptions, OutputRequest } from './output-types.t
 import { Payloads } from './records.ts'
 import { schedulerPrefix } from './schedule.ts'
 import { deleteQueue, type OpenedQueue } from './setup.ts'
+import type { StateFilter, StatePage } from './state-types.ts'
 import { outputResponse } from './store/output-response.ts'
 import { type StoreHost, StoreQueue } from './store/store-queue.ts'
 import { isJobStore } from './store/upkeep.ts'
@@ -104,6 +105,8 @@ export class Queue<
   ReadData = Data,
   ReadResult = Result,
   Output = unknown,
+  State = unknown,
+  ReadState = State,
 > implements AsyncDisposable
 {
   readonly name: string
@@ -147,6 +150,7 @@ export class Queue<
       data: new Payloads('data', topics.normal, options.data),
       results: new Payloads('result', topics.events, options.result),
       output: new Payloads('output value', `${topics.normal}.output`, options.output),
+      state: options.state && new Payloads('state', `${topics.normal}.state`, options.state),
       producer: () => {
         this.#producer ??= new Producer(core, { allowAutoTopicCreation: false })
         return this.#producer
@@ -220,11 +224,12 @@ export class Queue<
    * worker threads.
    */
   worker(
-    handler: JobHandler<ReadData, Result, Output> | URL | string,
+    handler: JobHandler<ReadData, Result, Output, State, ReadState> | URL | string,
     options: WorkerOptions = {},
   ): Worker<ReadData, Result> {
     this.#requireOpen()
     checkNames('a worker', options, workerOptionNames)
+    if (this.#parts.state !== undefined) this[storeFor]('state').states.checkLevel('state')
     return this.#start(new Worker(this.#context, this.#backend, written(handler), options))
   }
 
@@ -331,6 +336,17 @@ export class Queue<
   /** Returns the counts of all states, the workers, and what holds up waiting jobs. */
   async getSummary(): Promise<QueueSummary> {
     return await this[storeFor]('getSummary').reader.summary()
+  }
+
+  /** Returns the state of a key, as its last completed job has left it, or undefined. */
+  async getState(key: string): Promise<ReadState | undefined> {
+    checkLabel('key', key)
+    return written(await this[storeFor]('getState').states.get(key))
+  }
+
+  /** Lists the keys that have state page by page, in the order of the keys. */
+  async getStates(filter: StateFilter = {}): Promise<StatePage<ReadState>> {
+    return written(await this[storeFor]('getStates').states.page(filter))
   }
 
   /** Reads the queue's current settings from the cluster. */

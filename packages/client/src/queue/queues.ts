@@ -52,6 +52,11 @@ export class Queues implements QueueHost {
     return queue?.isStore ? queue[storeFor]('') : undefined
   }
 
+  storeNow(reference: QueueReference): AnyStore | undefined {
+    if (typeof reference === 'string') return this.openStore(reference)
+    return reference instanceof Queue && reference.isStore ? reference[storeFor]('') : undefined
+  }
+
   async withStores<T>(
     references: readonly QueueReference[],
     feature: string,

@@ -163,7 +163,7 @@ export class Payloads<T> {
     }
     if (bytes.length <= maxBytes) return bytes
     const size = `is ${bytes.length} bytes, but the limit is ${maxBytes}`
-    const message = `the ${this.#what} of job ${job} ${size}; store it elsewhere and pass a reference`
+    const message = `${this.#subject(job)} ${size}; store it elsewhere and pass a reference`
     throw new KafkaError('MESSAGE_TOO_LARGE', message, { topic: this.#context.topic })
   }
 
@@ -183,8 +183,13 @@ export class Payloads<T> {
     }
   }
 
+  /** State belongs to a key, which its callers pass in place of a job. */
+  #subject(owner: string): string {
+    return `the ${this.#what} of ${this.#what === 'state' ? 'key' : 'job'} ${owner}`
+  }
+
   #failed(job: string, verb: string, cause: unknown): KafkaError {
-    const message = `the ${this.#what} of job ${job} cannot be ${verb}: ${asError(cause).message}`
+    const message = `${this.#subject(job)} cannot be ${verb}: ${asError(cause).message}`
     return new KafkaError('ERR_SERIALIZATION', message, { topic: this.#context.topic, cause })
   }
 }

@@ -6,7 +6,7 @@
 // - The share group's configs come before the topics that hold the jobs. Otherwise a broker could
 //   see such a topic before it knows that the group must start at the earliest offset.
 
-import { queueTopicConfigs } from '@klamm/protocol'
+import { queueGroupConfigs, queueTopicConfigs } from '@klamm/protocol'
 import { alterConfigs, type ConfigEntry, type ConfigsToAlter } from '../admin/configs.ts'
 import { listTopics } from '../admin/describe-topics.ts'
 import { deleteGroups, describeGroups } from '../admin/groups.ts'
@@ -23,7 +23,7 @@ import {
   deadLetterTopicConfig,
   topicConfigs,
 } from './base-configs.ts'
-import { hasCode, isDenied, needsStore } from './errors.ts'
+import { hasCode, isDenied, needsLevel5, needsStore } from './errors.ts'
 import {
   type Configs,
   checkOrderOrPriorities,
@@ -56,7 +56,7 @@ import {
 import type { QueueOptions, SettingOptions } from './types.ts'
 
 type SetupOptions = SettingOptions &
-  Pick<QueueOptions, 'create' | 'signal' | 'legacy'> & { readonly isBullmq?: boolean }
+  Pick<QueueOptions, 'create' | 'signal' | 'legacy' | 'state'> & { readonly isBullmq?: boolean }
 
 interface Stored {
   readonly states: TopicStates
@@ -110,10 +110,15 @@ async function collides(queue: FoundQueue, signal: AbortSignal | undefined): Pro
   return results.some(({ error }) => hasCode(error, 'INVALID_TOPIC_EXCEPTION'))
 }
 
-export async function setUp(context: QueueContext, options: SetupOptions): Promise<OpenedQueue> {
+export async function setUp(context: QueueContext, wanted: SetupOptions): Promise<OpenedQueue> {
   const { core, name, topics, isKlamm } = context
+  const addsState = wanted.state !== undefined && wanted.create !== false
+  if (addsState && !isKlamm) throw needsStore(context, 'the queue option state')
+  if (addsState && !context.hasRouting) throw needsLevel5('the queue option state')
+  const options = addsState ? { ...wanted, ordered: true } : wanted
   const { signal, create = true } = options
   const given = givenGroupConfigs(topics, options, isKlamm)
+  if (addsState) given[queueGroupConfigs.state] = true
   const stored = await readStored(context, create, signal)
   const { states, configs } = stored
   checkOwnership(context, stored)
@@ -121,7 +126,7 @@ export async function setUp(context: QueueContext, options: SetupOptions): Promi
   const config = configs.normal?.get(queueTopicConfigs.store)?.value === 'true'
   let isStore = isNew ? wantsStore(context, options) : config
   if (!isNew && configs.normal === undefined) isStore = await isJobStore(context, signal)
-  const setting = storeOnlySetting(options)
+  const setting = addsState ? 'state' : storeOnlySetting(options)
   if (setting !== undefined && !isStore) throw needsStore(context, `the queue option ${setting}`)
   if (create) await apply(context, stored, given, { ...options, isStore })
   if (!isKlamm) {

@@ -5,6 +5,7 @@ import type { TransactionScope } from '../producer/transaction/transaction.ts'
 import type { Deserializer, Serde } from '../serde/serde.ts'
 import type { JobDependency, Steps } from './flow-types.ts'
 import type { Queryable, SqlClient } from './outbox/types.ts'
+import type { Enqueue, KeyState } from './state-types.ts'
 
 /** The names of the priorities -1, 0 and 1. */
 export type JobPriority = 'high' | 'normal' | 'low'
@@ -89,6 +90,8 @@ export interface QueueOptions<
   ReadData = Data,
   ReadResult = Result,
   Output = unknown,
+  State = unknown,
+  ReadState = State,
 > extends SettingOptions {
   /**
    * Whether to create the queue if it does not exist. If false, the queue must exist and no setting
@@ -100,6 +103,11 @@ export interface QueueOptions<
   readonly result?: QueueSerde<Result, ReadResult> | undefined
   /** The format of the values of `job.write`. Default: `json()`. */
   readonly output?: QueueSerde<Output, Output> | undefined
+  /**
+   * The format of the state that each key has, such as `json()`. It makes the queue `ordered`, and
+   * fixes its number of partitions. Default: no state.
+   */
+  readonly state?: QueueSerde<State, ReadState> | undefined
   /** The table for jobs added with `db`: a name or schema.name. Default: `klamm_outbox`. */
   readonly outboxTable?: string | undefined
   /** Aborts the opening of the queue. */
@@ -226,7 +234,7 @@ export interface Job<Data = unknown, Output = unknown> extends JobFields {
 }
 
 /** The second argument of a job handler. */
-export interface JobContext {
+export interface JobContext<State = unknown, ReadState = State> {
   /**
    * Aborts when the attempt times out, the job is cancelled, the worker loses its lock on the job,
    * or `close()` stops waiting for the handler.
@@ -234,13 +242,19 @@ export interface JobContext {
   readonly signal: AbortSignal
   /** Durable steps, which later attempts of the job do not repeat. */
   readonly step: Steps
+  /** The state of the job's key. It needs the queue option `state`. */
+  readonly state: KeyState<State, ReadState>
+  readonly enqueue: Enqueue
 }
 
 /** Runs one attempt of a job: it returns the job's result, or throws to fail the attempt. */
-export type JobHandler<Data = unknown, Result = unknown, Output = unknown> = (
-  job: Job<Data, Output>,
-  context: JobContext,
-) => Result | PromiseLike<Result>
+export type JobHandler<
+  Data = unknown,
+  Result = unknown,
+  Output = unknown,
+  State = unknown,
+  ReadState = State,
+> = (job: Job<Data, Output>, context: JobContext<State, ReadState>) => Result | PromiseLike<Result>
 
 /** Options of `Queue.worker`. */
 export interface WorkerOptions {

@@ -81,3 +81,23 @@ test('the data and the result have the types of the handler', async () => {
   type Options = NonNullable<Parameters<typeof checkHandler<{ to: string }, string>>[1]>
   expectTypeOf<Options['data']>().toEqualTypeOf<{ to: string } | undefined>()
 })
+
+test('state and enqueued jobs are reported, and must not differ after an interruption', async () => {
+  const handlerWith =
+    (amount: () => number): JobHandler<unknown, void, unknown, number> =>
+    async ({ key }, { state, step, enqueue }) => {
+      state.set((state.value ?? 0) + amount())
+      await step.sleep('nap', 1_000)
+      enqueue('mail', 'total', { key, total: state.value })
+    }
+  expect(
+    await checkHandler(
+      handlerWith(() => 2),
+      { key: 'a', state: 1 },
+    ),
+  ).toMatchObject({
+    state: 3,
+    enqueued: [{ queue: 'mail', name: 'total', data: { key: 'a', total: 3 } }],
+  })
+  await expect(checkHandler(handlerWith(() => Math.random()))).rejects.toThrow('with {"state":')
+})

@@ -9,11 +9,14 @@ import { LaterRun } from './later-run.ts'
 import { shiftingGlobals } from './shifted-globals.ts'
 
 /** Options of `checkHandler`. */
-export interface CheckHandlerOptions<Data = unknown> {
+export interface CheckHandlerOptions<Data = unknown, State = unknown> {
   /** The job's data. */
   readonly data?: Data | undefined
   /** The job's name. Default: `job`. */
   readonly name?: string | undefined
+  /** The job's key, and the state that it has before the job. */
+  readonly key?: string | undefined
+  readonly state?: State | undefined
   /** The values for `step.waitForEvent`, by name. A wait for any other signal times out. */
   readonly signals?: Readonly<Record<string, unknown>> | undefined
   /** The results for `step.invoke`, by the name of the step. An Error stands for a dead letter. */
@@ -27,18 +30,24 @@ export interface CheckedHandler<Result = unknown> {
   readonly result: Result
   /** The names of the steps, in the order in which they ended. */
   readonly steps: readonly string[]
+  /** Present if the handler has set or deleted the state of its key. */
+  readonly state?: unknown
+  /** Present if the handler has called `enqueue`. */
+  readonly enqueued?:
+    | readonly { readonly queue: string; readonly name: string; readonly data: unknown }[]
+    | undefined
 }
 
-const optionNames = ['data', 'name', 'signals', 'invoked', 'dependencies']
+const optionNames = ['data', 'name', 'key', 'state', 'signals', 'invoked', 'dependencies']
 
 /**
  * Checks that a handler takes the same steps and has the same result wherever it is interrupted. It
  * needs no cluster, and sleeps take no time. Rejects with an error that names the first point at
  * which the handler differs, or else with the handler's own error, if it throws one.
  */
-export async function checkHandler<Data, Result>(
-  handler: JobHandler<Data, Result>,
-  options: CheckHandlerOptions<Data> = {},
+export async function checkHandler<Data, Result, State = unknown>(
+  handler: JobHandler<Data, Result, unknown, State>,
+  options: CheckHandlerOptions<Data, State> = {},
 ): Promise<CheckedHandler<Result>> {
   if (typeof handler !== 'function') {
     throw new ConfigError(`checkHandler needs a function, such as a module's default export`)
@@ -65,7 +74,7 @@ export async function checkHandler<Data, Result>(
     }
   }
   if (expected.is === 'threw') throw expected.error
-  return { result: expected.result as Result, steps }
+  return { result: expected.result as Result, steps, ...expected.effects }
 }
 
 function differenceOf(expected: HandlerEnd, actual: HandlerEnd): string | undefined {
@@ -77,6 +86,9 @@ function differenceOf(expected: HandlerEnd, actual: HandlerEnd): string | undefi
 
 function textOf(end: HandlerEnd): string {
   if (end.is === 'stopped') return end.why
-  if (end.is === 'returned') return `returned ${end.json}`
+  if (end.is === 'returned') {
+    const hasEffects = Object.keys(end.effects).length > 0
+    return `returned ${end.json}${hasEffects ? ` with ${JSON.stringify(end.effects)}` : ''}`
+  }
   return `threw ${end.error instanceof Error ? end.error.message : JSON.stringify(end.error)}`
 }

@@ -4,6 +4,7 @@ import { nodeClock } from '@klamm/base/node'
 import { type Job, type JobHandler, KafkaError, type Steps } from '@klamm/client'
 import {
   checkStep,
+  effectsOver,
   type FailedTry,
   HandlerSteps,
   type StepHistory,
@@ -11,9 +12,15 @@ import {
   type StepRequest,
 } from '@klamm/client/internal'
 import type { CheckHandlerOptions } from './check-handler.ts'
+import { NotedEffects } from './noted-effects.ts'
 
 export type HandlerEnd =
-  | { readonly is: 'returned'; readonly result: unknown; readonly json: string | undefined }
+  | {
+      readonly is: 'returned'
+      readonly result: unknown
+      readonly json: string | undefined
+      readonly effects: NotedEffects['noted']
+    }
   | { readonly is: 'threw'; readonly error: unknown }
   | { readonly is: 'stopped'; readonly why: string }
 
@@ -36,12 +43,17 @@ export abstract class HandlerRun implements StepHost {
   async run(): Promise<HandlerEnd> {
     // Another process knows none of the classes of errors that this one has seen.
     const steps = new HandlerSteps(this, nodeClock, nodeClock.monotonicMs(), new Map())
-    const context = { step: this.wrap(steps.steps), signal: new AbortController().signal }
+    const effects = new NotedEffects(this.options.state)
+    const context = {
+      step: this.wrap(steps.steps),
+      signal: new AbortController().signal,
+      ...effectsOver(effects, () => steps),
+    }
     const call = async (): Promise<HandlerEnd> => {
       try {
         const result = await this.#handler(this.#job(), context)
         await steps.returned()
-        return { is: 'returned', result, json: JSON.stringify(result) }
+        return { is: 'returned', result, json: JSON.stringify(result), effects: effects.noted }
       } catch (error) {
         return { is: 'threw', error }
       }
@@ -90,10 +102,10 @@ export abstract class HandlerRun implements StepHost {
   protected abstract close(): void
 
   #job(): Job {
-    const { name = 'job', data, dependencies = {} } = this.options
+    const { name = 'job', key, data, dependencies = {} } = this.options
     const nothing = async (): Promise<void> => {}
     return {
-      ...{ id: 'checked', name, key: undefined, priority: 'normal', attemptsMade: 0 },
+      ...{ id: 'checked', name, key, priority: 'normal', attemptsMade: 0 },
       // A handler may change its data, but the next run gets what is stored.
       data: structuredClone(data),
       timestamp: Date.UTC(2030, 0),

@@ -98,7 +98,7 @@ function itemOf(
   const { offset, key, value, headers, timestamp } = record
   if (kind === 'high' || kind === 'low') {
     const ranked = { ...record, headers: [...headers, textHeader(jobHeaders.priority, kind)] }
-    return { is: 'job', ...producedJobOf(partition, ranked, false) }
+    return { is: 'job', ...producedJobOf(partition, ranked, { isOrdered: false, hasState: false }) }
   }
   if (key === null || key.length > maxJobIdBytes) return undefined
   const id = Buffer.from(key).toString()

@@ -25,7 +25,8 @@ export function addProduced(store: Store, source: string, given: ProducedJob): v
   const { attemptsMade, timestamp, error } = produced
   const { id, rules, dedup } = produced.job
   const isMisplaced = (produced.partitions ?? Number.POSITIVE_INFINITY) < store.rules.partitionCount
-  const other = isMisplaced ? otherPartitionOf(store, rules) : undefined
+  // Producers differ in their partitioners, and a key has its state in one partition.
+  const other = isMisplaced || store.rules.hasState ? otherPartitionOf(store, rules) : undefined
   if (other !== undefined) {
     copyKeptOf(store, other, id)
     post(store, other, { kind: 'produced', produced })

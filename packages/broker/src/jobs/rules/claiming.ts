@@ -14,6 +14,7 @@ import {
   settleGroup,
 } from '../state/groups.ts'
 import { groupOf, type Job, listedJob } from '../state/job.ts'
+import { stateFor } from '../state/key-state.ts'
 import { kinds } from '../state/keys.ts'
 import { writtenOutputOf } from '../state/output.ts'
 import { rawPayloadOf } from '../state/payloads.ts'
@@ -24,6 +25,7 @@ import type { Group, Store } from '../state/store.ts'
 import { dueAt } from '../state/timers.ts'
 import type { Worker } from '../state/workers.ts'
 import { digitCount, end, numberAt } from '../table/core/key-parts.ts'
+import { allowedFollowers } from './key-runs.ts'
 import { attemptsOf } from './retries.ts'
 
 /** A response may exceed this by one job. */
@@ -32,6 +34,8 @@ const maxResponseLength = 2 * 1024 * 1024
 const maxSkipped = 200
 /** With `preventsStarvation`, one claim in this many goes to a lower priority. */
 const lowPriorityTurn = 11
+
+type Writable<T> = { -readonly [Name in keyof T]: T[Name] }
 
 interface Claiming {
   readonly worker: Worker
@@ -73,6 +77,7 @@ export function claimJobs(
 ): ClaimedJob[] {
   const { meta, rules, rows } = store
   if (store.kind.hasOwnWorkers) return []
+  if (worker.followers !== undefined && !rules.hasState) return []
   if (worker.claims.size >= worker.capacity || !hasClaimable(store)) return []
   const room = Math.min(
     jobLimits.items,
@@ -100,7 +105,29 @@ export function claimJobs(
     else if (isIdle) break
   }
   assert(worker.claims.size <= worker.capacity, 'a worker must not get more than its capacity')
+  if (worker.followers) addFollowers(store, claiming, worker.followers)
   return claiming.jobs
+}
+
+/** The claimed keys share what is left of the response. */
+function addFollowers(store: Store, claiming: Claiming, wanted: number): void {
+  const { jobs } = claiming
+  const share = Math.min(wanted, Math.floor(jobLimits.items / jobs.length) - 1)
+  for (const { claim, rules, suspicion, steps } of [...jobs]) {
+    if (!rules?.group) continue
+    const group = openGroup(store, rules.group)
+    claiming.room = Math.min(share, allowedFollowers(store, group))
+    // The state of a job with steps may have expired, which its followers would not notice.
+    if (suspicion || steps !== undefined) continue
+    if (claiming.room === 0 || claiming.length >= maxResponseLength) continue
+    const run = [claim[0]]
+    for (const [, value] of store.rows.under(waitingPrefix(group.name), claiming.room)) {
+      const number = numberAt(value)
+      if (claiming.room === 0 || !startJob(store, claiming, group, number, run.at(-1))) break
+      run.push(number)
+    }
+    if (run.length > 1) group.run = run
+  }
 }
 
 /** Takes some of the cancelled jobs that no worker has been told of. Undefined if there is none. */
@@ -157,7 +184,13 @@ function oldestOfLowerPriority({ rows }: Store, prefix: string): number | undefi
 }
 
 /** Returns false if the worker must not get this job now (invariant QUE-8). */
-function startJob(store: Store, claiming: Claiming, group: Group, number: number): boolean {
+function startJob(
+  store: Store,
+  claiming: Claiming,
+  group: Group,
+  number: number,
+  follows?: number,
+): boolean {
   const { meta, nowMs } = store
   const { worker, jobs } = claiming
   assert(claiming.room > 0, 'a job must start only within the limits')
@@ -167,6 +200,8 @@ function startJob(store: Store, claiming: Claiming, group: Group, number: number
   // A job that runs alone is its worker's only suspect, so that a crash can be blamed on it.
   if (suspicion > (worker.hasAlone ? suspicions.none : worker.maxSuspicion)) return false
   if (isAlone && (worker.suspects > 0 || jobs.length > 0)) return false
+  if (follows !== undefined && suspicion !== suspicions.none) return false
+  if (group.run !== undefined) group.run = undefined
   job.start += 1
   job.startedAt = nowMs
   meta.claims += 1
@@ -179,8 +214,11 @@ function startJob(store: Store, claiming: Claiming, group: Group, number: number
   }
   store.workers.claimed(worker, [number, job.start], suspicion)
   moveJob(store, job, 'active')
-  jobs.push(claimedJobOf(store, job, claiming.groups))
-  claiming.length += job.length
+  const claimed = claimedJobOf(store, job, claiming.groups)
+  if (follows !== undefined) claimed.follows = follows
+  else if (worker.followers !== undefined) claimed.state = stateFor(store, job, group.name)
+  jobs.push(claimed)
+  claiming.length += job.length + (claimed.state?.length ?? 0)
   claiming.room = isAlone || claiming.length >= maxResponseLength ? 0 : claiming.room - 1
   return true
 }
@@ -193,7 +231,7 @@ export function undoStart(store: Store, job: Job): void {
   uncountStart(group.starts, rateOf(store, group), job.startedAt)
 }
 
-function claimedJobOf(store: Store, job: Job, groups?: number): ClaimedJob {
+function claimedJobOf(store: Store, job: Job, groups?: number): Writable<ClaimedJob> {
   const { data, key, headers } = rawPayloadOf(store, job)
   return {
     claim: [job.number, job.start],

@@ -191,6 +191,9 @@ function removeJob(store: Store, job: Job): boolean {
 
 function retryJob(store: Store, job: Job): Result<'retry'> {
   if (!isFinal(job.state)) return false
+  if (job.extras?.hasEffects === true) {
+    return wrongState(job, 'retried: it would change state or enqueue jobs twice; add a new job')
+  }
   if (store.kind.retry(store, job)) return true
   const ref = deletedDependency(store, job)
   if (ref !== undefined) {

@@ -6,6 +6,7 @@ import {
   type ClaimJobsResult,
   type JobAttempt,
   type JobOutcome,
+  type JobRefusal,
   jobLimits,
 } from '@klamm/protocol/jobs'
 import { suspicions } from '@klamm/protocol/suspicion'
@@ -18,7 +19,9 @@ import { hasRoom, type Store } from '../state/store.ts'
 import type { Worker } from '../state/workers.ts'
 import { digits, numberAt } from '../table/core/key-parts.ts'
 import { undoStart } from './claiming.ts'
+import { applyEffects, effectsRefusal } from './effects.ts'
 import { completeJob, type JobError, killJob, setError } from './endings.ts'
+import { hasTurn, loseRun, passTurn } from './key-runs.ts'
 import { attemptsOf, backOff, postpone } from './retries.ts'
 import { endIfReplaced } from './reused-ids.ts'
 import { repeatSteps } from './steps.ts'
@@ -40,7 +43,11 @@ export function applyOutcome(
   if (job === undefined) return 'stale'
   // A worker repeats an outcome whose response was lost, and must not learn that it was stale.
   if (worker.claims.get(number) !== start) return job.settled === start ? job.state : 'stale'
-  const refusal = outcome.is === 'suspended' ? waitsRefusal(store, job, outcome.waits) : undefined
+  if (!hasTurn(store, job)) {
+    moveJob(store, job, 'waiting')
+    return 'stale'
+  }
+  const refusal = outcomeRefusal(store, job, outcome)
   if (refusal !== undefined) return refusal
   job.settled = start
   if (outcome.is === 'released') {
@@ -60,12 +67,20 @@ export function applyOutcome(
   if (outcome.is === 'suspended') suspendOutput(job)
   // The worker has survived the job.
   setSuspicion(store, job, suspicions.none)
-  if (outcome.is === 'completed') completeJob(store, job, outcome)
-  else if (outcome.is === 'suspended') suspendJob(store, job, outcome.waits, worker.id)
+  if (outcome.is === 'completed') {
+    applyEffects(store, job, outcome)
+    passTurn(store, job)
+    completeJob(store, job, outcome)
+  } else if (outcome.is === 'suspended') suspendJob(store, job, outcome.waits, worker.id)
   else if (outcome.isFinal === true) killJob(store, job, 'rejected', outcome)
   else if (job.attemptsMade >= attemptsOf(store, job)) killJob(store, job, 'released', outcome)
   else if (!endIfReplaced(store, job)) backOff(store, job)
   return job.state
+}
+
+function outcomeRefusal(store: Store, job: Job, outcome: JobOutcome): JobRefusal | undefined {
+  if (outcome.is === 'completed') return effectsRefusal(store, job, outcome)
+  return outcome.is === 'suspended' ? waitsRefusal(store, job, outcome.waits) : undefined
 }
 
 /**
@@ -128,6 +143,11 @@ export function dropWorker(store: Store, worker: Worker): boolean {
 
 /** Follows `afterFailure` of share groups: only a job that ran alone is blamed for a crash. */
 export function loseAttempt(store: Store, job: Job, worker: Worker, isOnlyOne: boolean): void {
+  if (!hasTurn(store, job)) {
+    moveJob(store, job, 'waiting')
+    return
+  }
+  loseRun(store, job)
   const isGone = worker.isDisconnected || !worker.hasCalled
   const error = isGone
     ? 'the worker disconnected during the attempt; its process may have crashed'

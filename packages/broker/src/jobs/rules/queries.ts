@@ -19,6 +19,7 @@ import { groupHeldBy } from '../state/groups.ts'
 import { readFact } from '../state/id-facts.ts'
 import { currentJob, findDependent, findJob, isReserved } from '../state/ids.ts'
 import { groupOf, isFinal, type Job, listedJob, readJob } from '../state/job.ts'
+import { findState, listStates } from '../state/key-state.ts'
 import { detailKey, kinds } from '../state/keys.ts'
 import { listed } from '../state/listing.ts'
 import { isDelivered } from '../state/outbox.ts'
@@ -91,6 +92,8 @@ const answerers: {
     })
     return { items: items.filter(isShown).map(described), cursor }
   },
+  state: (store, { key }) => findState(store, key),
+  states: listStates,
   // A queue of that kind answers the query, and the API refuses it for others.
   bullmq: () => [],
   schedulers(store, query) {
@@ -120,6 +123,7 @@ export function summaryOf(store: Store): StoreSummary {
     isPaused: meta.isPaused,
     heldBy: heldBy ?? (isHeldByGroups ? 'groups' : undefined),
     schedulers: meta.schedulers,
+    states: store.rules.hasState ? (meta.states ?? 0) : undefined,
     outbox: meta.outbox,
     totals: { ...meta.totals },
     lastError: meta.lastError,

@@ -7,6 +7,7 @@ import { newGroup, openGroup } from '../state/groups.ts'
 import { countFact } from '../state/id-facts.ts'
 import { isNamed, nameDependent, nameJob } from '../state/ids.ts'
 import { listedJob } from '../state/job.ts'
+import { restoreState } from '../state/key-state.ts'
 import { kinds } from '../state/keys.ts'
 import { noCounts, saveMeta } from '../state/meta.ts'
 import { isWhole, recountPayload } from '../state/payloads.ts'
@@ -43,6 +44,7 @@ export function startRepair(store: Store, builtFrom: number): void {
   Object.assign(meta, { counts: noCounts(), retrying: 0, schedulers: 0, outbox: 0 })
   Object.assign(meta, { historyLength: 0, keptLength: 0, relog: undefined, repair: passes.clear })
   meta.referencedBytes = undefined
+  Object.assign(meta, { states: undefined })
   store.kind.resetCounts(store)
   meta.completeFrom = builtFrom
   meta.repairedFrom = builtFrom
@@ -86,6 +88,7 @@ function rebuild(store: Store, [key, value]: Row): void {
   else if (key[0] === kinds.payload) recountPayload(store, value)
   else if (key.startsWith(kinds.bullmqScheduler)) meta.schedulers += 1
   else if (key[0] === kinds.fact) countFact(store, key, 1)
+  else if (key[0] === kinds.keyState) restoreState(store, key, value)
   else if (key[0] === kinds.session) setTimer(store, store.nowMs, key)
   else if (key[0] === kinds.scheduler) {
     meta.schedulers += 1

@@ -6,6 +6,7 @@ import { openGroup, settleGroup, wakeGroup } from '../state/groups.ts'
 import { expireFact } from '../state/id-facts.ts'
 import { expireReservation } from '../state/ids.ts'
 import { never, readJob } from '../state/job.ts'
+import { expireState } from '../state/key-state.ts'
 import { kinds } from '../state/keys.ts'
 import { deleteOutputRows } from '../state/output.ts'
 import { moveJob } from '../state/states.ts'
@@ -104,6 +105,7 @@ function runTimer(store: Store, timer: string, value: string): void {
   else if (key[0] === kinds.fact) expireFact(store, key)
   else if (key[0] === kinds.group) wakeGroup(store, key)
   else if (key[0] === kinds.output) deleteOutputRows(store, key)
+  else if (key[0] === kinds.keyState) expireState(store, key)
   else if (key[0] === kinds.job) {
     const job = readJob(store, numberAt(key))
     if (job?.state === 'suspended') runJobTimer(store, job)

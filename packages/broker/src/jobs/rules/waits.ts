@@ -34,6 +34,7 @@ import type { Store } from '../state/store.ts'
 import type { Worker } from '../state/workers.ts'
 import { quoted } from '../table/core/key-parts.ts'
 import { sizeRefusal } from './adding.ts'
+import { deadlockRefusal } from './effects.ts'
 
 /**
  * A handler that seemed to wait may be awaiting something else, and go on after its job was
@@ -51,7 +52,8 @@ export function waitsRefusal(
   const added = waits.filter(({ name }) => readStep(store, job, name) === undefined)
   for (const wait of added) {
     const tooLarge = wait.kind === 'invoke' ? sizeRefusal(store, wait.job) : undefined
-    if (tooLarge !== undefined) return tooLarge
+    const refusal = tooLarge ?? deadlockRefusal(store, job, wait)
+    if (refusal !== undefined) return refusal
   }
   return limitRefusal(job, added.length, 0)
 }

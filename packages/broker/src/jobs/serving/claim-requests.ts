@@ -239,6 +239,7 @@ export class ClaimRequests implements LeaderPart {
     Object.assign(worker, { sequence, capacity, hasCalled: true, isDisconnected: false })
     worker.maxSuspicion = request.maxSuspicion ?? Number.POSITIVE_INFINITY
     worker.wantsSkipped = request.wantsSkipped === true
+    worker.followers = request.followers
     this.#answer(worker)
     this.#extend(worker)
     if (this.#connections.get(worker)?.[0] === signal) return worker

@@ -93,7 +93,7 @@ function addRecords(store: Store, partition: Partition, fromOffset: number): num
   if (batch === undefined) return undefined
   const header = readBatchHeader(batch)
   const add = (record: ProducedRecord): void => {
-    const job = producedJobOf(partition, record, store.rules.isOrdered)
+    const job = producedJobOf(partition, record, store.rules)
     // Current clients send the jobs of a transaction as records too.
     const isFromOldClient = job.isFromOldClient && !isTransactionalBatch(header)
     addProduced(store, ownLog, { ...job, isFromOldClient })

@@ -1,7 +1,7 @@
 // Turns a record that a Kafka producer has sent to a store's topic into a job. A record that cannot
 // be one becomes a dead job with the reason, because its producer has been told that it is stored.
 
-import { Buffer } from 'node:buffer'
+import { Buffer, isUtf8 } from 'node:buffer'
 import { murmur2 } from '@klamm/base'
 import {
   headerInteger,
@@ -10,9 +10,16 @@ import {
   maxJobIdBytes,
   type RecordHeader,
 } from '@klamm/protocol'
-import { type JobHeader, type JobRules, jobLimits, namedPriorities } from '@klamm/protocol/jobs'
+import {
+  binaryKeyPrefix,
+  type JobHeader,
+  type JobRules,
+  jobLimits,
+  namedPriorities,
+} from '@klamm/protocol/jobs'
 import type { Partition } from '../../partition/partition.ts'
 import type { ProducedJob } from '../state/adapters.ts'
+import type { StoreRules } from '../state/store.ts'
 import { rulesShape } from './core/requests.ts'
 import { refusalOf } from './core/shapes.ts'
 
@@ -24,6 +31,8 @@ export interface ProducedRecord {
   readonly timestamp: number
   readonly problem?: string
 }
+
+type KeyRules = Pick<StoreRules, 'isOrdered' | 'hasState'>
 
 const interpreted: ReadonlySet<string> = new Set([
   jobHeaders.id,
@@ -46,12 +55,12 @@ export function unreadableBatch(value: Uint8Array, offset: number, error: Error)
 export function producedJobOf(
   { topicName, partitionIndex }: Partition,
   record: ProducedRecord,
-  isOrdered: boolean,
+  queue: KeyRules,
 ): ProducedJob {
   const { offset, key, value, headers, timestamp, problem } = record
   const givenId = headerText(headers, jobHeaders.id)
   const isIdValid = givenId !== undefined && givenId !== '' && givenId.length <= maxJobIdBytes
-  const rules = rulesOf(record, isOrdered)
+  const rules = rulesOf(record, queue)
   let bytes = (key?.length ?? 0) + (value?.length ?? 0)
   for (const header of headers) bytes += header.key.length + (header.value?.length ?? 0) + 8
   const fits = bytes <= maxRecordBytes
@@ -82,7 +91,7 @@ export function producedJobOf(
 
 function rulesOf(
   { key, headers }: ProducedRecord,
-  isOrdered: boolean,
+  { isOrdered, hasState }: KeyRules,
 ): JobRules | string | undefined {
   const text = headerText(headers, jobHeaders.rules)
   let rules: JobRules | undefined
@@ -97,8 +106,21 @@ function rulesOf(
   }
   const named = headerText(headers, jobHeaders.priority)
   if (named === 'high' || named === 'low') rules = { priority: namedPriorities[named], ...rules }
-  if (isOrdered && key !== null) rules = { group: orderKeyOf(key), ...rules }
-  return rules
+  if (!isOrdered || key === null || rules?.group !== undefined) return rules
+  const group = hasState ? stateKeyOf(key) : orderKeyOf(key)
+  if (group.length <= jobLimits.labelLength) return { group, ...rules }
+  const limits = `${jobLimits.labelLength} characters, or ${maxBinaryKeyBytes} bytes that are not text`
+  return `the record's key has ${key.length} bytes, but a key with state may have ${limits}`
+}
+
+const maxBinaryKeyBytes = (jobLimits.labelLength - binaryKeyPrefix.length) / 2
+
+/** Two keys must never share their state, so none is hashed. */
+function stateKeyOf(key: Uint8Array): string {
+  const bytes = Buffer.from(key.buffer, key.byteOffset, key.length)
+  return key.length > 0 && isUtf8(bytes)
+    ? bytes.toString()
+    : binaryKeyPrefix + bytes.toString('hex')
 }
 
 /** Keys that are not short texts get a hash. Two that collide merely wait for each other. */

@@ -4,7 +4,7 @@ import type { JobRate, SchedulerDefinition } from '@klamm/protocol/jobs'
 import { type BrokerLayers, topicValue } from '../../config/effective.ts'
 import { groupConfigs } from '../../config/group-configs.ts'
 import { shareGroupConfig } from '../../config/share-group-config.ts'
-import { numberOf } from '../../config/topic-config.ts'
+import { isTrue, numberOf } from '../../config/topic-config.ts'
 import { type TickAfter, ticksOf } from '../../cron/cron.ts'
 import type { MetadataImage } from '../../metadata/index.ts'
 import {
@@ -45,6 +45,7 @@ export function storeRules(
     backoff: group.backoff,
     lockMs: group.lockDurationMs,
     isOrdered: group.isOrdered,
+    hasState: isTrue(values.get('klamm.state')),
     preventsStarvation: group.priorityTopics.length > 0,
     concurrency: concurrency && Math.max(1, part(concurrency)),
     rate: group.rateLimit && rateOf(group.rateLimit),

@@ -35,6 +35,12 @@ export function saveGroups({ groups, rows }: Store): void {
   groups.clear()
 }
 
+/** Whether the group has a job that is waiting or has started. */
+export function hasDueJobs({ groups, rows }: Store, name: string): boolean {
+  const group = groups.get(name) ?? rows.read<Group>(kinds.group + quoted(name))
+  return group !== undefined && group.waiting + group.active + group.holding > 0
+}
+
 export function rateOf(store: Store, group: Group): JobRate | undefined {
   const rate = group.rules?.rate ?? (group.name === '' ? undefined : store.rules.groups.rate)
   return rate?.max === 0 ? undefined : rate

@@ -62,6 +62,8 @@ export interface Extras {
   backoffMs?: number | undefined
   /** Set while a delayed or suspended job of an ordered queue holds up its key. */
   holdsKey?: boolean | undefined
+  /** It has completed with a change of state or with enqueued jobs, which must not be repeated. */
+  hasEffects?: boolean | undefined
   /** A later job has taken its id. While it is unfinished, it has an `earlier` row. */
   isEarlier?: boolean | undefined
   /** A later job replaces it, so it gets no further attempt. */

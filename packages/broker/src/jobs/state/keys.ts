@@ -74,6 +74,10 @@ export const kinds = {
   /** As `turn`, for those of its groups that have a `continuing` job. */
   continuingTurn: 'T',
 
+  // Owner: state/key-state.ts
+  /** Order key. When its state was set, when it expires or 0, when its timer is due, the value. */
+  keyState: 'S',
+
   // Owner: state/timers.ts
   /** Time, and the key of the row that needs attention then. For an id, its key is the value. */
   timer: 'e',

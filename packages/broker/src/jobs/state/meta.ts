@@ -35,6 +35,10 @@ export interface Meta {
   /** The last `Group.turn`. */
   turn: number
 
+  // Owner: state/key-state.ts
+  /** The number of keys with state. */
+  states?: number | undefined
+
   // Owner: state/id-facts.ts
   /** Set with the first fact. Most stores never have one, and save the look-ups. */
   hasNotes?: boolean | undefined

@@ -30,6 +30,8 @@ export interface StoreRules {
   readonly lockMs: number
   /** Whether a group is a key, whose jobs run one at a time and in order. */
   readonly isOrdered: boolean
+  /** Whether its keys have state. It is ordered then. */
+  readonly hasState: boolean
   /** Whether jobs of a low priority get some of the turns. */
   readonly preventsStarvation: boolean
   readonly concurrency: number
@@ -73,6 +75,10 @@ export interface Group {
   wakeAt: number
   /** The starts that count for its rate limit. */
   readonly starts: Starts
+  /** If a claim has carried several of its jobs: those of them that have not completed. */
+  run?: number[] | undefined
+  /** How many of the next claims carry one job, because a worker was lost during a run. */
+  singleClaims?: number | undefined
   /** What an operator has set in place of the queue's defaults. */
   rules?: GroupRules | undefined
 }

@@ -20,6 +20,8 @@ export interface Worker {
   capacity: number
   /** Jobs with a higher suspicion are left for other workers. */
   maxSuspicion: number
+  /** See `ClaimJobsBody.followers`. Undefined if it does not use state. */
+  followers: number | undefined
   /** When its lease ends, on the monotonic clock. */
   expiresMs: number
   /** Why the lease is about to end, if the connection has closed. */
@@ -61,6 +63,7 @@ export class Workers {
         sequence: -1,
         capacity: 0,
         maxSuspicion: suspicions.alone,
+        followers: undefined,
         expiresMs,
         isDisconnected: false,
         hasCalled: false,

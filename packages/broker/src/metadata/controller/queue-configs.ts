@@ -5,7 +5,7 @@ import { excerpt, listOf } from '../../config/definition.ts'
 import { brokerValue, topicValue } from '../../config/effective.ts'
 import { isTrue, nameOf } from '../../config/topic-config.ts'
 import { replicaMarks } from '../autopilot/topic-policy.ts'
-import { jobStoresLevel, klammVersion, queuesLevel } from '../records/features.ts'
+import { jobStoresLevel, keyStateLevel, klammVersion, queuesLevel } from '../records/features.ts'
 import { configDefinition } from './config-schema.ts'
 import { type ControllerState, layersOf, refused } from './state.ts'
 import { isInternalTopic, problemWithTopicName } from './topic-names.ts'
@@ -49,7 +49,8 @@ function problemWithChange(
   value: string,
 ): string | undefined {
   if (replicaMarks.includes(name)) return undefined
-  const level = jobStoreConfigs.test(name) ? jobStoresLevel : queuesLevel
+  const otherLevel = jobStoreConfigs.test(name) ? jobStoresLevel : queuesLevel
+  const level = name === 'klamm.state' ? keyStateLevel : otherLevel
   if (name.startsWith('klamm.') && state.image.featureLevel(klammVersion) < level) {
     return (
       `${name} requires the feature ${klammVersion} at level ${level} or higher. ` +
@@ -135,6 +136,9 @@ function upgradeConflict(
 }
 
 function groupConflict(values: Values): string | undefined {
+  if (isTrue(values.get('klamm.state')) && !isTrue(values.get('klamm.ordered'))) {
+    return 'klamm.state needs klamm.ordered, because the jobs of a key must change its state in turn'
+  }
   const topics = listOf(values.get('klamm.priority.topics') ?? '')
   if (topics.length === 0) return undefined
   if (isTrue(values.get('klamm.ordered'))) {

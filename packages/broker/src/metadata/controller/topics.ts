@@ -2,7 +2,7 @@
 
 import type { Random } from '@klamm/base'
 import { brokerValue } from '../../config/effective.ts'
-import { isTrue } from '../../config/topic-config.ts'
+import { isTrue, nameOf } from '../../config/topic-config.ts'
 import { dataBrokerIds, pinRecords } from '../autopilot/requests.ts'
 import { regularReplicas } from '../autopilot/standby-marks.ts'
 import { partitionBytes } from '../image/image-bytes.ts'
@@ -116,6 +116,12 @@ function addPartitions(
     const message = 'A BullMQ queue has one partition, because its workers read no other.'
     return refused('POLICY_VIOLATION', message)
   }
+  if (keepsState(state, topic.name)) {
+    const message =
+      'A queue with state cannot get more partitions, because its keys would move away from ' +
+      'their state. Create a new queue with more partitions.'
+    return refused('POLICY_VIOLATION', message)
+  }
   if (more.assignments !== undefined && more.assignments.length !== added) {
     const message =
       `The number of replica assignments must equal the number of added partitions (${added}), ` +
@@ -199,4 +205,9 @@ function unknownTopic(reference: TopicReference): ItemResult {
   return reference.topicId === undefined
     ? refused('UNKNOWN_TOPIC_OR_PARTITION', 'This server does not host this topic-partition.')
     : refused('UNKNOWN_TOPIC_ID', 'This server does not host this topic ID.')
+}
+
+function keepsState({ image }: ControllerState, topic: string): boolean {
+  const group = nameOf(image.configs.of('topic', topic).get('klamm.queue.group'))
+  return group !== undefined && isTrue(image.configs.of('group', group).get('klamm.state'))
 }

@@ -59,6 +59,9 @@ export const backupRepairLevel = 5
  */
 export const numberedStepsLevel = 5
 
+/** The minimum `klammVersion` level for state per key, and for jobs that an outcome enqueues. */
+export const keyStateLevel = 5
+
 /** The minimum `klammVersion` level at which a job's row refers to its data in the log. */
 export const payloadReferencesLevel = 5
 

@@ -16,6 +16,7 @@ import { addedHeader, orderKeyIn, Payloads, positionId, timeOfId } from '../reco
 import { type ErrorFields, errorFields, errorText, stackText } from '../thrown.ts'
 import { priorityOf } from '../topics.ts'
 import type { Job } from '../types.ts'
+import { refusedEffects } from '../worker/handler-effects.ts'
 import { encodeResult, reportedResult } from '../worker/job-result.ts'
 import { JobRun, type RunEnd, type RunSettings } from '../worker/job-run.ts'
 import type { WorkerParts } from '../worker/job-source.ts'
@@ -47,7 +48,8 @@ export class JobProcessor<Data, Result> {
     this.#queue = queue
     this.#options = options
     const steps = refusedSteps(() => needsStore(context, 'a step'))
-    this.#settings = { clock: context.core.env.clock, timeoutMs, steps: () => steps }
+    const effects = () => refusedEffects(feature => needsStore(context, feature))
+    this.#settings = { clock: context.core.env.clock, timeoutMs, steps: () => steps, effects }
     this.#progress = new Payloads('progress', context.topics.events, undefined)
     this.#writer = new EventWriter(context, queue.producer(), onError)
     const onCancel = (event: JobEvent): void => this.#cancel(event)

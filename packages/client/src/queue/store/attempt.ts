@@ -13,8 +13,10 @@ import type { WorkerParts } from '../worker/job-source.ts'
 import type { WritePlace } from '../worker/step-host.ts'
 import type { Answer, HeldJob, Holder } from './claim-session.ts'
 import { dependenciesOf } from './flows.ts'
+import { JobEffects } from './job-effects.ts'
 import { base64Of, bytesOf } from './job-format.ts'
 import { JobSteps } from './job-steps.ts'
+import type { KeyRuns } from './key-runs.ts'
 import { isRefusal, refusalError } from './operations.ts'
 import { OutputWriter } from './output-writer.ts'
 import type { Store } from './store.ts'
@@ -25,6 +27,8 @@ export interface AttemptContext<Data, Result> {
   readonly host: StoreHost
   readonly worker: WorkerParts<Data, Result>
   readonly wakeJob: JobSteps['wakeJob']
+  /** Undefined unless the worker's jobs have state. */
+  readonly keyRuns: KeyRuns | undefined
   /** Called once for each attempt, when nothing more happens to it. */
   onSettled(held: HeldJob): void
 }
@@ -36,6 +40,7 @@ export class Attempt<Data, Result> implements Holder {
   onRevoked: (reason: 'cancelled' | 'lost') => void = ignore
   readonly #context: AttemptContext<Data, Result>
   #steps: JobSteps | undefined
+  #effects: JobEffects | undefined
   #output: OutputWriter | undefined
   #hasWriteFailed = false
   /** Progress and log lines on their way. The outcome waits for them, because it ends the claim. */
@@ -63,11 +68,18 @@ export class Attempt<Data, Result> implements Holder {
     return this.#steps
   }
 
+  get effects(): JobEffects {
+    const { store, host, worker } = this.#context
+    this.#effects ??= new JobEffects(store, host, this.held, worker.onError)
+    return this.#effects
+  }
+
   end(end: RunEnd<Result>): void {
     this.#end = end
     const written = this.#output?.end(end.type === 'suspended')
     if (written !== undefined) this.#writes = Promise.all([this.#writes, written])
-    const flushed = end.type === 'returned' ? this.#steps?.flush() : undefined
+    const flushed =
+      end.type === 'returned' ? both(this.#effects?.finish(), this.#steps?.flush()) : undefined
     const invoked = flushed?.catch((error: unknown) => {
       this.#end = { type: 'threw', error: asError(error) }
     })
@@ -84,11 +96,12 @@ export class Attempt<Data, Result> implements Holder {
   onAnswer(answer: Answer): void {
     const { worker, store, onSettled } = this.#context
     const [{ job, held }, end] = [this, this.#end as RunEnd<Result>]
+    this.#context.keyRuns?.answered(held, answer)
     if (isRefusal(answer) && !this.#wasRefused) {
       const error = refusalError(store.context.name, answer)
       this.#wasRefused = true
       this.#end = { type: 'threw', error }
-      this.#fail(error, true)
+      this.#fail(error, answer.refused !== 'INVALID_PARTITIONS')
       return
     }
     onSettled(held)
@@ -197,11 +210,19 @@ export class Attempt<Data, Result> implements Holder {
       const { waits } = this.steps
       this.#send({ claim, is: 'suspended', waits }, JSON.stringify(waits).length)
     } else if (end.type !== 'returned') this.#fail(end.error, false)
-    else if (end.result === undefined) this.#send({ claim, is: 'completed' }, 0)
+    else if (end.result === undefined) this.#complete({ claim, is: 'completed' }, 0)
     else {
       const { value, error } = encodeResult(store.format.results, id, end.result, worker.onError)
       const result = value && base64Of(value)
-      this.#send({ claim, is: 'completed', result, error }, result?.length ?? 6_000)
+      this.#complete({ claim, is: 'completed', result, error }, result?.length ?? 6_000)
+    }
+  }
+
+  #complete(outcome: JobOutcome & { readonly is: 'completed' }, length: number): void {
+    if (this.#effects === undefined) this.#send(outcome, length)
+    else {
+      const { change: state, enqueued, length: more } = this.#effects
+      this.#send(Object.assign(outcome, { state, enqueued }), length + more)
     }
   }
 
@@ -222,7 +243,12 @@ export class Attempt<Data, Result> implements Holder {
 
   #send(outcome: JobOutcome, length: number): void {
     this.held.session.report(this.held, outcome, length)
+    this.#context.keyRuns?.ended(this.held, outcome)
   }
+}
+
+function both<T extends Promise<unknown> | undefined>(a: T, b: T): Promise<unknown> | undefined {
+  return a === undefined ? b : Promise.all([a, b])
 }
 
 function ignore(): void {}

@@ -36,6 +36,8 @@ export interface HeldJob {
   /** Undefined until the job starts. */
   holder: Holder | undefined
   revoked: 'cancelled' | 'lost' | undefined
+  /** For a job that follows another of its key: whether the leader has completed that one. */
+  turn?: Promise<boolean>
   /** Set if the data was decoded before the job started. Returns it, or throws the failure. */
   data?: () => unknown
 }
@@ -45,6 +47,7 @@ export interface ClaimOwner {
   readonly label: string
   maxSuspicion(): number
   wantsSkipped(): boolean
+  followers(): number | undefined
   onJobs(jobs: readonly HeldJob[]): void
   /** The job was cancelled before it started. */
   onSkipped(held: HeldJob): void
@@ -201,6 +204,7 @@ export class ClaimSession implements Disposable {
       held: this.#claimsToList(reported, isWaiting && reported.length === 0),
       maxSuspicion: maxSuspicion < suspicions.alone ? maxSuspicion : undefined,
       wantsSkipped: this.#owner.wantsSkipped() || undefined,
+      followers: this.#owner.followers(),
     }
     const idleMs = body.maxSuspicion === undefined ? longPollMs : shortPollMs
     const pollMs = renews ? Math.min(idleMs, Math.ceil(this.#lockMs * renewalFraction)) : idleMs

@@ -41,11 +41,13 @@ export class ClaimSource<Data, Result> implements JobSource {
       onJobs: jobs => {
         worker.onReady()
         for (const { session, job } of jobs) {
-          if (!session.isDry) this.#turns.claimed(session.partition, job.groups)
+          if (!session.isDry && job.follows === undefined)
+            this.#turns.claimed(session.partition, job.groups)
         }
         this.#slots.add(jobs)
       },
       wantsSkipped: () => worker.events.has('cancelled'),
+      followers: () => this.#slots.followers,
       onSkipped: held => this.#slots.skip(held),
       onChange: this.#pumpSoon,
       onFatal: error => {

@@ -56,6 +56,11 @@ export class JobAdder<Data> {
     this.#router.follow(earlier)
   }
 
+  /** Whether `whenSerializable` may have to wait. */
+  get preparesData(): boolean {
+    return this.#store.format.data.preparesEncoding
+  }
+
   /** Waits for the serializer of the data, as a caller of `prepare` must. */
   whenSerializable(limit: Limit): Preparing {
     const { context, format } = this.#store

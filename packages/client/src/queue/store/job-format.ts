@@ -4,6 +4,7 @@ import { Buffer } from 'node:buffer'
 import { bytesOfJobData } from '@klamm/protocol'
 import {
   type Base64,
+  binaryKeyPrefix,
   type DescribedJob,
   type JobAddress,
   type JobBackoff,
@@ -72,6 +73,8 @@ export class JobFormat<Data, Result> {
   readonly data: Payloads<Data>
   readonly results: Payloads<Result>
   readonly output: Payloads<unknown>
+  /** Undefined without the queue option `state`. */
+  readonly state: Payloads<unknown> | undefined
   readonly progress: Payloads<unknown>
   /** The values of steps and signals. */
   readonly values: Payloads<unknown>
@@ -79,13 +82,19 @@ export class JobFormat<Data, Result> {
   readonly #isOrdered: boolean | undefined
 
   constructor(
-    { data, results, output }: Pick<JobFormat<Data, Result>, 'data' | 'results' | 'output'>,
+    {
+      data,
+      results,
+      output,
+      state,
+    }: Pick<JobFormat<Data, Result>, 'data' | 'results' | 'output' | 'state'>,
     topic: string,
     isOrdered: boolean | undefined,
   ) {
     this.data = data
     this.results = results
     this.output = output
+    this.state = state
     this.progress = new Payloads('progress', topic, undefined)
     this.values = new Payloads('step value', topic, undefined)
     this.#isOrdered = isOrdered
@@ -97,7 +106,8 @@ export class JobFormat<Data, Result> {
   ): RuleFields {
     if (rules === undefined && payload?.key === undefined) return withoutRules
     const { group, priority = 0 } = rules ?? {}
-    const recordKey = bytesOf(payload?.key)?.toString()
+    const isBinary = this.#isOrdered === true && group?.startsWith(binaryKeyPrefix)
+    const recordKey = isBinary ? group : bytesOf(payload?.key)?.toString()
     const isKey = this.#isOrdered ?? recordKey === group
     return {
       key: recordKey ?? (isKey ? group : undefined),

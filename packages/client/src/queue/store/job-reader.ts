@@ -229,6 +229,7 @@ export async function summarize({
       : undefined,
     totals: sums(all.map(({ totals }) => totals)),
     lastError: errors.sort((a, b) => b.at - a.at)[0],
+    ...(all[0]?.states !== undefined && sums(all.map(({ states = 0 }) => ({ states })))),
     workers: workersIn(all),
     bullmq: limits && {
       concurrency: limits.concurrency ?? false,

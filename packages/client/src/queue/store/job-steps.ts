@@ -294,7 +294,11 @@ export class JobSteps implements AttemptSteps {
   async #send<N extends 'step' | 'endStep' | 'startWaits' | 'wake'>(
     operation: JobOperation<N> & { readonly op: N },
   ): Promise<Exclude<JobOperations[N][1], false>> {
-    const { job, session } = this.#held
+    const { job, session, turn } = this.#held
+    // A step may rest on the state that the job before this one has left.
+    if (turn !== undefined && !(await turn)) {
+      this.#failed(lockLostError(job.id, 'the job before it with its key has not completed'))
+    }
     // A step that is stored without its output would never write that again.
     if (this.output?.failure !== undefined) this.#failed(this.output.failure)
     this.output?.keep()

@@ -2,7 +2,7 @@
 
 import type { Timer } from '@klamm/base/env'
 import { KafkaError } from '../../errors.ts'
-import { closedError, endError, needsOutputLevel } from '../errors.ts'
+import { closedError, endError, needsLevel5 } from '../errors.ts'
 import { earlyJobMs, longPollMs, maxOutputReaders } from '../limits.ts'
 import type { OutputEntry, OutputOptions } from '../output-types.ts'
 import { timeOfId } from '../records.ts'
@@ -34,7 +34,7 @@ export class OutputReaders implements ReaderHost {
     const reader = new OutputReader(this, id, options)
     // The cluster may have been upgraded since the queue was opened.
     this.#hasLevel ||= (await clusterKind(this.store.context.core, options.signal)).hasRouting
-    if (!this.#hasLevel) throw needsOutputLevel('reading the output of a job')
+    if (!this.#hasLevel) throw needsLevel5('reading the output of a job')
     return reader
   }
 

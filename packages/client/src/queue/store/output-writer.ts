@@ -5,7 +5,7 @@ import type { Timer } from '@klamm/base/env'
 import { type OutputWrite, outputLimits } from '@klamm/protocol/job-output'
 import { jobLimits } from '@klamm/protocol/jobs'
 import { KafkaError } from '../../errors.ts'
-import { cancelledError, lockLostError, needsOutputLevel } from '../errors.ts'
+import { cancelledError, lockLostError, needsLevel5 } from '../errors.ts'
 import { outputBufferLength, outputLingerMs } from '../limits.ts'
 import { asError } from '../thrown.ts'
 import type { WritePlace } from '../worker/step-host.ts'
@@ -68,7 +68,7 @@ export class OutputWriter {
   /** Throws for a value that is not stored. Returns a promise if the handler should wait. */
   write(value: unknown, place: WritePlace | undefined): Promise<void> | undefined {
     const { job, session, revoked } = this.#held
-    if (!session.numbersSteps) throw needsOutputLevel('job.write')
+    if (!session.numbersSteps) throw needsLevel5('job.write')
     if (this.failure !== undefined) throw this.failure
     if (revoked !== undefined) throw this.#claimEnded()
     const bytes = this.#store.format.output.encode(value, job.id, outputLimits.valueBytes)

@@ -35,7 +35,8 @@ export function singleRun<Data, Result>(
     }
     return attempt.steps
   }
-  const settings = { clock: store.context.core.env.clock, timeoutMs, steps }
+  const [effects, hasState] = [() => attempt.effects, store.format.state !== undefined]
+  const settings = { clock: store.context.core.env.clock, timeoutMs, steps, effects, hasState }
   let trace: Trace | undefined
   const run: JobRun<Data, Result> = new JobRun(job, settings, end => {
     attempt.end(end)
@@ -81,7 +82,12 @@ export function batchRun<Data, Result>(
     ({ held }) => held.job.rules?.timeoutMs ?? worker.timeoutMs ?? [],
   )
   const timeoutMs = timeouts.length === 0 ? undefined : Math.min(...timeouts)
-  const settings = { clock: store.context.core.env.clock, timeoutMs, steps: () => first.steps }
+  const settings = {
+    clock: store.context.core.env.clock,
+    timeoutMs,
+    steps: () => first.steps,
+    effects: () => first.effects,
+  }
   let trace: Trace | undefined
   const run: JobRun<Data, Result> = new JobRun(first.job as Job<Data>, settings, end => {
     const isShared = attempts.length > 1 && (end.type === 'threw' || end.type === 'timeout')

@@ -17,6 +17,7 @@ import type { HeldJob } from './claim-session.ts'
 import { ForbiddenJobs } from './forbidden-jobs.ts'
 import { bytesOf } from './job-format.ts'
 import { wakerOf } from './job-steps.ts'
+import { KeyRuns } from './key-runs.ts'
 import { batchRun, singleRun } from './runs.ts'
 import type { Store } from './store.ts'
 import type { StoreHost } from './store-queue.ts'
@@ -61,8 +62,11 @@ export class Slots<Data, Result> {
       this.suspects.clear(held)
       onChange()
     }
-    this.#context = { store, host, worker, wakeJob: wakerOf(store), onSettled }
     this.#clock = store.context.core.env.clock
+    const start = (held: HeldJob): void => void this.#waiting.unshift(held)
+    const usesState = store.format.state !== undefined && worker.batching === undefined
+    const keyRuns = usesState ? new KeyRuns(this.#clock, { start, release }) : undefined
+    this.#context = { store, host, worker, wakeJob: wakerOf(store), onSettled, keyRuns }
     this.#onChange = onChange
     this.suspects = new Suspects(this.#clock, onChange)
     this.#unprepared = preparesJobs(store.format) ? this.#waitingReads() : undefined
@@ -83,12 +87,18 @@ export class Slots<Data, Result> {
     return Math.max(0, (this.#freeSlots - this.#spared.length) * size - this.#waiting.length)
   }
 
+  /** See `ClaimJobsBody.followers`. A follower could not wait for a serde. */
+  get followers(): number | undefined {
+    const { keyRuns } = this.#context
+    return keyRuns && (this.#unprepared === undefined ? keyRuns.followers : 0)
+  }
+
   get #freeSlots(): number {
     return this.concurrency - this.#runs.size - this.#blocked
   }
 
   add(jobs: readonly HeldJob[]): void {
-    for (const held of jobs) {
+    for (const held of this.#context.keyRuns?.withoutFollowers(jobs) ?? jobs) {
       if (this.#unprepared === undefined) this.#enqueue(held)
       else this.#unprepared.add(held)
     }
@@ -108,6 +118,7 @@ export class Slots<Data, Result> {
       for (const held of this.#spared.splice(0)) if (!held.revoked) release(held, false)
       this.#releaseWaiting()
       this.#releaseUnprepared()
+      this.#context.keyRuns?.cutAll()
     }
     if (this.#waiting.length > 0 && this.#freeSlots <= 0) {
       this.#surplusTimer ??= this.#clock.setTimer(maxSurplusWaitMs, () => {
@@ -139,6 +150,7 @@ export class Slots<Data, Result> {
     this.#unprepared?.[Symbol.dispose]()
     this.abortAll()
     for (const run of [...this.#runs]) run.skipGracePeriod()
+    this.#context.keyRuns?.cutAll()
     this.#aloneTimer?.cancel()
     this.#stopTimers()
     this.suspects.clearAll()
@@ -148,7 +160,7 @@ export class Slots<Data, Result> {
     const { store, worker } = this.#context
     const forbidden = new ForbiddenJobs(this.#clock, worker.onError)
     return new WaitingReads(store.context.core, {
-      prepare: ({ job }) => prepareJob(store.format, bytesOf(job.data)),
+      prepare: ({ job }) => prepareJob(store.format, bytesOf(job.data), bytesOf(job.state)),
       pass: (held, failure) => {
         held.data = decodedNow(store, held, failure)
         this.#enqueue(held)

@@ -29,6 +29,7 @@ import { Operations } from './operations.ts'
 import { OutputReaders } from './output-readers.ts'
 import type { Polls } from './polls.ts'
 import { removeScheduler, schedulersOf, setScheduler } from './schedulers.ts'
+import { StateReader } from './state-reader.ts'
 import type { Store } from './store.ts'
 
 export type AnyStore = StoreQueue<unknown, unknown>
@@ -38,6 +39,8 @@ export interface StoreHost {
   readonly polls: Polls
   /** The store of the `Queue` with this name that the application has open, if any. */
   openStore(name: string): AnyStore | undefined
+  /** The store of a `Queue`, or of an open one with this name. Undefined if that takes a wait. */
+  storeNow(queue: QueueReference): AnyStore | undefined
   /** Calls `work` with the store of each queue. Rejects that `feature` needs one if it is none. */
   withStores<T>(
     queues: readonly QueueReference[],
@@ -54,6 +57,7 @@ export class StoreQueue<Data, Result> implements QueueBackend<Data, Result> {
   readonly reader: JobReader<Data, Result>
   readonly control: JobControl<Data>
   readonly groups: Groups
+  readonly states: StateReader
   readonly deadLetters: DeadLetterSource<Data>
   readonly #store: Store<Data, Result>
   readonly #host: StoreHost
@@ -75,6 +79,7 @@ export class StoreQueue<Data, Result> implements QueueBackend<Data, Result> {
     this.reader = new JobReader(store)
     this.control = new JobControl(store, this.reader, this.adder)
     this.groups = new Groups(leaders, operations)
+    this.states = new StateReader(store)
     this.deadLetters = {
       list: limit => this.reader.dead(limit),
       redrive: ids => this.control.handleDead('retry', ids),

@@ -7,6 +7,7 @@ import type { Steps } from '../flow-types.ts'
 import { abortGraceMs } from '../limits.ts'
 import { asError } from '../thrown.ts'
 import type { Job, JobContext } from '../types.ts'
+import { type EffectHost, effectsOver, type HandlerEffects } from './handler-effects.ts'
 import { HandlerSteps } from './handler-steps.ts'
 import type { AttemptSteps } from './step-host.ts'
 
@@ -30,6 +31,8 @@ export interface RunSettings {
   readonly timeoutMs: number | undefined
   /** Returns the same host in each call. */
   steps(): AttemptSteps
+  effects(): EffectHost
+  readonly hasState?: boolean
 }
 
 /**
@@ -38,10 +41,20 @@ export interface RunSettings {
  */
 class LazyContext implements JobContext {
   readonly #steps: () => HandlerSteps
+  readonly #run: { openEffects(): HandlerEffects }
   #controller: AbortController | undefined
 
-  constructor(steps: () => HandlerSteps) {
+  constructor(steps: () => HandlerSteps, run: { openEffects(): HandlerEffects }) {
     this.#steps = steps
+    this.#run = run
+  }
+
+  get state(): JobContext['state'] {
+    return this.#run.openEffects().state
+  }
+
+  get enqueue(): JobContext['enqueue'] {
+    return this.#run.openEffects().enqueue
   }
 
   get step(): Steps {
@@ -75,10 +88,11 @@ export class JobRun<Data, Result> {
   #startedAtMs: number | undefined
   /** Undefined until a handler in this thread uses its `step` object. */
   #handlerSteps: HandlerSteps | undefined
+  #handlerEffects: HandlerEffects | undefined
 
   constructor(job: Job<Data>, settings: RunSettings, onEnd: (end: RunEnd<Result>) => void) {
     this.job = job
-    this.#context = new LazyContext(() => this.#openSteps())
+    this.#context = new LazyContext(() => this.#openSteps(), this)
     this.#settings = settings
     this.#onEnd = onEnd
   }
@@ -89,6 +103,19 @@ export class JobRun<Data, Result> {
 
   get steps(): AttemptSteps {
     return this.#settings.steps()
+  }
+
+  get hasState(): boolean {
+    return this.#settings.hasState === true
+  }
+
+  get effects(): EffectHost {
+    return this.#settings.effects()
+  }
+
+  openEffects(): HandlerEffects {
+    this.#handlerEffects ??= effectsOver(this.effects, () => this.#handlerSteps)
+    return this.#handlerEffects
   }
 
   /** Runs the handler. Does nothing if the attempt has already been aborted. */

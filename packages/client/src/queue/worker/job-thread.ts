@@ -10,15 +10,19 @@ import { nodeClock } from '@klamm/base/clock'
 import type { JobStep } from '@klamm/protocol/jobs'
 import { type ErrorFields, errorFields, errorWith } from '../thrown.ts'
 import type { Job, JobHandler } from '../types.ts'
+import { copyable } from './copyable.ts'
+import { type EffectCall, effectsOver } from './handler-effects.ts'
 import { HandlerSteps, type JobMethods } from './handler-steps.ts'
 import { stepError } from './step-function.ts'
 import type { PlacedWrite, StepHistory, StepHost, WakeToken } from './step-host.ts'
+import { RecordedEffects, type ThreadState } from './thread-effects.ts'
 
 export interface ThreadTask {
   /** The file URL of the handler's module. */
   readonly module: string
   readonly job: Omit<Job, keyof JobMethods>
   readonly history: StepHistory
+  readonly state: ThreadState | undefined
   readonly token: WakeToken
   readonly port: MessagePort
 }
@@ -62,6 +66,8 @@ export type FromThread =
   | { readonly type: 'assigned'; readonly threadId: number }
   | { readonly type: 'started' }
   | ThreadCall
+  /** Precedes the end of a handler that has returned. */
+  | { readonly type: 'effects'; readonly calls: readonly EffectCall[] }
   /** An uncaught exception that does not belong to the running job. */
   | { readonly type: 'stray'; readonly error: ErrorFields }
   | JobEnd
@@ -127,7 +133,10 @@ export async function run(task: ThreadTask): Promise<void> {
   try {
     const handler = await handlerIn(task.module)
     post({ type: 'started' })
-    const end = await origins.run(task, call, handler, task)
+    const effects = new RecordedEffects(task.state)
+    const end = await origins.run(task, call, handler, task, effects)
+    const { calls } = effects
+    if (end.type === 'returned' && calls.length > 0) post({ type: 'effects', calls })
     type = 'uncopyable'
     post({ ...end, isBroken: uncaught > 0 })
   } catch (error) {
@@ -137,7 +146,11 @@ export async function run(task: ThreadTask): Promise<void> {
   process.off('uncaughtException', onUncaught).off('exit', onExit)
 }
 
-function call(handler: JobHandler, task: ThreadTask): Promise<HandlerEnd> {
+function call(
+  handler: JobHandler,
+  task: ThreadTask,
+  effects: RecordedEffects,
+): Promise<HandlerEnd> {
   const { job, port } = task
   const abort = new AbortController()
   const answers = new Map<number, (value: unknown, error: ErrorFields | undefined) => void>()
@@ -186,7 +199,10 @@ function call(handler: JobHandler, task: ThreadTask): Promise<HandlerEnd> {
     dependencies: () => ask('dependencies'),
   })
   const run = async () =>
-    handler({ ...job, ...methods }, { signal: abort.signal, step: steps.steps })
+    handler(
+      { ...job, ...methods },
+      { signal: abort.signal, step: steps.steps, ...effectsOver(effects, () => steps) },
+    )
   run().then(
     result => steps.returned().then(() => resolve({ type: 'returned', result }), reject),
     (error: unknown) => {
@@ -223,20 +239,6 @@ function hostOver(ask: Ask, { job, token }: ThreadTask): Omit<StepHost, 'open' |
     judge: verdict => void ask('judge', verdict),
     wake: patienceMs => parentPort?.postMessage({ wakesJob: token, patienceMs } as WakeMessage),
   }
-}
-
-/**
- * Applies `toJSON`, which a copy between threads would lose. Dates and bytes stay as they are,
- * because the queue of an invoked job may have a serializer that needs them.
- */
-function copyable(value: unknown): unknown {
-  if (typeof value === 'function') return undefined
-  if (typeof value !== 'object' || value === null) return value
-  if (value instanceof Date || ArrayBuffer.isView(value)) return value
-  if ('toJSON' in value && typeof value.toJSON === 'function') return value.toJSON()
-  if (Array.isArray(value)) return value.map(copyable)
-  if (Object.prototype.toString.call(value) !== '[object Object]') return value
-  return Object.fromEntries(Object.entries(value).map(([key, each]) => [key, copyable(each)]))
 }
 
 function jsonOf(value: unknown, id: string): string | undefined {

@@ -20,12 +20,14 @@ import {
   threadStartMs,
 } from '../limits.ts'
 import { asError, errorFields, errorWith } from '../thrown.ts'
+import type { EffectCall } from './handler-effects.ts'
 import { MissingResult } from './job-result.ts'
 import type { JobRun } from './job-run.ts'
 import type { FromThread, JobEnd, ThreadTask, ToThread, WakeMessage } from './job-thread.ts'
 import type { AttemptSteps, WakeToken } from './step-host.ts'
 import { SuspendedJobs } from './suspended-jobs.ts'
 import { ThreadCalls } from './thread-calls.ts'
+import { applyCalls, stateOf } from './thread-effects.ts'
 
 const idleThreadMs = 65_000
 /** Less than `idleThreadMs`, or else each sleeping job would be woken again and again. */
@@ -71,7 +73,10 @@ export class ThreadPool implements AsyncDisposable {
     const pool = await (this.#pool as Promise<Piscina>)
     for (let interruptions = 0; ; interruptions++) {
       run.context.signal.throwIfAborted()
-      const end = await this.#runOnce(pool, run)
+      const effects: EffectCall[] = []
+      const end = await this.#runOnce(pool, run, effects)
+      const hasSucceeded = end.type === 'returned' || end.type === 'uncopyable'
+      if (hasSucceeded && effects.length > 0) applyCalls(run.effects, effects)
       if (end.type === 'returned') return end.result
       if (end.type === 'suspended') return run.steps.suspend(end.names)
       if (end.type === 'uncopyable') return new MissingResult(end.error.message)
@@ -90,7 +95,11 @@ export class ThreadPool implements AsyncDisposable {
     ])
   }
 
-  async #runOnce(pool: Piscina, run: JobRun<unknown, unknown>): Promise<JobEnd> {
+  async #runOnce(
+    pool: Piscina,
+    run: JobRun<unknown, unknown>,
+    effects: EffectCall[],
+  ): Promise<JobEnd> {
     const { signal } = run.context
     const { port1: port, port2 } = new MessageChannel()
     const post = (message: ToThread): void => port.postMessage(message)
@@ -111,6 +120,8 @@ export class ThreadPool implements AsyncDisposable {
         run.started()
       } else if (message.type === 'call') {
         calls.answer(message)
+      } else if (message.type === 'effects') {
+        for (const call of message.calls) effects.push(call)
       } else if (message.type === 'stray') {
         this.#onError(errorWith(message.error))
         // The job may be waiting for the callback that threw, on an earlier job's connection.
@@ -189,10 +200,11 @@ export class ThreadPool implements AsyncDisposable {
   }
 
   #task(
-    { job, steps }: JobRun<unknown, unknown>,
+    run: JobRun<unknown, unknown>,
     port: ThreadTask['port'],
     post: (message: ToThread) => void,
   ): ThreadTask {
+    const { job, steps } = run
     const history = steps.open(step => post({ type: 'step', step }))
     this.#wakeJob = steps.wakeJob
     const {
@@ -210,6 +222,7 @@ export class ThreadPool implements AsyncDisposable {
       module: this.#module,
       job: { ...fields, data: own },
       history,
+      state: run.hasState ? stateOf(run.effects) : undefined,
       token: steps.token,
       port,
     }

@@ -7,6 +7,7 @@ import {
   type AlterJobsBody,
   type Claim,
   type ClaimJobsBody,
+  type EnqueuedJob,
   type FlowNode,
   type GroupRules,
   type JobBackoff,
@@ -20,6 +21,7 @@ import {
   jobLimits as limits,
   type NewJob,
   type SchedulerDefinition,
+  type StateChange,
   type StepFailure,
   type StepWait,
 } from '@klamm/protocol/jobs'
@@ -203,7 +205,18 @@ export const alterShape = object<AlterJobsBody>({
 })
 
 export const outcomeShape = tagged<JobOutcome, 'is'>('is', {
-  completed: { claim, result: optional(payload), error: optional(text(limits.errorLength)) },
+  completed: {
+    claim,
+    result: optional(payload),
+    error: optional(text(limits.errorLength)),
+    state: optional(
+      object<StateChange>({
+        value: or(null, payload),
+        ttlMs: optional(integer(1, 3_155_760_000_000)),
+      }),
+    ),
+    enqueued: optional(list(object<EnqueuedJob>({ ...target, job }), limits.enqueued, 1)),
+  },
   failed: {
     claim,
     error: text(limits.errorLength),
@@ -227,6 +240,7 @@ export const claimShape = object<ClaimJobsBody>({
   maxSuspicion: optional(count),
   waitMs: optional(waitMs),
   held: optional(list(claim, limits.capacity)),
+  followers: optional(integer(0, limits.followers)),
   wantsSkipped: optional(boolean),
   leaves: optional(boolean),
 })
@@ -261,6 +275,8 @@ export const queryShapeWith = (
     output: { reads: list(outputRead, limits.items, 1) },
     groups: { ...page, group: optional(label) },
     schedulers: page,
+    state: { key: name },
+    states: { ...page, prefix: optional(label) },
     bullmq: { queries: list(bullmqQuery, limits.items, 1) },
     bullmqWait: { wait: bullmqWait },
     watch: {

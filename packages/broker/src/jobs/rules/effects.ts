@@ -1,0 +1,48 @@
+// What a job does in the commit that completes it: it changes the state of its key, and enqueues
+// jobs. Only the valid claim completes a job, so both happen once (invariant STATE-1).
+
+import type { JobOutcome, JobRefusal, StepWait } from '@klamm/protocol/jobs'
+import { extrasOf, groupOf, type Job } from '../state/job.ts'
+import { changeState, hasStateRow } from '../state/key-state.ts'
+import { post } from '../state/outbox.ts'
+import { otherPartitionOf } from '../state/placement.ts'
+import type { Store } from '../state/store.ts'
+import { quoted } from '../table/core/key-parts.ts'
+import { sizeRefusal } from './adding.ts'
+
+type Completion = JobOutcome & { readonly is: 'completed' }
+
+export function effectsRefusal(store: Store, job: Job, given: Completion): JobRefusal | undefined {
+  for (const each of given.enqueued ?? []) {
+    const tooLarge = sizeRefusal(store, each.job)
+    if (tooLarge !== undefined) return tooLarge
+  }
+  if (given.state === undefined) return undefined
+  const key = groupOf(job)
+  if (!store.rules.hasState) return refusal(job, 'cannot set state, because its queue has none')
+  if (key === '') return refusal(job, 'has no key, so it has no state')
+  if (store.rules.partitionCount === 1 || hasStateRow(store, key)) return undefined
+  if (otherPartitionOf(store, job.rules) === undefined) return undefined
+  const problem = 'is not in the partition of its key, because it is older than the option state'
+  return refusal(job, `${problem}; add it again`)
+}
+
+/** The caller completes the job. */
+export function applyEffects(store: Store, job: Job, { state, enqueued }: Completion): void {
+  if (state === undefined && enqueued === undefined) return
+  extrasOf(job).hasEffects = true
+  if (state !== undefined) changeState(store, groupOf(job), state)
+  for (const each of enqueued ?? []) post(store, each, { kind: 'job', job: each.job, links: {} })
+}
+
+/** A job holds its key until it ends, so a child with that key could not start before. */
+export function deadlockRefusal(store: Store, job: Job, wait: StepWait): JobRefusal | undefined {
+  if (!store.rules.hasState || wait.kind !== 'invoke') return undefined
+  if (wait.topic !== store.address.topic || wait.job.rules?.group !== groupOf(job)) return undefined
+  const problem = `invokes a job with its own key in the step ${quoted(wait.name)}`
+  return refusal(job, `${problem}, which could not start before this job ends; use enqueue`)
+}
+
+function refusal({ id }: Job, problem: string): JobRefusal {
+  return { refused: 'INVALID_RECORD_STATE', message: `job ${id} ${problem}` }
+}
