@@ -98,16 +98,17 @@ test('a follower that lags keeps its data until it has the copy, for an unclean 
   const logOn = (brokerId: number) =>
     site.cluster.broker(brokerId)?.partitions.all.find(({ topicName }) => topicName === 'r')?.log
   const ids = Array.from({ length: 100 }, (_, i) => `job${i}`)
-  const updates = ids.map(id => ({ op: 'update', id, data: dataOf(id, 60_000) }) as const)
+  const updates = ids
+    .slice(0, 90)
+    .map(id => ({ op: 'update', id, data: dataOf(id, 60_000) }) as const)
   await site.alter(
     ids.map(id => add(id, { data: dataOf(id, 60_000) })),
     'r',
   )
   await site.alter(updates, 'r')
-  await site.alter(updates.slice(0, 90), 'r')
   // The removals make the leader log everything again, while the follower is away.
   const from = logOn(1)!.logEndOffset
-  const removals = ids.slice(80).map(id => ({ op: 'remove', id }) as const)
+  const removals = ids.slice(55).map(id => ({ op: 'remove', id }) as const)
   await site.runFor(5_000)
   expect(logOn(1)!.logStartOffset).toBe(0)
   site.cluster.crash(2, 'process')
@@ -119,10 +120,23 @@ test('a follower that lags keeps its data until it has the copy, for an unclean 
   await site.until(() => (logOn(2)?.durableEndOffset ?? 0) > from + 5)
   site.cluster.crash(1, 'process')
   await site.until(() => site.leader('r')?.brokerId === 2)
-  expect(logOn(2)!.logEndOffset).toBeLessThan(from + 80)
-  const found = await site.ask({ op: 'find', ids: ['job79'], parts: ['data'] }, 'r')
-  expect(found[0]?.payload?.data).toBe(dataOf('job79', 60_000))
-  expect(await site.counts('r')).toEqual({ waiting: 80 })
+  expect(logOn(2)!.logEndOffset).toBeLessThan(from + 55)
+  const found = await site.ask({ op: 'find', ids: ['job54'], parts: ['data'] }, 'r')
+  expect(found[0]?.payload?.data).toBe(dataOf('job54', 60_000))
+  expect(await site.counts('r')).toEqual({ waiting: 55 })
+})
+
+test('a store that has become quiet gives back the space of its finished jobs', async () => {
+  const site = await StoreCluster.start()
+  const ids = Array.from({ length: 40 }, (_, i) => `job${i}`)
+  for (const id of ids) await site.alter([add(id, { data: dataOf(id, 500_000) })])
+  await site.alter(ids.slice(16).map(id => ({ op: 'remove', id })))
+  await site.runFor(15_000)
+  const { log } = site.leader()!
+  expect(log.sizeBytes).toBeLessThan(17 * 500_000)
+  const { logEndOffset } = log
+  await site.runFor(60_000)
+  expect(log.logEndOffset).toBe(logEndOffset)
 })
 
 test('data beside the JSON is refused unless it belongs to a job and is within the limit', async () => {

@@ -1,6 +1,6 @@
 // Manages this broker's replicas of job stores, whose tables share one page cache.
 
-import { LogThrottle, NextTurn } from '@klamm/base/env'
+import { LogThrottle, NextTurn, type Timer } from '@klamm/base/env'
 import { KafkaError } from '@klamm/protocol'
 import type { BrokerLayers } from '../config/effective.ts'
 import type { IndexStore } from '../log-index/index-store.ts'
@@ -33,9 +33,13 @@ export interface JobStoresOptions
 
 /**
  * LMDB never shrinks a file. So the tables are built again in a new one when they have been this
- * large, and their logs are now small enough to be read in a moment.
+ * large, have lost most of that, and their logs are small enough to be read in a moment.
  */
-const shrinking = { peakLength: 64 * 1024 * 1024, factor: 8, logBytes: 128 * 1024 * 1024 }
+const shrinking = { peakLength: 64 * 1024 * 1024, factor: 3 }
+/** Such logs may have an eighth of the greatest length, within these limits. */
+const rereadBytes = { least: 64 * 1024 * 1024, most: 128 * 1024 * 1024 }
+/** A page that is unused for this long leaves the cache. Most of a backlog is read only once. */
+const unusedPageMs = 2_000
 
 export class JobStores implements MetadataPublisher, AsyncDisposable {
   readonly name = 'job stores'
@@ -50,6 +54,7 @@ export class JobStores implements MetadataPublisher, AsyncDisposable {
   readonly #file = { peakLength: 0 }
   /** The replica with the largest log, when all were last compared. */
   #largest: StoreReplica | undefined
+  #evicting: Timer | undefined
   #confirmedMs = Number.NEGATIVE_INFINITY
 
   constructor(options: JobStoresOptions) {
@@ -77,6 +82,7 @@ export class JobStores implements MetadataPublisher, AsyncDisposable {
         // All of them may have been waiting for room in the cache.
         if (stored.length > 0)
           for (const each of [...unstored, ...stored]) this.#replicas.wake(each)
+        this.trimCache()
         if (this.#isMostlyEmpty()) this.#replicas.rebuildAll()
       },
       onDiscarded: () => {
@@ -107,7 +113,7 @@ export class JobStores implements MetadataPublisher, AsyncDisposable {
 
   report(): JobStoreReport[] {
     const reports = [...this.replicas()].map(reportOf)
-    this.#cache.trim()
+    this.trimCache()
     return reports
   }
 
@@ -143,10 +149,17 @@ export class JobStores implements MetadataPublisher, AsyncDisposable {
   /** Call after reading a table outside of a change. */
   trimCache(): void {
     this.#cache.trim()
+    if (!this.#cache.isLarge) return
+    this.#evicting ??= this.#options.clock.setTimer(unusedPageMs, () => {
+      this.#evicting = undefined
+      this.#cache.evictUnused()
+      this.trimCache()
+    })
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     this.#replicas.closeAll()
+    this.#evicting?.cancel()
     await this.forwarders[Symbol.asyncDispose]()
     await this.#replicas[Symbol.asyncDispose]()
   }
@@ -199,21 +212,22 @@ export class JobStores implements MetadataPublisher, AsyncDisposable {
   }
 
   #afterWork(replica: StoreReplica): void {
-    this.#cache.trim()
+    this.trimCache()
     this.#replicas.changed(replica)
   }
 
   /** Visits all replicas only if the file is large, and the log that was largest no longer is. */
   #isMostlyEmpty(): boolean {
     const { peakLength } = this.#file
-    const maxLogBytes = Math.min(shrinking.logBytes, peakLength / shrinking.factor)
+    const maxLogBytes = Math.min(Math.max(peakLength / 8, rereadBytes.least), rereadBytes.most)
     const sizeOf = (replica?: StoreReplica): number => replica?.partition.log.sizeBytes ?? 0
     if (peakLength < shrinking.peakLength || sizeOf(this.#largest) > maxLogBytes) return false
-    let logBytes = 0
+    let [logBytes, length] = [0, 0]
     for (const replica of this.replicas()) {
       logBytes += sizeOf(replica)
+      length += replica.table.tree.root.length
       if (sizeOf(replica) > sizeOf(this.#largest)) this.#largest = replica
     }
-    return logBytes <= maxLogBytes
+    return logBytes <= maxLogBytes && length <= peakLength / shrinking.factor
   }
 }

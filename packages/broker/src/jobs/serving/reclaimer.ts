@@ -20,6 +20,11 @@ import { firstNeededOffset } from './intake.ts'
 /** The log may be this many times as large as what is live in it, plus `slackBytes`. */
 const growthFactor = { usual: 3, onFullDisk: 1.5 }
 const slackBytes = 512 * 1024
+/**
+ * A log that has grown by less than `bytes` in `ms` is kept as short as on a full disk, if that
+ * frees `gainBytes`. So the space of a backlog returns soon after it is worked off.
+ */
+const quiet = { ms: 5_000, bytes: 512 * 1024, gainBytes: 4 * 1024 * 1024 }
 const partLength = 128 * 1024
 /**
  * The log is deleted this long after the rows were logged again, so that followers have a newer
@@ -63,6 +68,9 @@ export class Reclaimer {
   readonly #table: TableReplica
   /** Set while the log before `Meta.completeFrom` waits for its deletion. */
   #pending: { readonly endOffset: number; readonly atMs: number } | undefined
+  /** Set while the log would be shortened if it were quiet: its size, and when to look again. */
+  #watched: { readonly sizeBytes: number; readonly atMs: number } | undefined
+  #hasDeleted = false
 
   constructor(partition: Partition, table: TableReplica) {
     this.#partition = partition
@@ -73,10 +81,12 @@ export class Reclaimer {
   relog(store: Store, isSpaceWanted: boolean): boolean {
     const { meta, rows } = store
     const { log } = this.#partition
+    // Each replica decides after a checkpoint whether its file of tables has become too large.
+    if (this.#hasDeleted) saveMeta(store)
+    this.#hasDeleted = false
     if (meta.relog === undefined) {
-      const factor = growthFactor[isSpaceWanted ? 'onFullDisk' : 'usual']
-      const isDue = log.sizeBytes > factor * liveBytesOf(rows.tree, meta) + slackBytes
-      if (!isDue || log.logStartOffset < meta.completeFrom) return false
+      if (log.logStartOffset < meta.completeFrom || !this.#isDue(store, isSpaceWanted)) return false
+      this.#watched = undefined
       meta.relog = { from: log.logEndOffset, key: '' }
     }
     const { relog } = meta
@@ -96,7 +106,7 @@ export class Reclaimer {
   deleteLog(store: Store, leader: PartitionLeader): number | undefined {
     const { completeFrom } = store.meta
     const { log } = this.#partition
-    if (log.logStartOffset >= completeFrom) return undefined
+    if (log.logStartOffset >= completeFrom) return this.#watched?.atMs
     const { monotonicMs } = store
     this.#pending ??= { endOffset: log.logEndOffset, atMs: monotonicMs + deletionDelayMs }
     const { endOffset, atMs } = this.#pending
@@ -106,6 +116,22 @@ export class Reclaimer {
     if (isSafe) this.#partition.startAt(leader, Math.min(completeFrom, firstNeededOffset(store)))
     const isDone = log.logStartOffset >= completeFrom
     this.#pending = isDone ? undefined : { endOffset, atMs: monotonicMs + deletionDelayMs }
-    return this.#pending?.atMs
+    this.#hasDeleted = isDone
+    return this.#pending?.atMs ?? monotonicMs
+  }
+
+  #isDue({ rows, meta, monotonicMs }: Store, isSpaceWanted: boolean): boolean {
+    const { sizeBytes } = this.#partition.log
+    const liveBytes = liveBytesOf(rows.tree, meta)
+    const factor = growthFactor[isSpaceWanted ? 'onFullDisk' : 'usual']
+    if (sizeBytes > factor * liveBytes + slackBytes) return true
+    const watched = this.#watched
+    if (sizeBytes <= growthFactor.onFullDisk * liveBytes + quiet.gainBytes)
+      this.#watched = undefined
+    else if (watched === undefined || monotonicMs >= watched.atMs) {
+      if (watched !== undefined && sizeBytes - watched.sizeBytes < quiet.bytes) return true
+      this.#watched = { sizeBytes, atMs: monotonicMs + quiet.ms }
+    }
+    return false
   }
 }

@@ -10,6 +10,9 @@ export interface CachedPage {
   evict(): void
 }
 
+/** Clean pages up to this size stay, however long they are unused. */
+const keptBytes = 4 * 1024 * 1024
+
 export class PageCache {
   /** Changed pages, which cannot be evicted until they are on disk. */
   unstoredBytes = 0
@@ -29,6 +32,11 @@ export class PageCache {
   /** Whether tables should wait for a checkpoint. */
   get isFull(): boolean {
     return this.unstoredBytes >= (2 * this.#maxBytes) / 3
+  }
+
+  /** Whether `evictUnused` may have something to do. */
+  get isLarge(): boolean {
+    return this.#cleanBytes > keptBytes
   }
 
   add(page: CachedPage): void {
@@ -51,6 +59,17 @@ export class PageCache {
       this.remove(page)
       if (page.isUsed) this.add(page)
       else page.evict()
+      page.isUsed = false
+    }
+  }
+
+  /** Like `trim`, for the pages that have not been used since the last call. */
+  evictUnused(): void {
+    for (const page of this.#clean) {
+      if (!page.isUsed && this.isLarge) {
+        this.remove(page)
+        page.evict()
+      }
       page.isUsed = false
     }
   }
