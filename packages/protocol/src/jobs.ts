@@ -45,6 +45,7 @@ export const jobLimits = {
   labelLength: 256,
   priority: 2_097_152,
   attempts: 1_000,
+  version: 2 ** 48 - 1,
   /** The failed attempts that a job remembers; older ones are dropped. */
   keptAttempts: 20,
   errorLength: 4_096,
@@ -92,6 +93,8 @@ export interface JobRules {
   readonly backoff?: JobBackoff | undefined
   /** Enforced by the worker. */
   readonly timeoutMs?: number | undefined
+  /** Only a worker with this `version` or a higher one gets the job. */
+  readonly version?: number | undefined
 }
 
 export type JobHeader = readonly [key: string, value: Base64 | null]
@@ -102,6 +105,11 @@ export interface JobPayload<Data = Base64> {
   /** The record's key, and those of its headers that the store does not interpret. */
   readonly key?: Base64 | undefined
   readonly headers?: readonly JobHeader[] | undefined
+}
+
+export interface JobDebounce {
+  readonly waitMs: number
+  readonly maxWaitMs?: number | undefined
 }
 
 export interface NewJob extends JobPayload<JobData> {
@@ -122,6 +130,12 @@ export interface NewJob extends JobPayload<JobData> {
    * partition drops later ones with this token for that many ms.
    */
   readonly once?: readonly [token: string, ms: number] | undefined
+  /**
+   * For `add`, in place of `runAt` and with `dedup` 0. The job replaces one with its id that has
+   * not started, and is blocked while one that has started is unfinished. It is due after `waitMs`,
+   * but at most `maxWaitMs` after the first of the jobs that it replaces was added.
+   */
+  readonly debounce?: JobDebounce | undefined
 }
 
 export interface JobAddress {
@@ -239,12 +253,23 @@ export interface JobOperations {
   remove: [{ readonly id: string; readonly only?: JobState | undefined }, boolean]
   /**
    * Makes a finished job waiting, with all its attempts. False if it is in another state. Refused
-   * if it would wait for a dependency that was deleted.
+   * if it would wait for a dependency that was deleted. With `from`, it forgets that step and the
+   * later ones, and keeps the others; it is refused if the job has no such step.
    */
-  retry: [{ readonly id: string; readonly only?: JobState | undefined }, boolean]
+  retry: [
+    {
+      readonly id: string
+      readonly only?: JobState | undefined
+      readonly from?: string | undefined
+    },
+    boolean,
+  ]
   /** Makes a delayed job due now. False if it is in another state. */
   promote: [{ readonly id: string }, boolean]
-  /** False for an unknown id. `rules` are merged. `runAt` needs a waiting or delayed job. */
+  /**
+   * False for an unknown id. `rules` are merged, but a version is only raised. `runAt` needs a
+   * waiting or delayed job.
+   */
   update: [
     {
       readonly id: string
@@ -413,6 +438,8 @@ export interface StepStart {
   readonly after?: number | undefined
   /** The time since then, which the handler has spent outside steps. */
   readonly gapMs?: number | undefined
+  /** In place of those two: the step whose function has begun it. */
+  readonly outer?: string | undefined
 }
 
 export interface StepFailure {
@@ -509,6 +536,8 @@ export interface ClaimJobsBody {
   readonly sequence: number
   /** Shown with the worker's jobs. */
   readonly label?: string | undefined
+  /** The highest `JobRules.version` that it takes, the same in each request. Default: 0. */
+  readonly version?: number | undefined
   /** Repeating an outcome is safe. */
   readonly outcomes?: readonly JobOutcome[] | undefined
   /** The leader adds claims until the worker has this many in the partition. */
@@ -662,6 +691,8 @@ export interface DescribedJob {
   /** Of the current or last attempt. */
   readonly startedAt?: number | undefined
   readonly finishedAt?: number | undefined
+  /** Set for a waiting job whose version is above that of all connected workers. */
+  readonly heldBy?: 'version' | undefined
   /** The label of an active job's worker. */
   readonly worker?: string | undefined
   /** Of the last failed attempt, or why the job is dead. Missing once the job has completed. */
@@ -690,7 +721,7 @@ export interface DescribedGroup {
   readonly active: number
   readonly rules?: GroupRules | undefined
   /** Why its waiting jobs do not start. */
-  readonly heldBy?: 'pause' | 'concurrency' | 'rate' | 'order' | undefined
+  readonly heldBy?: 'pause' | 'concurrency' | 'rate' | 'order' | 'version' | undefined
 }
 
 export interface DescribedScheduler extends SchedulerDefinition {
@@ -711,7 +742,9 @@ export interface StoreSummary {
     | { readonly concurrency?: number | undefined; readonly rate?: JobRate | undefined }
     | undefined
   /** Why no waiting job may start now. `groups`: each group with one is at its limit or paused. */
-  readonly heldBy?: 'pause' | 'concurrency' | 'rate' | 'groups' | undefined
+  readonly heldBy?: 'pause' | 'concurrency' | 'rate' | 'groups' | 'version' | undefined
+  /** With workers: the waiting jobs above all their versions, and the highest version. */
+  readonly tooNew?: { readonly jobs: number; readonly version: number } | undefined
   readonly schedulers: number
   /** The number of keys with state. Missing unless the queue has `klamm.state`. */
   readonly states?: number | undefined
@@ -728,6 +761,7 @@ export interface StoreSummary {
     readonly label: string
     readonly capacity: number
     readonly active: number
+    readonly version?: number | undefined
   }[]
 }
 
@@ -750,6 +784,9 @@ export interface JobEvent {
   readonly result?: Base64 | undefined
   readonly error?: string | undefined
   readonly attemptsMade?: number | undefined
+  /** For a debounced job, and one that has ended while a debounced one was blocked behind it. */
+  readonly number?: number | undefined
+  readonly hasSuccessor?: boolean | undefined
 }
 
 /** The queries of DescribeJobs, and their results. */

@@ -4,7 +4,7 @@
 import { randomBytes } from 'node:crypto'
 import { createRequire } from 'node:module'
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { Queue } from '@klamm/client'
+import type { Queue, Serde } from '@klamm/client'
 import type * as Cluster from '@klamm/cluster'
 import { type Job, record } from './ledger.ts'
 
@@ -12,7 +12,16 @@ export type Request = { readonly kind: 'fill'; readonly bytes: number } | { read
 
 export type Report =
   /** `problems` is empty if the instance is ready. */
-  { readonly kind: 'health'; readonly problems: readonly string[] } | { readonly kind: 'filled' }
+  | { readonly kind: 'health'; readonly problems: readonly string[] }
+  | { readonly kind: 'filled' }
+  | { readonly kind: 'orders'; readonly orders: Orders }
+
+/** Of the queue under load, if the instance has a build. */
+export interface Orders {
+  readonly dead: number
+  readonly completed: number
+  readonly tooNew: number
+}
 
 const addEveryMs = 100
 const healthEveryMs = 250
@@ -22,6 +31,17 @@ const [bundle = '', name = '', ledger = ''] = process.argv.slice(2)
 const { startBroker }: typeof Cluster = createRequire(bundle)('klamm')
 const tell = (report: Report): unknown => process.send?.(report)
 process.on('disconnect', () => process.exit(1))
+
+const version = process.env.BUILD === undefined ? undefined : Number(process.env.BUILD)
+/** Like a schema that rejects the jobs of later builds. */
+const data: Serde<Job> = {
+  serialize: job => JSON.stringify([version, job]),
+  deserialize(bytes) {
+    const [written, job] = JSON.parse(Buffer.from(bytes).toString())
+    if (written > (version ?? 0)) throw new Error(`build ${version} has got a job of ${written}`)
+    return job
+  },
+}
 
 let isStopping = false
 const broker = await startBroker()
@@ -35,6 +55,7 @@ process.on('message', (request: Request) => void serve(request))
 void reportHealth()
 const [orders] = await opening
 work(orders)
+if (version !== undefined) void reportOrders()
 for (let count = 0; !isStopping; count++) {
   void add(orders, { name: `${name}/${count}`, payload: `${count}` }, count % 5 === 0 ? 2_000 : 0)
   await sleep(addEveryMs)
@@ -42,7 +63,7 @@ for (let count = 0; !isStopping; count++) {
 
 /** A rejection would end an instance that is being stopped before it has opened its queues. */
 function open(queue: string): Promise<Queue<Job>> {
-  const opened = broker.client().queue<Job>(queue, { attempts: 100, backoff: false })
+  const opened = broker.client().queue<Job>(queue, { attempts: 100, backoff: false, version, data })
   return opened.catch(error => (isStopping ? new Promise(() => {}) : Promise.reject(error)))
 }
 
@@ -70,6 +91,15 @@ async function serve(request: Request): Promise<void> {
   }
   await Promise.all(Array.from({ length: backlog.concurrency }, addSome))
   tell({ kind: 'filled' })
+}
+
+async function reportOrders(): Promise<void> {
+  for (; !isStopping; await sleep(healthEveryMs)) {
+    const summary = await orders.getSummary().catch(() => undefined)
+    if (summary === undefined) continue
+    const { totals, tooNew } = summary
+    tell({ kind: 'orders', orders: { ...totals, tooNew: tooNew?.jobs ?? 0 } })
+  }
 }
 
 async function reportHealth(): Promise<void> {

@@ -7,7 +7,7 @@ import { closeSync, mkdirSync, openSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { eventually } from '../../integration/eventually.ts'
 import { bundledCommand } from '../../integration/package/bundled.ts'
-import type { Report, Request } from './instance.ts'
+import type { Orders, Report, Request } from './instance.ts'
 import { readLedger } from './ledger.ts'
 
 /** How many instances one scenario may create. Each has a port. */
@@ -47,6 +47,7 @@ export class Platform implements AsyncDisposable {
   readonly #running = new Map<Instance, Process>()
   readonly #children = new Set<ChildProcess>()
   readonly #failures: string[] = []
+  #orders: Orders | undefined
   #created = 0
   #starts = 0
 
@@ -103,6 +104,18 @@ export class Platform implements AsyncDisposable {
   async remove(instances: readonly Instance[]): Promise<void> {
     await this.stop(instances)
     for (const { dataDirectory } of instances) rmSync(dataDirectory, { recursive: true })
+  }
+
+  /** Waits until jobs are too new for all workers, and 20 others have completed since. */
+  async whenWorkingBehindNewerJobs(): Promise<void> {
+    let first: Orders | undefined
+    await this.#timed('jobs run behind newer ones', () => {
+      const orders = this.#orders
+      if (!orders?.tooNew) return 'no job is too new'
+      first ??= orders
+      return orders.completed < first.completed + 20 ? 'no job completes' : undefined
+    })
+    process.stdout.write(`  ${first?.tooNew} jobs wait for a newer build\n`)
   }
 
   /** Waits until the service takes new jobs, and every acknowledged job has run. */
@@ -162,7 +175,10 @@ export class Platform implements AsyncDisposable {
     })
     child.on('message', (message: Report) => {
       if (message.kind === 'filled') started.hasFilled = true
-      else started.problems = message.problems.map(each => `instance ${index}: ${each}`)
+      else if (message.kind === 'orders') {
+        this.#orders = message.orders
+        if (message.orders.dead > 0) this.#failures[0] ??= 'a job has become a dead letter'
+      } else started.problems = message.problems.map(each => `instance ${index}: ${each}`)
     })
   }
 

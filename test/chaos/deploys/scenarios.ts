@@ -7,6 +7,7 @@ import { rolling } from './scenarios/rolling.ts'
 import { singleInstance } from './scenarios/single-instance.ts'
 import { slowHandOver } from './scenarios/slow-hand-over.ts'
 import { stopAll } from './scenarios/stop-all.ts'
+import { twoBuilds } from './scenarios/two-builds.ts'
 
 export const scenarios: Readonly<Record<string, (platform: Platform) => Promise<void>>> = {
   rolling: platform => rolling(platform, 3),
@@ -14,6 +15,7 @@ export const scenarios: Readonly<Record<string, (platform: Platform) => Promise<
   'blue-green-3': platform => blueGreen(platform, 3, 3),
   'blue-green-5': platform => blueGreen(platform, 5, 5),
   rollback,
+  'two-builds': twoBuilds,
   'stop-all': platform => stopAll(platform, 3),
   'single-instance': singleInstance,
   'slow-hand-over': slowHandOver,

@@ -9,7 +9,7 @@ import type { SimCluster } from '../../../packages/testing/src/simulation/sim-cl
 import { batchesOf, type ReadBatch, type Replica } from '../log-reading.ts'
 import { method, together, type Undo } from '../mutations/patching.ts'
 import { demand } from '../violation.ts'
-import { groupOf, isFinal, type Job, Mail, Model } from './model.ts'
+import { groupOf, isFinal, type Job, Mail, Model, versionOf } from './model.ts'
 import { deadLetterTopic, nameOf, partOf, places, type Scenario } from './scenario.ts'
 import { StoreChecker } from './store-checker.ts'
 import { changesOf, StoredRows } from './stored-rows.ts'
@@ -127,6 +127,18 @@ export class Checkers implements Disposable {
     return undefined
   }
 
+  /** Describes a job that a worker may take, while only those of a higher version are before it. */
+  passedOver(): string | undefined {
+    for (const { name, model } of this.stores) {
+      const waiting = [...model.jobs.values()].filter(({ state }) => state === 'waiting')
+      // The jobs of a former order key may still be listed in their order.
+      const wasOrdered = this.#scenario.settings[model.place.topic]?.some(each => each.isOrdered)
+      const job = waiting.find(each => versionOf(each) === 0 && !(wasOrdered && groupOf(each)))
+      if (job !== undefined) return `job ${job.id} of ${name} has no version, but is waiting`
+    }
+    return undefined
+  }
+
   oversizedLog(): string | undefined {
     for (const [partition, { store }] of this.#replicas) {
       const { sizeBytes } = partition.log
@@ -198,6 +210,7 @@ export class Checkers implements Disposable {
       case 'suspended':
         return isFar && [...job.steps.values()].every(s => s.end || !endings.has(s.child ?? ''))
       case 'blocked':
+        if (job.debouncedAt !== undefined) return !isFinal(job.behind?.state ?? 'completed')
         // A retry waits again for a dependency that has failed.
         return [...job.dependencies].every(([id, { ending, isReopened }]) => {
           const last = endings.get(id)?.at(-1)

@@ -12,7 +12,7 @@ import {
 } from '@klamm/protocol/jobs'
 import type { SimWorld } from '@klamm/sim'
 import { deadMs } from './model-moves.ts'
-import { groups, RandomRequests, schedulerIds } from './random-requests.ts'
+import { groups, highestVersion, RandomRequests, schedulerIds } from './random-requests.ts'
 import {
   brokerIds,
   deadLetterTopic,
@@ -38,6 +38,7 @@ export class Load {
   readonly #requests: RandomRequests
   readonly #writers: Promise<void>[] = []
   #isCalm = false
+  #isUpToDate = false
   #clientCount = 0
 
   constructor(world: SimWorld, scenario: Scenario, stores: readonly StoreChecker[]) {
@@ -81,6 +82,11 @@ export class Load {
   async calm(): Promise<void> {
     this.#isCalm = true
     await Promise.all(this.#writers)
+  }
+
+  /** Replaces all workers by ones of the highest version. */
+  deploy(): void {
+    this.#isUpToDate = true
   }
 
   async removeAllJobs(): Promise<void> {
@@ -133,15 +139,17 @@ export class Load {
   async #work(store: StoreChecker): Promise<void> {
     for (;;) {
       const client = this.#client('worker', store)
-      await this.#workUntilDeath(client)
+      await this.#workUntilDeath(client, store)
       client.close()
       await this.#sleep(300)
     }
   }
 
-  async #workUntilDeath(client: StoreClient): Promise<void> {
+  async #workUntilDeath(client: StoreClient, { model }: StoreChecker): Promise<void> {
     const [random, requests] = [this.#random, this.#requests]
     const capacity = 1 + random.below(8)
+    const { version } = this.#isUpToDate ? { version: highestVersion } : requests.version()
+    model.versions.set(client.name, version ?? 0)
     let jobs: ClaimedJob[] = []
     let outcomes: JobOutcome[] = []
     for (let isUnsure = false; ; ) {
@@ -153,8 +161,8 @@ export class Load {
       const waitMs = isIdle ? 800 : outcomes.length > 0 ? random.pick([0, 25, 300]) : 0
       const lists = isUnsure || (isIdle && random.chance(0.5))
       const held = lists ? jobs.map(({ claim }) => claim) : undefined
-      const leaves = mishap === 'leaves'
-      const result = await client.claim({ outcomes, capacity, waitMs, held, leaves })
+      const leaves = mishap === 'leaves' || (this.#isUpToDate && version !== highestVersion)
+      const result = await client.claim({ outcomes, capacity, waitMs, held, leaves, version })
       if (leaves) return
       isUnsure = result === undefined || mishap === 'loses'
       if (result === undefined || isUnsure) continue

@@ -3,7 +3,7 @@
 
 import type { JobOutcome, JobRate, NewJob, StepWait } from '@klamm/protocol/jobs'
 import { demand } from '../violation.ts'
-import { type Ending, groupOf, isFinal, type Job, type Model } from './model.ts'
+import { type Ending, groupOf, isFinal, type Job, type Model, versionOf } from './model.ts'
 import { nameOf } from './scenario.ts'
 import type { JobRow, StoredRows } from './stored-rows.ts'
 
@@ -100,7 +100,8 @@ export function jobChanged(model: Model, evidence: Evidence, job: Job, row: JobR
     must('JOB-5', at <= model.nowMs, model, id, `${change} before ${at}`)
     if (state === 'delayed') model.move(job, 'waiting')
     else model.resume(job)
-  } else must(state === 'blocked' ? 'JOB-5' : 'JOB-3', false, model, id, `${change} for no reason`)
+  } else if (job.behind !== undefined) must('JOB-21', false, model, id, `${change} too early`)
+  else must(state === 'blocked' ? 'JOB-5' : 'JOB-3', false, model, id, `${change} for no reason`)
 }
 
 export function dependencyChanged(model: Model, job: Job, ref: string, ending: Ending): void {
@@ -143,7 +144,10 @@ function start(model: Model, job: Job, worker: string): void {
   const { id, state } = job
   const group = groupOf(job)
   const others = model.jobsOf(group)
+  must('JOB-21', !(state === 'blocked' && job.behind), model, id, 'runs beside the job before it')
   must(state === 'active' ? 'JOB-3' : 'JOB-5', state === 'waiting', model, id, `started ${state}`)
+  const version = model.versions.get(worker) ?? 0
+  must('JOB-20', versionOf(job) <= version, model, id, `went to a worker of version ${version}`)
   const isFull = settings.concurrency > 0 && counts.active >= settings.concurrency
   const obstacle = model.isPaused
     ? 'the queue is paused'
@@ -161,12 +165,13 @@ function start(model: Model, job: Job, worker: string): void {
   const ahead = others
     .filter(each => each.state === 'waiting' && (!each.isSuspect || model.isOrderKey(group)))
     .filter(each => each.continues || !passesJobs)
+    .filter(each => versionOf(each) <= version || model.isOrderKey(group))
     .find(({ priority, order }) => (priority - job.priority || order - job.order) < 0)
   must('JOB-6', ahead === undefined, model, id, `has overtaken ${ahead?.id}`)
   const waiting = [...model.jobs.values()].filter(each => each.state === 'waiting')
   passedBy.delete(group)
   for (const other of new Set(passesGroups ? [] : waiting.map(groupOf))) {
-    if (other === group || !model.mayStart(other)) continue
+    if (other === group || !model.mayStart(other, version)) continue
     const passers = passedBy.get(other) ?? new Set()
     must('JOB-6', !passers.has(group), model, id, `is its group's second while "${other}" waits`)
     passedBy.set(other, passers.add(group))

@@ -88,8 +88,10 @@ function endRun(model: Model, job: Job, { name, value, failure }: RunEnd) {
     return { retryInMs }
   }
   job.steps.set(name, model.ended(job, { kind: 'run' }, { value }))
-  if (failure === undefined) job.attemptsMade = 0
-  else {
+  if (failure === undefined) {
+    job.attemptsMade = 0
+    model.raise(job, model.versions.get(job.worker))
+  } else {
     job.steps.delete(name)
     job.failures.push({ name, order: job.ends ?? 0, isFinal: failure.isFinal === true })
   }
@@ -159,6 +161,10 @@ function add(model: Model, given: NewJob): boolean {
     const isLive = earlier !== undefined && !isFinal(earlier.state)
     if (isLive && (window === 'finished' || !earlier.wasDue)) return false
   }
+  if (given.debounce !== undefined) {
+    model.addDebounced(given, given.debounce)
+    return true
+  }
   if (given.dedup !== undefined) model.makeWayFor(given.id, given.dedup === 0)
   model.create(given)
   return true
@@ -195,7 +201,7 @@ function retry(model: Model, job: Job): boolean | typeof refused {
   const { retries, endings } = model.mail
   retries.set(job.id, [...(retries.get(job.id) ?? []), endings.get(job.id)?.length ?? 0])
   Object.assign(job, { order: 0, attemptsMade: 0, isSuspect: false, continues: false })
-  Object.assign(job, { result: undefined, runAt: undefined, isReplaced: false })
+  Object.assign(job, { result: undefined, runAt: undefined, isReplaced: false, behind: undefined })
   job.isEarlier ||= model.latest.get(job.id) !== job
   model.move(job, dependencies.every(({ ending }) => ending) ? 'waiting' : 'blocked')
   return true
@@ -204,7 +210,8 @@ function retry(model: Model, job: Job): boolean | typeof refused {
 function update(model: Model, job: Job, { data, rules, runAt }: JobOperation<'update'>) {
   if (runAt !== undefined && job.state !== 'waiting' && job.state !== 'delayed') return refused
   job.data = data ?? job.data
-  job.rules = { ...job.rules, ...rules }
+  model.raise(job, rules?.version)
+  job.rules = { ...job.rules, ...rules, version: job.rules.version }
   if (runAt !== undefined && runAt > model.nowMs) {
     model.move(job, 'delayed', runAt)
     job.isBackingOff = false

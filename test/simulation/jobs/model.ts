@@ -5,6 +5,7 @@
 import type {
   Base64,
   GroupRules,
+  JobDebounce,
   JobRate,
   JobRules,
   JobState,
@@ -74,6 +75,9 @@ export interface Job {
   /** Whether a later job has taken its id, and whether that one replaces it. */
   isEarlier?: boolean
   isReplaced?: boolean
+  /** For a debounced job: the time of the first merged add, and the job before it. */
+  debouncedAt?: number
+  behind?: Job | undefined
   attemptsMade: number
   start: number
   worker: string
@@ -114,6 +118,10 @@ export function groupOf(job: Job): string {
   return job.rules.group ?? ''
 }
 
+export function versionOf(job: Job): number {
+  return job.rules.version ?? 0
+}
+
 export class Model {
   readonly place: Place
   readonly mail: Mail
@@ -141,6 +149,8 @@ export class Model {
   readonly dueIds = new Set<string>()
   /** The jobs that the current commit may have changed. */
   readonly touched = new Set<Job>()
+  /** The version of each worker, by its id. */
+  readonly versions = new Map<string, number>()
   #order = 0
 
   constructor(place: Place, mail: Mail, settings: Settings) {
@@ -149,7 +159,11 @@ export class Model {
     this.settings = settings
   }
 
-  create(given: NewJob, { dependsOn = [], runsAfterFailure = false }: Links = {}): Job {
+  create(
+    given: NewJob,
+    { dependsOn = [], runsAfterFailure = false }: Links = {},
+    isHeld = false,
+  ): Job {
     const { id, rules = {}, dedup } = given
     const data = given.data as Base64 | null
     const runAt = (given.runAt ?? 0) > this.nowMs ? given.runAt : undefined
@@ -169,7 +183,7 @@ export class Model {
     this.touched.add(job)
     if (dedup) this.reservations.set(id, { window: dedup, sinceMs: this.nowMs })
     else this.reservations.delete(id)
-    if (dependsOn.length === 0) this.unblock(job)
+    if (dependsOn.length === 0 && !isHeld) this.unblock(job)
     return job
   }
 
@@ -189,9 +203,31 @@ export class Model {
     const [job] = this.unfinished(id)
     if (job === undefined) return
     const isRetry = job.state === 'waiting' && job.attemptsMade > 0
-    if (replaces && (job.state === 'delayed' || isRetry)) this.delete(job)
+    const isBehind = job.state === 'blocked' && job.behind !== undefined
+    if (replaces && (job.state === 'delayed' || isRetry || isBehind)) this.delete(job)
     else Object.assign(job, { isEarlier: true, isReplaced: job.isReplaced || replaces })
     this.touched.add(job)
+  }
+
+  addDebounced(given: NewJob, { waitMs, maxWaitMs = Number.POSITIVE_INFINITY }: JobDebounce): void {
+    const jobs = this.unfinished(given.id)
+    const [{ state, start, behind } = {} as Partial<Job>] = jobs
+    const merged = start === 0 && (state !== 'blocked' || behind) ? jobs.shift() : undefined
+    const firstAt = Math.min(merged?.debouncedAt ?? merged?.addedAt ?? this.nowMs, this.nowMs)
+    if (merged !== undefined) this.delete(merged)
+    const runAt = Math.min(this.nowMs + waitMs, firstAt + maxWaitMs)
+    const job = this.create({ ...given, runAt }, {}, true)
+    Object.assign(job, { debouncedAt: firstAt, behind: jobs[0] })
+    if (jobs[0] !== undefined) jobs[0].isEarlier = true
+    else {
+      const keepsPlace = merged && state === 'waiting' && groupOf(merged) === groupOf(job)
+      if (keepsPlace && runAt <= this.nowMs) job.order = merged.order
+      this.unblock(job)
+    }
+  }
+
+  raise(job: Job, version = 0): void {
+    if (version > versionOf(job)) job.rules = { ...job.rules, version }
   }
 
   unblock(job: Job): void {
@@ -228,6 +264,11 @@ export class Model {
     if (state !== 'cancelled') this.totals[state] += 1
     if (state === 'dead') deaths.set(job.id, (deaths.get(job.id) ?? 0) + 1)
     endings.set(job.id, [...(endings.get(job.id) ?? []), { state, result, isDeleted }])
+    for (const next of this.jobs.values()) {
+      if (next.behind !== job) continue
+      next.behind = undefined
+      if (next.state === 'blocked') this.unblock(next)
+    }
   }
 
   delete(job: Job): void {
@@ -273,6 +314,7 @@ export class Model {
       if (wait.kind === 'stored' || job.steps.has(name)) continue
       const value = job.signals.get(name)
       job.signals.delete(name)
+      this.raise(job, this.versions.get(job.worker))
       job.attemptsMade = 0
       if (wait.kind === 'invoke') {
         this.mail.linked.set(wait.job.id, wait)
@@ -313,11 +355,12 @@ export class Model {
     return this.isOrderKey(group) && isKeyTaken ? 'another job has its key' : undefined
   }
 
-  /** Whether the group certainly has a job that any worker could get. */
-  mayStart(group: string): boolean {
+  /** Whether the group certainly has a job that any worker with the version could get. */
+  mayStart(group: string, version: number = Number.POSITIVE_INFINITY): boolean {
     const jobs = this.jobsOf(group)
     const waiting = jobs.filter(({ state }) => state === 'waiting')
     if (waiting.length === 0 || waiting.some(({ isSuspect }) => isSuspect)) return false
+    if (waiting.some(job => versionOf(job) > version)) return false
     return this.rateOf(group) === undefined && this.obstacleOf(group, jobs) === undefined
   }
 

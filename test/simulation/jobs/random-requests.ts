@@ -17,6 +17,7 @@ import { partitionCounts, places, type Scenario } from './scenario.ts'
 
 export const groups: readonly string[] = ['a', 'b', 'ç"\n']
 export const schedulerIds: readonly string[] = ['s0', 's1']
+export const highestVersion = 2 ** 48 - 1
 /** The ids that several jobs have. */
 const chosenIds: readonly string[] = ['x', 'y', 'z']
 
@@ -28,6 +29,9 @@ export class RandomRequests {
   readonly #kinds: readonly JobOperation['op'][]
   /** Whether workers ask for numbered ends, as those of 0.3.0 do not. */
   readonly #numbersEnds: boolean
+  /** Whether jobs and workers have versions, and whether jobs are debounced. */
+  readonly #hasVersions: boolean
+  readonly #debounces: boolean
   #count = 0
 
   constructor(random: Random, scenario: Scenario, wallMs: () => number) {
@@ -40,6 +44,8 @@ export class RandomRequests {
     ]
     const some = kinds.flatMap(kind => this.#times(random.pick([0, 1, 1, 3]), () => kind))
     this.#numbersEnds = random.fork('steps').chance(0.6)
+    this.#hasVersions = random.fork('versions').chance(0.4)
+    this.#debounces = random.fork('debounce').chance(0.4)
     const wakes = this.#numbersEnds ? (['wake'] as const) : []
     this.#kinds = [...some, ...wakes, ...this.#times(8, () => 'add' as const)]
   }
@@ -49,6 +55,12 @@ export class RandomRequests {
     return 'A'.repeat(length) + `${++this.#count}`.padStart(8, 'B')
   }
 
+  /** Of a job or a worker. */
+  version(): { version?: number } {
+    const version = this.#hasVersions ? this.#random.pick([0, 1, 2, highestVersion]) : 0
+    return version === 0 ? {} : { version }
+  }
+
   rules(): JobRules {
     const random = this.#random
     return {
@@ -56,6 +68,7 @@ export class RandomRequests {
       ...(random.chance(0.3) && { priority: random.pick([-2_097_152, -1, 1, 2_097_152]) }),
       ...(random.chance(0.2) && { attempts: 1 + random.below(3) }),
       ...(random.chance(0.2) && { backoff: { delayMs: 50, maxDelayMs: 150, jitter: 0 } }),
+      ...this.version(),
     }
   }
 
@@ -167,6 +180,11 @@ export class RandomRequests {
         return { op, id, rules, ...data, ...(random.chance(0.5) && { runAt: this.#soon() }) }
       }
       case 'add': {
+        if (this.#debounces && random.chance(0.4)) {
+          const maxWait = random.chance(0.7) && { maxWaitMs: random.pick([300, 1_000]) }
+          const debounce = { waitMs: random.pick([0, 300]), ...maxWait }
+          return { op, job: { ...this.#job(), id: random.pick(chosenIds), dedup: 0, debounce } }
+        }
         const dedup = ([0, 300, 3_000, 'finished'] as const)[random.below(5)]
         const chosen = random.chance(0.3) && { id: random.pick(chosenIds), dedup }
         return { op, job: { ...this.#job(), ...chosen } }

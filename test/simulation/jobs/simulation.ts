@@ -5,6 +5,7 @@ import type { SimCluster } from '../../../packages/testing/src/simulation/sim-cl
 import type { Extension } from '../extension.ts'
 import { Checkers } from './checkers.ts'
 import { Load } from './load.ts'
+import { versionOf } from './model.ts'
 import { type JobsResult, newCluster, outcomeOf, Steps, startFaults } from './running.ts'
 import { brokerIds, places, type Scenario } from './scenario.ts'
 
@@ -55,6 +56,10 @@ class Run {
     load.start()
     await this.#injectFaults()
     await this.#steps.done('JOB-8', load.calm())
+    if (checkers.stores.some(({ model }) => [...model.jobs.values()].some(versionOf))) {
+      await this.#steps.until('JOB-20', () => checkers.passedOver())
+    }
+    load.deploy()
     await this.#steps.until('JOB-8', () => checkers.unfinished())
     await this.#untilReplicated()
     checkers.replayLogs()

@@ -13,7 +13,7 @@ import {
 import { type JobOperation, type JobState, jobStates } from '@klamm/protocol/jobs'
 import type { ReadBatch } from '../log-reading.ts'
 import { demand } from '../violation.ts'
-import type { Ending, Job, Model } from './model.ts'
+import { type Ending, type Job, type Model, versionOf } from './model.ts'
 import {
   dependencyChanged,
   dependencyRetried,
@@ -40,10 +40,13 @@ export interface SentRequest {
   expected?: string
 }
 
-/** Results as text, with the reasons of refusals left out, and `dueInMs`, which may be early. */
+/**
+ * Results as text, without the reasons of refusals, `dueInMs`, which may be early, and `due`, whose
+ * waits with one deadline may come in any order.
+ */
 export function resultsText(results: readonly unknown[]): string {
   return JSON.stringify(results, (key, value) => {
-    if (key === 'dueInMs') return undefined
+    if (key === 'dueInMs' || key === 'due') return undefined
     return value?.refused === undefined ? value : refused
   })
 }
@@ -214,9 +217,13 @@ export class StoreChecker implements Evidence {
       this.#must(invariant, stored === expected, () => {
         return `job ${id} (${number}) has the ${what} ${brief(stored)}, not ${brief(expected)}`
       })
+    if (job.debouncedAt !== undefined && state === 'delayed' && !job.wasDue && row !== undefined) {
+      same('JOB-21', 'due time', row.at, at)
+    }
     same('JOB-2', 'state', row?.state, this.model.jobs.has(number) ? state : undefined)
     if (row === undefined) return
     same('JOB-2', 'id', row.id, id)
+    same('JOB-20', 'version', row.version, versionOf(job))
     same('JOB-3', 'attempts', `${row.attemptsMade}/${row.start}`, `${attemptsMade}/${start}`)
     if (state === 'delayed') same('JOB-5', 'due time', row.at, at)
     same('JOB-2', 'data', rows.data(number), job.data)

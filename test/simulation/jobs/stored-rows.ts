@@ -14,6 +14,7 @@ export interface JobRow {
   /** The last start whose worker has reported an outcome. */
   readonly settled: number
   readonly length: number
+  readonly version: number
 }
 
 export interface MetaRow {
@@ -111,6 +112,7 @@ export class StoredRows {
       id: id[0] === '"' ? (JSON.parse(id) as string) : id,
       ...{ state: jobStates[field(1)] as JobState, at: field(0) + field(3) },
       ...{ attemptsMade: field(7), start: field(8), settled: field(10), length: field(12) },
+      version: Number(/version\\?":(\d+)/.exec(row)?.[1] ?? 0),
     }
   }
 

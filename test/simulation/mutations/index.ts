@@ -16,6 +16,7 @@ import { inSyncMutations } from './in-sync.ts'
 import { injectionMutations } from './injection.ts'
 import { javascriptMutations } from './javascript.ts'
 import { jobStoreMutations } from './job-stores.ts'
+import { jobVersionMutations } from './job-versions.ts'
 import { joiningMutations } from './joining.ts'
 import { metadataMutations } from './metadata.ts'
 import type { Mutation } from './mutation.ts'
@@ -51,6 +52,7 @@ export const mutations: readonly Mutation[] = [
   ...shareGroupMutations,
   ...queueMutations,
   ...jobStoreMutations,
+  ...jobVersionMutations,
   ...workerMutations,
   ...stepMutations,
   ...bullmqMutations,

@@ -17,7 +17,7 @@ import { upgradeUnderLoad } from '../jobs/upgrade-load.ts'
 import { Violation } from '../violation.ts'
 import { type Mutation, method, type Undo } from './mutation.ts'
 
-function bug(invariant: string, name: string, what: string, apply: () => Undo): Mutation {
+export function bug(invariant: string, name: string, what: string, apply: () => Undo): Mutation {
   const hunt = async (seed: number): Promise<Error | undefined> => {
     const { failure } = await simulateJobs(scenarioOf(seed))
     return failure instanceof Violation && failure.invariant === invariant ? failure : undefined

@@ -26,6 +26,7 @@ function jobsOf(store: Store): NonNullable<JobStoreReport['jobs']> {
     heldBy: counts.waiting > 0 ? heldBy : undefined,
     oldestWaitingMs: Math.max(0, nowMs - oldestWaitingAt),
     overdueMs: store.kind.hasOwnWorkers ? 0 : Math.max(0, nowMs - nextDueAt),
+    tooNew: summary.tooNew?.jobs ?? 0,
     workers: summary.workers.length,
     deliveries: { ...store.tally },
   }

@@ -153,6 +153,8 @@ export interface JobStoreReport {
     readonly oldestWaitingMs: number
     /** How long the first delayed job has been due. */
     readonly overdueMs: number
+    /** The waiting jobs whose version is above that of all connected workers. */
+    readonly tooNew?: number
     readonly workers: number
     /** What a share partition counts too, since this broker became the leader. */
     readonly deliveries?: Readonly<Record<string, number>>

@@ -41,6 +41,17 @@ export function needsLevel5(feature: string): KafkaError {
   return new KafkaError('ERR_UNSUPPORTED_VERSION', `${feature} needs klamm.version 5; ${advice}`)
 }
 
+/** Throws unless the cluster had `klamm.version` 5 when the queue was opened. */
+export function requireLevel5(
+  { isKlamm, hasRouting }: { isKlamm: boolean; hasRouting: boolean },
+  feature: string,
+): void {
+  if (!isKlamm) throw needsKlamm(feature)
+  if (hasRouting) return
+  const advice = 'update all brokers, run klamm cluster upgrade, and open the queue again'
+  throw new KafkaError('ERR_UNSUPPORTED_VERSION', `${feature} needs klamm.version 5; ${advice}`)
+}
+
 export function cancelledError(id: string): KafkaError {
   return new KafkaError('ERR_JOB_CANCELLED', `job ${id} was cancelled`)
 }

@@ -12,8 +12,9 @@ import type {
 } from './types.ts'
 
 /**
- * A `delayed` job waits for its time or for a retry, a `blocked` one for its dependencies, and a
- * `suspended` one for a step. The last three states are final, unless the job is retried.
+ * A `delayed` job waits for its time or for a retry, a `blocked` one for its dependencies or,
+ * if it is debounced, for the job before it, and a `suspended` one for a step.
+ * The last three states are final, unless the job is retried.
  */
 export type JobState =
   | 'waiting'
@@ -36,6 +37,8 @@ export interface JobInfo<Data = unknown, Result = unknown> extends StoredJob<Dat
   /** The start of the current or last attempt. */
   readonly startedAt?: number | undefined
   readonly finishedAt?: number | undefined
+  /** Set for a waiting job whose `version` is above that of all connected workers. */
+  readonly heldBy?: 'version' | undefined
   /** The name of the worker that runs an active job. */
   readonly worker?: string | undefined
   /** Of the last failed attempt, or why the job is dead. */
@@ -129,6 +132,15 @@ export interface JobChanges<Data = unknown>
   readonly data?: Data | undefined
 }
 
+/** Options of `Queue.retry`. */
+export interface JobRetryOptions {
+  /**
+   * The name of a step. It runs again, and so do the steps that began after it had ended. The
+   * others keep their results.
+   */
+  readonly from?: string | undefined
+}
+
 /** Options of `Queue.drain`. */
 export interface DrainOptions {
   /** Default: `waiting` and `delayed`. */
@@ -159,7 +171,7 @@ export interface GroupInfo {
   readonly limiter?: RateLimit | false | undefined
   readonly paused: boolean
   /** Why its waiting jobs do not start. `order`: an earlier job with this key has not finished. */
-  readonly heldBy?: 'pause' | 'concurrency' | 'rate' | 'order' | undefined
+  readonly heldBy?: 'pause' | 'concurrency' | 'rate' | 'order' | 'version' | undefined
 }
 
 /** One page of `Queue.getGroups`. */
@@ -180,7 +192,12 @@ export interface QueueSummary {
   readonly nextDueAt: number | undefined
   readonly paused: boolean
   /** Why waiting jobs do not start. `groups`: each of their groups is paused or at its limit. */
-  readonly heldBy: 'pause' | 'concurrency' | 'rate' | 'groups' | undefined
+  readonly heldBy: 'pause' | 'concurrency' | 'rate' | 'groups' | 'version' | undefined
+  /**
+   * The waiting jobs whose `version` is above that of all connected workers, and the highest of
+   * their versions. Missing if there is no such job, or no worker.
+   */
+  readonly tooNew?: { readonly jobs: number; readonly version: number } | undefined
   /** Since the queue was created or upgraded. `failed` counts attempts. */
   readonly totals: Readonly<Record<'added' | 'completed' | 'failed' | 'dead', number>>
   readonly lastError: { readonly at: number; readonly error: string } | undefined
@@ -189,7 +206,11 @@ export interface QueueSummary {
   /** The size of the stored jobs, on one replica. */
   readonly bytes: number
   /** The connected workers, each with the number of its running jobs. */
-  readonly workers: readonly { readonly name: string; readonly active: number }[]
+  readonly workers: readonly {
+    readonly name: string
+    readonly active: number
+    readonly version?: number | undefined
+  }[]
   /** @private Set if BullMQ runs the queue. It has the limits that are in effect. */
   readonly bullmq?: Pick<QueueSettings, 'concurrency' | 'limiter'> | undefined
 }

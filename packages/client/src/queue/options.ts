@@ -11,6 +11,7 @@ import { quotedTable } from './outbox/table.ts'
 import type { OutputOptions } from './output-types.ts'
 import { checkBackoff, checkSettings, settingNames } from './settings.ts'
 import type {
+  DebounceOptions,
   JobOptions,
   JobRunOptions,
   JobTemplate,
@@ -25,7 +26,7 @@ export const runOptionNames = ['priority', 'attempts', 'backoff', 'timeout'] as 
 /** The options of a job whose id the user cannot choose. */
 export const unnamedJobOptionNames = ['delay', 'runAt', ...runOptionNames, 'key', 'group'] as const
 
-export const jobOptionNames = [...unnamedJobOptionNames, 'jobId', 'dedupFor'] as const
+export const jobOptionNames = [...unnamedJobOptionNames, 'jobId', 'dedupFor', 'debounce'] as const
 
 const queueOptionHint = (name: string): string =>
   `set it for the queue: kafka.queue(name, { ${name} })`
@@ -54,7 +55,7 @@ const advice: ReadonlyMap<string, string> = new Map([
     repeat: 'use queue.upsertJobScheduler(id, { pattern })',
     every: 'use queue.upsertJobScheduler(id, { every })',
     deduplication: 'use jobId and dedupFor',
-    debounce: 'set jobId, delay and dedupFor: 0, so that a new job replaces the delayed job',
+    version: queueOptionHint('version'),
     parent: 'use kafka.addFlow with dependsOn',
     children: 'use dependsOn, with the refs of other jobs of the flow',
     lifo: "jobs run oldest first; use priority: 'high' instead",
@@ -117,9 +118,11 @@ export function checkQueueOptions<D, R>(options: QueueOptions<D, R>): void {
     'output',
     'state',
     'outboxTable',
+    'version',
     'signal',
   ])
   if (options.outboxTable !== undefined) quotedTable('outboxTable', options.outboxTable)
+  if (options.version !== undefined) checkInteger('version', options.version, 1, jobLimits.version)
   checkOneOf('create', options.create, [true, false])
   for (const name of ['data', 'result', 'output', 'state'] as const) {
     const serde = options[name]
@@ -159,10 +162,22 @@ export function checkJobOptions(options: JobOptions): void {
   if (group !== undefined) checkLabel('group', group)
   if (key !== undefined) checkLabel('key', key)
   if (jobId !== undefined) checkLabel('jobId', jobId)
+  if (options.debounce !== undefined) checkDebounce(options, options.debounce)
   if (dedupFor === undefined) return
   if (jobId === undefined) throw invalid('dedupFor requires a jobId')
   if (typeof dedupFor === 'string') checkOneOf('dedupFor', dedupFor, ['finished'])
   else checkInteger('dedupFor', dedupFor, 0, 100 * yearMs)
+}
+
+function checkDebounce(options: JobOptions, debounce: DebounceOptions): void {
+  checkNames('debounce', debounce, ['wait', 'maxWait'])
+  const { wait, maxWait } = debounce
+  checkInteger('debounce.wait', wait, 0, 100 * yearMs)
+  if (maxWait !== undefined) checkInteger('debounce.maxWait', maxWait, wait, 100 * yearMs)
+  if (options.jobId === undefined)
+    throw invalid('debounce requires a jobId, which names the adds to merge')
+  const other = (['delay', 'runAt', 'dedupFor'] as const).find(name => options[name] !== undefined)
+  if (other !== undefined) throw invalid(`debounce and ${other} must not both be set`)
 }
 
 function checkRunOptions({ priority, attempts, backoff, timeout }: JobRunOptions): void {

@@ -20,6 +20,7 @@ import type {
   JobDetails,
   JobFilter,
   JobPage,
+  JobRetryOptions,
   PageOptions,
   QueueSummary,
 } from './lookup-types.ts'
@@ -374,11 +375,14 @@ export class Queue<
 
   /**
    * Runs a completed, dead or cancelled job again, with all its attempts. Resolves with false if
-   * the job is unknown or has not finished.
+   * the job is unknown or has not finished. Without `from`, a completed job repeats all its steps,
+   * and another one those that have not ended.
    */
-  async retry(id: string): Promise<boolean> {
+  async retry(id: string, options: JobRetryOptions = {}): Promise<boolean> {
     checkJobId(id)
-    return await this[storeFor]('retry').control.retry(id)
+    checkNames('retry', options, ['from'])
+    if (options.from !== undefined) checkLabel('from', options.from)
+    return await this[storeFor]('retry').control.retry(id, options.from)
   }
 
   /** Makes a delayed job due now. Resolves with false if the job is unknown or not delayed. */
@@ -638,6 +642,11 @@ function checkJob({ name, opts }: BulkJob<unknown>, { transaction }: AddOptions)
   const { jobId, dedupFor } = opts
   if (jobId?.startsWith(schedulerPrefix)) {
     throw invalid(`jobId must not start with '${schedulerPrefix}', got ${formatValue(jobId)}`)
+  }
+  if (opts.debounce !== undefined && transaction !== undefined) {
+    throw invalid(
+      'jobs added in a Kafka transaction cannot be debounced; omit one of the two options',
+    )
   }
   if (jobId !== undefined && dedupFor !== 0 && transaction !== undefined) {
     const problem =

@@ -4,6 +4,7 @@ import { type ClientOwner, ownedClient, requireOpenOwner } from '../client-owner
 import type { ClientCore } from '../core.ts'
 import { invalid } from '../errors.ts'
 import { formatValue } from '../option-checks.ts'
+import { needsStore, requireLevel5 } from './errors.ts'
 import type { QueueReference } from './flow-types.ts'
 import { minFlushMs } from './limits.ts'
 import { checkQueueOptions } from './options.ts'
@@ -122,8 +123,12 @@ export class Queues implements QueueHost {
       }),
     )
     try {
-      const context = { ...(await locate(core, name, options)), openCore: this.#openCore }
-      queue = new Queue(context, this, await setUp(context, options), options)
+      const { version } = options
+      const context = { ...(await locate(core, name, options)), openCore: this.#openCore, version }
+      if (version !== undefined) requireLevel5(context, 'the option version')
+      const opened = await setUp(context, options)
+      if (version !== undefined && !opened.isStore) throw needsStore(context, 'the option version')
+      queue = new Queue(context, this, opened, options)
       return { queue, closed: core.scope.signal }
     } catch (error) {
       await destroy()

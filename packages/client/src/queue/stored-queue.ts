@@ -32,6 +32,8 @@ export interface QueueContext {
   readonly hasStores: boolean
   /** Whether its stores route jobs and schedulers, and keep changes for jobs that come later. */
   readonly hasRouting: boolean
+  /** The option `version` of the `Queue` object. */
+  readonly version?: number | undefined
 }
 
 type QueueAddress = Pick<QueueContext, 'core' | 'name' | 'topics'>

@@ -110,6 +110,12 @@ export interface QueueOptions<
   readonly state?: QueueSerde<State, ReadState> | undefined
   /** The table for jobs added with `db`: a name or schema.name. Default: `klamm_outbox`. */
   readonly outboxTable?: string | undefined
+  /**
+   * The version of your code, an integer from 1. Jobs that this object adds have it, and its
+   * workers take only jobs up to it. It is not stored with the queue's settings. Default: none,
+   * which is below all versions.
+   */
+  readonly version?: number | undefined
   /** Aborts the opening of the queue. */
   readonly signal?: AbortSignal | undefined
   /** @private For tests: whether a new queue is created as before job stores existed. */
@@ -155,6 +161,19 @@ export interface JobOptions extends JobRunOptions {
    * Default: 24 hours.
    */
   readonly dedupFor?: number | 'finished' | undefined
+  /**
+   * Merges the adds with one `jobId` into one run, with the latest data. While that job runs, they
+   * merge into one more, which follows it. Not with `delay`, `runAt`, `dedupFor` or `transaction`.
+   */
+  readonly debounce?: DebounceOptions | undefined
+}
+
+/** When a debounced job is due. */
+export interface DebounceOptions {
+  /** How long after the latest add. */
+  readonly wait: number
+  /** At most this long after the first of the merged adds. Default: no limit. */
+  readonly maxWait?: number | undefined
 }
 
 /** Options of the call that adds jobs, as opposed to the `JobOptions` of each job. */
@@ -211,6 +230,8 @@ interface JobFields {
   readonly priority: JobPriority
   /** The job's own options. Missing if it has none. */
   readonly opts?: (JobRunOptions & { readonly priority?: number | undefined }) | undefined
+  /** The lowest `version` of a queue whose workers take the job. Missing if any worker may. */
+  readonly version?: number | undefined
   /** The number of earlier attempts: 0 while the job runs for the first time. */
   readonly attemptsMade: number
 }

@@ -36,9 +36,9 @@ export interface QueueFinding {
   /**
    * `dying`: a job died in the last 15 minutes. `no-workers`: jobs wait in a queue without workers
    * that is not paused. `failing`: an attempt failed in that time, and jobs wait for a retry.
-   * `dead`: it has older dead jobs.
+   * `dead`: it has older dead jobs. `too-new`: `waiting` jobs need a newer worker.
    */
-  readonly kind: 'dying' | 'no-workers' | 'failing' | 'dead'
+  readonly kind: 'dying' | 'no-workers' | 'too-new' | 'failing' | 'dead'
   readonly dead: number
   readonly waiting: number
   /** The last death or, for `failing`, the last failed attempt. */

@@ -41,6 +41,9 @@ export interface JobLink {
 /** GET /api/v1/queues/:name/job?id= -> JobDetail */
 export interface JobDetail extends ListedJob {
   readonly startedAt: number | null
+  readonly version?: number | undefined
+  /** Set while it waits with a version above that of all connected workers. */
+  readonly heldBy?: 'version' | undefined
   /** The job's own options, which replace those of the queue and the worker. */
   readonly options: {
     readonly attempts?: number | undefined
@@ -132,7 +135,7 @@ export interface JobGroup extends Limits {
   readonly waiting: number
   readonly active: number
   readonly paused: boolean
-  readonly heldBy?: 'pause' | 'concurrency' | 'rate' | 'order' | undefined
+  readonly heldBy?: 'pause' | 'concurrency' | 'rate' | 'order' | 'version' | undefined
 }
 
 /** POST /api/v1/queues/:name/groups. An omitted field stays; null returns to the queue's limit. */

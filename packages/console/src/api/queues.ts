@@ -41,11 +41,17 @@ export interface QueueDetail extends QueueSummary {
 
 export interface StoreState {
   readonly counts: Readonly<Record<StoredJobState, number>>
-  readonly heldBy?: 'pause' | 'concurrency' | 'rate' | 'groups' | undefined
+  readonly heldBy?: 'pause' | 'concurrency' | 'rate' | 'groups' | 'version' | undefined
+  /** The waiting jobs above the versions of all workers, and their highest version. */
+  readonly tooNew?: { readonly jobs: number; readonly version: number } | undefined
   readonly bytes: number
   /** Set if BullMQ runs the queue: the limits in effect. Most other settings do not apply then. */
   readonly bullmq?: Limits | undefined
-  readonly workers: readonly { readonly name: string; readonly active: number }[]
+  readonly workers: readonly {
+    readonly name: string
+    readonly active: number
+    readonly version?: number | undefined
+  }[]
 }
 
 export type StoredJobState =

@@ -25,6 +25,8 @@ export interface SweptQueue {
   readonly deaths?: number | undefined
   /** Undefined if none is known, and an error if it could not be read. */
   readonly lastDeath?: Failure | KafkaError | undefined
+  /** The waiting jobs whose version is above that of all workers. */
+  readonly tooNew?: number | undefined
   /** The last failed attempt, if jobs wait for a retry. Only job stores report it. */
   readonly lastFailure?: Failure | undefined
 }
@@ -94,10 +96,15 @@ async function withFailures(
   nowMs: number,
 ): Promise<SweptQueue> {
   if (queue === undefined || summary.counts === null) return { summary }
-  const { totals, retrying = 0, lastError } = state?.summary ?? {}
+  const { totals, retrying = 0, lastError, tooNew } = state?.summary ?? {}
   const failure = lastError && failureOf(lastError.at, lastError.error)
   const deaths = totals?.dead ?? summary.counts.dead
-  const found = { summary, deaths, lastFailure: retrying > 0 ? failure : undefined }
+  const found = {
+    summary,
+    deaths,
+    tooNew: tooNew?.jobs,
+    lastFailure: retrying > 0 ? failure : undefined,
+  }
   const isSame = before?.deaths === deaths && !KafkaError.is(before.lastDeath)
   if (summary.counts.dead > 0) {
     const isKnown = isSame && before.summary.counts?.dead === summary.counts.dead

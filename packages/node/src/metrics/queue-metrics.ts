@@ -71,7 +71,13 @@ export const queueMetrics: Metrics = {
       concurrency: Number(heldBy === 'concurrency'),
       rate: Number(heldBy === 'rate'),
       groups: Number(heldBy === 'groups'),
+      version: Number(heldBy === 'version'),
     }),
+  ),
+  klamm_queue_too_new_jobs: perPartition(
+    'gauge',
+    'Waiting jobs whose version is above that of all connected workers',
+    ({ tooNew = 0 }) => tooNew,
   ),
   klamm_queue_outbox_messages: perPartition(
     'gauge',

@@ -147,6 +147,7 @@ const heldBy = {
   concurrency: "the queue's concurrency limit is reached",
   rate: "the queue's rate limit is reached",
   groups: 'the groups of the waiting jobs are paused or at their limits',
+  version: 'the waiting jobs have a higher version than all workers',
 }
 
 function hindrances(summary: QueueSummary): string[] {

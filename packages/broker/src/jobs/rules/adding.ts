@@ -8,6 +8,7 @@ import { countTotal } from '../state/meta.ts'
 import { writePayload } from '../state/payloads.ts'
 import { addRecord, listJob } from '../state/states.ts'
 import type { Store } from '../state/store.ts'
+import { addDebounced } from './debouncing.ts'
 import { makeWayFor } from './reused-ids.ts'
 
 /** Returns false for a duplicate. */
@@ -17,6 +18,10 @@ export function addJob(store: Store, given: NewJob): boolean {
   if (dedup && isReserved(store, id, true)) return false
   if (store.kind.isIdTaken(store, id)) return false
   if (dedup === 0) deleteFact(store, 'window', id)
+  if (given.debounce !== undefined) {
+    addDebounced(store, given, given.debounce, runAt => newJob(store, { ...given, runAt }))
+    return true
+  }
   if (dedup !== undefined) makeWayFor(store, id, dedup === 0)
   const job = newJob(store, given)
   // `listJob` would have to read the payload back for the record.
@@ -64,12 +69,24 @@ export function newJob(store: Store, given: NewJob): Job {
 /** What a batch and a record need beyond the job's own bytes. */
 const recordOverheadBytes = 100
 
-/** Refuses a job whose record would exceed the topic's `max.message.bytes`. */
-export function sizeRefusal({ rules }: Store, job: NewJob): JobRefusal | undefined {
+/** Refuses what a broker before 0.4.0 could not take over. */
+export function levelRefusal(
+  store: Store,
+  job: Pick<NewJob, 'rules' | 'debounce'>,
+): JobRefusal | undefined {
+  if (store.rules.hasVersionsLevel || (job.rules?.version ?? job.debounce) === undefined)
+    return undefined
+  const message = `${job.debounce ? 'debounce' : 'a version'} needs klamm.version 5; run klamm cluster upgrade`
+  return { refused: 'INVALID_REQUEST', message }
+}
+
+/** Refuses a job whose record would exceed the topic's `max.message.bytes`, or that is too new. */
+export function sizeRefusal(store: Store, job: NewJob): JobRefusal | undefined {
+  const { rules } = store
   let length = (job.data?.length ?? 0) + (job.key?.length ?? 0)
   for (const [key, value] of job.headers ?? []) length += key.length + (value?.length ?? 0) + 8
   const bytes = Math.ceil(length * 0.75) + job.id.length + job.name.length + recordOverheadBytes
-  if (bytes <= rules.maxRecordBytes) return undefined
+  if (bytes <= rules.maxRecordBytes) return levelRefusal(store, job)
   const limit = `max.message.bytes of the queue's topic is ${rules.maxRecordBytes}`
   return { refused: 'MESSAGE_TOO_LARGE', message: `job ${job.id} has ${bytes} bytes, but ${limit}` }
 }

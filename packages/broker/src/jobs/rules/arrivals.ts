@@ -8,7 +8,7 @@ import { post } from '../state/outbox.ts'
 import { otherPartitionOf } from '../state/placement.ts'
 import { listJob, takeSequence } from '../state/states.ts'
 import type { Store } from '../state/store.ts'
-import { newJob } from './adding.ts'
+import { levelRefusal, newJob } from './adding.ts'
 import { cancelJob, killJob } from './endings.ts'
 import { applyKept, isCancelledWithSuccessor } from './kept-changes.ts'
 import { copyKeptOf } from './kept-copies.ts'
@@ -22,7 +22,8 @@ export function addProduced(store: Store, source: string, given: ProducedJob): v
   if (kind.isIdTaken(store, given.job.id)) return
   const produced = oldClients.arriving(store, source, given)
   if (produced === undefined) return
-  const { attemptsMade, timestamp, error } = produced
+  const tooNew = levelRefusal(store, produced.job)?.message
+  const { attemptsMade, timestamp, error = tooNew } = produced
   const { id, rules, dedup } = produced.job
   const isMisplaced = (produced.partitions ?? Number.POSITIVE_INFINITY) < store.rules.partitionCount
   // Producers differ in their partitioners, and a key has its state in one partition.
@@ -37,7 +38,7 @@ export function addProduced(store: Store, source: string, given: ProducedJob): v
     makeWayFor(store, id, dedup === 0)
     if (dedup === 0) replaceElsewhere(store, produced.job)
   }
-  const job = newJob(store, produced.job)
+  const job = newJob(store, tooNew ? { ...produced.job, rules: undefined } : produced.job)
   job.hasRecord = true
   job.attemptsMade = attemptsMade
   // The producer's clock may be ahead.

@@ -13,16 +13,17 @@ import {
   rateOf,
   settleGroup,
 } from '../state/groups.ts'
-import { groupOf, type Job, listedJob } from '../state/job.ts'
+import { groupOf, type Job, listedJob, versionOf } from '../state/job.ts'
 import { stateFor } from '../state/key-state.ts'
-import { kinds } from '../state/keys.ts'
+import { continuingPrefix, kinds, waitingPrefix } from '../state/keys.ts'
 import { writtenOutputOf } from '../state/output.ts'
 import { rawPayloadOf } from '../state/payloads.ts'
 import { allowedStarts, countStart, nextFreeMs, uncountStart } from '../state/rate-window.ts'
-import { continuingPrefix, moveJob, unlistAsSkipped, waitingPrefix } from '../state/states.ts'
+import { moveJob, unlistAsSkipped } from '../state/states.ts'
 import { stepsOf } from '../state/step-rows.ts'
 import type { Group, Store } from '../state/store.ts'
 import { dueAt } from '../state/timers.ts'
+import { rowsUpTo, rowUpTo } from '../state/versions.ts'
 import type { Worker } from '../state/workers.ts'
 import { digitCount, end, numberAt } from '../table/core/key-parts.ts'
 import { allowedFollowers } from './key-runs.ts'
@@ -60,13 +61,15 @@ export function queueHeldBy(store: Store): StoreSummary['heldBy'] {
   return allowedStarts(meta.starts, rules.rate, store.nowMs) === 0 ? 'rate' : undefined
 }
 
-/** Whether some worker could get a job now. */
-export function hasClaimable(store: Store): boolean {
+/** Whether a worker with the version could get a job now. */
+export function hasClaimable(store: Store, version: number = jobLimits.version): boolean {
   if (store.meta.counts.waiting === 0) return false
   const heldBy = queueHeldBy(store)
   if (heldBy === 'rate') dueAt(store, nextFreeMs(store.meta.starts, store.rules.rate) ?? 0)
   else if (heldBy !== undefined) return false
-  return store.rows.first(heldBy === 'rate' ? kinds.continuingTurn : kinds.turn) !== undefined
+  return (
+    rowUpTo(store, heldBy === 'rate' ? kinds.continuingTurn : kinds.turn, version) !== undefined
+  )
 }
 
 /** The jobs may exceed `maxLength` by one of them. */
@@ -75,7 +78,7 @@ export function claimJobs(
   worker: Worker,
   maxLength: number = maxResponseLength,
 ): ClaimedJob[] {
-  const { meta, rules, rows } = store
+  const { meta, rules } = store
   if (store.kind.hasOwnWorkers) return []
   if (worker.followers !== undefined && !rules.hasState) return []
   if (worker.claims.size >= worker.capacity || !hasClaimable(store)) return []
@@ -89,7 +92,8 @@ export function claimJobs(
   const claiming: Claiming = { worker, jobs: [], room, starts, length, skipped: 0 }
   while (claiming.room > 0 && claiming.skipped < maxSkipped) {
     // Groups take turns with one job each. A group that is alone takes all at once.
-    const [first, second] = rows.under(claiming.starts > 0 ? kinds.turn : kinds.continuingTurn, 2)
+    const rotation = claiming.starts > 0 ? kinds.turn : kinds.continuingTurn
+    const [first, second] = rowsUpTo(store, rotation, worker.version, 2)
     if (first === undefined) break
     const group = openGroup(store, JSON.parse(first[1]) as string)
     const before = claiming.jobs.length
@@ -121,7 +125,8 @@ function addFollowers(store: Store, claiming: Claiming, wanted: number): void {
     if (suspicion || steps !== undefined) continue
     if (claiming.room === 0 || claiming.length >= maxResponseLength) continue
     const run = [claim[0]]
-    for (const [, value] of store.rows.under(waitingPrefix(group.name), claiming.room)) {
+    const prefix = waitingPrefix(group.name)
+    for (const [, value] of rowsUpTo(store, prefix, jobLimits.version, claiming.room)) {
       const number = numberAt(value)
       if (claiming.room === 0 || !startJob(store, claiming, group, number, run.at(-1))) break
       run.push(number)
@@ -131,11 +136,10 @@ function addFollowers(store: Store, claiming: Claiming, wanted: number): void {
 }
 
 /** Takes some of the cancelled jobs that no worker has been told of. Undefined if there is none. */
-export function takeSkipped(store: Store): ClaimedJob[] | undefined {
-  const { rows } = store
+export function takeSkipped(store: Store, { version }: Worker): ClaimedJob[] | undefined {
   const jobs: ClaimedJob[] = []
   let length = 0
-  for (const [key] of rows.under(kinds.skipped, jobLimits.items)) {
+  for (const [key] of rowsUpTo(store, kinds.skipped, version, jobLimits.items)) {
     if (length >= maxResponseLength) break
     const job = listedJob(store, numberAt(key))
     unlistAsSkipped(store, job)
@@ -147,20 +151,22 @@ export function takeSkipped(store: Store): ClaimedJob[] | undefined {
 
 /** Starts up to `count` of the group's jobs. */
 function takeTurn(store: Store, claiming: Claiming, group: Group, count: number): void {
-  const { rows, rules, meta } = store
+  const { rules, meta } = store
   const wasLimited = isRateUsedUp(store, claiming, group)
   const prefix = wasLimited ? continuingPrefix(group.name) : waitingPrefix(group.name)
   const isOrdered = isOrderKey(store, group.name)
   const sharesTurns = rules.preventsStarvation && !isOrdered
   const untilLowTurn = lowPriorityTurn - 1 - (meta.claims % lowPriorityTurn)
-  const low = sharesTurns && untilLowTurn === 0 ? oldestOfLowerPriority(store, prefix) : undefined
+  const version = isOrdered ? jobLimits.version : claiming.worker.version
+  const isLowTurn = sharesTurns && untilLowTurn === 0
+  const low = isLowTurn ? oldestOfLowerPriority(store, prefix, version) : undefined
   if (low !== undefined && startJob(store, claiming, group, low)) return
   let left = sharesTurns ? Math.min(count, Math.max(1, untilLowTurn)) : count
   const { suspects, maxSuspicion } = claiming.worker
   const maySkip = suspects > 0 || maxSuspicion < suspicions.alone || claiming.skipped > 0
   // In an ordered queue, no job may overtake the first one with its key.
   const lookahead = isOrdered ? 1 : left + (maySkip ? maxSkipped : 0)
-  for (const [, value] of rows.under(prefix, lookahead)) {
+  for (const [, value] of rowsUpTo(store, prefix, version, lookahead)) {
     if (startJob(store, claiming, group, numberAt(value))) left -= 1
     else claiming.skipped += 1
     if (left === 0 || claiming.room === 0 || group.turn === 0) return
@@ -173,17 +179,19 @@ function isRateUsedUp(store: Store, { starts }: Claiming, group: Group): boolean
 }
 
 /** The job that has waited longest among the first of the second and the third priority. */
-function oldestOfLowerPriority({ rows }: Store, prefix: string): number | undefined {
+function oldestOfLowerPriority(store: Store, prefix: string, version: number): number | undefined {
   const next = (key: string | undefined) =>
-    key === undefined ? undefined : rows.first(prefix, key.slice(0, -digitCount) + end)
-  const second = next(rows.first(prefix)?.[0])
+    key === undefined
+      ? undefined
+      : rowUpTo(store, prefix, version, key.slice(prefix.length, -digitCount) + end)
+  const second = next(rowUpTo(store, prefix, version)?.[0])
   const third = next(second?.[0])
   if (second === undefined) return undefined
   const isThirdOlder = third !== undefined && numberAt(third[0]) < numberAt(second[0])
   return numberAt((isThirdOlder ? third : second)[1])
 }
 
-/** Returns false if the worker must not get this job now (invariant QUE-8). */
+/** Returns false if the worker must not get this job now (invariants QUE-8 and JOB-20). */
 function startJob(
   store: Store,
   claiming: Claiming,
@@ -195,6 +203,7 @@ function startJob(
   const { worker, jobs } = claiming
   assert(claiming.room > 0, 'a job must start only within the limits')
   const job = listedJob(store, number)
+  if (versionOf(job) > worker.version) return false
   const { suspicion } = job
   const isAlone = suspicion === suspicions.alone
   // A job that runs alone is its worker's only suspect, so that a crash can be blamed on it.

@@ -11,7 +11,11 @@ import {
   type Ending,
   extrasOf,
   isFinal,
+  isSuccessor,
   type Job,
+  readJob,
+  saveJob,
+  versionOf,
   writeDetail,
 } from '../state/job.ts'
 import { detailKey } from '../state/keys.ts'
@@ -71,7 +75,7 @@ export function cancelJob(store: Store, job: Job): void {
     store.workers.revoke([job.number, job.start], 'cancelled')
   } else if (job.hasRecord) {
     listAsSkipped(store, job)
-    store.workers.notifyOfSkipped()
+    store.workers.notifyOfSkipped(versionOf(job))
   }
   moveJob(store, job, 'cancelled')
   report(store, job, { state: 'cancelled' })
@@ -113,6 +117,7 @@ export function eventOf(store: Store, job: Job): JobEvent {
     id,
     state,
     attemptsMade,
+    number: job.extras?.debouncedAt === undefined ? undefined : job.number,
     progress: job.extras && store.rows.read<string>(detailKey(job.number, 'progress')),
     result: state === 'completed' ? resultOf(store, job) : undefined,
     error: state === 'dead' || state === 'completed' ? errorOf(store, job)?.error : undefined,
@@ -121,13 +126,26 @@ export function eventOf(store: Store, job: Job): JobEvent {
 
 function report(store: Store, job: Job, ending: Ending, tellsWatchers = true): void {
   const { id, extras, attemptsMade } = job
+  const succession = extras?.successor === undefined ? undefined : releaseSuccessor(store, job)
   if (tellsWatchers && store.watchers.has(id)) {
     const { state, result, error } = ending
-    store.watchers.emit({ id, attemptsMade, state, result, error }, true)
+    store.watchers.emit({ id, attemptsMade, state, result, error, ...succession }, true)
   }
   if (tellsWatchers) store.oldClients.ended(store, job, ending)
   if (extras?.flow === undefined && extras?.parent === undefined) return
   postEnding(store, id, { ...extras, dependents: dependentsOf(store, job) }, ending)
+}
+
+/** Unblocks the debounced job behind one that has ended. Returns what watchers are told. */
+function releaseSuccessor(store: Store, job: Job): Partial<JobEvent> | undefined {
+  const extras = extrasOf(job)
+  const next = readJob(store, extras.successor ?? 0)
+  extras.successor = undefined
+  saveJob(store, job)
+  if (next === undefined || !isSuccessor(next)) return undefined
+  if (next.timestamp > store.nowMs) moveJob(store, next, 'delayed', next.timestamp)
+  else moveJob(store, next, 'waiting')
+  return { number: job.number, hasSuccessor: true }
 }
 
 export function dependentsOf({ rows }: Store, job: Job): FlowLink[] | undefined {

@@ -19,16 +19,24 @@ import { listed } from '../state/listing.ts'
 import { saveMeta, setPaused } from '../state/meta.ts'
 import { appendOutput } from '../state/output.ts'
 import { deleteResult, payloadOf, replacePayload } from '../state/payloads.ts'
-import { lengthChanged, listAsEarlier, listJob, moveJob, unlistJob } from '../state/states.ts'
+import {
+  lengthChanged,
+  listAsEarlier,
+  listJob,
+  moveJob,
+  raiseVersion,
+  unlistJob,
+} from '../state/states.ts'
 import { hasRoom, type Store } from '../state/store.ts'
 import { quoted } from '../table/core/key-parts.ts'
-import { addJob, sizeRefusal } from './adding.ts'
+import { addJob, levelRefusal, sizeRefusal } from './adding.ts'
 import { deleteJob } from './endings.ts'
 import { addFlow, deletedDependency, reopenDependencies, reportRetry } from './flows.ts'
 import { receive } from './inbox.ts'
 import { applyKept, cancelById, isCancelledWithSuccessor, signalById } from './kept-changes.ts'
 import { claimedJob } from './outcomes.ts'
 import { addLogLine, setProgress } from './progress.ts'
+import { reopenFrom, unknownStep } from './retry-from.ts'
 import { replaceJob } from './reused-ids.ts'
 import { placeScheduler, removeScheduler, setScheduler } from './schedulers.ts'
 import { endStep, reopenSteps, saveStep } from './steps.ts'
@@ -100,9 +108,9 @@ const appliers: {
     endReservation(store, id)
     return removeJob(store, job)
   },
-  retry(store, { id, only }) {
+  retry(store, { id, only, from }) {
     const job = findIn(store, id, only)
-    return job !== undefined && retryJob(store, job)
+    return job !== undefined && retryJob(store, job, from)
   },
   promote(store, { id }) {
     const job = currentJob(store, id)
@@ -189,11 +197,13 @@ function removeJob(store: Store, job: Job): boolean {
   return true
 }
 
-function retryJob(store: Store, job: Job): Result<'retry'> {
+function retryJob(store: Store, job: Job, from?: string): Result<'retry'> {
   if (!isFinal(job.state)) return false
   if (job.extras?.hasEffects === true) {
     return wrongState(job, 'retried: it would change state or enqueue jobs twice; add a new job')
   }
+  const unknown = from === undefined ? undefined : unknownStep(store, job, from)
+  if (unknown !== undefined) return unknown
   if (store.kind.retry(store, job)) return true
   const ref = deletedDependency(store, job)
   if (ref !== undefined) {
@@ -201,7 +211,8 @@ function retryJob(store: Store, job: Job): Result<'retry'> {
   }
   unlistJob(store, job)
   deleteResult(store, job)
-  reopenSteps(store, job)
+  if (from === undefined) reopenSteps(store, job)
+  else reopenFrom(store, job, from)
   job.state = reopenDependencies(store, job) > 0 ? 'blocked' : 'waiting'
   Object.assign(job, { at: store.nowMs, sequence: 0, attemptsMade: 0, suspicion: 0 })
   job.timestamp = Math.min(job.hasRecord ? job.timestamp : job.addedAt, store.nowMs)
@@ -219,6 +230,8 @@ function updateJob(store: Store, given: JobOperations['update'][0]): Result<'upd
   if (job === undefined) return false
   const isQueued = job.state === 'waiting' || job.state === 'delayed'
   if (runAt !== undefined && !isQueued) return wrongState(job, 'given a new due time')
+  const tooNew = levelRefusal(store, { rules })
+  if (tooNew !== undefined) return tooNew
   if (data !== undefined) {
     const payload = { ...payloadOf(store, job), data }
     const tooLarge = sizeRefusal(store, { ...payload, id, name: job.name })
@@ -227,7 +240,8 @@ function updateJob(store: Store, given: JobOperations['update'][0]): Result<'upd
     replacePayload(store, job, payload)
     lengthChanged(store, job, length)
   }
-  if (rules !== undefined) job.rules = { ...job.rules, ...rules }
+  raiseVersion(store, job, rules?.version)
+  if (rules !== undefined) job.rules = { ...job.rules, ...rules, version: job.rules?.version }
   if (runAt !== undefined && runAt > store.nowMs) {
     if (job.extras !== undefined) job.extras.backoffMs = undefined
     if (!job.hasRecord) job.timestamp = runAt

@@ -71,7 +71,7 @@ export function applyOutcome(
     applyEffects(store, job, outcome)
     passTurn(store, job)
     completeJob(store, job, outcome)
-  } else if (outcome.is === 'suspended') suspendJob(store, job, outcome.waits, worker.id)
+  } else if (outcome.is === 'suspended') suspendJob(store, job, outcome.waits, worker)
   else if (outcome.isFinal === true) killJob(store, job, 'rejected', outcome)
   else if (job.attemptsMade >= attemptsOf(store, job)) killJob(store, job, 'released', outcome)
   else if (!endIfReplaced(store, job)) backOff(store, job)
@@ -115,8 +115,8 @@ export function reconcile(
 export function loadClaims(store: Store): void {
   const { rows, workers } = store
   for (const [key, value] of rows.under(kinds.active)) {
-    const [id, label] = JSON.parse(value) as [string, string]
-    const worker = workers.open(id, label, store.monotonicMs + store.rules.lockMs)
+    const [id, label, version] = JSON.parse(value) as [string, string, number?]
+    const worker = workers.open(id, label, store.monotonicMs + store.rules.lockMs, version)
     const job = readJob(store, numberAt(key))
     if (job !== undefined) workers.claimed(worker, [job.number, job.start], job.suspicion)
   }

@@ -50,7 +50,8 @@ function underWay(store: Store): string[] {
   for (const [number, start] of claims) {
     phrases.push(`job ${readJob(store, number)?.id} is running (start ${start})`)
   }
-  if (hasClaimable(store) && connected.some(({ capacity, claims }) => claims.size < capacity)) {
+  const free = connected.filter(({ capacity, claims }) => claims.size < capacity)
+  if (free.some(({ version }) => hasClaimable(store, version))) {
     phrases.push(`a free worker has not taken any of ${meta.counts.waiting} waiting job(s)`)
   }
   if (meta.outbox > 0) {

@@ -18,7 +18,7 @@ import {
 import { groupHeldBy } from '../state/groups.ts'
 import { readFact } from '../state/id-facts.ts'
 import { currentJob, findDependent, findJob, isReserved } from '../state/ids.ts'
-import { groupOf, isFinal, type Job, listedJob, readJob } from '../state/job.ts'
+import { groupOf, isFinal, type Job, listedJob, readJob, versionOf } from '../state/job.ts'
 import { findState, listStates } from '../state/key-state.ts'
 import { detailKey, kinds } from '../state/keys.ts'
 import { listed } from '../state/listing.ts'
@@ -26,6 +26,7 @@ import { isDelivered } from '../state/outbox.ts'
 import { payloadOf, resultOf } from '../state/payloads.ts'
 import { stepsOf } from '../state/step-rows.ts'
 import type { Group, Store } from '../state/store.ts'
+import { connectedVersion, jobsAbove, rowUpTo } from '../state/versions.ts'
 import type { Watcher } from '../state/watchers.ts'
 import { after, end, numberAt, quoted } from '../table/core/key-parts.ts'
 import { queueHeldBy } from './claiming.ts'
@@ -112,6 +113,9 @@ export function summaryOf(store: Store): StoreSummary {
   const oldestWaitingAt = oldest && readJob(store, oldest.number)?.at
   const heldBy = queueHeldBy(store)
   const isHeldByGroups = meta.counts.waiting > 0 && rows.first(kinds.turn) === undefined
+  const version = connectedVersion(store)
+  const tooNew = jobsAbove(store, version)
+  const isHeldByVersion = tooNew !== undefined && rowUpTo(store, kinds.turn, version) === undefined
   const workers = [...store.workers.byId.values()].filter(
     ({ hasCalled, isDisconnected, claims }) => (hasCalled && !isDisconnected) || claims.size > 0,
   )
@@ -121,16 +125,20 @@ export function summaryOf(store: Store): StoreSummary {
     oldestWaitingAt,
     nextDueAt,
     isPaused: meta.isPaused,
-    heldBy: heldBy ?? (isHeldByGroups ? 'groups' : undefined),
+    heldBy: heldBy ?? (isHeldByGroups ? 'groups' : isHeldByVersion ? 'version' : undefined),
+    tooNew,
     schedulers: meta.schedulers,
     states: store.rules.hasState ? (meta.states ?? 0) : undefined,
     outbox: meta.outbox,
     totals: { ...meta.totals },
     lastError: meta.lastError,
     bytes: rows.tree.root.length + (meta.referencedBytes ?? 0),
-    workers: workers
-      .slice(0, jobLimits.items)
-      .map(({ label, capacity, claims }) => ({ label, capacity, active: claims.size })),
+    workers: workers.slice(0, jobLimits.items).map(({ label, capacity, claims, version }) => ({
+      label,
+      capacity,
+      active: claims.size,
+      version: version || undefined,
+    })),
   })
 }
 
@@ -199,6 +207,7 @@ function describe(store: Store, job: Job, parts: readonly JobPart[]): DescribedJ
     runAt: state === 'delayed' ? job.at : undefined,
     startedAt: job.start > 0 ? job.startedAt : undefined,
     finishedAt: isFinal(state) ? job.at : undefined,
+    heldBy: state === 'waiting' ? heldByVersion(store, versionOf(job)) : undefined,
     worker: store.workers.of(number)?.label,
     ...errorOf(store, job),
     flow: extras?.flow,
@@ -231,7 +240,17 @@ function briefDependencies(store: Store, job: Job): JobDependency[] | undefined 
 function describeGroup(store: Store, group: Group): DescribedGroup {
   const { name, waiting, active, rules } = group
   const heldBy = waiting > 0 ? groupHeldBy(store, group) : undefined
-  return { group: name, waiting, active, rules, heldBy }
+  return {
+    group: name,
+    waiting,
+    active,
+    rules,
+    heldBy: heldBy ?? heldByVersion(store, group.version),
+  }
+}
+
+function heldByVersion(store: Store, version = 0): 'version' | undefined {
+  return version > 0 && version > connectedVersion(store) ? 'version' : undefined
 }
 
 /** A page of the rows with the prefix, which hold JSON. */

@@ -6,7 +6,7 @@ import { jobStates } from '@klamm/protocol/jobs'
 import { newGroup, openGroup } from '../state/groups.ts'
 import { countFact } from '../state/id-facts.ts'
 import { isNamed, nameDependent, nameJob } from '../state/ids.ts'
-import { listedJob } from '../state/job.ts'
+import { isSuccessor, listedJob } from '../state/job.ts'
 import { restoreState } from '../state/key-state.ts'
 import { kinds } from '../state/keys.ts'
 import { noCounts, saveMeta } from '../state/meta.ts'
@@ -30,11 +30,12 @@ const derived: readonly string[] = [
   kinds.skipped,
   kinds.earlier,
   kinds.priority,
+  kinds.version,
 ]
 /** The kinds that are useless without their job's row. */
 const owned: readonly string[] = [kinds.payload, kinds.result, kinds.detail, kinds.output]
 
-const noContinuing = { continuing: undefined, hasContinuingTurn: undefined }
+const noContinuing = { continuing: undefined, hasContinuingTurn: undefined, version: undefined }
 
 /** The first pass over all keys deletes what is derived, and the second one rebuilds it. */
 const passes = { clear: '1', rebuild: '2' }
@@ -95,7 +96,8 @@ function rebuild(store: Store, [key, value]: Row): void {
     setTimer(store, (JSON.parse(value) as Scheduler).tick.tickMs, key)
   } else if (key[0] === kinds.job) {
     const job = listedJob(store, numberAt(key))
-    if (job.state === 'active') job.state = 'waiting'
+    // The job that a debounced one is blocked behind may be lost.
+    if (job.state === 'active' || isSuccessor(job)) job.state = 'waiting'
     if (!isNamed(store, job.id)) nameJob(store, job, undefined)
     nameDependent(store, job)
     listJob(store, job)

@@ -3,7 +3,7 @@
 import type { NewJob } from '@klamm/protocol/jobs'
 import { addedAtOf, storedAddedAt } from '../state/added-at.ts'
 import { findJob, unfinishedJobs } from '../state/ids.ts'
-import { extrasOf, isFinal, type Job, readJob, saveJob } from '../state/job.ts'
+import { extrasOf, isFinal, isSuccessor, type Job, readJob, saveJob } from '../state/job.ts'
 import { postToOtherPartitions } from '../state/outbox.ts'
 import { listAsEarlier } from '../state/states.ts'
 import type { Store } from '../state/store.ts'
@@ -60,6 +60,7 @@ export function endIfReplaced(store: Store, job: Job): boolean {
   return true
 }
 
-function isReplaceable({ state, attemptsMade }: Job): boolean {
-  return state === 'delayed' || (state === 'waiting' && attemptsMade > 0)
+function isReplaceable(job: Job): boolean {
+  const { state, attemptsMade } = job
+  return isSuccessor(job) || state === 'delayed' || (state === 'waiting' && attemptsMade > 0)
 }

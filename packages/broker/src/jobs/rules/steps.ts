@@ -4,6 +4,7 @@ import { assert } from '@klamm/base'
 import { type JobOperations, type JobRefusal, jobLimits } from '@klamm/protocol/jobs'
 import { retryDelayMs } from '../../retry/core/retry-delay.ts'
 import { isFinal, type Job, saveJob } from '../state/job.ts'
+import { raiseVersion } from '../state/states.ts'
 import {
   deleteStep,
   endDueWaits,
@@ -60,6 +61,8 @@ function storeEnd(store: Store, job: Job, given: Given, numbers: boolean): Store
   if (isNumbered(job) && endDueWaits(store, job).length > 0) store.workers.notifyOfStep(job.number)
   const order = step.retryAt === undefined ? nextOrder(job) : undefined
   putStep(store, job, Object.assign(step, { order }), earlier)
+  // Older code may not understand the value. A failure must not keep a rollback from the job.
+  if (given.failure === undefined) raiseVersion(store, job, store.workers.of(job.number)?.version)
   // Progress gives the job all its attempts again.
   if (given.failure === undefined) job.attemptsMade = 0
   saveJob(store, job)
@@ -67,12 +70,22 @@ function storeEnd(store: Store, job: Job, given: Given, numbers: boolean): Store
 }
 
 function rowOf({ nowMs, random }: Store, given: Given, earlier: StepRow | undefined): StepRow {
-  const { name, kind, after, gapMs, value, failure } = given
+  const { name, kind, after, gapMs, outer, value, failure } = given
   const startedAt = earlier?.startedAt ?? given.startedAt
   if (failure === undefined) {
-    return { name, kind, after, gapMs, startedAt, endedAt: nowMs, value, errors: earlier?.errors }
+    return {
+      name,
+      kind,
+      after,
+      gapMs,
+      outer,
+      startedAt,
+      endedAt: nowMs,
+      value,
+      errors: earlier?.errors,
+    }
   }
-  const step = { name, kind, after, gapMs, startedAt }
+  const step = { name, kind, after, gapMs, outer, startedAt }
   const { error, thrown, isFinal, backoff } = failure
   const latest = { at: nowMs, error: error.slice(0, jobLimits.stepErrorLength) }
   const errors = [...(earlier?.errors ?? []), latest].slice(-jobLimits.stepErrors)
@@ -99,13 +112,13 @@ export function repeatSteps(
   const steps = stepRowsOf(store, job)
   const first = Math.min(...steps.filter(isRepeated).map(({ order = 0 }) => order))
   for (const step of steps) {
-    const { name, kind, startedAt, error, errors, after = 0 } = step
+    const { name, kind, outer, startedAt, error, errors, after = 0 } = step
     if (!isRepeated(step)) {
       if (after >= first && !step.mayMove) putStep(store, job, { ...step, mayMove: true }, step)
     } else if (step.child !== undefined) putStep(store, job, { ...step, isRepeated: true }, step)
     // The step stays visible with its errors, unless its name is in use again.
     else if (kind !== 'run' || readStep(store, job, name)) deleteStep(store, job, step)
-    else putStep(store, job, { name, kind, startedAt, error, errors }, step)
+    else putStep(store, job, { name, kind, outer, startedAt, error, errors }, step)
   }
 }
 

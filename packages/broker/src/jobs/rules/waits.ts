@@ -14,7 +14,7 @@ import {
 } from '../state/job.ts'
 import { detailKey } from '../state/keys.ts'
 import { type Message, post } from '../state/outbox.ts'
-import { lengthChanged, moveJob } from '../state/states.ts'
+import { lengthChanged, moveJob, raiseVersion } from '../state/states.ts'
 import {
   addDeadline,
   charge,
@@ -67,7 +67,7 @@ export function startWaits(
   if (refusal !== undefined) return refusal
   numberEnds(job)
   const ended = endDueWaits(store, job)
-  startAll(store, job, waits)
+  startAll(store, job, waits, store.workers.of(job.number))
   ended.push(...endDueWaits(store, job))
   saveJob(store, job)
   const { stepEnds: ends = 0, stepsDueAt } = extrasOf(job)
@@ -80,17 +80,17 @@ export function suspendJob(
   store: Store,
   job: Job,
   waits: readonly StepWait[],
-  worker: string,
+  worker: Worker,
 ): void {
   const { nowMs } = store
   const extras = extrasOf(job)
   if (waits.some(({ after }) => after !== undefined)) numberEnds(job)
-  const deadline = startAll(store, job, waits)
+  const deadline = startAll(store, job, waits, worker)
   if (isNumbered(job)) extras.hasSuspended = true
   if (deadline <= nowMs || extras.wake?.[0] === job.start) resumeJob(store, job)
   else {
     const at = isNumbered(job) ? Math.min(deadline, nowMs + firstCheckMs) : deadline
-    extras.watch = at < deadline ? [worker, nowMs, deadline] : undefined
+    extras.watch = at < deadline ? [worker.id, nowMs, deadline] : undefined
     moveJob(store, job, 'suspended', at)
   }
 }
@@ -180,24 +180,30 @@ function resumeJob(store: Store, job: Job): void {
 }
 
 /** Returns the first time at which one of the waits is over, as far as that is known. */
-function startAll(store: Store, job: Job, waits: readonly StepWait[]): number {
+function startAll(
+  store: Store,
+  job: Job,
+  waits: readonly StepWait[],
+  worker: Worker | undefined,
+): number {
   if (isNumbered(job)) endDueWaits(store, job)
   let deadline = never
   for (const wait of waits) {
-    const step = readStep(store, job, wait.name) ?? startWait(store, job, wait)
+    const step = readStep(store, job, wait.name) ?? startWait(store, job, wait, worker?.version)
     if (step === undefined || !isOpen(step)) deadline = 0
     else deadline = Math.min(deadline, step.until ?? step.retryAt ?? never)
   }
   return deadline
 }
 
-function startWait(store: Store, job: Job, wait: StepWait): StepRow | undefined {
+function startWait(store: Store, job: Job, wait: StepWait, version = 0): StepRow | undefined {
   if (wait.kind === 'stored') return undefined
   const { rows, nowMs } = store
   const { name, kind, after, gapMs } = wait
   const step = { name, kind, after, gapMs, startedAt: nowMs }
   // Reaching a new step is progress, which gives the job all its attempts again.
   job.attemptsMade = 0
+  raiseVersion(store, job, version)
   if (wait.kind === 'invoke') {
     const parent = { ...store.address, id: job.id, number: job.number, step: name }
     const { topic, partition } = wait

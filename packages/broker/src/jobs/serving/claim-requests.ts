@@ -221,7 +221,7 @@ export class ClaimRequests implements LeaderPart {
       reconcile(store, worker, [...held, ...kept], () => this.#leader.spill())
     }
     if (request.leaves !== true) {
-      const skipped = worker.wantsSkipped ? takeSkipped(store) : undefined
+      const skipped = worker.wantsSkipped ? takeSkipped(store, worker) : undefined
       return { outcomes, jobs: claimJobs(store, worker), skipped }
     }
     // It stays until its lease ends, so that a request which this one has overtaken does nothing.
@@ -234,7 +234,7 @@ export class ClaimRequests implements LeaderPart {
   /** Returns undefined if a later request has arrived first. */
   #renew(request: ClaimRequest, signal: AbortSignal): Worker | undefined {
     const { worker: id, label = '', sequence, capacity } = request
-    const worker = this.#leader.store.workers.open(id, label, 0)
+    const worker = this.#leader.store.workers.open(id, label, 0, request.version)
     if (sequence <= worker.sequence) return undefined
     Object.assign(worker, { sequence, capacity, hasCalled: true, isDisconnected: false })
     worker.maxSuspicion = request.maxSuspicion ?? Number.POSITIVE_INFINITY

@@ -10,6 +10,7 @@ import type { MetadataImage } from '../../metadata/index.ts'
 import {
   dependencyRetriesLevel,
   jobNamesLevel,
+  jobVersionsLevel,
   klammVersion,
   numberedStepsLevel,
   payloadReferencesLevel,
@@ -67,6 +68,7 @@ export function storeRules(
     reportsRetries: image.featureLevel(klammVersion) >= dependencyRetriesLevel,
     numbersSteps: image.featureLevel(klammVersion) >= numberedStepsLevel,
     hasNamesLevel: image.featureLevel(klammVersion) >= jobNamesLevel,
+    hasVersionsLevel: image.featureLevel(klammVersion) >= jobVersionsLevel,
     referencesPayloads: image.featureLevel(klammVersion) >= payloadReferencesLevel,
   }
 }

@@ -166,7 +166,7 @@ export class ShareBridge implements LeaderPart, StoreShare {
   }
 
   beforeCommit(): void {
-    if (this.parked.size === 0 || !hasClaimable(this.#leader.store)) return
+    if (this.parked.size === 0 || !hasClaimable(this.#leader.store, 0)) return
     if (!this.#isAcquiring) this.#wakeParked()
   }
 
@@ -294,7 +294,7 @@ export class ShareBridge implements LeaderPart, StoreShare {
       const leader = this.#leader
       this.#isWaking = false
       for (const retry of [...this.parked]) {
-        if (this.#ifLeading(() => leader.view(hasClaimable)) === false) break
+        if (this.#ifLeading(() => leader.view(store => hasClaimable(store, 0))) === false) break
         retry()
       }
     })

@@ -2,12 +2,20 @@
 // that may start a job take turns. Jobs without a group form one that has no limits of its own.
 
 import { assert } from '@klamm/base'
-import type { DescribedGroup, GroupRules, JobOperations, JobRate } from '@klamm/protocol/jobs'
-import { digits, quoted } from '../table/core/key-parts.ts'
-import { kinds } from './keys.ts'
+import {
+  type DescribedGroup,
+  type GroupRules,
+  type JobOperations,
+  type JobRate,
+  jobLimits,
+} from '@klamm/protocol/jobs'
+import { digits, numberAt, quoted } from '../table/core/key-parts.ts'
+import { listedJob, versionOf } from './job.ts'
+import { continuingPrefix, kinds, waitingPrefix } from './keys.ts'
 import { allowedStarts, nextFreeMs } from './rate-window.ts'
 import type { Group, Store } from './store.ts'
 import { clearTimer, setTimer } from './timers.ts'
+import { rowUpTo, versionPart } from './versions.ts'
 
 /** Returns the group for a change, which `saveGroups` writes. */
 export function openGroup(store: Store, name: string): Group {
@@ -73,6 +81,8 @@ export function settleGroup(store: Store, group: Group): void {
   assert(store.groups.get(group.name) === group, 'a changed group must be open, or it is not saved')
   const heldBy = groupHeldBy(store, group)
   const mayStart = hasStartable(group, heldBy)
+  if (store.meta.hasVersions)
+    setVersion(store, group, mayStart ? nextVersion(store, group, heldBy) : 0)
   if (mayStart && group.turn === 0) joinRotation(store, group)
   if (!mayStart && group.turn !== 0) leaveRotation(store, group)
   markContinuing(store, group, mayStart)
@@ -113,19 +123,44 @@ export function wakeGroup(store: Store, key: string): void {
   settleGroup(store, group)
 }
 
+/** The lowest version with which a worker gets a job of a group that may start one. */
+function nextVersion(store: Store, { name }: Group, heldBy: DescribedGroup['heldBy']): number {
+  const prefix = heldBy === 'rate' ? continuingPrefix(name) : waitingPrefix(name)
+  // Jobs from before the queue became ordered are still in the sections of their versions.
+  const isOrdered = isOrderKey(store, name)
+  const row = isOrdered ? rowUpTo(store, prefix, jobLimits.version) : store.rows.first(prefix)
+  return row === undefined ? 0 : versionOf(listedJob(store, numberAt(row[1])))
+}
+
+/** The group keeps its turn. */
+function setVersion(store: Store, group: Group, version: number): void {
+  if (version === (group.version ?? 0)) return
+  const { turn } = group
+  if (turn !== 0) leaveRotation(store, group)
+  group.version = version || undefined
+  if (turn !== 0) placeAt(store, group, turn)
+}
+
+function turnKey(kind: string, { version, turn }: Group): string {
+  return kind + versionPart(version) + digits(turn)
+}
+
 function joinRotation(store: Store, group: Group): void {
-  const { meta, rows } = store
+  store.meta.turn += 1
+  placeAt(store, group, store.meta.turn)
+}
+
+function placeAt(store: Store, group: Group, turn: number): void {
   assert(group.turn === 0, 'a group must have one place in the rotation')
-  meta.turn += 1
-  group.turn = meta.turn
-  rows.set(kinds.turn + digits(group.turn), quoted(group.name))
+  group.turn = turn
+  store.rows.set(turnKey(kinds.turn, group), quoted(group.name))
   markContinuing(store, group, true)
 }
 
 function leaveRotation(store: Store, group: Group): void {
   assert(group.turn !== 0, 'a group that leaves the rotation must be in it')
   markContinuing(store, group, false)
-  store.rows.delete(kinds.turn + digits(group.turn))
+  store.rows.delete(turnKey(kinds.turn, group))
   group.turn = 0
 }
 
@@ -133,7 +168,7 @@ function markContinuing({ rows }: Store, group: Group, isInRotation: boolean): v
   const isMarked = (isInRotation && group.continuing !== undefined) || undefined
   if (isMarked === group.hasContinuingTurn) return
   group.hasContinuingTurn = isMarked
-  const key = kinds.continuingTurn + digits(group.turn)
+  const key = turnKey(kinds.continuingTurn, group)
   if (isMarked) rows.set(key, quoted(group.name))
   else rows.delete(key)
 }

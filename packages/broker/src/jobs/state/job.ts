@@ -68,6 +68,12 @@ export interface Extras {
   isEarlier?: boolean | undefined
   /** A later job replaces it, so it gets no further attempt. */
   isReplaced?: boolean | undefined
+  /** Set while it waits under an order key, where its version is no part of its row's key. */
+  isInOrder?: boolean | undefined
+  /** For a debounced job: when the first of those that it has replaced was added, or it itself. */
+  debouncedAt?: number | undefined
+  /** The number of the debounced job that is blocked until this one has finished. */
+  successor?: number | undefined
 }
 
 /**
@@ -224,6 +230,16 @@ export function extrasOf(job: Job): Extras {
 /** The empty string for a job without a group. */
 export function groupOf(job: Job): string {
   return job.rules?.group ?? ''
+}
+
+/** 0 for a job without a version. */
+export function versionOf(job: Job): number {
+  return job.rules?.version ?? 0
+}
+
+/** Whether it is a debounced job that waits for the end of the one before it. */
+export function isSuccessor({ state, extras }: Job): boolean {
+  return state === 'blocked' && extras?.debouncedAt !== undefined
 }
 
 export function isFinal(state: JobState): state is 'completed' | 'dead' | 'cancelled' {

@@ -5,7 +5,8 @@
 // them. The exceptions are `rules/repair.ts` and `bullmq/core/obliterate.ts`, which start a table
 // afresh. `scripts/job-owners.test.ts` checks the `Owner:` lines here and in `meta.ts`.
 
-import { digits } from '../table/core/key-parts.ts'
+import { jobLimits } from '@klamm/protocol/jobs'
+import { digits, quoted } from '../table/core/key-parts.ts'
 
 /** How each kind of key begins. The comments give the rest of the key, and then the value. */
 export const kinds = {
@@ -33,13 +34,13 @@ export const kinds = {
   output: 'O',
 
   // Owner: state/states.ts
-  /** Group, priority, sequence. The job number. */
+  /** Group, `versionPart`, priority, sequence. The job number. */
   waiting: 'w',
   /** Sequence. The number of a waiting job with a group or a priority, to list it by its age. */
   arrival: 'o',
   /** As `waiting`, for those of its jobs that continue an attempt after a wait. */
   continuing: 'W',
-  /** Job number. The id and the label of its worker. */
+  /** Job number. The id and the label of its worker, and its version if it has one. */
   active: 'a',
   /** Job number, for this one and the next. */
   blocked: 'b',
@@ -49,10 +50,14 @@ export const kinds = {
   completed: 'c',
   cancelled: 'k',
   dead: 'x',
-  /** Job number. A cancelled job that no worker has been told of. */
+  /** `versionPart`, job number. A cancelled job that no worker has been told of. */
   skipped: 'K',
   /** Job id, job number. An unfinished job whose id a later one has taken. */
   earlier: 'I',
+
+  // Owner: state/versions.ts
+  /** Version. The number of jobs that wait with it. */
+  version: 'N',
 
   // Owner: state/ids.ts
   /** Job id. The number of the latest job with it, and its reservation. */
@@ -69,7 +74,7 @@ export const kinds = {
   // Owner: state/groups.ts
   /** Group name. `Group`. */
   group: 'g',
-  /** Turn. The name of a group that may start a job; they do so in this order. */
+  /** `versionPart`, turn. The name of a group that may start a job; they do so in this order. */
   turn: 't',
   /** As `turn`, for those of its groups that have a `continuing` job. */
   continuingTurn: 'T',
@@ -188,4 +193,19 @@ export const childSetKeys = { unprocessed: '0', processed: '1', ignored: '2', fa
 
 export function detailKey(job: number, detail: keyof typeof details, name = ''): string {
   return kinds.detail + digits(job) + details[detail] + name
+}
+
+/** The prefix of a group's waiting jobs, or of those with one priority. */
+export function waitingPrefix(group: string, priority?: number): string {
+  const prefix = group === '' ? `${kinds.waiting}""` : kinds.waiting + quoted(group)
+  return priority === undefined ? prefix : prefix + priorityPart(priority)
+}
+
+export function priorityPart(priority: number): string {
+  return digits(priority + jobLimits.priority).slice(4)
+}
+
+/** The prefix of those of a group's waiting jobs that continue an attempt. */
+export function continuingPrefix(group: string): string {
+  return kinds.continuing + quoted(group)
 }

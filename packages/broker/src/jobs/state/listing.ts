@@ -3,8 +3,7 @@
 import type { JobQueries, JobState } from '@klamm/protocol/jobs'
 import { after, end, numberAt } from '../table/core/key-parts.ts'
 import type { Row } from '../table/core/rows.ts'
-import { kinds } from './keys.ts'
-import { waitingPrefix } from './states.ts'
+import { kinds, waitingPrefix } from './keys.ts'
 import type { Store } from './store.ts'
 
 export type Order = JobQueries['list'][0]['order']

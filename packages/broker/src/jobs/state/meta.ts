@@ -39,6 +39,10 @@ export interface Meta {
   /** The number of keys with state. */
   states?: number | undefined
 
+  // Owner: state/versions.ts
+  /** Set once a job with a version has been waiting. Other stores save the look-ups. */
+  hasVersions?: boolean | undefined
+
   // Owner: state/id-facts.ts
   /** Set with the first fact. Most stores never have one, and save the look-ups. */
   hasNotes?: boolean | undefined

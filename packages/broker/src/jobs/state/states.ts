@@ -2,15 +2,26 @@
 // counts, so the two agree (invariant JOB-2).
 
 import { assert, present } from '@klamm/base'
-import { type JobData, type JobPayload, type JobState, jobLimits } from '@klamm/protocol/jobs'
+import type { JobData, JobPayload, JobState } from '@klamm/protocol/jobs'
 import { digits, numberAt, quoted } from '../table/core/key-parts.ts'
 import { isOrderKey, openGroup, settleGroup } from './groups.ts'
-import { extrasOf, groupOf, isFinal, type Job, jobKey, never, readJob, saveJob } from './job.ts'
-import { kinds } from './keys.ts'
+import {
+  extrasOf,
+  groupOf,
+  isFinal,
+  type Job,
+  jobKey,
+  never,
+  readJob,
+  saveJob,
+  versionOf,
+} from './job.ts'
+import { kinds, priorityPart, waitingPrefix } from './keys.ts'
 import type { Meta } from './meta.ts'
 import { rawPayloadOf } from './payloads.ts'
 import type { Store } from './store.ts'
 import { clearTimer, dueAt, setTimer } from './timers.ts'
+import { countVersion, versionPart } from './versions.ts'
 
 /** What a job's own rows add to the size of its payload, result and details. */
 const rowsLength = 150
@@ -37,6 +48,16 @@ export function listJob(store: Store, job: Job): void {
 /** The caller changes the job and lists it again, or deletes it. */
 export function unlistJob(store: Store, job: Job): void {
   if (unlist(store, job)) settleGroup(store, openGroup(store, groupOf(job)))
+}
+
+/** From now on, only workers with this version or a higher one get the job. The caller saves it. */
+export function raiseVersion(store: Store, job: Job, version = 0): void {
+  if (version <= versionOf(job) || !store.rules.hasVersionsLevel) return
+  if (job.state === 'cancelled') unlistAsSkipped(store, job)
+  const isWaiting = job.state === 'waiting'
+  if (isWaiting) unlist(store, job)
+  job.rules = { ...job.rules, version }
+  if (isWaiting) listJob(store, job)
 }
 
 /** Call when the length of a listed job has changed. The history is limited by its length. */
@@ -66,11 +87,15 @@ export function addRecord(store: Store, job: Job, payload: JobPayload<JobData>):
 /** Lists a job that is being cancelled for the one worker that will report that. */
 export function listAsSkipped({ rows }: Store, job: Job): void {
   assert(job.hasRecord, 'a skipped job must have been due, or its row outlives it')
-  rows.set(kinds.skipped + digits(job.number), '1')
+  rows.set(skippedKey(job), '1')
 }
 
 export function unlistAsSkipped({ rows }: Store, job: Job): void {
-  rows.delete(kinds.skipped + digits(job.number))
+  rows.delete(skippedKey(job))
+}
+
+function skippedKey(job: Job): string {
+  return kinds.skipped + versionPart(versionOf(job)) + digits(job.number)
 }
 
 /** Keeps an unfinished job reachable by its id, which a later job has or is about to take. */
@@ -90,17 +115,6 @@ function earlierKey({ id, number }: Job): string {
   return earlierPrefix(id) + digits(never - number)
 }
 
-/** The prefix of a group's waiting jobs, or of those with one priority. */
-export function waitingPrefix(group: string, priority?: number): string {
-  const prefix = group === '' ? `${kinds.waiting}""` : kinds.waiting + quoted(group)
-  return priority === undefined ? prefix : prefix + digits(priority + jobLimits.priority).slice(4)
-}
-
-/** The prefix of those of a group's waiting jobs that continue an attempt. */
-export function continuingPrefix(group: string): string {
-  return kinds.continuing + quoted(group)
-}
-
 const plainPrefix = waitingPrefix('', 0)
 
 /** Dead jobs are kept for a time of their own. */
@@ -110,14 +124,15 @@ function isInHistory(state: JobState): boolean {
 
 /** The list of such jobs is in the order of arrival already, so they need no `arrival` row. */
 function isPlain(job: Job): boolean {
-  return job.priority === 0 && groupOf(job) === ''
+  return job.priority === 0 && groupOf(job) === '' && versionOf(job) === 0
 }
 
 function listKey(job: Job): string {
   const { state, number } = job
   if (state === 'waiting') {
-    const prefix = isPlain(job) ? plainPrefix : waitingPrefix(groupOf(job), job.priority)
-    return prefix + digits(job.sequence)
+    if (isPlain(job)) return plainPrefix + digits(job.sequence)
+    const section = job.extras?.isInOrder ? '' : versionPart(versionOf(job))
+    return waitingPrefix(groupOf(job)) + section + priorityPart(job.priority) + digits(job.sequence)
   }
   const isByNumber = state === 'active' || state === 'blocked' || state === 'suspended'
   return isByNumber ? kinds[state] + digits(number) : kinds[state] + digits(job.at) + digits(number)
@@ -157,7 +172,7 @@ function unlist(store: Store, job: Job): boolean {
   if (state === 'suspended' && at !== never) clearTimer(store, at, jobKey(number))
   meta.counts[state] -= 1
   const isInGroup = count(store, job, -1)
-  if (job.extras !== undefined) job.extras.holdsKey = undefined
+  if (job.extras !== undefined) job.extras.holdsKey = job.extras.isInOrder = undefined
   return isInGroup
 }
 
@@ -169,6 +184,7 @@ function count(store: Store, job: Job, step: 1 | -1): boolean {
   if (state === 'delayed' && job.attemptsMade > 0) meta.retrying += step
   if (state === 'waiting' && job.extras?.hasSuspended === true) countContinuing(store, job, step)
   if (state === 'waiting' && job.priority !== 0) store.kind.countPriority(store, job.priority, step)
+  if (state === 'waiting' && versionOf(job) > 0) countVersion(store, job, step)
   if (state === 'waiting' || state === 'active') openGroup(store, groupOf(job))[state] += step
   else if (job.extras?.holdsKey === true) openGroup(store, groupOf(job)).holding += step
   else return false
@@ -187,6 +203,7 @@ function enterQueue(store: Store, job: Job): void {
   job.rules = store.kind.rulesWhenWaiting(job.rules)
   // A priority would let a job overtake an earlier one with its key.
   job.priority = isOrderKey(store, groupOf(job)) ? 0 : (job.rules?.priority ?? 0)
+  if (versionOf(job) > 0 && isOrderKey(store, groupOf(job))) extrasOf(job).isInOrder = true
   if (job.sequence === 0) takeSequence(store, job)
   else job.at = Math.min(job.at, waitingSince(store, job.sequence))
   if (job.hasRecord) return

@@ -52,6 +52,8 @@ export interface StoreRules {
   readonly numbersSteps: boolean
   /** Whether the cluster has reached `jobNamesLevel`. */
   readonly hasNamesLevel: boolean
+  /** Whether it has reached `jobVersionsLevel`. */
+  readonly hasVersionsLevel: boolean
   /** Whether all brokers can read a payload whose row refers to a record. */
   readonly referencesPayloads: boolean
 }
@@ -71,6 +73,8 @@ export interface Group {
   hasContinuingTurn?: true | undefined
   /** Its place in the rotation; 0 if it may start nothing. */
   turn: number
+  /** In the rotation: the lowest version of a worker that may take its next job. Missing for 0. */
+  version?: number | undefined
   /** The time of its timer; 0 without one. */
   wakeAt: number
   /** The starts that count for its rate limit. */

@@ -12,6 +12,8 @@ export interface Worker {
   readonly id: string
   /** Shown with its jobs. */
   readonly label: string
+  /** The highest version of the jobs that it takes. */
+  readonly version: number
   /** The value of the rows that list its jobs as active. */
   readonly row: string
   /** Of its latest request. */
@@ -53,13 +55,14 @@ export class Workers {
   readonly results = new Map<number, Pick<Ending, 'result' | 'error'>>()
   readonly #byJob = new Map<number, Worker>()
 
-  open(id: string, label: string, expiresMs: number): Worker {
+  open(id: string, label: string, expiresMs: number, version = 0): Worker {
     let worker = this.byId.get(id)
     if (worker === undefined) {
       worker = {
         id,
         label,
-        row: JSON.stringify([id, label]),
+        version,
+        row: JSON.stringify(version === 0 ? [id, label] : [id, label, version]),
         sequence: -1,
         capacity: 0,
         maxSuspicion: suspicions.alone,
@@ -103,9 +106,9 @@ export class Workers {
   }
 
   /** Wakes one worker, because each skipped job is reported once. */
-  notifyOfSkipped(): void {
+  notifyOfSkipped(version: number): void {
     for (const worker of this.byId.values()) {
-      if (!worker.wantsSkipped || worker.isDisconnected) continue
+      if (!worker.wantsSkipped || worker.isDisconnected || worker.version < version) continue
       this.notified.add(worker)
       return
     }

@@ -62,6 +62,9 @@ export const numberedStepsLevel = 5
 /** The minimum `klammVersion` level for state per key, and for jobs that an outcome enqueues. */
 export const keyStateLevel = 5
 
+/** The minimum `klammVersion` level for jobs with a version, and for debounced jobs. */
+export const jobVersionsLevel = 5
+
 /** The minimum `klammVersion` level at which a job's row refers to its data in the log. */
 export const payloadReferencesLevel = 5
 

@@ -45,6 +45,8 @@ export function printJobPage(
   const optional: Column<RawJob>[] = [
     { title: 'GROUP', cell: job => job.group && shortened(job.group) },
     { title: 'KEY', cell: job => job.key && shortened(job.key) },
+    { title: 'VERSION', cell: job => job.version },
+    { title: 'HELD BY', cell: job => job.heldBy },
     { title: 'WORKER', cell: job => job.worker },
     { title: 'ERROR', cell: job => job.error && firstLine(job.error) },
   ]
@@ -79,6 +81,7 @@ export function printJob(globals: GlobalOptions, job: JobDetails<Buffer, Buffer>
   const time = (ms: number | undefined) => (ms === undefined ? undefined : timeText(ms))
   const fields = {
     ...{ id, name, state, group, key, worker, attemptsMade },
+    ...{ version: job.version, heldBy: job.heldBy },
     ...{ priority: opts.priority, attempts: opts.attempts },
     backoff: opts.backoff === undefined ? undefined : backoffText(opts.backoff),
     timeout: opts.timeout && `${opts.timeout} ms`,

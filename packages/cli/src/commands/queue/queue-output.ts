@@ -95,7 +95,7 @@ export async function printQueue(
     ...summary.bullmq,
   }
   if (!isHumanReadable(globals)) {
-    const more = summary && { totals: summary.totals, bytes: summary.bytes }
+    const more = summary && { totals: summary.totals, bytes: summary.bytes, tooNew: summary.tooNew }
     return printJson({
       name,
       isStore,
@@ -113,6 +113,9 @@ export async function printQueue(
     isStore,
     ...numbers,
     ...ofStore,
+    ...(summary?.tooNew && {
+      tooNew: `${summary.tooNew.jobs}, for a worker of version ${summary.tooNew.version}`,
+    }),
     oldest: ageText(oldestWaitingAt, nowMs()),
     workers,
     ...(lastFailure && {

@@ -1,7 +1,7 @@
 // The commands of `klamm queue` that need a job store: they find and change jobs and groups.
 
 import { Buffer } from 'node:buffer'
-import type { JobChanges, JobFilter, JobState, Kafka } from '@klamm/client'
+import type { JobChanges, JobFilter, JobRetryOptions, JobState, Kafka } from '@klamm/client'
 import { readFlow, refusalText, searchJobs } from '@klamm/inspect'
 import { jobLimits, jobStates } from '@klamm/protocol/jobs'
 import { Command, InvalidArgumentError, Option } from 'commander'
@@ -17,7 +17,10 @@ import { openQueue, type RawQueue } from './open-queue.ts'
 export function storeCommands(): Command[] {
   return [
     ...[jobs(), job(), flow()],
-    byIds('retry', 'run completed, dead or cancelled jobs again, with all their attempts'),
+    byIds('retry', 'run completed, dead or cancelled jobs again, with all their attempts').option(
+      '--from <step>',
+      'repeat this step and the later ones, and keep the earlier ones',
+    ),
     byIds('promote', 'make delayed jobs due now'),
     byIds('remove', 'delete jobs that are not running').requiredOption('--yes', confirmation),
     ...[update(), signal(), drain(), pausing(true), pausing(false), groups(), setGroup()],
@@ -117,13 +120,14 @@ function byIds(action: 'retry' | 'promote' | 'remove', description: string): Com
     .description(description)
     .argument('<queue>')
     .argument('<ids...>')
-    .action((name: string, ids: string[], _options: object, command: Command) =>
+    .action((name: string, ids: string[], options: JobRetryOptions, command: Command) =>
       withQueue(command, async (queue, globals) => {
         const changed: string[] = []
         let exit: Exit | undefined
         try {
           for (const id of new Set(ids)) {
-            if (await queue[action](id)) changed.push(id)
+            if (await (action === 'retry' ? queue.retry(id, options) : queue[action](id)))
+              changed.push(id)
             else exit = await refused(queue, id, action)
           }
         } finally {

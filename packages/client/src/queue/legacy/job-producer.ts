@@ -167,4 +167,4 @@ function storeFeatureIn(options: JobOptions): string | undefined {
   return name && `the job option ${name}`
 }
 
-const storeOptionNames = ['group', 'attempts', 'backoff', 'timeout'] as const
+const storeOptionNames = ['group', 'attempts', 'backoff', 'timeout', 'debounce'] as const

@@ -45,6 +45,7 @@ export interface HeldJob {
 export interface ClaimOwner {
   readonly id: string
   readonly label: string
+  readonly version: number | undefined
   maxSuspicion(): number
   wantsSkipped(): boolean
   followers(): number | undefined
@@ -199,6 +200,7 @@ export class ClaimSession implements Disposable {
       worker: this.#owner.id,
       sequence: ++this.#sequence,
       label: this.#owner.label,
+      version: this.#owner.version,
       outcomes: reported.length === 0 ? undefined : reported.map(({ outcome }) => outcome),
       capacity: ask === 0 ? 0 : Math.min(kept + ask, jobLimits.capacity),
       held: this.#claimsToList(reported, isWaiting && reported.length === 0),

@@ -37,6 +37,7 @@ export class ClaimSource<Data, Result> implements JobSource {
     this.#owner = {
       id,
       label: `${(worker.name ?? clientId).slice(0, 240)}-${id.slice(0, 6)}`,
+      version: store.context.version,
       maxSuspicion: () => this.#slots.suspects.maxSuspicion,
       onJobs: jobs => {
         worker.onReady()

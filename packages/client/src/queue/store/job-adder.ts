@@ -8,6 +8,7 @@ import { abortedError, invalid, KafkaError } from '../../errors.ts'
 import { isSerialized, type ProducerMessage } from '../../producer/messages.ts'
 import type { Preparing } from '../../serde/prepare.ts'
 import type { JobReceipt } from '../backend.ts'
+import { requireLevel5 } from '../errors.ts'
 import { defaultDedupMs } from '../limits.ts'
 import { type Limit, whenPrepared } from '../preparing.ts'
 import type { AddOptions, BulkJob, JobOptions } from '../types.ts'
@@ -69,20 +70,23 @@ export class JobAdder<Data> {
 
   /** Builds a job from validated options. Throws if the queue cannot take it. */
   prepare({ name, data, opts = noOptions }: BulkJob<Data>, kind: IdKind = 'early'): NewJob {
-    const nowMs = this.#store.context.core.env.clock.wallMs()
-    const { jobId, key, dedupFor = defaultDedupMs } = opts
+    const { context } = this.#store
+    const nowMs = context.core.env.clock.wallMs()
+    const { jobId, key, debounce, dedupFor = debounce ? 0 : defaultDedupMs } = opts
     const id = jobId ?? this.ids.next(nowMs, kind)
     const bytes = jobDataOf(this.#store.format.data.encodeToKeep(data, jobId ?? name))
-    if (opts === noOptions) return { id, name, data: bytes }
+    if (opts === noOptions && context.version === undefined) return { id, name, data: bytes }
+    if (debounce !== undefined) requireLevel5(context, 'the option debounce')
     this.checkAllowed(opts)
     return {
       id,
       name,
       data: bytes,
       key: key === undefined ? undefined : base64Of(Buffer.from(key)),
-      rules: rulesOf(opts),
+      rules: rulesOf(opts, context.version),
       runAt: runAtOf(opts, nowMs),
       dedup: jobId === undefined ? undefined : dedupFor,
+      debounce: debounce && { waitMs: debounce.wait, maxWaitMs: debounce.maxWait },
       headers: jobId === undefined || kind === 'stored' ? undefined : [this.#addedHeader(jobId)],
     }
   }

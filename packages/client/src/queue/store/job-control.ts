@@ -5,6 +5,7 @@ import { type JobOperation, jobLimits, jobStates } from '@klamm/protocol/jobs'
 import { invalid } from '../../errors.ts'
 import { checkOneOf, formatValue } from '../../option-checks.ts'
 import type { SelectedIds } from '../dead-letters.ts'
+import { requireLevel5 } from '../errors.ts'
 import type { DrainOptions, JobChanges } from '../lookup-types.ts'
 import { checkJobOptions, checkLabel, checkNames, runOptionNames } from '../options.ts'
 import { removeScheduled } from '../schedule.ts'
@@ -65,13 +66,15 @@ export class JobControl<Data> {
     return 'removed'
   }
 
-  async retry(id: string): Promise<boolean> {
-    const { leaders, operations } = this.#store
+  async retry(id: string, from: string | undefined): Promise<boolean> {
+    const { context, leaders, operations } = this.#store
+    if (from !== undefined) requireLevel5(context, 'the option from')
     let isRetried = false
     return await leaders.withCount(async count => {
       if (isRetried) return true
       const partition = count === 1 ? 0 : (await this.#reader.find(id))?.partition
-      isRetried = partition !== undefined && (await operations.run(partition, { op: 'retry', id }))
+      isRetried =
+        partition !== undefined && (await operations.run(partition, { op: 'retry', id, from }))
       if (isRetried) await this.#retriesReported(partition as number)
       return isRetried
     })
@@ -89,7 +92,7 @@ export class JobControl<Data> {
     const nowMs = context.core.env.clock.wallMs()
     const data = changes.data === undefined ? undefined : format.data.encode(changes.data, id)
     const runAt = changes.delay === 0 ? nowMs : runAtOf(changes, nowMs)
-    const rules = rulesOf(changes)
+    const rules = rulesOf(changes, data && context.version)
     return this.#change({ op: 'update', id, data: data && base64Of(data), rules, runAt })
   }
 

@@ -32,16 +32,18 @@ export function bytesOf(data: JobData | null | undefined): Buffer | null {
   return data === null || data === undefined ? null : bytesOfJobData(data)
 }
 
-/** Undefined if the options have none of the rules. */
-export function rulesOf(options: JobOptions): JobRules | undefined {
+/** Undefined if there is none of the rules. `version` is that of the code that wrote the data. */
+export function rulesOf(options: JobOptions, version: number | undefined): JobRules | undefined {
   const { priority, key, group = key, attempts, backoff, timeout } = options
-  if ((priority ?? group ?? attempts ?? backoff ?? timeout) === undefined) return undefined
+  if ((priority ?? group ?? attempts ?? backoff ?? timeout ?? version) === undefined)
+    return undefined
   return {
     priority: typeof priority === 'string' ? namedPriorities[priority] : priority,
     group,
     attempts,
     backoff: backoff === undefined ? undefined : backoffRules(backoff),
     timeoutMs: timeout,
+    version,
   }
 }
 
@@ -65,7 +67,7 @@ function backoffIn({ delayMs: delay, maxDelayMs, jitter }: JobBackoff): BackoffO
   return { type: 'exponential', delay, maxDelay: maxDelayMs, jitter }
 }
 
-type RuleFields = Pick<Job, 'key' | 'group' | 'priority' | 'opts'>
+type RuleFields = Pick<Job, 'key' | 'group' | 'priority' | 'opts' | 'version'>
 
 const withoutRules: RuleFields = { key: undefined, priority: 'normal' }
 
@@ -114,6 +116,7 @@ export class JobFormat<Data, Result> {
       group: isKey ? undefined : group,
       priority: priority < 0 ? 'high' : priority > 0 ? 'low' : 'normal',
       opts: rules && optionsIn(rules),
+      ...(rules?.version && { version: rules.version }),
     }
   }
 
@@ -141,6 +144,7 @@ export class JobFormat<Data, Result> {
     return {
       ...this.stored(job),
       ...{ state, addedAt, timestamp, runAt, startedAt, finishedAt, worker, stack, flow },
+      ...(job.heldBy && { heldBy: job.heldBy }),
       error: isCompleted ? undefined : job.error,
       progress: tryDecode(this.progress, job.progress, id).value,
       result: result.value,

@@ -227,6 +227,7 @@ export async function summarize({
     heldBy: withWaiting.every(({ heldBy }) => heldBy !== undefined)
       ? withWaiting[0]?.heldBy
       : undefined,
+    ...tooNewIn(all),
     totals: sums(all.map(({ totals }) => totals)),
     lastError: errors.sort((a, b) => b.at - a.at)[0],
     ...(all[0]?.states !== undefined && sums(all.map(({ states = 0 }) => ({ states })))),
@@ -252,10 +253,18 @@ function earliest(times: readonly (number | undefined)[]): number | undefined {
   return known.length === 0 ? undefined : Math.min(...known)
 }
 
+function tooNewIn(all: readonly StoreSummary[]): Pick<QueueSummary, 'tooNew'> {
+  const found = all.flatMap(({ tooNew }) => tooNew ?? [])
+  if (found.length === 0) return {}
+  const jobs = found.reduce((sum, each) => sum + each.jobs, 0)
+  return { tooNew: { jobs, version: Math.max(...found.map(({ version }) => version)) } }
+}
+
 function workersIn(all: readonly StoreSummary[]): QueueSummary['workers'] {
-  const active = new Map<string, number>()
-  for (const worker of all.flatMap(({ workers }) => workers)) {
-    active.set(worker.label, (active.get(worker.label) ?? 0) + worker.active)
+  const byName = new Map<string, QueueSummary['workers'][number]>()
+  for (const { label: name, active, version } of all.flatMap(({ workers }) => workers)) {
+    const sum = active + (byName.get(name)?.active ?? 0)
+    byName.set(name, { name, active: sum, ...(version && { version }) })
   }
-  return [...active].map(([name, count]) => ({ name, active: count }))
+  return [...byName.values()]
 }

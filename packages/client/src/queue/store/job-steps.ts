@@ -11,6 +11,7 @@ import {
   type JobOperations,
   type JobStep,
   jobLimits,
+  type StepStart,
   type StepWait,
 } from '@klamm/protocol/jobs'
 import type { StepEvent } from '../../diagnostics.ts'
@@ -156,11 +157,21 @@ export class JobSteps implements AttemptSteps {
 
   async save(name: string, result: unknown): Promise<void> {
     const { job } = this.#held
-    const value = base64Of(this.#store.format.values.encode(result, job.id))
-    const { kind, after, gapMs, startedAt } = this.#stepOf(name)
+    const value = base64Of(this.#store.format.values.encode(result, `${job.id} (step ${name})`))
+    const { kind, after, gapMs, outer, startedAt } = this.#stepOf(name)
     const { claim } = job
     const stored = this.#isNumbered
-      ? await this.#send({ op: 'endStep', claim, name, kind, after, gapMs, startedAt, value })
+      ? await this.#send({
+          op: 'endStep',
+          claim,
+          name,
+          kind,
+          after,
+          gapMs,
+          outer,
+          startedAt,
+          value,
+        })
       : await this.#send({ op: 'step', claim, name, value, startedAt })
     const order = stored === true ? this.#lastEnd + 1 : stored.order
     this.#add({ name, kind, after, gapMs, startedAt, order, endedAt: startedAt, value })
@@ -285,9 +296,10 @@ export class JobSteps implements AttemptSteps {
     this.#ended?.abort()
   }
 
-  #stepOf(name: string): Pick<JobStep, 'name' | 'kind' | 'after' | 'gapMs' | 'startedAt'> {
+  #stepOf(name: string): StepStart & Pick<JobStep, 'kind' | 'startedAt'> {
     const { request, startedAt } = this.#begun.get(name) as Begun
-    return { name, kind: request.kind, after: request.after, gapMs: request.gapMs, startedAt }
+    const { kind, after, gapMs, outer } = request
+    return { name, kind, after, gapMs, outer, startedAt }
   }
 
   /** A refusal has stored nothing, and is the step's error. Any other failure ends the attempt. */

@@ -48,9 +48,16 @@ export class JobWaiter<Result> {
     const { promise, resolve, reject } = Promise.withResolvers<JobEvent>()
     let reported: string | undefined
     let isMissed = false
+    /** Of a debounced job: the number that it had when the wait began. */
+    let number: number | undefined
     const follower: Follower = {
       onFailure: reject,
       onEvent: event => {
+        // The end of the job that a debounced one was blocked behind.
+        if (event.hasSuccessor && (number === undefined || (event.number ?? 0) < number)) {
+          return void this.#follow(job, follower).catch(reject)
+        }
+        number ??= event.number
         try {
           if (event.state === null && !isMissed) {
             isMissed = true

@@ -15,7 +15,7 @@ export async function setScheduler<Data>(
   { name = id, data, opts = {} }: JobTemplate<Data>,
 ): Promise<void> {
   const { context, leaders, operations, format } = store
-  const rules = rulesOf(opts)
+  const rules = rulesOf(opts, context.version)
   const job = { name, data: base64Of(format.data.encode(data as Data, name)), rules }
   const times = { pattern, timeZone: tz, everyMs: every, missed }
   const scheduler = { id, ...times, skipsOverlap: overlap === 'skip' || undefined, ...job }

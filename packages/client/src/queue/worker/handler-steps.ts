@@ -301,7 +301,7 @@ export class HandlerSteps {
     if (outer === undefined && !hasEnded(stored)) {
       const gapMs = Math.floor(this.#clock.monotonicMs() - this.#handedAtMs) || undefined
       Object.assign(request, { after: this.#replay.position, gapMs })
-    }
+    } else if (outer !== undefined) Object.assign(request, { outer: outer.name })
     const isRetry = outer?.isRetry || stored !== undefined || this.#failedNames.has(name)
     const { promise, resolve, reject } = answer
     const call: Call = { promise, resolve, reject, request, work, outer, isRetry }
@@ -349,11 +349,19 @@ export class HandlerSteps {
     const settings = { owner: this, name, attempt, isRetry, options, clock: this.#clock }
     try {
       await this.#host.trace(name, async () =>
-        this.#host.save(name, await callStep(work, settings, this.#aborts)),
+        this.#save(name, await callStep(work, settings, this.#aborts)),
       )
     } catch (error) {
       await this.#fail(call, error, attempt)
     }
+  }
+
+  /** If a value cannot be stored, a retry would only repeat the effects of the step. */
+  #save(name: string, value: unknown): Promise<void> {
+    return this.#host.save(name, value).catch((error: { code?: string }) => {
+      const isLasting = error?.code === 'ERR_SERIALIZATION' || error?.code === 'MESSAGE_TOO_LARGE'
+      throw isLasting ? this.#misuse(error) : error
+    })
   }
 
   async #fail(call: Call, thrown: unknown, attempt: number): Promise<void> {

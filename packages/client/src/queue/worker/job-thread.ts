@@ -218,7 +218,7 @@ function hostOver(ask: Ask, { job, token }: ThreadTask): Omit<StepHost, 'open' |
     begin: async request =>
       ask('begin', 'data' in request ? { ...request, data: copyable(request.data) } : request),
     prepare: name => ask('prepare', name),
-    save: async (name, value) => ask('save', name, jsonOf(value, job.id)),
+    save: async (name, value) => ask('save', name, jsonOf(value, `${job.id} (step ${name})`)),
     fail: (name, failure) => ask('fail', name, failure),
     read: (name, queue) => ask('read', name, queue),
     async trace(name, work) {

@@ -19,7 +19,13 @@ const maxItems = 10
 const recentMs = 15 * 60_000
 
 const groupKinds: readonly GroupFinding['kind'][] = ['stuck', 'uncommitted', 'stopped']
-const queueKinds: readonly QueueFinding['kind'][] = ['dying', 'no-workers', 'failing', 'dead']
+const queueKinds: readonly QueueFinding['kind'][] = [
+  'dying',
+  'no-workers',
+  'too-new',
+  'failing',
+  'dead',
+]
 
 export function attentionOf(user: UserContext): Promise<Attention> {
   return user.cached('attention', 1_000, async call => {
@@ -94,6 +100,7 @@ function findingOf(queue: SweptQueue, nowMs: number): QueueFinding | undefined {
   if (workers === 0 && counts.waiting > 0 && isPaused !== true) {
     return { ...base, kind: 'no-workers', last: null }
   }
+  if (queue.tooNew) return { ...base, kind: 'too-new', waiting: queue.tooNew, last: null }
   if (lastFailure !== undefined && nowMs - lastFailure.at <= recentMs) {
     return { ...base, kind: 'failing', last: lastFailure }
   }

@@ -164,6 +164,7 @@ function detailOf(job: JobDetails<JobData, JobData>): JobDetail {
     ...listedJobOf(job),
     ...{ attempts, log, startedAt, result, flow, parent },
     error: job.error ?? job.resultError ?? null,
+    ...{ version: job.version, heldBy: job.heldBy },
     options: job.opts ?? {},
     bullmq:
       job.bullmqOptions === undefined

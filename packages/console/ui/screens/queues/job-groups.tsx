@@ -23,6 +23,7 @@ const heldTexts = {
   concurrency: 'at its concurrency',
   rate: 'at its rate limit',
   order: 'behind an earlier job',
+  version: 'needs a newer worker',
 }
 
 export function JobGroups({ queue, settings }: { queue: string; settings: QueueSettings | null }) {

@@ -131,8 +131,14 @@ function Summary({ queue }: { queue: QueueDetail }) {
           <strong>Paused.</strong> Jobs can be added, but none starts.
         </Notice>
       )}
-      {heldBy !== undefined && heldBy !== 'pause' && (
+      {heldBy !== undefined && heldBy !== 'pause' && heldBy !== 'version' && (
         <Notice tone="info">{heldTexts[heldBy]}</Notice>
+      )}
+      {store?.tooNew !== undefined && (
+        <Notice tone="warn">
+          No worker may take {count(store.tooNew.jobs)} of the waiting jobs. They need a worker with
+          version {store.tooNew.version} or higher.
+        </Notice>
       )}
       {lastFailure !== undefined && <FailureNotice {...lastFailure} />}
       <Stats>
@@ -153,6 +159,7 @@ function Summary({ queue }: { queue: QueueDetail }) {
 
 const workerColumns: readonly Column<StoreState['workers'][number] & { key: string }>[] = [
   { title: 'Name', look: 'name', cell: ({ name }) => <Plain text={name} /> },
+  { title: 'Version', look: 'number', cell: ({ version }) => `${version ?? 'none'}` },
   { title: 'Running jobs', look: 'number', cell: ({ active }) => count(active) },
 ]
 

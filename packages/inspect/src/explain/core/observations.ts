@@ -227,5 +227,5 @@ export interface HeldGroup {
   readonly id: string
   readonly waiting: number
   readonly active: number
-  readonly heldBy: 'pause' | 'concurrency' | 'rate' | 'order'
+  readonly heldBy: 'pause' | 'concurrency' | 'rate' | 'order' | 'version'
 }

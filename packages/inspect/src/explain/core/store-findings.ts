@@ -12,6 +12,7 @@ import {
   pausedQueue,
   queueLimit,
   throughputText,
+  tooNewJobs,
 } from './store-holds.ts'
 import {
   byPartition,
@@ -38,7 +39,7 @@ export function storeFindings(
   store: ObservedStore,
 ): (Finding | undefined)[] {
   const paused = pausedQueue(observed, store)
-  const unattended = noWorkers(observed, store)
+  const unattended = noWorkers(observed, store) ?? tooNewJobs(observed, store)
   const limit = queueLimit(observed, store)
   const groups = heldGroups(observed, store)
   const failing = failingJobs(observed, store)

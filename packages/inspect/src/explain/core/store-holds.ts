@@ -2,7 +2,7 @@
 // or of a group, the order of a key, and the dependencies of a flow.
 
 import type { Finding } from './explanation.ts'
-import { first, last } from './measures.ts'
+import { first, last, sum } from './measures.ts'
 import type { HeldGroup, Observations, ObservedStore } from './observations.ts'
 import { countOf, countsOf, growthOf, isBullmq, isHeldBy } from './store-measures.ts'
 import {
@@ -33,6 +33,26 @@ export function pausedQueue(observed: Observations, store: ObservedStore): Findi
     summary: `${capitalized(subjectText(observed))} is paused${part}, so no job starts.`,
     evidence: [throughputText(observed, store)],
     nextStep: `\`klamm queue resume ${shellWord(observed.name)}\` lets the workers start jobs again.`,
+  }
+}
+
+/** After a rollback, or while a deploy has replaced the producers but no worker. */
+export function tooNewJobs(observed: Observations, store: ObservedStore): Finding | undefined {
+  const partitions = last(store.samples)
+  const jobs = sum(partitions, ({ tooNew }) => tooNew?.jobs ?? 0)
+  if (jobs === 0) return undefined
+  const needed = Math.max(...partitions.map(({ tooNew }) => tooNew?.version ?? 0))
+  const versions = partitions.flatMap(({ workers }) => workers.map(({ version = 0 }) => version))
+  const highest = versions.reduce((a, b) => Math.max(a, b), 0)
+  return {
+    code: 'no_members',
+    severity: 'problem',
+    summary: `${counted(jobs, 'job')} of ${subjectText(observed)} ${jobs === 1 ? 'waits' : 'wait'} for a worker of a higher version.`,
+    evidence: [
+      `The jobs have versions up to ${needed}, and the workers ${highest === 0 ? 'have none' : `up to ${highest}`}.`,
+      throughputText(observed, store),
+    ],
+    nextStep: `Deploy a worker whose queue has the option \`version: ${needed}\` or higher. The jobs use no attempt until then.`,
   }
 }
 
@@ -122,6 +142,7 @@ function groupText({ id, waiting, active, heldBy }: HeldGroup): string {
     concurrency: `Group ${id} is at its concurrency, with ${numberText(active)} running and ${jobs}.`,
     rate: `Group ${id} is at its rate limit, with ${jobs}.`,
     order: `Key ${id} has ${jobs} behind one that ${active > 0 ? 'is running' : 'waits for a retry or a step'}.`,
+    version: `Group ${id} has ${jobs}, of which the next needs a newer worker.`,
   }[heldBy]
 }
 

@@ -2,9 +2,8 @@
 
 import type { BullmqQueries, BullmqState } from '@klamm/protocol/bullmq'
 import { listedJob, never } from '../../state/job.ts'
-import { kinds } from '../../state/keys.ts'
+import { kinds, waitingPrefix } from '../../state/keys.ts'
 import type { Listed } from '../../state/listing.ts'
-import { waitingPrefix } from '../../state/states.ts'
 import type { Store } from '../../state/store.ts'
 import { after, digitCount, digits, end, numberAt } from '../../table/core/key-parts.ts'
 

@@ -11,6 +11,7 @@ import {
   type FlowNode,
   type GroupRules,
   type JobBackoff,
+  type JobDebounce,
   type JobOperation,
   type JobOutcome,
   type JobQuery,
@@ -65,6 +66,7 @@ const changeableRules = {
     object<JobBackoff>({ delayMs: duration, maxDelayMs: duration, jitter: number(0, 1) }),
   ),
   timeoutMs: optional(duration),
+  version: optional(integer(1, limits.version)),
 }
 
 export const claimNameShape: Shape<Claim> = claim
@@ -80,6 +82,7 @@ const job = object<NewJob>({
   runAt: optional(time),
   dedup: optional(or('finished', time)),
   once: optional(pair(name, duration)),
+  debounce: optional(object<JobDebounce>({ waitMs: duration, maxWaitMs: optional(duration) })),
 })
 
 const target = { topic: text(249, 1), partition: count, partitions: optional(count) }
@@ -110,7 +113,7 @@ const groupRules = object<GroupRules>({
   isPaused: optional(boolean),
 })
 
-const stepStart = { name, after: optional(count), gapMs: optional(duration) }
+const stepStart = { name, after: optional(count), gapMs: optional(duration), outer: optional(name) }
 
 const wait = tagged<StepWait, 'kind'>('kind', {
   sleep: { ...stepStart, ms: duration, until: optional(time) },
@@ -137,7 +140,7 @@ export const operationShapeWith = (command: Shape<BullmqCommand>): Shape<JobOper
     flow: { id, nodes: list(flowNode, limits.flowJobs, 1) },
     cancel: { id, at: optional(time) },
     remove: { id, only: optional(state) },
-    retry: { id, only: optional(state) },
+    retry: { id, only: optional(state), from: optional(name) },
     promote: { id },
     update: {
       id,
@@ -235,6 +238,7 @@ export const claimShape = object<ClaimJobsBody>({
   worker: name,
   sequence: counter,
   label: optional(label),
+  version: changeableRules.version,
   outcomes: optional(list(checkedLater<JobOutcome>(), limits.items)),
   capacity: integer(0, limits.capacity),
   maxSuspicion: optional(count),

@@ -1,0 +1,86 @@
+// The versions of waiting jobs. The list of a group's jobs and the rotation of the groups each have
+// a section for every version, and a worker reads only the sections up to its own. So the jobs that
+// it may not take cost it nothing, and no row moves when workers come and go (decision 99).
+
+import { jobLimits, type StoreSummary } from '@klamm/protocol/jobs'
+import { digitCount, digits, end, numberAt } from '../table/core/key-parts.ts'
+import type { Row } from '../table/core/rows.ts'
+import { type Job, versionOf } from './job.ts'
+import { kinds } from './keys.ts'
+import type { Store } from './store.ts'
+
+/** Sorts after all digits, so the section without a version comes first. */
+const marker = 'v'
+/** How many sections one read merges. Higher ones wait until a lower one is empty. */
+const maxSections = 16
+
+/** The part of a key that chooses the section of a list. */
+export function versionPart(version = 0): string {
+  return version === 0 ? '' : marker + digits(version)
+}
+
+/** The first rows of a list for a worker with the version, in the order that ignores sections. */
+export function rowsUpTo(store: Store, prefix: string, version: number, limit: number): Row[] {
+  if (!store.meta.hasVersions) return store.rows.under(prefix, limit)
+  const found = sectionsUpTo(store, prefix, version).flatMap(section =>
+    store.rows
+      .under(section, limit)
+      .filter(([key]) => key[section.length] !== marker)
+      .map(([key, value]): Row => [prefix + key.slice(section.length), value]),
+  )
+  return found.sort(([a], [b]) => (a < b ? -1 : 1)).slice(0, limit)
+}
+
+/** Like `rowsUpTo` for one row, from the key `prefix + from` on. */
+export function rowUpTo(store: Store, prefix: string, version: number, from = ''): Row | undefined {
+  if (!store.meta.hasVersions) return store.rows.first(prefix, prefix + from)
+  let first: Row | undefined
+  for (const section of sectionsUpTo(store, prefix, version)) {
+    const [key, value = ''] = store.rows.first(section, section + from) ?? []
+    if (key === undefined || key[section.length] === marker) continue
+    const merged = prefix + key.slice(section.length)
+    if (first === undefined || merged < first[0]) first = [merged, value]
+  }
+  return first
+}
+
+function sectionsUpTo({ rows }: Store, prefix: string, version: number): string[] {
+  const sections = [prefix]
+  const start = prefix + marker
+  for (let from = start; version > 0 && sections.length < maxSections; ) {
+    const section = rows.first(start, from)?.[0].slice(0, start.length + digitCount)
+    if (section === undefined || numberAt(section) > version) break
+    sections.push(section)
+    from = section + end
+  }
+  return sections
+}
+
+/** Call when a job with a version enters or leaves the waiting list. */
+export function countVersion({ meta, rows }: Store, job: Job, step: 1 | -1): void {
+  const key = kinds.version + digits(versionOf(job))
+  const count = (rows.read<number>(key) ?? 0) + step
+  meta.hasVersions = true
+  if (count > 0) rows.write(key, count)
+  else rows.delete(key)
+}
+
+/** The highest version of a connected worker. Without one, no job waits because of its version. */
+export function connectedVersion({ meta, workers }: Store): number {
+  if (!meta.hasVersions) return jobLimits.version
+  let highest = -1
+  for (const { hasCalled, isDisconnected, version } of workers.byId.values()) {
+    if (hasCalled && !isDisconnected) highest = Math.max(highest, version)
+  }
+  return highest < 0 ? jobLimits.version : highest
+}
+
+/** The waiting jobs above the version, as far as the next 1,000 versions have them. */
+export function jobsAbove({ rows }: Store, version: number): StoreSummary['tooNew'] {
+  if (version >= jobLimits.version) return undefined
+  const counts = rows.under(kinds.version, jobLimits.items, kinds.version + digits(version + 1))
+  const [highest] = counts.at(-1) ?? []
+  if (highest === undefined) return undefined
+  const jobs = counts.reduce((sum, [, count]) => sum + Number(count), 0)
+  return { jobs, version: numberAt(highest) }
+}
