@@ -47,18 +47,18 @@ async function durationOf(world: Simulation, work: () => Promise<unknown>): Prom
   return world.clock.monotonicMs() - startMs
 }
 
-test(
-  'a trickle of jobs takes one commit each, which followers apply in few steps',
+test.each([1, 10])('a trickle of jobs into %i slots takes one commit each, and few steps', slots =>
   onStore(async (kafka, world) => {
     const queue = await kafka.queue<number>('mail')
-    const { completed } = await started(queue, world)
+    const { worker, completed } = await started(queue, world)
+    worker.concurrency = slots
     using commits = counting('logged')
     using steps = counting('advance')
     for (let i = 0; i < 100; i++) await Promise.all([queue.add('a', i), world.clock.sleep(20)])
     await world.until(() => completed.length === 100)
     expect(commits.count).toBeLessThan(110)
     expect(steps.count).toBeLessThan(25)
-  }, 3),
+  }, 3)(),
 )
 
 test(

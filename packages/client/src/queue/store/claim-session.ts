@@ -150,7 +150,7 @@ export class ClaimSession implements Disposable {
   update(ask: number): void {
     if (!this.#canSend) return
     const current = this.#current
-    if (this.#reported.length > 0) this.#send(ask, ask > 0 && this.#mayOutcomesWait())
+    if (this.#reported.length > 0) this.#send(ask, ask > 0 && this.#mayOutcomesWait(ask))
     else if (ask > 0 && !this.#isDry) this.#send(ask, false)
     else if (current !== undefined) {
       const isSame = this.#leaders.count === 1 ? ask === current.ask : ask > 0 === current.ask > 0
@@ -185,8 +185,10 @@ export class ClaimSession implements Disposable {
   }
 
   /** A request that waits can be followed by another, but busy workers must collect outcomes. */
-  #mayOutcomesWait(): boolean {
-    if (!this.#isDry || this.#outstanding.size > 1) return false
+  #mayOutcomesWait(ask: number): boolean {
+    // A worker with one slot has nothing to collect, and never learns that the partition is dry.
+    const hasOneSlot = ask === 1 && this.#held.size === 1 && this.#leaders.count === 1
+    if (!(this.#isDry || hasOneSlot) || this.#outstanding.size > 1) return false
     return this.#reported.every(({ outcome }) => outcome.is === 'completed')
   }
 
