@@ -1,5 +1,5 @@
-// A ByteStream over a Node socket: TCP, Unix, or TLS over either. Writes in one event loop
-// iteration are batched into one system call.
+// A ByteStream over a Node socket: TCP, Unix, or TLS over either. While writes come in bursts,
+// those of one event loop iteration are batched into one system call.
 
 import { Socket } from 'node:net'
 import type { ByteStream, StreamHandlers } from '../env/index.ts'
@@ -15,6 +15,9 @@ export const highMarkBytes = 256 * 1024
 /** How long the other side may take to close after `end`, in ms. */
 const lingerMs = 10_000
 
+/** After two writes within `gapMs`, writes are batched for `forMs`. */
+const burst = { gapMs: 0.2, forMs: 100 }
+
 export class SocketStream implements ByteStream {
   readonly remoteAddress: string
   readonly certificateName: string | undefined
@@ -25,6 +28,8 @@ export class SocketStream implements ByteStream {
   readonly #source: Pick<SocketReads, 'pause' | 'resume'>
   #handlers: StreamHandlers | undefined
   #isCorked = false
+  #writtenMs = Number.NEGATIVE_INFINITY
+  #batchesUntilMs = 0
   #mustDrain = false
   #isEnding = false
   #isPaused = false
@@ -88,14 +93,19 @@ export class SocketStream implements ByteStream {
   write(chunks: readonly Uint8Array[]): boolean {
     const socket = this.#socket
     if (this.#isEnding || socket.destroyed) return false
-    if (!this.#isCorked) {
+    const isAlone = !this.#isCorked && !this.#isBurst()
+    if (!this.#isCorked && !(isAlone && chunks.length === 1)) {
       this.#isCorked = true
       socket.cork()
-      setImmediate(this.#uncork)
+      if (!isAlone) setImmediate(this.#uncork)
     }
     let isBelowMark = true
     for (const chunk of chunks) isBelowMark = socket.write(chunk)
     if (!isBelowMark) this.#mustDrain = true
+    if (isAlone) {
+      this.#uncork()
+      this.#writtenMs = performance.now()
+    }
     return isBelowMark
   }
 
@@ -137,6 +147,12 @@ export class SocketStream implements ByteStream {
     if (isTcp && !socket.destroyed && !this.#isEnding) socket.resetAndDestroy()
     this.#isEnding = true
     this.destroy()
+  }
+
+  #isBurst(): boolean {
+    const nowMs = performance.now()
+    if (nowMs - this.#writtenMs < burst.gapMs) this.#batchesUntilMs = nowMs + burst.forMs
+    return nowMs < this.#batchesUntilMs
   }
 
   readonly #uncork = (): void => {
