@@ -15,6 +15,7 @@ export const programs: Readonly<Record<string, Readonly<Record<string, Program>>
     cluster: ['bench/src/against/main.ts', 'brokers against Kafka, NATS, Redis or a checkout'],
     'small-writes': ['bench/src/small-writes/main.ts', 'small writes against the last release'],
     queue: ['bench/src/queues/main.ts', 'the job queue against BullMQ and pg-boss'],
+    publish: ['bench/src/publish.ts', 'the published run: queues and streams, and their pages'],
     client: ['bench/src/clients/main.ts', 'the client against KafkaJS and @platformatic/kafka'],
     scale: ['bench/src/scale/main.ts', 'small requests and idle cost by the size of a cluster'],
     idle: ['bench/src/idle/main.ts', 'the memory and CPU time that Klamm adds to an idle service'],

@@ -57,3 +57,9 @@ export function thisMachine(): string {
   const gigabytes = Math.round(totalmem() / 1e9)
   return `${processors.length} × ${processors[0]?.model}, ${gigabytes} GB, Linux ${release()}`
 }
+
+/** The command that repeats this run. It does not contain the path of `checkout`. */
+export function commandOf(benchmark: string, checkout: string | undefined): string {
+  const shown = (each: string): string => (checkout ? each.replace(checkout, 'DIRECTORY') : each)
+  return `npm run bench -- ${benchmark} ${process.argv.slice(2).map(shown).join(' ')}`
+}

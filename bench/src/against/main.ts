@@ -4,7 +4,7 @@
 import { execFileSync } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
 import { parseArgs } from 'node:util'
-import { thisMachine } from '../report.ts'
+import { commandOf, thisMachine } from '../report.ts'
 import { measureSystems } from './measure.ts'
 import type { Run } from './metrics.ts'
 import { saveRun, writePages } from './results-files.ts'
@@ -28,6 +28,7 @@ const { values } = parseArgs({
     rounds: { type: 'string' },
     minutes: { type: 'string' },
     'warm-up': { type: 'string' },
+    'klamm-warm-up': { type: 'string' },
     quick: { type: 'boolean', default: false },
     port: { type: 'string' },
     out: { type: 'string', default: unpublished },
@@ -49,12 +50,14 @@ async function measure(): Promise<void> {
   const names = chosenRows(other)
   const rounds = positive('rounds') ?? (values.quick ? 1 : 2)
   const endMs = (positive('minutes') ?? 14 * rounds) * 60_000
-  const settings = { rounds, endMs, timing: timing(), minPort: positive('port') ?? 21_000 }
+  const settings = { rounds, endMs, timingOf, minPort: positive('port') ?? 21_000 }
+  // Reports a wrong option before anything is installed.
+  for (const system of [klamm, other]) timingOf(system)
   const run: Run = {
     other: other.name,
     versions: await installAll(other),
     date: new Date().toISOString().slice(0, 10),
-    command: `npm run bench -- cluster ${shownArguments().join(' ')}`,
+    command: commandOf('cluster', checkout),
     machine: thisMachine(),
     isQuick: values.quick,
     rows: names,
@@ -85,8 +88,13 @@ function chosenRows(other: System): string[] {
   })
 }
 
-function timing(): Timing {
+function timingOf(system: System): Timing {
   const usual = values.quick ? quick : thorough
+  const fixedSeconds = positive('klamm-warm-up')
+  if (fixedSeconds !== undefined && (system === klamm || system.name === 'checkout')) {
+    const steps = Math.ceil((fixedSeconds * 1_000) / usual.stepMs)
+    return { ...usual, minWarmUpSteps: steps, maxWarmUpSteps: steps }
+  }
   const seconds = positive('warm-up')
   if (seconds === undefined) return usual
   const minWarmUpSteps = Math.ceil((seconds * 1_000) / usual.stepMs)
@@ -114,14 +122,9 @@ async function install(system: System): Promise<string> {
   }
 }
 
-/** A published command does not contain this machine's paths. */
-function shownArguments(): string[] {
-  const { checkout } = values
-  const all = process.argv.slice(2)
-  return checkout === undefined ? all : all.map(each => each.replace(checkout, 'DIRECTORY'))
-}
-
-function positive(option: 'rounds' | 'minutes' | 'warm-up' | 'port'): number | undefined {
+function positive(
+  option: 'rounds' | 'minutes' | 'warm-up' | 'klamm-warm-up' | 'port',
+): number | undefined {
   const text = values[option]
   if (text === undefined) return undefined
   if (!/^[1-9]\d*$/.test(text)) fail(`--${option} must be a positive integer; got '${text}'`)

@@ -18,7 +18,7 @@ export interface Plan {
   readonly rounds: number
   /** A repetition that would end later, on the clock of `performance.now`, is skipped. */
   readonly endMs: number
-  readonly timing: Timing
+  readonly timingOf: (system: System) => Timing
   readonly minPort: number
   /** Receives the results. */
   readonly run: Run
@@ -53,20 +53,21 @@ export async function measureSystems(plan: Plan): Promise<void> {
   }
 }
 
-async function startOnce({ minPort, timing }: Plan, system: System, shape: Shape): Promise<void> {
+async function startOnce({ minPort, timingOf }: Plan, system: System, shape: Shape): Promise<void> {
   await using cluster = await RunningCluster.start(system, shape, minPort)
   await firstRecord(cluster)
   // By then each system has written its caches, such as compiled code.
-  await sleep(3 * timing.stepMs)
+  await sleep(3 * timingOf(system).stepMs)
 }
 
 async function runRows(
-  { run, timing, minPort, save }: Plan,
+  { run, timingOf, minPort, save }: Plan,
   system: System,
   shape: Shape,
   rows: readonly Row[],
   round: number,
 ): Promise<void> {
+  const timing = timingOf(system)
   await untilQuiet(timing)
   await using cluster = await RunningCluster.start(system, shape, minPort)
   const session = new Session(cluster, timing, await firstRecord(cluster))

@@ -8,14 +8,15 @@ import type { Timing } from './steady-state.ts'
 /** The machine counts as idle when it uses less than this share of a core over the interval. */
 const [idleCores, intervalMs] = [0.3, 500]
 
-/** Waits for at most one step after the writeback. */
-export async function untilQuiet({ stepMs }: Timing): Promise<void> {
+/** Waits for at most one step after the writeback. Resolves to whether the machine is idle. */
+export async function untilQuiet({ stepMs }: Timing): Promise<boolean> {
   const usedMs = (): number => cpus().reduce((ms, { times }) => ms + times.user + times.sys, 0)
   execFileSync('sync')
   for (let waitedMs = 0; waitedMs < stepMs; waitedMs += intervalMs) {
     const beforeMs = usedMs()
     await sleep(intervalMs)
-    if (usedMs() - beforeMs < idleCores * intervalMs) return
+    if (usedMs() - beforeMs < idleCores * intervalMs) return true
   }
   console.error('the machine did not become idle: the next row shares it with other work')
+  return false
 }

@@ -42,33 +42,32 @@ test('a page about a system other than Kafka has only its medians and the ratios
 })
 
 test('each target is met, missed or not measured', () => {
-  const own = { 'MB/s': 200, 'CPU s/GB': 9, 'MB under load': 200 }
+  const own = { 'CPU s/GB': 9, 'MB under load': 200 }
   const page = resultsPage(
     runOf([
-      ...pair('produce-1k', 'kafka', own, { 'MB/s': 100, 'MB under load': 1_000 }),
+      ...pair('produce-1k', 'kafka', own, { 'CPU s/GB': 10, 'MB under load': 1_000 }),
       { system: 'floor', row: 'floor', round: 0, measurement: { 'CPU s/GB': 3 } },
     ]),
   )
-  expect(page).toContain('at least 2.2 × Kafka | 200 | 100 | 2.0 (2.0 to 2.0) | no |')
+  expect(page).toContain('at most 0.6 × Kafka | 9.0 | 10.0 | 0.90 (0.90 to 0.90) | no |')
   expect(page).toContain('at most 2 × the floor | 9.0 | 3.0 | 3.0 (3.0 to 3.0) | no |')
-  expect(page).toContain('at most 0.3 × Kafka | 200 | 1000 | 0.20 (0.20 to 0.20) | yes |')
-  expect(page).toMatch(/produce-100 .* not measured/)
+  expect(page).toContain('at most 0.4 × Kafka | 200 | 1000 | 0.20 (0.20 to 0.20) | yes |')
+  expect(page).toMatch(/consume-1k .* not measured/)
 })
 
 test('a target is not met against a Kafka that was still warming up', () => {
-  const results = pair('produce-1k', 'kafka', { 'MB/s': 300 }, { 'MB/s': 100 })
+  const results = pair('produce-1k', 'kafka', { 'CPU s/GB': 3 }, { 'CPU s/GB': 10 })
   const speeds = { seconds: 96, coldMbPerSecond: 20, warmMbPerSecond: 100, diskMb: 1 }
   const warmUp = { system: 'kafka', row: 'produce-1k', round: 0, isFlat: false, ...speeds }
   const page = resultsPage(runOf(results, { warmUps: [warmUp as Run['warmUps'][number]] }))
-  expect(page).toContain('3.0 (3.0 to 3.0) | not shown |')
+  expect(page).toContain('0.30 (0.30 to 0.30) | not shown |')
   expect(page).toContain('probably favour Klamm')
 })
 
-test('only a run against the release counts for the target of small requests', () => {
-  const cost = (micros: number): Measurement => ({ 'CPU µs/request': micros })
-  const results = pair('produce-small', 'checkout', cost(100), cost(200))
+test('only a run against the release counts for the targets that name it', () => {
+  const results = pair('consume-1k', 'checkout', { 'MB/s': 200 }, { 'MB/s': 100 })
   const against = (version: string): string =>
     resultsPage(runOf([]), runOf(results, { other: 'checkout', versions: ['Klamm', version] }))
-  expect(against('Klamm b940a8d, built package')).toMatch(/produce-small .* yes/)
-  expect(against('Klamm 1234567, built package')).toMatch(/produce-small .* not measured/)
+  expect(against('Klamm af011e7, built package')).toMatch(/consume-1k .* yes/)
+  expect(against('Klamm 1234567, built package')).toMatch(/consume-1k .* not measured/)
 })

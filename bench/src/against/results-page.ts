@@ -9,7 +9,7 @@ const notWarmWarning = `**Kafka's throughput was not flat at the end of every
 [warm-up](#warm-up), so these ratios probably favour Klamm.**
 Repeat the run with a longer \`--warm-up\`.`
 
-/** Only the comparison with Kafka has targets and charts; `checkout` has one of the targets. */
+/** Only the comparison with Kafka has targets and charts; `checkout` has some of the targets. */
 export function resultsPage(run: Run, checkout?: Run): string {
   const isMain = run.other === 'kafka'
   const paragraphs = [
@@ -32,6 +32,30 @@ round; the brackets contain at least the middle half of the rounds.
     isMain && run.warmUps.length > 0 && '![Throughput during the warm-up](warm-up.svg)',
   ]
   return `${paragraphs.filter(Boolean).join('\n\n')}\n`
+}
+
+const headlines = [
+  ['produce-1k', 'CPU s/GB', "produce: the brokers' CPU seconds per GB"],
+  ['consume-1k', 'CPU s/GB', "consume: the brokers' CPU seconds per GB"],
+  ['produce-1k', 'MB under load', 'anonymous memory under full load, MB'],
+  ['idle', 'MB idle', 'anonymous memory when idle, MB'],
+  ['start', 'start s', 'from the start to the first acknowledged record, s'],
+  ['kill', 'gap ms', 'longest pause after `kill -9` of a broker under a light load, ms'],
+] as const
+
+/** The table of the repository's README. It has the same rows whoever wins them. */
+export function headlineTable(run: Run): string {
+  const summaries = summariesOf(run.results, run.other)
+  const lines = headlines.flatMap(([row, metric, title]) => {
+    const summary = summaries.find(each => each.row === row && each.metric === metric)
+    if (summary === undefined) return []
+    const figures = [summary.klamm.median, summary.other.median]
+    const best = Math.min(...figures)
+    return [[title, ...figures.map(n => (n === best ? `**${numberText(n)}**` : numberText(n)))]]
+  })
+  const warning = "Kafka's throughput was not yet flat, which probably favours Klamm."
+  const table = markdownTable(['', 'Klamm', 'Kafka'], lines)
+  return wasWarm(run, 'kafka') ? table : `${table}\n\n${warning}`
 }
 
 function allRows({ results, rows, other }: Run): string[] {

@@ -13,20 +13,21 @@ interface Target {
   readonly limit: number
 }
 
-const release = { version: '0.1.0', commit: 'b940a8d' }
+/** The release that no row of the streams may fall behind. */
+export const streamsRelease = { version: '0.2.0', commit: 'af011e7' }
 
 const targets: readonly Target[] = [
-  { row: 'produce-1k', metric: 'MB/s', system: 'kafka', limit: 2.2 },
-  { row: 'produce-100', metric: 'MB/s', system: 'kafka', limit: 2.2 },
+  { row: 'produce-1k', metric: 'CPU s/GB', system: 'kafka', limit: 0.6 },
+  { row: 'produce-1k', metric: 'MB under load', system: 'kafka', limit: 0.4 },
   { row: 'produce-1k', metric: 'CPU s/GB', system: 'floor', otherRow: 'floor', limit: 2 },
-  { row: 'produce-small', metric: 'CPU µs/request', system: 'checkout', limit: 0.6 },
-  { row: 'produce-1k', metric: 'MB under load', system: 'kafka', limit: 0.3 },
+  { row: 'produce-1k', metric: 'MB/s', system: 'checkout', limit: 1 },
+  { row: 'consume-1k', metric: 'MB/s', system: 'checkout', limit: 1 },
 ]
 
 const names: Readonly<Record<string, string>> = {
   kafka: 'Kafka',
   floor: 'the floor',
-  checkout: `release ${release.version}`,
+  checkout: `release ${streamsRelease.version}`,
 }
 
 export const targetColumns = ['row', 'metric', 'target', 'Klamm', 'other', 'ratio', 'met']
@@ -39,7 +40,7 @@ export function wasWarm({ warmUps }: Run, system: string): boolean {
 /** `checkout` is a run against another checkout; it counts only if that was the release. */
 export function targetRows(run: Run, checkout: Run | undefined): string[][] {
   const isRelease =
-    checkout?.versions[1]?.startsWith(`Klamm ${release.commit}`) && !checkout.isQuick
+    checkout?.versions[1]?.startsWith(`Klamm ${streamsRelease.commit}`) && !checkout.isQuick
   return targets.map(({ row, metric, system, otherRow = row, limit }) => {
     const source = system !== 'checkout' ? run : isRelease ? checkout : undefined
     const summary = summaryOf(source?.results ?? [], row, metric, { system, row: otherRow })

@@ -1,13 +1,16 @@
 // `npm run bench -- queue`: Klamm's job queue beside BullMQ and pg-boss. See the README.
 
 import { parseArgs } from 'node:util'
-import { thisMachine } from '../report.ts'
+import { untilQuiet } from '../against/quiet.ts'
+import { thorough } from '../against/steady-state.ts'
+import { commandOf, thisMachine } from '../report.ts'
 import { measureBacklog } from './backlog.ts'
 import { installPeers, peerVersions } from './contestant.ts'
 import { embeddedRates, measureEmbedded } from './embedded.ts'
 import { bundleClient, checkoutEntrant, furtherEntrants, usualEntrants } from './entrants.ts'
 import type { Figure, Plan } from './figures.ts'
 import { measureOneNode, oneNodeLoads } from './one-node.ts'
+import { saveRun } from './results.ts'
 import { linesOf, tableOf } from './tables.ts'
 
 const { values } = parseArgs({
@@ -17,6 +20,7 @@ const { values } = parseArgs({
     loads: { type: 'string' },
     checkout: { type: 'string' },
     rounds: { type: 'string' },
+    out: { type: 'string' },
     durability: { type: 'string', default: 'fsync' },
   },
 })
@@ -55,11 +59,20 @@ if (entrants.some(({ client }) => client !== 'klamm')) {
 // An interrupt must not leave servers running.
 for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => process.exit(1))
 
+const wasBusy = values.out !== undefined && !(await untilQuiet(thorough))
 const figures: Figure[] = []
 if (rates.length > 0) figures.push(...(await measureEmbedded(entrants, rates, plan)))
 if (oneNode.length > 0) figures.push(...(await measureOneNode(entrants, oneNode, plan)))
 if (loads.includes(backlogLoad)) figures.push(...(await measureBacklog(entrants, plan)))
-console.log(`${versions.join(', ')}; ${thisMachine()}\n\n${tableOf(linesOf(figures))}`)
+const [lines, machine] = [linesOf(figures), thisMachine()]
+console.log(`${versions.join(', ')}; ${machine}\n\n${tableOf(lines)}`)
+if (values.out !== undefined) {
+  const klamm = versions.find(version => version.startsWith('Klamm'))
+  const date = new Date().toISOString().slice(0, 10)
+  const command = commandOf('queue', values.checkout)
+  const { isQuick } = plan
+  saveRun(values.out, { klamm, versions, date, machine, command, isQuick, wasBusy, lines })
+}
 
 /** The items that the option names, separated by commas. */
 function choose<T extends { readonly name: string }>(

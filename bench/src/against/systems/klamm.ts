@@ -40,8 +40,11 @@ export function installationOf(name: string): string {
 function commitOf(cwd: string): string | undefined {
   // `checkOut` names the directory after the commit. Git would describe the repository around it.
   if (!existsSync(join(cwd, '.git'))) return /^([0-9a-f]{7})[0-9a-f]{33}$/.exec(basename(cwd))?.[1]
-  const describe = ['describe', '--always', '--dirty', '--abbrev=7', '--exclude=*']
-  return spawnSync('git', describe, { cwd, encoding: 'utf8' }).stdout?.trim()
+  const git = (...args: string[]) =>
+    spawnSync('git', args, { cwd, encoding: 'utf8' }).stdout?.trim()
+  // The results of an earlier run change nothing that is measured.
+  const changes = git('status', '--porcelain', '--', 'packages', 'scripts', 'bench/src')
+  return `${git('rev-parse', '--short=7', 'HEAD') ?? ''}${changes ? '-dirty' : ''}`
 }
 
 async function plan(

@@ -1,0 +1,44 @@
+// `npm run bench -- publish [PART…]`: the run whose results are in the repository and its README.
+
+import { spawnSync } from 'node:child_process'
+import { relative } from 'node:path'
+import { parseArgs } from 'node:util'
+import { checkOut, releaseCommits } from '../../scripts/checkout.ts'
+import { streamsRelease } from './against/targets.ts'
+import { publishedDirectory } from './readme.ts'
+
+/** Each part's program and arguments. Only `backlog` does not need a quiet machine. */
+const parts: Readonly<Record<string, () => string[]>> = {
+  queues: () => [
+    'queues/main.ts',
+    ...['--loads', 'embedded-30,embedded-300,bulk,single,20kb,200kb', '--rounds', '3'],
+  ],
+  streams: () => [
+    'against/main.ts',
+    ...['--rows', 'produce-1k,floor,consume-1k,kill,start,idle', '--rounds', '1'],
+    ...['--klamm-warm-up', '60'],
+  ],
+  release: () => [
+    'against/main.ts',
+    ...['--checkout', checkOut(releaseCommits().get(streamsRelease.version) ?? '')],
+    ...['--rows', 'produce-1k,consume-1k', '--rounds', '1', '--klamm-warm-up', '24'],
+  ],
+  backlog: () => ['queues/main.ts', '--loads', 'backlog', '--systems', 'klamm,bullmq'],
+}
+
+const { values, positionals } = parseArgs({
+  options: { out: { type: 'string', default: relative('.', publishedDirectory) || '.' } },
+  allowPositionals: true,
+})
+const unknown = positionals.find(name => !Object.hasOwn(parts, name))
+if (unknown !== undefined) {
+  console.error(`a part must be one of ${Object.keys(parts).join(', ')}; got '${unknown}'`)
+  process.exit(2)
+}
+for (const name of positionals.length > 0 ? positionals : Object.keys(parts)) {
+  const [program, ...args] = parts[name]?.() ?? []
+  const command = [`${import.meta.dirname}/${program}`, ...args, '--out', values.out]
+  const { status } = spawnSync(process.execPath, command, { stdio: 'inherit' })
+  console.error(`${name} ${status === 0 ? 'ended' : 'FAILED'} at ${Math.round(process.uptime())} s`)
+  if (status !== 0) process.exitCode = 1
+}
