@@ -8,8 +8,11 @@ import { isBun } from './is-bun.ts'
 
 let collector = globalThis.gc
 
-/** Pauses the thread for the whole collection, about 1 ms per MiB of heap. */
-export function collectGarbage(): void {
+/**
+ * Pauses the thread for the whole collection, about 1 ms per MiB of heap. With `shrinks`, V8 also
+ * compacts the heap and releases its free pages, which takes a few times as long.
+ */
+export function collectGarbage({ shrinks }: { readonly shrinks: boolean }): void {
   if (isBun) return
   if (collector === undefined) {
     // The flag adds `gc` to contexts that are created while it is set. If another thread clears it
@@ -18,7 +21,8 @@ export function collectGarbage(): void {
     collector = runInNewContext('globalThis.gc')
     setFlagsFromString('--no-expose-gc')
   }
-  collector?.()
+  if (shrinks) collector?.({ type: 'major', execution: 'sync', flavor: 'last-resort' })
+  else collector?.()
 }
 
 /** V8 starts marking when buffers have grown by 64 MiB since its last full collection. */
@@ -47,6 +51,17 @@ export function startCollection(): void {
   }
 }
 
+const quietMs = 3_000
+
+/** Shrinks the heap once, as soon as the returned function has not been called for `quietMs`. */
+export function collectOnceQuiet(): () => void {
+  let timer: NodeJS.Timeout | undefined = setTimeout(() => {
+    timer = undefined
+    collectGarbage({ shrinks: true })
+  }, quietMs).unref()
+  return () => void timer?.refresh()
+}
+
 const growth = { bytes: 3 * 1024 * 1024, checkEvery: 64 } as const
 
 /**
@@ -62,7 +77,7 @@ export function collectAfterGrowth(): () => void {
     const usedBytes = getHeapStatistics().used_heap_size
     floorBytes = Math.min(floorBytes, usedBytes)
     if (usedBytes - floorBytes < growth.bytes) return
-    collectGarbage()
+    collectGarbage({ shrinks: false })
     floorBytes = getHeapStatistics().used_heap_size
   }
 }

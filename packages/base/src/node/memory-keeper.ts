@@ -35,7 +35,7 @@ export function keepMemory(options: MemoryKeeperOptions): void {
       startCollection()
     } else if (action === 'collect') {
       const startedMs = performance.now()
-      collectGarbage()
+      collectGarbage({ shrinks: false })
       policy.collected(sample(), performance.now() - startedMs)
     } else if (action === 'trim') trimAllocator()
     timer = setTimeout(check, policy.nextCheckMs).unref()
