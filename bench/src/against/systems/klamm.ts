@@ -42,9 +42,10 @@ function commitOf(cwd: string): string | undefined {
   if (!existsSync(join(cwd, '.git'))) return /^([0-9a-f]{7})[0-9a-f]{33}$/.exec(basename(cwd))?.[1]
   const git = (...args: string[]) =>
     spawnSync('git', args, { cwd, encoding: 'utf8' }).stdout?.trim()
-  // The results of an earlier run change nothing that is measured.
-  const changes = git('status', '--porcelain', '--', 'packages', 'scripts', 'bench/src')
-  return `${git('rev-parse', '--short=7', 'HEAD') ?? ''}${changes ? '-dirty' : ''}`
+  // The results of an earlier run change nothing that is measured, committed or not.
+  const measured = ['--', 'packages', 'scripts', 'bench/src']
+  const commit = git('log', '-1', '--abbrev=7', '--format=%h', ...measured) ?? ''
+  return git('status', '--porcelain', ...measured) ? `${commit}-dirty` : commit
 }
 
 async function plan(
