@@ -37,8 +37,9 @@ export function saveRun(directory: string, run: Run): void {
 function pageOf(runs: readonly Run[]): string {
   const paragraphs = [
     '# Results of the queues',
-    `Figures are medians over the rounds, and percentiles are over the jobs of all rounds. A ratio is taken
-within a round, and is bold where Klamm is worse. The brackets contain at least the middle half of the rounds.
+    `Figures are medians over the rounds, and percentiles are over the jobs of all rounds.
+A ratio is taken within a round, and is bold where Klamm is worse.
+The brackets contain at least the middle half of the rounds.
 [Method and rows](README.md#job-queues).`,
     ...runs.flatMap(run => [
       `${run.versions.join(', ')}; ${run.date}; ${run.machine}.${warningOf(run)}`,
