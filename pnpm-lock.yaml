@@ -163,6 +163,18 @@ importers:
         specifier: 4.6.7
         version: 4.6.7
 
+  examples/live-output:
+    dependencies:
+      '@hono/node-server':
+        specifier: 2.1.13
+        version: 2.1.13(hono@5.0.3)
+      hono:
+        specifier: 5.0.3
+        version: 5.0.3
+      klamm:
+        specifier: workspace:@klamm/library@^
+        version: link:../../packages/library
+
   examples/msk-shaped:
     dependencies:
       kafkajs:

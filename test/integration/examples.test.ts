@@ -9,6 +9,7 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { ProvisionedCluster } from '@klamm/cluster/provision'
 import { afterEach, expect, onTestFinished, test } from 'vitest'
+import { chromiumPath, launchChromium, watchedPage } from './console-browser/browser.ts'
 import { eventually } from './eventually.ts'
 import { bundledApplication } from './package/bundled.ts'
 import { linkPackages } from './package/cached-directory.ts'
@@ -167,6 +168,25 @@ test('background tasks: service and workers are killed while busy, and nothing i
   const processes = await Promise.all(names.map(name => program.printed(isProcess(name), 2)))
   await program.stop()
   for (const id of processes) expect(() => process.kill(Number(id), 0)).toThrow('ESRCH')
+})
+
+test.skipIf(chromiumPath === undefined)('live output: the page survives a reload', async () => {
+  const data = mkdtempSync(join(tmpdir(), 'klamm-live-output-'))
+  onTestFinished(() => rmSync(data, { recursive: true, force: true }))
+  const program = new Program(bundled('live-output'), { DATA: data })
+  await using browser = await launchChromium(chromiumPath as string)
+  const url = await program.printed(/^answers: (.*)$/)
+  const { page, problems } = await watchedPage(browser, [url])
+  await page.goto(url)
+  await page.getByRole('textbox').fill('<b>why</b>?')
+  await page.keyboard.press('Enter')
+  await page.getByText('You asked').waitFor()
+  await page.reload()
+  await page.getByText('completed').waitFor()
+  const numbers = Array.from({ length: 40 }, (_, i) => i + 1).join(' ')
+  expect(await page.textContent('#answer')).toBe(`You asked: <b>why</b>? I count ${numbers}.`)
+  expect(problems).toEqual([])
+  await program.stop()
 })
 
 test('one topic, three readers: the output matches its README', async () => {

@@ -8,6 +8,7 @@ import { nodeClock } from '@klamm/base/node'
 import type { Cluster } from '@klamm/cluster'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { checkTrial } from '../simulation/steps/checker.ts'
+import { readOutput } from '../simulation/steps/output-checker.ts'
 import { childQueue, programOf } from '../simulation/steps/programs.ts'
 import { addJob, pointsIn, queueOptions, workOnChildren } from '../simulation/steps/simulation.ts'
 import { eventsIn, type ProgramJob } from './queue-handlers/program.ts'
@@ -68,7 +69,7 @@ test.each(Array.from({ length: count }, (_, i) => first + i))(
       const file = join(directory, `${seed} ${point}`)
       writeFileSync(file, '')
       const { id, signals } = await addJob(queue, { program, file, point }, program, nodeClock)
-      await Promise.all([queue.waitUntilFinished(id).catch(() => {}), signals])
+      const [output] = await Promise.all([readOutput(queue, id), signals])
       // An abandoned run may still note events.
       let latest: string | undefined
       const events = eventsIn(file).flatMap(({ run, ...event }) => {
@@ -76,7 +77,7 @@ test.each(Array.from({ length: count }, (_, i) => first + i))(
         return run === latest || event.is === 'call' || event.is === 'done' ? [event] : []
       })
       const [label, job] = [`SEED=${seed}, exit at event ${point}`, await queue.getJob(id)]
-      await checkTrial({ program, label, events, job, mayLoseCalls: true })
+      await checkTrial({ program, label, events, job, output, mayLoseCalls: true })
       return events
     }
     await Promise.all(pointsIn(await run(-1)).map(run))

@@ -374,10 +374,11 @@ test('a job store pages and searches its jobs, and pauses and limits its groups'
   await texts(stat('Waiting')).toEqual(['0'])
 })
 
-test("a job's page shows its flow, steps, log and errors, and changes the job", async () => {
+test("a job's page shows its flow, steps, output, log and errors, and changes the job", async () => {
   await using queue = await kafka.queue('flows', { legacy: false })
   queue.worker(async (job, { step }) => {
     await step.run(markup, () => job.log(markup))
+    await job.write(markup)
     throw new UnrecoverableError(`${await step.waitForEvent('approved')}`)
   })
   const { jobs } = await kafka.addFlow([
@@ -391,6 +392,7 @@ test("a job's page shows its flow, steps, log and errors, and changes the job", 
   await link(markup).press('Enter')
   await texts(column('Steps', 2)).toEqual([markup, 'approved'])
   await page.getByRole('region', { name: 'Log lines' }).getByText(markup).waitFor()
+  await page.getByRole('region', { name: 'Output of attempt 1' }).getByText(markup).waitFor()
   await button('Signal').press('Enter')
   await submit('Send', { Value: JSON.stringify(markup) })
   await page.getByRole('region', { name: 'Stack trace' }).getByText(markup).waitFor()

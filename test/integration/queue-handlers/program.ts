@@ -26,5 +26,12 @@ export default function handle(job: Job<ProgramJob>, { step }: JobContext): Prom
   }
   const calls = (name: string): number =>
     eventsIn(file).filter(event => event.is === 'call' && event.name === name).length
-  return interpret(program, { step, note, calls, sleep: ms => sleep(ms), log: job.log })
+  return interpret(program, {
+    step,
+    note,
+    calls,
+    sleep: ms => sleep(ms),
+    log: job.log,
+    write: job.write,
+  })
 }

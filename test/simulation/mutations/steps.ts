@@ -2,6 +2,9 @@
 
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { JobSteps } from '../../../packages/client/src/queue/store/job-steps.ts'
+import { OutputFeed } from '../../../packages/client/src/queue/store/output-feed.ts'
+import { OutputReplay } from '../../../packages/client/src/queue/store/output-replay.ts'
+import { OutputWriter } from '../../../packages/client/src/queue/store/output-writer.ts'
 import { HandlerSteps } from '../../../packages/client/src/queue/worker/handler-steps.ts'
 import { StepReplay } from '../../../packages/client/src/queue/worker/step-replay.ts'
 import { type Interruption, simulateSteps } from '../steps/simulation.ts'
@@ -45,5 +48,25 @@ export const stepMutations: readonly Mutation[] = [
     'the handler of a cancelled job starts further steps',
     () => method(HandlerSteps.prototype, 'abort', () => () => undefined),
     ['cancel'],
+  ),
+  bug('output-is-repeated', 'a replay writes the values outside steps again', () =>
+    method(OutputReplay.prototype, 'take', () => value => [value]),
+  ),
+  bug(
+    'output-comes-after-its-step',
+    'a step is stored before the values that it has written',
+    () => method(OutputWriter.prototype, 'keep', () => () => undefined),
+    ['kill'],
+  ),
+  bug('output-keeps-its-attempt', 'a step that is tried again writes with the same attempt', () =>
+    method(OutputWriter.prototype, 'stepEnded', () => () => undefined),
+  ),
+  bug('output-reader-repeats', 'a reader resumes one value before its cursor', () =>
+    method(OutputFeed.prototype, 'read', original => {
+      return function ({ read, ...rest }) {
+        const after = read.after === 3 ? 2 : read.after
+        return original.call(this, { ...rest, read: { ...read, after } })
+      }
+    }),
   ),
 ]

@@ -5,6 +5,7 @@ import { isDeepStrictEqual } from 'node:util'
 import { nodeClock } from '@klamm/base/node'
 import type { JobDetails, Steps } from '@klamm/client'
 import { demand } from '../violation.ts'
+import { checkOutput, type SeenOutput } from './output-checker.ts'
 import { type Event, interpret, type Program, stepsIn, waitsInside } from './programs.ts'
 
 export interface Trial {
@@ -13,6 +14,7 @@ export interface Trial {
   readonly label: string
   readonly events: readonly Event[]
   readonly job: Pick<JobDetails, 'state' | 'result' | 'error'> | undefined
+  readonly output: SeenOutput
   /** Whether a function that was running may have been lost with its worker or its claim. */
   readonly mayLoseCalls: boolean
   /** The number of events at which the handler's signal aborted for a cancellation. */
@@ -27,7 +29,7 @@ export async function checkTrial(trial: Trial): Promise<void> {
     demand(invariant, holds, () => `${label}: ${what}\n${JSON.stringify({ program, events, job })}`)
   const late = events.slice(cancelledAt ?? events.length).some(({ is }) => is === 'call')
   must('STEP-3', !late, 'a step was started after the cancellation')
-  if (job?.state === 'cancelled') return
+  if (job?.state === 'cancelled') return checkOutput(trial)
   must('JOB-8', job?.state === 'completed' || job?.state === 'dead', `the job is ${job?.state}`)
 
   for (const { name } of stepsIn(program).filter(waitsInside)) {
@@ -66,6 +68,7 @@ export async function checkTrial(trial: Trial): Promise<void> {
     const isBegun = events.some(event => event.is === 'begin' && event.name === name)
     must('STEP-1', !isBegun || plain.begun.has(name), `in memory the step ${name} does not begin`)
   }
+  checkOutput(trial)
 }
 
 /** Steps are promises here, and nothing else. */
@@ -78,7 +81,14 @@ async function plainRun(program: Program, ends: readonly End[]) {
   const step = { run: begin, sleep: begin, waitForEvent: begin, invoke: begin } as unknown as Steps
   const nothing = async (): Promise<void> => {}
   const end: { state: string; result?: unknown } = { state: 'waiting' }
-  interpret(program, { step, note() {}, calls: () => 0, sleep: nothing, log: nothing }).then(
+  interpret(program, {
+    step,
+    note() {},
+    calls: () => 0,
+    sleep: nothing,
+    log: nothing,
+    write() {},
+  }).then(
     result => Object.assign(end, { state: 'completed', result }),
     () => Object.assign(end, { state: 'dead' }),
   )

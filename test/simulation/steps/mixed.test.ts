@@ -70,6 +70,27 @@ test.each([0b000, 0b001, 0b010, 0b011, 0b100, 0b101, 0b110])(
 )
 
 test(
+  'below klamm.version 5 output is refused',
+  onStore(async kafka => {
+    const { featureLevel } = MetadataImage.prototype
+    const level = vi.spyOn(MetadataImage.prototype, 'featureLevel')
+    level.mockImplementation(function (this: MetadataImage, name) {
+      // Clients are told the contents of this map.
+      ;(this.features as Map<string, number>).set('klamm.version', 4)
+      return featureLevel.call(this, name)
+    })
+    onTestFinished(() => level.mockRestore())
+    // The brokers read the level when a queue is created.
+    await kafka.queue('earlier')
+    const queue = await kafka.queue('chat')
+    queue.worker(job => job.write('a').catch(({ message }) => message)).on('error', () => {})
+    const job = await queue.add('a', 1)
+    expect(await job.waitUntilFinished()).toMatch(/^job.write needs klamm.version 5/)
+    await expect(queue.output(job.id).next()).rejects.toThrow('needs klamm.version 5')
+  }),
+)
+
+test(
   'below klamm.version 5 nothing new is sent, and a step has its own attempts in memory',
   onStore(async (kafka, world) => {
     const { featureLevel } = MetadataImage.prototype

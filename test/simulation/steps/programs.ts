@@ -49,6 +49,7 @@ export interface World {
   calls(name: string): number
   sleep(ms: number): Promise<void>
   log(text: string): Promise<void>
+  write(value: string): unknown
 }
 
 export const childQueue = 'children'
@@ -148,6 +149,7 @@ async function take(part: Step, world: World): Promise<unknown> {
   const { name } = part
   if (part.pauseMs > 0) await world.sleep(part.pauseMs)
   world.note({ is: 'begin', name })
+  world.write(`before ${name}`)
   try {
     const value = await begin(part, world)
     world.note({ is: 'end', name, value })
@@ -168,12 +170,14 @@ function begin(part: Step, world: World): Promise<unknown> {
   const work = async (): Promise<string> => {
     world.note({ is: 'call', name })
     const call = world.calls(name)
+    world.write(`call ${call} of ${name} begins`)
     if (part.ms > 0) await world.sleep(part.ms)
     if (part.inner !== undefined) {
       await begin(part.inner, world)
       world.note({ is: 'got', name: part.inner.name })
     }
     if (call <= part.fails) throw new RangeError(`call ${call} of ${name} has failed`)
+    world.write(`call ${call} of ${name} ends`)
     world.note({ is: 'done', name })
     return `call ${call} of ${name}`
   }

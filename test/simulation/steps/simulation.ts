@@ -7,6 +7,7 @@ import { Kafka, type Queue, UnrecoverableError } from '@klamm/client'
 import { SimWorld } from '@klamm/sim'
 import { SimCluster } from '../../../packages/testing/src/simulation/sim-cluster.ts'
 import { checkTrial, type Trial } from './checker.ts'
+import { readOutput } from './output-checker.ts'
 import { childQueue, type Event, interpret, type Program, programOf, stepsIn } from './programs.ts'
 
 export type Interruption = 'kill' | 'close' | 'cancel' | 'leader'
@@ -115,17 +116,36 @@ class Site {
         }
         const calls = (name: string): number =>
           events.filter(event => event.is === 'call' && event.name === name).length
-        return interpret(program, { step, note, calls, sleep: ms => own.sleep(ms), log: job.log })
+        return interpret(program, {
+          step,
+          note,
+          calls,
+          sleep: ms => own.sleep(ms),
+          log: job.log,
+          write: job.write,
+        })
       })
       worker.on('error', () => {})
       return opened
     }
     let working = work()
+    const reading = readOutput(queue, id)
+    reading.catch(() => {})
     await queue.waitUntilFinished(id, { timeoutMs: 120_000 }).catch(() => {})
     await Promise.all([signals, interrupted])
     const job = await queue.getJob(id)
     await (await working).close()
-    return { program, label: '', events, job, cancelledAt, mayLoseCalls: kind !== undefined }
+    if (job?.finishedAt === undefined) await queue.cancel(id)
+    const output = await reading
+    return {
+      program,
+      label: '',
+      events,
+      job,
+      output,
+      cancelledAt,
+      mayLoseCalls: kind !== undefined,
+    }
   }
 
   #start() {

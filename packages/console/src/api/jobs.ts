@@ -55,10 +55,22 @@ export interface JobDetail extends ListedJob {
   readonly attempts: readonly Attempt[]
   readonly log: readonly { readonly at: number; readonly text: string }[]
   readonly steps: readonly Step[]
+  readonly output: JobOutput
   readonly flow: { readonly id: string; readonly ref: string } | null
   readonly parent: JobLink | null
   /** Set in a BullMQ queue, where `parent` waits for this job. */
   readonly bullmq?: { readonly options: JobData; readonly isInFlow: boolean } | undefined
+}
+
+/** The start of what the job has written. */
+export interface JobOutput {
+  /** The values of each attempt and step. Strings are joined, and any other value is a line. */
+  readonly parts: readonly {
+    readonly attempt: number
+    readonly step: string | null
+    readonly text: string
+  }[]
+  readonly isTruncated: boolean
 }
 
 /** An attempt that failed. */

@@ -168,3 +168,24 @@ test('the state changes in the topic of a store count neither as records nor as 
     { lag: null, maxLag: expect.any(Number), note: 'includes state changes of jobs' },
   ])
 })
+
+test("a job's output is joined for each attempt and step, up to a limit", async () => {
+  await using queue = await open('writing', { backoff: false })
+  queue.worker(async (job, { step }) => {
+    if (job.name === 'long') for (let i = 0; i < 30; i++) await job.write('x'.repeat(10_000))
+    await step.run('answer', async () => {
+      for (const value of ['a', 'b', { n: job.attemptsMade }]) await job.write(value)
+      if (job.attemptsMade === 0) throw new Error('once')
+    })
+  })
+  const outputOf = async (name: string) => {
+    const { id, waitUntilFinished } = await queue.add(name, 1)
+    await waitUntilFinished()
+    return (await browser.get('/queues/writing/job', { id })).output
+  }
+  expect(await outputOf('short')).toEqual({
+    parts: [0, 1].map(n => ({ attempt: n + 1, step: 'answer', text: `ab{"n":${n}}\n` })),
+    isTruncated: false,
+  })
+  expect(await outputOf('long')).toMatchObject({ parts: [{ step: null }], isTruncated: true })
+})

@@ -25,6 +25,8 @@ export function queueNameIn(c: Context): string {
   return c.req.query('queue') ?? c.req.param('name') ?? ''
 }
 
+export type OpenQueue = Queue<JobData, JobData, JobData, JobData, JobData>
+
 const openQueues = () => ({ count: 0 })
 
 /**
@@ -33,7 +35,7 @@ const openQueues = () => ({ count: 0 })
  */
 export async function withQueue<T>(
   c: Context<ConsoleEnv>,
-  use: (queue: Queue<JobData, JobData>) => Promise<T>,
+  use: (queue: OpenQueue) => Promise<T>,
 ): Promise<T> {
   const { kafka, core, call, state } = c.var.context
   const name = queueNameIn(c)
@@ -51,6 +53,7 @@ export async function withQueue<T>(
       create: false,
       data: jobData,
       result: jobData,
+      output: jobData,
       signal: call.signal,
     })
     const close = (): void => void queue.close({ timeoutMs: 0 })

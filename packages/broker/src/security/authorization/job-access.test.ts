@@ -48,7 +48,12 @@ const table: [string, Check[], (has: Granted) => boolean][] = [
     altering('remove', 'retry', 'promote', 'update', 'bulk', 'pause', 'setGroup'),
     has => adds(has) && has.read,
   ],
-  ['working', [...altering('progress', 'log', 'step'), access => mayWork(access, 'q', 'g')], works],
+  [
+    'working',
+    [...altering('progress', 'log', 'step', 'write'), access => mayWork(access, 'q', 'g')],
+    works,
+  ],
+  ['output', asking({ op: 'output' }), has => has.read || has.readEvents],
   ['counting', asking({ op: 'summary' }), has => has.describe || has.read],
   [
     'a result',

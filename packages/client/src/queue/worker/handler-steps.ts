@@ -125,11 +125,7 @@ export class HandlerSteps {
       updateProgress: progress => track(updateProgress(progress)),
       log: text => track(log(text)),
       dependencies: () => (this.#isHeard() ? this.#track(dependencies()) : new Promise(() => {})),
-      write: value => {
-        if (!this.#isHeard()) return new Promise(() => {})
-        const place = { step: runningStep(this)?.name, isReplaying: this.#replay.isBehind }
-        return this.#track((write as PlacedWrite)(value, place))
-      },
+      write: value => this.#write(write, value),
     }
   }
 
@@ -181,6 +177,17 @@ export class HandlerSteps {
   close(): void {
     if (this.#state !== 'suspended') this.#state = 'closed'
     for (const timer of [this.#turn, this.#pause, ...this.#waiting.values()]) timer?.cancel()
+  }
+
+  #write(write: PlacedWrite, value: unknown): Promise<void> {
+    if (!this.#isHeard()) return new Promise(() => {})
+    const [step, aborted] = [runningStep(this)?.name, this.#aborted]
+    if (step !== undefined || aborted === undefined) {
+      return this.#track(write(value, { step, isReplaying: this.#replay.isBehind }))
+    }
+    // An aborted handler takes a path that no other run takes, but a running step may be stored.
+    if (++aborted.refusals > maxRefusals) return new Promise(() => {})
+    return this.#track(Promise.reject(aborted.reason))
   }
 
   #drain(): Promise<unknown> {

@@ -20,6 +20,7 @@ import type {
 import type { JobData } from '../../api/queues.ts'
 import type { ConsoleEnv } from '../context.ts'
 import { bodyOf, queryOf } from '../input.ts'
+import { outputOf } from '../job-output.ts'
 import { dataOfText, dataOfValue, limitParameter, withQueue } from '../open-queue.ts'
 
 /** A search responds with what it has found after this long. */
@@ -89,7 +90,7 @@ export const jobRoutes: Hono<ConsoleEnv> = new Hono<ConsoleEnv>()
     const detail = await withQueue(c, async queue => {
       const job = await queue.getJob(query.id)
       if (job === undefined) throw refusal(queue.name, query.id, 'show', job)
-      return detailOf(job)
+      return { ...detailOf(job), output: await outputOf(queue, query.id) } satisfies JobDetail
     })
     return c.json(detail)
   })
@@ -158,7 +159,7 @@ function listedJobOf(job: JobInfo<JobData, JobData>): ListedJob {
   }
 }
 
-function detailOf(job: JobDetails<JobData, JobData>): JobDetail {
+function detailOf(job: JobDetails<JobData, JobData>): Omit<JobDetail, 'output'> {
   const { attempts, log, startedAt = null, result = null, flow = null, parent = null } = job
   return {
     ...listedJobOf(job),

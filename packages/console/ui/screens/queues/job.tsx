@@ -1,4 +1,4 @@
-// The page of one job of a job store: its state, data, attempts, steps, flow and log.
+// The page of one job of a job store: its state, data, attempts, steps, flow, output and log.
 
 import type { ComponentChildren, VNode } from 'preact'
 import type { Attempt, JobDetail } from '../../../src/api/jobs.ts'
@@ -54,6 +54,7 @@ export function JobScreen({ queue, id }: { queue: string; id: string }) {
             {(job.flow !== null || job.bullmq?.isInFlow) && <FlowGraph queue={queue} id={id} />}
             {job.steps.length > 0 && <StepTimeline job={job} />}
             {job.attempts.length > 0 && <Attempts attempts={job.attempts} />}
+            {job.output.parts.length > 0 && <Output {...job.output} />}
             {job.log.length > 0 && <Log log={job.log} />}
           </>
         )}
@@ -131,6 +132,24 @@ function Attempts({ attempts }: { attempts: readonly Attempt[] }) {
         rowKey={attempt => `attempt ${attempts.indexOf(attempt) + 1}`}
         detail={attempt => <ErrorBlock {...attempt} />}
       />
+    </Card>
+  )
+}
+
+function Output({ parts, isTruncated }: JobDetail['output']) {
+  return (
+    <Card title="Output">
+      <div class="card-body stack">
+        {parts.map(({ attempt, step, text }) => (
+          <div class="payload" key={`${attempt} ${step}`}>
+            <h3>
+              <Plain text={`Attempt ${attempt}${step === null ? '' : `, step ${step}`}`} />
+            </h3>
+            <CodeBlock label={`Output of attempt ${attempt}`} text={text} />
+          </div>
+        ))}
+        {isTruncated && <p class="muted small">The output is too long to show in full.</p>}
+      </div>
     </Card>
   )
 }
