@@ -105,6 +105,25 @@ test(
 )
 
 test(
+  'a retry from a step writes again from there, and one of a completed job from the start',
+  onStore(async kafka => {
+    const queue = await kafka.queue('q')
+    queue.worker(async (job, { step }) => {
+      for (const name of ['x', 'y', 'z']) {
+        await job.write(`before ${name}`)
+        await step.run(name, () => job.write(name))
+      }
+    })
+    const { id } = await queue.add('job', {})
+    const first = await outputOf(queue, id)
+    await queue.retry(id, { from: 'y' })
+    expect(await outputOf(queue, id)).toEqual([...first, '2 y: y', '2: before z', '2 z: z'])
+    await queue.retry(id)
+    expect((await outputOf(queue, id)).slice(9)).toEqual(first.map(each => `3${each.slice(1)}`))
+  }),
+)
+
+test(
   'the reader of a dead or cancelled job gets all values, and then the reason',
   onStore(async kafka => {
     const queue = await kafka.queue('q')

@@ -144,7 +144,7 @@ export function takeSkipped(store: Store, { version }: Worker): ClaimedJob[] | u
     const job = listedJob(store, numberAt(key))
     unlistAsSkipped(store, job)
     jobs.push(claimedJobOf(store, job))
-    length += job.length
+    length += job.length + (job.extras?.output?.keptLength ?? 0)
   }
   return jobs.length === 0 ? undefined : jobs
 }
@@ -227,7 +227,7 @@ function startJob(
   if (follows !== undefined) claimed.follows = follows
   else if (worker.followers !== undefined) claimed.state = stateFor(store, job, group.name)
   jobs.push(claimed)
-  claiming.length += job.length + (claimed.state?.length ?? 0)
+  claiming.length += job.length + (claimed.state?.length ?? 0) + (claimed.output?.kept.length ?? 0)
   claiming.room = isAlone || claiming.length >= maxResponseLength ? 0 : claiming.room - 1
   return true
 }

@@ -21,7 +21,7 @@ import {
 import { detailKey } from '../state/keys.ts'
 import { countTotal } from '../state/meta.ts'
 import { type DeadLetter, deadLetters, post, postEnding } from '../state/outbox.ts'
-import { completeOutput, deleteOutput } from '../state/output.ts'
+import { deleteOutput } from '../state/output.ts'
 import { deletePayloadAndResult, resultOf, writeResult } from '../state/payloads.ts'
 import { listAsSkipped, moveJob, unlistJob } from '../state/states.ts'
 import type { Store } from '../state/store.ts'
@@ -50,7 +50,6 @@ export function completeJob(
   if (result !== undefined) writeResult(store, job, result)
   if (error !== undefined) setError(store, job, { error })
   else if (job.extras !== undefined) deleteDetail(rows, job, detailKey(job.number, 'error'))
-  completeOutput(store, job)
   moveJob(store, job, 'completed')
   countTotal(store, 'completed')
   report(store, job, { state: 'completed', result, error })

@@ -4,6 +4,7 @@ import type { JobRefusal } from '@klamm/protocol/jobs'
 import { deleteDetail, type Job, never } from '../state/job.ts'
 import { detailKey } from '../state/keys.ts'
 import { post } from '../state/outbox.ts'
+import { reopenOutput } from '../state/output.ts'
 import { charge, deleteStep, isOpen, type StepRow, stepRowsOf } from '../state/step-rows.ts'
 import type { Store } from '../state/store.ts'
 import { quoted } from '../table/core/key-parts.ts'
@@ -26,6 +27,8 @@ export function unknownStep(store: Store, job: Job, from: string): JobRefusal | 
 /** In place of `reopenSteps`. The job must be in no list. */
 export function reopenFrom(store: Store, job: Job, from: string): void {
   const forgotten = forgottenSteps(inOrder(store, job), from)
+  const ends = stepRowsOf(store, job).filter(({ name }) => forgotten.has(name))
+  reopenOutput(store, job, Math.min(...ends.map(({ order = never }) => order)))
   if (job.state !== 'completed') reopenSteps(store, job)
   for (const step of stepRowsOf(store, job).filter(({ name }) => forgotten.has(name))) {
     const { child } = step

@@ -3,7 +3,8 @@
 import { assert } from '@klamm/base'
 import { type JobOperations, type JobRefusal, jobLimits } from '@klamm/protocol/jobs'
 import { retryDelayMs } from '../../retry/core/retry-delay.ts'
-import { isFinal, type Job, saveJob } from '../state/job.ts'
+import { isFinal, type Job, never, saveJob } from '../state/job.ts'
+import { reopenOutput } from '../state/output.ts'
 import { raiseVersion } from '../state/states.ts'
 import {
   deleteStep,
@@ -130,6 +131,7 @@ export function reopenSteps(store: Store, job: Job): void {
   assert(isFinal(job.state), 'only a finished job may lose a saved step')
   if (job.extras === undefined) return
   job.extras.hasSuspended = undefined
+  reopenOutput(store, job, job.state === 'completed' ? 0 : never)
   const steps = stepRowsOf(store, job)
   const passed = Math.max(0, ...steps.map(({ after = 0 }) => after))
   for (const step of steps) {

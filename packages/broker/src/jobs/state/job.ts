@@ -19,7 +19,7 @@ export interface Parent extends JobAddress {
 export interface Output {
   readonly count: number
   readonly length: number
-  /** The length of its `keptOutput` details. */
+  /** The length of the hashes of the values that a replay must not write again. */
   keptLength: number
   /** The highest attempt that readers were told. */
   attempt: number

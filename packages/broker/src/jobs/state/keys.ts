@@ -29,7 +29,8 @@ export const kinds = {
   // Owner: state/output.ts
   /**
    * Job number, and then: `v` and the count of values so far, for the attempt, step and values of
-   * one write; or `s` and a step's name, for its last attempt.
+   * one write; `s` and a step's name, for its last attempt; or `k` and their length so far, for the
+   * hashes of values that a replay must not write again.
    */
   output: 'O',
 
@@ -166,8 +167,6 @@ export const details = {
   signal: 'g',
   /** Line number. The time and the text. */
   log: 'l',
-  /** Their length so far. The hashes of output that a replay must not write again. */
-  keptOutput: 'o',
   /** Nothing. The last progress. */
   progress: 'p',
   /** Name. `JobStep`. */

@@ -10,11 +10,13 @@ import {
 } from '@klamm/protocol/job-output'
 import type { JobRefusal } from '@klamm/protocol/jobs'
 import { digits, end, numberAt, quoted } from '../table/core/key-parts.ts'
-import { deleteDetail, extrasOf, type Job, type Output, saveJob, writeDetail } from './job.ts'
+import { extrasOf, type Job, type Output, saveJob } from './job.ts'
 import { detailKey, kinds } from './keys.ts'
 import type { Store } from './store.ts'
 import { setTimer } from './timers.ts'
 
+/** `OutputWrite.keeps`, with the `order` of the job's last end at that time. */
+type KeptRow = [stepEnds: number, hashes: string]
 type PieceRow = [attempt: number, step: string | null, values: readonly string[]]
 
 /** A job can have 100,000 rows, which are too many for one commit. */
@@ -41,7 +43,8 @@ export function appendOutput(store: Store, job: Job, write: OutputWrite): true |
   if (write.restarts) output.attempt += 1
   extrasOf(job).output = output
   if (keeps) {
-    writeDetail(store.rows, job, detailKey(job.number, 'keptOutput', digits(keptLength)), keeps)
+    const row: KeptRow = [job.extras?.stepEnds ?? 0, keeps]
+    store.rows.write(`${prefixOf(job.number)}k${digits(keptLength)}`, row)
   }
   if (values.length > 0) {
     const attempt = step === null ? output.attempt : attemptOfStep(store, job, output, write)
@@ -78,19 +81,27 @@ export function suspendOutput(job: Job): void {
   if (output?.start === job.start) output.isSuspended = true
 }
 
-/** For a job that completes, because it starts afresh if it is retried. The caller saves it. */
-export function completeOutput({ rows }: Store, job: Job): void {
+/**
+ * For an operator's retry: what the handler has written after the end with this `order` is written
+ * again. The caller saves the job.
+ */
+export function reopenOutput({ rows }: Store, job: Job, order: number): void {
   const output = job.extras?.output
   if (output === undefined) return
-  for (const [key] of rows.under(detailKey(job.number, 'keptOutput'))) deleteDetail(rows, job, key)
-  output.keptLength = 0
   output.isSuspended = false
+  for (const [key, text] of rows.under(`${prefixOf(job.number)}k`)) {
+    const [stepEnds, hashes] = JSON.parse(text) as KeptRow
+    if (stepEnds < order) continue
+    rows.delete(key)
+    output.keptLength -= hashes.length
+  }
 }
 
 export function writtenOutputOf({ rows }: Store, job: Job): WrittenOutput | undefined {
   if (job.extras?.output === undefined) return undefined
   const { count, length } = job.extras.output
-  return { count, length, kept: rows.readAll(detailKey(job.number, 'keptOutput')).join('') }
+  const kept = rows.readAll<KeptRow>(`${prefixOf(job.number)}k`)
+  return { count, length, kept: kept.map(([, hashes]) => hashes).join('') }
 }
 
 /** The values after the first `after`, up to about `pieceLength`. */
