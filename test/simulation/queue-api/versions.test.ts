@@ -129,6 +129,30 @@ test(
 )
 
 test(
+  'a key whose state a newer worker has set waits for that version',
+  onStore(async (kafka, world) => {
+    const open = (version: number) => kafka.queue('q', { version, ordered: true, state: json() })
+    const [old, fresh] = [await open(1), await open(2)]
+    const add = (name: string, key: string) => old.add(name, 1, { key })
+    const first = await add('first', 'k')
+    const worker = fresh.worker(async (_, { state }) => {
+      state.set('new')
+      worker.pause()
+      await add('early', 'k')
+    })
+    await first.waitUntilFinished()
+    await worker.close()
+    await Promise.all([add('late', 'k'), add('other', 'o')])
+    const events = eventsOf(old.worker(() => {}))
+    await world.clock.sleep(5_000)
+    expect(events).toEqual(['completed other'])
+    expect(await old.getSummary()).toMatchObject({ tooNew: { jobs: 2, version: 2 } })
+    fresh.worker(() => {})
+    await expectCounts(world, old, {})
+  }),
+)
+
+test(
   'a version must be an integer from 1',
   onStore(async kafka => {
     for (const version of [0, -1, 1.5, '7', Number.NaN, 2 ** 48, null]) {

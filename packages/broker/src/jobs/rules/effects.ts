@@ -2,12 +2,14 @@
 // jobs. Only the valid claim completes a job, so both happen once (invariant STATE-1).
 
 import type { JobOutcome, JobRefusal, StepWait } from '@klamm/protocol/jobs'
-import { extrasOf, groupOf, type Job } from '../state/job.ts'
+import { extrasOf, groupOf, type Job, listedJob } from '../state/job.ts'
 import { changeState, hasStateRow } from '../state/key-state.ts'
+import { waitingPrefix } from '../state/keys.ts'
 import { post } from '../state/outbox.ts'
 import { otherPartitionOf } from '../state/placement.ts'
+import { raiseVersion } from '../state/states.ts'
 import type { Store } from '../state/store.ts'
-import { quoted } from '../table/core/key-parts.ts'
+import { numberAt, quoted } from '../table/core/key-parts.ts'
 import { sizeRefusal } from './adding.ts'
 
 type Completion = JobOutcome & { readonly is: 'completed' }
@@ -28,11 +30,23 @@ export function effectsRefusal(store: Store, job: Job, given: Completion): JobRe
 }
 
 /** The caller completes the job. */
-export function applyEffects(store: Store, job: Job, { state, enqueued }: Completion): void {
+export function applyEffects(
+  store: Store,
+  job: Job,
+  { state, enqueued }: Completion,
+  version: number,
+): void {
   if (state === undefined && enqueued === undefined) return
   extrasOf(job).hasEffects = true
-  if (state !== undefined) changeState(store, groupOf(job), state)
+  if (state !== undefined) changeState(store, groupOf(job), state, version)
+  if (version > 0 && typeof state?.value === 'string') raiseNext(store, groupOf(job), version)
   for (const each of enqueued ?? []) post(store, each, { kind: 'job', job: each.job, links: {} })
+}
+
+/** The key waits for the version anyway. This makes it show among the jobs that are too new. */
+function raiseNext(store: Store, key: string, version: number): void {
+  const [, next] = store.rows.first(waitingPrefix(key)) ?? []
+  if (next !== undefined) raiseVersion(store, listedJob(store, numberAt(next)), version)
 }
 
 /** A job holds its key until it ends, so a child with that key could not start before. */

@@ -68,7 +68,7 @@ export function applyOutcome(
   // The worker has survived the job.
   setSuspicion(store, job, suspicions.none)
   if (outcome.is === 'completed') {
-    applyEffects(store, job, outcome)
+    applyEffects(store, job, outcome, worker.version)
     passTurn(store, job)
     completeJob(store, job, outcome)
   } else if (outcome.is === 'suspended') suspendJob(store, job, outcome.waits, worker)

@@ -15,7 +15,7 @@ import { continuingPrefix, kinds, waitingPrefix } from './keys.ts'
 import { allowedStarts, nextFreeMs } from './rate-window.ts'
 import type { Group, Store } from './store.ts'
 import { clearTimer, setTimer } from './timers.ts'
-import { rowUpTo, versionPart } from './versions.ts'
+import { rowUpTo, stateVersion, versionPart } from './versions.ts'
 
 /** Returns the group for a change, which `saveGroups` writes. */
 export function openGroup(store: Store, name: string): Group {
@@ -129,7 +129,8 @@ function nextVersion(store: Store, { name }: Group, heldBy: DescribedGroup['held
   // Jobs from before the queue became ordered are still in the sections of their versions.
   const isOrdered = isOrderKey(store, name)
   const row = isOrdered ? rowUpTo(store, prefix, jobLimits.version) : store.rows.first(prefix)
-  return row === undefined ? 0 : versionOf(listedJob(store, numberAt(row[1])))
+  if (row === undefined) return 0
+  return Math.max(versionOf(listedJob(store, numberAt(row[1]))), stateVersion(store, name))
 }
 
 /** The group keeps its turn. */

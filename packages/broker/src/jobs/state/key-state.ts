@@ -1,24 +1,30 @@
 // The state of the keys of an ordered queue: one row for each key, and a timer if it expires.
 
 import type { Base64, JobQueries, StateChange, StoredState } from '@klamm/protocol/jobs'
-import { after, end, quoted } from '../table/core/key-parts.ts'
+import { after, end } from '../table/core/key-parts.ts'
 import { hasDueJobs } from './groups.ts'
 import type { Job } from './job.ts'
-import { kinds } from './keys.ts'
+import { kinds, stateKey } from './keys.ts'
 import type { Store } from './store.ts'
 import { clearTimer, setTimer } from './timers.ts'
+import { useVersions } from './versions.ts'
 
-/** `expiresAt` and `timerAt` are 0 without a time to live. The timer may be earlier or later. */
-type StateRow = readonly [updatedAt: number, expiresAt: number, timerAt: number, value: Base64]
+/**
+ * `expiresAt` and `timerAt` are 0 without a time to live. The timer may be earlier or later.
+ * `version` is that of the worker that has set the value, if it has one.
+ */
+type StateRow = readonly [
+  updatedAt: number,
+  expiresAt: number,
+  timerAt: number,
+  value: Base64,
+  version?: number,
+]
 
 /** What one page may read. It may exceed the length by one value. */
 const maxRead = { rows: 4_000, length: 2 * 1024 * 1024 }
 /** The least time after which the expired state of a key that has jobs is looked at again. */
 const recheckMs = 1_000
-
-function rowKey(key: string): string {
-  return kinds.keyState + quoted(key)
-}
 
 function hasExpired({ nowMs }: Store, [, expiresAt]: StateRow): boolean {
   return expiresAt !== 0 && expiresAt <= nowMs
@@ -26,20 +32,25 @@ function hasExpired({ nowMs }: Store, [, expiresAt]: StateRow): boolean {
 
 /** The value with which a job starts. It does not expire between the runs of a job with steps. */
 export function stateFor(store: Store, job: Job, key: string): Base64 | undefined {
-  const row = store.rows.read<StateRow>(rowKey(key))
+  const row = store.rows.read<StateRow>(stateKey(key))
   if (row === undefined || !hasExpired(store, row) || job.extras?.steps) return row?.[3]
   // The job's later runs must not find it either.
-  deleteRow(store, rowKey(key), row)
+  deleteRow(store, stateKey(key), row)
   return undefined
 }
 
 export function hasStateRow({ rows }: Store, key: string): boolean {
-  return rows.get(rowKey(key)) !== undefined
+  return rows.get(stateKey(key)) !== undefined
 }
 
-export function changeState(store: Store, key: string, { value, ttlMs }: StateChange): void {
+export function changeState(
+  store: Store,
+  key: string,
+  { value, ttlMs }: StateChange,
+  version: number,
+): void {
   const { rows, meta, nowMs } = store
-  const at = rowKey(key)
+  const at = stateKey(key)
   const before = rows.read<StateRow>(at)
   if (value === null) {
     if (before !== undefined) deleteRow(store, at, before)
@@ -54,7 +65,9 @@ export function changeState(store: Store, key: string, { value, ttlMs }: StateCh
     timerAt = expiresAt
     if (timerAt !== 0) setTimer(store, timerAt, at)
   }
-  rows.write(at, [nowMs, expiresAt, timerAt, value] satisfies StateRow)
+  const row = [nowMs, expiresAt, timerAt, value] as const satisfies StateRow
+  if (version > 0) useVersions(store)
+  rows.write(at, version > 0 ? [...row, version] : row)
 }
 
 /** Handles the timer of a key's state. */
@@ -62,7 +75,7 @@ export function expireState(store: Store, at: string): void {
   const { rows, nowMs } = store
   const row = rows.read<StateRow>(at)
   if (row === undefined || row[1] === 0) return
-  const [updatedAt, expiresAt, , value] = row
+  const [updatedAt, expiresAt, , ...rest] = row
   // One of the key's jobs may have seen the value, and must see it again in a replay.
   if (expiresAt <= nowMs && !hasDueJobs(store, JSON.parse(at.slice(1)) as string)) {
     deleteRow(store, at, row)
@@ -70,7 +83,7 @@ export function expireState(store: Store, at: string): void {
   }
   const timerAt = expiresAt > nowMs ? expiresAt : nowMs + Math.max(recheckMs, nowMs - expiresAt)
   setTimer(store, timerAt, at)
-  rows.write(at, [updatedAt, expiresAt, timerAt, value] satisfies StateRow)
+  rows.write(at, [updatedAt, expiresAt, timerAt, ...rest] satisfies StateRow)
 }
 
 function deleteRow(store: Store, at: string, [, , timerAt]: StateRow): void {
@@ -89,13 +102,13 @@ export function restoreState(store: Store, at: string, text: string): void {
 }
 
 export function findState(store: Store, key: string): StoredState | null {
-  const row = store.rows.read<StateRow>(rowKey(key))
+  const row = store.rows.read<StateRow>(stateKey(key))
   return row === undefined || hasExpired(store, row) ? null : described(key, row)
 }
 
 export function listStates(store: Store, query: JobQueries['states'][0]): JobQueries['states'][1] {
   const { limit, cursor, prefix = '' } = query
-  const start = rowKey(prefix).slice(0, -1)
+  const start = stateKey(prefix).slice(0, -1)
   const items: (StoredState & { cursor: string })[] = []
   let [count, length, last, hasMore] = [0, 0, '', false]
   // A key may go on with any character, so no text sorts after all keys with the prefix.

@@ -208,3 +208,7 @@ export function priorityPart(priority: number): string {
 export function continuingPrefix(group: string): string {
   return kinds.continuing + quoted(group)
 }
+
+export function stateKey(key: string): string {
+  return kinds.keyState + quoted(key)
+}

@@ -40,7 +40,7 @@ export interface Meta {
   states?: number | undefined
 
   // Owner: state/versions.ts
-  /** Set once a job with a version has been waiting. Other stores save the look-ups. */
+  /** Set once a waiting job or a state has had a version. Other stores save the look-ups. */
   hasVersions?: boolean | undefined
 
   // Owner: state/id-facts.ts

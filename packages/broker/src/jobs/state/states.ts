@@ -21,7 +21,7 @@ import type { Meta } from './meta.ts'
 import { rawPayloadOf } from './payloads.ts'
 import type { Store } from './store.ts'
 import { clearTimer, dueAt, setTimer } from './timers.ts'
-import { countVersion, versionPart } from './versions.ts'
+import { countVersion, stateVersion, versionPart } from './versions.ts'
 
 /** What a job's own rows add to the size of its payload, result and details. */
 const rowsLength = 150
@@ -203,6 +203,8 @@ function enterQueue(store: Store, job: Job): void {
   job.rules = store.kind.rulesWhenWaiting(job.rules)
   // A priority would let a job overtake an earlier one with its key.
   job.priority = isOrderKey(store, groupOf(job)) ? 0 : (job.rules?.priority ?? 0)
+  const version = stateVersion(store, groupOf(job))
+  if (version > versionOf(job)) job.rules = { ...job.rules, version }
   if (versionOf(job) > 0 && isOrderKey(store, groupOf(job))) extrasOf(job).isInOrder = true
   if (job.sequence === 0) takeSequence(store, job)
   else job.at = Math.min(job.at, waitingSince(store, job.sequence))

@@ -6,7 +6,7 @@ import { jobLimits, type StoreSummary } from '@klamm/protocol/jobs'
 import { digitCount, digits, end, numberAt } from '../table/core/key-parts.ts'
 import type { Row } from '../table/core/rows.ts'
 import { type Job, versionOf } from './job.ts'
-import { kinds } from './keys.ts'
+import { kinds, stateKey } from './keys.ts'
 import type { Store } from './store.ts'
 
 /** Sorts after all digits, so the section without a version comes first. */
@@ -54,6 +54,16 @@ function sectionsUpTo({ rows }: Store, prefix: string, version: number): string[
     from = section + end
   }
   return sections
+}
+
+/** The version of the worker that has set a key's state. Older code may not understand that. */
+export function stateVersion({ meta, rows, rules }: Store, key: string): number {
+  if (!meta.hasVersions || !rules.hasState) return 0
+  return rows.read<number[]>(stateKey(key))?.[4] ?? 0
+}
+
+export function useVersions({ meta }: Store): void {
+  meta.hasVersions = true
 }
 
 /** Call when a job with a version enters or leaves the waiting list. */
