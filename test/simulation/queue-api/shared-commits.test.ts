@@ -101,3 +101,28 @@ test.each([1, 4])(
       expect(tookMs / 200).toBeLessThan(outcomeWaitMs / 3)
     })(),
 )
+
+test(
+  'the end of a job that enqueues another is not delayed',
+  onStore(async (kafka, world) => {
+    const queue = await kafka.queue<number>('mail')
+    const next = await kafka.queue<number>('next')
+    queue.worker(
+      async ({ data }, { enqueue }) => {
+        if (data < 0) await world.clock.sleep(100)
+        else enqueue(next, 'a', data)
+      },
+      { concurrency: 10 },
+    )
+    const started: number[] = []
+    next.worker(({ data }) => void started.push(data))
+    for (const data of [-1, 0, -2, -3]) {
+      await Promise.all([queue.add('a', data), world.clock.sleep(data === -2 ? 50 : 500)])
+    }
+    const startedMs = await durationOf(world, async () => {
+      await queue.add('a', 1)
+      while (!started.includes(1)) await world.clock.sleep(1)
+    })
+    expect(startedMs).toBeLessThan(outcomeWaitMs)
+  }),
+)

@@ -19,7 +19,7 @@ export function allowedFollowers(store: Store, group: Group): number {
   return Math.min(group.waiting, jobLimits.followers)
 }
 
-function runOf(store: Store, job: Job): Group | undefined {
+export function runOf(store: Store, job: Job): Group | undefined {
   const key = groupOf(job)
   const group = key === '' ? undefined : openGroup(store, key)
   return group?.run === undefined ? undefined : group

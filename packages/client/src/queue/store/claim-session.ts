@@ -61,6 +61,8 @@ interface Reported {
   readonly held: HeldJob
   readonly outcome: JobOutcome
   readonly length: number
+  /** The jobs of a key must end in this order, also when failed requests are repeated. */
+  readonly order: number
 }
 
 interface Request {
@@ -90,6 +92,7 @@ export class ClaimSession implements Disposable {
   /** By job number, until the leader has answered the outcome. */
   readonly #held = new Map<number, HeldJob>()
   #reported: Reported[] = []
+  #reportCount = 0
   #sequence = 0
   /** The latest request, until its response. A new one may replace it if it is waiting. */
   #current: Request | undefined
@@ -142,7 +145,7 @@ export class ClaimSession implements Disposable {
   /** `length` is about that of the outcome's JSON. */
   report(held: HeldJob, outcome: JobOutcome, length = 0): void {
     if (this.#isClosed) held.holder?.onAnswer('unknown')
-    else this.#reported.push({ held, outcome, length: length + 64 })
+    else this.#reported.push({ held, outcome, length: length + 64, order: this.#reportCount++ })
     this.#owner.onChange()
   }
 
@@ -294,7 +297,7 @@ export class ClaimSession implements Disposable {
 
   #onFailure({ reported }: Request, error: unknown): void {
     const nowMs = this.#clock.monotonicMs()
-    this.#reported = [...reported, ...this.#reported]
+    this.#reported = [...reported, ...this.#reported].sort((a, b) => a.order - b.order)
     this.#listedAtMs = Number.NEGATIVE_INFINITY
     this.#isListenDue = true
     this.#failingSinceMs ??= nowMs

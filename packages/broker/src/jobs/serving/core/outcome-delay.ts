@@ -2,6 +2,7 @@
 // own. See docs/internals/decisions/0097-one-commit-per-job.md.
 
 import type { JobOutcome } from '@klamm/protocol/jobs'
+import { runOf } from '../../rules/key-runs.ts'
 import { readJob } from '../../state/job.ts'
 import type { Store } from '../../state/store.ts'
 
@@ -15,10 +16,13 @@ const reactionMs = 3
 const pause = { firstMs: 25, longestMs: 10_000, withinMs: 200 }
 
 /** Whether the store knows of nobody who waits for the job's end. */
-export function isUnawaited(store: Store, { is, claim }: JobOutcome): boolean {
-  const job = is === 'completed' ? readJob(store, claim[0]) : undefined
+export function isUnawaited(store: Store, outcome: JobOutcome): boolean {
+  if (outcome.is !== 'completed' || outcome.enqueued !== undefined) return false
+  const job = readJob(store, outcome.claim[0])
   // The extras have a job's flow and its parent.
-  return job !== undefined && job.extras === undefined && !store.watchers.has(job.id)
+  if (job === undefined || job.extras !== undefined || store.watchers.has(job.id)) return false
+  // The steps of the next job in a run wait for their turn.
+  return runOf(store, job) === undefined
 }
 
 /**
