@@ -23,6 +23,7 @@ export const programs: Readonly<Record<string, Readonly<Record<string, Program>>
     backlog: ['bench/src/backlog.ts', 'what waiting jobs and idle queues cost a broker'],
     steps: ['bench/src/steps.ts', 'what a durable step costs, against the last release'],
     output: ['bench/src/output.ts', 'a thousand jobs that stream tokens to their readers'],
+    state: ['bench/src/state.ts', 'what state per key costs, with many keys and with one'],
     schedule: ['bench/src/schedule.ts', 'what a million delayed jobs cost a broker'],
     endurance: ['bench/src/endurance.ts', 'the store under sustained writes with retention'],
     journal: ['bench/src/journal.ts', 'small appends with and without the journal'],

@@ -1,6 +1,6 @@
 // The commands of `klamm queue` that need a job store, and the metrics of one.
 
-import { UnrecoverableError } from '@klamm/client'
+import { json as jsonSerde, UnrecoverableError } from '@klamm/client'
 import type { Cluster } from '@klamm/cluster'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { klamm as klammCommand } from './klamm-command.ts'
@@ -125,4 +125,20 @@ test('says how to upgrade a queue that is not a job store', async () => {
   const { code, err } = await klamm('jobs', 'old')
   expect([code, err]).toEqual([1, expect.stringContaining('klamm queue upgrade old')])
   expect(await json('describe', 'old')).toMatchObject({ isStore: false, waiting: 0 })
+})
+
+test('shows the state of keys', async () => {
+  await using queue = await cluster.client().queue('accounts', { state: jsonSerde() })
+  queue.worker(({ data }, { state }) => state.set(data))
+  for (const key of ['ada', 'alan', 'bo\u001b']) {
+    await (await queue.add('open', { key }, { key })).waitUntilFinished()
+  }
+  expect(await table('state', 'accounts', 'ada')).toBe('{"key":"ada"}\n')
+  expect(await table('state', 'accounts')).toMatch(/^KEY.*\nada .*\nalan .*\nbo\\/)
+  const first = await json('state', 'accounts', '--prefix', 'a', '-n', '1')
+  expect(first.states).toMatchObject([{ key: 'ada', value: '{"key":"ada"}' }])
+  const second = await json('state', 'accounts', '--prefix', 'a', '--cursor', first.cursor)
+  expect(second).toMatchObject({ states: [{ key: 'alan' }], cursor: null })
+  expect(await json('describe', 'accounts')).toMatchObject({ keysWithState: 3 })
+  expect(await klamm('state', 'accounts', 'eve')).toMatchObject({ code: 3, out: '' })
 })

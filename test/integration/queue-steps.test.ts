@@ -8,9 +8,16 @@ import { nodeClock } from '@klamm/base/node'
 import type { Cluster } from '@klamm/cluster'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { checkTrial } from '../simulation/steps/checker.ts'
+import { checkEffects, endsQueue } from '../simulation/steps/effects.ts'
 import { readOutput } from '../simulation/steps/output-checker.ts'
 import { childQueue, programOf } from '../simulation/steps/programs.ts'
-import { addJob, pointsIn, queueOptions, workOnChildren } from '../simulation/steps/simulation.ts'
+import {
+  addJob,
+  pointsIn,
+  programOptions,
+  queueOptions,
+  workOnChildren,
+} from '../simulation/steps/simulation.ts'
 import { eventsIn, type ProgramJob } from './queue-handlers/program.ts'
 import stepValues from './queue-handlers/step-values.ts'
 import { testCluster } from './test-cluster.ts'
@@ -62,13 +69,18 @@ test.each(Array.from({ length: count }, (_, i) => first + i))(
     const program = programOf(seededRandom(seed))
     const kafka = cluster.client()
     await using children = await kafka.queue<boolean>(childQueue, queueOptions)
-    await using queue = await kafka.queue<ProgramJob>('programs', { ...queueOptions, attempts: 50 })
+    await using queue = await kafka.queue<ProgramJob>('programs', {
+      ...programOptions,
+      attempts: 50,
+    })
+    await using ends = await kafka.queue(endsQueue)
     workOnChildren(children)
     queue.worker(moduleOf('program'), { concurrency: 3 }).on('error', () => {})
     const run = async (point: number) => {
       const file = join(directory, `${seed} ${point}`)
       writeFileSync(file, '')
-      const { id, signals } = await addJob(queue, { program, file, point }, program, nodeClock)
+      const data = { program, file, point }
+      const { id, signals } = await addJob(queue, data, program, nodeClock, `${seed} ${point}`)
       const [output] = await Promise.all([readOutput(queue, id), signals])
       // An abandoned run may still note events.
       let latest: string | undefined
@@ -78,6 +90,7 @@ test.each(Array.from({ length: count }, (_, i) => first + i))(
       })
       const [label, job] = [`SEED=${seed}, exit at event ${point}`, await queue.getJob(id)]
       await checkTrial({ program, label, events, job, output, mayLoseCalls: true })
+      await checkEffects([queue, ends], id, events, nodeClock)
       return events
     }
     await Promise.all(pointsIn(await run(-1)).map(run))

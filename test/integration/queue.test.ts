@@ -3,7 +3,7 @@
 
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { nodeClock } from '@klamm/base/node'
-import { type Acl, Kafka } from '@klamm/client'
+import { type Acl, json, Kafka } from '@klamm/client'
 import type { Cluster } from '@klamm/cluster'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { strayGraceMs } from '../../packages/client/src/queue/limits.ts'
@@ -183,6 +183,54 @@ test.each([
   await expect(api.worker(() => {}).waitUntilReady()).rejects.toMatchObject({
     code: 'GROUP_AUTHORIZATION_FAILED',
   })
+})
+
+test('a module handler has state, and enqueues only where its user may write', async () => {
+  const [kafka, options] = [cluster.client(), { attempts: 1, state: json<number>() }]
+  await using owned = await kafka.queue('accounts', options)
+  await using receipts = await kafka.queue('receipts')
+  await using secrets = await kafka.queue('secrets')
+  await using admin = kafka.admin()
+  const rights = [
+    ['read', 'topic', 'accounts'],
+    ['read', 'group', 'accounts'],
+    ['write', 'topic', 'receipts'],
+    ['read', 'topic', 'secrets'],
+  ] as const
+  await admin.createAcls(
+    rights.map(([operation, resourceType, resourceName]) => {
+      const principal = 'User:worker'
+      return { principal, operation, resourceType, resourceName, patternType: 'prefixed' }
+    }),
+  )
+  await admin.createAcls([
+    {
+      principal: 'User:api',
+      operation: 'write',
+      resourceType: 'topic',
+      resourceName: 'accounts',
+      patternType: 'prefixed',
+    },
+  ])
+  const as = (username: string): Kafka => {
+    const sasl = { mechanism: 'scram-sha-256', username, password: 'secret' } as const
+    return new Kafka({ brokers: cluster.bootstrapServers, sasl, logger: 'error' })
+  }
+  await using work = await as('worker').queue('accounts', options)
+  work.worker(new URL('./queue-handlers/account.ts', import.meta.url))
+  const names = ['add', 'fail', 'sleep', 'forbidden', 'inside', 'add']
+  const added = await owned.addBulk(names.map(name => ({ name, data: 2, opts: { key: 'ada' } })))
+  const ends = added.map(job => job.waitUntilFinished().catch(({ message }) => message))
+  expect(await Promise.all(ends)).toEqual([
+    ...[2, expect.stringContaining('failed: no'), 4],
+    expect.stringContaining('needs Write on the topic secrets'),
+    ...[expect.stringContaining('inside the step'), 6],
+  ])
+  const totals = async () => (await receipts.getWaiting()).map(({ data }) => data)
+  await expect.poll(totals, polling).toEqual([2, 4, 6])
+  expect([await work.getState('ada'), await secrets.getWaiting()]).toEqual([6, []])
+  await using api = await as('api').queue('accounts', options)
+  await expect(api.getState('ada')).rejects.toMatchObject({ code: 'TOPIC_AUTHORIZATION_FAILED' })
 })
 
 test('a job delayed for a week does not block 100,000 later jobs, and each runs once', async () => {

@@ -3,7 +3,7 @@
 import * as fs from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { Kafka } from '@klamm/client'
+import { json as jsonSerde, Kafka } from '@klamm/client'
 import { startBroker, startCluster } from '@klamm/cluster'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import { klamm } from './klamm-command.ts'
@@ -85,6 +85,9 @@ async function addRecordsAndUsers(kafka: Kafka): Promise<void> {
 }
 
 async function addJobs(kafka: Kafka, released: Promise<void>): Promise<void> {
+  const accounts = await kafka.queue('accounts', { state: jsonSerde() })
+  accounts.worker((_, { state }) => state.set(17))
+  await (await accounts.add('open', 0, { key: 'ada' })).waitUntilFinished()
   const queue = await kafka.queue('mail', { attempts: 1 })
   queue.worker(
     async ({ id }, { step }) => {
@@ -138,6 +141,8 @@ async function expectEverything(kafka: Kafka): Promise<void> {
   await expect.poll(() => records(kafka), soon).toEqual(['1:plain', '2:committed', '8:new'])
 
   await using queue = await kafka.queue('mail')
+  await using accounts = await kafka.queue('accounts')
+  expect(await accounts.getState('ada')).toBe(17)
   const last = await queue.getJob(flowId)
   expect(last?.state).toBe('blocked')
   queue.worker(async (job, { step }) => {

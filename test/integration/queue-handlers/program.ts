@@ -4,6 +4,7 @@
 import { appendFileSync, readFileSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Job, JobContext } from '@klamm/client'
+import { recordEnd } from '../../simulation/steps/effects.ts'
 import { type Event, interpret, type Program } from '../../simulation/steps/programs.ts'
 
 export interface ProgramJob {
@@ -17,10 +18,12 @@ export function eventsIn(file: string): (Event & { readonly run: string })[] {
   return JSON.parse(`[${readFileSync(file, 'utf8').slice(0, -1)}]`)
 }
 
-export default function handle(job: Job<ProgramJob>, { step }: JobContext): Promise<unknown> {
+export default function handle(job: Job<ProgramJob>, context: JobContext): Promise<unknown> {
+  const { step } = context
   const { program, file, point } = job.data
   const run = crypto.randomUUID()
   const note = (event: Event): void => {
+    recordEnd(event, job.key, context)
     appendFileSync(file, `${JSON.stringify({ ...event, run })},`)
     if (eventsIn(file).length - 1 === point) process.exit(1)
   }

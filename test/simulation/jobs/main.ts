@@ -2,6 +2,7 @@
 // client, by seed.
 
 import { runSeeds } from '../seeds.ts'
+import { simulateMoney } from './money.ts'
 import { simulateNames } from './names.ts'
 import { defaultFaultsMs, scenarioOf } from './scenario.ts'
 import { simulateJobs } from './simulation.ts'
@@ -14,8 +15,9 @@ await runSeeds({
   async simulate(seed, durationMs, withText) {
     const stores = await simulateJobs(scenarioOf(seed, durationMs), withText)
     // A run with the client takes much longer.
-    if (seed % 5 !== 0) return { ...stores, calls: 0 }
-    const { failure, traceHash, calls } = await simulateNames(seed, 2 * durationMs)
+    const withClient = [simulateNames, simulateMoney][seed % 5]
+    if (withClient === undefined) return { ...stores, calls: 0 }
+    const { failure, traceHash, calls } = await withClient(seed, 2 * durationMs)
     return {
       ...stores,
       failure: stores.failure ?? failure,

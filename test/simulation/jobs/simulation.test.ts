@@ -1,6 +1,7 @@
 // A few seeds of the job store simulation. `npm run suite -- sim:jobs` runs more.
 
 import { expect, test } from 'vitest'
+import { simulateMoney } from './money.ts'
 import { simulateNames } from './names.ts'
 import { scenarioOf } from './scenario.ts'
 import { simulateJobs } from './simulation.ts'
@@ -13,6 +14,12 @@ test.each([2, 3, 5, 7, 8])('job stores agree with their model with seed %i', asy
 
 test('callers are told the truth about ids, schedulers and early jobs under faults', async () => {
   const { failure, calls } = await simulateNames(5)
+  expect(failure).toBeUndefined()
+  expect(calls).toBeGreaterThan(50)
+})
+
+test('money that moves between keys under faults keeps its sum', async () => {
+  const { failure, calls } = await simulateMoney(5)
   expect(failure).toBeUndefined()
   expect(calls).toBeGreaterThan(50)
 })

@@ -18,6 +18,7 @@ import { javascriptMutations } from './javascript.ts'
 import { jobStoreMutations } from './job-stores.ts'
 import { jobVersionMutations } from './job-versions.ts'
 import { joiningMutations } from './joining.ts'
+import { keyStateMutations } from './key-state.ts'
 import { metadataMutations } from './metadata.ts'
 import type { Mutation } from './mutation.ts'
 import { producerMutations } from './producers.ts'
@@ -53,6 +54,7 @@ export const mutations: readonly Mutation[] = [
   ...queueMutations,
   ...jobStoreMutations,
   ...jobVersionMutations,
+  ...keyStateMutations,
   ...workerMutations,
   ...stepMutations,
   ...bullmqMutations,

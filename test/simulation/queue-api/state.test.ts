@@ -241,14 +241,14 @@ test(
   'a call after the handler has returned is reported, and has no effect',
   onStore(async (kafka, world) => {
     const queue = await kafka.queue('sums', { data: json<number>(), state: bytes() })
-    const worker = queue.worker((_, { state }) => {
-      state.set(new Uint8Array(0))
-      void world.clock.sleep(10).then(() => state.delete())
+    const worker = queue.worker(({ data }, context) => {
+      if (data === 1) context.state.set(new Uint8Array(0))
+      void world.clock.sleep(10).then(() => context.state.delete())
     })
     const events = eventsOf(worker)
-    await queue.add('a', 1, { key: 'a' })
+    await queue.addBulk(jobs(2, { key: 'a' }))
     await world.clock.sleep(1_000)
-    expect(events).toContainEqual(expect.stringContaining('state.delete was called after'))
+    expect(events.filter(event => event.includes('state.delete was called after'))).toHaveLength(2)
     expect(await queue.getState('a')).toHaveLength(0)
   }),
 )

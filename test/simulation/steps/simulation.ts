@@ -3,16 +3,19 @@
 
 import { seededRandom } from '@klamm/base'
 import type { Clock } from '@klamm/base/env'
-import { Kafka, type Queue, UnrecoverableError } from '@klamm/client'
+import { json, Kafka, type Queue, UnrecoverableError } from '@klamm/client'
 import { SimWorld } from '@klamm/sim'
 import { SimCluster } from '../../../packages/testing/src/simulation/sim-cluster.ts'
 import { checkTrial, type Trial } from './checker.ts'
+import { checkEffects, endsQueue, recordEnd } from './effects.ts'
 import { readOutput } from './output-checker.ts'
 import { childQueue, type Event, interpret, type Program, programOf, stepsIn } from './programs.ts'
 
 export type Interruption = 'kill' | 'close' | 'cancel' | 'leader'
 
 export const queueOptions = { attempts: 8, backoff: false, partitions: 1 } as const
+
+export const programOptions = { ...queueOptions, state: json() } as const
 
 export function workOnChildren(children: Queue<boolean>): void {
   children.worker(({ data: fails, name }) => {
@@ -27,8 +30,9 @@ export async function addJob<Data>(
   data: Data,
   program: Program,
   clock: Pick<Clock, 'sleep'>,
+  key: string,
 ): Promise<{ readonly id: string; readonly signals: Promise<unknown> }> {
-  const { id } = await queue.add('program', data)
+  const { id } = await queue.add('program', data, { key })
   const late: Promise<unknown>[] = []
   for (const step of stepsIn(program)) {
     if (step.is !== 'event' || step.signalMs === undefined) continue
@@ -71,6 +75,7 @@ class Site {
   readonly #clock: Clock
   readonly #kafka: Kafka
   #queue!: Queue<null>
+  #ends!: Queue
   #machines = 0
 
   constructor(cluster: SimCluster, program: Program) {
@@ -80,7 +85,8 @@ class Site {
   }
 
   async open(): Promise<void> {
-    this.#queue = await this.#kafka.queue('programs', queueOptions)
+    this.#queue = await this.#kafka.queue('programs', programOptions)
+    this.#ends = await this.#kafka.queue(endsQueue)
     workOnChildren(await this.#kafka.queue(childQueue, queueOptions))
   }
 
@@ -89,7 +95,7 @@ class Site {
     const events: Event[] = []
     let cancelledAt: number | undefined
     let interrupted: Promise<unknown> | undefined
-    const { id, signals } = await addJob(queue, null, program, clock)
+    const { id, signals } = await addJob(queue, null, program, clock, `${kind} ${point}`)
     const work = async (): Promise<Queue> => {
       const { kafka, node, clock: own } = this.#start()
       let latest: object | undefined
@@ -102,13 +108,15 @@ class Site {
         working = work()
         return await working
       }
-      const opened = await kafka.queue('programs', queueOptions)
-      const worker = opened.worker((job, { step, signal }) => {
+      const opened = await kafka.queue('programs', programOptions)
+      const worker = opened.worker((job, context) => {
+        const { step, signal } = context
         signal.onabort = () => {
           if (signal.reason.code === 'ERR_JOB_CANCELLED') cancelledAt = events.length
         }
         latest = signal
         const note = (event: Event): void => {
+          recordEnd(event, job.key, context)
           // An aborted handler gets errors that are not stored, and an abandoned one gets nothing.
           const isEffect = event.is === 'call' || event.is === 'done'
           if (latest === undefined || (!isEffect && (signal.aborted || latest !== signal))) return
@@ -134,6 +142,7 @@ class Site {
     await queue.waitUntilFinished(id, { timeoutMs: 120_000 }).catch(() => {})
     await Promise.all([signals, interrupted])
     const job = await queue.getJob(id)
+    await checkEffects([queue, this.#ends], id, events, clock)
     await (await working).close()
     if (job?.finishedAt === undefined) await queue.cancel(id)
     const output = await reading

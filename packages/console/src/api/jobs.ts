@@ -158,4 +158,17 @@ export interface JobGroupRequest {
   readonly paused?: boolean | undefined
 }
 
+/** GET /api/v1/queues/:name/states?prefix=&cursor= -> KeyStatePage */
+export interface KeyStatePage {
+  readonly items: readonly KeyState[]
+  readonly cursor: string | null
+}
+
+export interface KeyState {
+  readonly key: string
+  readonly value: JobData | null
+  readonly updatedAt: number
+  readonly expiresAt: number | null
+}
+
 export type { FlowJob }

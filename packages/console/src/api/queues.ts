@@ -45,6 +45,8 @@ export interface StoreState {
   /** The waiting jobs above the versions of all workers, and their highest version. */
   readonly tooNew?: { readonly jobs: number; readonly version: number } | undefined
   readonly bytes: number
+  /** The number of keys with state. Missing if the queue keeps none. */
+  readonly states?: number | undefined
   /** Set if BullMQ runs the queue: the limits in effect. Most other settings do not apply then. */
   readonly bullmq?: Limits | undefined
   readonly workers: readonly {

@@ -1,6 +1,6 @@
 // The routes for the jobs, flows and groups of job stores.
 
-import { type Kafka, UnrecoverableError } from '@klamm/client'
+import { json, type Kafka, UnrecoverableError } from '@klamm/client'
 import { startTestCluster, type TestCluster } from '@klamm/testing'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import type { Flow, JobPage } from '../api/jobs.ts'
@@ -188,4 +188,16 @@ test("a job's output is joined for each attempt and step, up to a limit", async 
     isTruncated: false,
   })
   expect(await outputOf('long')).toMatchObject({ parts: [{ step: null }], isTruncated: true })
+})
+
+test('the state of keys is listed by prefix', async () => {
+  await using queue = await open('accounts', { state: json() })
+  queue.worker(({ data }, { state }) => state.set(data))
+  for (const key of ['ada', 'bo']) await (await queue.add('open', [1], { key })).waitUntilFinished()
+  expect(await browser.get('/queues/accounts/states', { prefix: 'a' })).toMatchObject({
+    items: [{ key: 'ada', value: { text: '[1]' }, expiresAt: null }],
+    cursor: null,
+  })
+  const count = async () => (await browser.get('/queues/accounts')).store.states
+  await expect.poll(count, patiently).toBe(2)
 })

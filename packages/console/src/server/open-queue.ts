@@ -25,7 +25,7 @@ export function queueNameIn(c: Context): string {
   return c.req.query('queue') ?? c.req.param('name') ?? ''
 }
 
-export type OpenQueue = Queue<JobData, JobData, JobData, JobData, JobData>
+export type OpenQueue = Queue<JobData, JobData, JobData, JobData, JobData, JobData>
 
 const openQueues = () => ({ count: 0 })
 
@@ -54,6 +54,7 @@ export async function withQueue<T>(
       data: jobData,
       result: jobData,
       output: jobData,
+      state: jobData,
       signal: call.signal,
     })
     const close = (): void => void queue.close({ timeoutMs: 0 })

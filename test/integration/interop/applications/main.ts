@@ -13,9 +13,10 @@ import { fetchJars, Jvms } from './jvm.ts'
 import { mirror } from './mirror.ts'
 import { streams } from './streams.ts'
 import type { Trial } from './trial.ts'
+import { windows } from './windows.ts'
 
 interface Options {
-  readonly app: readonly ('streams' | 'connect' | 'mirror')[]
+  readonly app: readonly ('streams' | 'windows' | 'connect' | 'mirror')[]
   readonly source?: string
   readonly bootstrap?: string
   readonly libs?: string
@@ -25,8 +26,8 @@ const program = new Command('interop:apps')
   .description('runs Kafka Streams, Kafka Connect and MirrorMaker 2 while brokers are killed')
   .addOption(
     new Option('--app <names...>', 'the applications to run; mirror needs --source')
-      .choices(['streams', 'connect', 'mirror'])
-      .default(['streams', 'connect']),
+      .choices(['streams', 'windows', 'connect', 'mirror'])
+      .default(['streams', 'windows', 'connect']),
   )
   .option('--source <servers>', 'the cluster that MirrorMaker copies from')
   .option('--bootstrap <servers>', 'use this cluster instead of starting one; no broker is killed')
@@ -59,7 +60,7 @@ async function runAll(libs: string): Promise<void> {
     const log = (line: string): void => console.log(`${name}: ${line}`)
     await using jvms = new Jvms(libs, directory)
     const trial: Trial = { site, jvms, cluster, log }
-    log(`ok, ${await { streams, connect, mirror: mirrorFromSource }[name](trial)}`)
+    log(`ok, ${await { streams, windows, connect, mirror: mirrorFromSource }[name](trial)}`)
   }
   if (cluster === undefined) await site.cleanUp()
 }

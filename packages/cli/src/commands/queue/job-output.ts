@@ -26,7 +26,7 @@ function withText<Job extends RawJob>(job: Job) {
   return { ...job, data, dataEncoding, result, resultEncoding }
 }
 
-function payloadText(bytes: Buffer | undefined): string | undefined {
+export function payloadText(bytes: Buffer | undefined): string | undefined {
   const [text, encoding] = encoded(bytes ?? null)
   return text === null ? undefined : `${encoding ? 'base64:' : ''}${text}`
 }
@@ -68,7 +68,7 @@ export function printJobPage(
   printCursor(cursor)
 }
 
-function printCursor(cursor: string | undefined): void {
+export function printCursor(cursor: string | undefined): void {
   if (cursor !== undefined) printStatus(`for the next page, add --cursor ${cursor}`)
 }
 

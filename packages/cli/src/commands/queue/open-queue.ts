@@ -5,13 +5,15 @@ import { Buffer } from 'node:buffer'
 import { type Kafka, KafkaError, type Queue, type Serde } from '@klamm/client'
 import { suggestion } from '../../similar-name.ts'
 
-export type RawQueue = Queue<Buffer, Buffer>
+export type RawQueue = Queue<Buffer, Buffer, Buffer, Buffer, unknown, Buffer>
 
 const buffers: Serde<Buffer> = { serialize: data => data, deserialize: data => Buffer.from(data) }
 
 export async function openQueue(kafka: Kafka, name: string, create = false): Promise<RawQueue> {
   try {
-    return await kafka.queue<Buffer, Buffer>(name, { create, data: buffers, result: buffers })
+    // A queue that is created with a serde for state would keep state.
+    const state = create ? undefined : buffers
+    return await kafka.queue(name, { create, data: buffers, result: buffers, state })
   } catch (error) {
     if (!KafkaError.is(error) || error.code !== 'UNKNOWN_TOPIC_OR_PARTITION') throw error
     const hint = suggestion(name, await kafka.listQueues())

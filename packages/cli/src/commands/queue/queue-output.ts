@@ -85,7 +85,12 @@ export async function printQueue(
     if (!KafkaError.is(error) || error.code !== 'TOPIC_AUTHORIZATION_FAILED') throw error
     return undefined
   })
-  const ofStore = summary && { ...summary.counts, paused: summary.paused, heldBy: summary.heldBy }
+  const ofStore = summary && {
+    ...summary.counts,
+    paused: summary.paused,
+    heldBy: summary.heldBy,
+    ...(summary.states !== undefined && { keysWithState: summary.states }),
+  }
   const { partitions, replicationFactor, history } = settings
   // Its jobs have their own attempts, back-off and retention.
   const ofBullmq = summary?.bullmq && {

@@ -13,6 +13,7 @@ import { futureTime, payloadProblem } from './add-jobs.ts'
 import { concurrency, limitOf, orDefault, priority, rate } from './job-arguments.ts'
 import { printFlow, printGroups, printJob, printJobPage } from './job-output.ts'
 import { openQueue, type RawQueue } from './open-queue.ts'
+import { stateCommand } from './state-command.ts'
 
 export function storeCommands(): Command[] {
   return [
@@ -24,6 +25,7 @@ export function storeCommands(): Command[] {
     byIds('promote', 'make delayed jobs due now'),
     byIds('remove', 'delete jobs that are not running').requiredOption('--yes', confirmation),
     ...[update(), signal(), drain(), pausing(true), pausing(false), groups(), setGroup()],
+    stateCommand(),
     upgrade(),
   ]
 }

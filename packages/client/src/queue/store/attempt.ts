@@ -70,7 +70,10 @@ export class Attempt<Data, Result> implements Holder {
 
   get effects(): JobEffects {
     const { store, host, worker } = this.#context
-    this.#effects ??= new JobEffects(store, host, this.held, worker.onError)
+    if (this.#effects !== undefined) return this.#effects
+    this.#effects = new JobEffects(store, host, this.held, worker.onError)
+    // The first use may come from a timer that the handler has left behind.
+    if (this.#end?.type === 'returned') void this.#effects.finish()
     return this.#effects
   }
 

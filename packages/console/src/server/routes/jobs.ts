@@ -15,6 +15,7 @@ import type {
   JobDetail,
   JobGroupPage,
   JobPage,
+  KeyStatePage,
   ListedJob,
 } from '../../api/jobs.ts'
 import type { JobData } from '../../api/queues.ts'
@@ -126,6 +127,14 @@ export const jobRoutes: Hono<ConsoleEnv> = new Hono<ConsoleEnv>()
     const options = { ...query, ...(id !== undefined && { id }), limit: groupsPerPage }
     const page = await withQueue(c, queue => queue.getGroups(options))
     return c.json({ items: page.groups, cursor: page.cursor ?? null } satisfies JobGroupPage)
+  })
+  .get('/queues/:name/states', async c => {
+    const query = queryOf(c, z.object({ prefix: label.optional(), cursor }))
+    const page = await withQueue(c, queue => queue.getStates({ ...query, limit: groupsPerPage }))
+    const items = page.states.map(({ key, value = null, updatedAt, expiresAt = null }) => {
+      return { key, value, updatedAt, expiresAt }
+    })
+    return c.json({ items, cursor: page.cursor ?? null } satisfies KeyStatePage)
   })
   .post('/queues/:name/groups', async c => {
     const { id, ...options } = await bodyOf(c, groupBody)

@@ -124,8 +124,8 @@ async function queuesPage(c: Context<ConsoleEnv>): Promise<Page<QueueSummary>> {
 
 function storeStateOf({ summary }: QueueState): StoreState | null {
   if (summary === undefined) return null
-  const { counts, heldBy, tooNew, bytes, workers, bullmq } = summary
-  return { counts, heldBy, tooNew, bytes, workers, bullmq }
+  const { counts, heldBy, tooNew, bytes, states, workers, bullmq } = summary
+  return { counts, heldBy, tooNew, bytes, states, workers, bullmq }
 }
 
 async function listJobs(

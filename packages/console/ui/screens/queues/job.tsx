@@ -96,7 +96,9 @@ function factsOf(queue: string, job: JobDetail): (readonly [string, ComponentChi
         <Plain text={group} />
       </a>
     ),
-    Version: job.version !== undefined && `${job.version}${job.heldBy ? ', which is above that of all workers' : ''}`,
+    Version:
+      job.version !== undefined &&
+      `${job.version}${job.heldBy ? ', which is above that of all workers' : ''}`,
     Worker: worker !== null && <Plain text={worker} />,
     'Added at': timestamp(job.addedAt),
     'Started at': startedAt !== null && timestamp(startedAt),

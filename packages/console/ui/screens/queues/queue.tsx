@@ -23,6 +23,7 @@ import { DrainDialog, PauseDialog } from './job-dialogs.tsx'
 import { JobGroups } from './job-groups.tsx'
 import { JobSearch } from './job-search.tsx'
 import { Jobs, maxListed } from './jobs.tsx'
+import { KeyStates } from './key-states.tsx'
 import { lacksWorkers } from './queues.tsx'
 import { Settings } from './settings.tsx'
 
@@ -30,6 +31,7 @@ const commonTabs = { schedulers: 'Schedulers', workers: 'Workers', settings: 'Se
 const shareTabs = { waiting: 'Waiting and active', delayed: 'Delayed', dead: 'Dead', ...commonTabs }
 const bullmqTabs = { jobs: 'Jobs', ...commonTabs }
 const storeTabs = { jobs: 'Jobs', groups: 'Groups', ...commonTabs }
+const stateTabs = { jobs: 'Jobs', groups: 'Keys', state: 'State', ...commonTabs }
 
 const noWorkersHint = 'Jobs wait until a program calls worker() on this queue.'
 
@@ -71,17 +73,15 @@ export function QueueScreen({ name }: { name: string }) {
 function StoreTabs({ queue }: { queue: QueueDetail }) {
   const { name, store, settings } = queue
   const isBullmq = store?.bullmq !== undefined
-  const tabs = isBullmq
-    ? bullmqTabs
-    : settings?.ordered
-      ? { ...storeTabs, groups: 'Keys' }
-      : storeTabs
+  const plainTabs = settings?.ordered ? { ...storeTabs, groups: 'Keys' } : storeTabs
+  const tabs = isBullmq ? bullmqTabs : store?.states === undefined ? plainTabs : stateTabs
   const tab: string = tabOf(useRoute(), tabs)
   return (
     <>
       <Tabs tabs={tabs} />
       {tab === 'jobs' && <JobSearch queue={queue} />}
       {tab === 'groups' && <JobGroups queue={name} settings={settings} />}
+      {tab === 'state' && <KeyStates queue={name} />}
       {tab === 'schedulers' && <Schedulers queue={name} isBullmq={isBullmq} />}
       {tab === 'workers' && <Workers store={store} />}
       {tab === 'settings' && <Settings queue={queue} />}
