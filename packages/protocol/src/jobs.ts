@@ -411,6 +411,7 @@ export interface JobRefusal {
     | 'MESSAGE_TOO_LARGE'
     | 'INVALID_RECORD_STATE'
     | 'INVALID_PARTITIONS'
+    | 'KAFKA_STORAGE_ERROR'
   readonly message: string
 }
 

@@ -124,7 +124,8 @@ export const alterJobs = handler({
     const error = leader.writeError(adds ? 'client' : 'coordinator')
     if (error !== undefined) throw error
     const { mark } = leader
-    const results = leader.change(store => alter(store, { ...body, operations }))
+    const admitted = valid.some(isWrite) ? withinDisk(leader, operations) : operations
+    const results = leader.change(store => alter(store, { ...body, operations: admitted }))
     if (results === undefined)
       throw new KafkaError('REQUEST_TIMED_OUT', 'the request was overtaken')
     await leader.settled(mark)
@@ -219,6 +220,21 @@ function addedBy(operation: JobOperation | null): unknown {
 
 function detached(result: ClaimJobsResult, data: Uint8Array[]): object {
   return { ...result, jobs: result.jobs.map(job => detachData(job, data)) }
+}
+
+function isWrite(operation: JobOperation | JobRefusal): boolean {
+  return 'op' in operation && operation.op === 'write'
+}
+
+/** Output must not use the space that jobs need to end. The other operations go on. */
+function withinDisk(
+  leader: Leading['leader'],
+  operations: readonly (JobOperation | JobRefusal)[],
+): readonly (JobOperation | JobRefusal)[] {
+  const error = leader.writeError('client')
+  if (error === undefined) return operations
+  const refusal = { refused: 'KAFKA_STORAGE_ERROR', message: error.message } as const
+  return operations.map(each => (isWrite(each) ? refusal : each))
 }
 
 function isAdd(operation: JobOperation): boolean {

@@ -52,6 +52,8 @@ export class OutputReader implements Follower, Disposable {
   #wake: (() => void) | undefined
   /** Ends what `next` is waiting for. */
   #interrupt: ((error: unknown) => void) | undefined
+  /** Ends the wait for a schema. */
+  #preparing: AbortController | undefined
 
   constructor(host: ReaderHost, id: string, options: OutputOptions) {
     this.#host = host
@@ -99,6 +101,7 @@ export class OutputReader implements Follower, Disposable {
   onFailure(error: unknown): void {
     this.#failure ??= { error }
     this.#interrupt?.(error)
+    this.#preparing?.abort(error)
   }
 
   /**
@@ -179,7 +182,9 @@ export class OutputReader implements Follower, Disposable {
       for (const [i, text] of values.entries()) {
         const bytes = bytesOf(text)
         if (format.output.preparesDecoding) {
-          await whenPrepared(context, () => format.output.prepareDecoding(bytes), this.#options)
+          this.#preparing ??= new AbortController()
+          if (this.#failure !== undefined) return entries
+          await whenPrepared(context, () => format.output.prepareDecoding(bytes), this.#preparing)
         }
         const cursor = `${this.#partition}-${number}-${end - values.length + i + 1}`
         let value: unknown
