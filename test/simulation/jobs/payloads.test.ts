@@ -83,8 +83,9 @@ test('old jobs keep their data when the log is deleted, and no consumer sees the
   expect(site.cluster.failures).toEqual([])
 })
 
-test('a follower that lags keeps its data until it has the copy, for an unclean election', async () => {
-  const site = await StoreCluster.start({ brokers: 3 })
+/** Broker 1 has copied the data of 55 jobs and deleted the log before `from`. Broker 2 is down. */
+async function reclaimedWithoutFollower() {
+  const site = await StoreCluster.start({ brokers: 3, disk: { capacityBytes: 2 ** 40 } })
   const configs = {
     'klamm.queue.store': true,
     'klamm.queue.group': 'r',
@@ -115,7 +116,11 @@ test('a follower that lags keeps its data until it has the copy, for an unclean 
   await site.alter(removals, 'r')
   await site.until(() => logOn(1)!.logStartOffset >= from)
   expect(logOn(1)!.logStartOffset).toBe(from)
+  return { site, logOn, from, ids: ids.slice(0, 55) }
+}
 
+test('an unclean leader that lacks the copies keeps its data, and so does the old leader', async () => {
+  const { site, logOn, from, ids } = await reclaimedWithoutFollower()
   site.cluster.start(2)
   await site.until(() => (logOn(2)?.durableEndOffset ?? 0) > from + 5)
   site.cluster.crash(1, 'process')
@@ -124,6 +129,45 @@ test('a follower that lags keeps its data until it has the copy, for an unclean 
   const found = await site.ask({ op: 'find', ids: ['job54'], parts: ['data'] }, 'r')
   expect(found[0]?.payload?.data).toBe(dataOf('job54', 60_000))
   expect(await site.counts('r')).toEqual({ waiting: 55 })
+
+  const logStartOffset = logOn(2)!.logStartOffset
+  site.cluster.start(1)
+  await site.until(() => site.leader('r')?.leader?.partition.isr.length === 2)
+  expect([1, 2].map(id => logOn(id)!.logStartOffset)).toEqual([logStartOffset, logStartOffset])
+  site.cluster.crash(2, 'process')
+  for (const id of ids) {
+    const [job] = await site.ask({ op: 'find', ids: [id], parts: ['data'] }, 'r')
+    expect(job?.payload?.data === dataOf(id, 60_000), id).toBe(true)
+  }
+  expect(await site.counts('r')).toEqual({ waiting: 55 })
+  expect(site.cluster.failures).toEqual([])
+})
+
+test('a follower with a full disk deletes the log without waiting for the copies', async () => {
+  const { site, logOn, from } = await reclaimedWithoutFollower()
+  site.cluster.node(2).disk.fillUpTo(8 * 1024 * 1024)
+  site.cluster.start(2)
+  await site.until(() => logOn(2)?.logStartOffset === from)
+  expect(logOn(2)!.logEndOffset).toBeLessThan(from + 55)
+})
+
+test("a store is not compacted when that becomes the brokers' default", async () => {
+  const site = await StoreCluster.start()
+  const configs = { 'log.cleanup.policy': 'compact' }
+  await site.settle(site.admin.alterConfigs({ resources: [{ type: 'broker', name: '', configs }] }))
+  await site.until(() => site.leader('dlq.q')?.config.isCompacted === true)
+  expect(site.leader()!.config.isCompacted).toBe(false)
+})
+
+test('keys and headers count toward the size of a batch that rows refer to', async () => {
+  const site = await StoreCluster.start()
+  const headers = [['trace', dataOf('', 3_000)]] as const
+  const job = { data: dataOf('', 200), key: dataOf('', 3_000), headers }
+  await site.alter([add('a', job), add('b', job), add('c', job)])
+  const leader = site.leader()!
+  const batches = [...batchesOf(leader, 0, leader.log.logEndOffset)]
+  const ordinary = batches.filter(({ header }) => !isControlBatch(header))
+  expect(ordinary.map(({ header }) => header.recordCount)).toEqual([1, 1, 1])
 })
 
 test('a store that has become quiet gives back the space of its finished jobs', async () => {

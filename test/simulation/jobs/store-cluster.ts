@@ -31,8 +31,7 @@ export class StoreCluster {
   readonly #bootstrap
   #sequence = 0
 
-  private constructor(seed: number, brokerIds: number[], config: Record<string, string>) {
-    const world = new SimWorld({ seed })
+  private constructor(world: SimWorld, brokerIds: number[], config: Record<string, string>) {
     this.world = world
     this.cluster = new SimCluster({ world, brokerIds, config: new Map(Object.entries(config)) })
     this.#env = world.node('client').start()
@@ -43,9 +42,9 @@ export class StoreCluster {
   }
 
   /** Has the store `q`, with `group` as its settings. */
-  static async start({ seed = 1, brokers = 1, config = {}, group = {} } = {}) {
+  static async start({ seed = 1, brokers = 1, config = {}, group = {}, disk = {} } = {}) {
     const ids = Array.from({ length: brokers }, (_, i) => i + 1)
-    const site = new StoreCluster(seed, ids, config)
+    const site = new StoreCluster(new SimWorld({ seed, disk }), ids, config)
     for (const id of ids) site.cluster.start(id)
     await site.until(() => site.cluster.isReady())
     await site.create('q', group)

@@ -73,6 +73,7 @@ export function topicConfig(
   const policies = listOf(text('cleanup.policy'))
   const compression = text('compression.type')
   const compressionType = compressionTypes.find(type => type === compression) ?? 'producer'
+  const isJobStore = isTrue(text('klamm.queue.store'))
   const isTiered = isTrue(text('remote.storage.enable'))
   const local = (unit: 'bytes' | 'ms'): number => {
     if (isTrue(text('remote.log.copy.disable'))) return -1
@@ -82,8 +83,8 @@ export function topicConfig(
   const key = isTrue(text('confluent.key.schema.validation'))
   const value = isTrue(text('confluent.value.schema.validation'))
   return {
-    // The brokers' default policy can change after a topic was tiered.
-    isCompacted: policies.includes('compact') && !isTiered,
+    // The brokers' default policy can change after a topic was tiered or made a job store.
+    isCompacted: policies.includes('compact') && !isTiered && !isJobStore,
     isDeleted: policies.includes('delete'),
     compressionType,
     compressionLevel:
@@ -112,7 +113,7 @@ export function topicConfig(
     uncleanLeaderElection: isTrue(text('unclean.leader.election.enable')),
     acceptsDeadLetters: isTrue(text('errors.deadletterqueue.group.enable')),
     queueGroup: nameOf(text('klamm.queue.group')),
-    isJobStore: isTrue(text('klamm.queue.store')),
+    isJobStore,
     isUpgradedQueue: isTrue(text('klamm.queue.upgraded')),
     isBullmqQueue: isTrue(text('klamm.queue.bullmq')),
     isSchemaStore: isTrue(text('klamm.schema.registry')),

@@ -252,6 +252,7 @@ export class Partition {
       epochs: this.log.epochs,
       nowMs: clock.monotonicMs(),
       mayCommit: backup && (() => backup.mayCommit(this)),
+      isJobStore: () => this.config.isJobStore,
     })
     this.#leader = leader
     backup?.changed(this)
@@ -279,7 +280,9 @@ export class Partition {
       offsets: this.#offsets(),
       epochs: this.log.epochs,
       firstOpenOffset: () => this.log.transactions.firstOpenOffset,
-      awaitsReplacements: () => this.config.isJobStore,
+      // A full disk takes no copies, and only the deletion can free it.
+      awaitsReplacements: () =>
+        this.config.isJobStore && this.diskRejection('follower') === undefined,
       lossIsAccepted: leaderRecoveryState === 'recovering' || !isInIsrOrElr,
     })
     return true
@@ -345,9 +348,14 @@ export class Partition {
       return this.log.read(fromOffset, maxBytes, endOffset, minOneBatch)
     } catch (error) {
       if (!(error instanceof StorageError) || error.code !== 'corrupt') throw error
-      this.#options.onCorruption(this, error)
+      this.corrupted(error)
       return undefined
     }
+  }
+
+  /** Takes the replica offline, because its log is damaged. */
+  corrupted(error: StorageError): void {
+    this.#options.onCorruption(this, error)
   }
 
   /** Records a fetch response sent to a consumer. */

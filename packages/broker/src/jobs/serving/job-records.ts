@@ -72,7 +72,7 @@ function batchesOf(
   const builders: BatchBuilder[] = []
   for (const record of records) {
     const last = builders.at(-1)
-    if (last === undefined || last.sizeInBytes + (record.value?.length ?? 0) > maxBytes)
+    if (last === undefined || last.sizeInBytes + last.sizeOf(record) > maxBytes)
       builders.push(new BatchBuilder())
     builders.at(-1)?.append(record)
   }

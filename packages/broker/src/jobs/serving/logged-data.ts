@@ -20,7 +20,10 @@ export class LoggedData {
     this.#partition = partition
   }
 
-  /** Throws StorageError if the log has no such record, which has the table built again. */
+  /**
+   * Throws StorageError if the log has no such record, which has the table built again. That drops
+   * the jobs whose data is before the log's start. A gap within the log is damage of the replica.
+   */
   at(offset: number): JobData {
     return jobDataOf(this.#values[offset - this.#baseOffset] ?? this.#read(offset))
   }
@@ -37,12 +40,16 @@ export class LoggedData {
     const header = batch && readBatchHeader(batch)
     const values: (Uint8Array | null)[] = []
     if (batch && header && (isOwnBatch(header) || isDataBatch(header))) {
-      for (const cursor = openRecords(batch, header); cursor.next(); ) values.push(cursor.value)
+      for (const cursor = openRecords(batch, header); cursor.next(); )
+        values[cursor.offsetDelta] = cursor.value
       this.#baseOffset = header.baseOffset
     }
     this.#values = values
     const value = values[offset - this.#baseOffset]
     if (value) return value
-    throw new StorageError('corrupt', `the log ${key} has no data of a job at offset ${offset}`)
+    const message = `the log ${key} has no data of a job at offset ${offset}`
+    const error = new StorageError('corrupt', message)
+    if (isInLog) this.#partition.corrupted(error)
+    throw error
   }
 }

@@ -105,6 +105,7 @@ export class StoreLeader {
       options.log.warn(message, address)
       startRepair(this.store, table.builtFrom)
     }
+    leader.storeLoaded(meta.completeFrom)
     if (meta.repair === undefined) loadClaims(this.store)
     rulesChanged(this.store)
   }

@@ -260,7 +260,9 @@ export class TableReplica {
     this.#sealedOffset = this.#nextOffset
     if (this.#sealed === undefined) this.#storedOffset = this.#nextOffset
     if (checkpoint === undefined) return true
-    const { nextOffset, epoch } = checkpoint
+    const { builtFrom, nextOffset, epoch } = checkpoint
+    // A log that was copied again from an earlier offset has rows that the table lacks.
+    if (builtFrom > logStartOffset) return false
     const isInLog = nextOffset >= logStartOffset && nextOffset <= logEndOffset
     return isInLog && this.#epochBefore(nextOffset) === epoch
   }

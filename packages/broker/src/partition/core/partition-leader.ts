@@ -45,6 +45,8 @@ export class PartitionLeader {
   readonly #replicaLagTimeMaxMs: number
   readonly #isr: IsrState
   readonly #mayCommit: LeaderOptions['mayCommit']
+  readonly #isJobStore: LeaderOptions['isJobStore']
+  #neededFrom: number | undefined
   #followers = new Map<number, FollowerProgress>()
   #eligibleBrokers: ReadonlyMap<number, number>
   #minInsyncReplicas: number
@@ -71,6 +73,7 @@ export class PartitionLeader {
     this.#leaderEpochStartOffset = offsets.logEndOffset
     this.#epochs = epochs
     this.#mayCommit = options.mayCommit
+    this.#isJobStore = options.isJobStore
     this.#replicaLagTimeMaxMs = options.replicaLagTimeMaxMs
     this.#isr = new IsrState(partition)
     this.#eligibleBrokers = options.eligibleBrokers
@@ -192,6 +195,14 @@ export class PartitionLeader {
     this.#logStartOffset = logStartOffset
   }
 
+  /**
+   * Call when a job store has read the log of earlier leaders, and needs it from `neededFrom` on.
+   * Later values are ignored, because a replica can join the ISR before they are committed.
+   */
+  storeLoaded(neededFrom: number): void {
+    this.#neededFrom ??= neededFrom
+  }
+
   /** The end offset of `epoch` in this log; see `epochEndOnLeader`. */
   endOfEpoch(epoch: number): EpochEnd | undefined {
     return epochEndOnLeader(this.#leaderLog(), epoch)
@@ -235,11 +246,12 @@ export class PartitionLeader {
   /**
    * Advances the log start offset to a follower's, but not beyond the high watermark. A follower's
    * log start offset can be higher than this leader's only because an earlier leader deleted
-   * records while this replica was offline. Those records must not reappear.
+   * records while this replica was offline. Those records must not reappear. A job store
+   * decides alone, because after an unclean election it may lack the copies of those records.
    */
   #adoptLogStart(followersStart: number): void {
     const logStartOffset = Math.min(followersStart, this.#highWatermark)
-    if (logStartOffset <= this.#logStartOffset) return
+    if (logStartOffset <= this.#logStartOffset || this.#isJobStore?.() === true) return
     this.#logStartOffset = logStartOffset
     this.#effects.push({ kind: 'logStartAdvanced', logStartOffset })
   }
@@ -399,7 +411,18 @@ export class PartitionLeader {
     }
     if (fetch.brokerEpoch < follower.brokerEpoch) return 'STALE_BROKER_EPOCH'
     if (fetch.fetchOffset < this.#logStartOffset) return 'OFFSET_OUT_OF_RANGE'
-    return undefined
+    return this.#validateLogStart(fetch)
+  }
+
+  /**
+   * After an unclean election, a follower may have deleted records that this job store needs. It
+   * must not join the ISR without them, so OFFSET_OUT_OF_RANGE makes it copy the whole log again.
+   */
+  #validateLogStart({ replicaId, logStartOffset }: ReplicaFetch): ErrorName | undefined {
+    if (logStartOffset <= this.#logStartOffset || this.#isJobStore?.() !== true) return undefined
+    if (this.#isr.maximal.includes(replicaId)) return undefined
+    if (this.#neededFrom === undefined) return 'OFFSET_NOT_AVAILABLE'
+    return logStartOffset > this.#neededFrom ? 'OFFSET_OUT_OF_RANGE' : undefined
   }
 
   /**
