@@ -217,7 +217,7 @@ export class StoreChecker implements Evidence {
       this.#must(invariant, stored === expected, () => {
         return `job ${id} (${number}) has the ${what} ${brief(stored)}, not ${brief(expected)}`
       })
-    if (job.debouncedAt !== undefined && state === 'delayed' && !job.wasDue && row !== undefined) {
+    if (job.debouncedAt !== undefined && start === 0 && row?.state === 'delayed') {
       same('JOB-21', 'due time', row.at, at)
     }
     same('JOB-2', 'state', row?.state, this.model.jobs.has(number) ? state : undefined)
