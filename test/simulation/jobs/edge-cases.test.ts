@@ -92,10 +92,12 @@ test('removing ids that it does not watch lets no client exceed the limit', asyn
 test('a request does a limited amount of work that changes nothing', async () => {
   const site = await StoreCluster.start()
   await site.alter(many(1_000).map(id => add(id)))
+  await site.alter([add('large', { data: 'A'.repeat(20_000) }), { op: 'cancel', id: 'large' }])
   const scheduler = { id: 's', pattern: '0 0 31 2 *', missed: 'skip', name: '', data: null }
   for (const operation of [
     { op: 'bulk', action: 'remove', state: 'waiting', until: 0 },
     { op: 'setScheduler', scheduler },
+    { op: 'retry', id: 'large', from: 'unknown' },
   ]) {
     const body = { operations: Array.from({ length: 1_000 }, () => operation) }
     const results = await site.settle(site.send<unknown[]>(AlterJobs, 'q', () => body))

@@ -187,6 +187,7 @@ function remove(model: Model, job: Job): true {
 
 function retry(model: Model, job: Job): boolean | typeof refused {
   if (!isFinal(job.state)) return false
+  if (job.debouncedAt !== undefined && model.latest.get(job.id) !== job) return refused
   const dependencies = [...job.dependencies.values()]
   if (!job.runsAfterFailure && dependencies.some(({ ending }) => ending?.isDeleted)) return refused
   for (const [name, { end }] of job.steps) {

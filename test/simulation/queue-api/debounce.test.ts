@@ -1,4 +1,7 @@
-import { expect, test } from 'vitest'
+import { KafkaError } from '@klamm/client'
+import { expect, test, vi } from 'vitest'
+import { JobReader } from '../../../packages/client/src/queue/store/job-reader.ts'
+import { HeldOutbox } from '../jobs/held-outbox.ts'
 import { expectCounts, jobs, onStore } from './world.ts'
 
 const opts = { jobId: 'sync', debounce: { wait: 1_000, maxWait: 5_000 } }
@@ -67,6 +70,45 @@ test(
     await world.clock.sleep(30_000)
     expect(events).not.toContain('start 5')
     expect((await queue.getSummary()).counts).toMatchObject({ blocked: 0, cancelled: 2 })
+  }),
+)
+
+test.each(['a clock that is ahead', 'no permission to read jobs'])(
+  'with %s, a job in the outbox gets its own result, not that of the job before it',
+  kind =>
+    onStore(async (kafka, world) => {
+      const { find } = JobReader.prototype
+      using spy = vi.spyOn(JobReader.prototype, 'find')
+      spy.mockImplementation(async function (this: JobReader<unknown, unknown>, id, parts) {
+        const found = await find.call(this, id, parts)
+        if (kind.includes('clock')) Object.assign(found?.job ?? {}, { addedAt: 0 })
+        else if (parts?.includes('data')) throw new KafkaError('TOPIC_AUTHORIZATION_FAILED', 'no')
+        return found
+      })
+      const queue = await kafka.queue<number, number>('q')
+      const outbox = new HeldOutbox()
+      queue.worker(({ data }) => data)
+      await queue.add('a', 1, opts)
+      await world.clock.sleep(100)
+      const result = (await queue.add('a', 2, { ...opts, db: outbox.db })).waitUntilFinished()
+      await world.clock.sleep(3_000)
+      await outbox.relay(queue)
+      expect(await result).toBe(2)
+    })(),
+)
+
+test(
+  'a redrive leaves out a job whose id later data has taken',
+  onStore(async (kafka, world) => {
+    const queue = await kafka.queue<number>('q', { attempts: 1 })
+    const ran: number[] = []
+    queue.worker(({ data }) => ran.push(data) > 2 || Promise.reject(new Error('no')))
+    for (const data of [1, 2]) {
+      await expect((await queue.add('a', data, opts)).waitUntilFinished()).rejects.toThrow('no')
+    }
+    expect(await queue.deadLetters.redrive({ all: true })).toBe(1)
+    await expectCounts(world, queue, { dead: 1 })
+    expect(ran).toEqual([1, 2, 2])
   }),
 )
 

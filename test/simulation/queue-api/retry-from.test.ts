@@ -36,7 +36,7 @@ test.each([
 )
 
 test(
-  'a retry from a step drops the signals of later ones, and cancels their running children',
+  'a retry from a step drops the signals of later ones, and leaves their children alone',
   onStore(async (kafka, world) => {
     const [queue, children] = [await kafka.queue('q'), await kafka.queue('children')]
     queue.worker(async (_, { step }) => {
@@ -62,7 +62,74 @@ test(
     await world.clock.sleep(2_000)
     children.worker(() => 'child')
     expect(await queue.waitUntilFinished(id)).toEqual(['old', 'new', 'child', 'new'])
-    expect((await children.getSummary()).counts).toMatchObject({ cancelled: 1, completed: 1 })
+    expect((await children.getSummary()).counts).toMatchObject({ cancelled: 0, completed: 2 })
+  }),
+)
+
+test.each(['approval', 'inner'])(
+  'a retry from the step %s keeps a parallel branch, if its own has not ended',
+  from =>
+    onStore(async (kafka, world) => {
+      const queue = await kafka.queue('q')
+      const ran: string[] = []
+      let isApproved = false
+      queue.worker(async (_, { step }) => {
+        const run = (name: string) => step.run(name, () => ran.push(name))
+        const outer = async () => [
+          await run('inner'),
+          isApproved || (await world.clock.sleep(5_000)),
+        ]
+        await Promise.all([
+          from === 'inner' ? step.run('outer', outer) : step.waitForEvent('approval'),
+          step.run('reserve', () => world.clock.sleep(500)).then(() => run('charge')),
+        ])
+      })
+      const { id } = await queue.add('a', 1)
+      await world.clock.sleep(2_000)
+      await queue.cancel(id)
+      await world.clock.sleep(5_000)
+      isApproved = true
+      await queue.retry(id, { from })
+      await queue.signal(id, 'approval')
+      await queue.waitUntilFinished(id)
+      expect(ran).toEqual(from === 'inner' ? ['inner', 'charge', 'inner'] : ['charge'])
+    })(),
+)
+
+test(
+  'a retry from a step keeps an earlier failure of a later step, and the steps inside that',
+  onStore(async kafka => {
+    const queue = await kafka.queue('q')
+    const ran: string[] = []
+    queue.worker(async (_, { step }) => {
+      const run = (name: string) => step.run(name, () => ran.push(name))
+      const declined = () => run('card').then(() => Promise.reject(new UnrecoverableError('no')))
+      await step.run('charge', declined).catch(() => {})
+      await run('notify')
+      await step.run('charge', async () => [await run('card'), await run('receipt')])
+    })
+    const { id } = await queue.add('a', 1)
+    await queue.waitUntilFinished(id)
+    expect(ran.splice(0)).toEqual(['card', 'notify', 'receipt'])
+    await queue.retry(id, { from: 'notify' })
+    await queue.waitUntilFinished(id)
+    expect(ran).toEqual(['notify', 'receipt'])
+  }),
+)
+
+test(
+  'a retry gets the result of a child that has ended after its parent had completed',
+  onStore(async (kafka, world) => {
+    const [queue, children] = [await kafka.queue('q'), await kafka.queue('children')]
+    queue.worker((_, { step }) =>
+      Promise.race([step.invoke('child', children, 1), step.sleep('timeout', 1_000)]),
+    )
+    const { id } = await queue.add('a', 1)
+    expect(await queue.waitUntilFinished(id)).toBeUndefined()
+    children.worker(() => 'late')
+    await world.clock.sleep(2_000)
+    await queue.retry(id, { from: 'timeout' })
+    expect(await queue.waitUntilFinished(id)).toBe('late')
   }),
 )
 

@@ -153,6 +153,31 @@ test(
 )
 
 test(
+  'a key that waits for the version of its state says so after its first job has left',
+  onStore(async (kafka, world) => {
+    const open = (version: number) => kafka.queue('q', { version, ordered: true, state: json() })
+    const [old, fresh] = [await open(1), await open(2)]
+    const worker = fresh.worker(async (_, { state }) => {
+      state.set('new')
+      worker.pause()
+      for (const jobId of 'abcd') await old.add('a', 1, { key: 'k', jobId })
+    })
+    await (await old.add('first', 1, { key: 'k' })).waitUntilFinished()
+    await worker.close()
+    old.worker(() => {})
+    await world.clock.sleep(2_000)
+    for (const leave of [
+      () => old.remove('a'),
+      () => old.cancel('b'),
+      () => old.update('c', { delay: 60_000 }),
+    ]) {
+      await leave()
+      expect(await old.getSummary()).toMatchObject({ tooNew: { jobs: 1, version: 2 } })
+    }
+  }),
+)
+
+test(
   'a version must be an integer from 1',
   onStore(async kafka => {
     for (const version of [0, -1, 1.5, '7', Number.NaN, 2 ** 48, null]) {

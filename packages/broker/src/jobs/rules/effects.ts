@@ -9,6 +9,7 @@ import { post } from '../state/outbox.ts'
 import { otherPartitionOf } from '../state/placement.ts'
 import { raiseVersion } from '../state/states.ts'
 import type { Store } from '../state/store.ts'
+import { rowUpTo, stateVersion } from '../state/versions.ts'
 import { numberAt, quoted } from '../table/core/key-parts.ts'
 import { sizeRefusal } from './adding.ts'
 
@@ -39,14 +40,21 @@ export function applyEffects(
   if (state === undefined && enqueued === undefined) return
   extrasOf(job).hasEffects = true
   if (state !== undefined) changeState(store, groupOf(job), state, version)
-  if (version > 0 && typeof state?.value === 'string') raiseNext(store, groupOf(job), version)
   for (const each of enqueued ?? []) post(store, each, { kind: 'job', job: each.job, links: {} })
 }
 
-/** The key waits for the version anyway. This makes it show among the jobs that are too new. */
-function raiseNext(store: Store, key: string, version: number): void {
-  const [, next] = store.rows.first(waitingPrefix(key)) ?? []
-  if (next !== undefined) raiseVersion(store, listedJob(store, numberAt(next)), version)
+/**
+ * A key waits for the version of its state anyway. Raising its first job makes it show among the
+ * jobs that are too new. Call at the end of a change, when nobody holds a copy of that job.
+ */
+export function raiseFirstJobs(store: Store): void {
+  if (!store.meta.hasVersions || !store.rules.hasState) return
+  for (const { name, version } of store.groups.values()) {
+    if (version === undefined) continue
+    const [, first] = rowUpTo(store, waitingPrefix(name), version) ?? []
+    if (first === undefined) continue
+    raiseVersion(store, listedJob(store, numberAt(first)), stateVersion(store, name))
+  }
 }
 
 /** A job holds its key until it ends, so a child with that key could not start before. */

@@ -202,6 +202,10 @@ function retryJob(store: Store, job: Job, from?: string): Result<'retry'> {
   if (job.extras?.hasEffects === true) {
     return wrongState(job, 'retried: it would change state or enqueue jobs twice; add a new job')
   }
+  const hasLostId = findJob(store, job.id)?.number !== job.number
+  if (hasLostId && job.extras?.debouncedAt !== undefined) {
+    return wrongState(job, 'retried: it is debounced, and a job with later data has taken its id')
+  }
   const unknown = from === undefined ? undefined : unknownStep(store, job, from)
   if (unknown !== undefined) return unknown
   if (store.kind.retry(store, job)) return true
@@ -219,7 +223,6 @@ function retryJob(store: Store, job: Job, from?: string): Result<'retry'> {
   if (job.extras !== undefined) job.extras.isReplaced = undefined
   listJob(store, job)
   reportRetry(store, job)
-  const hasLostId = findJob(store, job.id)?.number !== job.number
   if (hasLostId && store.rules.hasNamesLevel) listAsEarlier(store, job)
   return true
 }

@@ -3,9 +3,15 @@
 import type { JobRefusal } from '@klamm/protocol/jobs'
 import { deleteDetail, type Job, never } from '../state/job.ts'
 import { detailKey } from '../state/keys.ts'
-import { post } from '../state/outbox.ts'
 import { reopenOutput } from '../state/output.ts'
-import { charge, deleteStep, isOpen, type StepRow, stepRowsOf } from '../state/step-rows.ts'
+import {
+  charge,
+  deleteStep,
+  isOpen,
+  readStep,
+  type StepRow,
+  stepRowsOf,
+} from '../state/step-rows.ts'
 import type { Store } from '../state/store.ts'
 import { quoted } from '../table/core/key-parts.ts'
 import { reopenSteps } from './steps.ts'
@@ -13,6 +19,7 @@ import { reopenSteps } from './steps.ts'
 const maxNamedSteps = 20
 
 export function unknownStep(store: Store, job: Job, from: string): JobRefusal | undefined {
+  store.rows.charge(job.length)
   const names = new Set(inOrder(store, job).map(({ name }) => name))
   if (names.has(from)) return undefined
   const shown = [...names].slice(0, maxNamedSteps).map(quoted).join(', ')
@@ -27,14 +34,11 @@ export function unknownStep(store: Store, job: Job, from: string): JobRefusal | 
 /** In place of `reopenSteps`. The job must be in no list. */
 export function reopenFrom(store: Store, job: Job, from: string): void {
   const forgotten = forgottenSteps(inOrder(store, job), from)
-  const ends = stepRowsOf(store, job).filter(({ name }) => forgotten.has(name))
-  reopenOutput(store, job, Math.min(...ends.map(({ order = never }) => order)))
+  reopenOutput(store, job, Math.min(...forgotten.map(({ order = never }) => order)))
   if (job.state !== 'completed') reopenSteps(store, job)
-  for (const step of stepRowsOf(store, job).filter(({ name }) => forgotten.has(name))) {
-    const { child } = step
-    deleteStep(store, job, step)
-    // The step invokes another job, which must not run beside this one.
-    if (child && isOpen(step)) post(store, child, { kind: 'keptCancel', id: child.id, at: never })
+  for (const step of forgotten) {
+    // `reopenSteps` may have deleted a failed child.
+    if (step.child === undefined || readStep(store, job, step.name)) deleteStep(store, job, step)
   }
   // A signal that no step has taken was meant for a later one.
   for (const [key, text] of store.rows.under(detailKey(job.number, 'signal'))) {
@@ -54,33 +58,39 @@ function inOrder(store: Store, job: Job): StepRow[] {
  * The step, those around and inside it, and those that began after it had ended. One that ran
  * beside it cannot depend on it, and is kept.
  */
-function forgottenSteps(steps: readonly StepRow[], from: string): Set<string> {
+function forgottenSteps(steps: readonly StepRow[], from: string): StepRow[] {
   const outers = new Map(steps.map(({ name, outer }) => [name, outer]))
   const around = new Set([from])
   for (const name of around) around.add(outers.get(name) ?? name)
-  const whole = new Set([from])
+  const whole = new Set(steps.filter(({ name }) => name === from))
   for (const name of around) {
     const at = steps.findIndex(step => step.name === name)
-    // A step whose function was interrupted has no row.
-    const first = steps[at] ?? steps.find(({ outer }) => outer === name)
-    const outer = steps[at]?.outer
-    const start = steps.indexOf(first as StepRow)
+    const first = steps[at]
+    // A step whose function was interrupted has no row, and has not ended.
+    if (first === undefined) continue
     for (const [i, step] of steps.entries()) {
-      if (step.outer === outer && follows(step, first as StepRow, i > start)) whole.add(step.name)
+      const isSibling = step.outer === first.outer && step.name !== name
+      if (isSibling && follows(step, first, i > at)) whole.add(step)
     }
   }
-  for (const name of whole) {
-    for (const step of steps) if (step.outer === name) whole.add(step.name)
+  for (const { name } of whole) {
+    // An earlier call with this name has failed. If that is kept, so are the steps inside it.
+    const kept = steps.filter(step => step.name === name && !whole.has(step))
+    const keptUntil = Math.max(0, ...kept.map(({ order = 0 }) => order))
+    for (const step of steps) {
+      if (step.outer === name && (step.order ?? never) > keptUntil) whole.add(step)
+    }
   }
-  return new Set([...around, ...whole])
+  return steps.filter(step => whole.has(step) || around.has(step.name))
 }
 
 /** Inner steps, and those of workers before 0.4.0, do not record what they began after. */
 function follows(step: StepRow, earlier: StepRow, isListedLater: boolean): boolean {
-  if (step.name === earlier.name) return false
-  if (step.after === undefined) return isListedLater
-  if (earlier.order !== undefined) return step.after >= earlier.order
-  if (earlier.after !== undefined) return step.after > earlier.after
-  // `earlier` is a failure that a retry repeats anyway.
-  return isListedLater && step.mayMove === true
+  if (isOpen(earlier)) {
+    // Nothing follows a step that has not ended, unless it is a failure that a retry repeats.
+    const isRepeated = earlier.error !== undefined && earlier.retryAt === undefined
+    return isRepeated && isListedLater && (step.after === undefined || step.mayMove === true)
+  }
+  if (step.after === undefined || earlier.order === undefined) return isListedLater
+  return step.after >= earlier.order
 }

@@ -149,8 +149,8 @@ export function signalJob(
 
 export function childEnded(store: Store, { parent, id, end }: Message & { kind: 'child' }): void {
   const job = readJob(store, parent.number)
-  // A dead or cancelled parent keeps the end for its retry.
-  if (job?.id !== parent.id || job.state === 'completed') return
+  // A finished parent keeps the end for its retry.
+  if (job?.id !== parent.id) return
   const step = readStep(store, job, parent.step)
   // After a retry, the step may have another child.
   if (step?.child?.id !== id || !isOpen(step)) return

@@ -9,6 +9,7 @@ import { clockToleranceMs } from '../../cron/core/cron-ticks.ts'
 import type { PartitionLeader } from '../../partition/core/partition-leader.ts'
 import type { Partition } from '../../partition/partition.ts'
 import type { Appender } from '../../storage/disk/disk-space.ts'
+import { raiseFirstJobs } from '../rules/effects.ts'
 import { loadClaims } from '../rules/outcomes.ts'
 import { repairStep, startRepair } from '../rules/repair.ts'
 import { recordTime, rulesChanged, upkeep } from '../rules/upkeep.ts'
@@ -167,6 +168,7 @@ export class StoreLeader {
       const result = work(store)
       const isDone = !upkeep(store) && !hasMore && isTakenIn
       for (const part of this.parts) part.beforeCommit()
+      raiseFirstJobs(store)
       saveGroups(store)
       const isRelogging = this.#reclaimer.relog(store, this.#options.isSpaceWanted())
       this.#commit()

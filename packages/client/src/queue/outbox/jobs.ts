@@ -42,6 +42,7 @@ export async function insertJobs<Data>(
         ...receipt,
         addedAt: to.nowMs,
         ...(dedup === 0 && { target: adder.partitionOf(job) }),
+        ...(job.debounce && { isDebounced: true }),
       }
     })
   })

@@ -27,6 +27,8 @@ export interface StoreReceipt extends JobReceipt {
   readonly addedAt?: number
   /** For such a job that replaces the earlier one: the partition that it is sent to. */
   readonly target?: number
+  /** For such a job: whether it is debounced, so that an earlier one may run before it. */
+  readonly isDebounced?: boolean
 }
 
 const noOptions: JobOptions = {}

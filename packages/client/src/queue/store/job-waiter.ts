@@ -1,9 +1,10 @@
 // Waits for the jobs of a job store to finish, and reports their progress.
 
-import type { JobEvent } from '@klamm/protocol/jobs'
+import { Buffer } from 'node:buffer'
+import { addedHeader, type DescribedJob, type JobEvent } from '@klamm/protocol/jobs'
 import { abortedError, KafkaError } from '../../errors.ts'
 import type { Wait } from '../backend.ts'
-import { closedError, endError, jobGoneError, waitTimeoutError } from '../errors.ts'
+import { closedError, endError, isDenied, jobGoneError, waitTimeoutError } from '../errors.ts'
 import { shortPollMs } from '../limits.ts'
 import { whenPrepared } from '../preparing.ts'
 import { timeOfId } from '../records.ts'
@@ -164,23 +165,32 @@ export class JobWaiter<Result> {
    * one.
    */
   async #locate(
-    { id, addedAt = 0, target }: AwaitedJob,
+    { id, addedAt = 0, target, isDebounced }: AwaitedJob,
     follower: Follower,
   ): Promise<number | undefined> {
     const { env, scope } = this.#store.context.core
+    let readsHeaders = isDebounced
     while (this.#waits.has(follower)) {
       try {
-        const { job, partition } = (await this.#reader.find(id)) ?? {}
+        const { job, partition } = (await this.#reader.find(id, readsHeaders ? ['data'] : [])) ?? {}
         if (job === undefined) return undefined
         // An earlier job in another partition will end as cancelled, when this one replaces it.
         const isElsewhere = (target ?? partition) !== partition
-        const sinceMs = isElsewhere ? job.addedAt : (job.finishedAt ?? addedAt)
+        const sinceMs = isElsewhere || isDebounced ? addedAtOf(job) : (job.finishedAt ?? addedAt)
         if (partition !== undefined && sinceMs >= addedAt) return partition
       } catch (error) {
-        if (!(KafkaError.is(error) && error.retriable)) throw error
+        // A user may wait for results without the permission to read jobs.
+        if (readsHeaders && isDenied(error)) readsHeaders = false
+        else if (!(KafkaError.is(error) && error.retriable)) throw error
       }
       await env.clock.sleep(shortPollMs, scope.signal)
     }
     return undefined
   }
+}
+
+/** The later of the times by the broker's clock and by that of its client, which may be ahead. */
+function addedAtOf({ addedAt, payload }: DescribedJob): number {
+  const header = payload?.headers?.findLast(([key]) => key === addedHeader)?.[1]
+  return Math.max(addedAt, Number(Buffer.from(header ?? '', 'base64').toString()) || 0)
 }
