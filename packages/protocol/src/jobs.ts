@@ -638,6 +638,8 @@ export interface ClaimJobsResult {
   readonly stepped?: readonly number[] | undefined
   /** Whether the cluster's feature level allows `endStep` and all that comes with it. */
   readonly numbersSteps?: boolean | undefined
+  /** The worker gets no jobs, because the queue has state and the request had no `followers`. */
+  readonly needsState?: boolean | undefined
   readonly lockMs: number
 }
 
@@ -743,7 +745,15 @@ export interface StoreSummary {
     | { readonly concurrency?: number | undefined; readonly rate?: JobRate | undefined }
     | undefined
   /** Why no waiting job may start now. `groups`: each group with one is at its limit or paused. */
-  readonly heldBy?: 'pause' | 'concurrency' | 'rate' | 'groups' | 'version' | undefined
+  readonly heldBy?:
+    | 'pause'
+    | 'concurrency'
+    | 'rate'
+    | 'groups'
+    | 'version'
+    | 'state'
+    | 'outbox'
+    | undefined
   /** With workers: the waiting jobs above all their versions, and the highest version. */
   readonly tooNew?: { readonly jobs: number; readonly version: number } | undefined
   readonly schedulers: number

@@ -1,8 +1,11 @@
 // State per key, and `enqueue`.
 
 import { bytes, type JobContext, json, type Kafka, type Queue } from '@klamm/client'
+import { KafkaError } from '@klamm/protocol'
 import { expect, expectTypeOf, onTestFinished, test, vi } from 'vitest'
+import { StoreLeader } from '../../../packages/broker/src/jobs/serving/store-leader.ts'
 import { supportedFeatures } from '../../../packages/broker/src/metadata/records/features.ts'
+import { Attempt } from '../../../packages/client/src/queue/store/attempt.ts'
 import { Leaders } from '../../../packages/client/src/queue/store/leaders.ts'
 import { eventsOf, expectCounts, jobs, listAll, onLegacy, onStore } from './world.ts'
 
@@ -321,6 +324,122 @@ test(
     queue.worker(sum)
     await world.clock.sleep(30_000)
     expect(await queue.getState('a')).toBe(45)
+  }),
+)
+
+test(
+  'a retry does not let a saved step undo the later changes of its key',
+  onStore(async (kafka, world) => {
+    const queue = await kafka.queue('sums', { ...options, attempts: 1 })
+    let isBroken = true
+    queue.worker(async ({ name, data }, { state, step }) => {
+      const before = state.value ?? 0
+      const total = name === 'saves' ? await step.run('sum', () => before + data) : before + data
+      if (name === 'slow') await world.clock.sleep(1_000)
+      else if (name !== 'add') await step.run('call', () => isBroken && Promise.reject(new Error()))
+      state.set(total)
+    })
+    const add = (name: string, data: number, key: string) => queue.add(name, data, { key })
+    const [changed, overtaken] = [await add('saves', 5, 'a'), await add('saves', 5, 'b')]
+    await Promise.all([add('saves', 5, 'same'), add('calls', 1, 'a'), add('add', 100, 'a')])
+    await expectCounts(world, queue, { dead: 4 })
+    isBroken = false
+    const problem = 'the state of its key has changed'
+    await expect(queue.retry(changed.id)).rejects.toThrow(problem)
+    await add('slow', 100, 'b')
+    expect(await queue.deadLetters.redrive({ all: true })).toBe(3)
+    await expectCounts(world, queue, { dead: 2 })
+    const states = () => Promise.all(['a', 'b', 'same'].map(key => queue.getState(key)))
+    expect(await states()).toEqual([101, 100, 5])
+    await expect(overtaken.waitUntilFinished()).rejects.toThrow(problem)
+    for (const { id } of [changed, overtaken]) await queue.retry(id, { from: 'sum' })
+    await expectCounts(world, queue, {})
+    expect(await states()).toEqual([106, 105, 5])
+  }),
+)
+
+test(
+  'a worker without the option state gets no jobs, and that shows',
+  onStore(async (kafka, world) => {
+    const queue = await kafka.queue('sums', { ...options, partitions: 2 })
+    expect(() => queue.batchWorker(() => {}, { size: 2 })).toThrow('a batch worker cannot')
+    const events = eventsOf((await world.client().queue('sums')).worker(() => {}))
+    const job = await queue.add('add', 1, { key: 'a' })
+    await world.clock.sleep(60_000)
+    expect(events).toEqual([expect.stringContaining('has state, so this worker gets no jobs')])
+    expect(await queue.getSummary()).toMatchObject({ heldBy: 'state', counts: { waiting: 1 } })
+    queue.worker(sum)
+    expect(await job.waitUntilFinished()).toBe(1)
+  }),
+)
+
+test(
+  'a queue gets state and more partitions in one call',
+  onStore(async kafka => {
+    await kafka.queue('sums')
+    const queue = await kafka.queue('sums', { ...options, partitions: 2 })
+    expect(await queue.getSettings()).toMatchObject({ partitions: 2 })
+    queue.worker(sum)
+    expect(await (await queue.add('add', 1, { key: 'a' })).waitUntilFinished()).toBe(1)
+  }),
+)
+
+test(
+  'an enqueued job must fit the topic of its own queue',
+  onStore(async (kafka, world) => {
+    const [small, large] = [await kafka.queue('small'), await kafka.queue('large')]
+    const configs = { 'max.message.bytes': 2_000 }
+    await kafka.admin().alterConfigs({ resources: [{ type: 'topic', name: 'small', configs }] })
+    await world.clock.sleep(1_000)
+    const data = 'x'.repeat(3_000)
+    small.worker((_, { enqueue }) => enqueue(large, 'back', data))
+    large.worker(({ name }, { enqueue }) => name === 'back' && enqueue(small, 'a', data))
+    await (await small.add('a', 1)).waitUntilFinished()
+    await expectCounts(world, large, { dead: 1 })
+    expect((await large.deadLetters.list())[0]?.error).toContain('of the topic small is 2000')
+  }),
+)
+
+test(
+  'a job uses no attempt because the end of the one before it was not confirmed',
+  onStore(async (kafka, world) => {
+    const queue = await kafka.queue('sums', options)
+    await queue.addBulk(jobs(3, { key: 'a', attempts: 1 }))
+    // The answer to a repeated outcome, once the history has dropped its job.
+    const answer = vi.spyOn(Attempt.prototype, 'onAnswer')
+    onTestFinished(() => answer.mockRestore())
+    answer.mockImplementationOnce(function (this: Attempt<unknown, unknown>) {
+      this.onAnswer('stale')
+    })
+    queue.worker(async (job, context) => {
+      if (job.data === 1) await context.step.run('step', () => 1)
+      sum(job, context)
+    })
+    await expectCounts(world, queue, {})
+    expect(await queue.getState('a')).toBe(3)
+  }),
+)
+
+test(
+  'no job starts while too many enqueued jobs have not been delivered',
+  onStore(async (kafka, world) => {
+    const [queue, mail] = [await kafka.queue('sums'), await kafka.queue('mail')]
+    await queue.addBulk(jobs(12))
+    const { writeError } = StoreLeader.prototype
+    const refusing = vi.spyOn(StoreLeader.prototype, 'writeError')
+    onTestFinished(() => refusing.mockRestore())
+    refusing.mockImplementation(function (this: StoreLeader, appender) {
+      if (this.partition.topicName !== 'mail') return writeError.call(this, appender)
+      return new KafkaError('NOT_ENOUGH_REPLICAS', 'unavailable')
+    })
+    const fanOut = (_: unknown, { enqueue }: JobContext) => {
+      for (let i = 0; i < 1_000; i++) enqueue(mail, 'a', i)
+    }
+    queue.worker(fanOut, { concurrency: 1 })
+    await world.clock.sleep(2_000)
+    expect(await queue.getSummary()).toMatchObject({ heldBy: 'outbox', counts: { waiting: 2 } })
+    refusing.mockRestore()
+    await expectCounts(world, mail, { waiting: 12_000 })
   }),
 )
 

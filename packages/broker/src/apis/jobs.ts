@@ -24,8 +24,10 @@ import {
   jobLimits,
   type StepWait,
 } from '@klamm/protocol/jobs'
-import { isTrue } from '../config/topic-config.ts'
+import { topicValue } from '../config/effective.ts'
+import { isTrue, numberOf } from '../config/topic-config.ts'
 import { bullmqQueryShape, bullmqWaitShape, commandShape } from '../jobs/bullmq/core/requests.ts'
+import { recordRefusal } from '../jobs/rules/adding.ts'
 import { answer, summaryOf } from '../jobs/rules/queries.ts'
 import { alterJobs as alter } from '../jobs/rules/sessions.ts'
 import {
@@ -39,12 +41,16 @@ import {
 import { refusalOf, type Shape } from '../jobs/serving/core/shapes.ts'
 import { partitionOfKey } from '../jobs/state/placement.ts'
 import type { Leading, StoreReplica } from '../jobs/store-replica.ts'
+import { brokerLayers } from '../metadata/index.ts'
 import { keyStateLevel, klammVersion } from '../metadata/records/features.ts'
 import { handler, type RequestContext } from '../request/handler.ts'
 import { mayAddJobs, mayAlter, mayQuery, mayWork } from '../security/authorization/job-access.ts'
 import type { BrokerServices } from './services.ts'
 
-type Needs = Pick<BrokerServices, 'jobStores' | 'metadata' | 'partitions'>
+type Needs = Pick<
+  BrokerServices,
+  'brokerId' | 'jobStores' | 'metadata' | 'partitions' | 'staticConfigs'
+>
 /** May put bytes into `data`, the field of the response. */
 type Serve = (
   needs: Needs,
@@ -311,7 +317,7 @@ function checkTarget({ metadata }: Needs, target: { topic: string; partition: nu
 }
 
 function enqueuedRefusal(
-  { metadata: { image } }: Needs,
+  { metadata: { image }, brokerId, staticConfigs }: Needs,
   access: RequestContext['access'],
   jobs: readonly EnqueuedJob[],
 ): JobRefusal | undefined {
@@ -319,17 +325,22 @@ function enqueuedRefusal(
     const message = `enqueue needs ${klammVersion} ${keyStateLevel}; run klamm cluster upgrade`
     return { refused: 'INVALID_REQUEST', message }
   }
-  for (const { topic, partition } of jobs) {
+  const layers = brokerLayers(image, brokerId, staticConfigs)
+  for (const { topic, partition, job } of jobs) {
     if (!mayAddJobs(access, topic)) {
       const message = `not authorized to enqueue a job: it needs Write on the topic ${topic}`
       return { refused: 'INVALID_REQUEST', message }
     }
-    const isStore = isTrue(image.configs.of('topic', topic).get('klamm.queue.store'))
+    const configs = image.configs.of('topic', topic)
+    const isStore = isTrue(configs.get('klamm.queue.store'))
     if (!isStore || image.topics.byName(topic)?.partitions[partition] === undefined) {
       // This broker may not know of a new queue yet, so the job's next attempt may succeed.
       const message = `cannot enqueue a job: the queue with the topic ${topic} does not exist`
       return { refused: 'INVALID_PARTITIONS', message }
     }
+    const maxBytes = numberOf(topicValue('max.message.bytes', configs, layers) ?? '')
+    const tooLarge = recordRefusal(job, maxBytes, `the topic ${topic}`)
+    if (tooLarge !== undefined) return tooLarge
   }
   return undefined
 }

@@ -191,8 +191,19 @@ export interface QueueSummary {
   /** When the next delayed job is due. */
   readonly nextDueAt: number | undefined
   readonly paused: boolean
-  /** Why waiting jobs do not start. `groups`: each of their groups is paused or at its limit. */
-  readonly heldBy: 'pause' | 'concurrency' | 'rate' | 'groups' | 'version' | undefined
+  /**
+   * Why waiting jobs do not start. `groups`: each of their groups is paused or at its limit.
+   * `state`: no worker has that option. `outbox`: too many enqueued jobs have not been delivered.
+   */
+  readonly heldBy:
+    | 'pause'
+    | 'concurrency'
+    | 'rate'
+    | 'groups'
+    | 'version'
+    | 'state'
+    | 'outbox'
+    | undefined
   /**
    * The waiting jobs whose `version` is above that of all connected workers, and the highest of
    * their versions. Missing if there is no such job, or no worker.

@@ -244,6 +244,9 @@ export class Queue<
   ): Worker<ReadData, Result> {
     this.#requireOpen()
     const store = this[storeFor]('batchWorker')
+    if (this.#parts.state !== undefined) {
+      throw invalid(`queue ${this.name} has state, which a batch worker cannot change; use worker`)
+    }
     checkNames('a batch worker', options, ['size', 'maxWait', ...workerOptionNames])
     const { size, maxWait: maxWaitMs = 0 } = options
     checkInteger('size', size, 1, maxBatchSize)

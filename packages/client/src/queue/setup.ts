@@ -172,12 +172,19 @@ async function apply(
   const changes = isNew
     ? { ...base, ...given }
     : { ...unset(base, configs.group), ...differing(given, configs.group) }
-  if (configs.group === undefined && !isNew) await alterIfAllowed(context, changes, signal)
-  else await alter(core, [{ type: 'group', name: topics.normal, configs: changes }], signal)
+  const change = (changed: Configs): Promise<void> =>
+    configs.group === undefined && !isNew
+      ? alterIfAllowed(context, changed, signal)
+      : alter(core, [{ type: 'group', name: topics.normal, configs: changed }], signal)
+  // A queue with state cannot get more partitions, so one that is about to grow gets it afterwards.
+  const { [queueGroupConfigs.state]: state, ...others } = changes
+  const grows = exists(states.normal) && states.normal.length < (options.partitions ?? 0)
+  await change(grows ? others : changes)
   await createMissing(context, states, ['normal', 'events', 'control'], options)
   if (isKlamm) await createMissing(context, states, ['later'], options)
   if (options.priorities === true) await createMissing(context, states, ['high', 'low'], options)
   await growPartitions(context, ordered, options)
+  if (grows && state !== undefined) await change({ [queueGroupConfigs.state]: state })
   await setDeadLetterRetention(context, stored, options)
 }
 

@@ -41,7 +41,15 @@ export interface QueueDetail extends QueueSummary {
 
 export interface StoreState {
   readonly counts: Readonly<Record<StoredJobState, number>>
-  readonly heldBy?: 'pause' | 'concurrency' | 'rate' | 'groups' | 'version' | undefined
+  readonly heldBy?:
+    | 'pause'
+    | 'concurrency'
+    | 'rate'
+    | 'groups'
+    | 'version'
+    | 'state'
+    | 'outbox'
+    | undefined
   /** The waiting jobs above the versions of all workers, and their highest version. */
   readonly tooNew?: { readonly jobs: number; readonly version: number } | undefined
   readonly bytes: number

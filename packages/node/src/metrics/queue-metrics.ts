@@ -72,6 +72,8 @@ export const queueMetrics: Metrics = {
       rate: Number(heldBy === 'rate'),
       groups: Number(heldBy === 'groups'),
       version: Number(heldBy === 'version'),
+      state: Number(heldBy === 'state'),
+      outbox: Number(heldBy === 'outbox'),
     }),
   ),
   klamm_queue_too_new_jobs: perPartition(

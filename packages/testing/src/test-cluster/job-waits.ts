@@ -148,6 +148,8 @@ const heldBy = {
   rate: "the queue's rate limit is reached",
   groups: 'the groups of the waiting jobs are paused or at their limits',
   version: 'the waiting jobs have a higher version than all workers',
+  state: 'the queue has state, and no worker has that option',
+  outbox: 'too many enqueued jobs have not reached their queues',
 }
 
 function hindrances(summary: QueueSummary): string[] {

@@ -82,11 +82,18 @@ export function levelRefusal(
 
 /** Refuses a job whose record would exceed the topic's `max.message.bytes`, or that is too new. */
 export function sizeRefusal(store: Store, job: NewJob): JobRefusal | undefined {
-  const { rules } = store
+  return recordRefusal(job, store.rules.maxRecordBytes) ?? levelRefusal(store, job)
+}
+
+export function recordRefusal(
+  job: NewJob,
+  maxBytes: number,
+  topic = "the queue's topic",
+): JobRefusal | undefined {
   let length = (job.data?.length ?? 0) + (job.key?.length ?? 0)
   for (const [key, value] of job.headers ?? []) length += key.length + (value?.length ?? 0) + 8
   const bytes = Math.ceil(length * 0.75) + job.id.length + job.name.length + recordOverheadBytes
-  if (bytes <= rules.maxRecordBytes) return levelRefusal(store, job)
-  const limit = `max.message.bytes of the queue's topic is ${rules.maxRecordBytes}`
+  if (bytes <= maxBytes) return undefined
+  const limit = `max.message.bytes of ${topic} is ${maxBytes}`
   return { refused: 'MESSAGE_TOO_LARGE', message: `job ${job.id} has ${bytes} bytes, but ${limit}` }
 }

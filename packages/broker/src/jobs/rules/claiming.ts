@@ -35,6 +35,8 @@ const maxResponseLength = 2 * 1024 * 1024
 const maxSkipped = 200
 /** With `preventsStarvation`, one claim in this many goes to a lower priority. */
 const lowPriorityTurn = 11
+/** The undelivered messages at which a store whose jobs enqueue others starts no more jobs. */
+const maxOutbox = 10_000
 
 type Writable<T> = { -readonly [Name in keyof T]: T[Name] }
 
@@ -57,6 +59,8 @@ interface Claiming {
 export function queueHeldBy(store: Store): StoreSummary['heldBy'] {
   const { meta, rules } = store
   if (meta.isPaused) return 'pause'
+  // The outbox drains without any claim, so this cannot hold a queue for good.
+  if (meta.hasEnqueued && meta.outbox >= maxOutbox) return 'outbox'
   if (rules.concurrency > 0 && meta.counts.active >= rules.concurrency) return 'concurrency'
   return allowedStarts(meta.starts, rules.rate, store.nowMs) === 0 ? 'rate' : undefined
 }
@@ -72,6 +76,11 @@ export function hasClaimable(store: Store, version: number = jobLimits.version):
   )
 }
 
+/** A worker without the option `state` would complete jobs without changing their keys' state. */
+export function agreesOnState({ rules }: Store, worker: Worker): boolean {
+  return rules.hasState === (worker.followers !== undefined)
+}
+
 /** The jobs may exceed `maxLength` by one of them. */
 export function claimJobs(
   store: Store,
@@ -80,7 +89,7 @@ export function claimJobs(
 ): ClaimedJob[] {
   const { meta, rules } = store
   if (store.kind.hasOwnWorkers) return []
-  if (worker.followers !== undefined && !rules.hasState) return []
+  if (!agreesOnState(store, worker)) return []
   if (worker.claims.size >= worker.capacity || !hasClaimable(store)) return []
   const room = Math.min(
     jobLimits.items,

@@ -3,31 +3,60 @@
 
 import type { JobOutcome, JobRefusal, StepWait } from '@klamm/protocol/jobs'
 import { extrasOf, groupOf, type Job, listedJob } from '../state/job.ts'
-import { changeState, hasStateRow } from '../state/key-state.ts'
+import { changeState, hasStateRow, stateHash } from '../state/key-state.ts'
 import { waitingPrefix } from '../state/keys.ts'
 import { post } from '../state/outbox.ts'
 import { otherPartitionOf } from '../state/placement.ts'
 import { raiseVersion } from '../state/states.ts'
+import { type StepRow, stepRowsOf } from '../state/step-rows.ts'
 import type { Store } from '../state/store.ts'
 import { rowUpTo, stateVersion } from '../state/versions.ts'
 import { numberAt, quoted } from '../table/core/key-parts.ts'
-import { sizeRefusal } from './adding.ts'
 
 type Completion = JobOutcome & { readonly is: 'completed' }
 
+const outdated =
+  'has saved steps, and the state of its key has changed since they ran; retry it with the option ' +
+  'from and the first step that depends on the state, or add a new job'
+
 export function effectsRefusal(store: Store, job: Job, given: Completion): JobRefusal | undefined {
-  for (const each of given.enqueued ?? []) {
-    const tooLarge = sizeRefusal(store, each.job)
-    if (tooLarge !== undefined) return tooLarge
-  }
   if (given.state === undefined) return undefined
   const key = groupOf(job)
   if (!store.rules.hasState) return refusal(job, 'cannot set state, because its queue has none')
   if (key === '') return refusal(job, 'has no key, so it has no state')
+  // Jobs that were ahead of a retried one may have changed the state after the retry.
+  if (hasStateChanged(store, job)) return refusal(job, outdated)
   if (store.rules.partitionCount === 1 || hasStateRow(store, key)) return undefined
   if (otherPartitionOf(store, job.rules) === undefined) return undefined
   const problem = 'is not in the partition of its key, because it is older than the option state'
   return refusal(job, `${problem}; add it again`)
+}
+
+/**
+ * For an operator's retry, which keeps the results of steps. One that was computed from an older
+ * state would undo what the key's other jobs have done since. With `from`, the operator decides.
+ */
+export function outdatedRefusal(store: Store, job: Job, from?: string): JobRefusal | undefined {
+  const isOutdated = mayRestOnState(store, job, from) && hasStateChanged(store, job)
+  return isOutdated ? refusal(job, outdated) : undefined
+}
+
+/** Call before the steps of a retried job are reopened. */
+export function reopenState(store: Store, job: Job, from?: string): void {
+  if (job.extras?.stateHash === undefined || mayRestOnState(store, job, from)) return
+  job.extras.stateHash = undefined
+}
+
+function mayRestOnState(store: Store, job: Job, from: string | undefined): boolean {
+  if (job.extras?.stateHash === undefined || from !== undefined) return false
+  const hasResult = ({ kind, value, error }: StepRow): boolean =>
+    kind === 'invoke' ? error === undefined : kind === 'run' && Boolean(value)
+  return job.state !== 'completed' && stepRowsOf(store, job).some(hasResult)
+}
+
+function hasStateChanged(store: Store, job: Job): boolean {
+  const before = job.extras?.stateHash
+  return before !== undefined && before !== stateHash(store, groupOf(job))
 }
 
 /** The caller completes the job. */
@@ -40,6 +69,7 @@ export function applyEffects(
   if (state === undefined && enqueued === undefined) return
   extrasOf(job).hasEffects = true
   if (state !== undefined) changeState(store, groupOf(job), state, version)
+  if (enqueued !== undefined) store.meta.hasEnqueued = true
   for (const each of enqueued ?? []) post(store, each, { kind: 'job', job: each.job, links: {} })
 }
 

@@ -30,6 +30,7 @@ import {
 import { hasRoom, type Store } from '../state/store.ts'
 import { quoted } from '../table/core/key-parts.ts'
 import { addJob, levelRefusal, sizeRefusal } from './adding.ts'
+import { outdatedRefusal, reopenState } from './effects.ts'
 import { deleteJob } from './endings.ts'
 import { addFlow, deletedDependency, reopenDependencies, reportRetry } from './flows.ts'
 import { receive } from './inbox.ts'
@@ -208,6 +209,8 @@ function retryJob(store: Store, job: Job, from?: string): Result<'retry'> {
   }
   const unknown = from === undefined ? undefined : unknownStep(store, job, from)
   if (unknown !== undefined) return unknown
+  const outdated = outdatedRefusal(store, job, from)
+  if (outdated !== undefined) return outdated
   if (store.kind.retry(store, job)) return true
   const ref = deletedDependency(store, job)
   if (ref !== undefined) {
@@ -215,6 +218,7 @@ function retryJob(store: Store, job: Job, from?: string): Result<'retry'> {
   }
   unlistJob(store, job)
   deleteResult(store, job)
+  reopenState(store, job, from)
   if (from === undefined) reopenSteps(store, job)
   else reopenFrom(store, job, from)
   job.state = reopenDependencies(store, job) > 0 ? 'blocked' : 'waiting'

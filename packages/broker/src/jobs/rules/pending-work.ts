@@ -6,7 +6,7 @@ import { kinds } from '../state/keys.ts'
 import { nextFreeMs } from '../state/rate-window.ts'
 import type { Store } from '../state/store.ts'
 import { digitCount, numberAt } from '../table/core/key-parts.ts'
-import { hasClaimable, queueHeldBy } from './claiming.ts'
+import { agreesOnState, hasClaimable, queueHeldBy } from './claiming.ts'
 
 export interface PendingWork {
   /** One phrase for each thing that is under way. It changes only when that makes progress. */
@@ -51,7 +51,7 @@ function underWay(store: Store): string[] {
     phrases.push(`job ${readJob(store, number)?.id} is running (start ${start})`)
   }
   const free = connected.filter(({ capacity, claims }) => claims.size < capacity)
-  if (free.some(({ version }) => hasClaimable(store, version))) {
+  if (free.some(worker => agreesOnState(store, worker) && hasClaimable(store, worker.version))) {
     phrases.push(`a free worker has not taken any of ${meta.counts.waiting} waiting job(s)`)
   }
   if (meta.outbox > 0) {

@@ -29,7 +29,7 @@ import type { Group, Store } from '../state/store.ts'
 import { connectedVersion, jobsAbove, rowUpTo } from '../state/versions.ts'
 import type { Watcher } from '../state/watchers.ts'
 import { after, end, numberAt, quoted } from '../table/core/key-parts.ts'
-import { queueHeldBy } from './claiming.ts'
+import { agreesOnState, queueHeldBy } from './claiming.ts'
 import { errorOf, eventOf } from './endings.ts'
 import { areRetriesReported } from './flows.ts'
 import { isKeptIn } from './kept-copies.ts'
@@ -111,7 +111,7 @@ export function summaryOf(store: Store): StoreSummary {
   const nextDue = rows.first(kinds.delayed)?.[0]
   const nextDueAt = nextDue === undefined ? undefined : numberAt(nextDue, 1)
   const oldestWaitingAt = oldest && readJob(store, oldest.number)?.at
-  const heldBy = queueHeldBy(store)
+  const heldBy = queueHeldBy(store) ?? heldByState(store)
   const isHeldByGroups = meta.counts.waiting > 0 && rows.first(kinds.turn) === undefined
   const version = connectedVersion(store)
   const tooNew = jobsAbove(store, version)
@@ -247,6 +247,14 @@ function describeGroup(store: Store, group: Group): DescribedGroup {
     rules,
     heldBy: heldBy ?? heldByVersion(store, group.version),
   }
+}
+
+/** After a rollback to a build whose workers do not have the option `state`. */
+function heldByState(store: Store): 'state' | undefined {
+  if (!store.rules.hasState || store.meta.counts.waiting === 0) return undefined
+  const connected = [...store.workers.byId.values()].filter(w => w.hasCalled && !w.isDisconnected)
+  const isHeld = connected.length > 0 && !connected.some(worker => agreesOnState(store, worker))
+  return isHeld ? 'state' : undefined
 }
 
 function heldByVersion(store: Store, version = 0): 'version' | undefined {

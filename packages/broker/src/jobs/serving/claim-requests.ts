@@ -73,7 +73,7 @@ export class ClaimRequests implements LeaderPart {
       throw new KafkaError('GROUP_MAX_SIZE_REACHED', message)
     }
     const worker = leader.view(() => this.#renew(request, signal))
-    const { lockMs, numbersSteps } = leader.store.rules
+    const { lockMs, numbersSteps, hasState } = leader.store.rules
     if (worker === undefined) throw new KafkaError('REQUEST_TIMED_OUT', 'the request was overtaken')
     const writeError = leader.writeError()
     if (writeError && (request.outcomes.length > 0 || request.leaves === true)) throw writeError
@@ -100,7 +100,8 @@ export class ClaimRequests implements LeaderPart {
     worker.stepped = undefined
     await leader.settled(mark, outcomes.length > 0 ? 0 : idleConfirmationMs)
     if (delayed !== undefined && jobs.length === 0) this.#delay.ranOut(leader.clock.monotonicMs())
-    return { outcomes, jobs, revoked, skipped, stepped, lockMs, numbersSteps }
+    const needsState = (hasState && request.followers === undefined) || undefined
+    return { outcomes, jobs, revoked, skipped, stepped, lockMs, numbersSteps, needsState }
   }
 
   beforeWork(): void {

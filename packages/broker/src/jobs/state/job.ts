@@ -64,6 +64,8 @@ export interface Extras {
   holdsKey?: boolean | undefined
   /** It has completed with a change of state or with enqueued jobs, which must not be repeated. */
   hasEffects?: boolean | undefined
+  /** Of its key's state when it died or was cancelled with steps, which may rest on that. */
+  stateHash?: number | undefined
   /** A later job has taken its id. While it is unfinished, it has an `earlier` row. */
   isEarlier?: boolean | undefined
   /** A later job replaces it, so it gets no further attempt. */

@@ -1,5 +1,6 @@
 // The state of the keys of an ordered queue: one row for each key, and a timer if it expires.
 
+import { murmur2 } from '@klamm/base'
 import type { Base64, JobQueries, StateChange, StoredState } from '@klamm/protocol/jobs'
 import { after, end } from '../table/core/key-parts.ts'
 import { hasDueJobs } from './groups.ts'
@@ -41,6 +42,14 @@ export function stateFor(store: Store, job: Job, key: string): Base64 | undefine
 
 export function hasStateRow({ rows }: Store, key: string): boolean {
   return rows.get(stateKey(key)) !== undefined
+}
+
+/** Tells whether the value has changed, also by a deletion or within one millisecond. */
+export function stateHash({ rows }: Store, key: string): number {
+  const text = rows.read<StateRow>(stateKey(key))?.[3] ?? '-'
+  const bytes = new Uint8Array(text.length)
+  for (let i = 0; i < text.length; i++) bytes[i] = text.charCodeAt(i)
+  return murmur2(bytes)
 }
 
 export function changeState(

@@ -73,6 +73,10 @@ export interface Meta {
   /** The starts that count for the queue's rate limit. */
   readonly starts: Starts
 
+  // Owner: rules/effects.ts
+  /** Set once a job has enqueued another. From then on, a full outbox keeps jobs from starting. */
+  hasEnqueued?: boolean | undefined
+
   // Owner: rules/outcomes.ts
   /** The first line of the latest failure, for operators. */
   lastError?: { readonly at: number; readonly error: string } | undefined

@@ -16,6 +16,7 @@ import {
   saveJob,
   versionOf,
 } from './job.ts'
+import { stateHash } from './key-state.ts'
 import { kinds, priorityPart, waitingPrefix } from './keys.ts'
 import type { Meta } from './meta.ts'
 import { rawPayloadOf } from './payloads.ts'
@@ -33,6 +34,9 @@ export function moveJob(store: Store, job: Job, state: JobState, at: number = st
   const wasInGroup = unlist(store, job)
   job.state = state
   job.at = at
+  if ((state === 'dead' || state === 'cancelled') && store.rules.hasState && job.extras?.steps) {
+    job.extras.stateHash ??= stateHash(store, groupOf(job))
+  }
   // A job that has started must end before the next one with its key starts, however it waits.
   if (mayHold && (state === 'delayed' || state === 'suspended')) {
     if (isOrderKey(store, groupOf(job))) job.extras = { ...job.extras, holdsKey: true }

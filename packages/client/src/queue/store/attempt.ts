@@ -202,7 +202,10 @@ export class Attempt<Data, Result> implements Holder {
   #report(given: RunEnd<Result>): void {
     // Its readers would take an output with a gap for the whole.
     const lost = 'error' in given ? undefined : this.#output?.failure
-    const end = lost === undefined ? given : { type: 'threw' as const, error: lost }
+    let end = lost === undefined ? given : { type: 'threw' as const, error: lost }
+    // Its claim may be valid, if only an answer was lost. It is not to blame, so it is released.
+    const lostTurn = this.held.revoked === undefined ? this.#steps?.lostTurn : undefined
+    if (lostTurn !== undefined) end = { type: 'closing', error: lostTurn }
     this.#end = end
     const { store, worker } = this.#context
     const { id, claim } = this.held.job

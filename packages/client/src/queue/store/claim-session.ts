@@ -52,6 +52,8 @@ export interface ClaimOwner {
   onJobs(jobs: readonly HeldJob[]): void
   /** The job was cancelled before it started. */
   onSkipped(held: HeldJob): void
+  /** The leader gives the worker no jobs, because it does not have the option `state`. */
+  onNeedsState(): void
   /** The session may have something to send. */
   onChange(): void
   onFatal(error: unknown): void
@@ -274,6 +276,7 @@ export class ClaimSession implements Disposable {
     this.#answeredAtMs = this.#clock.monotonicMs()
     this.#lockMs = result.lockMs
     this.numbersSteps = result.numbersSteps === true
+    if (result.needsState) this.#owner.onNeedsState()
     const isLatest = this.#current === undefined
     if (ask > 0 && (isLatest || reported.length > 0)) this.#isDry = result.jobs.length < ask
     if (isWaiting && reported.length + result.jobs.length === 0) this.#isListenDue = true

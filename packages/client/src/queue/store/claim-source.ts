@@ -2,6 +2,7 @@
 
 import { once, type Timer } from '@klamm/base/env'
 import { jobLimits } from '@klamm/protocol/jobs'
+import { invalid } from '../../errors.ts'
 import { within } from '../../network/with-timeout.ts'
 import { minBrokerCloseMs } from '../../share/core/limits.ts'
 import { randomId } from '../records.ts'
@@ -50,6 +51,10 @@ export class ClaimSource<Data, Result> implements JobSource {
       wantsSkipped: () => worker.events.has('cancelled'),
       followers: () => this.#slots.followers,
       onSkipped: held => this.#slots.skip(held),
+      onNeedsState: once(async () => {
+        const problem = `queue ${store.context.name} has state, so this worker gets no jobs`
+        worker.onError(invalid(`${problem}; open the queue with the option state`))
+      }),
       onChange: this.#pumpSoon,
       onFatal: error => {
         this.#failure ??= error

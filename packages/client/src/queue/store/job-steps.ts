@@ -75,6 +75,8 @@ export class JobSteps implements AttemptSteps {
   verdict: Verdict | undefined
   /** Undefined until the handler has written. */
   output: OutputWriter | undefined
+  /** Set if the job before this one with its key is not known to have completed. */
+  lostTurn: Error | undefined
   readonly wakeJob: AttemptSteps['wakeJob']
   readonly #store: Store
   readonly #host: StoreHost
@@ -309,7 +311,8 @@ export class JobSteps implements AttemptSteps {
     const { job, session, turn } = this.#held
     // A step may rest on the state that the job before this one has left.
     if (turn !== undefined && !(await turn)) {
-      this.#failed(lockLostError(job.id, 'the job before it with its key has not completed'))
+      this.lostTurn = lockLostError(job.id, 'the job before it with its key has not completed')
+      this.#failed(this.lostTurn)
     }
     // A step that is stored without its output would never write that again.
     if (this.output?.failure !== undefined) this.#failed(this.output.failure)

@@ -64,7 +64,7 @@ export class Slots<Data, Result> {
     }
     this.#clock = store.context.core.env.clock
     const start = (held: HeldJob): void => void this.#waiting.unshift(held)
-    const usesState = store.format.state !== undefined && worker.batching === undefined
+    const usesState = store.format.state !== undefined
     const keyRuns = usesState ? new KeyRuns(this.#clock, { start, release }) : undefined
     this.#context = { store, host, worker, wakeJob: wakerOf(store), onSettled, keyRuns }
     this.#onChange = onChange

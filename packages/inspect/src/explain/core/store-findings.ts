@@ -11,6 +11,7 @@ import {
   longestRunningText,
   pausedQueue,
   queueLimit,
+  statelessWorkers,
   throughputText,
   tooNewJobs,
 } from './store-holds.ts'
@@ -39,7 +40,8 @@ export function storeFindings(
   store: ObservedStore,
 ): (Finding | undefined)[] {
   const paused = pausedQueue(observed, store)
-  const unattended = noWorkers(observed, store) ?? tooNewJobs(observed, store)
+  const unattended =
+    noWorkers(observed, store) ?? statelessWorkers(observed, store) ?? tooNewJobs(observed, store)
   const limit = queueLimit(observed, store)
   const groups = heldGroups(observed, store)
   const failing = failingJobs(observed, store)

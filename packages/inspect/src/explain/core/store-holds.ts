@@ -56,6 +56,22 @@ export function tooNewJobs(observed: Observations, store: ObservedStore): Findin
   }
 }
 
+/** After a rollback to a build without the option `state`. */
+export function statelessWorkers(
+  observed: Observations,
+  store: ObservedStore,
+): Finding | undefined {
+  if (!isHeldBy(store, 'state')) return undefined
+  return {
+    code: 'no_members',
+    severity: 'problem',
+    summary: `${capitalized(subjectText(observed))} has state, but its workers do not, so they get no jobs.`,
+    evidence: [throughputText(observed, store)],
+    nextStep:
+      'Deploy a worker whose queue has the option `state`. The jobs use no attempt until then.',
+  }
+}
+
 const bullmqChanges = {
   rate: "raise it with `setGlobalRateLimit`, or the workers' option `limiter`",
   concurrency: 'raise it with `setGlobalConcurrency`, or `klamm queue alter` if that has set it',
