@@ -408,10 +408,11 @@ reads(DescribeSchedule, ({ request, response }) => {
   return response.partitions.map(({ errorCode }) => ofTopic(operation, request.topic, errorCode))
 })
 
-// A refusal can be for a permission that the body needs, so only the others are evidence.
+// A refusal can be for a permission that the body or the queue's group needs, so only the other
+// answers are evidence.
 for (const api of [AlterJobs, ClaimJobs, DescribeJobs]) {
   reads(api, ({ request, response: { errorCode } }) =>
-    errorCode === topicRefused
+    errorCode === topicRefused || (api === ClaimJobs && errorCode === groupRefused)
       ? []
       : [ofTopic(api === ClaimJobs ? 'read' : 'describe', request.topic, errorCode)],
   )

@@ -167,7 +167,7 @@ test('a group config falls back to the broker’s group.* config', () => {
 
 test('returns every group config, including those without a broker-level synonym', () => {
   const entries = groupEntries(own(), layers())
-  expect(entries.length).toBe(38)
+  expect(entries.length).toBe(39)
   for (const { name, value, synonyms } of entries) {
     expect([name, synonyms[0]]).toMatchObject([name, { value, source: 'default' }])
   }

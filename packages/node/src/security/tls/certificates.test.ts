@@ -51,7 +51,8 @@ function truststore(name: string, password = ''): Config {
 async function listenOn(network: SocketNetwork) {
   const listener = await network.listen({ kind: 'tcp', host: '127.0.0.1', port: 0 }, stream => {
     stream.handle({ onData() {}, onClose() {} })
-    stream.write([Buffer.from(stream.certificateName ?? 'anonymous')])
+    // Later, so that the greeting follows the session tickets of TLS 1.3.
+    setImmediate(() => stream.write([Buffer.from(stream.certificateName ?? 'anonymous')]))
   })
   onTestFinished(() => listener.close())
   const { address } = listener
