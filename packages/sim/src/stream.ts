@@ -68,6 +68,7 @@ export class SimStream implements ByteStream {
   #closing: Closing | undefined
   /** Set when this end has closed and `onClose` has not been called yet. */
   #unreportedClose: Closing | undefined
+  #closeError: Error | undefined
 
   constructor(options: StreamEndOptions) {
     this.#options = options
@@ -103,6 +104,7 @@ export class SimStream implements ByteStream {
 
   handle(handlers: StreamHandlers): void {
     this.#handlers = handlers
+    if (this.#state === 'closed') this.#unreportedClose = { error: this.#closeError }
     this.#deliverSoon()
   }
 
@@ -335,6 +337,7 @@ export class SimStream implements ByteStream {
   #close(error: Error | undefined): void {
     this.#state = 'closed'
     this.#inbox = []
+    this.#closeError = error
     this.#unreportedClose = { error }
     this.#options.onClosed(this)
     this.#deliverSoon()

@@ -45,7 +45,7 @@ export interface ByteStream {
   readonly queuedBytes: number
   /**
    * Sets the handlers and starts delivering data. Must be called synchronously after obtaining the
-   * stream, before any `await`.
+   * stream, before any `await`. A socket reports an earlier close to later handlers too.
    */
   handle(handlers: StreamHandlers): void
   /**

@@ -78,6 +78,9 @@ export class SocketStream implements ByteStream {
     const isFirst = this.#handlers === undefined
     this.#handlers = handlers
     if (this.#reads !== undefined) this.#reads.receiver = handlers
+    // The socket may have closed before `handle` was called, or during a handshake.
+    this.#isCloseReported = false
+    if (this.#isClosed) setImmediate(() => this.#reportClose())
     if (!isFirst) return
     if (this.#reads === undefined) {
       this.#socket.on('data', (chunk: Uint8Array) => {
@@ -86,8 +89,6 @@ export class SocketStream implements ByteStream {
     }
     if (this.#isPaused) this.#source.pause()
     else this.#source.resume()
-    // The socket may have closed before `handle` was called.
-    if (this.#isClosed) setImmediate(() => this.#reportClose())
   }
 
   write(chunks: readonly Uint8Array[]): boolean {
