@@ -64,7 +64,11 @@ function queueRow({ name, kind, dead, waiting, last }: QueueFinding): Row {
     {
       dying: [['bad', 'jobs dying'], dead === 0 ? `A job died${ago}` : died, 'dead'],
       'no-workers': [['warn', 'no workers'], plural(waiting, 'waiting job'), 'waiting'],
-      'too-new': [['warn', 'workers too old'], `${plural(waiting, 'job')} for a higher version`, 'waiting'],
+      'too-new': [
+        ['warn', 'workers too old'],
+        `${plural(waiting, 'job')} for a higher version`,
+        'waiting',
+      ],
       failing: [['warn', 'retrying'], `An attempt failed${ago}`, 'delayed'],
       dead: [['neutral', 'dead jobs'], died, 'dead'],
     } as const

@@ -114,7 +114,8 @@ const heldTexts = {
   rate: 'Waiting jobs do not start now, because the queue is at its rate limit.',
   groups: 'Waiting jobs do not start now, because their groups are paused or at their limits.',
   state: 'Waiting jobs do not start, because the queue has state and no worker has that option.',
-  outbox: 'Waiting jobs do not start now, because too many enqueued jobs have not reached their queues.',
+  outbox:
+    'Waiting jobs do not start now, because too many enqueued jobs have not reached their queues.',
   keys: 'Each waiting job is behind an unfinished job with the same key.',
 }
 
