@@ -700,6 +700,9 @@ importers:
         specifier: 2.10.0
         version: 2.10.0
     devDependencies:
+      '@klamm/base':
+        specifier: workspace:^
+        version: link:../base
       ajv:
         specifier: 8.20.0
         version: 8.20.0

@@ -1,12 +1,12 @@
-// Test projects: `unit-and-simulation` (tests beside the code, the whole cluster by seed, a disk
-// after power cuts) and `integration` (real clients and processes). Tests run on Node's own loader,
-// as in production. Decision 43 explains the settings.
+// Each tier (scripts/test-tiers.ts) has the projects `unit` (tests beside the code, simulations)
+// and `integration` (real clients and processes). Tests run on Node's own loader, as in production.
 import { availableParallelism } from 'node:os'
 import { join } from 'node:path'
 import { defineConfig } from 'vitest/config'
 import { computingFlags } from './scripts/computing-flags.ts'
-import { filesBelow, readFile, simulationTests } from './scripts/repository.ts'
+import { readFile } from './scripts/repository.ts'
 import { LongestFirst } from './scripts/test-order.ts'
+import { isIntegration, type Tier, testFiles, tierOf, tiers } from './scripts/test-tiers.ts'
 
 /**
  * For tests that only compute. They keep no state at module level, so files can share a worker and
@@ -29,14 +29,30 @@ const waiting = {
   maxConcurrency: 15,
 }
 
-const integration = filesBelow(['test/integration', 'test/compatibility'], ['.test.ts'])
-
 const observesProcess =
   /(?<!using \w+ = )vi\.spyOn|diagnostics_channel|memoryUsage|getActiveResources/
 
 function needsOwnProcess(path: string): boolean {
   return observesProcess.test(readFile(path))
 }
+
+function projectsOf(tier: Tier) {
+  const files = testFiles().filter(path => tierOf(path) === tier)
+  const integration = files.filter(isIntegration)
+  return [
+    // Vitest starts new workers for each project, so unit tests and simulations share one.
+    { name: `${tier}:unit`, include: files.filter(path => !isIntegration(path)), ...computing },
+    {
+      name: `${tier}:integration`,
+      include: integration.filter(path => !needsOwnProcess(path)),
+      ...waiting,
+      isolate: false,
+    },
+    { name: `${tier}:isolated`, include: integration.filter(needsOwnProcess), ...waiting },
+  ]
+}
+
+export const projects = tiers.flatMap(projectsOf).map(test => ({ extends: true as const, test }))
 
 export default defineConfig({
   test: {
@@ -51,39 +67,6 @@ export default defineConfig({
     hookTimeout: 120_000,
     reporters: ['default', './scripts/summary-reporter.ts'],
     passWithNoTests: false,
-    projects: [
-      {
-        extends: true,
-        test: {
-          // Vitest starts new workers for each project, so these two kinds of test share one.
-          name: 'unit-and-simulation',
-          include: [
-            '{packages/*,bench}/src/**/*.test.ts',
-            'packages/console/ui/**/*.test.ts',
-            'scripts/*.test.ts',
-            'test/{chaos,history,long,platforms}/**/*.test.ts',
-            simulationTests,
-          ],
-          ...computing,
-        },
-      },
-      {
-        extends: true,
-        test: {
-          name: 'integration',
-          include: integration.filter(path => !needsOwnProcess(path)),
-          ...waiting,
-          isolate: false,
-        },
-      },
-      {
-        extends: true,
-        test: {
-          name: 'integration-isolated',
-          include: integration.filter(needsOwnProcess),
-          ...waiting,
-        },
-      },
-    ],
+    projects,
   },
 })

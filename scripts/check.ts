@@ -26,7 +26,7 @@ const steps: readonly Step[] = [
   {
     name: 'unit tests',
     command: 'vitest',
-    args: ['run', '--project', 'unit-and-simulation', '--exclude', simulationTests],
+    args: ['run', '--project', 'short:unit', '--exclude', simulationTests],
   },
 ]
 

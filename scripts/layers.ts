@@ -278,7 +278,7 @@ function problemWithPackage(path: string, specifier: string): string | undefined
   if (from.startsWith('examples/')) return `an example imports from klamm, not from ${specifier}`
   const allowed = packageLayers[from]
   if (allowed === undefined) return `add the package ${from} to packageLayers in scripts/layers.ts`
-  if (allowed.includes(to) || (['sim', 'testing'].includes(to) && isIn(path, testFiles)))
+  if (allowed.includes(to) || (['base', 'sim', 'testing'].includes(to) && isIn(path, testFiles)))
     return undefined
   return `${from} may import ${list(allowed)}, not ${to}`
 }

@@ -1,6 +1,6 @@
-// Prints the slowest files and the total time, and `N passed, N failed[, N skipped]` as the last
-// line of every test run. A file that fails to load and an error outside any test each count as one
-// failure.
+// Prints the slowest files, the skipped tests, the commands that replay failed seeds, and
+// `N passed, N failed[, N skipped]` as the last line of every test run. A file that fails to load
+// and an error outside any test each count as one failure.
 import { writeSync } from 'node:fs'
 import type { SerializedError } from 'vitest'
 import type { Reporter, TestModule } from 'vitest/node'
@@ -30,8 +30,41 @@ export default class SummaryReporter implements Reporter {
     }
     const skipped = counts.skipped > 0 ? `, ${counts.skipped} skipped` : ''
     const result = `${counts.passed} passed, ${counts.failed} failed${skipped}`
-    this.#summary = [...timeReport(modules), result].join('\n')
+    this.#summary = [...timeReport(modules), ...modules.flatMap(notesOn), result].join('\n')
   }
+}
+
+function notesOn(module: TestModule): string[] {
+  const path = module.relativeModuleId
+  const tests = [...module.children.allTests()].map(test => ({
+    name: test.fullName,
+    ...test.result(),
+  }))
+  return [...skipLines(path, tests), ...replayLines(path, tests)]
+}
+
+interface Outcome {
+  readonly name: string
+  readonly state: string
+  readonly note?: string | undefined
+  readonly errors?: readonly { readonly message: string }[] | undefined
+}
+
+/** One line for each reason. */
+export function skipLines(path: string, tests: readonly Outcome[]): string[] {
+  const skipped = tests.filter(({ state }) => state === 'skipped')
+  return [...Map.groupBy(skipped, ({ note }) => note)].map(([note, { length }]) => {
+    return `SKIPPED: ${length} in ${path}${note === undefined ? '' : `: ${note}`}`
+  })
+}
+
+/** One line for each seed that a failed test has in its name, or else in its error. */
+export function replayLines(path: string, tests: readonly Outcome[]): string[] {
+  const seeds = tests
+    .filter(({ state }) => state === 'failed')
+    .map(({ name, errors }) => /\bseed[ =](\d+)/i.exec(`${name}\n${errors?.[0]?.message}`)?.[1])
+    .filter(seed => seed !== undefined)
+  return [...new Set(seeds)].map(seed => `Replay: SEEDS=${seed}..${seed} npx vitest run ${path}`)
 }
 
 /** Empty for a run of a few files, whose durations are already on the screen. */

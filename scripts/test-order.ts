@@ -6,6 +6,7 @@ import { BaseSequencer, type TestSpecification } from 'vitest/node'
 /** The summary reporter prints the candidates for this list. */
 const longFiles = [
   ...['modes', 'docs', 'examples', 'console', 'full-disk', 'history', 'interop'],
+  ...['monorepo', 'site', 'queue-languages', 'other-languages', 'restore-disaster', 'failover'],
   // These wait for the packages, which docs.test.ts has built by then.
   ...['tools', 'worker-cluster', 'nodes'],
   ...['clusters', 'releases', 'provision-versions', 'provision', 'chaos', 'start', 'transactions'],
@@ -15,7 +16,10 @@ const longFiles = [
 ].map(name => `${name}.test.ts`)
 
 /** The isolated files are few and long. */
-const projects = ['integration-isolated', 'integration', 'unit-and-simulation']
+const projects = ['isolated', 'integration', 'unit'].flatMap(kind => [
+  `long:${kind}`,
+  `short:${kind}`,
+])
 
 /**
  * The long integration files mostly compute and the short ones mostly wait, so they alternate. The
@@ -29,7 +33,7 @@ export class LongestFirst extends BaseSequencer {
     // Projects stay together: a worker is reused only if the next file is of the same project.
     return [...Map.groupBy(sorted, ({ project }) => project.name)]
       .sort(([a], [b]) => projects.indexOf(a) - projects.indexOf(b))
-      .flatMap(([name, ofProject]) => ordered(ofProject, name === 'integration'))
+      .flatMap(([name, ofProject]) => ordered(ofProject, name.endsWith(':integration')))
   }
 }
 

@@ -2,6 +2,7 @@
 // odd values anywhere. The broker must answer each, and its counts must stay right.
 
 import { type Random, seededRandom } from '@klamm/base'
+import { seeds } from '@klamm/base/testing'
 import { AlterJobs, DescribeJobs, errorNameOf } from '@klamm/protocol'
 import {
   type BullmqCommands,
@@ -18,7 +19,7 @@ import { add, base64, StoreCluster } from '../simulation/jobs/store-cluster.ts'
 import { RawConnection } from '../simulation/raw/raw-connection.ts'
 import { distorted } from './odd-values.ts'
 
-const requestCount = Number(process.env.FUZZ_FRAMES ?? 1_500)
+const requestCount = 1_500
 
 type Bodies<Table extends { [N in keyof Table]: unknown[] }> = {
   [N in keyof Table]: () => Table[N][0]
@@ -176,42 +177,49 @@ async function checkCounts(site: StoreCluster, queue: KlammBackend, topic: strin
   expect([await site.counts(topic), retrying]).toEqual([{}, 0])
 }
 
-test('a BullMQ queue answers odd and invalid requests, and its counts equal its lists', async () => {
-  const site = await StoreCluster.start()
-  const app = new Application(site.world.node('app').start(), [1])
-  const queues = ['b', 'c'].map(topic => [app.open(topic), topic] as const)
-  await site.settle(Promise.all(queues.map(([queue]) => queue.setName('keeps the topic'))))
-  const random = seededRandom('bullmq')
-  const { signal } = new AbortController()
-  const opening = RawConnection.open(app.env.network, site.cluster.address(1), signal)
-  const connection = await site.settle(opening)
-  const errors = new Set<string>()
-  for (let i = 1; i <= requestCount; i++) {
-    const isQuery = random.chance(0.2)
-    const operations = () => [1, 2, 3, 4].map(() => operationOf(random, app.now))
-    const given = isQuery ? queryOf(random, app.now) : { operations: operations() }
-    const text = JSON.stringify(distorted(random, given, random.pick([0, 0, 0.03, 0.1])))
-    const request = {
-      topic: i % 40 < 30 ? 'b' : 'c',
-      partitionIndex: 0,
-      body: Buffer.from(text),
-      data: [],
+test.each(seeds(1, 0))(
+  'a BullMQ queue answers odd and invalid requests, and its counts equal its lists (seed %i)',
+  async seed => {
+    const site = await StoreCluster.start()
+    const app = new Application(site.world.node('app').start(), [1])
+    const queues = ['b', 'c'].map(topic => [app.open(topic), topic] as const)
+    await site.settle(Promise.all(queues.map(([queue]) => queue.setName('keeps the topic'))))
+    const random = seededRandom(`bullmq${seed || ''}`)
+    const { signal } = new AbortController()
+    const opening = RawConnection.open(app.env.network, site.cluster.address(1), signal)
+    const connection = await site.settle(opening)
+    const errors = new Set<string>()
+    for (let i = 1; i <= requestCount; i++) {
+      const isQuery = random.chance(0.2)
+      const operations = () => [1, 2, 3, 4].map(() => operationOf(random, app.now))
+      const given = isQuery ? queryOf(random, app.now) : { operations: operations() }
+      const text = JSON.stringify(distorted(random, given, random.pick([0, 0, 0.03, 0.1])))
+      const request = {
+        topic: i % 40 < 30 ? 'b' : 'c',
+        partitionIndex: 0,
+        body: Buffer.from(text),
+        data: [],
+      }
+      const sent = connection.request(isQuery ? DescribeJobs : AlterJobs, 0, request)
+      const response = await site.settle(sent).catch(error => {
+        throw new Error(`no response to ${text}`, {
+          cause: site.cluster.failures[0]?.error ?? error,
+        })
+      })
+      errors.add(errorNameOf(response.errorCode))
+      const found = `${Buffer.from(response.body)}`.matchAll(
+        /"claimed":\{"job":\{"id":"([^"\\]*)"/g,
+      )
+      for (const [, id = ''] of found) claimed.push(id, id)
+      if (i % 100 > 0) continue
+      await site.runFor(100)
+      for (const [queue, topic] of queues) await checkCounts(site, queue, topic)
     }
-    const sent = connection.request(isQuery ? DescribeJobs : AlterJobs, 0, request)
-    const response = await site.settle(sent).catch(error => {
-      throw new Error(`no response to ${text}`, { cause: site.cluster.failures[0]?.error ?? error })
-    })
-    errors.add(errorNameOf(response.errorCode))
-    const found = `${Buffer.from(response.body)}`.matchAll(/"claimed":\{"job":\{"id":"([^"\\]*)"/g)
-    for (const [, id = ''] of found) claimed.push(id, id)
-    if (i % 100 > 0) continue
-    await site.runFor(100)
-    for (const [queue, topic] of queues) await checkCounts(site, queue, topic)
-  }
-  await site.runFor(60_000)
-  expect(site.cluster.failures).toEqual([])
-  expect([...errors]).toContain('INVALID_REQUEST')
-  expect([...errors]).not.toContain('UNKNOWN_SERVER_ERROR')
-  const { totals } = await site.ask({ op: 'summary' }, 'b')
-  expect(totals.completed).toBeGreaterThan(requestCount / 100)
-})
+    await site.runFor(60_000)
+    expect(site.cluster.failures).toEqual([])
+    expect([...errors]).toContain('INVALID_REQUEST')
+    expect([...errors]).not.toContain('UNKNOWN_SERVER_ERROR')
+    const { totals } = await site.ask({ op: 'summary' }, 'b')
+    expect(totals.completed).toBeGreaterThan(requestCount / 100)
+  },
+)

@@ -1,15 +1,16 @@
 // 6,000 frames, half of them well-formed: the broker keeps running, responds to them, and serves a
 // well-behaved client. `npm run suite -- fuzz` sends more.
 
+import { seeds } from '@klamm/base/testing'
 import { expect, test } from 'vitest'
 import { RequestMeter } from '../../packages/broker/src/metrics/request-meter.ts'
 import { method } from '../simulation/mutations/mutation.ts'
 import { fuzz } from './fuzz.ts'
 
-const frames = Number(process.env.FUZZ_FRAMES ?? 6_000)
+const frames = 6_000
 
-test('a broker that receives malformed frames keeps serving a well-behaved client', async () => {
-  const { violations, answers, refused, acquired, served } = await fuzz(1, frames)
+test.each(seeds(1))('malformed frames do not disturb a good client (seed %i)', async seed => {
+  const { violations, answers, refused, acquired, served } = await fuzz(seed, frames)
   expect(violations).toEqual([])
   // Check that both the attackers and the well-behaved client did a meaningful amount of work.
   expect(answers).toBeGreaterThan(frames / 3)

@@ -19,7 +19,7 @@ const topic = 'ledger'
 const partitionCount = 12
 /** The pause is short enough that, with twelve producers, a request is almost always in flight. */
 const sendPauseMs = 20
-const rounds = Number(process.env.FAILOVER_ROUNDS ?? 1)
+const rounds = 2
 
 let cluster: Cluster
 let dataDirectory: string

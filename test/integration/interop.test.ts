@@ -1,6 +1,5 @@
-// Runs every behaviour of every client against an inline cluster, and a few against the other
-// modes. `npm run suite -- interop:kafka --bootstrap HOST:PORT` runs all of them against any
-// cluster.
+// Runs every behaviour of every client against a cluster in every mode.
+// `npm run suite -- interop:kafka --bootstrap HOST:PORT` runs them against any cluster.
 
 import type { ClusterMode } from '@klamm/cluster'
 import { afterAll, expect, test } from 'vitest'
@@ -11,14 +10,6 @@ import { cellsOf } from './interop/table.ts'
 import { testCluster } from './test-cluster.ts'
 
 const modes: readonly ClusterMode[] = ['inline', 'worker', 'process']
-
-/**
- * The modes differ in how brokers are started and connected, not in how they handle a request.
- * These behaviours cover replication, the group coordinator and forwarding to the controller.
- */
-const inEveryMode = /: zstd$|^an idempotent producer|^a group resumes|^topics are created/
-/** The long tier runs every behaviour in every mode. */
-const isWhole = process.env.INTEROP === 'all'
 
 // The clusters start before the tests are defined, because the list depends on what the clients
 // support. The tests run concurrently: they mostly wait.
@@ -38,9 +29,7 @@ afterAll(async () => {
 
 const cells = clusters.flatMap(({ mode, site }) => {
   const opened = [...clients.values()].map(open => open(site.brokers))
-  return cellsOf(site, opened)
-    .filter(({ behaviour }) => isWhole || mode === 'inline' || inEveryMode.test(behaviour))
-    .map(cell => ({ ...cell, mode }))
+  return cellsOf(site, opened).map(cell => ({ ...cell, mode }))
 })
 
 test.concurrent.for(cells)('$mode, $client: $behaviour', async (cell, { skip }) => {

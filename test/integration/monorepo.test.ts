@@ -1,5 +1,5 @@
 // Tests examples/monorepo, installed by pnpm from the tarball: in vitest, under `pnpm dev` and as
-// three instances. It installs Next.js, so only the long tier runs it, by setting WITH_MONOREPO.
+// three instances. It installs Next.js.
 
 import { cpSync, globSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -20,7 +20,7 @@ let workspace: string
 let pnpm: string
 let oldNode: string
 
-describe.runIf(process.env.WITH_MONOREPO)('the monorepo example', () => {
+describe('the monorepo example', () => {
   beforeAll(async () => {
     root = mkdtempSync(join(tmpdir(), 'klamm-monorepo-'))
     workspace = join(root, 'examples', 'monorepo')

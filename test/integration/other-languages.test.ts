@@ -1,5 +1,4 @@
-// Runs the pytest and Go examples under `klamm test`. They install their clients first, so only the
-// long tier runs them, by setting WITH_LANGUAGE.
+// Runs the pytest and Go examples under `klamm test`. They install their clients first.
 
 import { execFile, spawnSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
@@ -13,7 +12,7 @@ import { cachedDirectory } from './package/cached-directory.ts'
 
 const execute = promisify(execFile)
 const examples = join(repositoryRoot, 'examples/tests')
-const { WITH_LANGUAGE = '' } = process.env
+const works = (file: string, ...args: string[]): boolean => spawnSync(file, args).status === 0
 
 /** Resolves with the output, which says why if the command fails. */
 async function underKlamm(folder: string, command: readonly string[], env = {}): Promise<string> {
@@ -25,7 +24,8 @@ async function underKlamm(folder: string, command: readonly string[], env = {}):
   return stdout
 }
 
-test.runIf(WITH_LANGUAGE === 'python')('pytest with confluent-kafka', async () => {
+test('pytest with confluent-kafka', async ({ skip }) => {
+  skip(!works('python3', '-m', 'pip', '--version'), 'install Python with pip')
   const requirements = join(examples, 'pytest/requirements.txt')
   const hash = createHash('sha256').update(readFileSync(requirements))
   const key = hash.update(spawnSync('python3', ['--version']).stdout).digest('hex')
@@ -38,7 +38,8 @@ test.runIf(WITH_LANGUAGE === 'python')('pytest with confluent-kafka', async () =
   expect(await underKlamm('pytest', pytest, env)).toMatch(/= 3 passed in /)
 })
 
-test.runIf(WITH_LANGUAGE === 'go')('go test with franz-go', async () => {
+test('go test with franz-go', async ({ skip }) => {
+  skip(!works('go', 'version'), 'install Go')
   const output = await underKlamm('go', ['go', 'test', '-v', '-count=1'])
   expect(output.match(/^--- \w+/gm)).toEqual(['--- PASS', '--- PASS'])
 })

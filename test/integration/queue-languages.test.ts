@@ -1,7 +1,7 @@
 // Runs the Python and Java programs of docs/queues/other-languages.md. They install their clients
-// first, so only the long tier runs them, by setting WITH_LANGUAGE.
+// first.
 
-import { execFile, spawn } from 'node:child_process'
+import { execFile, spawn, spawnSync } from 'node:child_process'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { delimiter, join } from 'node:path'
@@ -13,8 +13,7 @@ import { fetchJars, javaFlags, run } from './interop/applications/jvm.ts'
 import { installLibrdkafka } from './interop/librdkafka.ts'
 import { testCluster } from './test-cluster.ts'
 
-const { WITH_LANGUAGE: language = '' } = process.env
-const isOn = ['python', 'java'].includes(language)
+const tools = { python: ['python3 -m pip'], java: ['javac', 'mvn'] }
 const patience = { timeout: 120_000, interval: 200 }
 const lockMs = 1_000
 
@@ -29,7 +28,7 @@ function withLongJob(code: string): string {
     .replace(/Object handle\(.*/, `$& if (data.get("net").asInt() == 5) Thread.sleep(${ms});`)
 }
 
-async function pagePrograms(brokers: readonly string[]) {
+async function pagePrograms(language: string, brokers: readonly string[]) {
   const cwd = mkdtempSync(join(tmpdir(), 'klamm-languages-'))
   onTestFinished(() => rmSync(cwd, { recursive: true, force: true }))
   const page = readFile('docs/queues/other-languages.md')
@@ -73,10 +72,14 @@ async function pagePrograms(brokers: readonly string[]) {
   }
 }
 
-test.runIf(isOn)(
-  `the manual's ${language} programs use a queue`,
+test.for(Object.entries(tools))(
+  "the manual's %s programs use a queue",
   { timeout: 600_000 },
-  async () => {
+  async ([language, commands], { skip }) => {
+    const missing = commands.find(
+      each => spawnSync(`${each} --version`, { shell: true }).status !== 0,
+    )
+    skip(missing !== undefined, `install ${missing}`)
     const config = {
       'group.share.min.record.lock.duration.ms': lockMs,
       'group.share.record.lock.duration.ms': lockMs,
@@ -84,7 +87,7 @@ test.runIf(isOn)(
     const cluster = await testCluster({ durability: 'memory', config })
     onTestFinished(() => cluster.close())
     const kafka = new Kafka({ brokers: cluster.bootstrapServers })
-    const programs = await pagePrograms(cluster.bootstrapServers)
+    const programs = await pagePrograms(language, cluster.bootstrapServers)
     await using invoices = await kafka.queue('invoices')
     await using mails = await kafka.queue('mails')
     await using admin = kafka.admin()

@@ -1,10 +1,11 @@
-// Steps in module handlers, which need real threads. STEP_SEEDS=N runs more random handlers.
+// Steps in module handlers, which need real threads.
 
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { seededRandom } from '@klamm/base'
 import { nodeClock } from '@klamm/base/node'
+import { seeds } from '@klamm/base/testing'
 import type { Cluster } from '@klamm/cluster'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { checkTrial } from '../simulation/steps/checker.ts'
@@ -22,7 +23,6 @@ import { eventsIn, type ProgramJob } from './queue-handlers/program.ts'
 import stepValues from './queue-handlers/step-values.ts'
 import { testCluster } from './test-cluster.ts'
 
-const [first, count] = [Number(process.env.SEED ?? 1), Number(process.env.STEP_SEEDS ?? 1)]
 const directory = mkdtempSync(join(tmpdir(), 'klamm-steps-'))
 const moduleOf = (name: string): URL => new URL(`./queue-handlers/${name}.ts`, import.meta.url)
 
@@ -79,7 +79,7 @@ test('a job that only seems to wait is woken if another job ends its thread', as
   expect(await queue.waitUntilFinished(id)).toBe('done')
 }, 120_000)
 
-test.each(Array.from({ length: count }, (_, i) => first + i))(
+test.each(seeds(1))(
   'module handler %i takes the same path wherever its thread ends',
   async seed => {
     const program = programOf(seededRandom(seed))
@@ -104,7 +104,7 @@ test.each(Array.from({ length: count }, (_, i) => first + i))(
         if (event.is === 'start') latest = run
         return run === latest || event.is === 'call' || event.is === 'done' ? [event] : []
       })
-      const [label, job] = [`SEED=${seed}, exit at event ${point}`, await queue.getJob(id)]
+      const [label, job] = [`seed ${seed}, exit at event ${point}`, await queue.getJob(id)]
       await checkTrial({ program, label, events, job, output, mayLoseCalls: true })
       await checkEffects([queue, ends], id, events, nodeClock)
       return events

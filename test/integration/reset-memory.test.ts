@@ -8,6 +8,6 @@ import { checkMemory } from '../simulation/snapshots/checker.ts'
 setFlagsFromString('--no-turbofan')
 setFlagsFromString('--no-maglev')
 
-const resets = Number(process.env.RESETS ?? 20)
+const resets = 200
 
 test(`${resets} resets of a test cluster do not grow its memory`, () => checkMemory(1, 20, resets))

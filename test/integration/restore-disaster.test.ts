@@ -1,5 +1,4 @@
 // Broker processes lose all three disks under transactional and queue load, and are restored.
-// Only the long tier runs this, by setting WITH_RESTORE.
 
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -119,80 +118,66 @@ async function newestPointMs(): Promise<number> {
   return Date.parse(JSON.parse(out).at(-1)?.newest)
 }
 
-const longTest = test.runIf(process.env.WITH_RESTORE)
+test('a cluster that loses all its disks comes back as it was at the last point', async () => {
+  const kills = await Promise.all(ids.map(start))
+  const [topic, copyTopic] = ['orders', 'copies']
+  {
+    await using admin = new Kafka({ brokers }).admin()
+    const topics = [topic, copyTopic].map(each => ({
+      topic: each,
+      numPartitions: partitionCount,
+    }))
+    await admin.createTopics({ topics })
+  }
+  const timed: [number, HistoryEvent][] = []
+  const recorder = new Recorder(event => timed.push([Date.now(), event]))
+  const place = { recorder, bootstrapServers: brokers, topic, copyTopic, partitionCount }
+  const transactions = new TransactionalLoad({
+    ...place,
+    random: seededRandom(1),
+    maxLifeMs: 8_000,
+  })
+  const before = await openQueues()
+  transactions.start()
+  void before.load()
+  const finishedCount = () => before.flows.filter(each => each.finishedMs).length
+  await expect
+    .poll(() => Math.min(transactions.committedCount, finishedCount()), soon)
+    .toBeGreaterThan(30)
+  const enoughMs = Date.now()
+  await expect.poll(newestPointMs, soon).toBeGreaterThan(enoughMs)
 
-longTest(
-  'a cluster that loses all its disks comes back as it was at the last point',
-  async () => {
-    const kills = await Promise.all(ids.map(start))
-    const [topic, copyTopic] = ['orders', 'copies']
-    {
-      await using admin = new Kafka({ brokers }).admin()
-      const topics = [topic, copyTopic].map(each => ({
-        topic: each,
-        numPartitions: partitionCount,
-      }))
-      await admin.createTopics({ topics })
-    }
-    const timed: [number, HistoryEvent][] = []
-    const recorder = new Recorder(event => timed.push([Date.now(), event]))
-    const place = { recorder, bootstrapServers: brokers, topic, copyTopic, partitionCount }
-    const transactions = new TransactionalLoad({
-      ...place,
-      random: seededRandom(1),
-      maxLifeMs: 8_000,
-    })
-    const before = await openQueues()
-    transactions.start()
-    void before.load()
-    const finishedCount = () => before.flows.filter(each => each.finishedMs).length
-    await expect
-      .poll(() => Math.min(transactions.committedCount, finishedCount()), soon)
-      .toBeGreaterThan(30)
-    const enoughMs = Date.now()
-    await expect.poll(newestPointMs, soon).toBeGreaterThan(enoughMs)
+  await Promise.all(kills.map(kill => kill()))
+  for (const id of ids) rmSync(dataOf(id), { recursive: true })
+  await Promise.allSettled([transactions.stop(), before[Symbol.asyncDispose]()])
+  recorder.flush()
+  const restored = await klamm('restore', url, '--data', join(root, 'all'), '--format', 'json')
+  expect(restored.code, restored.err).toBe(0)
+  const pointMs = Date.parse(JSON.parse(restored.out).point)
+  const history = asOf(timed.splice(0), pointMs)
+  for (const id of ids) renameSync(join(root, 'all', `broker-${id}`), dataOf(id))
+  await Promise.all(ids.map(start))
 
-    await Promise.all(kills.map(kill => kill()))
-    for (const id of ids) rmSync(dataOf(id), { recursive: true })
-    await Promise.allSettled([transactions.stop(), before[Symbol.asyncDispose]()])
-    recorder.flush()
-    const restored = await klamm('restore', url, '--data', join(root, 'all'), '--format', 'json')
-    expect(restored.code, restored.err).toBe(0)
-    const pointMs = Date.parse(JSON.parse(restored.out).point)
-    const history = asOf(timed.splice(0), pointMs)
-    for (const id of ids) renameSync(join(root, 'all', `broker-${id}`), dataOf(id))
-    await Promise.all(ids.map(start))
+  await using after = await openQueues()
+  await transactions.readAll()
+  recorder.flush()
+  history.push(...timed.map(([, event]) => event))
+  expect((await verdictOf(() => history)).explanations).toEqual([])
 
-    await using after = await openQueues()
-    await transactions.readAll()
-    recorder.flush()
-    history.push(...timed.map(([, event]) => event))
-    expect((await verdictOf(() => history)).explanations).toEqual([])
-
-    const kept = before.flows.filter(({ addedMs }) => addedMs < pointMs)
-    const results = await Promise.all(kept.map(({ id }) => after.second.waitUntilFinished(id)))
-    expect(results).toEqual(kept.map(({ n }) => 2 * n))
-    const finished = kept.filter(({ finishedMs = pointMs }) => finishedMs < pointMs)
-    expect(finished.filter(({ n }) => after.runs.has(n))).toEqual([])
-    // No half of a flow is left, also of those that were being added at the point.
-    const surplus = async () => {
-      const [a, b] = await Promise.all(
-        [after.first, after.second].map(each => each.getJobs({ limit: 1_000 })),
-      )
-      const isOver = [a, b].every(page => page?.jobs.every(({ state }) => state === 'completed'))
-      return isOver ? Number(a?.jobs.length) - Number(b?.jobs.length) : undefined
-    }
-    await expect.poll(surplus, soon).toBe(0)
-    const health = await klamm(
-      'cluster',
-      'health',
-      '--wait',
-      '-b',
-      brokers.join(),
-      '--timeout',
-      '90',
+  const kept = before.flows.filter(({ addedMs }) => addedMs < pointMs)
+  const results = await Promise.all(kept.map(({ id }) => after.second.waitUntilFinished(id)))
+  expect(results).toEqual(kept.map(({ n }) => 2 * n))
+  const finished = kept.filter(({ finishedMs = pointMs }) => finishedMs < pointMs)
+  expect(finished.filter(({ n }) => after.runs.has(n))).toEqual([])
+  // No half of a flow is left, also of those that were being added at the point.
+  const surplus = async () => {
+    const [a, b] = await Promise.all(
+      [after.first, after.second].map(each => each.getJobs({ limit: 1_000 })),
     )
-    expect(health.code, health.out).toBe(0)
-  },
-  400_000,
-)
+    const isOver = [a, b].every(page => page?.jobs.every(({ state }) => state === 'completed'))
+    return isOver ? Number(a?.jobs.length) - Number(b?.jobs.length) : undefined
+  }
+  await expect.poll(surplus, soon).toBe(0)
+  const health = await klamm('cluster', 'health', '--wait', '-b', brokers.join(), '--timeout', '90')
+  expect(health.code, health.out).toBe(0)
+}, 400_000)

@@ -1,5 +1,4 @@
-// The manual's site, built by VitePress and used in Chromium. Only the long tier runs this, by
-// setting WITH_SITE.
+// The manual's site, built by VitePress and used in Chromium.
 
 import { spawnSync } from 'node:child_process'
 import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
@@ -14,7 +13,7 @@ import { chromiumPath, launchChromium, watchedPage } from './console-browser/bro
 
 const timeout = 1_200_000
 
-describe.runIf(process.env.WITH_SITE)('the site', { timeout }, () => {
+describe.skipIf(chromiumPath === undefined)('the site', { timeout }, () => {
   let directory: string
   let browser: Browser
 

@@ -9,7 +9,6 @@ import { testCluster } from './test-cluster.ts'
 const probe = mountSmallDisk(1)
 probe?.[Symbol.dispose]()
 const onTmpfs = test.skipIf(probe === undefined)
-const inLongTier = test.skipIf(probe === undefined || process.env.WITH_VOLUME === undefined)
 
 onTmpfs('a volume that is too small gets a warning, and is used', async () => {
   using disk = mountSmallDisk(100)
@@ -23,7 +22,7 @@ onTmpfs('a volume that is too small gets a warning, and is used', async () => {
   await (await cluster.client().queue('mail')).add('welcome', {})
 })
 
-inLongTier('jobs that fill 500 MiB can finish, and then make room for new ones', async () => {
+onTmpfs('jobs that fill 500 MiB can finish, and then make room for new ones', async () => {
   using disk = mountSmallDisk(500)
   const dataDirectory = join(disk?.path ?? '', 'data')
   await using cluster = await testCluster({ zones: 1, dataDirectory, logLevel: 'silent' })

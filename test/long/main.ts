@@ -13,7 +13,7 @@ interface Options extends Sizing {
 }
 
 const program = new Command('long')
-  .description('runs more fixed seeds, every known bug, power cuts and the upgrade test')
+  .description('runs the slow test files, more fixed seeds, every known bug and the upgrade test')
   .option('--only <parts...>', 'only the parts whose names start with one of these')
   .option('--scale <factor>', 'multiplies the numbers of seeds, states and bugs', parseDuration, 1)
   .option('--jobs <count>', 'how many parts run at a time', parseCount, availableParallelism())

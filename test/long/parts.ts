@@ -1,11 +1,9 @@
-// The parts of the long tier: the randomized tests of `npm test` with more seeds and states, every
-// known bug, and the upgrade from each release. All seeds are fixed.
+// The parts of the long tier: its test files, the randomized tests of `npm test` with more seeds,
+// every known bug, and the upgrade from each release. All seeds are fixed.
 
-import { spawnSync } from 'node:child_process'
 import { hasCommit, releaseCommits } from '../../scripts/checkout.ts'
 import { computingFlags } from '../../scripts/computing-flags.ts'
 import { judgedReleases } from '../compatibility/programs/release-tree.ts'
-import { chromiumPath } from '../integration/console-browser/browser.ts'
 import { obstacleOf } from '../platforms/needs.ts'
 import { canRecord } from '../power-cuts/can-record.ts'
 import { shortRunFaultsMs } from '../simulation/short-run.ts'
@@ -22,6 +20,11 @@ type Scaled = (count: number) => number
 
 /** Several shards keep all cores busy while one of them searches for a rare bug. */
 const bugShards = 4
+
+const vitest = ['node_modules/vitest/vitest.mjs', 'run']
+
+/** Vitest keeps all cores busy by itself. */
+const files: Part = { name: 'files', args: [...vitest, '--project', 'long:*'], runsAlone: true }
 
 const deploys: Part = {
   name: 'deploys',
@@ -46,6 +49,7 @@ export function partsOf({ scale, record }: Sizing): Part[] {
     return computing(`bugs-${i + 1}`, 'test/simulation/mutations/main.ts', args)
   })
   return [
+    files,
     ...bugs,
     ...upgrades(),
     releasedPrograms(),
@@ -53,7 +57,7 @@ export function partsOf({ scale, record }: Sizing): Part[] {
     ...platforms(),
     ...simulations(scaled),
     ...powerCuts(scaled),
-    ...tests(scaled),
+    ...moreSeeds(scaled),
   ]
 }
 
@@ -167,62 +171,23 @@ function powerCuts(scaled: Scaled): Part[] {
   }))
 }
 
-/** The manual's page on queues from other languages. */
-function queueLanguages(): Part[] {
-  const tools = { python: ['python3 -m pip'], java: ['javac', 'mvn'] }
-  return Object.entries(tools).map(([name, commands]) => {
-    const missing = commands.find(
-      each => spawnSync(`${each} --version`, { shell: true }).status !== 0,
-    )
-    return {
-      name: `queue-${name}`,
-      args: ['node_modules/vitest/vitest.mjs', 'run', 'test/integration/queue-languages.test.ts'],
-      env: { WITH_LANGUAGE: name },
-      obstacle: missing && `the programs need ${missing}`,
-    }
-  })
-}
-
-/** Files of `npm test` that take their size from a variable. */
-function tests(scaled: Scaled): Part[] {
-  const test = (name: string, path: string, variable: string, value: string | number): Part => ({
+/** Test files again, with the seeds after their own. */
+function moreSeeds(scaled: Scaled): Part[] {
+  const test = (name: string, path: string, first: number, last: number): Part => ({
     name,
-    args: ['node_modules/vitest/vitest.mjs', 'run', path],
-    env: { [variable]: `${value}` },
-  })
-  const language = (
-    name: string,
-    needs: string,
-    [file = '', ...args]: readonly string[],
-  ): Part => ({
-    ...test(name, 'test/integration/other-languages.test.ts', 'WITH_LANGUAGE', name),
-    obstacle: spawnSync(file, args).status === 0 ? undefined : `the example needs ${needs}`,
+    args: [...vitest, `${path}.test.ts`],
+    env: { SEEDS: `${first}..${first + scaled(last - first + 1) - 1}` },
   })
   const broker = 'packages/broker/src'
   return [
-    language('go', 'Go (go)', ['go', 'version']),
-    language('python', 'Python with pip (python3)', ['python3', '-m', 'pip', '--version']),
-    ...queueLanguages(),
-    test('interop', 'test/integration/interop.test.ts', 'INTEROP', 'all'),
-    test('schemas', 'test/integration/registry/clients.test.ts', 'INTEROP', 'all'),
-    test('failover', 'test/integration/failover.test.ts', 'FAILOVER_ROUNDS', scaled(2)),
-    test('restore', 'test/integration/restore-disaster.test.ts', 'WITH_RESTORE', 'yes'),
-    test('volume', 'test/integration/small-volume.test.ts', 'WITH_VOLUME', 'yes'),
-    test('monorepo', 'test/integration/monorepo.test.ts', 'WITH_MONOREPO', 'yes'),
-    test('pm2', 'test/integration/package/pm2.test.ts', 'WITH_PM2', 'yes'),
-    {
-      ...test('site', 'test/integration/site.test.ts', 'WITH_SITE', 'yes'),
-      obstacle: chromiumPath === undefined ? 'the test needs Chromium (chromium)' : undefined,
-    },
-    test('raft', 'packages/raft/src/safety.test.ts', 'SEEDS', scaled(500)),
-    test('coordinators', `${broker}/coordinator/testing/simulation/`, 'SEEDS', scaled(40)),
-    test('disaster', 'test/simulation/disaster/disaster.test.ts', 'DISASTER_SEEDS', scaled(18)),
-    test('injection', 'test/simulation/injection/injection.test.ts', 'SEEDS', scaled(40)),
-    test('steps-operator', 'test/simulation/steps/operator.test.ts', 'STEP_SEEDS', scaled(7)),
-    test('steps', 'test/simulation/steps/simulation.test.ts', 'STEP_SEEDS', scaled(16)),
-    test('snapshots', 'test/simulation/snapshots/', 'SNAPSHOT_SEEDS', scaled(20)),
-    test('resets', 'test/integration/reset-memory.test.ts', 'RESETS', scaled(200)),
-    test('reclaim', `${broker}/storage/segments/reclaim-task.test.ts`, 'SEEDS', scaled(10)),
+    test('steps', 'test/simulation/steps/simulation', 2, 16),
+    test('steps-operator', 'test/simulation/steps/operator', 3, 7),
+    test('raft', 'packages/raft/src/safety', 51, 500),
+    test('coordinators', `${broker}/coordinator/testing/simulation/simulation`, 7, 40),
+    test('disaster', 'test/simulation/disaster/disaster', 4, 18),
+    test('injection', 'test/simulation/injection/injection', 4, 40),
+    test('snapshots', 'test/simulation/snapshots/snapshots', 3, 20),
+    test('reclaim', `${broker}/storage/segments/reclaim-task`, 4, 10),
   ]
 }
 

@@ -25,6 +25,16 @@ test('the counts of the parts add up, and only a failed part shows its output', 
   expect(printed).toMatch(/\d s {2}uncounted +1 passed, 0 failed/)
 })
 
+test('a part that runs alone ends before the others start, and shows its output', async () => {
+  const code = "setTimeout(() => console.log('SKIPPED: a\\n3 passed, 1 failed, 2 skipped'), 200)"
+  const { counts, printed } = await run([
+    part('other', ''),
+    { ...part('alone', code), runsAlone: true },
+  ])
+  expect(counts).toEqual({ passed: 4, failed: 1, skipped: 2 })
+  expect(printed).toMatch(/^SKIPPED: a\n.*s {2}alone .*s {2}other /s)
+})
+
 test('a part that ends badly fails, whatever it has counted', async () => {
   const { counts } = await run([part('a', "console.log('3 passed, 0 failed'); process.exit(1)")])
   expect(counts).toEqual({ passed: 3, failed: 1, skipped: 0 })

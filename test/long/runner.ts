@@ -2,6 +2,7 @@
 
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
+import { createInterface } from 'node:readline'
 import { repositoryRoot } from '../../scripts/repository.ts'
 
 export interface Part {
@@ -9,6 +10,8 @@ export interface Part {
   /** Node's arguments. */
   readonly args: readonly string[]
   readonly env?: Readonly<Record<string, string>>
+  /** Whether it runs before the other parts, alone, and prints its output as it comes. */
+  readonly runsAlone?: boolean
   /** Why the part cannot run on this machine. It then counts as one skipped test. */
   readonly obstacle?: string | undefined
 }
@@ -28,7 +31,7 @@ export interface RunOptions {
 }
 
 /** Only ends a part that hangs: how long a part takes on a busy machine says nothing. */
-const hangMs = 45 * 60_000
+const hangMs = 60 * 60_000
 /** The end of a part's output that is kept, to be shown if the part fails. */
 const maxOutputLength = 100_000
 
@@ -36,8 +39,9 @@ const nothing: Counts = { passed: 0, failed: 0, skipped: 0 }
 
 /** Starts the parts in order, and prints a line with the time of each when it ends. */
 export async function runParts(parts: readonly Part[], options: RunOptions): Promise<Counts> {
-  const waiting = parts.values()
   const results: Counts[] = []
+  for (const part of parts) if (part.runsAlone) results.push(await runPart(part, options))
+  const waiting = parts.filter(({ runsAlone }) => !runsAlone).values()
   const work = async (): Promise<void> => {
     for (const part of waiting) results.push(await runPart(part, options))
   }
@@ -54,7 +58,8 @@ export function timeLine(ms: number, name: string, result = ''): string {
   return `${(ms / 1_000).toFixed(1).padStart(7)} s  ${name.padEnd(22)}${result}`.trimEnd()
 }
 
-async function runPart(part: Part, { signal, print }: RunOptions): Promise<Counts> {
+async function runPart(part: Part, options: RunOptions): Promise<Counts> {
+  const { signal, print } = options
   const { name, args, env = {}, obstacle } = part
   if (obstacle !== undefined) {
     print(timeLine(0, name, `SKIPPED: ${obstacle}`))
@@ -62,11 +67,11 @@ async function runPart(part: Part, { signal, print }: RunOptions): Promise<Count
   }
   if (signal.aborted) return { ...nothing, failed: 1 }
   const startMs = performance.now()
-  const { isOk, output } = await execute(part, signal)
+  const { isOk, output } = await execute(part, options)
   const counts = countsOf(output, isOk)
   if (counts.failed > 0) {
     const command = [...Object.entries(env).map(pair => pair.join('=')), 'node', ...args].join(' ')
-    print(`\n${name} failed: ${command}\n${output.trimEnd()}\n`)
+    print(`\n${name} failed: ${command}\n${part.runsAlone ? '' : `${output.trimEnd()}\n`}`)
   }
   print(timeLine(performance.now() - startMs, name, countsText(counts)))
   return counts
@@ -80,12 +85,15 @@ function countsOf(output: string, isOk: boolean): Counts {
   return { passed, failed: isOk ? failed : Math.max(1, failed), skipped }
 }
 
-async function execute({ args, env }: Part, interrupt: AbortSignal) {
+async function execute(
+  { name, args, env, runsAlone }: Part,
+  { signal: interrupt, print }: RunOptions,
+) {
   // With a process group of its own, a part can be killed together with the brokers it started.
   const child = spawn(process.execPath, args, {
     cwd: repositoryRoot,
-    // SEED would override the fixed seeds.
-    env: { ...process.env, SEED: undefined, NO_COLOR: '1', ...env },
+    // SEEDS would override the fixed seeds.
+    env: { ...process.env, SEEDS: undefined, NO_COLOR: '1', ...env },
     stdio: ['ignore', 'pipe', 'pipe'],
     detached: true,
   })
@@ -93,10 +101,13 @@ async function execute({ args, env }: Part, interrupt: AbortSignal) {
   const keep = (text: string): void => {
     output = `${output}${text}`.slice(-maxOutputLength)
   }
-  for (const stream of [child.stdout, child.stderr]) stream.setEncoding('utf8').on('data', keep)
+  for (const stream of [child.stdout, child.stderr]) {
+    stream.setEncoding('utf8').on('data', keep)
+    if (runsAlone) createInterface(stream).on('line', line => print(line))
+  }
   const kill = (): void => killGroup(child.pid)
   const timer = setTimeout(() => {
-    keep(`\nkilled: no result after ${hangMs / 60_000} minutes\n`)
+    print(`${name} is killed: no result after ${hangMs / 60_000} minutes`)
     kill()
   }, hangMs)
   interrupt.addEventListener('abort', kill)

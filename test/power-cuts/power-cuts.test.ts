@@ -10,7 +10,7 @@ import { Checker, explore, unsafeLmdb } from './explore.ts'
 import type { DiskEvent } from './recording.ts'
 
 const withRecorder = test.runIf(canRecord())
-const states = Number(process.env.POWER_CUTS ?? 60)
+const states = 60
 
 const checker = new Checker()
 afterAll(() => checker[Symbol.dispose]())

@@ -1,10 +1,11 @@
+import { seeds } from '@klamm/base/testing'
 import { expect, test } from 'vitest'
 import { scenarioOf, scenariosOf } from './scenario.ts'
-import { shortRunFaultsMs, shortRunSeeds } from './short-run.ts'
+import { shortRunFaultsMs, shortRunSeedCount } from './short-run.ts'
 import { explain, simulate } from './simulation.ts'
 
-for (const seed of shortRunSeeds) {
-  test(`no acknowledged record is lost under broker and network faults (SEED=${seed})`, async () => {
+for (const seed of seeds(shortRunSeedCount)) {
+  test(`no acknowledged record is lost under broker and network faults (seed ${seed})`, async () => {
     const { failure, acked, shared, trace } = await explain(scenarioOf(seed, shortRunFaultsMs))
     if (failure !== undefined) failure.message += `\n${trace.slice(-40).join('\n')}`
     expect(failure).toBeUndefined()
@@ -12,15 +13,17 @@ for (const seed of shortRunSeeds) {
   })
 }
 
-const stores = shortRunSeeds.flatMap(seed => scenariosOf(seed, shortRunFaultsMs, 'stores'))
+const stores = seeds(shortRunSeedCount).flatMap(seed =>
+  scenariosOf(seed, shortRunFaultsMs, 'stores'),
+)
 
-test.each(stores)('a job store keeps what its clients were told (SEED=$seed)', async scenario => {
+test.each(stores)('a job store keeps what its clients were told (seed $seed)', async scenario => {
   const { failure, shared } = await explain(scenario)
   expect(failure).toBeUndefined()
   expect(shared).toBeGreaterThan(0)
 })
 
-test.each([1, 2, 3])('the same seed gives the same run (SEED=%i)', async seed => {
+test.each([1, 2, 3])('the same seed gives the same run (seed %i)', async seed => {
   const first = await simulate(scenarioOf(seed, 5_000))
   const second = await simulate(scenarioOf(seed, 5_000))
   expect(second.traceHash).toBe(first.traceHash)

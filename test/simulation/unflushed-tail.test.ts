@@ -3,6 +3,7 @@
 // they had flushed it.
 
 import { present } from '@klamm/base'
+import { seeds } from '@klamm/base/testing'
 import { Kafka } from '@klamm/client'
 import { SimWorld } from '@klamm/sim'
 import { expect, test } from 'vitest'
@@ -90,13 +91,11 @@ function contentOf(cluster: SimCluster, brokerId: number): string {
   return Buffer.concat(chunks).toString('latin1')
 }
 
-const seeds = Array.from({ length: Number(process.env.POWER_CUT_SEEDS ?? 2) }, (_, i) => i + 1)
-
 test.each([1, 3])(
   'when all %i brokers lose power, only the last second of records is lost',
   async count => {
     const ages: number[] = []
-    for (const seed of seeds)
+    for (const seed of seeds(2))
       ages.push(...(await agesOfLost({ brokerCount: count, truncationCount: count, seed })))
     expect(ages.length).toBeGreaterThan(0)
     expect(Math.max(...ages)).toBeLessThan(tailMs)
@@ -104,7 +103,7 @@ test.each([1, 3])(
 )
 
 test.each([1, 2])('when %i of 3 brokers lose power, nothing is lost', async truncationCount => {
-  for (const seed of seeds)
+  for (const seed of seeds(2))
     expect(await agesOfLost({ brokerCount: 3, truncationCount, seed })).toEqual([])
 })
 

@@ -5,7 +5,7 @@ import { expect, test } from 'vitest'
 import { type FuzzCounts, fuzzOnce } from './protocol.fuzz.ts'
 
 for (const seed of ['a', 'b', 'c']) {
-  test(`arbitrary bytes either decode or throw a DecodeError (SEED=${seed})`, () => {
+  test(`arbitrary bytes either decode or throw a DecodeError (seed ${seed})`, () => {
     const random = seededRandom(seed)
     const counts: FuzzCounts = { decoded: 0, refused: 0 }
     for (let i = 0; i < 3000; i++) fuzzOnce(random, counts)

@@ -1,13 +1,12 @@
 // Runs whole clusters in virtual time with seeded fault injection. Checks every invariant after
-// every event, then checks for progress once all faults are healed. SEED=n replays one seed,
-// SEEDS=n runs n seeds.
+// every event, then checks for progress once all faults are healed.
 
 import { seeds } from '@klamm/base/testing'
 import { expect, test } from 'vitest'
 import { simulate } from './testing/simulate.ts'
 
 for (const seed of seeds(50)) {
-  test(`a cluster under faults stays safe and recovers (SEED=${seed})`, () => {
+  test(`a cluster under faults stays safe and recovers (seed ${seed})`, () => {
     const result = simulate({ seed })
     expect(result.committed).toBeGreaterThan(0)
   })

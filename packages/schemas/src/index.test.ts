@@ -1,12 +1,13 @@
 import { execFileSync } from 'node:child_process'
+import { seeds } from '@klamm/base/testing'
 import { expect, test } from 'vitest'
 import { formatOf, InvalidData, InvalidSchema, schemaTypes } from './index.ts'
 import { examples } from './testing/examples.ts'
 import { type Pick, pickOf } from './testing/pairs.ts'
 import { sourceOf } from './testing/sources.ts'
 
-const seeds = Number(process.env.SCHEMA_SEEDS ?? 200)
-const timeout = 60_000 + 100 * seeds
+const all = seeds(200, 0)
+const timeout = 60_000 + 100 * all.length
 
 test('no format generates code', { timeout }, () => {
   const program = `
@@ -61,7 +62,7 @@ test.each(schemaTypes)(
         return undefined
       }
     }
-    for (let seed = 0; seed < seeds; seed++) {
+    for (const seed of all) {
       const pick = pickOf(seed)
       attempt(`seed ${seed}`, () => codec.decode(mutatedBytes(codec.encode(value), pick)))
       const isBinary = type === 'PROTOBUF' && seed % 2 === 0
@@ -78,6 +79,8 @@ test.each(schemaTypes)(
       attempt(what, () => format.codec(stored).encode(value))
       attempt(what, () => format.codec(source, { reader: stored }).decode(codec.encode(value)))
     }
-    expect(refusals).toBeGreaterThan(seeds / 2)
+    // One seed is a replay, and need not have everything.
+    if (all.length === 1) return
+    expect(refusals).toBeGreaterThan(all.length / 2)
   },
 )

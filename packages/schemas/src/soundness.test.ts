@@ -1,6 +1,7 @@
 // Data of an old schema reads with every new one that is accepted. Other libraries write and read
-// it. SCHEMA_SEEDS sets the number of seeds.
+// it.
 
+import { seeds } from '@klamm/base/testing'
 import { Ajv2020 } from 'ajv/dist/2020.js'
 import avsc from 'avsc'
 import protobufjs from 'protobufjs'
@@ -9,8 +10,8 @@ import { formatOf, type SchemaType } from './index.ts'
 import { type Pick, pairOf, pickOf } from './testing/pairs.ts'
 import { sourceOf } from './testing/sources.ts'
 
-const seeds = Number(process.env.SCHEMA_SEEDS ?? 400)
-const timeoutMs = 60_000 + 100 * seeds
+const all = seeds(400, 0)
+const timeoutMs = 60_000 + 100 * all.length
 
 /** `read` throws if the data cannot be read, and returns whether there was any. */
 async function check<T>(
@@ -21,7 +22,7 @@ async function check<T>(
   const format = await formatOf(type)
   const counts = { read: 0, refused: 0 }
   // Avro's are the cheapest.
-  for (let seed = 0; seed < seeds * (type === 'AVRO' ? 3 : 1); seed++) {
+  for (const seed of type === 'AVRO' ? seeds(1_200, 0) : all) {
     const [old, fresh] = pairOf(seed, build)
     const [writer, reader] = [sourceOf(type, old), sourceOf(type, fresh)]
     const what = `seed ${seed}: ${writer.schema} => ${reader.schema}`
@@ -30,9 +31,11 @@ async function check<T>(
     if (format.problems(reader, writer, { policy: 'STRICT' }).length > 0) counts.refused += 1
     else expect(() => (counts.read += Number(read(fresh, old))), what).not.toThrow()
   }
+  // One seed is a replay, and need not have everything.
+  if (all.length === 1) return
   // A checker that refuses everything would be sound too.
-  expect(counts.read).toBeGreaterThan(seeds / 20)
-  expect(counts.refused).toBeGreaterThan(seeds / 20)
+  expect(counts.read).toBeGreaterThan(all.length / 20)
+  expect(counts.refused).toBeGreaterThan(all.length / 20)
 }
 
 function avroRecord(pick: Pick, at: string): object {

@@ -6,7 +6,7 @@ import { expect, test } from 'vitest'
 import { SimWorld } from './world.ts'
 
 for (const seed of seeds(10)) {
-  test(`a seed gives the same run each time (SEED=${seed})`, async () => {
+  test(`a seed gives the same run each time (seed ${seed})`, async () => {
     const first = await run(seed)
     const second = await run(seed)
     expect(second.lines).toEqual(first.lines)

@@ -1,5 +1,4 @@
-// Processes under PM2 share the broker of one data directory, also during `pm2 reload`. Only the
-// long tier runs this, by setting WITH_PM2.
+// Processes under PM2 share the broker of one data directory, also during `pm2 reload`.
 
 import { execFile } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
@@ -11,7 +10,7 @@ import { buildTimeoutMs, tool } from './installed.ts'
 import { addJob, serviceEvents } from './service-events.ts'
 import { applicationDirectory, emptyDirectory } from './workplace.ts'
 
-test.runIf(process.env.WITH_PM2).each(['cluster', 'fork'])(
+test.each(['cluster', 'fork'])(
   'in %s mode no job is lost during a reload, a kill and a stop',
   async mode => {
     const command = join(await tool('pm2', '7.0.4'), 'bin', 'pm2')

@@ -1,5 +1,5 @@
 // Unmodified clients register and evolve schemas in Klamm's registry, and read each other's
-// records. The clients that must be installed first run only with INTEROP=all.
+// records.
 
 import { SchemaRegistry, type SchemaType } from '@klamm/client/schema-registry'
 import type { Cluster } from '@klamm/cluster'
@@ -17,7 +17,6 @@ beforeAll(async () => {
   cluster = stack.use(await testCluster({ zones: 1, schemaRegistry: { port: 0 } }))
   const site = { url: cluster.schemaRegistryUrl, brokers: [...cluster.bootstrapServers] }
   clients.push(klamm(site), platformatic(site))
-  if (process.env.INTEROP !== 'all') return
   clients.push(await kafkajs(site), await confluent(site), stack.use(await python(site)))
 }, 900_000)
 

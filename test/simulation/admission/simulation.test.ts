@@ -6,7 +6,7 @@ import { compareWays, variantsOf } from './simulation.ts'
 test.each([
   [8, 'transaction/8,enqueue/1,record/8,later/1,scheduler/8'],
   [15, 'outbox/8,flow/1,invoke/8,headers/1,later-headers/8'],
-])('a generated program has the results of add (SEED=%i) with %s', async (seed, ways) => {
+])('a generated program has the results of add (seed %i) with %s', async (seed, ways) => {
   const { failure, attempts } = await compareWays(programOf(seed, 24), variantsOf(ways))
   expect(failure).toBeUndefined()
   expect(attempts).toBeGreaterThan(0)

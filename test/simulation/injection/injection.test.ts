@@ -1,4 +1,4 @@
-// Fault injection on simulated brokers. `SEEDS=200` runs more seeds.
+// Fault injection on simulated brokers.
 
 import { seededTest } from '@klamm/base/testing'
 import { expect } from 'vitest'

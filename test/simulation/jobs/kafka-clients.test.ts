@@ -1,18 +1,17 @@
 // Programs that have only a Kafka client use a queue, in virtual time.
 
+import { seeds } from '@klamm/base/testing'
 import { expect, test, vi } from 'vitest'
 import { ForwardingProgress } from '../../../packages/broker/src/jobs/old-clients/forwarding-progress.ts'
 import { config, simulateKafkaReaders, simulateKafkaWorkers } from './kafka-clients.ts'
 import { type Delivery, KafkaMember } from './kafka-member.ts'
 import { add, base64, StoreCluster } from './store-cluster.ts'
 
-const seeds = Array.from({ length: Number(process.env.KAFKA_CLIENT_SEEDS ?? 3) }, (_, i) => i + 1)
-
-test.each(seeds)('share consumers run each job once and by priority (seed %i)', seed =>
+test.each(seeds(3))('share consumers run each job once and by priority (seed %i)', seed =>
   simulateKafkaWorkers(seed),
 )
 
-test.each(seeds)('plain consumers get the due jobs and no row (seed %i)', seed =>
+test.each(seeds(3))('plain consumers get the due jobs and no row (seed %i)', seed =>
   simulateKafkaReaders(seed),
 )
 

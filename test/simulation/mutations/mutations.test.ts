@@ -1,9 +1,10 @@
 // Checks that the simulation detects the known bugs that need few seeds, one for each kind of
 // invariant. `npm run suite -- sim:bugs` tries all known bugs.
 
+import { seeds } from '@klamm/base/testing'
 import { expect, test } from 'vitest'
 import { scenarioOf } from '../scenario.ts'
-import { shortRunFaultsMs, shortRunSeeds } from '../short-run.ts'
+import { shortRunFaultsMs, shortRunSeedCount } from '../short-run.ts'
 import { simulate } from '../simulation.ts'
 import { mutations } from './index.ts'
 import { search } from './mutation.ts'
@@ -94,7 +95,7 @@ test('README.md lists every known bug', async () => {
 
 /** simulation.test.ts already runs these scenarios without a bug. */
 const passingRuns = new Set(
-  shortRunSeeds.flatMap(seed => [
+  seeds(shortRunSeedCount).flatMap(seed => [
     `${seed} queues undefined`,
     `${seed} shares undefined`,
     `${seed} undefined true`,

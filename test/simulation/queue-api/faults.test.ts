@@ -1,11 +1,10 @@
 // The queue API under broker and network faults. The main simulation checks the jobs.
 
+import { seeds } from '@klamm/base/testing'
 import { KafkaError } from '@klamm/client'
 import { type Simulation, simulate } from '@klamm/cluster/simulation'
 import { expect, test } from 'vitest'
 import { config, createsStores, expectCounts } from './world.ts'
-
-const seeds = Number(process.env.QUEUE_SEEDS ?? 2)
 
 /** Repeats a call that failed because the cluster was unavailable. */
 async function persistently<T>(world: Simulation, call: () => Promise<T>): Promise<T> {
@@ -20,10 +19,14 @@ async function persistently<T>(world: Simulation, call: () => Promise<T>): Promi
   }
 }
 
-test.each(['job store', 'legacy queue'])(
-  'under faults, waits on a %s settle, and repeated redrives add a dead letter once',
-  kind =>
-    simulate({ seeds, config, limit: '1h' }, async world => {
+const cases = ['job store', 'legacy queue'].flatMap(kind =>
+  seeds(2).map(seed => [kind, seed] as const),
+)
+
+test.each(cases)(
+  'under faults, waits on a %s settle, and repeated redrives add a dead letter once (seed %i)',
+  (kind, seed) =>
+    simulate({ seed, config, limit: '1h' }, async world => {
       createsStores(world, kind === 'job store')
       const open = (attempts?: number) =>
         persistently(world, () =>

@@ -39,7 +39,7 @@ test.each([
   onStore(async kafka => {
     const old = await kafka.queue('q', { ordered })
     const fresh = await kafka.queue('q', { version: 1 })
-    const count = Number(process.env.NEWER_JOBS ?? 600)
+    const count = 600
     await fresh.addBulk(jobs(count).map((job, i) => ({ ...job, opts: optsOf(i) })))
     // It is connected, but takes nothing.
     await fresh.worker(() => new Promise(() => {})).pause()

@@ -1,6 +1,7 @@
 // How long requests wait for a broker that has just started.
 
 import { Buffer } from 'node:buffer'
+import { seeds } from '@klamm/base/testing'
 import { anonymous, type RegistryFront, schemaRegistry } from '@klamm/broker/schema-registry'
 import { SimWorld } from '@klamm/sim'
 import { expect, test } from 'vitest'
@@ -49,9 +50,7 @@ async function started(seed: number, brokerIds: readonly number[]) {
   return { front, clock, thread, settled, register }
 }
 
-const seeds = Array.from({ length: Number(process.env.FIRST_REQUEST_SEEDS ?? 2) }, (_, i) => i)
-
-test.each(seeds)('seed %i: a request to a broker that is starting succeeds', async seed => {
+test.each(seeds(2, 0))('seed %i: a request to a broker that is starting succeeds', async seed => {
   const { front, settled, register } = await started(seed, [1, 2, 3])
   expect(front.isOpen).toBe(false)
   await settled(front.whenOpen())

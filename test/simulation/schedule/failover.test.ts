@@ -1,6 +1,7 @@
 // Due jobs reach their target exactly once, whichever broker fails at whichever step of their move,
 // and every replica's index equals its log.
 
+import { seeds } from '@klamm/base/testing'
 import { afterEach, expect, test, vi } from 'vitest'
 import type { Partition } from '../../../packages/broker/src/partition/partition.ts'
 import { SimLogger } from '../../../packages/sim/src/logger.ts'
@@ -89,58 +90,60 @@ test('a follower takes over from its own index, without reading the log again', 
   expect(reads.flatMap(({ mock }) => mock.calls).filter(([offset]) => offset < 1_000)).toEqual([])
 })
 
-const seeds = Array.from({ length: Number(process.env.SCHEDULE_SEEDS ?? 1) }, (_, i) => i + 1)
 const compactsAtOnce = {
   'min.compaction.lag.ms': '0',
   'segment.ms': '1',
   'delete.retention.ms': '0',
 }
 
-test.for(seeds)('the index equals the log under random writes and faults (seed %i)', async seed => {
-  const config = { 'log.cleaner.backoff.ms': '500' }
-  const site = await ScheduleCluster.start({ seed, brokers: 3, config, configs: compactsAtOnce })
-  const check = watch(site)
-  const random = site.world.random('test')
-  const producer = site.kafka.producer({ transactionalId: 'tx' })
-  let count = 0
-  const job = (): Job => ({
-    id: `${random.below(30)}`,
-    value: random.below(5) === 0 ? null : `${count++}`,
-    headers: {
-      'klamm.at': site.wallMs + random.below(8_000),
-      ...(random.below(3) === 0 && { 'klamm.dedup': random.below(8_000) }),
-    },
-  })
-  const transact = async (): Promise<void> => {
-    await using tx = await producer.beginTransaction()
-    const messages = [job(), job()].map(({ id, value = null }) => ({ key: id, value }))
-    await tx.send({ topic: later, messages })
-    await site.send([job(), job(), job()])
-    await (random.below(3) === 0 ? tx.abort() : tx.commit())
-  }
-  for (let round = 0; round < 40; round++) {
-    const brokerId = 1 + random.below(3)
-    const isFaulty = round % 5 === 4
-    if (isFaulty) {
-      const kind = random.pick(['power', 'process'] as const)
-      site.world.scheduler.after(random.below(30), () => site.cluster.crash(brokerId, kind))
+test.for(seeds(1))(
+  'the index equals the log under random writes and faults (seed %i)',
+  async seed => {
+    const config = { 'log.cleaner.backoff.ms': '500' }
+    const site = await ScheduleCluster.start({ seed, brokers: 3, config, configs: compactsAtOnce })
+    const check = watch(site)
+    const random = site.world.random('test')
+    const producer = site.kafka.producer({ transactionalId: 'tx' })
+    let count = 0
+    const job = (): Job => ({
+      id: `${random.below(30)}`,
+      value: random.below(5) === 0 ? null : `${count++}`,
+      headers: {
+        'klamm.at': site.wallMs + random.below(8_000),
+        ...(random.below(3) === 0 && { 'klamm.dedup': random.below(8_000) }),
+      },
+    })
+    const transact = async (): Promise<void> => {
+      await using tx = await producer.beginTransaction()
+      const messages = [job(), job()].map(({ id, value = null }) => ({ key: id, value }))
+      await tx.send({ topic: later, messages })
+      await site.send([job(), job(), job()])
+      await (random.below(3) === 0 ? tx.abort() : tx.commit())
     }
-    await site.settle<unknown>(random.below(3) === 0 ? transact() : site.send([job(), job()]))
-    await site.runFor(30 + random.below(400))
+    for (let round = 0; round < 40; round++) {
+      const brokerId = 1 + random.below(3)
+      const isFaulty = round % 5 === 4
+      if (isFaulty) {
+        const kind = random.pick(['power', 'process'] as const)
+        site.world.scheduler.after(random.below(30), () => site.cluster.crash(brokerId, kind))
+      }
+      await site.settle<unknown>(random.below(3) === 0 ? transact() : site.send([job(), job()]))
+      await site.runFor(30 + random.below(400))
+      check()
+      if (isFaulty) await site.recover()
+    }
+    await site.runFor(9_000)
     check()
-    if (isFaulty) await site.recover()
-  }
-  await site.runFor(9_000)
-  check()
-  const moved = site.records()
-  expect(moved.length).toBeGreaterThan(20)
-  expect(new Set(site.values()).size).toBe(moved.length)
-  expect(moved.filter(({ timestamp, headers }) => timestamp < Number(headers['klamm.at']))).toEqual(
-    [],
-  )
-  expect(await site.describe()).toMatchObject({ count: 0 })
-  expect(site.leader(later)?.log.cleanEndOffset).toBeGreaterThan(0)
-})
+    const moved = site.records()
+    expect(moved.length).toBeGreaterThan(20)
+    expect(new Set(site.values()).size).toBe(moved.length)
+    expect(
+      moved.filter(({ timestamp, headers }) => timestamp < Number(headers['klamm.at'])),
+    ).toEqual([])
+    expect(await site.describe()).toMatchObject({ count: 0 })
+    expect(site.leader(later)?.log.cleanEndOffset).toBeGreaterThan(0)
+  },
+)
 
 test('a move that its target starts to reject is retried, and later jobs overtake it', async () => {
   const site = await ScheduleCluster.start({ brokers: 3 })

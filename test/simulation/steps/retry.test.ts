@@ -1,11 +1,9 @@
-// Random handlers are retried from each of their steps. RETRY_SEEDS=N runs more of them.
+// Random handlers are retried from each of their steps.
 
+import { seeds } from '@klamm/base/testing'
 import { test } from 'vitest'
 import { simulateSteps } from './simulation.ts'
 
-const [first, count] = [Number(process.env.SEED ?? 1), Number(process.env.RETRY_SEEDS ?? 6)]
-
-test.each(Array.from({ length: count }, (_, i) => first + i))(
-  'a retry of handler %i repeats a step and those after it, and no other',
-  seed => simulateSteps(seed, ['retry']),
+test.each(seeds(6))('a retry repeats a step and those after it, and no other (seed %i)', seed =>
+  simulateSteps(seed, ['retry']),
 )

@@ -1,19 +1,17 @@
-// Random handlers take the same path wherever they are interrupted. STEP_SEEDS=N runs more of them.
+// Random handlers take the same path wherever they are interrupted.
 
+import { seeds } from '@klamm/base/testing'
 import { test } from 'vitest'
 import { simulateSteps } from './simulation.ts'
 
-const [first, count] = [Number(process.env.SEED ?? 1), Number(process.env.STEP_SEEDS ?? 2)]
-const seeds = (length: number): number[] => Array.from({ length }, (_, i) => first + i)
-
-test.each(seeds(count))('handler %i survives a killed or closed worker, and a cancellation', seed =>
+test.each(seeds(2))('handler %i survives a killed or closed worker, and a cancellation', seed =>
   simulateSteps(seed, ['kill', 'close', 'cancel']),
 )
 
-test.each(seeds(Math.ceil(count / 2)))('handler %i survives a change of the leader', seed =>
+test.each(seeds(1))('handler %i survives a change of the leader', seed =>
   simulateSteps(seed, ['leader']),
 )
 
-test('many more handlers survive their suspensions', async () => {
-  for (const seed of seeds(10 * count)) await simulateSteps(1_000 + seed, [])
+test.each(seeds(2))('ten more handlers survive their suspensions (seed %i)', async seed => {
+  for (let i = 1; i <= 10; i++) await simulateSteps(990 + 10 * seed + i, [])
 })

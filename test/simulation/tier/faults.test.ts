@@ -1,5 +1,6 @@
 // A tiered topic keeps its records while brokers and the store fail (TIER-1).
 
+import { seeds } from '@klamm/base/testing'
 import { expect, test } from 'vitest'
 import { restored } from './restored.ts'
 import { numbered, startSite, topic } from './site.ts'
@@ -124,13 +125,7 @@ test('an emptied store is a problem of the backup, until the lost records are de
   expect(problem()).toBeUndefined()
 })
 
-const firstSeed = Number(process.env.KLAMM_TIER_SEED ?? 1)
-const seeds = Array.from(
-  { length: Number(process.env.KLAMM_TIER_SEEDS ?? 2) },
-  (_, i) => firstSeed + i,
-)
-
-test.each(seeds)('no record is lost to crashes and a flaky store (seed %i)', async seed => {
+test.each(seeds(2))('no record is lost to crashes and a flaky store (seed %i)', async seed => {
   const site = await startSite({ seed, configs: { 'min.insync.replicas': '2' } })
   const { cluster, bucket, world } = site
   const random = world.random('faults')

@@ -5,7 +5,7 @@ export { heldBytes } from './held-bytes.ts'
 export { type NetworkHarness, networkContract } from './network-contract.ts'
 export { replayScript, runScript } from './script.ts'
 export { ScriptCommand, ScriptError } from './script-command.ts'
-export { parseSeeds, seededTest, seeds, withSeed } from './seeds.ts'
+export { seededTest, seeds } from './seeds.ts'
 export {
   type StorageCapabilities,
   type StorageHarness,

@@ -1,26 +1,24 @@
-// Tests the selection of seeds for randomised tests.
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { parseSeeds, seeds } from './seeds.ts'
 
-import { expect, test } from 'vitest'
-import { parseSeeds, withSeed } from './seeds.ts'
-
-test('seeds start at 1 if neither SEED nor SEEDS is set', () => {
-  expect(parseSeeds(undefined, undefined, 3)).toEqual([1, 2, 3])
+test("SEEDS replaces a test's own seeds", () => {
+  onTestFinished(() => void vi.unstubAllEnvs())
+  vi.stubEnv('SEEDS', undefined)
+  expect([seeds(3), seeds(2, 0)]).toEqual([
+    [1, 2, 3],
+    [0, 1],
+  ])
+  vi.stubEnv('SEEDS', '17..17')
+  expect(seeds(3)).toEqual([17])
 })
 
-test('SEED selects one seed, and SEEDS a count or a range', () => {
-  expect(parseSeeds('17', '5', 3)).toEqual([17])
-  expect(parseSeeds('', '2', 3)).toEqual([1, 2])
-  expect(parseSeeds(undefined, '7..9', 3)).toEqual([7, 8, 9])
+test('SEEDS is a count or a range', () => {
+  expect(parseSeeds('2')).toEqual([1, 2])
+  expect(parseSeeds('7..9')).toEqual([7, 8, 9])
+  expect(parseSeeds('0..0')).toEqual([0])
 })
 
-test('rejects a malformed SEED or SEEDS instead of running no seeds', () => {
-  expect(() => parseSeeds('x', undefined, 3)).toThrow('SEED=x')
-  expect(() => parseSeeds(undefined, '3..', 3)).toThrow('SEEDS=')
-})
-
-test('a failure message includes the seed to replay', async () => {
-  const failing = withSeed(42, random => {
-    throw new Error(`rolled ${random.below(1)}`)
-  })
-  await expect(failing).rejects.toThrow('replay with SEED=42: rolled 0')
-})
+test.each(['x', '0', '-1', '1.5', '3..', '..3', '9..7', '1..2..3', ' 3', '1000001'])(
+  "SEEDS='%s' is an error, not a run without seeds",
+  text => expect(() => parseSeeds(text)).toThrow(`seeds, got '${text}'`),
+)

@@ -41,7 +41,7 @@ export function simulate(options: SimulationOptions): SimulationResult {
     converge(cluster)
   } catch (error) {
     if (!(error instanceof Violation || error instanceof InvariantError)) throw error
-    error.message = `SEED=${options.seed} at ${cluster.nowMs.toFixed(1)} ms: ${error.message}`
+    error.message = `seed ${options.seed} at ${cluster.nowMs.toFixed(1)} ms: ${error.message}`
     if (process.env.TRACE !== undefined) console.log(cluster.trace.slice(-400).join('\n'))
     throw error
   }

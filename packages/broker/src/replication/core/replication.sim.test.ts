@@ -7,7 +7,7 @@ import { mutants } from './testing/mutants.ts'
 import { Simulation } from './testing/simulation.ts'
 
 for (const seed of seeds(60)) {
-  test(`committed records survive and logs converge despite faults (SEED=${seed})`, () => {
+  test(`committed records survive and logs converge despite faults (seed ${seed})`, () => {
     const result = new Simulation(seed).run()
     expect(result.batches).toBeGreaterThan(0)
   })

@@ -7,6 +7,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type Random, seededRandom } from '@klamm/base'
 import { type Environment, type StorageEngine, silentLogger } from '@klamm/base/env'
+import { seeds } from '@klamm/base/testing'
 import { afterEach, describe, expect, test, vi } from 'vitest'
 import { openSegmentStore } from '../segments/segment-store.ts'
 import { segmentName, sequenceKey, sequenceOfKey } from '../segments/segments.ts'
@@ -146,10 +147,8 @@ function fillDisk(): () => void {
   }
 }
 
-const seeds = Array.from({ length: Number(process.env.JOURNAL_SEEDS ?? 2) }, (_, i) => i + 1)
-
 describe.each(['fsync', 'os'] as const)('with durability %s', durability => {
-  test.each(seeds)('reads and kills find every commit, in order (seed %i)', async seed => {
+  test.each(seeds(2))('reads and kills find every commit, in order (seed %i)', async seed => {
     const random = seededRandom(`journal ${seed}`)
     const { directory, engine, writer } = await started(durability)
     for (let step = 0; step < 60; step++) {

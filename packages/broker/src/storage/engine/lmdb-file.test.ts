@@ -11,6 +11,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { seededRandom } from '@klamm/base'
 import type { Environment } from '@klamm/base/env'
+import { seeds } from '@klamm/base/testing'
 import { expect, onTestFinished, test } from 'vitest'
 import { openLmdbEngine } from './lmdb-engine.ts'
 import { corruptionReasonOf, LmdbFile } from './lmdb-file.ts'
@@ -41,7 +42,7 @@ test('never reports an intact file as truncated', async () => {
 })
 
 test('every version that LMDB writes passes all checks, also with a long free list', async () => {
-  for (let seed = 0; seed < Number(process.env.SEEDS ?? 1); seed++) {
+  for (const seed of seeds(1, 0)) {
     const [directory, random] = [temporary(), seededRandom(seed)]
     const stored = new Map<number, number>()
     for (let run = 0; run < 3; run++) {
@@ -62,7 +63,7 @@ test('every version that LMDB writes passes all checks, also with a long free li
           await environment.commit(puts)
           using file = new LmdbFile('a', join(directory, 'a'))
           file.checkHeader()
-          expect(file.checkAll(), `SEED=${seed}`).toBe(true)
+          expect(file.checkAll(), `seed ${seed}`).toBe(true)
         }
         const read = new Map<number, number>()
         environment.visit(undefined, undefined, (key, value) => {

@@ -8,13 +8,13 @@ import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
 import { seededRandom } from '@klamm/base'
 import { silentLogger } from '@klamm/base/env'
+import { seeds } from '@klamm/base/testing'
 import { splitBatches } from '@klamm/protocol'
 import { afterEach, expect, test } from 'vitest'
 import { openLmdbEngine } from '../engine/lmdb-engine.ts'
 import { crashBatch, crashLogs } from '../testing/crash-writer.ts'
 import { openSegmentStore } from './segment-store.ts'
 
-const rounds = Number(process.env.KILL_ROUNDS ?? 2)
 const writer = fileURLToPath(new URL('../testing/crash-writer.ts', import.meta.url))
 const directories: string[] = []
 
@@ -27,7 +27,7 @@ for (const durability of ['fsync', 'os'] as const) {
     const directory = await mkdtemp(join(tmpdir(), 'klamm-kill-'))
     directories.push(directory)
     const random = seededRandom(durability)
-    for (let round = 0; round < rounds; round++) {
+    for (const _round of seeds(2)) {
       const durable = await writeAndKill(directory, durability, 50 + random.below(400))
       await check(directory, durability, durable)
     }

@@ -3,6 +3,7 @@
 // prefix of the others.
 
 import { type Random, seededRandom } from '@klamm/base'
+import { seeds } from '@klamm/base/testing'
 import { expect, test } from 'vitest'
 import { type MadeBatch, makeBatch } from '../testing/batches.ts'
 import { CrashEngine } from '../testing/crash-engine.ts'
@@ -11,8 +12,7 @@ import { type ModelLog, StoreModel } from '../testing/store-model.ts'
 import { indexName } from './index-file.ts'
 import { openSegmentStore, type SegmentStore } from './segment-store.ts'
 
-const seeds = Number(process.env.STORE_SEEDS ?? 60)
-const firstSeed = Number(process.env.STORE_SEED ?? 1)
+const all = seeds(60)
 
 test('after any crash, the logs match an earlier state and no durable data is lost', async () => {
   let crashes = 0
@@ -20,24 +20,26 @@ test('after any crash, the logs match an earlier state and no durable data is lo
   let replacements = 0
   let moves = 0
   let resumes = 0
-  for (let seed = firstSeed; seed < firstSeed + seeds; seed++) {
+  for (const seed of all) {
     const history = new History(seededRandom(`store ${seed}`))
     await history.begin()
     for (let step = 0; step < 150; step++) await history.step()
     const problem = await history.end()
-    expect(problem, `STORE_SEED=${seed} STORE_SEEDS=1`).toBeUndefined()
+    expect(problem, `seed ${seed}`).toBeUndefined()
     crashes += history.crashes
     drops += history.drops
     replacements += history.replacements
     moves += history.moves
     resumes += history.resumes
   }
+  // One seed is a replay, and need not have everything.
+  if (all.length === 1) return
   // The histories prove little unless these events occurred often enough.
-  expect(crashes).toBeGreaterThan(seeds)
-  expect(drops).toBeGreaterThan(seeds)
-  expect(replacements).toBeGreaterThan(seeds * 2)
-  expect(moves).toBeGreaterThan(seeds / 2)
-  expect(resumes).toBeGreaterThan(seeds * 2)
+  expect(crashes).toBeGreaterThan(all.length)
+  expect(drops).toBeGreaterThan(all.length)
+  expect(replacements).toBeGreaterThan(all.length * 2)
+  expect(moves).toBeGreaterThan(all.length / 2)
+  expect(resumes).toBeGreaterThan(all.length * 2)
 })
 
 test('the model detects a disk that loses acknowledged commits', async () => {

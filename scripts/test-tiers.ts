@@ -1,0 +1,40 @@
+// Which tier runs a test file. `npm test` runs the short tier, which needs nothing but Node, and
+// `npm run suite -- long` the long one.
+//
+// A file in test/integration or test/compatibility is in the long tier, unless `core` lists it.
+// Any other file is in the short tier, unless `slow` lists it.
+
+import { filesBelow } from './repository.ts'
+
+export const tiers = ['short', 'long'] as const
+export type Tier = (typeof tiers)[number]
+
+/** Real sockets, LMDB and Kafka clients, at a few CPU seconds each. */
+export const core: readonly string[] = [
+  ...['acls', 'cli-produce', 'client-admin', 'client-consumer', 'client-producer', 'compaction'],
+  ...['consumer-groups', 'kafkajs-entry-producer', 'protocol', 'record-validation', 'retention'],
+  ...['registry/api', 'share-consumer', 'transaction-coordinator'],
+].map(name => `test/integration/${name}.test.ts`)
+
+/** These need another program, or take more than 5 CPU seconds. */
+export const slow: readonly string[] = [
+  'scripts/alerts',
+  'scripts/api-reference',
+  'scripts/package-runtime',
+  'test/power-cuts/power-cuts',
+].map(name => `${name}.test.ts`)
+
+/** Every test file. Those of the examples are run by tests of their own. */
+export function testFiles(): string[] {
+  return filesBelow(['bench', 'packages', 'scripts', 'test'], ['.test.ts'])
+}
+
+/** Whether the file's tests run in real time, with real clients and processes. */
+export function isIntegration(path: string): boolean {
+  return /^test\/(?:integration|compatibility)\//.test(path)
+}
+
+export function tierOf(path: string): Tier {
+  const isLong = isIntegration(path) ? !core.includes(path) : slow.includes(path)
+  return isLong ? 'long' : 'short'
+}
