@@ -17,7 +17,8 @@ const steps: readonly Step[] = [
   { name: 'biome', command: 'biome', args: ['ci', '--colors=off', '--error-on-warnings', '.'] },
   { name: 'types', command: 'tsc', args: ['-p', 'tsconfig.json'] },
   { name: 'pure types', command: 'tsc', args: ['-p', 'tsconfig.pure.json'] },
-  // Node 20's library and types, plus the globals that the build substitutes (decision 39).
+  // Node 20's library and types, plus the globals that the build substitutes
+  // (docs/internals/design/runtime.md#the-bundle).
   { name: 'Node 20', command: 'tsc', args: ['-p', 'tsconfig.packages.json'] },
   { name: 'UI types', command: 'tsc', args: ['-p', 'packages/console/ui'] },
   { name: 'tidy', command: 'node', args: ['scripts/tidy.ts'] },

@@ -58,21 +58,45 @@ test('every source file that a page names exists', () => {
   expect(missing).toEqual([])
 })
 
-test('the index of decisions lists every decision under its title', () => {
-  const folder = 'docs/internals/decisions'
-  const entries = pages
-    .filter(page => dirname(page) === folder && basename(page) !== 'README.md')
-    .map(page => `- [${readFile(page).split('\n')[0]?.slice('# '.length)}](${basename(page)})`)
-  expect(entries.length).toBeGreaterThan(50)
-  const lines = readFile(`${folder}/README.md`).split('\n')
-  expect(entries.filter(entry => !lines.includes(entry))).toEqual([])
+const designFolder = 'docs/internals/design'
+const designPages = pages.filter(
+  page => dirname(page) === designFolder && basename(page) !== 'README.md',
+)
+
+test('the index of the design lists every page under its title', () => {
+  const entries = designPages.map(
+    page => `[${readFile(page).split('\n')[0]?.slice('# '.length)}](${basename(page)})`,
+  )
+  expect(entries.length).toBeGreaterThan(10)
+  const index = readFile(`${designFolder}/README.md`)
+  expect(entries.filter(entry => !index.includes(entry))).toEqual([])
 })
 
-test('every page that a message, a comment or a deployment file names exists', () => {
-  const files = filesBelow(['.'], ['.ts', '.tsx', '.yaml', '.service'])
-  const named = files.flatMap(file =>
-    [...readFile(file).matchAll(/\bdocs\/[\w/-]+\.md/g)].map(([page]) => ({ file, page })),
+test('every design page has rejected alternatives, and diagrams of at most 90 columns', () => {
+  const faulty = designPages.filter(page => {
+    const diagrams = [...readFile(page).matchAll(/^```text\n([\s\S]*?)^```/gm)]
+    const widths = diagrams.flatMap(([, text = '']) => text.split('\n').map(line => line.length))
+    const hasAlternatives = anchorsOf(page).includes('rejected-alternatives')
+    return diagrams.length === 0 || Math.max(...widths) > 90 || !hasAlternatives
+  })
+  expect(faulty).toEqual([])
+})
+
+test('every page and section that a message, a comment or a deployment file names exists', () => {
+  const files = filesBelow(['.'], ['.ts', '.tsx', '.cjs', '.yaml', '.service']).filter(
+    // It breaks a link on purpose.
+    file => basename(file) !== 'site.test.ts',
   )
-  expect(named.length).toBeGreaterThan(50)
-  expect(named.filter(({ page }) => !pages.includes(page))).toEqual([])
+  const named = files.flatMap(file =>
+    [...readFile(file).matchAll(/\b(docs\/[\w/-]+\.md)(?:#([\w-]+))?/g)].map(
+      ([, page = '', anchor]) => ({ file, page, anchor }),
+    ),
+  )
+  const toDesign = named.filter(({ page, anchor }) => designPages.includes(page) && anchor)
+  expect(toDesign.length).toBeGreaterThan(50)
+  const broken = named.filter(
+    ({ page, anchor }) =>
+      !pages.includes(page) || (anchor !== undefined && !anchorsOf(page).includes(anchor)),
+  )
+  expect(broken).toEqual([])
 })

@@ -1,5 +1,6 @@
-// Makes `#private` members plain ones, in a release (decision 23). V8's middle compiler, in whose
-// code a broker spends most of its first minutes, calls a stub for each store to a private field.
+// Makes `#private` members plain ones, in a release (docs/internals/design/runtime.md#hot-paths).
+// V8's middle compiler, in whose code a broker spends most of its first minutes, calls a stub for
+// each store to a private field.
 
 import { matchesGlob } from 'node:path'
 import { parseSync, Visitor } from 'rolldown/utils'

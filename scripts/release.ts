@@ -1,5 +1,5 @@
-// Builds the npm packages (decision 39): `klamm`, `@klamm/client` alone, and two aliases that give
-// `klamm` the names `@klamm/cluster` and `@klamm/client`.
+// Builds the npm packages (docs/internals/design/runtime.md#the-bundle): `klamm`, `@klamm/client`
+// alone, and two aliases that give `klamm` the names `@klamm/cluster` and `@klamm/client`.
 
 import { spawnSync } from 'node:child_process'
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs'

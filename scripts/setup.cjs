@@ -1,6 +1,6 @@
 // Prepares a checkout for the npm scripts: installs the locked dependencies, and makes sure that
-// `node` in a script is version 24 or newer (decision 1). It runs on whatever Node the user has, so
-// it is plain JavaScript.
+// `node` in a script is version 24 or newer (docs/internals/design/runtime.md#the-bundle). It runs
+// on whatever Node the user has, so it is plain JavaScript.
 
 const { spawnSync } = require('node:child_process')
 const { existsSync, rmSync } = require('node:fs')

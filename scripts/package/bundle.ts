@@ -1,6 +1,7 @@
-// Bundles the JavaScript of a package (decision 39). A few large CommonJS files replace a thousand
-// small modules, so a broker starts with a third of the work and needs a third less memory. Threads
-// and processes also save V8's code cache for their next start; see compiled-code.ts.
+// Bundles the JavaScript of a package (docs/internals/design/runtime.md#the-bundle). A few large
+// CommonJS files replace a thousand small modules, so a broker starts with a third of the work and
+// needs a third less memory. Threads and processes also save V8's code cache for their next start;
+// see compiled-code.ts.
 
 import { writeFileSync } from 'node:fs'
 import { join, relative } from 'node:path'

@@ -1,5 +1,5 @@
 // The site's navigation: the headings and lists of the manual's index. Below a listed page come the
-// pages of its own folder that it links to, such as those of the reference and the decisions.
+// pages of its own folder that it links to, such as those of the reference and the design.
 
 import { urlOf } from './pages.ts'
 

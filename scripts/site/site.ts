@@ -1,4 +1,5 @@
-// Builds the site from a repository's Markdown files, and serves it (decision 106).
+// Builds the site from a repository's Markdown files, and serves it
+// (docs/internals/design/tools.md#the-manuals-site).
 
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'

@@ -1,5 +1,5 @@
-// npm run suite -- long: the second tier of tests (decision 43). Prints the time of each part, and
-// `N passed, N failed[, N skipped]` as its last line.
+// npm run suite -- long: the second tier of tests (docs/internals/design/testing.md#two-tiers).
+// Prints the time of each part, and `N passed, N failed[, N skipped]` as its last line.
 
 import { availableParallelism } from 'node:os'
 import { Command } from 'commander'

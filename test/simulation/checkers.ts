@@ -282,7 +282,8 @@ export class Checkers {
       }
     }
     if (leader === undefined && seen.highWatermark > replica.log.logEndOffset) {
-      // A replica outside the ISR that may lack a transaction marker empties its log (decision 33).
+      // A replica outside the ISR that may lack a transaction marker empties its log
+      // (docs/internals/design/coordinators.md#aborted-transactions).
       const isRefilled = checker.transactions.isUsed && replica.log.sizeBytes === 0
       if (isRefilled && highWatermark > replica.log.logEndOffset) return
       if (isRefilled) seen.highWatermark = highWatermark

@@ -142,7 +142,8 @@ export class PartitionChecker {
 
   /**
    * Whether a committed batch is a retry that its leader could not recognize: the original had been
-   * deleted before that leader's replica started (decision 8).
+   * deleted before that leader's replica started
+   * (docs/internals/design/replication.md#unknown-producers).
    */
   isRetryOfSkippedBatch({ header }: ReadBatch): boolean {
     const skippedTo = this.#leaderSkippedTo.get(header.partitionLeaderEpoch) ?? 0
@@ -374,10 +375,11 @@ export class PartitionChecker {
   }
 
   /**
-   * Sequences have no gaps and start at 0 in each new epoch. There are two exceptions (decision 8).
-   * A producer's first batch may have any sequence, unless the partition is empty and the producer
-   * is known to be new. So may the batch of a producer whose records have all been deleted, because
-   * a replica whose log starts after them has no state for that producer.
+   * Sequences have no gaps and start at 0 in each new epoch. There are two exceptions
+   * (docs/internals/design/replication.md#unknown-producers). A producer's first batch may have any
+   * sequence, unless the partition is empty and the producer is known to be new. So may the batch
+   * of a producer whose records have all been deleted, because a replica whose log starts after
+   * them has no state for that producer.
    */
   #checkSequence({ header, baseOffset, endOffset }: ReadBatch): void {
     const { producerId, producerEpoch, baseSequence, lastOffsetDelta } = header

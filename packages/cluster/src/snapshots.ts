@@ -1,4 +1,5 @@
-// Saves an inline cluster that is in memory, and replaces a cluster with a saved one (decision 81).
+// Saves an inline cluster that is in memory, and replaces a cluster with a saved one
+// (docs/internals/design/testing.md#snapshots-and-resets).
 
 import { ConfigError, TimeoutError } from '@klamm/base/env'
 import { nodeClock } from '@klamm/base/node'

@@ -1,5 +1,5 @@
 // The parts of the job store's requests with which a client erases jobs; see
-// docs/internals/decisions/0108-erasure.md.
+// docs/internals/design/job-store.md#erasure.
 
 /** `key` is like `group`, and also finds the jobs whose record has one of the values as its key. */
 export interface Erased {

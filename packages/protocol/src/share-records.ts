@@ -1,7 +1,7 @@
 // Defines the records in which coordinators store share groups (KIP-932).
 // - Group membership goes to __consumer_offsets, in Kafka's format.
 // - The delivery state of each partition goes to __share_group_state, in Klamm's own format. See
-//   docs/internals/decisions/0046-share-state-is-stored-whole.md.
+//   docs/internals/design/share-groups.md#stored-state.
 
 import { firstKlammTag, RecordType } from './consumer-group-records.ts'
 import { array, bool, bytes, int32, int64, nullableString, string, uuid } from './schema.ts'

@@ -1,5 +1,5 @@
 // How far a record of a share group is suspected of crashing its consumer. A Klamm extension of
-// ShareFetch; see docs/internals/decisions/0063-suspects-take-their-last-attempt-alone.md.
+// ShareFetch; see docs/internals/design/job-store.md#jobs-that-crash-their-process.
 
 export const suspicions = {
   none: 0,

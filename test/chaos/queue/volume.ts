@@ -66,7 +66,7 @@ export async function passing(scenario: Scenario): Promise<string> {
 
 /**
  * The files may be larger than the space in use, because the newest segment file (256 MiB) need not
- * shrink (decisions 12 and 19).
+ * shrink (docs/internals/design/storage.md#reclaiming-space).
  */
 const maxUsedMiB = 32
 const maxFilesMiB = maxUsedMiB + 288

@@ -46,8 +46,8 @@ export class Checker {
   }
 
   /**
-   * The one exception to JOIN-1 (decision 66): a listed disk was lost, and DNS then showed the
-   * founder of the second cluster no instance of the first.
+   * The one exception to JOIN-1 (docs/internals/design/scaling.md#founding-a-cluster): a listed
+   * disk was lost, and DNS then showed the founder of the second cluster no instance of the first.
    */
   #wasHidden(clusterIds: readonly string[]): boolean {
     const [first, second] = [...this.#foundings].filter(([id]) => clusterIds.includes(id))

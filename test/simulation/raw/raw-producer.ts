@@ -138,7 +138,8 @@ export class RawProducer {
     }
     // After idling, send a single batch. No other batch can overtake it, so it must be stored.
     const count = wasIdle ? 1 : 1 + random.below(maxInFlight)
-    // A log without state for the producer accepts any of its batches as the first (decision 8).
+    // A log without state for the producer accepts any of its batches as the first
+    // (docs/internals/design/replication.md#unknown-producers).
     const mayBeOvertaken = !wasIdle && (isDeleted || (isNew && count > 1))
     let waiting = Array.from({ length: count }, () => this.#newBatch(partitionIndex))
     let isReversed = isNew && random.chance(reverseProbability)

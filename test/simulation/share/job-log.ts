@@ -29,7 +29,10 @@ export interface LoggedJob extends RecordPlace {
   readonly dueMs: number
   /** The delivery count of a dead letter; 0 for other records. */
   readonly deliveryCount: number
-  /** Whether a leader that never had the original has stored a retry of it (decision 8). */
+  /**
+   * Whether a leader that never had the original has stored a retry of it
+   * (docs/internals/design/replication.md#unknown-producers).
+   */
   readonly isStoredAgain: boolean
   transaction: 'committed' | 'open' | 'aborted'
 }

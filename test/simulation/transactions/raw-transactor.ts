@@ -1,8 +1,8 @@
 // A raw transactional producer that imitates the effects of network delays and process pauses: it
 // writes while it aborts, writes after EndTxn, exceeds its timeout, and continues after being
 // fenced. Under transactions v2 it also repeats requests of one transaction during the next. v1 is
-// not safe against that (decision 34), so a v1 producer starts a new epoch whenever a request may
-// still be in flight.
+// not safe against that (docs/internals/design/coordinators.md#verifying-transactional-writes), so
+// a v1 producer starts a new epoch whenever a request may still be in flight.
 
 import { Buffer } from 'node:buffer'
 import { BatchBuilder, type ErrorName } from '@klamm/protocol'

@@ -1,5 +1,5 @@
 // Threads for blocking system calls. They take the place of libuv's thread pool, which belongs to
-// the application; see docs/internals/decisions/0062-disk-threads.md. One thread runs while the
+// the application; see docs/internals/design/runtime.md#disk-threads. One thread runs while the
 // pool is in use. More start when tasks have to wait, and exit when they are idle.
 
 import { launchOptions } from './launch-options.ts'

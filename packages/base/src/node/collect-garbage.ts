@@ -1,4 +1,5 @@
-// Full garbage collections on demand. They are only for Klamm's own threads (decision 98).
+// Full garbage collections on demand. They are only for Klamm's own threads
+// (docs/internals/design/runtime.md#garbage-collection).
 
 import { Buffer } from 'node:buffer'
 import { getHeapStatistics, setFlagsFromString } from 'node:v8'

@@ -1,6 +1,7 @@
 // Keeps the garbage of this thread within a limit, and returns memory to the operating system after
-// the start and after a load (decisions 61 and 98). V8 does neither: it knows nothing of a budget
-// for buffers, and it does not collect in a thread that has stopped allocating.
+// the start and after a load (docs/internals/design/runtime.md#garbage-collection). V8 does
+// neither: it knows nothing of a budget for buffers, and it does not collect in a thread that has
+// stopped allocating.
 
 import { getHeapStatistics } from 'node:v8'
 import { type GarbageLimits, GarbagePolicy } from '../garbage-policy.ts'

@@ -1,5 +1,6 @@
 // Node's timers and clocks, out of the reach of a test's fake timers. Brokers and clients talk to
-// each other through timers, so they would stand still with faked ones. See decision 104.
+// each other through timers, so they would stand still with faked ones. See
+// docs/internals/design/testing.md#the-clock-of-a-test-cluster.
 
 import timers from 'node:timers'
 import promises from 'node:timers/promises'

@@ -68,8 +68,8 @@ export class SocketReads {
    * Moves the connection of an accepted socket, which must not have started reading, to a new
    * socket that uses `options`, and destroys the original. This needs a private API, because Node's
    * servers cannot create sockets with the `onread` option, and no public API moves a connection
-   * (decision 23). Returns undefined, and changes nothing, if this Node version lacks the private
-   * API.
+   * (docs/internals/design/runtime.md#hot-paths). Returns undefined, and changes nothing, if this
+   * Node version lacks the private API.
    */
   takeOver(accepted: Socket): Socket | undefined {
     const handle: unknown = Reflect.get(accepted, '_handle')

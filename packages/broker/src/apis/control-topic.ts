@@ -1,5 +1,6 @@
 // A job store is created without `Q.job-control`, which only clients before 0.4.0 need in order to
-// open it. They may lack the permission to create it, so the broker does. See decision 104.
+// open it. They may lack the permission to create it, so the broker does. See
+// docs/internals/design/share-groups.md#queues-without-a-job-store.
 
 import {
   controlTopicConfigs,

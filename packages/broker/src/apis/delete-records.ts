@@ -59,7 +59,7 @@ export const deleteRecords: Handler<Needs, typeof DeleteRecords> = handler({
     await pending.settled(clock, request.timeoutMs, signal)
     // This broker may have lost leadership without knowing it, and the offset may be in range on
     // the new leader. So return OFFSET_OUT_OF_RANGE only after confirming that this broker is still
-    // the leader (decision 17).
+    // the leader (docs/internals/design/replication.md#stale-leaders).
     const isInDoubt = missing.length > 0 && !(await confirmNotFenced(signal))
     for (const { draft, partition, leader } of missing) {
       if (isInDoubt || partition.leader !== leader) {

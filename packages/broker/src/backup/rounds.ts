@@ -1,5 +1,6 @@
 // Makes the restore points of one controller's term. A round probes the brokers for changes, cuts
-// the cluster, has the leaders upload, and writes a manifest (decision 76).
+// the cluster, has the leaders upload, and writes a manifest
+// (docs/internals/design/backup.md#restore-points).
 
 import type { Clock } from '@klamm/base/env'
 import type { MetadataImage } from '../metadata/index.ts'

@@ -1,5 +1,6 @@
 // On the active controller, reads back the objects of the newest restore point at a low rate, and
-// marks those that are missing or corrupt. The next round uploads them again (BAK-6, decision 90).
+// marks those that are missing or corrupt. The next round uploads them again (BAK-6,
+// docs/internals/design/backup.md#verification).
 
 import type { Random } from '@klamm/base'
 import { type Clock, type Logger, LogThrottle, ObjectStoreError, TaskScope } from '@klamm/base/env'

@@ -2,7 +2,7 @@
 //
 // Kafka can change TLS and SASL configs at run time, but Klamm's listeners read them only at
 // startup. If Klamm accepted a new value, DescribeConfigs would report security settings that the
-// listener does not use (decision 27).
+// listener does not use (docs/internals/design/controller.md#configs-without-effect).
 
 import type { BrokerKey } from './broker-key.ts'
 import { isSecret } from './definition.ts'

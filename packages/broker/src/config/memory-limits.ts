@@ -1,4 +1,5 @@
-// Divides a broker's memory budget among everything that clients can make grow (decision 61).
+// Divides a broker's memory budget among everything that clients can make grow
+// (docs/internals/design/runtime.md#the-memory-budget).
 
 import { brokerValue, staticLayers } from './effective.ts'
 import { numberOf } from './topic-config.ts'

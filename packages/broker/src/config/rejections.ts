@@ -1,6 +1,7 @@
 // Explains why Klamm rejects certain Kafka configs, and what a user can do in place of each.
 // Ignoring these configs would be dangerous: the user would rely on a security setting or a storage
-// location that is not actually in use (decision 27).
+// location that is not actually in use
+// (docs/internals/design/controller.md#configs-without-effect).
 
 import type { Rejection } from './definition.ts'
 

@@ -1,5 +1,5 @@
 // Computes the ticks (scheduled run times) of cron patterns with the croner package; see
-// docs/internals/decisions/0050-cron-by-croner.md. No clock is read: a result depends only on the
+// docs/internals/design/share-groups.md#cron. No clock is read: a result depends only on the
 // arguments and on the runtime's time zone data.
 
 import type { CronSchedule } from '@klamm/protocol'

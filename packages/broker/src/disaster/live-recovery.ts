@@ -1,5 +1,6 @@
-// A running broker's part in a recovery (decision 68): it checks that no controller can be found,
-// reports what would be lost, and passes a confirmed plan to its host, which restarts it (REC-6).
+// A running broker's part in a recovery (docs/internals/design/controller.md#loss-of-quorum): it
+// checks that no controller can be found, reports what would be lost, and passes a confirmed plan
+// to its host, which restarts it (REC-6).
 
 import type { Clock, Logger } from '@klamm/base/env'
 import { logIdOf } from '../partition/replica-id.ts'

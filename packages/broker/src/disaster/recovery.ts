@@ -1,6 +1,6 @@
-// Starts a new metadata quorum from the disk of one stopped broker (decision 68). `plan` only
-// reads. `apply` can be interrupted at any point: the broker then refuses to start until a new
-// recovery has finished.
+// Starts a new metadata quorum from the disk of one stopped broker
+// (docs/internals/design/controller.md#loss-of-quorum). `plan` only reads. `apply` can be
+// interrupted at any point: the broker then refuses to start until a new recovery has finished.
 
 import { type Env, StorageError } from '@klamm/base/env'
 import type { PersistedState } from '@klamm/raft'

@@ -1,5 +1,6 @@
 // One instance with `backup.restoreIfEmpty`, across the brokers that it runs. It serves while it
-// holds the lease, hands over when a successor asks, and comes back if that ends (decision 89).
+// holds the lease, hands over when a successor asks, and comes back if that ends
+// (docs/internals/design/backup.md#the-lease).
 
 import { assert, present, uuidFrom } from '@klamm/base'
 import { Deadline, Notifier, type ObjectStore, ObjectStoreError, TaskScope } from '@klamm/base/env'

@@ -1,7 +1,7 @@
 // Tracks which producers may have written to a deleted topic. If the topic is re-created, such a
 // producer continues with its next sequence number. The broker must then accept a first batch whose
 // sequence number is not 0. See
-// docs/internals/decisions/0008-first-sequence-of-an-unknown-producer.md.
+// docs/internals/design/replication.md#unknown-producers.
 
 import type { MetadataChanges, MetadataImage } from '../metadata/index.ts'
 

@@ -2,7 +2,7 @@
 // or starve other clients. Cheap tasks run on the event loop, where all requests share one CPU
 // budget per iteration. Other tasks run one at a time in a worker thread, and connections take
 // turns. All tasks of a request share one deadline and one limit on decompressed bytes. See
-// docs/internals/decisions/0025-batches-are-validated.md.
+// docs/internals/design/replication.md#batch-validation.
 
 import { present } from '@klamm/base'
 import { type Clock, type Logger, NextTurn } from '@klamm/base/env'

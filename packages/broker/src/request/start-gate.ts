@@ -1,5 +1,6 @@
-// Keeps clients away from a broker until it is ready for the first time (decision 65). Kafka opens
-// its ports only then. Klamm binds them earlier, so it resets the connections instead.
+// Keeps clients away from a broker until it is ready for the first time
+// (docs/internals/design/controller.md#starting-a-broker). Kafka opens its ports only then. Klamm
+// binds them earlier, so it resets the connections instead.
 
 import { type Clock, Notifier } from '@klamm/base/env'
 import {

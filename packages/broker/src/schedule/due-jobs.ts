@@ -4,7 +4,7 @@
 // 2. Once the move record is committed, it produces the jobs to the target topic.
 // 3. It deletes the move record.
 // A new leader repeats an unfinished move with the same producer id and sequence number, so the
-// target topic recognizes the retry. See docs/internals/decisions/0049-schedule-topics.md.
+// target topic recognizes the retry. See docs/internals/design/share-groups.md#schedule-topics.
 
 import { Backoff, type Random } from '@klamm/base'
 import { type Clock, type Logger, type LogThrottle, TaskScope, type Timer } from '@klamm/base/env'

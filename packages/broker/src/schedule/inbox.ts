@@ -3,7 +3,7 @@
 // 1. In one batch, the leader overwrites the jobs and appends a move record with a copy of them.
 // 2. Once that is committed, it sends them to the store, which takes each move record once.
 // 3. It deletes the move record. There is one at a time, so jobs arrive in order.
-// See docs/internals/decisions/0049-schedule-topics.md.
+// See docs/internals/design/share-groups.md#schedule-topics.
 
 import { assert, Backoff } from '@klamm/base'
 import { Notifier, TaskScope } from '@klamm/base/env'

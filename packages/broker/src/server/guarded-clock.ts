@@ -1,6 +1,6 @@
 // The broker's clock, which follows a jump ahead only once the controller has had time to compare
-// it with the others (decision 93). A leader would otherwise run delayed jobs and delete records
-// before its next heartbeat.
+// it with the others (docs/internals/design/controller.md#wrong-clocks). A leader would otherwise
+// run delayed jobs and delete records before its next heartbeat.
 
 import type { Clock, Env, Logger, Timer } from '@klamm/base/env'
 import { clockProblem } from '@klamm/protocol/cluster-health'

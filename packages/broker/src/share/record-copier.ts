@@ -3,7 +3,7 @@
 // - The group's back-off topic holds records until their retry is due.
 //
 // The original record stays in flight until the copy is committed, however long that takes. See
-// design decision 45.
+// docs/internals/design/share-groups.md#dead-letters.
 
 import { Backoff, murmur2, partitionOfHash } from '@klamm/base'
 import { LogThrottle } from '@klamm/base/env'

@@ -1,6 +1,6 @@
-// The tiered partitions that this broker leads (decision 77). It moves their old records out of
-// the local log, and deletes records by retention or on request. Both are changes of the metadata,
-// which the partitions then follow.
+// The tiered partitions that this broker leads (docs/internals/design/backup.md#tiered-storage). It
+// moves their old records out of the local log, and deletes records by retention or on request.
+// Both are changes of the metadata, which the partitions then follow.
 
 import { type Clock, type Logger, LogThrottle, type ObjectStore, TaskScope } from '@klamm/base/env'
 import type { Pacer } from '../background/pacer.ts'

@@ -1,5 +1,5 @@
 // Lets the queues, workers and event readers of one `Kafka` share their connections; see
-// docs/internals/decisions/0064-queues-share-connections.md. To each of them, the pool behaves like
+// docs/internals/design/job-store.md#shared-connections. To each of them, the pool behaves like
 // one of its own: its fetches are answered in order, and closing it rejects only its own requests.
 
 import { KafkaError } from '../errors.ts'

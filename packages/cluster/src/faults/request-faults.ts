@@ -1,4 +1,5 @@
-// Applies the rules for clients' requests and connections on one broker (decision 79).
+// Applies the rules for clients' requests and connections on one broker
+// (docs/internals/design/testing.md#fault-injection).
 
 import type { ClientConnection, ClientRequest, Interceptor, ResponseChunks } from '@klamm/broker'
 import { ApiVersions } from '@klamm/protocol'

@@ -1,6 +1,7 @@
 // Stops the broker in a thread when its application exits without closing it: by `process.exit`, an
 // uncaught error or an unhandled rejection. All three emit `exit`, after which the application's
-// event loop never runs again. The broker's does, for as long as a listener blocks (decision 88).
+// event loop never runs again. The broker's does, for as long as a listener blocks
+// (docs/internals/design/scaling.md#stopping-a-broker).
 
 import { nodeClock } from '@klamm/base/node'
 

@@ -1,5 +1,6 @@
 // The generation of a data directory: which recoveries from a lost quorum its data descends from
-// (decision 68). A directory of a cluster that was never recovered has no such file.
+// (docs/internals/design/controller.md#loss-of-quorum). A directory of a cluster that was never
+// recovered has no such file.
 
 import { join } from 'node:path'
 import { ConfigError } from '@klamm/base/env'

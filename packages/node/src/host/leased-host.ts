@@ -1,5 +1,6 @@
 // Runs a single instance with `backup.restoreIfEmpty` on its data directory: restores into it when
-// it is empty, and again whenever another instance has had the lease (decision 89).
+// it is empty, and again whenever another instance has had the lease
+// (docs/internals/design/backup.md#the-lease).
 
 import { present } from '@klamm/base'
 import {

@@ -1,4 +1,5 @@
-// Tells a disk that has moved to a new address from a copy of it (COPY-1, decision 93).
+// Tells a disk that has moved to a new address from a copy of it (COPY-1,
+// docs/internals/design/scaling.md#copied-disks).
 //
 // Both have the same bytes, with the addresses of the other brokers. But a copy in another
 // environment has no other source for those: its `join` does not lead to them, nor theirs to it.

@@ -18,7 +18,7 @@ const partition = { topicId: uuid(), partition: int32(), ...sharePartitionFields
 /**
  * A broker sends this request to a share coordinator to read or change the stored state of one
  * share group. Klamm uses this single API where Kafka uses five, with the API keys 83 to 87. See
- * docs/internals/decisions/0046-share-state-is-stored-whole.md.
+ * docs/internals/design/share-groups.md#stored-state.
  */
 export const ShareState = apiSchema({
   key: 10_010,

@@ -2,7 +2,7 @@
 //
 // The divisor must have only a few terms, and every exponent must be a multiple of 8. The division
 // then works on whole bytes, and needs just one XOR per term for every 16 bytes of input. See
-// docs/internals/decisions/0020-checksums-on-read.md.
+// docs/internals/design/storage.md#checksums-and-checked-reads.
 
 const vectorBytes = 16
 /** Bytes processed per loop iteration. */

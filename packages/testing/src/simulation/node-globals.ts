@@ -1,5 +1,6 @@
 // During a simulation, replaces Node's timers, clocks and random numbers with functions that ask
-// who calls: simulated code gets its process's, and all other code gets Node's. See decision 80.
+// who calls: simulated code gets its process's, and all other code gets Node's. See
+// docs/internals/design/testing.md#programs-in-the-simulator.
 
 import { AsyncLocalStorage, createHook, type HookCallbacks } from 'node:async_hooks'
 import { Buffer } from 'node:buffer'

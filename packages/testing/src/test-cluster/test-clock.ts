@@ -1,6 +1,6 @@
 // The clock of a test cluster. `advance` skips from one due job to the next, and lets the jobs run
 // in between. Only the wall time jumps for the clients and between the brokers, so whoever is alive
-// keeps its sessions and claims. See design decision 80.
+// keeps its sessions and claims. See docs/internals/design/testing.md#the-clock-of-a-test-cluster.
 
 import { type Clock, ConfigError } from '@klamm/base/env'
 import type { Cluster } from '@klamm/cluster/internal/cluster'

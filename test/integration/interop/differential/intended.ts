@@ -22,7 +22,7 @@ export const intended: readonly Intended[] = [
   {
     what: /share group: DescribeShareGroupOffsets/,
     klamm: /startOffset=0/,
-    reason: 'the start offset is fixed at the subscription, not at the first fetch (decision 47)',
+    reason: 'the start offset is fixed at the subscription, not at the first fetch',
   },
   {
     what: /^consumer member: OffsetFetch v9, no epoch$/,

@@ -1,5 +1,6 @@
 // The marks that the catalogue puts on a log which a restore cannot read whole, or which is older
-// than its point (decision 90). They are stored in manifests, so they outlast the controller.
+// than its point (docs/internals/design/backup.md#verification). They are stored in manifests, so
+// they outlast the controller.
 
 import { assert } from '@klamm/base'
 import type { MetadataImage } from '../../metadata/index.ts'

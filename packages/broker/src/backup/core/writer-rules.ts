@@ -1,5 +1,6 @@
-// Which set of disks may write to a history (COPY-2, decision 93). A copy of a cluster's disks has
-// the same ids and terms as the original, so the history names its writer in a log of entries.
+// Which set of disks may write to a history (COPY-2, docs/internals/design/backup.md#histories). A
+// copy of a cluster's disks has the same ids and terms as the original, so the history names its
+// writer in a log of entries.
 //
 // Disks that are no longer where they last wrote get a new id. They have moved or are a copy, and
 // ask the writer. If it answers, they are a copy. If they replace it and it returns soon, it wins.

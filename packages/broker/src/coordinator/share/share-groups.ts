@@ -1,6 +1,7 @@
 // Implements the operations that clients perform on share groups. The data of a share group is in
 // two places: the group coordinator stores the members, and the share coordinator stores the start
-// offsets. `ShareGroups` calls the two coordinators in the right order (decision 46).
+// offsets. `ShareGroups` calls the two coordinators in the right order
+// (docs/internals/design/share-groups.md#stored-state).
 
 import type { Clock } from '@klamm/base/env'
 import { KafkaError } from '@klamm/protocol'

@@ -1,5 +1,6 @@
 // Aborts hanging transactions in the partitions that this broker leads: those that have outlived
-// transaction.max.timeout.ms and that no coordinator knows (decision 34).
+// transaction.max.timeout.ms and that no coordinator knows
+// (docs/internals/design/coordinators.md#verifying-transactional-writes).
 
 import { type Clock, Deadline, type Logger, TaskScope } from '@klamm/base/env'
 import { errorCodes, ListTransactions, WriteTxnMarkers } from '@klamm/protocol'

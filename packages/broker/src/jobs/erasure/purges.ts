@@ -1,5 +1,5 @@
 // This broker's part of erasures (invariant ERASE-1). An erasure is only in memory: its client
-// polls, and so begins it again after a restart. See docs/internals/decisions/0108-erasure.md.
+// polls, and so begins it again after a restart. See docs/internals/design/job-store.md#erasure.
 
 import { TaskScope } from '@klamm/base/env'
 import type { PurgeProgress, PurgeRequest } from '@klamm/protocol/job-erasure'

@@ -1,6 +1,6 @@
 // Keeps a job that may have killed a process from killing an instance that the cluster needs
-// (invariant JOB-30, decision 63). Such a job is held: it is delayed, so that others pass it, until
-// a worker that may run it asks for jobs.
+// (invariant JOB-30, docs/internals/design/job-store.md#jobs-that-crash-their-process). Such a job
+// is held: it is delayed, so that others pass it, until a worker that may run it asks for jobs.
 
 import { openGroup } from '../state/groups.ts'
 import { type Instances, mayLose } from '../state/instances.ts'

@@ -1,6 +1,7 @@
 // When a step's sleep, timeout or back-off ends, if it begins while a jump of the clock is pending.
 // It counts from after the jump, which would otherwise end it. A stored timer takes that back if
-// the clock is outvoted, also under another leader (decision 93).
+// the clock is outvoted, also under another leader
+// (docs/internals/design/controller.md#wrong-clocks).
 
 import { type Job, readJob } from '../state/job.ts'
 import { detailKey } from '../state/keys.ts'

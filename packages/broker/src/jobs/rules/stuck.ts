@@ -1,5 +1,6 @@
 // Decides whether the waiting jobs of a store are stuck: they will not start until somebody acts
-// (decision 102). The verdict comes from the rows, so nobody has to watch the queue for it.
+// (docs/internals/design/job-store.md#statistics). The verdict comes from the rows, so nobody has
+// to watch the queue for it.
 
 import {
   evidentlyStuck,

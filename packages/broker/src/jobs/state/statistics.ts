@@ -1,7 +1,7 @@
-// Counts the jobs of each name, and their waiting and running times (invariant JOB-22, decision
-// 102). A commit rewrites one row for each name that it has counted: that of the open minute. The
-// first job of a later minute adds those rows to the intervals of each span, and deletes what has
-// expired. So nothing runs for an idle store.
+// Counts the jobs of each name, and their waiting and running times (invariant JOB-22,
+// docs/internals/design/job-store.md#statistics). A commit rewrites one row for each name that it
+// has counted: that of the open minute. The first job of a later minute adds those rows to the
+// intervals of each span, and deletes what has expired. So nothing runs for an idle store.
 
 import {
   addCells,

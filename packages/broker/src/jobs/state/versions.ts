@@ -1,6 +1,7 @@
 // The versions of waiting jobs. The list of a group's jobs and the rotation of the groups each have
 // a section for every version, and a worker reads only the sections up to its own. So the jobs that
-// it may not take cost it nothing, and no row moves when workers come and go (decision 99).
+// it may not take cost it nothing, and no row moves when workers come and go
+// (docs/internals/design/job-store.md#versions).
 
 import { type JobRules, jobLimits, type StoreSummary } from '@klamm/protocol/jobs'
 import { digitCount, digits, end, numberAt } from '../table/core/key-parts.ts'

@@ -1,5 +1,6 @@
-// The lease of a history says which single instance may serve (LEASE-1, decision 89). It is a
-// log of entries, and the last one counts. These rules say which entry an instance appends next.
+// The lease of a history says which single instance may serve (LEASE-1,
+// docs/internals/design/backup.md#the-lease). It is a log of entries, and the last one counts.
+// These rules say which entry an instance appends next.
 //
 //   held ──► asked ──► held       the holder answers, and so keeps the lease
 //            asked ──► held       by another, after the question has gone unanswered for `leaseMs`

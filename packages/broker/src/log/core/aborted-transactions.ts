@@ -1,6 +1,6 @@
 // Finds the aborted transactions that a fetch response must list. Unlike Kafka, the broker has no
 // separate index of aborted transactions. Instead, each entry in the log's batch index has an
-// `isAborted` flag. See docs/internals/decisions/0033-aborted-transactions-in-the-batch-index.md.
+// `isAborted` flag. See docs/internals/design/coordinators.md#aborted-transactions.
 
 /** A transaction whose records a read_committed consumer must skip. */
 export interface AbortedTransaction {

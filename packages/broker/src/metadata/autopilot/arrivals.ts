@@ -1,6 +1,6 @@
 // Which brokers are new. A deploy and a scale-out begin alike, so any new broker may be about to
 // replace all older ones. The newest get a replica of everything, until it is clear that the older
-// ones stay (decision 87).
+// ones stay (docs/internals/design/scaling.md#standby-replicas).
 
 import { assert } from '@klamm/base'
 import type { AutopilotConfig } from '../../config/autopilot-config.ts'

@@ -1,5 +1,6 @@
-// The autopilot of one controller (decision 67). From the metadata, the brokers' sessions and the
-// state of the quorum, it decides the next steps toward a replicated, balanced cluster.
+// The autopilot of one controller (docs/internals/design/scaling.md#the-autopilot). From the
+// metadata, the brokers' sessions and the state of the quorum, it decides the next steps toward a
+// replicated, balanced cluster.
 
 import { assert } from '@klamm/base'
 import type { ConfigChange } from '@klamm/raft'

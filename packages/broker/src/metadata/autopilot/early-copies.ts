@@ -1,5 +1,6 @@
-// Standby replicas under a controller of release 0.3.0, which makes none (decision 87). The new
-// brokers request them as reassignments, and the first later controller takes them over.
+// Standby replicas under a controller of release 0.3.0, which makes none
+// (docs/internals/design/scaling.md#standby-replicas). The new brokers request them as
+// reassignments, and the first later controller takes them over.
 
 import { isTrue } from '../../config/topic-config.ts'
 import type { MetadataImage } from '../image/image.ts'

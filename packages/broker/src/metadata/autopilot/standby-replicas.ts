@@ -1,5 +1,6 @@
 // Adds and removes standby replicas. They are for new brokers, which may be about to replace the
-// others, and for a partition whose brokers are all stopping (decision 87).
+// others, and for a partition whose brokers are all stopping
+// (docs/internals/design/scaling.md#standby-replicas).
 
 import { type Layout, type Place, regularOf } from './layout.ts'
 import { isFit, isGoing, lowest, stays } from './members.ts'

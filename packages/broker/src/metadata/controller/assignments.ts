@@ -76,7 +76,8 @@ export function validateManualAssignment(
  *
  * Suppose that this ISR is smaller than min.insync.replicas. Then no message can be committed, so
  * even an empty replica outside the ISR is not missing any committed data. Such replicas are listed
- * in `lastKnownElr` as fallback leaders, in case the leader loses its disk (design decision 21).
+ * in `lastKnownElr` as fallback leaders, in case the leader loses its disk
+ * (docs/internals/design/replication.md#elections-after-crashes).
  */
 export function newPartition(
   state: ControllerState,

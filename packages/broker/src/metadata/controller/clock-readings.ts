@@ -1,5 +1,6 @@
-// Compares the wall clocks that brokers report in their heartbeats (decision 93). Each is measured
-// against the controller's monotonic clock, so the controller's wall clock is one among the others.
+// Compares the wall clocks that brokers report in their heartbeats
+// (docs/internals/design/controller.md#wrong-clocks). Each is measured against the controller's
+// monotonic clock, so the controller's wall clock is one among the others.
 
 import type { ClockSkew } from '@klamm/protocol/cluster-health'
 

@@ -31,7 +31,10 @@ export interface ControllerOptions {
   readonly resumption?: Resumption | undefined
 }
 
-/** Given to all brokers of a test cluster that starts from a snapshot (decision 81). */
+/**
+ * Given to all brokers of a test cluster that starts from a snapshot
+ * (docs/internals/design/testing.md#snapshots-and-resets).
+ */
 export interface Resumption {
   /** The incarnations in the snapshot. Their successors have every record that they had flushed. */
   readonly incarnationIds: ReadonlySet<string>

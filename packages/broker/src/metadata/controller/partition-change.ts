@@ -171,7 +171,8 @@ function eligibleAfter(
  * Computes `lastKnownElr`, the list of fallback leaders for when no replica is certain to have all
  * committed records. The most recent leader comes first, because it had the longest log. Next come
  * the replicas that had all committed records until they shut down uncleanly. Those replicas are
- * the only candidates left if the leader's disk is permanently lost (design decision 21).
+ * the only candidates left if the leader's disk is permanently lost
+ * (docs/internals/design/replication.md#elections-after-crashes).
  */
 function lastKnownAfter(
   before: PartitionImage,

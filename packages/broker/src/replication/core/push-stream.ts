@@ -1,5 +1,6 @@
 // The leader's side of one push stream: it sends a follower the batches of a busy partition as they
-// are appended, without waiting for a fetch. See docs/internals/decisions/0075-push-replication.md.
+// are appended, without waiting for a fetch. See
+// docs/internals/design/replication.md#push-replication.
 
 import type { PartitionLeader } from '../../partition/core/partition-leader.ts'
 

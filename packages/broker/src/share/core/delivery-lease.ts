@@ -1,6 +1,7 @@
 // A partition leader may deliver share group records only while it holds a time-limited lease.
 // Without the lease, a deposed leader could deliver records that consumers have already
-// acknowledged to the new leader. See invariant SHR-6 and design decision 52.
+// acknowledged to the new leader. See invariant SHR-6 and
+// docs/internals/design/share-groups.md#the-delivery-lease.
 //
 // A leader renews its lease by writing a duration to the share coordinator. A new leader loads that
 // duration and waits that long before it delivers. After the load, the coordinator rejects the old

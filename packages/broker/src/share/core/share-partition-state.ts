@@ -1,6 +1,7 @@
 // Tracks the delivery state of each record for one share group in one partition (KIP-932). The
 // in-flight limit counts only records that are not yet acknowledged or archived, not the offset
-// range that they span. So one slow record does not stall the partition. See design decision 44.
+// range that they span. So one slow record does not stall the partition. See
+// docs/internals/design/share-groups.md#the-window.
 //
 // A state change takes two steps. First the records are marked `changed` and can be neither
 // delivered nor acknowledged. After `SharePartition` has persisted the change, the records become

@@ -1,7 +1,7 @@
 // Decides whether an LMDB write transaction runs on the event loop or in a disk thread. A small
 // write is faster on the event loop, because the round trip to a thread costs more than the write.
 // This holds only while no flush is running and the disk keeps up. See
-// docs/internals/decisions/0024-small-commits-stay-on-the-event-loop.md.
+// docs/internals/design/storage.md#the-journal.
 
 import type { Clock, Put } from '@klamm/base/env'
 

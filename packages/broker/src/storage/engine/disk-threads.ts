@@ -1,6 +1,6 @@
 // Runs a storage engine's blocking work in threads of Klamm's own: commits, flushes and changes to
 // directories. None of it uses libuv's thread pool, which the application may keep busy. See
-// docs/internals/decisions/0062-disk-threads.md.
+// docs/internals/design/runtime.md#disk-threads.
 
 import { statSync } from 'node:fs'
 import { join } from 'node:path'

@@ -1,7 +1,7 @@
 // An append-only LMDB environment behind a journal. A small commit is one write to the journal.
 // Any other commit goes to LMDB and takes the journal's puts with it, so LMDB always holds a prefix
 // of the keys and the journal the rest. See
-// docs/internals/decisions/0074-a-journal-for-small-commits.md.
+// docs/internals/design/storage.md#the-journal.
 
 import { fillFrom } from '@klamm/base'
 import { type Environment, type Put, StorageError } from '@klamm/base/env'

@@ -1,5 +1,5 @@
 // Decides which environment of a storage engine gets a journal, and creates, writes and removes
-// the file. See docs/internals/decisions/0074-a-journal-for-small-commits.md.
+// the file. See docs/internals/design/storage.md#the-journal.
 
 import { randomInt } from 'node:crypto'
 import { closeSync, openSync } from 'node:fs'

@@ -57,7 +57,8 @@ const wineFileBytes = 2 * 1024 ** 3
 
 /**
  * Wine cannot map more than a file has, or extend a map, and lmdb-js crashes when it tries. So the
- * file gets its full size at once, and is mapped in parts. See decision 107.
+ * file gets its full size at once, and is mapped in parts. See
+ * docs/internals/design/runtime.md#platforms.
  */
 function openUnderWine(path: string, options: Options): Database {
   const inParts = { ...options, remapChunks: true }

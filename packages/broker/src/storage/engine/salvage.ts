@@ -1,7 +1,7 @@
 // Recovers a data directory after a power cut that may have lost unflushed writes. A file that may
 // be half-written is never opened with LMDB. Instead, the intact contents are copied to a new file.
 // The result is a consistent earlier state of the partition logs, like the state after a process
-// crash. See design decision 26.
+// crash. See docs/internals/design/storage.md#recovery-after-a-power-cut.
 
 import { existsSync, mkdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'

@@ -1,6 +1,6 @@
 // Reads the keys and values of an LMDB file. LMDB itself only writes: it trusts every page, and
 // reads through a memory map, so damage ends the process with a signal. Here it is an error. See
-// docs/internals/decisions/0091-lmdb-only-writes.md.
+// docs/internals/design/storage.md#checksums-and-checked-reads.
 
 import { fillFrom } from '@klamm/base'
 import type { EnvironmentOptions } from '@klamm/base/env'

@@ -1,7 +1,7 @@
 // Reads and writes the LMDB database named `index`. This database holds a saved copy of every log's
 // batch index, called the checkpoint, which the broker loads at startup. Every write transaction
 // leaves the checkpoint consistent. If the checkpoint is missing or does not match the segment
-// files, the broker rebuilds it. See docs/internals/decisions/0053-the-batch-index-on-disk.md.
+// files, the broker rebuilds it. See docs/internals/design/storage.md#the-batch-index.
 
 // A batch index has one row per batch, and is saved in pages of up to 1024 rows.
 // Each database key consists of a type and a number:

@@ -1,7 +1,7 @@
 // Packs the record batches of one LMDB transaction into LMDB values; a value can hold several
 // batches. LMDB rounds each value up to whole pages, so fewer, larger values waste less space. But
 // LMDB reads only whole values, so a value that mixes several logs makes reads of one log more
-// expensive. See docs/internals/decisions/0022-batch-packing.md.
+// expensive. See docs/internals/design/storage.md#segments.
 
 import { uninitialized } from '../uninitialized.ts'
 import type { Appended } from './log-state.ts'

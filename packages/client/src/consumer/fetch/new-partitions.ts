@@ -1,7 +1,7 @@
 // Tracks the partitions that were created after the consumer or its group subscribed. All their
 // records were written after the subscription, so if such a partition has no committed offset, it
 // is read from the beginning, even if `fromBeginning` is not set. See
-// docs/internals/decisions/0028-start-offsets-of-new-partitions.md.
+// docs/internals/design/coordinators.md#new-partitions.
 
 import { type Uuid, zeroUuid } from '@klamm/base'
 import type { TopicPartition } from '../group/assignors/partitions.ts'
@@ -62,7 +62,7 @@ export class NewPartitions {
    * This reasoning does not hold for offsets from an administrator or from KafkaJS. Such offsets
    * have no leader epoch, so nothing is inferred unless at least one offset has an epoch. An old
    * partition can still be mistaken for a new one; see
-   * docs/internals/decisions/0028-start-offsets-of-new-partitions.md.
+   * docs/internals/design/coordinators.md#new-partitions.
    */
   infer(topicId: Uuid, committed: readonly CommittedOffset[]): void {
     const count = committed.findLastIndex(({ offset }) => offset >= 0) + 1

@@ -1,6 +1,6 @@
 // One call of `Queue.erase`: deletes the jobs, and then has every broker purge its logs and files.
 // No step depends on an earlier call, so an erasure that has failed can simply be repeated.
-// See docs/internals/decisions/0108-erasure.md.
+// See docs/internals/design/job-store.md#erasure.
 
 import { Buffer } from 'node:buffer'
 import { DescribeJobs } from '@klamm/protocol'

@@ -1,6 +1,6 @@
 // Changes and deletes the delayed jobs that wait in a job store's schedule topic, while they come
 // due and other clients do the same (invariant JOB-25).
-// See docs/internals/decisions/0103-changes-by-filter.md.
+// See docs/internals/design/job-store.md#changes-by-filter.
 
 import { Buffer } from 'node:buffer'
 import { maxScheduleTimeMs } from '@klamm/protocol'

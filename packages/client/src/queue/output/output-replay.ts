@@ -1,6 +1,7 @@
-// Which values, or which log lines, a replay must not write again (invariant OUT-2; decision 101).
-// The handler's position among its steps decides whether a call can be a repeat at all. Within the
-// replayed part, hashes pair the calls of branches that an ordinary await has put in another order.
+// Which values, or which log lines, a replay must not write again (invariant OUT-2;
+// docs/internals/design/steps.md#output). The handler's position among its steps decides whether a
+// call can be a repeat at all. Within the replayed part, hashes pair the calls of branches that an
+// ordinary await has put in another order.
 
 import { murmur2 } from '@klamm/base'
 import { outputLimits } from '@klamm/protocol/job-output'

@@ -1,6 +1,7 @@
 // The `step` object of a handler, for one run from its top. It hands the ends of steps over one per
 // turn of the event loop, in a replay as in the first run, and decides when to suspend the job; see
-// decision 94. Job threads import this file, so it imports almost nothing from the client.
+// docs/internals/design/steps.md#replay. Job threads import this file, so it imports almost nothing
+// from the client.
 
 import { AsyncResource } from 'node:async_hooks'
 import type { Clock, Timer } from '@klamm/base/env'

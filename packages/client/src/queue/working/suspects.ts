@@ -1,5 +1,5 @@
 // A worker's jobs that are suspected of having crashed a process; see
-// docs/internals/decisions/0063-suspects-take-their-last-attempt-alone.md.
+// docs/internals/design/job-store.md#jobs-that-crash-their-process.
 
 import type { Clock, Timer } from '@klamm/base/env'
 import { suspicions } from '@klamm/protocol/suspicion'

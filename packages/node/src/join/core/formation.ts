@@ -3,7 +3,7 @@
 // There must never be two clusters (JOIN-1), so silence never counts as "empty". One instance
 // founds, and it asks everyone twice: first to see that it is the one, and again after it has set
 // its own state to `founding`. Of two instances that both got that far, at least one sees the
-// other's state. See decision 66.
+// other's state. See docs/internals/design/scaling.md#founding-a-cluster.
 
 export interface NewcomerFacts {
   readonly kind: 'newcomer'

@@ -1,5 +1,5 @@
 // Decides whether a worker's outcomes may wait for the next commit, instead of making one of their
-// own. See docs/internals/decisions/0097-one-commit-per-job.md.
+// own. See docs/internals/design/job-store.md#one-commit-per-job.
 
 import type { JobOutcome } from '@klamm/protocol/jobs'
 import { runOf } from '../../rules/key-runs.ts'
