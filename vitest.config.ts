@@ -60,7 +60,7 @@ export default defineConfig({
     experimental: { viteModuleRunner: false, nodeLoader: false },
     // Inherited by every process and thread that a test starts.
     env: { NODE_COMPILE_CACHE: join(import.meta.dirname, 'node_modules/.cache/compile-cache') },
-    setupFiles: ['./scripts/test-imports.ts'],
+    setupFiles: ['./scripts/test-imports.ts', './scripts/test-clean-up.ts'],
     sequence: { sequencer: LongestFirst },
     // Timeouts only end tests that hang: how long a test takes on a busy machine says nothing.
     expect: { poll: { timeout: 60_000 } },

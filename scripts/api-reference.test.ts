@@ -1,16 +1,16 @@
 // The pages in docs/reference/api are generated from the declarations that `klamm` publishes.
 
-import { globSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { globSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { beforeAll, expect, test } from 'vitest'
+import { temporaryDirectory } from '../packages/base/src/testing/fixture.ts'
 import { describeEntries, pageOf } from './api-reference/pages.ts'
 import { bundleDeclarations, emitDeclarations } from './package/declarations.ts'
 import { klamm } from './package/entries.ts'
 import { filesBelow, readFile, repositoryRoot } from './repository.ts'
 
 const entries = Object.keys(klamm.entries)
-const directory = mkdtempSync(join(tmpdir(), 'klamm-api-'))
+const directory = temporaryDirectory()
 let described: Awaited<ReturnType<typeof describeEntries>>
 const valuesOf = new Map<string, string[]>()
 const folder = 'docs/reference/api'
@@ -23,8 +23,6 @@ beforeAll(async () => {
   await bundleDeclarations(klamm, join(directory, 'emitted'), directory, valuesOf)
   described = await describeEntries(directory, entries)
 }, 300_000)
-
-afterAll(() => rmSync(directory, { recursive: true }))
 
 /** An entry point's source begins with "`name`: summary." */
 function headOf(entry: string): { name: string; summary: string } {

@@ -2,33 +2,23 @@
 // `npx`.
 
 import { spawnSync } from 'node:child_process'
-import {
-  cpSync,
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  rmSync,
-  symlinkSync,
-  writeFileSync,
-} from 'node:fs'
-import { tmpdir } from 'node:os'
+import { cpSync, existsSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { afterEach, beforeEach, expect, test } from 'vitest'
+import { beforeEach, expect, test } from 'vitest'
+import { temporaryDirectory } from '../packages/base/src/testing/fixture.ts'
 import { repositoryRoot } from './repository.ts'
 
 let root = ''
 const pinned = (): string => join(root, 'node_modules', '.bin', 'node')
 
 beforeEach(() => {
-  root = mkdtempSync(join(tmpdir(), 'klamm-setup-'))
+  root = temporaryDirectory()
   for (const path of ['package.json', 'scripts/setup.cjs', 'scripts/launch.sh']) {
     cpSync(join(repositoryRoot, path), join(root, path))
   }
   mkdirSync(join(root, 'node_modules', '.bin'), { recursive: true })
   writeFileSync(join(root, 'npx'), '#!/bin/sh\n: > installed\n', { mode: 0o755 })
 })
-
-afterEach(() => rmSync(root, { recursive: true }))
 
 function setUp(platform: string, version: string, args: string[] = [], env = {}) {
   const pretend = `Object.defineProperty(process, 'platform', { value: '${platform}' })

@@ -1,18 +1,17 @@
 // The parts of the site that need no generator. test/integration/site.test.ts builds it.
 
 import { execFileSync } from 'node:child_process'
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { mkdirSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, test } from 'vitest'
+import { temporaryDirectory } from '../packages/base/src/testing/fixture.ts'
 import { filesBelow, readFile, repositoryRoot } from './repository.ts'
 import { brokenLinks } from './site/built-links.ts'
 import { type Item, navigationOf } from './site/navigation.ts'
 import { siteOf, urlOf } from './site/pages.ts'
 
 function folderWith(files: Record<string, string>): string {
-  const root = mkdtempSync(join(tmpdir(), 'klamm-site-'))
-  onTestFinished(() => rmSync(root, { recursive: true }))
+  const root = temporaryDirectory()
   for (const [path, text] of Object.entries(files)) {
     mkdirSync(dirname(join(root, path)), { recursive: true })
     writeFileSync(join(root, path), text)

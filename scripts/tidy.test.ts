@@ -47,6 +47,7 @@ const caught: readonly Case[] = [
     path: 'packages/raft/src/log.ts',
     allowed: 'packages/base/src/env/once.ts',
   },
+  { code: 'fs.mkdtempSync(a)', message: /fixture/, path: 'test/a/a.ts', allowed: somewhere },
   { code: 'export default f', message: /named exports/, allowed: 'vitest.config.ts' },
   { code: 'export { f as default }', message: /named exports/ },
   { code: "test.only('a', f)", message: /every test must run/, path: 'packages/a/src/a.test.ts' },

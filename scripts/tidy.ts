@@ -75,7 +75,19 @@ const bannedGlobals: readonly Rule[] = [
   banned('FinalizationRegistry', 'an owner that disposes'),
 ]
 
+/** The tests and their helpers, but for the programs that run where only `klamm` is installed. */
+function usesFixture(path: string): boolean {
+  const others = ['packages/base/src/testing/fixture.ts', 'examples/**', 'test/**/app/**']
+  return isIn(path, [...tests, 'test/**', '**/src/**/testing/**']) && !isIn(path, others)
+}
+
 const otherRules: readonly Rule[] = [
+  {
+    // biome.json has the same rule for processes.
+    pattern: /\bmkdtemp\w*/g,
+    message: 'use @klamm/base/fixture, which cleans up after a failure too',
+    appliesTo: usesFixture,
+  },
   {
     pattern: /\b(?:async|await|Promise)\b/g,
     message: 'pure code must be synchronous',

@@ -1,11 +1,12 @@
 // Emulates a multi-host cluster on this machine. Each broker is a separate `klamm broker` process,
 // so faults affect it as they would in production.
 
-import { type ChildProcess, spawn } from 'node:child_process'
+import type { ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
 import { createWriteStream, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { spawn } from '@klamm/base/fixture'
 import type { BrokerNetwork } from '../../scripts/hosts/broker-network.ts'
 import type { HostFaults } from '../../scripts/hosts/host-faults.ts'
 import { freePorts } from '../integration/free-ports.ts'

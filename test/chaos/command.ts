@@ -2,12 +2,11 @@
 // the gaps between acknowledgements, and whether the history that the clients recorded is
 // consistent.
 
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join, resolve } from 'node:path'
+import { resolve } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { inspect } from 'node:util'
 import { type Random, seededRandom, textTable } from '@klamm/base'
+import { keptDirectory, removeDirectory } from '@klamm/base/fixture'
 import { Kafka } from '@klamm/client'
 import { Command, InvalidArgumentError, Option } from 'commander'
 import { compareReplicas } from '../integration/compare-replicas.ts'
@@ -101,7 +100,7 @@ function parseCount(text: string): number {
 
 async function main(options: Options): Promise<number> {
   print(`SEED=${options.seed}`)
-  const directory = mkdtempSync(join(tmpdir(), 'klamm-chaos-'))
+  const directory = keptDirectory('chaos')
   const machine = prepareMachine(directory, brokerIds, options.network)
   const chosen = supportedFaults(machine, options.fault)
   const hosts = machine.hosts.map(host => ({ ...host, command: options.klamm }))
@@ -140,7 +139,7 @@ async function main(options: Options): Promise<number> {
     return 1
   }
   for (const { disk } of machine.hosts) disk?.[Symbol.dispose]()
-  rmSync(directory, { recursive: true })
+  removeDirectory(directory)
   print('ok: the client history is consistent, and all replicas match')
   return 0
 }

@@ -1,14 +1,13 @@
 // Tests the disk and clock faults and the crash points that `HostFaults` injects into a process.
 
 import { spawnSync } from 'node:child_process'
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterAll, expect, test } from 'vitest'
+import { temporaryDirectory } from '@klamm/base/fixture'
+import { expect, test } from 'vitest'
 import { compileHostFaults, HostFaults } from '../../scripts/hosts/host-faults.ts'
 
-const directory = mkdtempSync(join(tmpdir(), 'klamm-host-faults-'))
-afterAll(() => rmSync(directory, { recursive: true }))
+const directory = temporaryDirectory()
 const library = compileHostFaults(directory)
 const file = join(directory, 'written')
 

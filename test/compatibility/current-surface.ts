@@ -1,11 +1,10 @@
 // Everything that the code offers to programs and scripts: exports and options, commands and flags,
 // exit codes, keys of the broker file, configs, HTTP routes, metrics and Kafka API versions.
 
-import { mkdtempDisposableSync, readFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { readFileSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { pathToFileURL } from 'node:url'
+import { temporaryDirectory } from '@klamm/base/fixture'
 import { createLogger } from '@klamm/base/node'
 import { startCluster } from '@klamm/cluster'
 import { ApiVersions } from '@klamm/protocol'
@@ -109,8 +108,8 @@ function schemaSurface(schema: object): Surface {
 
 /** The routes, metrics and Kafka APIs of a running cluster that uses every feature. */
 async function servedSurface(releasedMetrics: Surface = new Map()): Promise<Surface> {
-  using store = mkdtempDisposableSync(join(tmpdir(), 'klamm-surface-'))
-  const backup = pathToFileURL(store.path).href
+  const store = temporaryDirectory()
+  const backup = pathToFileURL(store).href
   const spec = { mode: 'inline', metricsPort: 0, logLevel: 'error', backup } as const
   await using cluster = await startCluster(spec)
   await cluster.ready()

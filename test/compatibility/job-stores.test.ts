@@ -1,12 +1,12 @@
 // What releases from 0.3.0 on store in addition: a service with job stores, BullMQ queues and
 // schemas, a backup with a tiered topic, restored and recovered directories, and the outbox table.
 
-import { cpSync, rmSync } from 'node:fs'
+import { cpSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Kafka, Queue } from '@klamm/client'
 import { startBroker, startCluster } from '@klamm/cluster'
 import pg from 'pg'
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { beforeAll, describe, expect, test } from 'vitest'
 import { klamm } from '../integration/klamm-command.ts'
 import { postgresPrograms, startPostgres } from '../integration/outbox/postgres.ts'
 import { backedUpContents, backedUpSpec, backupUrl } from './backup-contents.ts'
@@ -111,7 +111,6 @@ describe.each(recorded)('release %s', (release, { service, backup, outbox }) => 
   beforeAll(() => {
     scratch = unpack(release)
   })
-  afterAll(() => rmSync(scratch, { recursive: true, force: true }))
 
   test('its joined cluster opens whole, and a day later every job continues', async () => {
     const directory = join(scratch, 'service')

@@ -4,18 +4,9 @@
 
 import assert from 'node:assert/strict'
 import { execFileSync, spawnSync } from 'node:child_process'
-import {
-  existsSync,
-  globSync,
-  mkdirSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  writeFileSync,
-} from 'node:fs'
-import { tmpdir } from 'node:os'
+import { existsSync, globSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { removeDirectory, temporaryDirectory } from '@klamm/base/fixture'
 import { Kafka } from '@klamm/client'
 import { startCluster } from '@klamm/cluster'
 import { ProvisionedCluster } from '@klamm/cluster/provision'
@@ -39,7 +30,7 @@ if (!/^\w[\w.-]*$/.test(name) || existsSync(release)) {
 // Failed jobs store their stack traces, which would name this machine's paths.
 Error.stackTraceLimit = 0
 
-const scratch = mkdtempSync(join(tmpdir(), 'klamm-release-'))
+const scratch = temporaryDirectory()
 try {
   const contents = {
     // One broker is killed and two shut down gracefully, so that both unclean and clean data
@@ -73,7 +64,7 @@ try {
   ]
   execFileSync('tar', ['-czf', join(release, 'data.tar.gz'), ...options, ...readdirSync(scratch)])
 } finally {
-  rmSync(scratch, { recursive: true, force: true })
+  removeDirectory(scratch)
 }
 
 async function writeDataDirectory(

@@ -1,9 +1,9 @@
 // Unpacks the recorded releases for a test, and sets the time at which it opens them.
 
 import { execFileSync } from 'node:child_process'
-import { mkdtempSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { basename, join } from 'node:path'
+import { temporaryDirectory } from '@klamm/base/fixture'
 import { expect, vi } from 'vitest'
 
 const releases = join(import.meta.dirname, 'releases')
@@ -16,7 +16,7 @@ export function readRecorded(release: string, name: string): string {
 
 /** Returns a new temporary directory with the release's data. */
 export function unpack(release: string): string {
-  const directory = mkdtempSync(join(tmpdir(), 'klamm-release-'))
+  const directory = temporaryDirectory()
   execFileSync('tar', ['-xzf', join(releases, release, 'data.tar.gz'), '-C', directory])
   replaceBootIds(directory)
   return directory

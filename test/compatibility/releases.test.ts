@@ -1,12 +1,12 @@
 // The two compatibility promises, for every recorded release: what it offered is still offered, and
 // what it stored opens whole. The files under releases/ are never edited.
 
-import { readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { Kafka, string } from '@klamm/client'
 import { startCluster } from '@klamm/cluster'
 import { ProvisionedCluster } from '@klamm/cluster/provision'
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { beforeAll, describe, expect, test } from 'vitest'
 import { freePorts } from '../integration/free-ports.ts'
 import { klamm } from '../integration/klamm-command.ts'
 import { clusterSpec, contentsOf, provisionSpec, users } from './contents.ts'
@@ -84,8 +84,6 @@ describe.each(releaseNames)('release %s', release => {
   beforeAll(() => {
     scratch = unpack(release)
   })
-
-  afterAll(() => rmSync(scratch, { recursive: true, force: true }))
 
   test('its exports, options, flags, configs, routes, metrics and API versions exist', async () => {
     const released = parseSurface(read('surface.txt'))

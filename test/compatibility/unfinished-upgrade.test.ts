@@ -1,9 +1,8 @@
 // A cluster of an earlier release, started with today's package and no other change.
 
-import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { startCluster } from '@klamm/cluster'
-import { expect, onTestFinished, test, vi } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { testConsole } from '../../packages/console/src/server/testing/test-console.ts'
 import { klamm } from '../integration/klamm-command.ts'
 import { clusterSpec } from './contents.ts'
@@ -11,7 +10,6 @@ import { unpack } from './release-files.ts'
 
 test('the lagging level is reported until it is raised, and an open queue follows', async () => {
   const directory = unpack('0.3.0')
-  onTestFinished(() => rmSync(directory, { recursive: true }))
   const logger = { debug() {}, info() {}, warn: vi.fn(), error() {} }
   await using cluster = await startCluster({
     ...clusterSpec(join(directory, 'fsync'), 'os'),

@@ -1,10 +1,9 @@
 // What releases from 0.4.0 on store in addition: state, output, versions, debounced jobs, rows that
 // refer to their data, failed steps, delayed jobs of transactions, and a lease.
 
-import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Kafka } from '@klamm/client'
-import { describe, expect, onTestFinished, test } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import { readRecorded, releaseNames, timeFrom, unpack } from './release-files.ts'
 import { resultsOf, untilCounts } from './store-contents.ts'
 import {
@@ -79,7 +78,6 @@ describe.each(recorded)('release %s', (release, { recordedAtMs, stored }) => {
     ['an empty directory that takes over its lease', 'empty'],
   ])('%s has every job, and a day later they continue', async (_, name) => {
     const scratch = unpack(release)
-    onTestFinished(() => rmSync(scratch, { recursive: true, force: true }))
     const directory = join(scratch, 'workflows')
     {
       using _time = timeFrom(recordedAtMs)
@@ -95,7 +93,6 @@ describe.each(recorded)('release %s', (release, { recordedAtMs, stored }) => {
 
   test('an upgrade moves the delayed jobs of its backup from Q.later into the store', async () => {
     const scratch = unpack(release)
-    onTestFinished(() => rmSync(scratch, { recursive: true, force: true }))
     using _time = timeFrom(recordedAtMs)
     await using broker = await startLeased(join(scratch, 'workflows'), 'empty')
     await broker

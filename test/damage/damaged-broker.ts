@@ -2,10 +2,9 @@
 // reads everything back from that broker each time (invariant STO-11).
 
 import assert from 'node:assert/strict'
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { seededRandom } from '@klamm/base'
+import { removeDirectory, temporaryDirectory } from '@klamm/base/fixture'
 import { eventually } from '../integration/eventually.ts'
 import { testCluster } from '../integration/test-cluster.ts'
 import { damageFile, type FileGroup, fileGroups, filesOf } from './damage-file.ts'
@@ -21,8 +20,8 @@ export async function damageBroker(
   onRound: (what: string) => void = () => {},
 ): Promise<void> {
   const random = seededRandom(seed)
-  const dataDirectory = mkdtempSync(join(tmpdir(), 'klamm-damage-'))
-  using _ = { [Symbol.dispose]: () => rmSync(dataDirectory, { recursive: true }) }
+  const dataDirectory = temporaryDirectory()
+  using _ = { [Symbol.dispose]: () => removeDirectory(dataDirectory) }
   const durability = seed % 2 === 0 ? 'fsync' : 'os'
   const spec = { dataDirectory, durability, mode: 'process', supervise: true } as const
   await using cluster = await testCluster({ ...spec, logLevel: 'silent' })

@@ -1,20 +1,16 @@
 // An application that exits without closing its broker.
 
-import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
+import { spawn, temporaryDirectory } from '@klamm/base/fixture'
 import { type BrokerOptions, startBroker } from '@klamm/cluster'
-import { afterAll, expect, onTestFinished, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { freePorts } from './free-ports.ts'
 import { bundledApplication } from './package/bundled.ts'
 
-const root = mkdtempSync(join(tmpdir(), 'klamm-exit-'))
-afterAll(() => rmSync(root, { recursive: true, force: true }))
+const root = temporaryDirectory()
 
-const newDirectory = (): string => mkdtempSync(join(root, 'directory-'))
+const newDirectory = (): string => temporaryDirectory(root)
 const inline = { mode: 'inline', logLevel: 'silent', env: {} } as const
 
 /** Without the last point and the release, a successor would wait an hour and find nothing. */
@@ -41,7 +37,6 @@ function application(options: BrokerOptions, ending: string, beforeReady = '') {
     cwd: bundledApplication,
     stdio: ['pipe', 'pipe', 'pipe', 'ipc'],
   })
-  onTestFinished(() => void child.kill('SIGKILL'))
   const outputs = [child.stdout, child.stderr].map(stream => stream && text(stream))
   const exited = once(child, 'exit')
   async function end() {

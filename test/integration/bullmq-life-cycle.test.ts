@@ -1,12 +1,8 @@
 // BullMQ on a cluster that cannot serve it, on a broker that closes, with faked timers, and in a
 // process that ends.
 
-import { execFile } from 'node:child_process'
-import { mkdtempSync, rmSync } from 'node:fs'
 import { createRequire } from 'node:module'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
-import { promisify } from 'node:util'
+import { execute, temporaryDirectory } from '@klamm/base/fixture'
 import { Kafka } from '@klamm/client'
 import type { Cluster } from '@klamm/cluster'
 import { expect, onTestFinished, test, vi } from 'vitest'
@@ -50,8 +46,7 @@ test("a queue of Klamm's own client gives one clear error", async () => {
 })
 
 test('a closing broker lets running and claimed jobs finish, and starts no other', async () => {
-  const dataDirectory = mkdtempSync(join(tmpdir(), 'klamm-bullmq-'))
-  onTestFinished(() => rmSync(dataDirectory, { recursive: true }))
+  const dataDirectory = temporaryDirectory()
   const start = () => testCluster({ zones: 1, dataDirectory })
   const first = await start()
   const bull = bullmqOn(first.client())
@@ -127,6 +122,6 @@ test('a process exits by itself after it has closed its BullMQ objects', async (
     })`
   const bullmq = createRequire(import.meta.url).resolve('bullmq')
   const args = ['-e', program, bullmq, cluster.bootstrapServers.join()]
-  const output = await promisify(execFile)(process.execPath, args, { cwd, timeout: 120_000 })
+  const output = await execute(process.execPath, args, { cwd, timeout: 120_000 })
   expect(output).toEqual({ stdout: 'a\nfalse\n', stderr: '' })
 })

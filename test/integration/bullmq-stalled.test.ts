@@ -1,17 +1,14 @@
 // A stalled job of BullMQ may have killed an instance, and waits while no other may be lost.
 
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { temporaryDirectory } from '@klamm/base/fixture'
 import { klammBackend } from '@klamm/client/bullmq'
 import { Worker } from 'bullmq'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { bullQueue } from '../compatibility/bullmq-contents.ts'
 import { startService } from '../compatibility/service-contents.ts'
 
 test('a stalled job lets others pass while an instance is missing', async () => {
-  const directory = mkdtempSync(join(tmpdir(), 'klamm-stalled-'))
-  onTestFinished(() => rmSync(directory, { recursive: true, force: true }))
+  const directory = temporaryDirectory()
   await using service = await startService(directory)
   const kafka = service.brokers[0].client()
   const admin = kafka.admin()

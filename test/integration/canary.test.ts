@@ -1,11 +1,11 @@
 // Searches all output and responses of a cluster and its clients for canary secrets (SEC-5).
 
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { PassThrough } from 'node:stream'
 import { pathToFileURL } from 'node:url'
 import { inspect } from 'node:util'
+import { temporaryDirectory } from '@klamm/base/fixture'
 import { Kafka } from '@klamm/client'
 import { startCluster } from '@klamm/cluster'
 import { exportJWK, generateKeyPair, SignJWT } from 'jose'
@@ -18,7 +18,7 @@ const canary = 'canary-7f3a'
 const mechanisms = ['plain', 'scram-sha-512', 'oauthbearer'] as const
 
 test('no password, key or token appears in a log, a response, a metric or an error', async () => {
-  const directory = mkdtempSync(join(tmpdir(), 'klamm-'))
+  const directory = temporaryDirectory()
   const ca = await authority()
   const { cert, key } = await signed(ca, 'localhost')
   const keys = join(directory, 'keys.json')
@@ -80,7 +80,6 @@ test('no password, key or token appears in a log, a response, a metric or an err
     }
   } finally {
     vi.restoreAllMocks()
-    rmSync(directory, { recursive: true })
   }
   const text = written.join('\n')
   // Confirm that the captured text includes the places where a secret could have leaked.

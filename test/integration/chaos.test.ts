@@ -1,8 +1,7 @@
 // A short run of `npm run suite -- chaos` that injects one real fault.
 
-import { execFile } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
-import { promisify } from 'node:util'
+import { execute } from '@klamm/base/fixture'
 import { expect, test } from 'vitest'
 import { bundledCommand } from './package/bundled.ts'
 
@@ -13,7 +12,7 @@ test('no acknowledged record is lost when a broker is killed under load before a
   const faults = ['--fault', 'kill-before-flush', 'kill', '--minutes', '0']
   const load = ['--partitions', '2', '--send-pause-ms', '100']
   const args = [main, ...faults, ...load, '--klamm', bundledCommand]
-  const { stdout } = await promisify(execFile)(process.execPath, args)
+  const { stdout } = await execute(process.execPath, args)
   expect(stdout).toMatch(/^round 1: kill/m)
   expect(stdout).toContain('the client history is consistent, and all replicas match')
 })

@@ -1,11 +1,11 @@
 // Runs `klamm bench` with real threads against a cluster. test/simulation/bench.test.ts covers the
 // timing.
 
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { temporaryDirectory } from '@klamm/base/fixture'
 import type { Cluster } from '@klamm/cluster'
-import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
+import { afterAll, beforeAll, expect, test } from 'vitest'
 import { klamm } from './klamm-command.ts'
 import { finished, startKlamm } from './klamm-process.ts'
 import { testCluster } from './test-cluster.ts'
@@ -37,8 +37,7 @@ async function storedIn(topic: string): Promise<number> {
 }
 
 test('bench latency with two threads writes a chart and deletes its topic', async () => {
-  const directory = mkdtempSync(join(tmpdir(), 'klamm-bench-'))
-  onTestFinished(() => rmSync(directory, { recursive: true }))
+  const directory = temporaryDirectory()
   const chart = join(directory, 'chart.html')
   const flags = ['--threads', '2', '-p', '2', '--rate', '100', '--chart', chart, ...briefly]
   const result = JSON.parse((await bench('latency', ...flags)).out)

@@ -1,10 +1,10 @@
 // Tests commands whose cluster is missing, does not respond, or shuts down. Some get a --timeout
 // longer than the test's timeout, so the test passes only if the command fails without waiting.
 
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { writeFileSync } from 'node:fs'
 import type { Socket } from 'node:net'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { temporaryDirectory } from '@klamm/base/fixture'
 import { expect, onTestFinished, test } from 'vitest'
 import { freePorts, listen } from './free-ports.ts'
 import { klamm } from './klamm-command.ts'
@@ -76,8 +76,7 @@ test('cluster health --wait waits for a cluster that has not started yet', async
 
 test('wrong credentials fail immediately', async () => {
   await using cluster = await testCluster({ ...small, users: [{ name: 'a', password: 'right' }] })
-  const directory = mkdtempSync(join(tmpdir(), 'klamm-connect-'))
-  onTestFinished(() => rmSync(directory, { recursive: true }))
+  const directory = temporaryDirectory()
   const file = join(directory, 'client.properties')
   const login = 'org.apache.kafka.common.security.scram.ScramLoginModule required'
   writeFileSync(

@@ -1,10 +1,10 @@
 // Tests that klamm consume commits exactly the records that it has written to its output,
 // regardless of how it exits.
 
-import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
+import { temporaryDirectory } from '@klamm/base/fixture'
 import type { Cluster } from '@klamm/cluster'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { klamm } from './klamm-command.ts'
@@ -103,8 +103,7 @@ test.each(['SIGINT', 'SIGTERM'] as const)(
 )
 
 test('fails when the output file cannot grow, and does not commit the unwritten records', async () => {
-  const directory = mkdtempSync(join(tmpdir(), 'klamm-consume-'))
-  onTestFinished(() => rmSync(directory, { recursive: true }))
+  const directory = temporaryDirectory()
   const file = join(directory, 'out')
   const { code, err } = await inShell(`ulimit -f 10; "$@" > '${file}'`, 'file')
   expect(code).toBe(1)

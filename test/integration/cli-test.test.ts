@@ -1,10 +1,10 @@
 // `klamm test`, `klamm fault` and `klamm up --control`.
 
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { temporaryDirectory } from '@klamm/base/fixture'
 import { startTestCluster } from 'klamm/testing'
-import { afterAll, afterEach, describe, expect, test, vi } from 'vitest'
+import { afterEach, describe, expect, test, vi } from 'vitest'
 import { ChildCommand } from '../../packages/cli/src/child-command.ts'
 import { readFile } from '../../scripts/repository.ts'
 import { eventually } from './eventually.ts'
@@ -12,9 +12,8 @@ import { klamm } from './klamm-command.ts'
 import { finished, klammMain, type Started, startKlamm } from './klamm-process.ts'
 import { requireBundled } from './package/bundled.ts'
 
-const directory = mkdtempSync(join(tmpdir(), 'klamm-test-command-'))
+const directory = temporaryDirectory()
 
-afterAll(() => rmSync(directory, { recursive: true }))
 afterEach(() => vi.unstubAllEnvs())
 
 function file(name: string, text: string): string {

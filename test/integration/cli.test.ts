@@ -1,11 +1,8 @@
 // Runs the klamm command against a cluster as a script would, and checks results on standard
 // output, other messages on standard error, and the exit code.
 
-import { spawn } from 'node:child_process'
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
+import { spawn, temporaryDirectory } from '@klamm/base/fixture'
 import type { Cluster } from '@klamm/cluster'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import { eventually } from './eventually.ts'
@@ -13,7 +10,7 @@ import { klamm as klammCommand } from './klamm-command.ts'
 import { bundledCommand } from './package/bundled.ts'
 import { testCluster } from './test-cluster.ts'
 
-const dataDirectory = mkdtempSync(join(tmpdir(), 'klamm-cli-'))
+const dataDirectory = temporaryDirectory()
 
 let cluster: Cluster
 
@@ -29,7 +26,6 @@ beforeAll(async () => {
 
 afterAll(async () => {
   await cluster?.close()
-  rmSync(dataDirectory, { recursive: true })
 })
 
 function klamm(...args: string[]) {

@@ -1,9 +1,7 @@
 // Tests the client's producer against real brokers. Each record must be stored exactly once, in
 // order, and be readable by another client, even while brokers crash and restart.
 
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { temporaryDirectory } from '@klamm/base/fixture'
 import { Kafka } from '@klamm/client'
 import type { Cluster } from '@klamm/cluster'
 import { Admin, Consumer } from '@platformatic/kafka'
@@ -101,7 +99,7 @@ test('the first send creates the topic; an invalid name or an oversized record i
 })
 
 test('stores each record once and in order while brokers are killed and restarted', async () => {
-  const dataDirectory = mkdtempSync(join(tmpdir(), 'klamm-producer-'))
+  const dataDirectory = temporaryDirectory()
   const brokers = await testCluster({ dataDirectory, mode: 'worker' })
   try {
     const topic = await newTopic(brokers, 'ledger', 6)
@@ -119,6 +117,5 @@ test('stores each record once and in order while brokers are killed and restarte
     ledger.check(await readAll(brokers, topic, await running))
   } finally {
     await brokers.close()
-    rmSync(dataDirectory, { recursive: true, force: true })
   }
 })

@@ -1,11 +1,7 @@
 // Closing a cluster closes the clients that it created, and a handler can close its own consumer or
 // its cluster.
 
-import { execFile } from 'node:child_process'
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
-import { promisify } from 'node:util'
+import { execute, temporaryDirectory } from '@klamm/base/fixture'
 import { Kafka as KafkaJs, logLevel } from '@klamm/client/kafkajs'
 import { type Cluster, type ClusterSpec, startCluster } from '@klamm/cluster'
 import { expect, onTestFinished, test } from 'vitest'
@@ -26,8 +22,7 @@ async function started(spec: ClusterSpec = {}): Promise<Cluster> {
 }
 
 async function stored(): Promise<ClusterSpec> {
-  const dataDirectory = await mkdtemp(join(tmpdir(), 'klamm-close-'))
-  onTestFinished(() => rm(dataDirectory, { recursive: true }))
+  const dataDirectory = temporaryDirectory()
   return { mode: 'inline', zones: 1, config, dataDirectory }
 }
 
@@ -76,7 +71,7 @@ test.each(['inline', 'worker', 'process'])(
     console.log(JSON.stringify(await Promise.all(ends)))`
     const args = ['--input-type=module', '--eval', program]
     const options = { cwd: bundledApplication, timeout: 60_000 }
-    const { stdout } = await promisify(execFile)(process.execPath, args, options)
+    const { stdout } = await execute(process.execPath, args, options)
     expect(stdout).toBe('[null,{"done":true}]\n')
   },
 )

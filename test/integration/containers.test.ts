@@ -2,11 +2,11 @@
 // containers that share a volume. If the user may not create namespaces, the tests run ordinary
 // processes instead.
 
-import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
+import { type ChildProcess, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { spawn, temporaryDirectory } from '@klamm/base/fixture'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 
 const unshare = ['--user', '--map-root-user', '--pid', '--net', '--mount-proc', '--kill-child']
@@ -26,12 +26,11 @@ let directory = ''
 const children: ChildProcess[] = []
 
 beforeEach(() => {
-  directory = mkdtempSync(join(tmpdir(), 'klamm-containers-'))
+  directory = temporaryDirectory()
 })
 
 afterEach(async () => {
   await killAll()
-  rmSync(directory, { recursive: true })
 })
 
 /**

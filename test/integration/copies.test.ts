@@ -1,9 +1,9 @@
 // Copies of a cluster beside their original: copied directories, and the manual's staging cluster.
 
-import { cpSync, mkdtempSync, readdirSync, renameSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { cpSync, readdirSync, renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
+import { temporaryDirectory } from '@klamm/base/fixture'
 import { type BrokerOptions, type ServiceBroker, startBroker } from '@klamm/cluster'
 import { expect, onTestFinished, test } from 'vitest'
 import { bullmqOn } from './bullmq-objects.ts'
@@ -15,11 +15,10 @@ const soon = { timeout: 60_000, interval: 100 }
 const config = { 'offsets.topic.num.partitions': 1, 'log.retention.check.interval.ms': 200 }
 
 function site() {
-  const root = mkdtempSync(join(tmpdir(), 'klamm-copies-'))
+  const root = temporaryDirectory()
   const started: ServiceBroker[] = []
   onTestFinished(async () => {
     await Promise.all(started.map(broker => broker.close({ timeoutMs: 0 })))
-    rmSync(root, { recursive: true })
   })
   const path = (name: string): string => join(root, name)
   const url = (name = 'bucket'): string => pathToFileURL(path(name)).href

@@ -1,23 +1,17 @@
 // The fault `corruptDisk`, and what a broker without others does about damage.
 
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { temporaryDirectory } from '@klamm/base/fixture'
 import { Kafka } from '@klamm/client'
 import type { Cluster, DiskCorruption } from '@klamm/cluster'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { freePorts } from './free-ports.ts'
 import { startKlamm } from './klamm-process.ts'
 import { testCluster } from './test-cluster.ts'
 
 const topic = 'orders'
 const values = ['first', 'second', 'third']
-
-function temporary(): string {
-  const path = mkdtempSync(join(tmpdir(), 'klamm-corrupt-'))
-  onTestFinished(() => rmSync(path, { recursive: true }))
-  return path
-}
 
 async function fill(cluster: Cluster): Promise<void> {
   await using admin = cluster.client().admin()
@@ -42,7 +36,7 @@ async function describe(cluster: Cluster) {
 }
 
 test.each(['memory', 'files'])('a broker in %s repairs each kind of damage', async where => {
-  const dataDirectory = where === 'files' ? temporary() : undefined
+  const dataDirectory = where === 'files' ? temporaryDirectory() : undefined
   await using cluster = await testCluster({ dataDirectory, logLevel: 'silent' })
   await fill(cluster)
   const corruptions: readonly [Omit<DiskCorruption, 'brokerId'>, string][] = [
@@ -81,7 +75,7 @@ test('refuses bad input, and leaves the broker as it was', async () => {
 })
 
 test('a lone broker repairs what it has a copy of, and otherwise says what to do', async () => {
-  const spec = { zones: 1, dataDirectory: temporary(), logLevel: 'silent' } as const
+  const spec = { zones: 1, dataDirectory: temporaryDirectory(), logLevel: 'silent' } as const
   const first = await testCluster(spec)
   await fill(first)
   await first.close()
@@ -96,7 +90,7 @@ test('a lone broker repairs what it has a copy of, and otherwise says what to do
 })
 
 test('a lone broker that has lost a segment after a crash does not start empty', async () => {
-  const dataDirectory = temporary()
+  const dataDirectory = temporaryDirectory()
   await using cluster = await testCluster({ zones: 1, dataDirectory, logLevel: 'silent' })
   await fill(cluster)
   await cluster.kill(1)
@@ -106,7 +100,7 @@ test('a lone broker that has lost a segment after a crash does not start empty',
 })
 
 test('klamm broker rebuilds a corrupt page of its batch index without exiting', async () => {
-  const [data, port] = [temporary(), await freePorts(2)]
+  const [data, port] = [temporaryDirectory(), await freePorts(2)]
   const [clients, peers] = [`127.0.0.1:${port}`, `127.0.0.1:${port + 1}`]
   const addresses = { clients: { listen: clients }, peers: { listen: peers }, voters: { 1: peers } }
   const settings = {
@@ -116,7 +110,7 @@ test('klamm broker rebuilds a corrupt page of its batch index without exiting', 
 
     ...addresses,
   }
-  const file = join(temporary(), 'broker.yaml')
+  const file = join(temporaryDirectory(), 'broker.yaml')
   writeFileSync(file, JSON.stringify(settings))
   const run = async (use: (kafka: Kafka) => Promise<void>): Promise<string> => {
     const { child, code, err } = startKlamm(['broker', '--config', file])

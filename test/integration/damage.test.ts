@@ -1,6 +1,6 @@
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { temporaryDirectory } from '@klamm/base/fixture'
 import type { Cluster } from '@klamm/cluster'
 import { Kafka, logLevel, Partitioners } from 'kafkajs'
 import { afterEach, beforeEach, expect, test } from 'vitest'
@@ -17,7 +17,7 @@ let cluster: Cluster
 let dataDirectory: string
 
 beforeEach(async () => {
-  dataDirectory = mkdtempSync(join(tmpdir(), 'klamm-damage-'))
+  dataDirectory = temporaryDirectory()
   // Restore preferred leaders soon after a restart, so that consumers read from the broker that had
   // the corrupt replica.
   const config = { 'leader.imbalance.check.interval.seconds': 1 }
@@ -32,7 +32,6 @@ beforeEach(async () => {
 
 afterEach(async () => {
   await cluster?.close()
-  rmSync(dataDirectory, { recursive: true, force: true })
 })
 
 function client(): Kafka {

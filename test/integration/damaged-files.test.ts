@@ -1,8 +1,7 @@
 // No byte of any file may end a broker's process, or make it serve wrong data (invariant STO-11).
 
-import { execFile } from 'node:child_process'
 import { join } from 'node:path'
-import { promisify } from 'node:util'
+import { execute } from '@klamm/base/fixture'
 import { expect, test } from 'vitest'
 import { repositoryRoot } from '../../scripts/repository.ts'
 import { damageBroker } from '../damage/damaged-broker.ts'
@@ -10,7 +9,7 @@ import { bugs } from '../damage/files/bugs.ts'
 
 function fuzz(...args: readonly string[]): Promise<{ stdout: string }> {
   const program = join(repositoryRoot, 'test/damage/files/main.ts')
-  return promisify(execFile)(process.execPath, [program, ...args])
+  return execute(process.execPath, [program, ...args])
 }
 
 test('damage to an LMDB file is harmless, or is reported as corruption', async () => {

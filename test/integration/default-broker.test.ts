@@ -1,22 +1,19 @@
 // Programs in a workspace that use a queue without saying where its jobs are stored.
 
-import { execFile } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { type AddressInfo, createServer } from 'node:net'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { promisify } from 'node:util'
+import { execute, temporaryDirectory } from '@klamm/base/fixture'
 import { Kafka } from '@klamm/client'
 import { directoryWarning } from '@klamm/cluster/internal/service/directory-warnings'
-import { afterAll, expect, onTestFinished, test } from 'vitest'
+import { expect, onTestFinished, test } from 'vitest'
 import { workspaceTarget } from '../../packages/cli/src/workspace-target.ts'
 import { bundledApplication } from './package/bundled.ts'
 
-const root = mkdtempSync(join(tmpdir(), 'klamm-workspace-'))
+const root = temporaryDirectory()
 writeFileSync(join(root, 'pnpm-workspace.yaml'), '')
 symlinkSync(join(bundledApplication, 'node_modules'), join(root, 'node_modules'))
-afterAll(() => rmSync(root, { recursive: true, force: true }))
 
 function run(name: string, program: string, NODE_ENV = 'development') {
   const cwd = join(root, name)
@@ -25,7 +22,7 @@ function run(name: string, program: string, NODE_ENV = 'development') {
     const mail = defineQueue('mail', { jobs: { send: {} } })\n`
   writeFileSync(join(cwd, 'main.mjs'), head + program)
   const options = { cwd, env: { ...process.env, NODE_ENV } }
-  const running = promisify(execFile)(process.execPath, ['--expose-gc', 'main.mjs'], options)
+  const running = execute(process.execPath, ['--expose-gc', 'main.mjs'], options)
   onTestFinished(() => void running.child.kill('SIGKILL'))
   return running
 }

@@ -4,22 +4,19 @@
 // The programs read the bootstrap servers from KAFKA_BROKERS. Each has a working directory of its
 // own, in which a queue definition stores its jobs.
 
-import { execFile } from 'node:child_process'
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { stripTypeScriptTypes } from 'node:module'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { promisify } from 'node:util'
+import { execute, temporaryDirectory } from '@klamm/base/fixture'
 import type { Cluster } from '@klamm/cluster'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { filesBelow, readFile, repositoryRoot } from '../../scripts/repository.ts'
 import { Program as Process } from '../runtimes/program.ts'
 import { linkPackages } from './package/cached-directory.ts'
 import { buildTimeoutMs, installedApplication } from './package/installed.ts'
-import { emptyDirectory, nodeOf, oldestNode } from './package/workplace.ts'
+import { nodeOf, oldestNode } from './package/workplace.ts'
 import { testCluster } from './test-cluster.ts'
-
-const run = promisify(execFile)
 
 /** The folder is inside this package, so that the snippets' other imports resolve. */
 const folder = fileURLToPath(new URL('./.cache/snippets/', import.meta.url))
@@ -77,7 +74,7 @@ test('the programs type-check with the usual strict options', async () => {
   const settings = { extends: join(repositoryRoot, 'tsconfig.json'), include: [], files }
   writeFileSync(config, JSON.stringify({ ...settings, compilerOptions }))
   const tsc = join(repositoryRoot, 'node_modules/.bin/tsc')
-  const found = await run(tsc, ['-p', config]).catch((error: { stdout: string }) => error)
+  const found = await execute(tsc, ['-p', config]).catch((error: { stdout: string }) => error)
   expect(found.stdout).toBe('')
 })
 
@@ -90,7 +87,7 @@ test.each(programs.map(each => [each.name, each] as const))('%s runs', async (na
   if (isOld) writeFileSync(file, stripTypeScriptTypes(program.code))
   // KafkaJS sets timers with negative delays, which makes Node print a warning.
   const args = ['--disable-warning=TimeoutNegativeWarning', file]
-  const { stderr } = await run(node, args, { cwd: emptyWorkspace(), env, timeout: 240_000 })
+  const { stderr } = await execute(node, args, { cwd: emptyWorkspace(), env, timeout: 240_000 })
   // Embedded brokers log warnings to stderr, for example when the program has killed a broker.
   expect(stderr.replaceAll(/^\{"level":"warn".*\n/gm, '')).toBe('')
 })
@@ -114,7 +111,7 @@ test('in docs/start/first-job.md, a worker runs the job of a script that has exi
 })
 
 function emptyWorkspace(): string {
-  const directory = emptyDirectory()
+  const directory = temporaryDirectory()
   writeFileSync(join(directory, 'pnpm-workspace.yaml'), '')
   return directory
 }

@@ -1,12 +1,12 @@
 // Runs the programs in examples/ the way a user would.
 
-import { type ChildProcess, spawn } from 'node:child_process'
-import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
+import type { ChildProcess } from 'node:child_process'
+import { cpSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { createServer, type Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { spawn, temporaryDirectory } from '@klamm/base/fixture'
 import { ProvisionedCluster } from '@klamm/cluster/provision'
 import { afterEach, expect, onTestFinished, test } from 'vitest'
 import { chromiumPath, launchChromium, watchedPage } from './console-browser/browser.ts'
@@ -171,8 +171,7 @@ test('background tasks: service and workers are killed while busy, and nothing i
 })
 
 test.skipIf(chromiumPath === undefined)('live output: the page survives a reload', async () => {
-  const data = mkdtempSync(join(tmpdir(), 'klamm-live-output-'))
-  onTestFinished(() => rmSync(data, { recursive: true, force: true }))
+  const data = temporaryDirectory()
   const program = new Program(bundled('live-output'), { DATA: data })
   await using browser = await launchChromium(chromiumPath as string)
   const url = await program.printed(/^answers: (.*)$/)
@@ -215,13 +214,12 @@ test('counts per minute: the output matches its README', async () => {
 const timeout = 600_000
 
 test('msk-shaped: the output matches its README, and no record is lost', { timeout }, async () => {
-  const TMPDIR = mkdtempSync(join(tmpdir(), 'klamm-msk-'))
+  const TMPDIR = temporaryDirectory()
   // A provisioned cluster outlives a killed program, and would occupy ports that later runs need.
   onTestFinished(async () => {
     for (const home of readdirSync(TMPDIR).filter(name => /^klamm-\w{6}$/.test(name))) {
       await new ProvisionedCluster(join(TMPDIR, home), 'shop').destroy()
     }
-    rmSync(TMPDIR, { recursive: true })
   })
   const program = new Program(bundled('msk-shaped'), { TMPDIR })
   // Ignore the Node warnings that KafkaJS's timers cause.
@@ -249,7 +247,7 @@ async function* entries(book: string, last?: number): AsyncGenerator<string> {
 }
 
 test('embedded: the guest book keeps its entries after a graceful stop and after a kill', async () => {
-  const DATA = mkdtempSync(join(tmpdir(), 'klamm-guest-book-'))
+  const DATA = temporaryDirectory()
   const example = bundled('embedded')
   const start = async (): Promise<{ program: Program; book: string }> => {
     const program = new Program(example, { DATA })
@@ -259,33 +257,29 @@ test('embedded: the guest book keeps its entries after a graceful stop and after
     const body = JSON.stringify({ name: 'Ada', text })
     expect((await fetch(`${book}/entries`, { method: 'POST', body })).status).toBe(201)
   }
-  try {
-    const first = await start()
-    await write(first.book, 'one')
-    await write(first.book, 'two')
-    const reader = entries(first.book)
-    expect([await reader.next(), await reader.next()]).toMatchObject([
-      { value: 'one' },
-      { value: 'two' },
-    ])
-    // Stop the program while a client is still reading the event stream.
-    await first.program.stop()
-    expect(await reader.next()).toMatchObject({ done: true })
-    const second = await start()
-    await write(second.book, 'three')
-    second.program.child.kill('SIGKILL')
-    await second.program.ended
-    const third = await start()
-    const again: string[] = []
-    for await (const text of entries(third.book, 0)) {
-      again.push(text)
-      if (text === 'three') break
-    }
-    expect(again).toEqual(['two', 'three'])
-    await third.program.stop()
-  } finally {
-    rmSync(DATA, { recursive: true, force: true })
+  const first = await start()
+  await write(first.book, 'one')
+  await write(first.book, 'two')
+  const reader = entries(first.book)
+  expect([await reader.next(), await reader.next()]).toMatchObject([
+    { value: 'one' },
+    { value: 'two' },
+  ])
+  // Stop the program while a client is still reading the event stream.
+  await first.program.stop()
+  expect(await reader.next()).toMatchObject({ done: true })
+  const second = await start()
+  await write(second.book, 'three')
+  second.program.child.kill('SIGKILL')
+  await second.program.ended
+  const third = await start()
+  const again: string[] = []
+  for await (const text of entries(third.book, 0)) {
+    again.push(text)
+    if (text === 'three') break
   }
+  expect(again).toEqual(['two', 'three'])
+  await third.program.stop()
 })
 
 test('the saga leaves only the bookings of the trip that has completed', async () => {

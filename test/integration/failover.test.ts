@@ -1,7 +1,5 @@
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { temporaryDirectory } from '@klamm/base/fixture'
 import type { Cluster } from '@klamm/cluster'
 import {
   Admin,
@@ -25,7 +23,7 @@ let cluster: Cluster
 let dataDirectory: string
 
 beforeAll(async () => {
-  dataDirectory = mkdtempSync(join(tmpdir(), 'klamm-failover-'))
+  dataDirectory = temporaryDirectory()
   cluster = await testCluster({ mode: 'process', dataDirectory })
   const admin = new Admin(base('admin'))
   await admin.createTopics({ topics: [topic], partitions: partitionCount, replicas: 3 })
@@ -34,7 +32,6 @@ beforeAll(async () => {
 
 afterAll(async () => {
   await cluster?.close()
-  rmSync(dataDirectory, { recursive: true, force: true })
 })
 
 /**

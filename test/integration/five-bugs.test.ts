@@ -1,8 +1,7 @@
 // The tests in examples/tests/bugs pass with the fixed programs, and each finds its program's bug.
 
-import { execFile } from 'node:child_process'
 import { join } from 'node:path'
-import { promisify } from 'node:util'
+import { execute } from '@klamm/base/fixture'
 import { expect, test } from 'vitest'
 import { filesBelow, readFile, repositoryRoot } from '../../scripts/repository.ts'
 
@@ -10,11 +9,7 @@ const folder = 'examples/tests/bugs'
 
 async function outputWith(BUGGY: string): Promise<string> {
   const options = { cwd: join(repositoryRoot, folder), env: { ...process.env, BUGGY } }
-  const running = promisify(execFile)(
-    process.execPath,
-    ['--test-reporter=tap', 'bugs.test.ts'],
-    options,
-  )
+  const running = execute(process.execPath, ['--test-reporter=tap', 'bugs.test.ts'], options)
   return (await running.catch((failure: { stdout: string }) => failure)).stdout
 }
 

@@ -2,9 +2,9 @@
 // everything resumes automatically once there is free space again.
 
 import { randomBytes } from 'node:crypto'
-import { closeSync, mkdtempSync, openSync, rmSync, statfsSync, writeSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { closeSync, openSync, rmSync, statfsSync, writeSync } from 'node:fs'
 import { join } from 'node:path'
+import { scopedDirectory } from '@klamm/base/fixture'
 import type { Cluster, ClusterMode } from '@klamm/cluster'
 import { Kafka, logLevel } from 'kafkajs'
 import { afterAll, expect, test } from 'vitest'
@@ -14,15 +14,6 @@ import { testCluster } from './test-cluster.ts'
 
 const mebibyte = 1024 * 1024
 const reserve = 'log.dir.min.free.bytes'
-
-/**
- * Creates a temporary directory. Declare it before the cluster, so that it is removed after the
- * cluster has closed.
- */
-function directoryIn(parent: string): Disposable & { readonly path: string } {
-  const path = mkdtempSync(join(parent, 'klamm-full-'))
-  return { path, [Symbol.dispose]: () => rmSync(path, { recursive: true }) }
-}
 
 async function clusterIn(dataDirectory: string, mode: ClusterMode = 'inline'): Promise<Cluster> {
   const config = { [reserve]: 250 * mebibyte }
@@ -75,7 +66,7 @@ async function health(cluster: Cluster): Promise<Health> {
 }
 
 test('raising log.dir.min.free.bytes blocks producers, and lowering it unblocks them', async () => {
-  using directory = directoryIn(tmpdir())
+  using directory = scopedDirectory()
   await using cluster = await clusterIn(directory.path)
   await using admin = cluster.client().admin()
   const setReserve = (bytes: number) =>
@@ -99,7 +90,7 @@ test('raising log.dir.min.free.bytes blocks producers, and lowering it unblocks 
 })
 
 test('a broker uses no more disk space than its volume has, and the volume can grow', async () => {
-  using directory = directoryIn(tmpdir())
+  using directory = scopedDirectory()
   await using cluster = await clusterIn(directory.path)
   await using admin = cluster.client().admin()
   const setVolume = (bytes: number) =>
@@ -122,7 +113,7 @@ test('a broker uses no more disk space than its volume has, and the volume can g
 })
 
 test('a broker with a full disk leaves the ISR, and rejoins when it has free space', async () => {
-  using directory = directoryIn(tmpdir())
+  using directory = scopedDirectory()
   // With the default, a lagging follower would eventually be removed from the ISR for any reason,
   // not only for its full disk.
   const config = { 'replica.lag.time.max.ms': 86_400_000 }
@@ -162,7 +153,7 @@ afterAll(() => disk?.[Symbol.dispose]())
 test.skipIf(disk === undefined)(
   'rejects producers before the disk is exhausted, and resumes after a topic is deleted',
   async () => {
-    using directory = directoryIn(disk?.path ?? '')
+    using directory = scopedDirectory(disk?.path ?? '')
     await using cluster = await clusterIn(directory.path)
     await using admin = cluster.client().admin()
     const topics = ['kept', 'large'].map(topic => ({ topic, numPartitions: 1 }))
@@ -188,7 +179,7 @@ test.skipIf(disk === undefined)(
 test.skipIf(disk === undefined)(
   'a full disk triggers size-based retention before its next check is due',
   async () => {
-    using directory = directoryIn(disk?.path ?? '')
+    using directory = scopedDirectory(disk?.path ?? '')
     await using cluster = await clusterIn(directory.path)
     await using admin = cluster.client().admin()
     const configs = { 'retention.bytes': `${10 * mebibyte}` }
@@ -203,7 +194,7 @@ test.skipIf(disk === undefined)(
 test.skipIf(disk === undefined)(
   'no broker crashes when another program fills the disk to the last byte',
   async () => {
-    using directory = directoryIn(disk?.path ?? '')
+    using directory = scopedDirectory(disk?.path ?? '')
     await using cluster = await clusterIn(directory.path, 'worker')
     await using admin = cluster.client().admin()
     await admin.createTopics({ topics: [{ topic: 'orders', numPartitions: 1 }] })

@@ -2,14 +2,11 @@
 // their group. The session timeout is longer than the tests, so no test can pass because a session
 // expired.
 
-import { fork } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { fork, temporaryDirectory } from '@klamm/base/fixture'
 import { Kafka } from '@klamm/client'
 import { type Cluster, startCluster } from '@klamm/cluster'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { eventually } from './eventually.ts'
 import { bundledApplication } from './package/bundled.ts'
 
@@ -21,12 +18,6 @@ async function memberIds(cluster: Cluster, groupId: string): Promise<string[]> {
   await using admin = cluster.client().admin()
   const [group] = await admin.describeGroups([groupId])
   return group?.members.map(({ memberId }) => memberId) ?? []
-}
-
-async function newDirectory(): Promise<string> {
-  const directory = await mkdtemp(join(tmpdir(), 'klamm-departures-'))
-  onTestFinished(() => rm(directory, { recursive: true, force: true, maxRetries: 10 }))
-  return directory
 }
 
 test.each(['stop', 'kill'] as const)(
@@ -50,13 +41,12 @@ test.each(['stop', 'kill'] as const)(
 test.each(['inline', 'worker', 'process'] as const)(
   'removes the in-process members of a service after kill -9, in mode %s',
   async mode => {
-    const spec = { mode, zones: 1, dataDirectory: await newDirectory(), config }
+    const spec = { mode, zones: 1, dataDirectory: temporaryDirectory(), config }
     const options = { ...member, groupId: 'g' }
     for (let run = 0; run < 2; run++) {
       const service = fork(new URL('./embedding-service.ts', import.meta.url), [
         JSON.stringify({ application: bundledApplication, spec, options }),
       ])
-      onTestFinished(() => void service.kill('SIGKILL'))
       const exited = once(service, 'exit')
       const [assigned] = await Promise.race([once(service, 'message'), exited])
       expect(assigned).toEqual([{ topic: 'jobs', partition: 0 }])
@@ -67,7 +57,7 @@ test.each(['inline', 'worker', 'process'] as const)(
 )
 
 test('in-process members survive a broker restart, and TCP members a cluster restart', async () => {
-  const spec = { mode: 'inline', zones: 1, dataDirectory: await newDirectory(), config } as const
+  const spec = { mode: 'inline', zones: 1, dataDirectory: temporaryDirectory(), config } as const
   await using first = await startCluster(spec)
   await first.ready()
   await using inProcess = first.client().consumer({ ...member, groupId: 'in-process' })

@@ -1,13 +1,11 @@
 // An instance is stopped before its successor has the data. `chaos:deploys` has whole deploys.
 
-import { spawn } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { spawn, temporaryDirectory } from '@klamm/base/fixture'
 import { startBroker } from '@klamm/cluster'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { eventually } from './eventually.ts'
 import { freePorts } from './free-ports.ts'
 import { bundledCommand } from './package/bundled.ts'
@@ -20,8 +18,7 @@ test.each([
   ['klamm broker', [bundledCommand, 'broker', '--hand-over-timeout', '1s']],
   ['a program that calls close()', ['--eval', service]],
 ])('%s logs an error and exits with 1 if it has the last copy', async (_, args) => {
-  const directory = mkdtempSync(join(tmpdir(), 'klamm-hand-over-'))
-  onTestFinished(() => rmSync(directory, { recursive: true }))
+  const directory = temporaryDirectory()
   const port = await freePorts(3)
   const addresses = [0, 1].map(i => `127.0.0.1:${port + i}`)
   const env = {
@@ -37,7 +34,6 @@ test.each([
   })
   const metrics = { KLAMM_BROKER_METRICS: `127.0.0.1:${port + 2}` }
   const old = spawn(process.execPath, args, { env: { ...process.env, ...envOf(0), ...metrics } })
-  onTestFinished(() => void old.kill('SIGKILL'))
   let output = ''
   for (const stream of [old.stdout, old.stderr]) {
     stream.on('data', text => {

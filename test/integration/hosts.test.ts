@@ -1,26 +1,21 @@
 // Tests brokers that find each other only through their config files, as they do on separate hosts.
 
-import { type ChildProcess, spawn } from 'node:child_process'
+import type { ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { connect } from 'node:tls'
+import { spawn, temporaryDirectory } from '@klamm/base/fixture'
 import { Kafka } from '@klamm/client'
-import { afterAll, expect, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { greetingFrame } from '../../packages/node/src/peers/handshake.ts'
 import { authority, type Certificate, signed } from './certificates.ts'
 import { eventually } from './eventually.ts'
 import { freePorts } from './free-ports.ts'
 import { bundledCommand } from './package/bundled.ts'
 
-const directory = mkdtempSync(join(tmpdir(), 'klamm-hosts-'))
+const directory = temporaryDirectory()
 const running = new Map<number, ChildProcess>()
-
-afterAll(() => {
-  for (const child of running.values()) child.kill('SIGKILL')
-  rmSync(directory, { recursive: true, force: true })
-})
 
 const voters = [1, 2, 3]
 const ids = [...voters, 4]

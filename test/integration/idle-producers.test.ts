@@ -1,8 +1,8 @@
 // Idempotent producers continue with their next sequence number after a partition has lost their
 // producer state.
 
-import { spawn } from 'node:child_process'
 import { once } from 'node:events'
+import { spawn } from '@klamm/base/fixture'
 import { string } from '@klamm/client'
 import type { Cluster } from '@klamm/cluster'
 import { Kafka, logLevel, Partitioners } from 'kafkajs'

@@ -1,18 +1,16 @@
 // Tests that the klamm command reads files in the encodings and line endings of Windows editors.
 
-import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { spawn, temporaryDirectory } from '@klamm/base/fixture'
 import { Kafka } from '@klamm/client'
-import { afterAll, expect, onTestFinished, test } from 'vitest'
+import { expect, onTestFinished, test } from 'vitest'
 import { eventually } from './eventually.ts'
 import { klamm } from './klamm-command.ts'
 import { bundledCommand } from './package/bundled.ts'
 
-const directory = mkdtempSync(join(tmpdir(), 'klamm-files-'))
-afterAll(() => rmSync(directory, { recursive: true, force: true }))
+const directory = temporaryDirectory()
 
 function file(name: string, text: string, encoding: BufferEncoding): string {
   const path = join(directory, name)

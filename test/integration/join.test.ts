@@ -1,8 +1,8 @@
 // startBroker with `join`: forming a cluster, joining one, and never having two.
 
-import { cpSync, mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { cpSync } from 'node:fs'
 import { join } from 'node:path'
+import { temporaryDirectory } from '@klamm/base/fixture'
 import { type BrokerOptions, type ServiceBroker, startBroker } from '@klamm/cluster'
 import { expect, onTestFinished, test } from 'vitest'
 import { eventually } from './eventually.ts'
@@ -11,13 +11,12 @@ import { freePorts } from './free-ports.ts'
 const secret = 'the secret of the instances in this test'
 
 async function service(size: number) {
-  const directory = mkdtempSync(join(tmpdir(), 'klamm-join-'))
+  const directory = temporaryDirectory()
   const firstPort = await freePorts(size)
   const addresses = Array.from({ length: size }, (_, i) => `127.0.0.1:${firstPort + i}`)
   const started: ServiceBroker[] = []
   onTestFinished(async () => {
     await Promise.all(started.map(broker => broker.close({ timeoutMs: 0 })))
-    rmSync(directory, { recursive: true })
   })
   const dataOf = (i: number): string => join(directory, `${i}`)
   const alone = async (i: number, options: BrokerOptions = {}): Promise<ServiceBroker> => {

@@ -1,9 +1,7 @@
 // Klamm answers the scenarios of `npm run suite -- interop:diff` as the recording of Apache Kafka
 // does.
 
-import { mkdtempDisposable } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { temporaryDirectory } from '@klamm/base/fixture'
 import { expect, test } from 'vitest'
 import {
   answersOf,
@@ -15,8 +13,8 @@ import { startOwnCluster } from './interop/differential/own-cluster.ts'
 import { Site } from './interop/site.ts'
 
 test('every difference from Kafka is an intended one', { timeout: 600_000 }, async () => {
-  await using directory = await mkdtempDisposable(join(tmpdir(), 'klamm-answers-'))
-  await using cluster = await startOwnCluster(directory.path)
+  const directory = temporaryDirectory()
+  await using cluster = await startOwnCluster(directory)
   await using site = new Site(cluster.bootstrapServers)
   // This scenario takes a short wait to mean that there are no records, so it depends on timing.
   const { 'share fetch sizes': _timed, ...scenarios } = protocolScenarios

@@ -1,7 +1,6 @@
 // Tests that a CommonJS program can require `@klamm/client/kafkajs` in place of KafkaJS.
 
-import { execFile } from 'node:child_process'
-import { promisify } from 'node:util'
+import { execute } from '@klamm/base/fixture'
 import { expect, test } from 'vitest'
 import { testCluster } from './test-cluster.ts'
 
@@ -35,6 +34,6 @@ test('a program that uses require() produces, consumes and exits after disconnec
   await using cluster = await testCluster()
   const args = ['--input-type=commonjs', '-e', program, cluster.bootstrapServers.join()]
   const options = { cwd: import.meta.dirname, timeout: 60_000 }
-  const { stdout, stderr } = await promisify(execFile)(process.execPath, args, options)
+  const { stdout, stderr } = await execute(process.execPath, args, options)
   expect([stdout, stderr]).toEqual(['Hello!\n', ''])
 })

@@ -1,8 +1,8 @@
 // Runs the klamm command as a process of its own, for tests of its pipes and signals.
 
-import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process'
+import type { ChildProcessWithoutNullStreams } from 'node:child_process'
 import { buffer } from 'node:stream/consumers'
-import { onTestFinished } from 'vitest'
+import { spawn } from '@klamm/base/fixture'
 import { bundledCommand } from './package/bundled.ts'
 
 export const klammMain = bundledCommand
@@ -18,7 +18,6 @@ export interface Started {
 /** The process is killed at the end of the test. */
 export function startProcess(file: string, args: readonly string[]): Started {
   const child = spawn(file, args)
-  onTestFinished(() => void child.kill('SIGKILL'))
   // Ignore write errors, because a command may stop reading before its input ends.
   child.stdin.on('error', () => {})
   let err = ''

@@ -1,8 +1,7 @@
 // Recovering from the instance that still runs, after two of three have gone with their disks.
 
-import { mkdtempDisposable } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { temporaryDirectory } from '@klamm/base/fixture'
 import { Recovery } from '@klamm/broker'
 import { startBroker } from '@klamm/cluster'
 import { createConsole } from '@klamm/console'
@@ -13,7 +12,7 @@ import { klamm } from './klamm-command.ts'
 
 /** Configured voters without the autopilot, so that a graceful stop hands no vote over. */
 async function threeVoters(stack: AsyncDisposableStack) {
-  const { path } = stack.use(await mkdtempDisposable(join(tmpdir(), 'klamm-live-recovery-')))
+  const path = temporaryDirectory()
   const firstPort = await freePorts(3)
   const addresses = [0, 1, 2].map(i => `127.0.0.1:${firstPort + i}`)
   const start = async (id: number, disk = `${id}`) => {

@@ -1,8 +1,8 @@
 // Clients that authenticate with SASL, each configured as its documentation describes. Each lists
 // the topics, which succeeds only after authentication.
 
-import { execFile, spawnSync } from 'node:child_process'
-import { promisify } from 'node:util'
+import { spawnSync } from 'node:child_process'
+import { execute } from '@klamm/base/fixture'
 import { Kafka as OurKafka } from '@klamm/client'
 import { Admin } from '@platformatic/kafka'
 import { Kafka, logLevel } from 'kafkajs'
@@ -97,7 +97,7 @@ const kcat: LoginClient = {
     }
     const options = Object.entries(settings).flatMap(([name, value]) => ['-X', `${name}=${value}`])
     const place = ['-b', brokers.join(','), '-L', '-J', '-m', '60']
-    const running = promisify(execFile)('kcat', [...place, ...options])
+    const running = execute('kcat', [...place, ...options])
     // kcat would retry a rejected password until its timeout.
     running.child.stderr?.on('data', chunk => {
       const isRejected = password === wrongPassword && `${chunk}`.includes('SASL authentication')

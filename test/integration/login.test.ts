@@ -1,9 +1,9 @@
 // Tests authentication of unmodified clients, with and without TLS.
 
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
+import { temporaryDirectory } from '@klamm/base/fixture'
 import { type KafkaOptions, Kafka as OurKafka } from '@klamm/client'
 import type { Cluster } from '@klamm/cluster'
 import { exportJWK, generateKeyPair, SignJWT } from 'jose'
@@ -13,7 +13,7 @@ import { authority, signed } from './certificates.ts'
 import { loginClients, type Place, wrongPassword } from './login-clients.ts'
 import { testCluster } from './test-cluster.ts'
 
-const directory = mkdtempSync(join(tmpdir(), 'klamm-'))
+const directory = temporaryDirectory()
 const issuer = await generateKeyPair('ES256')
 const issuerKey = () => exportJWK(issuer.publicKey)
 
@@ -59,7 +59,6 @@ beforeAll(async () => {
 
 afterAll(async () => {
   await cluster?.close()
-  rmSync(directory, { recursive: true })
 })
 
 function brokersOf(listener: string): string[] {

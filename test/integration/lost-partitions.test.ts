@@ -1,20 +1,19 @@
 // A service that grows from one instance to three, and then loses the first instance's disk.
 
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { rmSync } from 'node:fs'
 import { join } from 'node:path'
+import { temporaryDirectory } from '@klamm/base/fixture'
 import { type ServiceBroker, startBroker } from '@klamm/cluster'
 import { expect, onTestFinished, test } from 'vitest'
 import { freePorts } from './free-ports.ts'
 import { klamm } from './klamm-command.ts'
 
 test('data on one disk is reported, and so is its loss, until it is accepted', async () => {
-  const directory = mkdtempSync(join(tmpdir(), 'klamm-grown-'))
+  const directory = temporaryDirectory()
   const port = await freePorts(6)
   const running = new Map<number, ServiceBroker>()
   onTestFinished(async () => {
     await Promise.all([...running.values()].map(broker => broker.close()))
-    rmSync(directory, { recursive: true, force: true })
   })
   const start = async (id: number, voters: readonly number[]): Promise<void> => {
     const broker = await startBroker({

@@ -1,10 +1,10 @@
 // What operators and clients see while a majority of the voters is down.
 
 import { once } from 'node:events'
-import { mkdtempDisposable, rm } from 'node:fs/promises'
+import { rm } from 'node:fs/promises'
 import { createConnection } from 'node:net'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { temporaryDirectory } from '@klamm/base/fixture'
 import { Kafka } from '@klamm/client'
 import { startBroker } from '@klamm/cluster'
 import { expect, test } from 'vitest'
@@ -43,7 +43,7 @@ test('cluster health reports a lost quorum, although no broker could be fenced',
 })
 
 test('instances with and without a disk are live but not ready without a quorum', async () => {
-  await using directory = await mkdtempDisposable(join(tmpdir(), 'klamm-lost-quorum-'))
+  const directory = temporaryDirectory()
   const firstPort = await freePorts(3)
   const addresses = [0, 1, 2].map(i => `127.0.0.1:${firstPort + i}`)
   const warnings: string[] = []
@@ -59,9 +59,7 @@ test('instances with and without a disk are live but not ready without a quorum'
     return broker
   }
   const [left, ...gone] = await Promise.all(
-    [0, 1, 2].map(id =>
-      start({ id, cluster, voters, dataDirectory: join(directory.path, `${id}`) }),
-    ),
+    [0, 1, 2].map(id => start({ id, cluster, voters, dataDirectory: join(directory, `${id}`) })),
   )
   const guest = await start({ join: addresses })
   await Promise.all([left, guest, ...gone].map(each => each?.ready()))
@@ -78,12 +76,12 @@ test('instances with and without a disk are live but not ready without a quorum'
 })
 
 test('a broker with an empty disk does not report a valid password as invalid', async () => {
-  await using directory = await mkdtempDisposable(join(tmpdir(), 'klamm-lost-quorum-'))
+  const directory = temporaryDirectory()
   await using cluster = await testCluster({
     mode: 'inline',
     durability: 'os',
     logLevel: 'silent',
-    dataDirectory: directory.path,
+    dataDirectory: directory,
     users: [{ name: 'alice', password: 'secret' }],
   })
   const brokers = cluster.bootstrapServers[2] ?? ''
@@ -93,7 +91,7 @@ test('a broker with an empty disk does not report a valid password as invalid', 
     await admin.connect({ failFast: true })
   }
   await Promise.all([1, 2, 3].map(brokerId => cluster.kill(brokerId)))
-  await rm(join(directory.path, 'broker-3'), { recursive: true })
+  await rm(join(directory, 'broker-3'), { recursive: true })
   const restarted = cluster.restart(3)
   restarted.catch(() => undefined)
   await eventually(() => isListening(brokers), 'the listener of broker 3')
@@ -106,7 +104,7 @@ test('a broker with an empty disk does not report a valid password as invalid', 
 })
 
 test('queue() waits for instances that start late, and other calls name them', async () => {
-  await using directory = await mkdtempDisposable(join(tmpdir(), 'klamm-lost-quorum-'))
+  const directory = temporaryDirectory()
   const firstPort = await freePorts(2)
   const addresses = [0, 1].map(i => `127.0.0.1:${firstPort + i}`)
   const common = { mode: 'inline', env: {}, logLevel: 'silent', join: addresses } as const
@@ -115,7 +113,7 @@ test('queue() waits for instances that start late, and other calls name them', a
       ...common,
       expect: 2,
       peers: { listen: `${addresses[i]}` },
-      dataDirectory: join(directory.path, `${i}`),
+      dataDirectory: join(directory, `${i}`),
     })
   await using early = await start(0)
   await using diskless = await startBroker(common)

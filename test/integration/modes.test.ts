@@ -1,12 +1,13 @@
 // Tests a cluster in every mode: with brokers in this event loop, in worker threads and in child
 // processes.
 
-import { type ChildProcess, spawn } from 'node:child_process'
+import type { ChildProcess } from 'node:child_process'
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { once } from 'node:events'
 import { fileURLToPath } from 'node:url'
 import type { Worker } from 'node:worker_threads'
 import { type Environment, StorageError } from '@klamm/base/env'
+import { spawn } from '@klamm/base/fixture'
 import { MemoryEngine } from '@klamm/broker'
 import type { Kafka, Producer } from '@klamm/client'
 import type { Cluster, ClusterMode } from '@klamm/cluster'

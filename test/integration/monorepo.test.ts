@@ -1,11 +1,11 @@
 // Tests examples/monorepo, installed by pnpm from the tarball: in vitest, under `pnpm dev` and as
 // three instances. It installs Next.js.
 
-import { cpSync, globSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { cpSync, globSync, readFileSync, writeFileSync } from 'node:fs'
 import { basename, delimiter, dirname, join } from 'node:path'
 import { parseEnv } from 'node:util'
-import { afterAll, beforeAll, describe, expect, onTestFailed, onTestFinished, test } from 'vitest'
+import { temporaryDirectory } from '@klamm/base/fixture'
+import { beforeAll, describe, expect, onTestFailed, onTestFinished, test } from 'vitest'
 import { repositoryRoot } from '../../scripts/repository.ts'
 import { Program } from '../runtimes/program.ts'
 import { freePorts } from './free-ports.ts'
@@ -22,7 +22,7 @@ let oldNode: string
 
 describe('the monorepo example', () => {
   beforeAll(async () => {
-    root = mkdtempSync(join(tmpdir(), 'klamm-monorepo-'))
+    root = temporaryDirectory()
     workspace = join(root, 'examples', 'monorepo')
     pnpm = await pnpmCommand()
     oldNode = await nodeOf(oldestNode)
@@ -37,8 +37,6 @@ describe('the monorepo example', () => {
       '--no-frozen-lockfile',
     ]).finish()
   }, buildTimeoutMs)
-
-  afterAll(() => rmSync(root, { recursive: true, force: true, maxRetries: 5 }))
 
   test('compiles, and passes its own tests without a development folder', async () => {
     await start([pnpm, 'check']).finish()

@@ -1,9 +1,9 @@
 // Tests mutual TLS with Java key stores on both sides, and ACLs that name a certificate's subject
 // in Kafka's or in OpenSSL's form.
 
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { temporaryDirectory } from '@klamm/base/fixture'
 import { type Cluster, startCluster } from '@klamm/cluster'
 import { CreateTopics } from '@klamm/protocol'
 import { afterAll, beforeAll, expect, test } from 'vitest'
@@ -16,7 +16,7 @@ import { eventually } from './eventually.ts'
 import { klamm } from './klamm-command.ts'
 import { RawClient } from './raw-client.ts'
 
-const directory = mkdtempSync(join(tmpdir(), 'klamm-'))
+const directory = temporaryDirectory()
 const properties = join(directory, 'client.properties')
 const kafkaForm = 'User:1.2.840.113549.1.9.1=#1603614062,CN=alice'
 const opensslForm = 'User:emailAddress=a@b,CN=alice'
@@ -52,7 +52,6 @@ beforeAll(async () => {
 
 afterAll(async () => {
   await cluster?.close()
-  rmSync(directory, { recursive: true })
 })
 
 /** Sends CreateTopics to each broker: all but the controller forward it in an Envelope. */

@@ -1,11 +1,11 @@
 // Runs examples/nestjs: unmodified @nestjs/bullmq and bull-board on the brokers of its instances.
 
-import { execFileSync, spawn } from 'node:child_process'
+import { execFileSync } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
+import { spawn, temporaryDirectory } from '@klamm/base/fixture'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { repositoryRoot } from '../../scripts/repository.ts'
 import { chromiumPath, launchChromium, watchedPage } from './console-browser/browser.ts'
@@ -53,12 +53,6 @@ async function startInstance(variables: Readonly<Record<string, string>>): Promi
   return { url, stop }
 }
 
-function dataDirectory(): string {
-  const directory = mkdtempSync(join(tmpdir(), 'klamm-nestjs-'))
-  onTestFinished(() => rmSync(directory, { recursive: true, force: true }))
-  return directory
-}
-
 async function order({ url }: Instance, report: object): Promise<string> {
   const request = { method: 'POST', headers: { 'content-type': 'application/json' } }
   const response = await fetch(`${url}/reports`, { ...request, body: JSON.stringify(report) })
@@ -75,7 +69,7 @@ const closesInOrder = /the worker has closed.*closing the broker/s
 test('bull-board shows a failed job and retries it', async ({ skip }) => {
   skip(chromiumPath === undefined, 'install chromium')
   const [instance, launched] = await Promise.all([
-    startInstance({ DATA: dataDirectory() }),
+    startInstance({ DATA: temporaryDirectory() }),
     launchChromium(`${chromiumPath}`),
   ])
   await using browser = launched
@@ -107,7 +101,7 @@ test('three instances lose no job in a rolling restart and a kill under load', a
       KLAMM_BROKER_EXPECT: '3',
       KLAMM_BROKER_PEERS_SECRET: 's'.repeat(32),
     }
-    const variables = { ...cluster, KLAMM_BROKER_PEERS_LISTEN: address, DATA: dataDirectory() }
+    const variables = { ...cluster, KLAMM_BROKER_PEERS_LISTEN: address, DATA: temporaryDirectory() }
     return () => startInstance(variables)
   })
   const instances = await Promise.all(starters.map(start => start()))

@@ -1,11 +1,8 @@
 // A cluster must start regardless of how Node.js was invoked. The host program's flags must not
 // break the cluster's threads and processes.
 
-import { execFile } from 'node:child_process'
-import { promisify } from 'node:util'
+import { execute } from '@klamm/base/fixture'
 import { expect, test } from 'vitest'
-
-const run = promisify(execFile)
 
 /** Prints a line in every thread that loads it. */
 const preload = 'data:text/javascript,import{writeSync}from"node:fs";writeSync(1,"preloaded\\n")'
@@ -21,7 +18,7 @@ function clusterIn(mode: string): string {
 
 function node(args: readonly string[], env: NodeJS.ProcessEnv = {}) {
   const options = { cwd: import.meta.dirname, env: { ...process.env, ...env }, timeout: 120_000 }
-  return run(process.execPath, args, options)
+  return execute(process.execPath, args, options)
 }
 
 test('broker threads start under --input-type and process-wide flags, with preloads', async () => {

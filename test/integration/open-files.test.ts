@@ -2,19 +2,18 @@
 
 import { execFileSync, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { temporaryDirectory } from '@klamm/base/fixture'
 import { Kafka } from '@klamm/client'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { freePorts } from './free-ports.ts'
 import { startKlamm } from './klamm-process.ts'
 
 const hasPrlimit = spawnSync('prlimit', ['--version']).status === 0
 
 test.runIf(hasPrlimit)('a broker that cannot create a segment names the remedy', async () => {
-  const directory = mkdtempSync(join(tmpdir(), 'klamm-open-files-'))
-  onTestFinished(() => rmSync(directory, { recursive: true, force: true }))
+  const directory = temporaryDirectory()
   const port = await freePorts(2)
   const [clients, peers] = [`127.0.0.1:${port}`, `127.0.0.1:${port + 1}`]
   const settings = {

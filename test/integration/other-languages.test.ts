@@ -1,16 +1,15 @@
 // Runs the pytest and Go examples under `klamm test`. They install their clients first.
 
-import { execFile, spawnSync } from 'node:child_process'
+import { spawnSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { promisify } from 'node:util'
+import { execute } from '@klamm/base/fixture'
 import { expect, test } from 'vitest'
 import { repositoryRoot } from '../../scripts/repository.ts'
 import { bundledCommand } from './package/bundled.ts'
 import { cachedDirectory } from './package/cached-directory.ts'
 
-const execute = promisify(execFile)
 const examples = join(repositoryRoot, 'examples/tests')
 const works = (file: string, ...args: string[]): boolean => spawnSync(file, args).status === 0
 

@@ -1,12 +1,10 @@
 // Tests a rolling upgrade of a provisioned cluster while a producer is writing. An upgrade to a
 // version whose brokers cannot start must leave the cluster unchanged.
 
-import { execFile } from 'node:child_process'
-import { appendFileSync, cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { appendFileSync, cpSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { promisify } from 'node:util'
+import { execute, temporaryDirectory } from '@klamm/base/fixture'
 import { Kafka } from '@klamm/client'
 import type * as Provision from '@klamm/cluster/provision'
 import { expect, test } from 'vitest'
@@ -27,7 +25,7 @@ function copyTo(place: string): string {
 }
 
 test('a rolling upgrade restarts each broker, and rolls back if the new version cannot start', async () => {
-  const home = mkdtempSync(join(tmpdir(), 'klamm-home-'))
+  const home = temporaryDirectory()
   const port = await freePorts(1)
   const text = `
 name: lab
@@ -37,7 +35,6 @@ access: { listeners: [{ protocol: PLAINTEXT, port: ${port} }] }
 topics: [{ name: orders, partitions: 3 }]`
   const cluster = new ProvisionedCluster(home, 'lab')
   await using stack = new AsyncDisposableStack()
-  stack.defer(() => rmSync(home, { recursive: true, force: true }))
   stack.defer(() => cluster.destroy())
   await cluster.apply(parseProvision(text))
   const before = await cluster.status()
@@ -47,7 +44,7 @@ topics: [{ name: orders, partitions: 3 }]`
   const apply = () => {
     const options = ['--home', home, '-f', join(home, 'cluster.yaml'), '--format', 'json']
     const command = [join(copy, 'klamm.js'), 'provision', 'apply', ...options]
-    return promisify(execFile)(process.execPath, command)
+    return execute(process.execPath, command)
   }
 
   const producer = stack.use(new Kafka({ brokers: `127.0.1.1:${port}` }).producer())

@@ -1,9 +1,9 @@
 // Tests `klamm provision`, which creates and updates a cluster from a spec file, including when its
 // processes are killed.
 
-import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { temporaryDirectory } from '@klamm/base/fixture'
 import { Kafka } from '@klamm/client'
 import type * as Provision from '@klamm/cluster/provision'
 import { afterEach, beforeEach, expect, test } from 'vitest'
@@ -20,13 +20,12 @@ let home: string
 let port: number
 
 beforeEach(async () => {
-  home = mkdtempSync(join(tmpdir(), 'klamm-home-'))
+  home = temporaryDirectory()
   port = await freePorts(2)
 })
 
 afterEach(async () => {
   await provision('destroy', '--yes')
-  rmSync(home, { recursive: true, force: true })
 })
 
 function write(more: string): void {

@@ -1,8 +1,8 @@
 // Erases jobs on real disks, and searches the files of three brokers for their bytes.
 
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { temporaryDirectory } from '@klamm/base/fixture'
 import { systemCode } from '@klamm/base/node'
 import { type Acl, Kafka } from '@klamm/client'
 import { DescribeJobs, errorCodes } from '@klamm/protocol'
@@ -35,8 +35,7 @@ function filesWith(directory: string, tenant: string): string[] {
 }
 
 test('no file of three brokers has an erased tenant or BullMQ job, and others lose nothing', async () => {
-  const dataDirectory = mkdtempSync(join(tmpdir(), 'klamm-erasure-'))
-  onTestFinished(() => rmSync(dataDirectory, { recursive: true }))
+  const dataDirectory = temporaryDirectory()
   const cluster = await testCluster({
     dataDirectory,
     durability: 'fsync',
@@ -86,8 +85,7 @@ test('no file of three brokers has an erased tenant or BullMQ job, and others lo
 }, 180_000)
 
 test('erasing needs Delete on the topics of the queue, and works with durability os', async () => {
-  const dataDirectory = mkdtempSync(join(tmpdir(), 'klamm-erasure-'))
-  onTestFinished(() => rmSync(dataDirectory, { recursive: true }))
+  const dataDirectory = temporaryDirectory()
   await using cluster = await testCluster({
     zones: 1,
     durability: 'os',

@@ -1,8 +1,8 @@
 // The roles of `klamm queue grant` are enough for their queue, and open no other.
 
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { temporaryDirectory } from '@klamm/base/fixture'
 import { Kafka } from '@klamm/client'
 import { afterAll, expect, test } from 'vitest'
 import { klamm } from './klamm-command.ts'
@@ -19,7 +19,7 @@ const cluster = await testCluster({
     'share.coordinator.state.topic.num.partitions': 1,
   },
 })
-const directory = mkdtempSync(join(tmpdir(), 'klamm-grant-'))
+const directory = temporaryDirectory()
 const properties = join(directory, 'root.properties')
 writeFileSync(
   properties,
@@ -28,7 +28,6 @@ writeFileSync(
 
 afterAll(async () => {
   await cluster.close()
-  rmSync(directory, { recursive: true })
 })
 
 function grant(queue: string, user: string, role: string, ...more: string[]) {

@@ -1,11 +1,10 @@
 // Runs the Python and Java programs of docs/queues/other-languages.md. They install their clients
 // first.
 
-import { execFile, spawn, spawnSync } from 'node:child_process'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { spawnSync } from 'node:child_process'
+import { writeFileSync } from 'node:fs'
 import { delimiter, join } from 'node:path'
-import { promisify } from 'node:util'
+import { execute, spawn, temporaryDirectory } from '@klamm/base/fixture'
 import { Kafka } from '@klamm/client'
 import { expect, onTestFinished, test } from 'vitest'
 import { readFile } from '../../scripts/repository.ts'
@@ -29,8 +28,7 @@ function withLongJob(code: string): string {
 }
 
 async function pagePrograms(language: string, brokers: readonly string[]) {
-  const cwd = mkdtempSync(join(tmpdir(), 'klamm-languages-'))
-  onTestFinished(() => rmSync(cwd, { recursive: true, force: true }))
+  const cwd = temporaryDirectory()
   const page = readFile('docs/queues/other-languages.md')
   const blocks = [...page.matchAll(/^```(\w+) (\S+)\n(.*?)^```/gms)]
   const files = blocks
@@ -60,13 +58,12 @@ async function pagePrograms(language: string, brokers: readonly string[]) {
   } else Object.assign(env, await installLibrdkafka())
   return {
     start(name: string): void {
-      const child = spawn(file, argsOf(name), { cwd, env, stdio: ['ignore', 'ignore', 'inherit'] })
-      onTestFinished(() => void child.kill('SIGKILL'))
+      spawn(file, argsOf(name), { cwd, env, stdio: ['ignore', 'ignore', 'inherit'] })
     },
     async add(net: number, attempts = 2): Promise<string> {
       const options = { cwd, env, timeout: patience.timeout }
       return (
-        await promisify(execFile)(file, [...argsOf('Add'), `${net}`, `${attempts}`], options)
+        await execute(file, [...argsOf('Add'), `${net}`, `${attempts}`], options)
       ).stdout.trim()
     },
   }

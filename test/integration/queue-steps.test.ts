@@ -1,9 +1,9 @@
 // Steps in module handlers, which need real threads.
 
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { seededRandom } from '@klamm/base'
+import { temporaryDirectory } from '@klamm/base/fixture'
 import { nodeClock } from '@klamm/base/node'
 import { seeds } from '@klamm/base/testing'
 import type { Cluster } from '@klamm/cluster'
@@ -23,7 +23,7 @@ import { eventsIn, type ProgramJob } from './queue-handlers/program.ts'
 import stepValues from './queue-handlers/step-values.ts'
 import { testCluster } from './test-cluster.ts'
 
-const directory = mkdtempSync(join(tmpdir(), 'klamm-steps-'))
+const directory = temporaryDirectory()
 const moduleOf = (name: string): URL => new URL(`./queue-handlers/${name}.ts`, import.meta.url)
 
 let cluster: Cluster
@@ -34,7 +34,6 @@ beforeAll(async () => {
 
 afterAll(async () => {
   await cluster?.close()
-  rmSync(directory, { recursive: true })
 })
 
 test('steps have the same values in a module handler as in a function handler', async () => {

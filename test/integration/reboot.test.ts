@@ -1,16 +1,9 @@
 // A cluster with durability 'os' is killed, and started again after a reboot.
 
-import {
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  truncateSync,
-  writeFileSync,
-} from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readdirSync, readFileSync, truncateSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { expect, onTestFinished, test } from 'vitest'
+import { temporaryDirectory } from '@klamm/base/fixture'
+import { expect, test } from 'vitest'
 import { klamm } from './klamm-command.ts'
 import { testCluster } from './test-cluster.ts'
 
@@ -24,8 +17,7 @@ function reboot(directory: string): void {
 }
 
 test.each([1, 3])('%i brokers keep their topics and records across a reboot', async count => {
-  const dataDirectory = mkdtempSync(join(tmpdir(), 'klamm-reboot-'))
-  onTestFinished(() => rmSync(dataDirectory, { recursive: true }))
+  const dataDirectory = temporaryDirectory()
   const brokerIds = [1, 2, 3].slice(0, count)
   const zones = brokerIds.map(id => `zone-${id}`)
   const spec = { dataDirectory, zones, durability: 'os' } as const
@@ -64,8 +56,7 @@ test.each([1, 3])('%i brokers keep their topics and records across a reboot', as
 })
 
 test('a single broker with a torn Raft state from 0.1.0 explains how to recover its records', async () => {
-  const dataDirectory = mkdtempSync(join(tmpdir(), 'klamm-reboot-'))
-  onTestFinished(() => rmSync(dataDirectory, { recursive: true }))
+  const dataDirectory = temporaryDirectory()
   const spec = { dataDirectory, zones: 1, durability: 'os', mode: 'inline' } as const
   {
     await using cluster = await testCluster(spec)

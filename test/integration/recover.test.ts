@@ -1,24 +1,17 @@
 // `klamm recover` on broker processes: two of three disks are lost, and later turn up again.
 
-import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { spawn, temporaryDirectory } from '@klamm/base/fixture'
 import { Kafka } from '@klamm/client'
-import { afterAll, expect, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { eventually } from './eventually.ts'
 import { freePorts } from './free-ports.ts'
 import { klamm } from './klamm-command.ts'
 import { bundledCommand } from './package/bundled.ts'
 
-const directory = mkdtempSync(join(tmpdir(), 'klamm-recover-'))
-const children: ChildProcess[] = []
-
-afterAll(() => {
-  for (const child of children) child.kill('SIGKILL')
-  rmSync(directory, { recursive: true, force: true })
-})
+const directory = temporaryDirectory()
 
 const ids = [1, 2, 3]
 const firstPort = await freePorts(2 * ids.length)
@@ -38,7 +31,6 @@ function start(id: number) {
   const clients = { listen: clientsAt(id) }
   writeFileSync(file, JSON.stringify({ id, cluster, voters, clients, config, data: dataOf(id) }))
   const child = spawn(process.execPath, [bundledCommand, 'broker', '--config', file])
-  children.push(child)
   let said = ''
   child.stderr.on('data', chunk => {
     said += chunk

@@ -1,29 +1,25 @@
 // Tests the output of `npm run build`, installed as on a production host: the klamm command, and
 // clusters started with it.
 
-import { type ChildProcess, execFile, spawn } from 'node:child_process'
+import type { ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
 import { globSync, readFileSync } from 'node:fs'
-import { mkdtemp, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
-import { promisify } from 'node:util'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { execute, spawn, temporaryDirectory } from '@klamm/base/fixture'
+import { beforeAll, expect, test } from 'vitest'
 import { storePath } from '../../packages/node/src/security/tls/testing/stores.ts'
 import { eventually } from './eventually.ts'
 import { freePorts } from './free-ports.ts'
 import { buildTimeoutMs, installedCommand } from './package/installed.ts'
 
-const run = promisify(execFile)
 let directory: string
 let command: string
 
 beforeAll(async () => {
-  directory = await mkdtemp(join(tmpdir(), 'klamm-release-'))
+  directory = temporaryDirectory()
   command = await installedCommand()
 }, buildTimeoutMs)
-
-afterAll(() => rm(directory, { recursive: true, force: true }))
 
 test('klamm --version prints a version number', async () => {
   expect((await klamm('--version')).trim()).toMatch(/^\d+\.\d+\.\d+$/)
@@ -54,7 +50,7 @@ test.each(['worker', 'process', 'inline'])(
         if (cluster.exitCode !== null) throw new Error(`klamm exited with ${cluster.exitCode}`)
         return await klamm(...brokers, 'topic', 'create', mode, ...settings).catch(() => undefined)
       }, 'creating a topic')
-      const producer = run(process.execPath, [command, ...brokers, 'produce', mode])
+      const producer = execute(process.execPath, [command, ...brokers, 'produce', mode])
       producer.child.stdin?.end('first\nsecond\n')
       await producer
       const consume = ['consume', mode, '--from', 'start', '--exit']
@@ -94,7 +90,7 @@ test('the bundle reads JKS and PKCS12 stores, in the broker and in the client', 
 })
 
 async function klamm(...args: readonly string[]): Promise<string> {
-  return (await run(process.execPath, [command, ...args])).stdout
+  return (await execute(process.execPath, [command, ...args])).stdout
 }
 
 async function end(child: ChildProcess): Promise<number | null> {

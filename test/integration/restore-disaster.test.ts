@@ -1,14 +1,13 @@
 // Broker processes lose all three disks under transactional and queue load, and are restored.
 
-import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { renameSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { seededRandom } from '@klamm/base'
+import { spawn, temporaryDirectory } from '@klamm/base/fixture'
 import { Kafka } from '@klamm/client'
-import { afterAll, expect, onTestFinished, test } from 'vitest'
+import { expect, onTestFinished, test } from 'vitest'
 import type { HistoryEvent } from '../history/event.ts'
 import { Recorder } from '../history/recorder.ts'
 import { TransactionalLoad } from '../history/transactional-load.ts'
@@ -18,8 +17,7 @@ import { klamm } from './klamm-command.ts'
 import { bundledCommand } from './package/bundled.ts'
 import { testConfig } from './test-cluster.ts'
 
-const root = mkdtempSync(join(tmpdir(), 'klamm-restore-disaster-'))
-afterAll(() => rmSync(root, { recursive: true, force: true }))
+const root = temporaryDirectory()
 
 /** As in a StatefulSet. */
 const ids = [0, 1, 2]

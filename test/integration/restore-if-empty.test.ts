@@ -1,20 +1,19 @@
 // `backup.restoreIfEmpty`: every run has a new disk, and only the graceful close makes a point.
 
-import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { mkdirSync, readdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { temporaryDirectory } from '@klamm/base/fixture'
 import { RestorePoint } from '@klamm/broker/restore'
 import type { Kafka } from '@klamm/client'
 import { type BrokerOptions, type ClusterSpec, startBroker, startCluster } from '@klamm/cluster'
 import { openObjectStore } from '@klamm/node/objects/open-object-store'
 import { restoreDirectory } from '@klamm/node/objects/restore-directory'
-import { afterAll, expect, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { testCluster } from './test-cluster.ts'
 
-const root = mkdtempSync(join(tmpdir(), 'klamm-restore-if-empty-'))
-afterAll(() => rmSync(root, { recursive: true, force: true }))
+const root = temporaryDirectory()
 
-const newDisk = (): string => mkdtempSync(join(root, 'disk-'))
+const newDisk = (): string => temporaryDirectory(root)
 const backupIn = (name: string) => {
   return { url: `file://${join(root, name)}`, intervalMs: 3_600_000, restoreIfEmpty: true }
 }

@@ -1,16 +1,15 @@
 // `klamm restore` and `klamm backup` on the backup of a cluster that has some of everything.
 
 import * as fs from 'node:fs'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { temporaryDirectory } from '@klamm/base/fixture'
 import { json as jsonSerde, Kafka } from '@klamm/client'
 import { startBroker, startCluster } from '@klamm/cluster'
-import { afterAll, beforeAll, expect, test, vi } from 'vitest'
+import { beforeAll, expect, test, vi } from 'vitest'
 import { klamm } from './klamm-command.ts'
 import { testCluster } from './test-cluster.ts'
 
-const root = fs.mkdtempSync(join(tmpdir(), 'klamm-restore-'))
-afterAll(() => fs.rmSync(root, { recursive: true, force: true }))
+const root = temporaryDirectory()
 
 const bucket = join(root, 'bucket')
 const url = `file://${bucket}`

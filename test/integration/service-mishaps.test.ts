@@ -1,17 +1,14 @@
 // What an application does to its own process and files, while it embeds a broker.
 
-import { execFile } from 'node:child_process'
-import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { promisify } from 'node:util'
+import { execute, temporaryDirectory } from '@klamm/base/fixture'
 import { startBroker } from '@klamm/cluster'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { bundledCommand } from './package/bundled.ts'
 
 function scratch() {
-  const directory = mkdtempSync(join(tmpdir(), 'klamm-mishaps-'))
-  onTestFinished(() => rmSync(directory, { recursive: true, force: true }))
+  const directory = temporaryDirectory()
   return directory
 }
 
@@ -28,7 +25,7 @@ async function outputOf(program: string, preload = '', KLAMM_THREAD_PRELOADS = '
     NODE_OPTIONS: `--require ${join(cwd, 'preload.cjs')}`,
   }
   const args = ['-c', 'ulimit -n 256 && exec "$0" main.mjs', process.execPath]
-  return (await promisify(execFile)('sh', args, { cwd, env, timeout: 200_000 })).stdout
+  return (await execute('sh', args, { cwd, env, timeout: 200_000 })).stdout
 }
 
 test.each(['worker', 'process'])(

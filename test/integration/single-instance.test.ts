@@ -1,18 +1,17 @@
 // A single instance with `restoreIfEmpty` hands over to its successor through the backup.
 
-import { existsSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { existsSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { temporaryDirectory } from '@klamm/base/fixture'
 import { Kafka, type KafkaError } from '@klamm/client'
 import { type BrokerOptions, type ServiceBroker, startBroker, startCluster } from '@klamm/cluster'
-import { afterAll, expect, test, vi } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { freePorts } from './free-ports.ts'
 import { startKlamm } from './klamm-process.ts'
 
-const root = mkdtempSync(join(tmpdir(), 'klamm-hand-over-'))
-afterAll(() => rmSync(root, { recursive: true, force: true }))
+const root = temporaryDirectory()
 
-const newDisk = (): string => mkdtempSync(join(root, 'disk-'))
+const newDisk = (): string => temporaryDirectory(root)
 const patiently = { timeout: 60_000 }
 const backupIn = (name: string, leaseMs = 15_000) => {
   return { url: `file://${join(root, name)}`, intervalMs: 3_600_000, restoreIfEmpty: true, leaseMs }

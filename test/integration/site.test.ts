@@ -1,10 +1,10 @@
 // The manual's site, built by VitePress and used in Chromium.
 
 import { spawnSync } from 'node:child_process'
-import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, writeFileSync } from 'node:fs'
 import type { AddressInfo } from 'node:net'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { temporaryDirectory } from '@klamm/base/fixture'
 import type { Browser, Page } from 'playwright-core'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { repositoryRoot } from '../../scripts/repository.ts'
@@ -18,19 +18,18 @@ describe.skipIf(chromiumPath === undefined)('the site', { timeout }, () => {
   let browser: Browser
 
   beforeAll(async () => {
-    directory = mkdtempSync(join(tmpdir(), 'klamm-site-'))
+    directory = temporaryDirectory()
     await installGenerator()
     browser = await launchChromium(chromiumPath!)
   }, timeout)
 
   afterAll(async () => {
     await browser?.close()
-    rmSync(directory, { recursive: true })
   })
 
   /** A repository with this home page. */
   function repositoryWith(readme: string): string {
-    const root = mkdtempSync(join(directory, 'repository-'))
+    const root = temporaryDirectory(directory)
     mkdirSync(join(root, 'docs/reference/api'), { recursive: true })
     writeFileSync(join(root, 'README.md'), `${readme}\n\n[manual](docs/README.md)\n`)
     writeFileSync(join(root, 'docs/README.md'), '# Manual\n\n## All\n\n- [API](reference/api)\n')
@@ -38,7 +37,7 @@ describe.skipIf(chromiumPath === undefined)('the site', { timeout }, () => {
   }
 
   async function open(root: string) {
-    const out = mkdtempSync(join(directory, 'out-'))
+    const out = temporaryDirectory(directory)
     await buildSite(root, out)
     const server = await serveSite(out, 0)
     onTestFinished(() => {

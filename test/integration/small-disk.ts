@@ -1,9 +1,7 @@
 // Mounts a small tmpfs as a real disk that fills up quickly, if the user is allowed to mount one.
 
 import { execFileSync, spawnSync } from 'node:child_process'
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { removeDirectory, temporaryDirectory } from '@klamm/base/fixture'
 
 export interface SmallDisk extends Disposable {
   readonly path: string
@@ -11,18 +9,18 @@ export interface SmallDisk extends Disposable {
 
 /** Returns undefined if mounting is not permitted. */
 export function mountSmallDisk(mebibytes: number): SmallDisk | undefined {
-  const path = mkdtempSync(join(tmpdir(), 'klamm-disk-'))
+  const path = temporaryDirectory()
   const size = `size=${mebibytes}m`
   const { status } = spawnSync('mount', ['-t', 'tmpfs', '-o', size, 'tmpfs', path])
   if (status !== 0) {
-    rmSync(path, { recursive: true })
+    removeDirectory(path)
     return undefined
   }
   return {
     path,
     [Symbol.dispose]() {
       execFileSync('umount', ['--lazy', path])
-      rmSync(path, { recursive: true })
+      removeDirectory(path)
     },
   }
 }

@@ -1,10 +1,10 @@
 // startBroker: the brokers of a service's instances form one cluster.
 
 import { once } from 'node:events'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { rmSync, writeFileSync } from 'node:fs'
 import { join, relative } from 'node:path'
 import type { Worker } from 'node:worker_threads'
+import { temporaryDirectory } from '@klamm/base/fixture'
 import { nodeClock } from '@klamm/base/node'
 import { Broker } from '@klamm/broker'
 import { string } from '@klamm/client'
@@ -19,7 +19,7 @@ const secret = 'the secret of the instances in this test'
 
 /** Sets up a service with `voterCount` voters, whose instances all log to `entries`. */
 async function service(voterCount: number) {
-  const directory = mkdtempSync(join(tmpdir(), 'klamm-service-'))
+  const directory = temporaryDirectory()
   const firstPort = await freePorts(voterCount + 1)
   const addressOf = (id: number): string => `127.0.0.1:${firstPort + id}`
   const entries: { level: number; msg: string; [field: string]: unknown }[] = []
@@ -27,7 +27,6 @@ async function service(voterCount: number) {
   const started: ServiceBroker[] = []
   onTestFinished(async () => {
     await Promise.all(started.map(broker => broker.close({ timeoutMs: 0 })))
-    rmSync(directory, { recursive: true })
   })
   const dataOf = (id: number): string => join(directory, `${id}`)
   const start = async (id: number, options: BrokerOptions = {}): Promise<ServiceBroker> => {

@@ -1,9 +1,8 @@
 // Tests that broker configs that limit sizes and rates take effect, and that the broker responds to
 // admin requests with extreme values.
 
-import { execFile } from 'node:child_process'
-import { promisify } from 'node:util'
 import { zeroUuid } from '@klamm/base'
+import { execute } from '@klamm/base/fixture'
 import type { Admin } from '@klamm/client'
 import type { Cluster } from '@klamm/cluster'
 import {
@@ -166,7 +165,7 @@ test('a cluster of three brokers logs one warning about configs that have no eff
     const config = { 'num.io.threads': 3, 'num.partitions': 2 }
     await (await startCluster({ mode: 'inline', config })).close()`
   const args = ['--input-type=module', '-e', program]
-  const { stdout, stderr } = await promisify(execFile)(process.execPath, args, {
+  const { stdout, stderr } = await execute(process.execPath, args, {
     cwd: bundledApplication,
   })
   expect(stdout).toBe('')

@@ -1,28 +1,14 @@
-import { type ChildProcess, execFile, spawn } from 'node:child_process'
+import type { ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
-import { existsSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { existsSync, readdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { promisify } from 'node:util'
-import { afterEach, expect, test } from 'vitest'
+import { execute, spawn, temporaryDirectory } from '@klamm/base/fixture'
+import { expect, test } from 'vitest'
 import { freePorts, listen } from './free-ports.ts'
 import { bundledCommand as main } from './package/bundled.ts'
 
 const source = fileURLToPath(new URL('../../packages/cli/src/main.ts', import.meta.url))
-const directories: string[] = []
-const children: ChildProcess[] = []
-
-afterEach(() => {
-  for (const child of children.splice(0)) child.kill('SIGKILL')
-  for (const directory of directories.splice(0)) rmSync(directory, { recursive: true, force: true })
-})
-
-function newDirectory(): string {
-  const directory = mkdtempSync(join(tmpdir(), 'klamm-start-'))
-  directories.push(directory)
-  return directory
-}
 
 interface Run {
   readonly child: ChildProcess
@@ -41,7 +27,6 @@ function start(...args: string[]): Run {
 
 function startFrom(program: string, args: readonly string[]): Run {
   const child = spawn(process.execPath, [program, 'start', ...args])
-  children.push(child)
   let out = ''
   let err = ''
   const { promise: ready, resolve } = Promise.withResolvers<string>()
@@ -60,7 +45,6 @@ function startFrom(program: string, args: readonly string[]): Run {
 
 test('a closed output pipe ends a command silently, like Ctrl-C', async () => {
   const child = spawn(process.execPath, [main, 'help'])
-  children.push(child)
   child.stdout.destroy()
   let said = ''
   child.stderr.on('data', chunk => {
@@ -71,7 +55,7 @@ test('a closed output pipe ends a command silently, like Ctrl-C', async () => {
 })
 
 test('three brokers print their addresses and stop on SIGTERM, from source and bundled', async () => {
-  const data = newDirectory()
+  const data = temporaryDirectory()
   const port = await freePorts(3)
   for (const program of [source, main]) {
     const run = startFrom(program, ['--data', data, '--port', `${port}`, '--metrics-port', '0'])
@@ -95,7 +79,7 @@ test('three brokers print their addresses and stop on SIGTERM, from source and b
 })
 
 test('a double Ctrl-C, as under npm, still shuts down gracefully', async () => {
-  const data = newDirectory()
+  const data = temporaryDirectory()
   const run = start('--data', data, '--port', `${await freePorts(3)}`)
   await run.ready
   run.child.kill('SIGINT')
@@ -106,7 +90,7 @@ test('a double Ctrl-C, as under npm, still shuts down gracefully', async () => {
 })
 
 test('klamm start restarts on the same data directory after a kill', async () => {
-  const data = newDirectory()
+  const data = temporaryDirectory()
   const port = await freePorts(3)
   const first = start('--data', data, '--port', `${port}`)
   await first.ready
@@ -121,15 +105,21 @@ test('klamm start restarts on the same data directory after a kill', async () =>
 test('a killed broker process is restarted, and a deliberate stop is not a crash', async () => {
   const port = await freePorts(4)
   const ports = ['--port', `${port}`, '--metrics-port', `${port + 3}`]
-  const { child, ready, ended } = start('--mode', 'process', '--data', newDirectory(), ...ports)
+  const { child, ready, ended } = start(
+    '--mode',
+    'process',
+    '--data',
+    temporaryDirectory(),
+    ...ports,
+  )
   await ready
-  const children = await promisify(execFile)('pgrep', ['-P', `${child.pid}`])
+  const children = await execute('pgrep', ['-P', `${child.pid}`])
   const [broker] = children.stdout.trim().split('\n').map(Number)
   process.kill(broker ?? 0, 'SIGKILL')
   const health = async (...more: string[]) => {
     const page = `http://127.0.0.1:${port + 3}/healthz`
     const args = ['-b', `127.0.0.1:${port + 1}`, 'cluster', 'health', '--page', page, ...more]
-    const { stdout } = await promisify(execFile)(process.execPath, [main, ...args]).catch(
+    const { stdout } = await execute(process.execPath, [main, ...args]).catch(
       (error: { readonly stdout: string }) => error,
     )
     return JSON.parse(stdout) as { status: string; reasons: string[] }
@@ -144,7 +134,7 @@ test('a killed broker process is restarted, and a deliberate stop is not a crash
 test('prints a one-line error and exits with code 1 if a port is in use', async () => {
   const port = await freePorts(3)
   const server = await listen(port + 1)
-  const { ended } = start('--data', newDirectory(), '--port', `${port}`)
+  const { ended } = start('--data', temporaryDirectory(), '--port', `${port}`)
   const { code, err } = await ended
   server.close()
   expect(err).toBe(`klamm: port ${port + 1} on 127.0.0.1 is in use\n`)
@@ -152,7 +142,7 @@ test('prints a one-line error and exits with code 1 if a port is in use', async 
 })
 
 test('rejects a data directory that another process is using, and leaves it unchanged', async () => {
-  const data = newDirectory()
+  const data = temporaryDirectory()
   const first = start('--data', data, '--port', `${await freePorts(3)}`)
   await first.ready
   const before = readdirSync(data).sort()
@@ -165,7 +155,7 @@ test('rejects a data directory that another process is using, and leaves it unch
 })
 
 test('rejects the data directory of another cluster', async () => {
-  const data = newDirectory()
+  const data = temporaryDirectory()
   const port = await freePorts(3)
   const first = start('--data', data, '--port', `${port}`)
   await first.ready
@@ -180,7 +170,7 @@ test('rejects the data directory of another cluster', async () => {
 })
 
 test('rejects a directory that contains an unrelated cluster.json', async () => {
-  const data = newDirectory()
+  const data = temporaryDirectory()
   writeFileSync(join(data, 'cluster.json'), '{"name": "mine"}')
   const { code, err } = await start('--data', data, '--port', `${await freePorts(3)}`).ended
   expect(err).toContain('cluster.json that is invalid or from an unsupported version')
@@ -194,7 +184,7 @@ test('exits with code 2 on an unknown option', async () => {
 })
 
 test('--no-console disables the console, and klamm console detects that SASL is required', async () => {
-  const users = join(newDirectory(), 'users.txt')
+  const users = join(temporaryDirectory(), 'users.txt')
   writeFileSync(users, 'alice:a secret\n')
   const small = ['--zones', '1', '--mode', 'inline', '--durability', 'memory', '--port', '0']
   const out = await start(...small, '--metrics-port', '0', '--users', users, '--no-console').ready
@@ -202,7 +192,6 @@ test('--no-console disables the console, and klamm console detects that SASL is 
   const brokers = /bootstrap servers (\S+)/.exec(out)?.[1] ?? ''
   const flags = ['-b', brokers, '--port', '0', '--no-token', '--read-only']
   const child = spawn(process.execPath, [main, 'console', ...flags])
-  children.push(child)
   const [line] = await Promise.race([once(child.stdout, 'data'), once(child.stderr, 'data')])
   expect(`${line}`).toMatch(/^console: http:\/\/127\.0\.0\.1:\d+\/\n$/)
   const session = await fetch(`${`${line}`.slice('console: '.length, -1)}api/v1/session`, {

@@ -1,10 +1,8 @@
 // What clients see of a broker that listens, but is not ready yet.
 
 import { once } from 'node:events'
-import { mkdtempDisposableSync } from 'node:fs'
 import { createConnection } from 'node:net'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { temporaryDirectory } from '@klamm/base/fixture'
 import { Kafka } from '@klamm/client'
 import type { Cluster } from '@klamm/cluster'
 import { ApiVersions, DescribeCluster, Metadata } from '@klamm/protocol'
@@ -15,7 +13,7 @@ import { klamm } from './klamm-command.ts'
 import { RawClient } from './raw-client.ts'
 import { testCluster } from './test-cluster.ts'
 
-const directory = mkdtempDisposableSync(join(tmpdir(), 'klamm-starting-'))
+const directory = temporaryDirectory()
 let cluster: Cluster
 /** The address of broker 3, which has restarted while the other voters are down. */
 let starting: string
@@ -24,7 +22,7 @@ let restarted: Promise<void>
 beforeAll(async () => {
   cluster = await testCluster({
     durability: 'os',
-    dataDirectory: directory.path,
+    dataDirectory: directory,
     logLevel: 'silent',
   })
   starting = cluster.bootstrapServers[2] ?? ''
@@ -40,7 +38,6 @@ beforeAll(async () => {
 })
 afterAll(async () => {
   await cluster.close()
-  directory.remove()
 })
 
 test('a starting broker answers no request from its stale metadata', async () => {

@@ -1,18 +1,14 @@
 // A cluster without a data directory leaves nothing in the temporary directory, regardless of how
 // its program exits.
 
-import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { readdirSync } from 'node:fs'
 import { text } from 'node:stream/consumers'
-import { afterAll, expect, onTestFinished, test } from 'vitest'
+import { spawn, temporaryDirectory } from '@klamm/base/fixture'
+import { expect, test } from 'vitest'
 import { bundledApplication } from './package/bundled.ts'
 
-const TMPDIR = mkdtempSync(join(tmpdir(), 'klamm-'))
-
-afterAll(() => rmSync(TMPDIR, { recursive: true }))
+const TMPDIR = temporaryDirectory()
 
 function leftOver(): string[] {
   return readdirSync(TMPDIR).filter(name => !name.startsWith('klamm-code-'))
@@ -26,7 +22,6 @@ function start(spec: object, end: string) {
     ${end}`
   const options = { cwd: bundledApplication, env: { ...process.env, TMPDIR } }
   const child = spawn(process.execPath, ['--input-type=module', '--eval', program], options)
-  onTestFinished(() => void child.kill('SIGKILL'))
   return child
 }
 

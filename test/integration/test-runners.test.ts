@@ -1,12 +1,11 @@
 // Runs the example tests in examples/tests, each under its test runner. The Jest example needs the
 // built package, so it runs in package/tools.test.ts.
 
-import { execFile } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
-import { promisify, stripVTControlCharacters } from 'node:util'
+import { stripVTControlCharacters } from 'node:util'
+import { execute } from '@klamm/base/fixture'
 import { expect, test } from 'vitest'
 
-const execute = promisify(execFile)
 const cwd = fileURLToPath(new URL('../../examples/tests/', import.meta.url))
 
 /** Runs a command and returns its stdout and stderr, without colour codes. */

@@ -1,7 +1,7 @@
 // Transactions of unmodified third-party clients, on three brokers.
 
-import { spawn } from 'node:child_process'
 import { text } from 'node:stream/consumers'
+import { spawn } from '@klamm/base/fixture'
 import { string } from '@klamm/client'
 import type { Cluster } from '@klamm/cluster'
 import { Producer, stringSerializers } from '@platformatic/kafka'
@@ -145,7 +145,6 @@ test.skipIf(!isKcatInstalled)('librdkafka commits, and is fenced by a second pro
   const start = () => {
     const place = ['-b', cluster.bootstrapServers.join(), '-P', '-t', topic, '-p', '0']
     const child = spawn('kcat', [...place, '-X', `transactional.id=${topic}`])
-    onTestFinished(() => void child.kill())
     return { stdin: child.stdin, errors: text(child.stderr) }
   }
   const zombie = start()

@@ -1,7 +1,7 @@
 // Where `klamm up` writes the brokers' logs.
 
-import { spawn } from 'node:child_process'
 import { once } from 'node:events'
+import { spawn } from '@klamm/base/fixture'
 import { Kafka } from '@klamm/client'
 import { expect, onTestFinished, test } from 'vitest'
 import { eventually } from './eventually.ts'

@@ -2,9 +2,8 @@
 // get an error, while consumers and admin requests keep working.
 
 import { randomBytes } from 'node:crypto'
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { temporaryDirectory } from '@klamm/base/fixture'
 import { nodeClock } from '@klamm/base/node'
 import { expect, test } from 'vitest'
 import { StateFile } from '../../packages/provision/src/state-file.ts'
@@ -15,9 +14,8 @@ import { testCluster } from './test-cluster.ts'
 const mebibyte = 1024 * 1024
 
 test('a volume grows to its maximum without errors, then rejects producers but not consumers', async () => {
-  const directory = mkdtempSync(join(tmpdir(), 'klamm-volumes-'))
+  const directory = temporaryDirectory()
   await using stack = new AsyncDisposableStack()
-  stack.defer(() => rmSync(directory, { recursive: true }))
   const dataDirectory = join(directory, 'data')
   const cluster = stack.use(await testCluster({ zones: 1, dataDirectory, metricsPort: 0 }))
   const admin = stack.use(cluster.client().admin())

@@ -1,8 +1,8 @@
 // Clients that have only the peers' secret: an instance without a disk, and the klamm command.
 
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { temporaryDirectory } from '@klamm/base/fixture'
 import { type BrokerOptions, type ServiceBroker, startBroker } from '@klamm/cluster'
 import { pino } from 'pino'
 import { afterAll, afterEach, beforeAll, expect, onTestFinished, test, vi } from 'vitest'
@@ -12,7 +12,7 @@ import { klamm } from './klamm-command.ts'
 
 const secret = 'the secret of the instances in this test'
 const otherSecret = 'the secret of some other cluster altogether'
-const directory = mkdtempSync(join(tmpdir(), 'klamm-guests-'))
+const directory = temporaryDirectory()
 const firstPort = await freePorts(9)
 const at = (offset: number): string => `127.0.0.1:${firstPort + offset}`
 const [address, unused, clientListener] = [at(0), at(1), at(2)]
@@ -48,7 +48,6 @@ beforeAll(async () => {
 afterEach(() => void vi.unstubAllEnvs())
 afterAll(async () => {
   await stored.close()
-  rmSync(directory, { recursive: true })
 })
 
 test('an instance without a disk adds and works on jobs, and reports its health', async () => {

@@ -1,22 +1,20 @@
 // Runs the workspace in worker-cluster/, installed by pnpm from the tarball. Three workers form the
 // cluster, and are restarted and killed while the API accepts orders.
 
-import { type ChildProcess, execFile, spawn } from 'node:child_process'
+import type { ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
-import { cpSync, mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { cpSync } from 'node:fs'
 import { join } from 'node:path'
-import { promisify } from 'node:util'
+import { execute, spawn, temporaryDirectory } from '@klamm/base/fixture'
 import { json } from '@klamm/client'
 import { startBroker } from '@klamm/cluster'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { beforeAll, expect, test } from 'vitest'
 import { eventually } from './eventually.ts'
 import { freePorts } from './free-ports.ts'
 import { buildTimeoutMs, builtPackages, pnpmCommand } from './package/installed.ts'
 
-const workspace = mkdtempSync(join(tmpdir(), 'klamm-worker-cluster-'))
+const workspace = temporaryDirectory()
 const ids = [0, 1, 2]
-const children: ChildProcess[] = []
 let output = ''
 let firstPort = 0
 
@@ -29,15 +27,9 @@ beforeAll(async () => {
   cpSync(klamm, join(workspace, 'klamm.tgz'))
   cpSync(join(import.meta.dirname, 'worker-cluster'), workspace, { recursive: true })
   const install = ['install', '--prefer-offline', '--no-frozen-lockfile']
-  await promisify(execFile)(await pnpmCommand(), install, { cwd: workspace })
+  await execute(await pnpmCommand(), install, { cwd: workspace })
   firstPort = await freePorts(7)
 }, buildTimeoutMs)
-
-afterAll(async () => {
-  const running = children.filter(child => child.kill('SIGKILL'))
-  await Promise.all(running.map(child => once(child, 'exit')))
-  rmSync(workspace, { recursive: true, force: true })
-})
 
 /**
  * A detached process does not receive the signals sent to the test run, so this preloaded module
@@ -57,7 +49,6 @@ function start(service: 'api' | 'worker', variables: Record<string, string>): Ch
       output += chunk
     })
   }
-  children.push(child)
   return child
 }
 

@@ -1,8 +1,8 @@
 // Runs the parts of the long tier as child processes, several at a time, and counts their tests.
 
-import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { createInterface } from 'node:readline'
+import { killGroup, spawn } from '@klamm/base/fixture'
 import { repositoryRoot } from '../../scripts/repository.ts'
 
 export interface Part {
@@ -105,7 +105,7 @@ async function execute(
     stream.setEncoding('utf8').on('data', keep)
     if (runsAlone) createInterface(stream).on('line', line => print(line))
   }
-  const kill = (): void => killGroup(child.pid)
+  const kill = (): void => killGroup(child)
   const timer = setTimeout(() => {
     print(`${name} is killed: no result after ${hangMs / 60_000} minutes`)
     kill()
@@ -119,14 +119,5 @@ async function execute(
   } finally {
     clearTimeout(timer)
     interrupt.removeEventListener('abort', kill)
-  }
-}
-
-function killGroup(pid: number | undefined): void {
-  try {
-    if (pid !== undefined) process.kill(-pid, 'SIGKILL')
-  } catch (error) {
-    // The group is empty; macOS reports EPERM if it has only zombies.
-    if (!['ESRCH', 'EPERM'].includes((error as NodeJS.ErrnoException).code ?? '')) throw error
   }
 }

@@ -1,10 +1,11 @@
 // One `klamm broker` process with a small heap, whose memory is watched.
 
-import { type ChildProcess, spawn } from 'node:child_process'
+import type { ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
+import { spawn } from '@klamm/base/fixture'
 import { eventually } from '../integration/eventually.ts'
 import { bundledCommand } from '../integration/package/bundled.ts'
 import { floodConfig } from './floods.ts'

@@ -1,9 +1,7 @@
 // Measures what each kind of state really costs, against the share of the budget that limits it.
 
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { removeDirectory, temporaryDirectory } from '@klamm/base/fixture'
 import { heldBytes } from '@klamm/base/testing'
 import { startCluster } from '@klamm/cluster'
 import { memoryLimits, stateShares } from '../../packages/broker/src/config/memory-limits.ts'
@@ -23,7 +21,7 @@ export interface Cost {
 
 /** Floods one inline broker in this process. */
 export async function costOf(flood: Flood): Promise<Cost> {
-  const dataDirectory = await mkdtemp(join(tmpdir(), 'klamm-costs-'))
+  const dataDirectory = temporaryDirectory()
   try {
     const sizes = { zones: 1, memory: `${bytes}B`, dataDirectory, durability: 'os' } as const
     await using cluster = await startCluster({
@@ -47,7 +45,7 @@ export async function costOf(flood: Flood): Promise<Cost> {
     const shareBytes = limits[flood.limit] * ('unitBytes' in row ? row.unitBytes : 1)
     return { accepted, shareBytes, servingBytes, loadedBytes: heapBytes() - before }
   } finally {
-    await rm(dataDirectory, { recursive: true })
+    removeDirectory(dataDirectory)
   }
 }
 

@@ -3,10 +3,8 @@
 
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
-import { mkdtemp, rm } from 'node:fs/promises'
 import { connect, type Socket } from 'node:net'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { removeDirectory, temporaryDirectory } from '@klamm/base/fixture'
 import { ApiVersions, encodeRequest, Fetch, OffsetFetch } from '@klamm/protocol'
 import { eventually } from '../integration/eventually.ts'
 import { freePorts } from '../integration/free-ports.ts'
@@ -36,7 +34,7 @@ const bulkPartitions = Array.from({ length: 16 }, (_, i) => 100 + i)
 
 /** Rejects if a broker crashes, exceeds its budget, or loses what it accepted. */
 export async function prove(options: ProofOptions): Promise<readonly CappedBroker[]> {
-  const directory = await mkdtemp(join(tmpdir(), 'klamm-memory-'))
+  const directory = temporaryDirectory()
   const cluster = { ...options, directory, firstPort: await freePorts(3 * options.brokerCount) }
   const brokers = Array.from(
     { length: options.brokerCount },
@@ -67,7 +65,7 @@ export async function prove(options: ProofOptions): Promise<readonly CappedBroke
     throw new Error(`${error}\n${logs.join('\n\n')}`, { cause: error })
   } finally {
     await Promise.all(brokers.map(broker => broker.kill()))
-    await rm(directory, { recursive: true })
+    removeDirectory(directory)
   }
 }
 

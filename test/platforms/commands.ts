@@ -3,9 +3,8 @@
 import assert from 'node:assert/strict'
 import { type SpawnSyncOptions, spawnSync } from 'node:child_process'
 import { closeSync, openSync, readFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { temporaryDirectory } from '../runtimes/program.ts'
+import { scopedDirectory } from '@klamm/base/fixture'
 
 /** Only ends what hangs. */
 const timeoutMs = 600_000
@@ -25,7 +24,7 @@ export function attempt(
   options: SpawnSyncOptions = {},
 ): Outcome {
   // Not a pipe: Node cannot write to one under Wine, and a process that is left would keep it open.
-  using directory = temporaryDirectory(tmpdir())
+  using directory = scopedDirectory()
   const path = join(directory.path, 'output')
   const descriptor = openSync(path, 'a')
   const { status, signal, error } = spawnSync(file, args, {

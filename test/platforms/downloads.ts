@@ -2,9 +2,9 @@
 // installed: installing QEMU would register it with the kernel.
 
 import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs'
-import { homedir, tmpdir } from 'node:os'
+import { homedir } from 'node:os'
 import { join } from 'node:path'
-import { temporaryDirectory } from '../runtimes/program.ts'
+import { scopedDirectory } from '@klamm/base/fixture'
 import { run } from './commands.ts'
 
 const cache = join(process.env.XDG_CACHE_HOME || join(homedir(), '.cache'), 'klamm', 'platforms')
@@ -45,7 +45,7 @@ export function pathOf(name: Download, ...below: readonly string[]): string {
 export function download(name: Download): void {
   if (existsSync(pathOf(name))) return
   mkdirSync(cache, { recursive: true })
-  using scratch = temporaryDirectory(cache)
+  using scratch = scopedDirectory(cache)
   const directory = join(scratch.path, name)
   mkdirSync(directory)
   downloads[name](directory)
@@ -58,7 +58,7 @@ function fromDebian(release: string, ...packages: readonly string[]): (cwd: stri
     const mirrors = run(['apt-get', 'indextargets', '--no-release-info', '--format=$(REPO_URI)'])
     const mirror = mirrors.split('\n').find(url => url.endsWith('/debian/'))
     if (mirror === undefined) throw new Error('apt has no mirror of Debian')
-    using state = temporaryDirectory(tmpdir())
+    using state = scopedDirectory()
     const sources = join(state.path, 'sources.list')
     const keys = 'signed-by=/usr/share/keyrings/debian-archive-keyring.gpg'
     writeFileSync(sources, `deb [${keys}] ${mirror} ${release} main\n`)

@@ -1,9 +1,8 @@
 // npm run suite -- platforms [--download] [NAME...]: the tarball on arm64, musl and Windows, and
 // the container image. A part that cannot run fails; the long tier skips it instead.
 
-import { tmpdir } from 'node:os'
+import { scopedDirectory } from '@klamm/base/fixture'
 import { Argument, Command } from 'commander'
-import { temporaryDirectory } from '../runtimes/program.ts'
 import { download } from './downloads.ts'
 import { testImage } from './image.ts'
 import { onArm64, onMusl, onWindows } from './machines.ts'
@@ -29,7 +28,7 @@ for (const name of (program.args.length > 0 ? program.args : Object.keys(parts))
     if (program.opts().download) continue
     const obstacle = obstacleOf(name)
     if (obstacle !== undefined) throw new Error(obstacle)
-    using directory = temporaryDirectory(tmpdir())
+    using directory = scopedDirectory()
     await parts[name](directory.path)
     console.log(`${name}: ok in ${Math.round((performance.now() - startMs) / 1_000)} s`)
   } catch (error) {

@@ -2,10 +2,11 @@
 // 1 of a container with its own network. Needs private namespaces, which image.ts makes.
 
 import assert from 'node:assert/strict'
-import { type ChildProcess, spawn } from 'node:child_process'
+import type { ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
 import { chmodSync, chownSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { spawn } from '@klamm/base/fixture'
 import { nodeClock } from '@klamm/base/node'
 import { VethNetwork } from '../../scripts/hosts/veth-network.ts'
 import { containerPath, inContainer } from './commands.ts'

@@ -1,13 +1,14 @@
 // Records the disk writes of a writer process, simulates power cuts at random points of the
 // recording, and checks each resulting disk state.
 
-import { type ChildProcess, fork } from 'node:child_process'
+import type { ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
-import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { type Random, seededRandom } from '@klamm/base'
+import { fork, removeDirectory, temporaryDirectory } from '@klamm/base/fixture'
 import type { CheckRequest, CheckResult } from './checker.ts'
 import { RecordedDisk } from './disk.ts'
 import { applyReport, type Guarantees, noGuarantees } from './guarantees.ts'
@@ -61,7 +62,7 @@ export async function explore(options: ExploreOptions): Promise<readonly Finding
   const { maxFindings = Number.POSITIVE_INFINITY } = options
   // Use an in-memory file system if there is one, because nothing here depends on a real disk.
   const parent = existsSync('/dev/shm') ? '/dev/shm' : tmpdir()
-  const directory = mkdtempSync(join(parent, 'klamm-power-'))
+  const directory = temporaryDirectory(parent)
   using ownChecker = new Checker(options.preload)
   const { checker = ownChecker } = options
   const findings: Finding[] = []
@@ -83,7 +84,7 @@ export async function explore(options: ExploreOptions): Promise<readonly Finding
     }
     return findings
   } finally {
-    rmSync(directory, { recursive: true })
+    removeDirectory(directory)
   }
 }
 

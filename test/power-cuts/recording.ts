@@ -1,8 +1,8 @@
 // Records and parses the file operations of a process in one directory, in order, using
 // `recorder.c`.
 
-import { spawn } from 'node:child_process'
 import { readFileSync } from 'node:fs'
+import { spawn } from '@klamm/base/fixture'
 import { compilePreloaded } from '../../scripts/hosts/preloaded.ts'
 
 /**

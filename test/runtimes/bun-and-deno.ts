@@ -4,14 +4,15 @@ import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
 import { cpSync, existsSync } from 'node:fs'
 import { join } from 'node:path'
+import { scopedDirectory } from '@klamm/base/fixture'
 import { startCluster } from '@klamm/cluster'
 import { freePorts } from '../integration/free-ports.ts'
 import { visitConsole } from '../integration/package/console-visit.ts'
 import { installedApplication, tool } from '../integration/package/installed.ts'
-import { consoleToken, order, Program, temporaryDirectory } from './program.ts'
+import { consoleToken, order, Program } from './program.ts'
 
 async function workplace() {
-  const directory = temporaryDirectory(await installedApplication())
+  const directory = scopedDirectory(await installedApplication())
   cpSync(join(import.meta.dirname, 'app'), directory.path, { recursive: true })
   return directory
 }

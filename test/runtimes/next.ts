@@ -2,13 +2,13 @@
 
 import assert from 'node:assert/strict'
 import { cpSync, readFileSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { scopedDirectory } from '@klamm/base/fixture'
 import { nodeClock } from '@klamm/base/node'
 import { freePorts } from '../integration/free-ports.ts'
 import { visitConsole } from '../integration/package/console-visit.ts'
 import { builtPackages, npmInstall, pnpmAdd } from '../integration/package/installed.ts'
-import { consoleToken, order, Program, temporaryDirectory } from './program.ts'
+import { consoleToken, order, Program } from './program.ts'
 
 export interface NextSetup {
   readonly version: string
@@ -22,8 +22,8 @@ export interface NextSetup {
 const next = [process.execPath, 'node_modules/next/dist/bin/next']
 
 export async function inNext({ version, manager, flags, config }: NextSetup): Promise<void> {
-  using project = temporaryDirectory(tmpdir())
-  using deployed = temporaryDirectory(tmpdir())
+  using project = scopedDirectory()
+  using deployed = scopedDirectory()
   const packages = [
     (await builtPackages()).klamm,
     `next@${version}`,

@@ -1,10 +1,8 @@
 // Runs the programs of the suite, with telemetry and update checks turned off.
 
 import assert from 'node:assert/strict'
-import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtempSync, rmSync } from 'node:fs'
-import { join } from 'node:path'
+import { spawn } from '@klamm/base/fixture'
 import { nodeClock } from '@klamm/base/node'
 
 export const consoleToken = 'the-token-of-the-suite'
@@ -69,11 +67,6 @@ export class Program implements AsyncDisposable {
     this.kill('SIGKILL')
     await this.#exited
   }
-}
-
-export function temporaryDirectory(parent: string): Disposable & { readonly path: string } {
-  const path = mkdtempSync(join(parent, 'klamm-test-'))
-  return { path, [Symbol.dispose]: () => rmSync(path, { recursive: true, force: true }) }
 }
 
 /** Has the service at `url` run a job, and checks its result. Resolves with the response. */

@@ -1,16 +1,15 @@
 // Tests --command-config files as written for Kafka's tools or librdkafka, or by Windows editors.
 
 import { X509Certificate } from 'node:crypto'
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { join, relative } from 'node:path'
 import { ConfigError } from '@klamm/base/env'
+import { temporaryDirectory } from '@klamm/base/fixture'
 import type { TlsConnectOptions } from '@klamm/base/node'
-import { afterAll, expect, onTestFinished, test, vi } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { readCommandConfig } from './command-config.ts'
 
-const directory = mkdtempSync(join(tmpdir(), 'klamm-'))
-afterAll(() => rmSync(directory, { recursive: true }))
+const directory = temporaryDirectory()
 
 const stores = join(import.meta.dirname, '../../node/src/security/tls/testing/stores')
 const scram = 'security.protocol=SASL_PLAINTEXT\nsasl.mechanism=SCRAM-SHA-512\n'

@@ -1,9 +1,8 @@
 // Tests over real sockets: TLS with trusted and untrusted certificates, and Unix sockets.
 
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { Address } from '@klamm/base/env'
+import { temporaryDirectory } from '@klamm/base/fixture'
 import { SocketNetwork, type SocketNetworkOptions } from '@klamm/base/node'
 import { testCertificate, testKey } from '@klamm/base/testing'
 import { ApiVersions, Metadata } from '@klamm/protocol'
@@ -58,12 +57,11 @@ test('a TLS connection to a plaintext port fails with ERR_CONNECTION', async () 
 })
 
 test('connects to a broker over a Unix socket, with or without TLS', async () => {
-  const directory = mkdtempSync(join(tmpdir(), 'klamm-'))
+  const directory = temporaryDirectory()
   const plain = await brokerAt({ kind: 'unix', path: join(directory, 'plain') })
   const secure = await brokerAt({ kind: 'unix', path: join(directory, 'secure') }, { tlsListen })
   expect(await versionBy({ brokers: `unix:${directory}/plain` })).toBe(3)
   const ssl = { ca: testCertificate, servername: 'localhost' }
   expect(await versionBy({ brokers: `unix:${directory}/secure`, ssl })).toBe(3)
   await Promise.all([plain.close(), secure.close()])
-  rmSync(directory, { recursive: true })
 })

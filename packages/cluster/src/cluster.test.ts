@@ -1,8 +1,7 @@
 // How `Cluster` manages the lifecycle of its nodes, independently of the launcher.
 
-import { execFile } from 'node:child_process'
-import { promisify } from 'node:util'
 import { LocalNetwork } from '@klamm/base/env'
+import { execute } from '@klamm/base/fixture'
 import { nodeClock } from '@klamm/base/node'
 import type { NodeOptions } from '@klamm/node/run/node-options'
 import { expect, test } from 'vitest'
@@ -184,7 +183,7 @@ test('importing the package does not load the client, which would double the loa
     const loaded = name => urls.some(url => url.includes(name))
     console.log(loaded('/cluster/src/cluster.ts'), loaded('/client/src/'))`
   const args = ['--input-type=module', '--eval', program]
-  const { stdout } = await promisify(execFile)(process.execPath, args)
+  const { stdout } = await execute(process.execPath, args)
   expect(stdout).toBe('true false\n')
 })
 

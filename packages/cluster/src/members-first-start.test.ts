@@ -1,29 +1,17 @@
 // A data directory that was wiped must not be mistaken for one that was never used.
 
-import {
-  chmodSync,
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  rmSync,
-  statSync,
-  writeFileSync,
-} from 'node:fs'
-import { tmpdir } from 'node:os'
+import { chmodSync, existsSync, mkdirSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { temporaryDirectory } from '@klamm/base/fixture'
 import { clearFirstStartMarker, isFirstStart, isUnused } from '@klamm/node/directory/first-start'
-import { afterEach, beforeEach, expect, test } from 'vitest'
+import { beforeEach, expect, test } from 'vitest'
 import { Members } from './members.ts'
 import { checkSpec } from './spec.ts'
 
 let path: string
 
 beforeEach(() => {
-  path = mkdtempSync(join(tmpdir(), 'klamm-first-start-'))
-})
-
-afterEach(() => {
-  rmSync(path, { recursive: true, force: true })
+  path = temporaryDirectory()
 })
 
 async function directories(): Promise<string[]> {

@@ -1,20 +1,16 @@
 // Adding and removing brokers, and persisting those changes across restarts.
 
-import { existsSync, mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { existsSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterEach, beforeEach, expect, test } from 'vitest'
+import { temporaryDirectory } from '@klamm/base/fixture'
+import { beforeEach, expect, test } from 'vitest'
 import { Members } from './members.ts'
 import { type ClusterSpec, checkSpec } from './spec.ts'
 
 let path: string
 
 beforeEach(() => {
-  path = mkdtempSync(join(tmpdir(), 'klamm-members-'))
-})
-
-afterEach(() => {
-  rmSync(path, { recursive: true, force: true })
+  path = temporaryDirectory()
 })
 
 async function opened<T>(spec: ClusterSpec, use: (members: Members) => T): Promise<Awaited<T>> {

@@ -1,8 +1,8 @@
 // Parsing and validation of a provisioning spec, and its error messages.
 
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { temporaryDirectory } from '@klamm/base/fixture'
 import { checkSpec } from '@klamm/cluster/internal/spec'
 import { storePath } from '@klamm/node/security/tls/testing/stores'
 import { expect, onTestFinished, test, vi } from 'vitest'
@@ -132,8 +132,7 @@ test('a missing keystore file is reported before anything is created', async () 
 })
 
 test('key stores are opened with the passwords in config before anything is created', async () => {
-  const home = mkdtempSync(join(tmpdir(), 'klamm-'))
-  onTestFinished(() => rmSync(home, { recursive: true }))
+  const home = temporaryDirectory()
   const tls = { keystore: storePath('server.p12') }
   const spec = { ...least, access: { listeners: [{ protocol: 'SSL' as const, port: 9092 }], tls } }
   const cluster = new ProvisionedCluster(home, 'lab')
@@ -143,10 +142,9 @@ test('key stores are opened with the passwords in config before anything is crea
 })
 
 test('apply fails if the supervisor is killed while it starts', async () => {
-  const home = mkdtempSync(join(tmpdir(), 'klamm-'))
+  const home = temporaryDirectory()
   onTestFinished(() => {
     vi.unstubAllEnvs()
-    rmSync(home, { recursive: true })
   })
   const preload = join(home, 'kill.cjs')
   writeFileSync(preload, "process.kill(process.pid, 'SIGKILL')")

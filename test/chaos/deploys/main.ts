@@ -1,9 +1,7 @@
 // npm run suite -- chaos:deploys: deploys of a service that has a backlog and is under queue load,
 // with real processes. No acknowledged job may be lost.
 
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { keptDirectory, removeDirectory } from '@klamm/base/fixture'
 import { Argument, Command, InvalidArgumentError } from 'commander'
 import { freePorts } from '../../integration/free-ports.ts'
 import { maxInstances, Platform } from './platform.ts'
@@ -19,10 +17,10 @@ const { stored: storedBytes } = command.opts<{ stored: number }>()
 for (const [name, run] of Object.entries(scenarios)) {
   if (command.args.length > 0 && !command.args.includes(name)) continue
   process.stdout.write(`${name}\n`)
-  const directory = mkdtempSync(join(tmpdir(), 'klamm-deploys-'))
+  const directory = keptDirectory('deploys')
   try {
     await check(run, directory)
-    rmSync(directory, { recursive: true })
+    removeDirectory(directory)
   } catch (error) {
     process.stdout.write(`  FAILED: ${error}\n  the logs are in ${directory}\n`)
     process.exitCode = 1

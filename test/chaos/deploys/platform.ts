@@ -1,10 +1,11 @@
 // What a platform does to a service: it starts instances, waits for their readiness, and stops them
 // with SIGTERM and then SIGKILL. It knows nothing else about them.
 
-import { type ChildProcess, fork } from 'node:child_process'
+import type { ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
 import { closeSync, cpSync, mkdirSync, openSync, rmSync, statSync } from 'node:fs'
 import { join } from 'node:path'
+import { fork } from '@klamm/base/fixture'
 import { eventually } from '../../integration/eventually.ts'
 import { bundledCommand } from '../../integration/package/bundled.ts'
 import type { Orders, Report, Request } from './instance.ts'

@@ -2,11 +2,12 @@
 // Checks every result, that no stored step runs again, and the tenants' limit.
 
 import assert from 'node:assert/strict'
-import { type ChildProcess, fork } from 'node:child_process'
+import type { ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { fork } from '@klamm/base/fixture'
 import { Kafka, type Queue } from '@klamm/client'
 import { feed } from '../../integration/interop/applications/trial.ts'
 import { type Scenario, startBrokers } from './scenario.ts'

@@ -1,9 +1,7 @@
 // npm run suite -- chaos:queue: job queues with real processes, sockets and disks. See
 // docs/internals/test-suites.md.
 
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { keptDirectory, removeDirectory } from '@klamm/base/fixture'
 import { Command, InvalidArgumentError, Option } from 'commander'
 import {
   type ClientName,
@@ -66,11 +64,11 @@ const others = await Promise.all(
   names.filter(client => client !== 'klamm').map(client => workerProgram(client, options.libs)),
 )
 for (const name of options.scenario) {
-  const directory = mkdtempSync(join(tmpdir(), 'klamm-queue-'))
+  const directory = keptDirectory('queue')
   const log = (line: string): void => console.log(`${name}: ${line}`)
   try {
     log(`ok, ${await scenarios[name]({ ...options, directory, own, others, log })}`)
-    rmSync(directory, { recursive: true })
+    removeDirectory(directory)
   } catch (error) {
     console.error(error)
     log(`FAILED; data and log files are in ${directory}`)

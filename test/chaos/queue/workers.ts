@@ -1,10 +1,11 @@
 // The worker processes of one queue, and the events that they print.
 
-import { type ChildProcess, spawn } from 'node:child_process'
+import type { ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
 import { closeSync, openSync } from 'node:fs'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
+import { spawn } from '@klamm/base/fixture'
 import { eventually } from '../../integration/eventually.ts'
 import type { WorkerProgram } from '../../integration/interop/share-workers/programs.ts'
 import type { WorkerEvent } from './history.ts'

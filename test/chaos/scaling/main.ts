@@ -2,11 +2,11 @@
 // each of those replaced, all under queue load. The only commands are starting and stopping
 // processes, and the only pacing is their readiness. No `add` may fail, and every job must run.
 
-import { type ChildProcess, fork } from 'node:child_process'
+import type { ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtempSync, openSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { openSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
+import { fork, keptDirectory, removeDirectory } from '@klamm/base/fixture'
 import { Command, Option } from 'commander'
 import { eventually } from '../../integration/eventually.ts'
 import { freePorts } from '../../integration/free-ports.ts'
@@ -24,7 +24,7 @@ const { stop: how, deploy } = new Command('chaos:scaling')
   .parse()
   .opts<{ stop: 'close' | 'leave' | 'kill'; deploy: boolean }>()
 
-const directory = mkdtempSync(join(tmpdir(), 'klamm-scaling-'))
+const directory = keptDirectory('scaling')
 const firstPort = await freePorts(10)
 const addresses = Array.from({ length: 10 }, (_, i) => `127.0.0.1:${firstPort + i}`)
 const running = new Map<number, ChildProcess>()
@@ -120,4 +120,4 @@ try {
 }
 const left = [...running.values()].filter(child => child.kill('SIGKILL'))
 await Promise.all(left.map(child => once(child, 'exit')))
-if (process.exitCode !== 1) rmSync(directory, { recursive: true })
+if (process.exitCode !== 1) removeDirectory(directory)

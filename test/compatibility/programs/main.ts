@@ -1,8 +1,9 @@
 // Promise 1: the examples, manual programs and public-API tests of each release, unchanged from
 // git, compile against today's declarations and run on today's package.
 
-import { globSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs'
+import { globSync, mkdirSync } from 'node:fs'
 import { join } from 'node:path'
+import { keptDirectory, removeDirectory } from '@klamm/base/fixture'
 import { Command, Option } from 'commander'
 import { hasCommit } from '../../../scripts/checkout.ts'
 import { repositoryRoot } from '../../../scripts/repository.ts'
@@ -45,7 +46,7 @@ for (const release of options.from) {
 
 const today = { application: await installedApplication(), tarballs: await builtPackages() }
 mkdirSync(join(repositoryRoot, '.cache'), { recursive: true })
-const root = mkdtempSync(join(repositoryRoot, '.cache', 'programs-'))
+const root = keptDirectory('programs', join(repositoryRoot, '.cache'))
 /** A file that is the same in two releases is run once. */
 const hashes = new Set<string>()
 const unmatched = new Set(command.args)
@@ -58,7 +59,7 @@ const problems = options.from.flatMap(release => {
 problems.push(...[...unmatched].map(text => `no public-API test file matches ${text}`))
 if (testCount === 0 && options.only !== 'types' && !options.list) problems.push('no test was run')
 for (const problem of problems) console.error(`\n${problem}`)
-if (problems.length === 0) rmSync(root, { recursive: true })
+if (problems.length === 0) removeDirectory(root)
 else command.error(`\nFAILED with ${problems.length} problems; see ${root}/*/failures.txt`)
 
 function judge(release: string, tree: ReleaseTree): string[] {

@@ -3,12 +3,10 @@
 // and checks the history of all clients. It also tests a rollback.
 
 import assert from 'node:assert/strict'
-import { execFile } from 'node:child_process'
-import { existsSync, mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { existsSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { promisify } from 'node:util'
 import { seededRandom } from '@klamm/base'
+import { execute, keptDirectory, removeDirectory } from '@klamm/base/fixture'
 import { Kafka, KafkaError } from '@klamm/client'
 import { Command } from 'commander'
 import { checkOut, releaseCommits } from '../../../scripts/checkout.ts'
@@ -48,7 +46,7 @@ const { from } = new Command('upgrade-test')
   .opts<{ readonly from: readonly string[] }>()
 
 for (const release of from) {
-  const directory = mkdtempSync(join(tmpdir(), 'klamm-upgrade-'))
+  const directory = keptDirectory('upgrade')
   try {
     console.log(`upgrading from ${release}`)
     const checkout = checkOut(releases.get(release) ?? release)
@@ -63,7 +61,7 @@ for (const release of from) {
       console.log('the new instances of a blue-green deploy were ready only with all the data')
     }
     await run(directory, checkout)
-    rmSync(directory, { recursive: true })
+    removeDirectory(directory)
   } catch (error) {
     console.error(error)
     console.error(`FAILED; the log files are in ${directory}`)
@@ -82,7 +80,7 @@ async function run(directory: string, checkout: string): Promise<void> {
   const { bootstrapServers } = brokers
   const klamm = async (...args: readonly string[]): Promise<string> => {
     const all = [cli, ...args, '-b', bootstrapServers.join(',')]
-    return (await promisify(execFile)(process.execPath, all)).stdout.trim()
+    return (await execute(process.execPath, all)).stdout.trim()
   }
   await using site = new Site(bootstrapServers)
   await site.admin.createTopics({

@@ -2,8 +2,7 @@
 // reads all of it, writes to it and reads it again. A failure can be a signal, so a test runs this
 // in a child process: `npm run suite -- damage:files`.
 
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import { type Random, seededRandom } from '@klamm/base'
@@ -14,6 +13,7 @@ import {
   type StorageEngine,
   StorageError,
 } from '@klamm/base/env'
+import { removeDirectory, temporaryDirectory } from '@klamm/base/fixture'
 import { openLmdbEngine } from '@klamm/broker'
 import { crc32c } from '@klamm/protocol'
 
@@ -42,9 +42,9 @@ export interface Outcomes {
 /** Throws, with the damage in its message, if a read is wrong or an error is not `corrupt`. */
 export async function fuzzFile(kind: FileKind, seed: number, count: number): Promise<Outcomes> {
   const random = seededRandom(`${kind} ${seed}`)
-  const directory = mkdtempSync(join(tmpdir(), 'klamm-file-fuzz-'))
+  const directory = temporaryDirectory()
   await using stack = new AsyncDisposableStack()
-  stack.defer(() => rmSync(directory, { recursive: true }))
+  stack.defer(() => removeDirectory(directory))
   const engine = stack.adopt(openLmdbEngine({ directory, durability: 'memory' }), each =>
     each.close(),
   )

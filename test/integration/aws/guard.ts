@@ -4,11 +4,11 @@
 // fails if that server receives any request.
 
 import { once } from 'node:events'
-import { mkdtemp, rm, writeFile } from 'node:fs/promises'
+import { writeFile } from 'node:fs/promises'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { removeDirectory, temporaryDirectory } from '@klamm/base/fixture'
 
 export const region = 'eu-central-1'
 
@@ -48,7 +48,7 @@ const replaced = /^(?:AWS_|AMAZON_|BOTO_|TF_|TOFU_)|^(?:https?|all|no)_proxy$/i
  * each client.
  */
 export async function guardAws(): Promise<AwsGuard> {
-  const directory = await mkdtemp(join(tmpdir(), 'klamm-aws-'))
+  const directory = temporaryDirectory()
   const [empty, keysFile] = [join(directory, 'empty'), join(directory, 'keys')]
   await writeFile(empty, '')
   await writeFile(keysFile, section('admin', credentials) + section('guest', guestCredentials))
@@ -73,7 +73,7 @@ export async function guardAws(): Promise<AwsGuard> {
     async [Symbol.asyncDispose]() {
       restore()
       server.close().closeAllConnections()
-      await rm(directory, { recursive: true, force: true })
+      removeDirectory(directory)
       if (requests.length > 0) {
         throw new Error(`an AWS tool tried to reach AWS or instance metadata: ${requests}`)
       }

@@ -1,14 +1,13 @@
 // `describeBackup` and `backUpNow` on a real cluster.
 
-import { mkdtempSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { temporaryDirectory } from '@klamm/base/fixture'
 import { Kafka } from '@klamm/client'
-import { afterAll, expect, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { testCluster } from '../test-cluster.ts'
 
-const root = mkdtempSync(join(tmpdir(), 'klamm-backup-admin-'))
-afterAll(() => rmSync(root, { recursive: true, force: true }))
+const root = temporaryDirectory()
 
 test('a cluster without a backup says so', async () => {
   await using cluster = await testCluster({ zones: 1, mode: 'inline' })

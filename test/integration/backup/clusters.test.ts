@@ -2,16 +2,16 @@
 
 import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
-import { mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { renameSync, writeFileSync } from 'node:fs'
 import { createServer, type RequestListener } from 'node:http'
 import type { AddressInfo, Socket } from 'node:net'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { inspect } from 'node:util'
+import { temporaryDirectory } from '@klamm/base/fixture'
 import { RestorePoint } from '@klamm/broker/restore'
 import { Kafka } from '@klamm/client'
 import { openObjectStore } from '@klamm/node/objects/open-object-store'
-import { afterAll, expect, onTestFinished, test } from 'vitest'
+import { expect, onTestFinished, test } from 'vitest'
 import { credentials, guardAws, region } from '../aws/guard.ts'
 import { eventually } from '../eventually.ts'
 import { freePorts } from '../free-ports.ts'
@@ -20,8 +20,7 @@ import { finished, startKlamm } from '../klamm-process.ts'
 import { testCluster } from '../test-cluster.ts'
 
 const { signal } = new AbortController()
-const root = mkdtempSync(join(tmpdir(), 'klamm-backup-clusters-'))
-afterAll(() => rmSync(root, { recursive: true, force: true }))
+const root = temporaryDirectory()
 
 const valueBytes = 100_000
 

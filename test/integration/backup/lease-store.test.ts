@@ -1,17 +1,14 @@
 // A single instance on a store without conditional writes. The store is a mock.
 
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { temporaryDirectory } from '@klamm/base/fixture'
 import { startBroker } from '@klamm/cluster'
-import { afterAll, expect, test, vi } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { credentials, guardAws, region } from '../aws/guard.ts'
 import { type Mock, mockS3, refusal } from './aws-mocks.ts'
 
-const root = mkdtempSync(join(tmpdir(), 'klamm-lease-store-'))
-afterAll(() => rmSync(root, { recursive: true }))
+const root = temporaryDirectory()
 
-const newDisk = (): string => mkdtempSync(join(root, 'disk-'))
+const newDisk = (): string => temporaryDirectory(root)
 
 /** Runs an instance until it has warned. Resolves with the offset of a record that it appends. */
 async function run(s3: Mock, dataDirectory: string): Promise<number> {

@@ -1,16 +1,15 @@
 // The `backup` option at the start of a cluster or broker.
 
-import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { mkdirSync, readdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { temporaryDirectory } from '@klamm/base/fixture'
 import { startBroker, startCluster } from '@klamm/cluster'
 import { readEnvironment } from '@klamm/node/settings/broker-environment'
 import { readBrokerFile } from '@klamm/node/settings/broker-file'
-import { afterAll, expect, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { freePorts } from '../free-ports.ts'
 
-const root = mkdtempSync(join(tmpdir(), 'klamm-backup-option-'))
-afterAll(() => rmSync(root, { recursive: true, force: true }))
+const root = temporaryDirectory()
 
 test.each([
   ['s3://key:hunter2@bucket/p', 'must not contain credentials'],

@@ -1,17 +1,15 @@
 // How a backup reaches S3 on the platforms that services run on: roles, keys that expire, proxies,
 // and services with rules of their own. Every server is a mock on loopback.
 
-import { execFile } from 'node:child_process'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { promisify } from 'node:util'
+import { execute, temporaryDirectory } from '@klamm/base/fixture'
 import type { BackupOptions } from '@klamm/cluster'
 import { backupInFile } from '@klamm/node/config/backup-option'
 import { openObjectStore } from '@klamm/node/objects/open-object-store'
 import { containerUrl } from '@klamm/node/objects/s3/role-credentials'
 import { variablesIn } from '@klamm/node/objects/s3/variables'
-import { afterAll, describe, expect, test } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import { credentials, guardAws, region } from '../aws/guard.ts'
 import { authority, signed } from '../certificates.ts'
 import { klamm } from '../klamm-command.ts'
@@ -20,8 +18,7 @@ import { keyIdOf, type Mock, mock, mockProxy, mockS3, type Reply, refusal } from
 
 type Env = Record<string, string>
 
-const root = mkdtempSync(join(tmpdir(), 'klamm-s3-access-'))
-afterAll(() => rmSync(root, { recursive: true }))
+const root = temporaryDirectory()
 
 const { signal } = new AbortController()
 const url = 's3://bucket/orders'
@@ -295,7 +292,7 @@ describe('other services and networks', () => {
       NODE_EXTRA_CA_CERTS: file('ca.pem', ca.cert),
     }
     const args = ['--input-type=module', '-e', program]
-    await promisify(execFile)(process.execPath, args, { env, cwd: import.meta.dirname })
+    await execute(process.execPath, args, { env, cwd: import.meta.dirname })
     expect(s3.seen).toHaveLength(8)
     expect(new Set(proxy.seen.map(each => each.url))).toEqual(new Set([`localhost:${s3.port}`]))
     expect([unused.seen.length, refusing.seen.length]).toEqual([0, 1])

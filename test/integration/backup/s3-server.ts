@@ -1,10 +1,10 @@
 // A real S3 server for tests: SeaweedFS on loopback, with made-up keys and without telemetry.
 
-import { spawn, spawnSync } from 'node:child_process'
+import { spawnSync } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { mkdirSync } from 'node:fs'
 import { join } from 'node:path'
+import { removeDirectory, spawn, temporaryDirectory } from '@klamm/base/fixture'
 import { nodeClock } from '@klamm/base/node'
 import { CredentialCache } from '../../../packages/node/src/objects/s3/credential-cache.ts'
 import { S3Client } from '../../../packages/node/src/objects/s3/s3-client.ts'
@@ -24,7 +24,7 @@ export interface S3Server extends AsyncDisposable {
 /** The server accepts the `credentials` of `guardAws()`. */
 export async function startS3Server(): Promise<S3Server> {
   const port = await freePorts(8)
-  const directory = mkdtempSync(join(tmpdir(), 'klamm-s3-'))
+  const directory = temporaryDirectory()
   mkdirSync(join(directory, 'data'))
   const ports = ['s3', 'master', 'volume', 'filer'].flatMap((name, i) => [
     `-${name}.port=${port + i}`,
@@ -55,7 +55,7 @@ export async function startS3Server(): Promise<S3Server> {
     async [Symbol.asyncDispose]() {
       child.kill('SIGKILL')
       await exited
-      rmSync(directory, { recursive: true, force: true })
+      removeDirectory(directory)
     },
   }
   const endMs = nodeClock.monotonicMs() + startTimeoutMs

@@ -1,15 +1,13 @@
 // The instances of a service all close, and their disks go.
 
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { temporaryDirectory } from '@klamm/base/fixture'
 import { startBroker } from '@klamm/cluster'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { freePorts } from '../free-ports.ts'
 
 test('three instances that close together leave a point with the last job', async () => {
-  const root = mkdtempSync(join(tmpdir(), 'klamm-stop-all-'))
-  onTestFinished(() => rmSync(root, { recursive: true }))
+  const root = temporaryDirectory()
   const backup = { url: `file://${join(root, 'backup')}`, intervalMs: 3_600_000 }
   const common = { mode: 'inline', logLevel: 'silent', env: {}, backup } as const
   const port = await freePorts(3)

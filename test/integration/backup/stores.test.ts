@@ -3,15 +3,14 @@
 
 import { randomBytes } from 'node:crypto'
 import { setMaxListeners } from 'node:events'
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { ObjectStore } from '@klamm/base/env'
+import { temporaryDirectory } from '@klamm/base/fixture'
 import { RestorePoint } from '@klamm/broker/restore'
 import { startBroker } from '@klamm/cluster'
 import { openObjectStore } from '@klamm/node/objects/open-object-store'
 import { SimObjectStore, SimWorld } from '@klamm/sim'
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { beforeAll, describe, expect, test } from 'vitest'
 import { credentials, guardAws } from '../aws/guard.ts'
 import { testCluster } from '../test-cluster.ts'
 import { hasS3Server, type S3Server, startS3Server } from './s3-server.ts'
@@ -23,8 +22,7 @@ interface Harness {
 }
 
 const { signal } = new AbortController()
-const root = mkdtempSync(join(tmpdir(), 'klamm-stores-'))
-afterAll(() => rmSync(root, { recursive: true, force: true }))
+const root = temporaryDirectory()
 
 const bytesOf = (text: string): Uint8Array => new TextEncoder().encode(text)
 
@@ -191,7 +189,7 @@ describe.skipIf(!hasS3Server)('S3', () => {
   test('a single instance takes the lease from the one before, with its jobs', async () => {
     const backup = { url: server.urlOf('lease'), restoreIfEmpty: true }
     const options = { mode: 'inline', logLevel: 'silent', env: {}, backup } as const
-    const start = () => startBroker({ ...options, dataDirectory: mkdtempSync(join(root, 'disk-')) })
+    const start = () => startBroker({ ...options, dataDirectory: temporaryDirectory(root) })
     await using old = await start()
     await old.ready()
     const { id } = await (await old.client().queue('mail')).add('send', 1)

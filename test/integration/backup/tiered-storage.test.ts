@@ -1,19 +1,17 @@
 // KafkaJS reads a tiered topic of a real cluster, whose store is a directory or an S3 server.
 
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
+import { temporaryDirectory } from '@klamm/base/fixture'
 import { startCluster } from '@klamm/cluster'
 import { Kafka, logLevel } from 'kafkajs'
-import { afterAll, describe, expect, test } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import { guardAws } from '../aws/guard.ts'
 import { klamm } from '../klamm-command.ts'
 import { testCluster } from '../test-cluster.ts'
 import { hasS3Server, startS3Server } from './s3-server.ts'
 
-const root = mkdtempSync(join(tmpdir(), 'klamm-tiered-'))
-afterAll(() => rmSync(root, { recursive: true, force: true }))
+const root = temporaryDirectory()
 
 const topic = 'history'
 const patience = { timeout: 60_000 }

@@ -1,14 +1,13 @@
 // A deleted object and a partition without a leader, as the operator of a backup meets them.
 
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readdirSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterAll, expect, test } from 'vitest'
+import { temporaryDirectory } from '@klamm/base/fixture'
+import { expect, test } from 'vitest'
 import { klamm } from '../klamm-command.ts'
 import { testCluster } from '../test-cluster.ts'
 
-const root = mkdtempSync(join(tmpdir(), 'klamm-backup-verification-'))
-afterAll(() => rmSync(root, { recursive: true, force: true }))
+const root = temporaryDirectory()
 
 const patience = { timeout: 60_000, interval: 20 }
 

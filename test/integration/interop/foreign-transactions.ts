@@ -2,8 +2,8 @@
 // @klamm/client. The KafkaJS program also runs on @klamm/client/kafkajs.
 
 import assert from 'node:assert/strict'
-import { spawn } from 'node:child_process'
 import { once } from 'node:events'
+import { spawn } from '@klamm/base/fixture'
 import * as entry from '@klamm/client/kafkajs'
 import { Producer, stringSerializers } from '@platformatic/kafka'
 import kafkajs from 'kafkajs'

@@ -1,9 +1,9 @@
 // Apache Kafka's own tools as a client of the interop suite. KAFKA_HOME must be the directory that
 // contains Kafka's `libs`. This client is only run manually, because each call starts a JVM.
 
-import { spawn } from 'node:child_process'
 import { createInterface } from 'node:readline'
 import { text } from 'node:stream/consumers'
+import { spawn } from '@klamm/base/fixture'
 import {
   type InteropClient,
   kip848,

@@ -1,9 +1,10 @@
 // kcat, librdkafka's command-line tool, as a client of the interop suite. On Debian, install it
 // with `apt-get install kcat`. It cannot set timestamps and has no admin operations.
 
-import { spawn, spawnSync } from 'node:child_process'
+import { spawnSync } from 'node:child_process'
 import { createInterface } from 'node:readline'
 import { text } from 'node:stream/consumers'
+import { spawn } from '@klamm/base/fixture'
 import {
   heartbeatIntervalMs,
   type InteropClient,

@@ -1,9 +1,9 @@
 // Runs Python programs on a current librdkafka, because kcat's version lacks KIP-848 and share
 // groups.
 
-import { spawn } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
+import { spawn } from '@klamm/base/fixture'
 import { run } from './applications/jvm.ts'
 import { kip848 } from './client.ts'
 import { groupStory } from './group-story.ts'

@@ -1,10 +1,11 @@
 // Runs group members in child processes, for client libraries that otherwise run in this process.
 
-import { type ChildProcessByStdio, spawn } from 'node:child_process'
+import type { ChildProcessByStdio } from 'node:child_process'
 import { once } from 'node:events'
 import { createInterface } from 'node:readline'
 import type { Readable } from 'node:stream'
 import { fileURLToPath } from 'node:url'
+import { spawn } from '@klamm/base/fixture'
 import type { MortalMember, Seen } from './client.ts'
 
 /**

@@ -1,8 +1,8 @@
 // The outbox, with `pg` on a PostgreSQL server that this file starts.
 
-import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
+import { spawn } from '@klamm/base/fixture'
 import {
   bytes,
   type Kafka,
@@ -149,7 +149,6 @@ test('rows that a killed relay has added are not added again, whatever became of
   const child = spawn(process.execPath, [`${import.meta.dirname}/main.ts`, ...args], {
     stdio: ['ignore', 'inherit', 'inherit'],
   })
-  using _child = { [Symbol.dispose]: () => void child.kill('SIGKILL') }
   expect(await once(child, 'exit')).toEqual([null, 'SIGKILL'])
   expect((await pool.query('SELECT FROM killed')).rowCount).toBe(4)
   expect(await queue.remove('removed')).toBe(true)

@@ -1,14 +1,10 @@
 // Starts a PostgreSQL server of its own on loopback, from the installed programs.
 
-import { execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { chownSync, existsSync, globSync, mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { chownSync, existsSync, globSync } from 'node:fs'
 import { delimiter, dirname, join } from 'node:path'
-import { promisify } from 'node:util'
+import { execute, removeDirectory, spawn, temporaryDirectory } from '@klamm/base/fixture'
 import { freePorts } from '../free-ports.ts'
-
-const run = promisify(execFile)
 
 /** The directory of PostgreSQL's server programs, which Debian keeps off the PATH. */
 export const postgresPrograms: string | undefined = [
@@ -23,19 +19,19 @@ export interface Postgres extends AsyncDisposable {
 /** PostgreSQL refuses to run as root. */
 async function account(): Promise<{ uid: number; gid: number } | undefined> {
   if (process.getuid?.() !== 0) return undefined
-  const id = async (flag: string) => Number((await run('id', [flag, 'nobody'])).stdout)
+  const id = async (flag: string) => Number((await execute('id', [flag, 'nobody'])).stdout)
   return { uid: await id('-u'), gid: await id('-g') }
 }
 
 export async function startPostgres(programs: string): Promise<Postgres> {
   await using resources = new AsyncDisposableStack()
-  const data = mkdtempSync(join(tmpdir(), 'klamm-postgres-'))
-  resources.defer(() => rmSync(data, { recursive: true, force: true }))
+  const data = temporaryDirectory()
+  resources.defer(() => removeDirectory(data))
   const user = await account()
   if (user !== undefined) chownSync(data, user.uid, user.gid)
   const options = { ...user, cwd: data, env: { ...process.env, LC_ALL: 'C' } }
   const init = ['-D', data, '-U', 'test', '-A', 'trust', '--locale=C', '-E', 'UTF8', '--no-sync']
-  await run(join(programs, 'initdb'), init, options)
+  await execute(join(programs, 'initdb'), init, options)
   const port = await freePorts(1)
   const settings = {
     port,

@@ -1,21 +1,11 @@
 // Temporary directories with built packages and tools. Test files in different processes share
 // them, and so do later runs.
 
-import { execFile } from 'node:child_process'
 import { createHash } from 'node:crypto'
-import {
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  readFileSync,
-  rmSync,
-  symlinkSync,
-  writeFileSync,
-} from 'node:fs'
-import { tmpdir } from 'node:os'
+import { existsSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
-import { promisify } from 'node:util'
+import { execute, keptDirectory } from '@klamm/base/fixture'
 import { tryLockExclusive } from '@klamm/base/node'
 import { filesBelow, readFile, repositoryRoot } from '../../../scripts/repository.ts'
 
@@ -39,7 +29,7 @@ export async function cachedDirectory(
     if (made.version === version && existsSync(join(made.directory, '.done'))) return made.directory
     rmSync(made.directory, { recursive: true, force: true })
   }
-  const directory = mkdtempSync(join(tmpdir(), `klamm-package-${name}-`))
+  const directory = keptDirectory(`package-${name}`)
   writeFileSync(record, JSON.stringify({ version, directory }))
   await fill(directory)
   writeFileSync(join(directory, '.done'), '')
@@ -76,7 +66,7 @@ export async function callReleaseScript(name: string, output: string): Promise<s
   const program = `const { ${name} } = await import(${JSON.stringify(script)})
     console.log(JSON.stringify(await ${name}(${JSON.stringify(output)})))`
   const args = ['--input-type=module', '-e', program]
-  return (await promisify(execFile)(process.execPath, args)).stdout
+  return (await execute(process.execPath, args)).stdout
 }
 
 /**

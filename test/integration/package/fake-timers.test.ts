@@ -1,12 +1,10 @@
 // The bundle under the fake timers of each test runner. A process can import Klamm only once, so
 // each case has its own.
 
-import { execFile } from 'node:child_process'
-import { cpSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { cpSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { promisify } from 'node:util'
-import { expect, onTestFinished, test } from 'vitest'
+import { execute, temporaryDirectory } from '@klamm/base/fixture'
+import { expect, test } from 'vitest'
 import { repositoryRoot } from '../../../scripts/repository.ts'
 import { bundledApplication } from './bundled.ts'
 import { tool } from './installed.ts'
@@ -61,15 +59,14 @@ test.each(process.env.EVERY_CASE ? everyCase : [...cases])(
   '%s fakes its timers %s: %s, with a disk: %s',
   async (runner, moment, mode, hasDisk) => {
     const { header, fake, args, passed } = runners[runner]
-    const cwd = mkdtempSync(join(tmpdir(), 'klamm-fake-timers-'))
-    onTestFinished(() => rmSync(cwd, { recursive: true, force: true }))
+    const cwd = temporaryDirectory()
     symlinkSync(join(bundledApplication, 'node_modules'), join(cwd, 'node_modules'))
     cpSync(join(import.meta.dirname, 'app', 'fake-timers.cjs'), join(cwd, 'scenario.cjs'))
     const given = `{ ...${JSON.stringify({ moment, mode, hasDisk })}, fake: () => ${fake} }`
     const body = `test('a queue', () => require('./scenario.cjs').scenario(${given}))`
     writeFileSync(join(cwd, 'user.test.cjs'), `${header}\n${body}\n`)
     const options = { cwd, env: { ...process.env, NO_COLOR: '1' }, timeout: 240_000 }
-    const { stdout, stderr } = await promisify(execFile)(process.execPath, await args(), options)
+    const { stdout, stderr } = await execute(process.execPath, await args(), options)
     expect(stdout + stderr).toMatch(passed)
   },
 )

@@ -1,13 +1,13 @@
 // The console of the installed package, with an embedded broker, in Express and Fastify.
 
-import { type ChildProcessByStdio, spawn } from 'node:child_process'
+import type { ChildProcessByStdio } from 'node:child_process'
 import { once } from 'node:events'
-import { cpSync, mkdtempSync, rmSync } from 'node:fs'
+import { cpSync } from 'node:fs'
 import { get } from 'node:http'
-import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import type { Readable, Writable } from 'node:stream'
 import { text } from 'node:stream/consumers'
+import { spawn, temporaryDirectory } from '@klamm/base/fixture'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { freePorts } from '../free-ports.ts'
 import { visitConsole } from './console-visit.ts'
@@ -21,7 +21,7 @@ let token: string
 let urls: Record<'express' | 'raw' | 'fastify' | 'proxy', string>
 
 beforeAll(async () => {
-  directory = mkdtempSync(join(await installedApplication(), 'klamm-test-'))
+  directory = temporaryDirectory(await installedApplication())
   cpSync(programs, directory, { recursive: true })
   const libraries = [
     await tool('express', '5.3.0'),
@@ -40,7 +40,6 @@ beforeAll(async () => {
 afterAll(async () => {
   service.kill('SIGKILL')
   await exited
-  rmSync(directory, { recursive: true, force: true })
 })
 
 const post = (url: string, body: object) => {

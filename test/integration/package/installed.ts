@@ -1,15 +1,12 @@
 // The built packages, and an application outside the checkout that has installed them. Test files
 // in different processes share both, and so do later runs until a source file changes.
 
-import { execFile } from 'node:child_process'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { promisify } from 'node:util'
+import { execute } from '@klamm/base/fixture'
 import { manifestIn } from '../../../scripts/package/entries.ts'
 import type { Release } from '../../../scripts/release.ts'
 import { cachedDirectory, callReleaseScript, hashOfSources } from './cached-directory.ts'
-
-const execute = promisify(execFile)
 
 /**
  * The timeout of the first hook that needs the packages, which may have to build and install them.

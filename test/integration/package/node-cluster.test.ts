@@ -1,7 +1,7 @@
 // Several processes of node:cluster share the broker of one data directory, from the tarball.
 
-import { spawn } from 'node:child_process'
 import { once } from 'node:events'
+import { spawn } from '@klamm/base/fixture'
 import { beforeAll, expect, onTestFinished, test } from 'vitest'
 import { eventually } from '../eventually.ts'
 import { freePorts } from '../free-ports.ts'

@@ -1,8 +1,8 @@
 // Tests the installed package on each supported version of Node, and on unsupported ones.
 
-import { spawn } from 'node:child_process'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { spawn } from '@klamm/base/fixture'
 import { beforeAll, expect, onTestFinished, test } from 'vitest'
 import { buildUi } from '../../../packages/console/src/server/ui-build.ts'
 import { readFile } from '../../../scripts/repository.ts'

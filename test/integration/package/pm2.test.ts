@@ -1,14 +1,13 @@
 // Processes under PM2 share the broker of one data directory, also during `pm2 reload`.
 
-import { execFile } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
-import { promisify } from 'node:util'
+import { execute, temporaryDirectory } from '@klamm/base/fixture'
 import { expect, onTestFinished, test } from 'vitest'
 import { buildTimeoutMs, tool } from './installed.ts'
 import { addJob, serviceEvents } from './service-events.ts'
-import { applicationDirectory, emptyDirectory } from './workplace.ts'
+import { applicationDirectory } from './workplace.ts'
 
 test.each(['cluster', 'fork'])(
   'in %s mode no job is lost during a reload, a kill and a stop',
@@ -16,11 +15,11 @@ test.each(['cluster', 'fork'])(
     const command = join(await tool('pm2', '7.0.4'), 'bin', 'pm2')
     const cwd = await applicationDirectory()
     // Not in `cwd`, whose path is too long for PM2's sockets.
-    const home = emptyDirectory()
+    const home = temporaryDirectory()
     // The last two keep PM2 from looking for updates.
     const env = { PM2_HOME: home, PM2_DISCRETE_MODE: 'true', PM2_DISABLE_VERSION_CHECK: 'true' }
     const pm2 = (...args: string[]) =>
-      promisify(execFile)(process.execPath, [command, ...args], {
+      execute(process.execPath, [command, ...args], {
         cwd,
         env: { ...env, PATH: process.env.PATH, HOME: home },
       })

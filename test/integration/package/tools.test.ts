@@ -11,6 +11,7 @@ import {
   writeFileSync,
 } from 'node:fs'
 import { dirname, join } from 'node:path'
+import { temporaryDirectory } from '@klamm/base/fixture'
 import { beforeAll, expect, test } from 'vitest'
 import { client, klamm } from '../../../scripts/package/entries.ts'
 import { repositoryRoot } from '../../../scripts/repository.ts'
@@ -25,7 +26,6 @@ import {
 } from './installed.ts'
 import {
   applicationDirectory,
-  emptyDirectory,
   nodeOf,
   type Outcome,
   oldestNode,
@@ -142,7 +142,7 @@ test('runs in an esbuild bundle that marks klamm as external', async () => {
 })
 
 test('runs in a service of a pnpm monorepo after pnpm deploy --prod', async () => {
-  const [workspace, deployed] = [emptyDirectory(), emptyDirectory()]
+  const [workspace, deployed] = [temporaryDirectory(), temporaryDirectory()]
   cpSync((await builtPackages()).klamm, join(workspace, 'vendor', 'klamm.tgz'))
   const service = join(workspace, 'services', 'orders')
   cpSync(programs, service, { recursive: true })
@@ -162,7 +162,7 @@ test('runs in a service of a pnpm monorepo after pnpm deploy --prod', async () =
 })
 
 test('@klamm/client installs without LMDB, and produces to a cluster on Node 20', async () => {
-  const [directory, application] = [emptyDirectory(), await applicationDirectory()]
+  const [directory, application] = [temporaryDirectory(), await applicationDirectory()]
   await npmInstall(directory, [(await builtPackages()).client])
   const absent = klamm.dependencies.filter(name => !client.dependencies.includes(name))
   expect(absent).toContain('lmdb')

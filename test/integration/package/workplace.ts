@@ -1,10 +1,9 @@
 // Directories in which the package tests run the programs of app/, as users would.
 
-import { execFile } from 'node:child_process'
-import { cpSync, mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { cpSync } from 'node:fs'
 import { delimiter, dirname, join } from 'node:path'
 import { stripVTControlCharacters } from 'node:util'
+import { execFile, temporaryDirectory } from '@klamm/base/fixture'
 import { onTestFinished } from 'vitest'
 import { installedApplication, tool } from './installed.ts'
 
@@ -15,14 +14,8 @@ export const programs = join(import.meta.dirname, 'app')
  * the installed tarball.
  */
 export async function applicationDirectory(): Promise<string> {
-  const directory = emptyDirectory(await installedApplication())
+  const directory = temporaryDirectory(await installedApplication())
   cpSync(programs, directory, { recursive: true })
-  return directory
-}
-
-export function emptyDirectory(parent = tmpdir()): string {
-  const directory = mkdtempSync(join(parent, 'klamm-test-'))
-  onTestFinished(() => rmSync(directory, { recursive: true, force: true }))
   return directory
 }
 
@@ -51,6 +44,7 @@ export function run(cwd: string, command: string, ...args: readonly string[]): P
   const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !isOurs.test(name)))
   env.PATH = `${dirname(process.execPath)}${delimiter}${env.PATH}`
   const ended = new AbortController()
+  // SIGTERM lets the command end its own children.
   onTestFinished(() => ended.abort())
   return new Promise(resolve => {
     execFile(command, args, { cwd, env, signal: ended.signal }, (error, stdout, stderr) => {

@@ -1,10 +1,8 @@
 // `klamm queue import` against a real Redis. Each test has a prefix of its own.
 
-import { execFile } from 'node:child_process'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { promisify } from 'node:util'
+import { execute, temporaryDirectory } from '@klamm/base/fixture'
 import type { Cluster } from '@klamm/cluster'
 import { type BackendFactory, createRedisBackend, FlowProducer, Queue, Worker } from 'bullmq'
 import { Redis } from 'ioredis'
@@ -332,8 +330,7 @@ test('errors of the connection give the reason, and never the password', async (
 
 test('the built command uses TLS, REDISCLI_AUTH and the packages of the project', async () => {
   const { bundledCommand } = await import('../package/bundled.ts')
-  const directory = mkdtempSync(join(tmpdir(), 'klamm-import-'))
-  onTestFinished(() => rmSync(directory, { recursive: true }))
+  const directory = temporaryDirectory()
   const ca = await authority()
   const { cert, key } = await signed(ca, 'localhost')
   const fileOf = (name: string, text: string): string => {
@@ -354,7 +351,7 @@ test('the built command uses TLS, REDISCLI_AUTH and the packages of the project'
     const env = { PATH: process.env.PATH, REDISCLI_AUTH: password, ...more }
     const args = ['queue', 'import', '--from', `rediss://localhost:${tlsPort}`]
     const command = [bundledCommand, ...args, '-b', `${cluster.bootstrapServers}`]
-    return promisify(execFile)(process.execPath, command, { cwd, env })
+    return execute(process.execPath, command, { cwd, env })
   }
   await expect(run(directory, {})).rejects.toThrow('has no bullmq and no ioredis; run it in')
   await expect(run(import.meta.dirname, {})).rejects.toThrow(/cannot read Redis .* certificate/)

@@ -1,10 +1,9 @@
 // Starts a Redis server of its own on loopback, from the installed program.
 
-import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { existsSync, mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { existsSync } from 'node:fs'
 import { delimiter, join } from 'node:path'
+import { removeDirectory, spawn, temporaryDirectory } from '@klamm/base/fixture'
 
 export const redisProgram: string | undefined = (process.env.PATH ?? '')
   .split(delimiter)
@@ -16,8 +15,8 @@ export async function startRedis(
   settings: Readonly<Record<string, string | number>> & { readonly port: number },
 ): Promise<AsyncDisposable> {
   await using resources = new AsyncDisposableStack()
-  const dir = mkdtempSync(join(tmpdir(), 'klamm-redis-'))
-  resources.defer(() => rmSync(dir, { recursive: true, force: true }))
+  const dir = temporaryDirectory()
+  resources.defer(() => removeDirectory(dir))
   const all = Object.entries({ bind: '127.0.0.1', save: '', dir, ...settings })
   const flags = all.flatMap(([name, value]) => [`--${name}`, `${value}`])
   const server = spawn(`${redisProgram}`, flags)

@@ -1,10 +1,10 @@
 // The registry of a cluster with users: passwords, tokens, certificates, ACLs and the audit log.
 
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { writeFileSync } from 'node:fs'
 import { get } from 'node:https'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
+import { temporaryDirectory } from '@klamm/base/fixture'
 import type { Acl } from '@klamm/client'
 import type { Cluster } from '@klamm/cluster'
 import { exportJWK, generateKeyPair, SignJWT } from 'jose'
@@ -17,7 +17,7 @@ import {
 import { testCluster } from '../test-cluster.ts'
 import { codeOf, type Rest, record, restAt } from './rest.ts'
 
-const directory = mkdtempSync(join(tmpdir(), 'klamm-registry-'))
+const directory = temporaryDirectory()
 const patience = { timeout: 30_000 }
 const order = record('Order', 'a')
 const warnings: string[] = []
@@ -60,7 +60,6 @@ beforeAll(async () => {
 
 afterAll(async () => {
   await cluster?.close()
-  rmSync(directory, { recursive: true })
 })
 
 test('one listener that authenticates closes the registry, cached schemas included', async () => {

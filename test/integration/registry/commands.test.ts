@@ -1,9 +1,9 @@
 // `klamm schema` and `klamm consume` against real registries.
 
 import { Buffer } from 'node:buffer'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { temporaryDirectory } from '@klamm/base/fixture'
 import { avro, protobuf, SchemaRegistry } from '@klamm/client/schema-registry'
 import type { Cluster } from '@klamm/cluster'
 import { afterAll, beforeAll, expect, test } from 'vitest'
@@ -11,7 +11,7 @@ import { freePorts } from '../free-ports.ts'
 import { klamm } from '../klamm-command.ts'
 import { testCluster } from '../test-cluster.ts'
 
-const directory = mkdtempSync(join(tmpdir(), 'klamm-schemas-'))
+const directory = temporaryDirectory()
 let cluster: Cluster
 let registry: SchemaRegistry
 
@@ -26,7 +26,6 @@ beforeAll(async () => {
 
 afterAll(async () => {
   await cluster?.close()
-  rmSync(directory, { recursive: true })
 })
 
 function schema(...args: string[]) {

@@ -1,16 +1,16 @@
 // Schema files as people save them, warnings about schemas, and `klamm produce` with a schema.
 
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { Readable } from 'node:stream'
+import { temporaryDirectory } from '@klamm/base/fixture'
 import { avro, SchemaRegistry } from '@klamm/client/schema-registry'
 import type { Cluster } from '@klamm/cluster'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import { klamm } from '../klamm-command.ts'
 import { testCluster } from '../test-cluster.ts'
 
-const directory = mkdtempSync(join(tmpdir(), 'klamm-schema-files-'))
+const directory = temporaryDirectory()
 let cluster: Cluster
 let registry: SchemaRegistry
 
@@ -21,7 +21,6 @@ beforeAll(async () => {
 
 afterAll(async () => {
   await cluster?.close()
-  rmSync(directory, { recursive: true })
 })
 
 function run(...args: string[]) {

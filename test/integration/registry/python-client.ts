@@ -1,8 +1,8 @@
 // Runs confluent-kafka for Python, and passes it one request per line.
 
-import { spawn } from 'node:child_process'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
+import { spawn } from '@klamm/base/fixture'
 import { installLibrdkafka } from '../interop/librdkafka.ts'
 import { type RegistryClient, type Site, schemaText } from './client.ts'
 

@@ -1,21 +1,18 @@
 // Reaching the registry of a broker that has just been started.
 
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { temporaryDirectory } from '@klamm/base/fixture'
 import { type BrokerOptions, startBroker } from '@klamm/cluster'
-import { afterAll, expect, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { freePorts } from '../free-ports.ts'
 import { requireBundled } from '../package/bundled.ts'
 import { codeOf, restAt } from './rest.ts'
 
-const root = mkdtempSync(join(tmpdir(), 'klamm-registry-'))
-afterAll(() => rmSync(root, { recursive: true, force: true }))
+const root = temporaryDirectory()
 
 const bundled = requireBundled('klamm') as { startBroker: typeof startBroker }
 
 function start({ mode = 'inline', ...options }: BrokerOptions) {
-  const dataDirectory = mkdtempSync(join(root, 'disk-'))
+  const dataDirectory = temporaryDirectory(root)
   const all = { mode, logLevel: 'error', dataDirectory, env: {}, ...options } as const
   return mode === 'inline' ? startBroker(all) : bundled.startBroker(all)
 }

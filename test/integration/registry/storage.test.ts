@@ -1,18 +1,16 @@
 // Where the registry's state lives: backups, a test cluster's reset, the memory budget, and a topic
 // that another registry has written.
 
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { temporaryDirectory } from '@klamm/base/fixture'
 import { startBroker } from '@klamm/cluster'
-import { afterAll, expect, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { startTestCluster } from '../../../packages/testing/src/test-cluster/index.ts'
 import { freePorts } from '../free-ports.ts'
 import { testCluster } from '../test-cluster.ts'
 import { codeOf, record, restAt } from './rest.ts'
 
-const root = mkdtempSync(join(tmpdir(), 'klamm-registry-'))
-afterAll(() => rmSync(root, { recursive: true, force: true }))
+const root = temporaryDirectory()
 
 const topic = '_schemas'
 const post = 'POST /subjects/orders-value/versions'
@@ -24,7 +22,7 @@ test('an instance with a new disk gets its schemas and its highest id from the b
     const broker = await startBroker({
       mode: 'inline',
       logLevel: 'error',
-      dataDirectory: mkdtempSync(join(root, 'disk-')),
+      dataDirectory: temporaryDirectory(root),
       backup: { url: `file://${join(root, 'backup')}`, restoreIfEmpty: true },
       env: { KLAMM_BROKER_SCHEMA_REGISTRY: 'true', KLAMM_BROKER_SCHEMA_REGISTRY_PORT: `${port}` },
     })

@@ -1,18 +1,16 @@
 import { execFileSync } from 'node:child_process'
-import { chmodSync, mkdirSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { chmodSync, mkdirSync, rmSync, symlinkSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterEach, beforeEach, expect, test } from 'vitest'
+import { beforeEach, expect, test } from 'vitest'
+import { temporaryDirectory } from '../testing/fixture.ts'
 
 const source = new URL('compile-cache.ts', import.meta.url).href
 const name = `klamm-code-${process.getuid?.()}`
 let directory: string
 
 beforeEach(() => {
-  directory = mkdtempSync(join(tmpdir(), 'klamm-compile-'))
+  directory = temporaryDirectory()
 })
-
-afterEach(() => rmSync(directory, { recursive: true }))
 
 test('stores the compile cache in a per-user temporary directory', () => {
   expect(place()).toContain(join(directory, name))

@@ -1,29 +1,26 @@
 import { execFileSync } from 'node:child_process'
-import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { afterAll, afterEach, beforeEach, expect, test } from 'vitest'
+import { afterEach, beforeEach, expect, test } from 'vitest'
+import { temporaryDirectory } from '../testing/fixture.ts'
 import { learningRuns } from './compiled-code.ts'
 
 const sources = fileURLToPath(new URL('.', import.meta.url))
 /** Shared, so that Node strips the types of the source only once. Klamm's files are removed. */
-const cache = mkdtempSync(join(tmpdir(), 'klamm-compile-cache-'))
+const cache = temporaryDirectory()
 let directory: string
 
 beforeEach(() => {
-  directory = mkdtempSync(join(tmpdir(), 'klamm-compiled-'))
+  directory = temporaryDirectory()
   file('main.cjs', `require('${sources}compiled-code.ts').start(require.resolve('./body.cjs'))`)
   file('body.cjs', "console.log(require('./beside.cjs').sum(2))")
   file('beside.cjs', 'exports.sum = n => n + 1')
 })
 
 afterEach(() => {
-  rmSync(directory, { recursive: true })
   for (const { path } of keptFiles()) rmSync(path)
 })
-
-afterAll(() => rmSync(cache, { recursive: true }))
 
 test('a second run reuses the code cache of the first', () => {
   expect(run()).toBe('3')

@@ -1,15 +1,15 @@
 import fs from 'node:fs'
 import { syncBuiltinESMExports } from 'node:module'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
+import { temporaryDirectory } from '../testing/fixture.ts'
 import { renameFile, syncFile } from './durable-files.ts'
 
 let directory = ''
 let file = ''
 
 beforeEach(() => {
-  directory = fs.mkdtempSync(join(tmpdir(), 'klamm-durable-'))
+  directory = temporaryDirectory()
   file = join(directory, 'a')
   fs.writeFileSync(file, 'text')
 })
@@ -17,7 +17,6 @@ beforeEach(() => {
 afterEach(() => {
   vi.restoreAllMocks()
   syncBuiltinESMExports()
-  fs.rmSync(directory, { recursive: true })
 })
 
 test('on Windows, a file is flushed through a descriptor for writing, and a directory is not', () => {

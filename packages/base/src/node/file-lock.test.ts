@@ -1,16 +1,14 @@
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { mkdirSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterEach, beforeEach, expect, test } from 'vitest'
+import { beforeEach, expect, test } from 'vitest'
+import { temporaryDirectory } from '../testing/fixture.ts'
 import { tryLockExclusive, tryLockShared } from './file-lock.ts'
 
 let directory = ''
 
 beforeEach(() => {
-  directory = mkdtempSync(join(tmpdir(), 'klamm-file-lock-'))
+  directory = temporaryDirectory()
 })
-
-afterEach(() => rmSync(directory, { recursive: true }))
 
 test('a lock also excludes its own thread, even after other code has read the file', () => {
   const lock = tryLockExclusive(directory)

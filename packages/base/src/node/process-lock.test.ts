@@ -1,23 +1,17 @@
 // Tests that only one process at a time can lock a directory, and that a kill frees the lock.
 
-import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtempSync, rmSync, symlinkSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { symlinkSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterEach, expect, test } from 'vitest'
+import { expect, test } from 'vitest'
+import { spawn, temporaryDirectory } from '../testing/fixture.ts'
 import { lockDirectory } from './process-lock.ts'
-
-const directories: string[] = []
-afterEach(() => {
-  for (const directory of directories.splice(0)) rmSync(directory, { recursive: true })
-})
 
 const inUse = { name: 'StorageError', code: 'inUse' }
 
 test('a locked directory cannot be locked again, even through a symlink', async () => {
-  const directory = temporary()
-  const alias = join(temporary(), 'alias')
+  const directory = temporaryDirectory()
+  const alias = join(temporaryDirectory(), 'alias')
   symlinkSync(directory, alias)
   const lock = await lockDirectory(directory)
   await expect(lockDirectory(directory)).rejects.toMatchObject(inUse)
@@ -29,14 +23,14 @@ test('a locked directory cannot be locked again, even through a symlink', async 
 })
 
 test('locks different directories independently and creates missing ones', async () => {
-  const parent = temporary()
+  const parent = temporaryDirectory()
   await using first = await lockDirectory(join(parent, 'a', 'b'))
   await using second = await lockDirectory(join(parent, 'a', 'c'))
   expect(first.directory).not.toBe(second.directory)
 })
 
 test('the lock is released when its process is killed', async () => {
-  const directory = temporary()
+  const directory = temporaryDirectory()
   const module = new URL('./process-lock.ts', import.meta.url).href
   const program = `
     const { lockDirectory } = await import(${JSON.stringify(module)})
@@ -53,9 +47,3 @@ test('the lock is released when its process is killed', async () => {
   const lock = await lockDirectory(directory)
   await lock[Symbol.asyncDispose]()
 })
-
-function temporary(): string {
-  const directory = mkdtempSync(join(tmpdir(), 'klamm-'))
-  directories.push(directory)
-  return directory
-}

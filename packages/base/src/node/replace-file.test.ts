@@ -1,12 +1,12 @@
 import fs from 'node:fs'
 import { syncBuiltinESMExports } from 'node:module'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test, vi } from 'vitest'
+import { temporaryDirectory } from '../testing/fixture.ts'
 import { replaceFile } from './replace-file.ts'
 
 test('the content is flushed before the rename, and the directory after it', () => {
-  const directory = fs.mkdtempSync(join(tmpdir(), 'klamm-replace-'))
+  const directory = temporaryDirectory()
   const path = join(directory, 'state.json')
   replaceFile(path, 'old')
   const flushed: string[] = []
@@ -17,7 +17,6 @@ test('the content is flushed before the rename, and the directory after it', () 
   onTestFinished(() => {
     spy.mockRestore()
     syncBuiltinESMExports()
-    fs.rmSync(directory, { recursive: true })
   })
   syncBuiltinESMExports()
   replaceFile(path, 'new')

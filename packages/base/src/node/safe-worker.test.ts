@@ -1,10 +1,10 @@
 // A thread is not terminated inside a section, whichever of its ancestors ends it.
 
 import { execFileSync } from 'node:child_process'
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, test } from 'vitest'
+import { temporaryDirectory } from '../testing/fixture.ts'
 
 /** The main thread starts a thread, which starts the one that runs sections without a pause. */
 const program = (end: string): string => `
@@ -25,8 +25,7 @@ const program = (end: string): string => `
   }`
 
 test.each(['worker.terminate()', 'process.exit()'])('%s waits for the end of a section', end => {
-  const cwd = mkdtempSync(join(tmpdir(), 'klamm-safe-worker-'))
-  onTestFinished(() => rmSync(cwd, { recursive: true }))
+  const cwd = temporaryDirectory()
   writeFileSync(join(cwd, 'program.mjs'), program(end))
   execFileSync(process.execPath, ['program.mjs'], { cwd })
   expect(readFileSync(join(cwd, 'sections'), 'utf8')).toMatch(/^(\(\))+$/)

@@ -1,16 +1,15 @@
 // Runs the network contract tests against real sockets, and tests socket-specific behaviour such as
 // stale Unix socket paths and system errors.
 
-import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { existsSync, mkdtempSync, rmSync } from 'node:fs'
+import { existsSync } from 'node:fs'
 import { Socket } from 'node:net'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { duplexPair } from 'node:stream'
 import { expect, test, vi } from 'vitest'
 import type { Address, ByteStream } from '../env/index.ts'
 import { seededRandom } from '../random.ts'
+import { removeDirectory, spawn, temporaryDirectory } from '../testing/fixture.ts'
 import { networkContract } from '../testing/network-contract.ts'
 import { testCertificate, testKey } from '../testing/test-certificate.ts'
 import { networkError } from './socket-errors.ts'
@@ -29,17 +28,17 @@ networkContract('TCP', async () => {
 
 networkContract('unix sockets', async () => {
   const network = new SocketNetwork()
-  const directory = mkdtempSync(join(tmpdir(), 'klamm-'))
+  const directory = temporaryDirectory()
   return {
     server: network,
     client: network,
     address: () => ({ kind: 'unix', path: join(directory, 'socket') }),
-    dispose: async () => rmSync(directory, { recursive: true }),
+    dispose: async () => removeDirectory(directory),
   }
 })
 
 test('reuses a socket path left by a killed process, but not one that is in use', async () => {
-  const directory = mkdtempSync(join(tmpdir(), 'klamm-'))
+  const directory = temporaryDirectory()
   const address = { kind: 'unix', path: join(directory, 'socket') } as const
   const network = new SocketNetwork()
   const program = `require('node:net').createServer().listen(${JSON.stringify(address.path)}, () =>
@@ -51,7 +50,6 @@ test('reuses a socket path left by a killed process, but not one that is in use'
   await expect(network.listen(address, () => {})).rejects.toMatchObject({ code: 'addressInUse' })
   expect(existsSync(address.path)).toBe(true)
   await listener.close()
-  rmSync(directory, { recursive: true })
 })
 
 test('reports listen and connect failures with an error code or the socket path', async () => {

@@ -1,13 +1,12 @@
 import { Buffer } from 'node:buffer'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterAll, expect, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { ConfigError } from '../env/errors.ts'
+import { temporaryDirectory } from '../testing/fixture.ts'
 import { decodeText, detectEncoding, readTextFile, readUserFile } from './text-file.ts'
 
-const directory = mkdtempSync(join(tmpdir(), 'klamm-text-'))
-afterAll(() => rmSync(directory, { recursive: true }))
+const directory = temporaryDirectory()
 
 const text = 'name: Müller\nprice: 5 €\n'
 const name = 'a.txt'

@@ -1,9 +1,8 @@
 // Runs the network contract tests against TLS sockets, and tests certificate errors.
 
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
+import { removeDirectory, temporaryDirectory } from '../testing/fixture.ts'
 import { networkContract } from '../testing/network-contract.ts'
 import { testCertificate, testKey } from '../testing/test-certificate.ts'
 import { SocketNetwork } from './socket-network.ts'
@@ -21,12 +20,12 @@ networkContract('TLS', async () => ({
 }))
 
 networkContract('TLS over unix sockets', async () => {
-  const directory = mkdtempSync(join(tmpdir(), 'klamm-'))
+  const directory = temporaryDirectory()
   return {
     server: secure,
     client: secure,
     address: () => ({ kind: 'unix', path: join(directory, 'socket') }),
-    dispose: async () => rmSync(directory, { recursive: true }),
+    dispose: async () => removeDirectory(directory),
   }
 })
 

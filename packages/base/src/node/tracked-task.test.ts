@@ -1,6 +1,5 @@
-import { execFile } from 'node:child_process'
-import { promisify } from 'node:util'
 import { expect, test } from 'vitest'
+import { execute } from '../testing/fixture.ts'
 import { trackedTask } from './tracked-task.ts'
 
 test.each([[[]], [['--no-async-context-frame']]])(
@@ -21,7 +20,7 @@ test.each([[[]], [['--no-async-context-frame']]])(
       // Promises are async resources only while promise hooks slow them down.
       console.log(JSON.stringify([seen, executionAsyncResource() instanceof Promise]))`
     const args = [...flags, '--input-type=module', '--eval', program]
-    const { stdout } = await promisify(execFile)(process.execPath, args)
+    const { stdout } = await execute(process.execPath, args)
     const outside = [false, false]
     expect(JSON.parse(stdout)).toEqual([[outside, [true, false], [false, true], outside], false])
   },

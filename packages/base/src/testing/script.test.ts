@@ -1,9 +1,9 @@
 // Tests how the script runner parses, compares and rewrites scripts.
 
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, expect, test, vi } from 'vitest'
+import { temporaryDirectory } from './fixture.ts'
 import { replayScript, runScript } from './script.ts'
 import type { ScriptCommand } from './script-command.ts'
 
@@ -72,7 +72,7 @@ test('a mistake in the script fails at its line', () => {
 })
 
 test('a different output fails, and is accepted with REWRITE=1', () => {
-  const directory = mkdtempSync(join(tmpdir(), 'klamm-'))
+  const directory = temporaryDirectory()
   const file = join(directory, 'story.txt')
   writeFileSync(file, 'go\n----\nold\n')
   vi.stubEnv('REWRITE', '')
@@ -82,5 +82,4 @@ test('a different output fails, and is accepted with REWRITE=1', () => {
   expect(readFileSync(file, 'utf8')).toBe('go\n----\nnew\n')
   vi.stubEnv('REWRITE', '')
   runScript(file, () => 'new')
-  rmSync(directory, { recursive: true })
 })

@@ -2,7 +2,7 @@
 
 import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterEach, beforeEach, expect, test } from 'vitest'
+import { beforeEach, expect, test } from 'vitest'
 import { openLmdbEngine } from '../storage/engine/lmdb-engine.ts'
 import { checkDataDirectory } from './check.ts'
 import { type DumpedBatch, type DumpOptions, dumpLog } from './dump.ts'
@@ -13,8 +13,6 @@ let directory: string
 beforeEach(async () => {
   directory = await storedDirectory()
 })
-
-afterEach(() => rmSync(directory, { recursive: true }))
 
 /** All files but the lock tables of LMDB. */
 function files(): ReadonlyMap<string, string> {

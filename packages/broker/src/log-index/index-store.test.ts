@@ -1,16 +1,15 @@
 // The index store on LMDB.
 
-import { mkdtempSync, rmSync, statSync, truncateSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { statSync, truncateSync } from 'node:fs'
 import { join } from 'node:path'
-import { expect, onTestFinished, test } from 'vitest'
+import { temporaryDirectory } from '@klamm/base/fixture'
+import { expect, test } from 'vitest'
 import { pack } from '../schedule/core/packed.ts'
 import { openLmdbEngine } from '../storage/engine/lmdb-engine.ts'
 import { IndexStore, scheduleFormat } from './index-store.ts'
 
 test('a shutdown abandons the check of a large file, and the write that waits for it', async () => {
-  const directory = mkdtempSync(join(tmpdir(), 'klamm-schedule-'))
-  onTestFinished(() => rmSync(directory, { recursive: true }))
+  const directory = temporaryDirectory()
   const rows = new Map(Array.from({ length: 1_500 }, (_, i) => [`${i}`, 'x'.repeat(1_000)]))
   for (const run of ['fill', 'abandon', 'close', 'read']) {
     const engine = openLmdbEngine({ directory, durability: 'fsync' })
@@ -30,8 +29,7 @@ test('a shutdown abandons the check of a large file, and the write that waits fo
 })
 
 test('a table survives a restart, and a truncated file is reported and replaced', async () => {
-  const directory = mkdtempSync(join(tmpdir(), 'klamm-schedule-'))
-  onTestFinished(() => rmSync(directory, { recursive: true }))
+  const directory = temporaryDirectory()
   const withStore = async (use: (store: IndexStore) => unknown): Promise<void> => {
     const engine = openLmdbEngine({ directory, durability: 'fsync' })
     try {
@@ -60,8 +58,7 @@ test('a table survives a restart, and a truncated file is reported and replaced'
 })
 
 test('a rewrite takes the changes between its steps along, and may be cut off under either name', async () => {
-  const directory = mkdtempSync(join(tmpdir(), 'klamm-schedule-'))
-  onTestFinished(() => rmSync(directory, { recursive: true }))
+  const directory = temporaryDirectory()
   const model = new Map<string, string>()
   const names: string[] = []
   for (const stepCount of [2, 9, 2, 9, 0]) {

@@ -1,8 +1,6 @@
 // The exit code after `close`, when the broker gives no verdict or shares its host.
 
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { temporaryDirectory } from '@klamm/base/fixture'
 import { HostBroker } from '@klamm/node/host/host-broker'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { Supervisor } from '../auto-restart/supervisor.ts'
@@ -14,11 +12,10 @@ async function exitCodeOfClose(
   options: BrokerOptions = {},
   use?: (broker: ServiceBroker) => Promise<void>,
 ) {
-  const dataDirectory = mkdtempSync(join(tmpdir(), 'klamm-exit-code-'))
+  const dataDirectory = temporaryDirectory()
   const before = process.exitCode
   onTestFinished(() => {
     process.exitCode = before
-    rmSync(dataDirectory, { recursive: true })
   })
   process.exitCode = 0
   const broker = await startBroker({
@@ -60,8 +57,7 @@ test.each([
 })
 
 test('a single instance that closes between a crash of its broker and the restart sets 1', async () => {
-  const path = mkdtempSync(join(tmpdir(), 'klamm-exit-code-'))
-  onTestFinished(() => rmSync(path, { recursive: true }))
+  const path = temporaryDirectory()
   const { promise, resolve: crash } = Promise.withResolvers<Error>()
   using _ = vi.spyOn(HostBroker.prototype, 'failure', 'get').mockReturnValue(promise)
   const crashed = Promise.withResolvers<void>()

@@ -1,8 +1,8 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { silentLogger } from '@klamm/base/env'
-import { expect, onTestFinished, test } from 'vitest'
+import { temporaryDirectory } from '@klamm/base/fixture'
+import { expect, test } from 'vitest'
 import { parseSecrets, SecretsFile } from './secrets-file.ts'
 
 const arn = 'arn:aws:secretsmanager:eu-central-1:123456789012:secret:AmazonMSK_ada'
@@ -31,8 +31,7 @@ test.each([
 })
 
 test('a file that becomes invalid keeps its previous secrets, and a valid one can revoke them', () => {
-  const directory = mkdtempSync(join(tmpdir(), 'klamm-secrets-'))
-  onTestFinished(() => rmSync(directory, { recursive: true }))
+  const directory = temporaryDirectory()
   const path = join(directory, 'secrets.yaml')
   writeFileSync(
     path,

@@ -1,14 +1,13 @@
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { expect, onTestFinished, test } from 'vitest'
+import { temporaryDirectory } from '@klamm/base/fixture'
+import { expect, test } from 'vitest'
 import { readWithCopy, repairWithCopy, writeWithCopy } from './copied-file.ts'
 
 const text = '{"lineage":"abcdefgh","count":12}\n'
 
 function written(): string {
-  const directory = mkdtempSync(join(tmpdir(), 'klamm-copied-'))
-  onTestFinished(() => rmSync(directory, { recursive: true }))
+  const directory = temporaryDirectory()
   const path = join(directory, 'state.json')
   expect(readWithCopy(path)).toBeUndefined()
   writeWithCopy(path, text)

@@ -1,6 +1,6 @@
 import * as fs from 'node:fs'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { temporaryDirectory } from '@klamm/base/fixture'
 import { tryLockExclusive } from '@klamm/base/node'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { sweepTemporaryDirectories, TemporaryDirectory } from './temporary-directory.ts'
@@ -8,12 +8,11 @@ import { sweepTemporaryDirectories, TemporaryDirectory } from './temporary-direc
 let parent = ''
 
 beforeEach(() => {
-  parent = fs.mkdtempSync(join(tmpdir(), 'klamm-sweep-'))
+  parent = temporaryDirectory()
 })
 
 afterEach(() => {
   vi.restoreAllMocks()
-  fs.rmSync(parent, { recursive: true })
 })
 
 /** Creates a directory like one that a killed cluster leaves behind. */

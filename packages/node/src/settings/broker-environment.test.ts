@@ -1,15 +1,14 @@
 // A broker's settings from environment variables, and how they combine with a file and options.
 
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterAll, expect, test } from 'vitest'
+import { temporaryDirectory } from '@klamm/base/fixture'
+import { expect, test } from 'vitest'
 import { readEnvironment, type Variables } from './broker-environment.ts'
 import { readBrokerFile } from './broker-file.ts'
 import { brokerSettings } from './broker-settings.ts'
 
-const directory = mkdtempSync(join(tmpdir(), 'klamm-environment-'))
-afterAll(() => rmSync(directory, { recursive: true }))
+const directory = temporaryDirectory()
 
 const secret = '0123456789abcdef0123456789abcdef'
 const pod = {
@@ -27,7 +26,7 @@ function settingsOf(variables: Variables, options?: object) {
 }
 
 function fileWith(content: string | Buffer): string {
-  const path = join(mkdtempSync(join(directory, 'file-')), 'value')
+  const path = join(temporaryDirectory(directory), 'value')
   writeFileSync(path, content)
   return path
 }

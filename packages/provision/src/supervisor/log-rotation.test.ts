@@ -1,15 +1,14 @@
 // Log file rotation keeps the log file of a provisioned cluster from growing without bound.
 
-import { appendFileSync, existsSync, mkdtempSync, readFileSync, rmSync, statSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { appendFileSync, existsSync, readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { silentLogger } from '@klamm/base/env'
+import { temporaryDirectory } from '@klamm/base/fixture'
 import { TestClock } from '@klamm/base/testing'
-import { afterAll, expect, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { LogRotation } from './log-rotation.ts'
 
-const directory = mkdtempSync(join(tmpdir(), 'klamm-log-'))
-afterAll(() => rmSync(directory, { recursive: true }))
+const directory = temporaryDirectory()
 
 test('an oversized log file is rotated, and writers continue in an empty file', async () => {
   const path = join(directory, 'supervisor.log')

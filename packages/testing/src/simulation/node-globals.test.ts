@@ -4,13 +4,13 @@ import { AsyncLocalStorage } from 'node:async_hooks'
 import { pbkdf2, randomBytes, randomInt, randomUUID } from 'node:crypto'
 import { once } from 'node:events'
 import { createWriteStream } from 'node:fs'
-import { mkdtemp, readFile, rm } from 'node:fs/promises'
+import { readFile } from 'node:fs/promises'
 import { type AddressInfo, connect, createServer } from 'node:net'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { finished } from 'node:stream/promises'
 import { setInterval as every, scheduler, setTimeout as sleep } from 'node:timers/promises'
 import { promisify } from 'node:util'
+import { temporaryDirectory } from '@klamm/base/fixture'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { simulate } from './simulate.ts'
 import type { Simulation } from './simulation.ts'
@@ -193,8 +193,7 @@ test('logging is not real work', async () => {
 })
 
 test('a log file needs no real(), unless simulated code waits for it', async () => {
-  const directory = await mkdtemp(join(tmpdir(), 'klamm-log-'))
-  onTestFinished(() => rm(directory, { recursive: true }))
+  const directory = temporaryDirectory()
   const path = join(directory, 'log')
   const shared = createWriteStream(path, { flags: 'a' })
   await once(shared, 'ready')

@@ -2,12 +2,13 @@
 // OpenTofu, each against `klamm msk serve`. Exits with 1 if a tool fails, and with 2 if one is
 // missing.
 
-import { type ChildProcess, spawn } from 'node:child_process'
+import type { ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
 import { Kafka as Msk } from '@aws-sdk/client-kafka'
+import { spawn } from '@klamm/base/fixture'
 import { Command, Option } from 'commander'
 import { type AwsGuard, credentials, guardAws, region } from '../guard.ts'
 import { awsCli } from './aws-cli.ts'

@@ -2,11 +2,11 @@
 // its effect.
 
 import assert from 'node:assert/strict'
-import { execFile, spawnSync } from 'node:child_process'
+import { spawnSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { promisify } from 'node:util'
 import type { Kafka as Msk } from '@aws-sdk/client-kafka'
+import { execute } from '@klamm/base/fixture'
 import { Kafka } from '@klamm/client'
 import { generateAuthTokenFromCredentialsProvider } from 'aws-msk-iam-sasl-signer-js'
 import { eventually } from '../../eventually.ts'
@@ -40,7 +40,7 @@ export async function runTool(
   { input = '', env = {} }: { input?: string; env?: Readonly<Record<string, string>> } = {},
 ): Promise<string> {
   const options = { cwd: aws.directory, env: { ...aws.env, ...env }, signal, timeout: limitMs }
-  const running = promisify(execFile)(program, args, options)
+  const running = execute(program, args, options)
   running.child.stdin?.on('error', () => {}).end(input)
   return (await running).stdout
 }

@@ -1,9 +1,10 @@
 // Runs Java programs with small heaps, each with a properties file and a log file.
 
-import { type ChildProcess, spawn } from 'node:child_process'
+import type { ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
 import { closeSync, existsSync, openSync, writeFileSync } from 'node:fs'
 import { delimiter, join } from 'node:path'
+import { spawn } from '@klamm/base/fixture'
 import { eventually } from '../../eventually.ts'
 
 export type Properties = Readonly<Record<string, string | number | boolean>>
@@ -46,9 +47,6 @@ export class Jvms implements AsyncDisposable {
     const args = [...javaFlags, ...settings, '-cp', this.#classPath, mainClass, file]
     const child = spawn('java', args, { stdio: ['ignore', log, log] })
     this.#running.set(name, child)
-    const kill = (): void => void child.kill('SIGKILL')
-    process.once('exit', kill)
-    child.once('exit', () => process.off('exit', kill))
     closeSync(log)
   }
 

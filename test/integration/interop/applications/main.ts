@@ -2,9 +2,8 @@
 // Klamm brokers while brokers and the applications are killed. It needs a JDK, and Maven to
 // download the jars.
 
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { keptDirectory, removeDirectory } from '@klamm/base/fixture'
 import { startCluster } from '@klamm/cluster'
 import { Command, Option } from 'commander'
 import { Site } from '../site.ts'
@@ -42,10 +41,10 @@ if (options.app.includes('mirror') && options.source === undefined) {
 // JVMs.
 for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => process.exit(1))
 
-const directory = mkdtempSync(join(tmpdir(), 'klamm-apps-'))
+const directory = keptDirectory('apps')
 try {
   await runAll(options.libs ?? (await fetchJars(options.app.includes('mirror'))))
-  rmSync(directory, { recursive: true })
+  removeDirectory(directory)
 } catch (error) {
   console.error(error)
   console.error(`FAILED; the logs are in ${directory}`)

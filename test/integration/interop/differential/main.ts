@@ -1,9 +1,7 @@
 // `npm run suite -- interop:diff` runs the same scenarios on Apache Kafka and on Klamm, and prints
 // where their answers differ.
 
-import { mkdtempDisposableSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { temporaryDirectory } from '@klamm/base/fixture'
 import { KafkaError } from '@klamm/client'
 import { Command, Option } from 'commander'
 import { Site } from '../site.ts'
@@ -49,8 +47,8 @@ async function main(options: Options): Promise<number> {
   const scenarios = Object.fromEntries(chosen)
   const kafka = bootstrap === undefined ? recordedAnswers() : await askKafka(bootstrap, scenarios)
   if (options.record) record(kafka)
-  using directory = mkdtempDisposableSync(join(tmpdir(), 'klamm-diff-'))
-  await using cluster = await startOwnCluster(directory.path)
+  const directory = temporaryDirectory()
+  await using cluster = await startOwnCluster(directory)
   await using site = new Site(cluster.bootstrapServers)
   const klamm = await answersOf(site, scenarios)
   const differences = differencesOf(kafka, klamm)

@@ -1,8 +1,7 @@
 // Programs on real clients: KafkaJS, librdkafka and Kafka's Java client.
 
-import { execFile } from 'node:child_process'
 import { join } from 'node:path'
-import { promisify } from 'node:util'
+import { execute } from '@klamm/base/fixture'
 import { AlterShareGroupOffsets } from '@klamm/protocol'
 import { Kafka, logLevel } from 'kafkajs'
 import { fetchJars, javaFlags } from '../applications/jvm.ts'
@@ -65,6 +64,6 @@ async function shareGroupAtStart(probe: Probe, topic: Topic): Promise<string> {
 
 /** Runs a program that prints lines of the form `label: answer`. */
 async function noteLines(probe: Probe, command: string, args: string[], env = process.env) {
-  const { stdout } = await promisify(execFile)(command, args, { env, timeout: 300_000 })
+  const { stdout } = await execute(command, args, { env, timeout: 300_000 })
   for (const [, label = '', answer] of stdout.matchAll(/^(.+?): (.*)$/gm)) probe.note(label, answer)
 }

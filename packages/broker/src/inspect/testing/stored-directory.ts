@@ -1,10 +1,8 @@
 // The data directory of a stopped broker on a real disk, with two topics in its metadata.
 
-import { mkdtemp } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import { present, seededRandom } from '@klamm/base'
 import { silentLogger } from '@klamm/base/env'
+import { temporaryDirectory } from '@klamm/base/fixture'
 import { BatchBuilder, readBatchHeader } from '@klamm/protocol'
 import { TestCluster } from '../../metadata/testing/test-cluster.ts'
 import { encodeImage } from '../../quorum/metadata-codec.ts'
@@ -23,7 +21,7 @@ const voters = [1, 2].map(nodeId => ({ nodeId, directoryId }))
 export const recordCount = 500
 
 export async function storedDirectory(): Promise<string> {
-  const directory = await mkdtemp(join(tmpdir(), 'klamm-examine-'))
+  const directory = temporaryDirectory()
   const engine = openLmdbEngine({ directory, durability: 'os' })
   const random = seededRandom('examine')
   const meta = await openMetaStore(engine, { clusterId, brokerId: 1, directoryId, random })

@@ -1,29 +1,21 @@
 // A thread holds the lock on a data directory. The lock is released however that thread exits.
 
 import { once } from 'node:events'
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { Worker } from 'node:worker_threads'
 import { silentLogger } from '@klamm/base/env'
+import { temporaryDirectory } from '@klamm/base/fixture'
 import { afterEach, expect, test } from 'vitest'
 import { DataDirectory } from './data-directory.ts'
 import { DiskThreads } from './disk-threads.ts'
 
 const disk = new DiskThreads('memory', silentLogger)
-const directories: string[] = []
 const workers: Worker[] = []
 
 afterEach(async () => {
   await Promise.all(workers.splice(0).map(worker => worker.terminate()))
-  for (const directory of directories.splice(0)) rmSync(directory, { recursive: true })
 })
-
-function temporary(): string {
-  const directory = mkdtempSync(join(tmpdir(), 'klamm-lock-'))
-  directories.push(directory)
-  return directory
-}
 
 const source = `
   const { parentPort, workerData } = require('node:worker_threads')
@@ -43,7 +35,7 @@ async function holder(path: string): Promise<Worker> {
 }
 
 test('fails to open a directory that another thread holds, and leaves the lock intact', async () => {
-  const path = temporary()
+  const path = temporaryDirectory()
   const worker = await holder(path)
   for (let attempt = 0; attempt < 2; attempt++) {
     expect(() => new DataDirectory(path, 'fsync', disk)).toThrow(
@@ -54,7 +46,7 @@ test('fails to open a directory that another thread holds, and leaves the lock i
 })
 
 test('releases the lock of a thread that was terminated', async () => {
-  const path = temporary()
+  const path = temporaryDirectory()
   const worker = await holder(path)
   await worker.terminate()
   const directory = new DataDirectory(path, 'fsync', disk)
@@ -65,10 +57,10 @@ test('releases the lock of a thread that was terminated', async () => {
 test.runIf(process.platform === 'linux')(
   'respects a running owner that holds no kernel lock, such as Klamm 0.1.0',
   async () => {
-    const path = temporary()
+    const path = temporaryDirectory()
     const worker = await holder(path)
     const { pidNamespace: _, ...owner } = JSON.parse(readFileSync(join(path, '.lock'), 'utf8'))
-    const other = temporary()
+    const other = temporaryDirectory()
     writeFileSync(join(other, '.lock'), JSON.stringify(owner))
     expect(() => new DataDirectory(other, 'fsync', disk)).toThrow('is open in another thread')
     expect(readdirSync(other)).toEqual(['.lock'])

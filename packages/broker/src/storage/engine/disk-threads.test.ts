@@ -1,9 +1,9 @@
 // An engine needs no thread of libuv's pool, and keeps working when its own threads cannot.
 
 import { execFileSync } from 'node:child_process'
-import { mkdtempDisposableSync, renameSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { renameSync } from 'node:fs'
 import { join } from 'node:path'
+import { temporaryDirectory } from '@klamm/base/fixture'
 import { expect, test } from 'vitest'
 import { openLmdbEngine } from './lmdb-engine.ts'
 
@@ -11,10 +11,10 @@ const key = Uint8Array.of(1)
 
 /** Runs code in a child process, with `directory`, `open`, `key` and `warnings` in scope. */
 function inChild(code: string): unknown {
-  using directory = mkdtempDisposableSync(join(tmpdir(), 'klamm-threads-'))
+  const directory = temporaryDirectory()
   const source = `
     import { openLmdbEngine } from '${new URL('./lmdb-engine.ts', import.meta.url)}'
-    const directory = ${JSON.stringify(directory.path)}
+    const directory = ${JSON.stringify(directory)}
     const [key, warnings] = [Uint8Array.of(1), []]
     const log = { warn: message => warnings.push(message) }
     const open = durability => openLmdbEngine({ directory, durability, log })
@@ -91,11 +91,11 @@ test('commits on the event loop, with a warning, while no file descriptor is fre
 })
 
 test('a commit goes to the file that the engine reads, also after that was moved', async () => {
-  using directory = mkdtempDisposableSync(join(tmpdir(), 'klamm-threads-'))
-  const engine = openLmdbEngine({ directory: directory.path, durability: 'fsync' })
+  const directory = temporaryDirectory()
+  const engine = openLmdbEngine({ directory: directory, durability: 'fsync' })
   const environment = engine.open('a')
   await environment.sync()
-  renameSync(join(directory.path, 'a'), join(directory.path, 'b'))
+  renameSync(join(directory, 'a'), join(directory, 'b'))
   await environment.commit([{ key, value: key }])
   expect(environment.get(key)).toEqual(key)
   expect(engine.list()).toEqual(['b'])

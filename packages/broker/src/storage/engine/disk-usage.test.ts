@@ -2,9 +2,8 @@
 
 import fs from 'node:fs'
 import { syncBuiltinESMExports } from 'node:module'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import { type StorageEngine, silentLogger } from '@klamm/base/env'
+import { temporaryDirectory } from '@klamm/base/fixture'
 import { expect, test, vi } from 'vitest'
 import { openLmdbEngine } from './lmdb-engine.ts'
 
@@ -22,8 +21,8 @@ function withListingError<T>(code: string, run: () => T): T {
 }
 
 test('without free file descriptors, the usage is the last one measured', async () => {
-  using directory = fs.mkdtempDisposableSync(join(tmpdir(), 'klamm-usage-'))
-  const engine = openLmdbEngine({ directory: directory.path, durability: 'os' })
+  const directory = temporaryDirectory()
+  const engine = openLmdbEngine({ directory: directory, durability: 'os' })
   try {
     await engine.open('a')
     const { usedBytes } = engine.usage()
@@ -36,9 +35,9 @@ test('without free file descriptors, the usage is the last one measured', async 
 })
 
 test('the usage of the device includes the files of other programs', async () => {
-  using directory = fs.mkdtempDisposableSync(join(tmpdir(), 'klamm-usage-'))
-  const engine: StorageEngine = openLmdbEngine({ directory: directory.path, durability: 'os' })
-  const stats = { ...fs.statfsSync(directory.path), bsize: 1e9, blocks: 105, bfree: 81, bavail: 76 }
+  const directory = temporaryDirectory()
+  const engine: StorageEngine = openLmdbEngine({ directory: directory, durability: 'os' })
+  const stats = { ...fs.statfsSync(directory), bsize: 1e9, blocks: 105, bfree: 81, bavail: 76 }
   const spy = vi.spyOn(fs, 'statfsSync').mockReturnValue(stats)
   syncBuiltinESMExports()
   try {
@@ -56,14 +55,14 @@ test.runIf(process.platform === 'linux').each([
   ['ext4', 0xef53, 'fsync', []],
   ['NFS', 0x6969, 'memory', []],
 ] as const)('warns of network file systems: %s (%i), %s', async (_, type, durability, warned) => {
-  using directory = fs.mkdtempDisposableSync(join(tmpdir(), 'klamm-usage-'))
-  const stats = { ...fs.statfsSync(directory.path), type }
+  const directory = temporaryDirectory()
+  const stats = { ...fs.statfsSync(directory), type }
   const spy = vi.spyOn(fs, 'statfsSync').mockReturnValue(stats)
   syncBuiltinESMExports()
   const warn = vi.fn()
   try {
     const log = { ...silentLogger, warn }
-    await openLmdbEngine({ directory: directory.path, durability, log }).close()
+    await openLmdbEngine({ directory: directory, durability, log }).close()
     expect(warn.mock.calls.map(([, fields]) => fields.fileSystem)).toEqual(warned)
   } finally {
     spy.mockRestore()

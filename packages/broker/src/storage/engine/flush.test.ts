@@ -2,13 +2,13 @@
 // tests are skipped without a C compiler: the behaviour changes only with the version of lmdb-js.
 
 import { spawnSync } from 'node:child_process'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { afterAll, describe, expect, test } from 'vitest'
+import { temporaryDirectory } from '@klamm/base/fixture'
+import { describe, expect, test } from 'vitest'
 
-const directory = mkdtempSync(join(tmpdir(), 'klamm-flush-'))
+const directory = temporaryDirectory()
 const shim = join(directory, 'shim.so')
 const control = join(directory, 'control')
 
@@ -50,8 +50,6 @@ const source = `
 `
 
 const canCompile = compile()
-
-afterAll(() => rmSync(directory, { recursive: true }))
 
 describe.runIf(canCompile)('with a shim around LMDB’s system calls', () => {
   test('a commit resolves only after its flush', () => {
@@ -191,7 +189,7 @@ function compile(): boolean {
 
 /** Runs code in a child process with the shim. Returns the last JSON value that it printed. */
 function inChild(code: string, durability = 'fsync'): Record<string, unknown> {
-  const data = mkdtempSync(join(directory, 'data-'))
+  const data = temporaryDirectory(directory)
   const here = (file: string): string => new URL(file, import.meta.url).href
   const script = `
     import { existsSync, rmSync, writeFileSync } from 'node:fs'

@@ -1,12 +1,12 @@
 // The journal in front of an append-only environment: reads, order, crashes, damage and a full
 // disk. test/power-cuts explores the states that power cuts leave.
 
-import fs, { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import fs, { cpSync, readFileSync, writeFileSync } from 'node:fs'
 import { syncBuiltinESMExports } from 'node:module'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type Random, seededRandom } from '@klamm/base'
 import { type Environment, type StorageEngine, silentLogger } from '@klamm/base/env'
+import { temporaryDirectory } from '@klamm/base/fixture'
 import { seeds } from '@klamm/base/testing'
 import { afterEach, describe, expect, test, vi } from 'vitest'
 import { openSegmentStore } from '../segments/segment-store.ts'
@@ -32,11 +32,6 @@ const name = segmentName(0)
 const appendOnly = { appendOnly: true }
 const patient = { timeout: 20_000 }
 
-function temporary(): string {
-  const directory = mkdtempSync(join(tmpdir(), 'klamm-journal-'))
-  return cleanUp.adopt(directory, path => rmSync(path, { recursive: true }))
-}
-
 function open(directory: string, durability: Mode, more: Partial<LmdbEngineOptions> = {}) {
   const journalSizes = { fileBytes: 16_384, afterCommits: 1 }
   const clock = { monotonicMs: () => 0 }
@@ -49,7 +44,7 @@ function open(directory: string, durability: Mode, more: Partial<LmdbEngineOptio
  * takes the arbitrary values of most tests here for torn commits, so `.unsynced` is left out.
  */
 function killed(directory: string, without = /\.(lock|new|unsynced)$/): string {
-  const copy = temporary()
+  const copy = temporaryDirectory()
   cpSync(directory, copy, { recursive: true, filter: path => !without.test(path) })
   return copy
 }
@@ -92,7 +87,7 @@ class Writer {
 }
 
 async function started(durability: Mode, more: Partial<LmdbEngineOptions> = {}) {
-  const directory = temporary()
+  const directory = temporaryDirectory()
   const engine = open(directory, durability, more)
   return { directory, engine, writer: await new Writer(engine, directory).start() }
 }
@@ -231,7 +226,7 @@ describe.each(['fsync', 'os'] as const)('with durability %s', durability => {
   })
 
   test('commits go to LMDB if the journal cannot be created', async () => {
-    const directory = temporary()
+    const directory = temporaryDirectory()
     const warn = vi.fn()
     const writer = new Writer(open(directory, durability, { log: { ...silentLogger, warn } }), '')
     const { change } = DiskThreads.prototype
@@ -251,7 +246,7 @@ describe.each(['fsync', 'os'] as const)('with durability %s', durability => {
 })
 
 test('there is no journal before it is allowed, or for large commits', async () => {
-  const directory = temporary()
+  const directory = temporaryDirectory()
   const engine = open(directory, 'fsync')
   const environment = engine.open(name, appendOnly)
   const change = vi.spyOn(DiskThreads.prototype, 'change')
@@ -335,7 +330,7 @@ describe('a segment store', () => {
 
   /** The directory of a killed store whose journal has the last five of `end` records. */
   async function killedStore(durability: Mode): Promise<{ copy: string; end: number }> {
-    const directory = temporary()
+    const directory = temporaryDirectory()
     const engine = open(directory, durability, { bootId: 'before' })
     engine.allowJournal?.()
     const store = await openSegmentStore(engine, { log: silentLogger, onFailure })

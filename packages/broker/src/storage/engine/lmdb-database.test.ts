@@ -1,6 +1,5 @@
-import { mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { temporaryDirectory } from '@klamm/base/fixture'
 import { expect, onTestFinished, test } from 'vitest'
 import { close, open, transact } from './lmdb-database.ts'
 import { LmdbPages } from './lmdb-pages.ts'
@@ -10,11 +9,10 @@ test.each([
   ['darwin', 'unflushed', []],
   ['linux', 'flushed', []],
 ] as const)('on %s, a %s commit is followed by flushes of %j entries', (platform, use, flushes) => {
-  const path = mkdtempSync(join(tmpdir(), 'klamm-database-'))
+  const path = temporaryDirectory()
   const database = open({ path, use }, platform)
   onTestFinished(() => {
     close(database)
-    rmSync(path, { recursive: true })
   })
   const native = Reflect.get(database, 'env')
   const sync = native.sync.bind(native)

@@ -1,25 +1,23 @@
 import { spawnSync } from 'node:child_process'
 import { existsSync, readdirSync, statSync } from 'node:fs'
-import { mkdtemp, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { readdir, readFile, rename, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import type { StorageEngine } from '@klamm/base/env'
+import { temporaryDirectory } from '@klamm/base/fixture'
 import * as lmdb from 'lmdb'
 import { afterEach, expect, test } from 'vitest'
 import { type LmdbEngineOptions, openLmdbEngine } from './lmdb-engine.ts'
 
 const engines: StorageEngine[] = []
-const directories: string[] = []
 
 afterEach(async () => {
   for (const engine of engines.splice(0)) await engine.close()
-  for (const directory of directories.splice(0)) await rm(directory, { recursive: true })
 })
 
 test('opens LMDB with the safe flags, and with none of the harmful ones', async () => {
   for (const durability of ['fsync', 'os'] as const) {
-    const engine = open(await temporary(), { durability })
+    const engine = open(temporaryDirectory(), { durability })
     engine.open('flags', { appendOnly: true })
     const flags = flagsOf('flags')
     expect(flags & flag.safeRestore).toBe(flag.safeRestore)
@@ -38,7 +36,7 @@ test.each([
 ] as const)(
   'with durability %s and appendOnly=%s, small commits are synchronous: %s',
   async (durability, appendOnly, is) => {
-    const engine = open(await temporary(), { durability, clock: { monotonicMs: () => 0 } })
+    const engine = open(temporaryDirectory(), { durability, clock: { monotonicMs: () => 0 } })
     const environment = engine.open('a', { appendOnly })
     const commit = (key: number, bytes: number) => {
       const done = environment.commit([{ key: Uint8Array.of(key), value: new Uint8Array(bytes) }])
@@ -59,7 +57,7 @@ test.each([
 )
 
 test('lmdb-js holds no reference to a closed environment', async () => {
-  const engine = open(await temporary())
+  const engine = open(temporaryDirectory())
   const before = databases().size
   const environment = engine.open('segment-1')
   expect(databases().size).toBe(before + 1)
@@ -68,7 +66,7 @@ test('lmdb-js holds no reference to a closed environment', async () => {
 })
 
 test('stopping a visit() early does not prevent pages from being reused', async () => {
-  const engine = open(await temporary())
+  const engine = open(temporaryDirectory())
   const environment = engine.open('changing')
   const usedAfterChanges = async (): Promise<number> => {
     for (let i = 0; i < 30; i++) {
@@ -87,7 +85,7 @@ test('stopping a visit() early does not prevent pages from being reused', async 
 })
 
 test('list() and usage() omit an environment while it is still being dropped', async () => {
-  const engine = open(await temporary())
+  const engine = open(temporaryDirectory())
   for (const name of ['going', 'staying']) {
     const environment = engine.open(name)
     await environment.commit([{ key: Uint8Array.of(1), value: new Uint8Array(10) }])
@@ -102,12 +100,12 @@ test('list() and usage() omit an environment while it is still being dropped', a
 })
 
 test("with durability 'os', an environment that is not append-only flushes each commit", async () => {
-  open(await temporary(), { durability: 'os' }).open('state')
+  open(temporaryDirectory(), { durability: 'os' }).open('state')
   expect(flagsOf('state') & flag.noSync).toBe(0)
 })
 
 test('only one engine at a time can open a directory', async () => {
-  const directory = await temporary()
+  const directory = temporaryDirectory()
   const engine = open(directory)
   expect(() => open(directory)).toThrow(expect.objectContaining({ code: 'inUse' }))
   await engine.close()
@@ -115,7 +113,7 @@ test('only one engine at a time can open a directory', async () => {
 })
 
 test('another process can open the directory only after its owner has closed it or died', async () => {
-  const directory = await temporary()
+  const directory = temporaryDirectory()
   const engine = open(directory)
   expect(inChild(`openLmdbEngine({ directory, durability: 'fsync' })`, directory)).toContain(
     'inUse',
@@ -132,7 +130,7 @@ test('another process can open the directory only after its owner has closed it 
 test.each(['os', 'fsync'] as const)(
   'reuses the files of a dropped environment for a new, empty one (%s)',
   async durability => {
-    const directory = await temporary()
+    const directory = temporaryDirectory()
     let engine = open(directory, { durability })
     await fill(engine, 'a', 1)
     const file = statSync(join(directory, 'a', 'data.mdb'))
@@ -154,7 +152,7 @@ test.each(['os', 'fsync'] as const)(
 )
 
 test('keeps a file for reuse only if its environment was append-only', async () => {
-  const directory = await temporary()
+  const directory = temporaryDirectory()
   const engine = open(directory)
   const environment = engine.open('changing')
   await environment.commit([{ key, value: key }])
@@ -164,7 +162,7 @@ test('keeps a file for reuse only if its environment was append-only', async () 
 })
 
 test('removes an environment on a reused file if its creation never became durable', async () => {
-  const directory = await temporary()
+  const directory = temporaryDirectory()
   const engine = open(directory)
   for (const name of ['a', 'b']) await fill(engine, name, 1)
   await engine.close()
@@ -175,7 +173,7 @@ test('removes an environment on a reused file if its creation never became durab
 })
 
 test('a spare file survives a restart, unless a crash has left it incomplete', async () => {
-  const directory = await temporary()
+  const directory = temporaryDirectory()
   const engine = open(directory)
   for (const name of ['a', 'b']) await fill(engine, name, 1)
   for (const name of ['a', 'b']) await engine.drop(name)
@@ -193,7 +191,7 @@ test('a spare file survives a restart, unless a crash has left it incomplete', a
 })
 
 test('keepSpareFiles(false) removes the spare files, and no new ones are kept', async () => {
-  const directory = await temporary()
+  const directory = temporaryDirectory()
   const engine = open(directory)
   for (const name of ['a', 'b']) await fill(engine, name, 1)
   await engine.drop('a')
@@ -204,7 +202,7 @@ test('keepSpareFiles(false) removes the spare files, and no new ones are kept', 
 })
 
 test('removeKeptFiles removes spare and damaged files', async () => {
-  const directory = await temporary()
+  const directory = temporaryDirectory()
   const engine = open(directory)
   for (const name of ['a', 'b']) await fill(engine, name, 1)
   await Promise.all([engine.drop('a'), engine.drop('b', 'damaged')])
@@ -215,7 +213,7 @@ test('removeKeptFiles removes spare and damaged files', async () => {
 })
 
 test('at startup, removes the remains of an environment whose drop was cut short by a crash', async () => {
-  const directory = await temporary()
+  const directory = temporaryDirectory()
   const engine = open(directory)
   await engine.open('a').commit([{ key, value: key }])
   await engine.close()
@@ -228,7 +226,7 @@ test.each([
   ['lacks its first pages', () => new Uint8Array(20_000)],
   ['ends within its second page', (whole: Buffer) => whole.subarray(0, 7_680)],
 ])('a file that %s is removed if its creation never became durable', async (_what, left) => {
-  const directory = await temporary()
+  const directory = temporaryDirectory()
   const engine = open(directory)
   for (const name of ['old', 'new']) await engine.open(name).commit([{ key, value: key }])
   await engine.close()
@@ -245,7 +243,7 @@ test.each([
 })
 
 test('reports a file as corrupt if opening it would crash LMDB with a signal', async () => {
-  const directory = await temporary()
+  const directory = temporaryDirectory()
   const engine = open(directory)
   const environment = engine.open('a')
   for (let i = 0; i < 20; i++) {
@@ -325,7 +323,7 @@ function databases(): Map<string, OpenDatabase> {
 test.each(['fsync', 'os'] as const)(
   'with durability %s, closes idle segment files beyond maxOpenFiles',
   async durability => {
-    const directory = await temporary()
+    const directory = temporaryDirectory()
     const engine = open(directory, { durability, maxOpenFiles: 2 })
     const key = Uint8Array.of(1)
     const names = ['few-0', 'few-1', 'few-2', 'few-3']
@@ -358,7 +356,7 @@ test.each(['fsync', 'os'] as const)(
 test.each(['fsync', 'os'] as const)(
   'with durability %s, LMDB keeps only the newest segments open, and reopens an older one',
   async durability => {
-    const engine = open(await temporary(), { durability })
+    const engine = open(temporaryDirectory(), { durability })
     const key = Uint8Array.of(1)
     const names = ['rolled-0', 'rolled-1', 'rolled-2', 'rolled-3']
     const environments = []
@@ -384,12 +382,6 @@ function open(directory: string, options: Partial<LmdbEngineOptions> = {}): Stor
   const engine = openLmdbEngine({ directory, durability: 'fsync', ...options })
   engines.push(engine)
   return engine
-}
-
-async function temporary(): Promise<string> {
-  const directory = await mkdtemp(join(tmpdir(), 'klamm-lmdb-'))
-  directories.push(directory)
-  return directory
 }
 
 /**

@@ -1,24 +1,16 @@
-import {
-  cpSync,
-  mkdtempSync,
-  readFileSync,
-  rmSync,
-  statSync,
-  truncateSync,
-  writeFileSync,
-} from 'node:fs'
-import { tmpdir } from 'node:os'
+import { cpSync, readFileSync, statSync, truncateSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { seededRandom } from '@klamm/base'
 import type { Environment } from '@klamm/base/env'
+import { temporaryDirectory } from '@klamm/base/fixture'
 import { seeds } from '@klamm/base/testing'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { openLmdbEngine } from './lmdb-engine.ts'
 import { corruptionReasonOf, LmdbFile } from './lmdb-file.ts'
 import { LmdbPages } from './lmdb-pages.ts'
 
 test('opens an intact file that ends before its last page', async () => {
-  const directory = temporary()
+  const directory = temporaryDirectory()
   await withEnvironment(directory, writeShortFile)
   expect(isShort(directory)).toBe(true)
   await withEnvironment(directory, async environment => {
@@ -29,7 +21,7 @@ test('opens an intact file that ends before its last page', async () => {
 })
 
 test('never reports an intact file as truncated', async () => {
-  const directory = temporary()
+  const directory = temporaryDirectory()
   let shortCount = 0
   await withEnvironment(directory, async environment => {
     for (const puts of randomCommits(100)) {
@@ -43,7 +35,7 @@ test('never reports an intact file as truncated', async () => {
 
 test('every version that LMDB writes passes all checks, also with a long free list', async () => {
   for (const seed of seeds(1, 0)) {
-    const [directory, random] = [temporary(), seededRandom(seed)]
+    const [directory, random] = [temporaryDirectory(), seededRandom(seed)]
     const stored = new Map<number, number>()
     for (let run = 0; run < 3; run++) {
       await withEnvironment(directory, async environment => {
@@ -79,7 +71,7 @@ test('a truncated file is reported as corrupt unless it lost only free pages', a
   const outcomes = new Set<string>()
   // Which kind of page is the last one in use depends on the number of commits.
   for (let commitCount = 1; commitCount <= 25; commitCount++) {
-    const [original, copy] = [temporary(), temporary()]
+    const [original, copy] = [temporaryDirectory(), temporaryDirectory()]
     const sizes = await withEnvironment(original, async environment => {
       for (const puts of randomCommits(commitCount)) await environment.commit(puts)
       return sizesIn(environment)
@@ -100,7 +92,7 @@ test('a truncated file is reported as corrupt unless it lost only free pages', a
 })
 
 test('reports an empty file that ends inside its second meta page', async () => {
-  const directory = temporary()
+  const directory = temporaryDirectory()
   await withEnvironment(directory, async () => {})
   const file = fileIn(directory)
   truncateSync(file, statSync(file).size / 2 + 160)
@@ -108,7 +100,7 @@ test('reports an empty file that ends inside its second meta page', async () => 
 })
 
 test('reports a zeroed page of a short file as corrupt, not as truncated', async () => {
-  const directory = temporary()
+  const directory = temporaryDirectory()
   await withEnvironment(directory, writeShortFile)
   const file = fileIn(directory)
   using pages = new LmdbPages(file)
@@ -174,10 +166,4 @@ async function withEnvironment<T>(
 
 function fileIn(directory: string): string {
   return join(directory, 'a', 'data.mdb')
-}
-
-function temporary(): string {
-  const directory = mkdtempSync(join(tmpdir(), 'klamm-lmdb-file-'))
-  onTestFinished(() => rmSync(directory, { recursive: true }))
-  return directory
 }

@@ -1,8 +1,6 @@
 import { readFileSync } from 'node:fs'
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import { silentLogger } from '@klamm/base/env'
+import { temporaryDirectory } from '@klamm/base/fixture'
 import { expect, onTestFinished, test } from 'vitest'
 import { openLmdbEngine } from './lmdb-engine.ts'
 
@@ -18,11 +16,10 @@ function mappedMiB(directory: string): number {
 }
 
 async function expectUnmapped(): Promise<void> {
-  const directory = await mkdtemp(join(tmpdir(), 'klamm-mapped-'))
+  const directory = temporaryDirectory()
   const engine = await openLmdbEngine({ directory, durability: 'os', log: silentLogger })
   onTestFinished(async () => {
     await engine.close()
-    await rm(directory, { recursive: true })
   })
   const segment = engine.open('segment', { appendOnly: true, expectedBytes: 128 * mebibyte })
   const value = new Uint8Array(mebibyte)

@@ -2,8 +2,8 @@
 
 import fs from 'node:fs'
 import { syncBuiltinESMExports } from 'node:module'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { temporaryDirectory } from '@klamm/base/fixture'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { eio, failReads } from '../testing/failing-reads.ts'
 import { openLmdbEngine } from './lmdb-engine.ts'
@@ -12,11 +12,10 @@ const key = Uint8Array.of(1)
 
 /** An engine whose store `a` has one large value, which begins at `valueAt` in `file`. */
 async function stored() {
-  const directory = fs.mkdtempSync(join(tmpdir(), 'klamm-eio-'))
+  const directory = temporaryDirectory()
   const engine = openLmdbEngine({ directory, durability: 'memory' })
   onTestFinished(async () => {
     await engine.close()
-    fs.rmSync(directory, { recursive: true })
   })
   const environment = engine.open('a', { appendOnly: true })
   const value = new Uint8Array(10_000).fill(7)

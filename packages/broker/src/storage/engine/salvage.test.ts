@@ -5,7 +5,6 @@ import {
   cpSync,
   existsSync,
   mkdirSync,
-  mkdtempSync,
   readdirSync,
   readFileSync,
   rmSync,
@@ -13,10 +12,10 @@ import {
   truncateSync,
   writeFileSync,
 } from 'node:fs'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { seededRandom } from '@klamm/base'
 import { type StorageEngine, silentLogger } from '@klamm/base/env'
+import { temporaryDirectory } from '@klamm/base/fixture'
 import { TestClock } from '@klamm/base/testing'
 import { afterEach, expect, test, vi } from 'vitest'
 import { seal } from '../sealed-value.ts'
@@ -31,7 +30,6 @@ import { openLmdbReader } from './lmdb-reader.ts'
 import { MemoryEngine } from './memory-engine.ts'
 import { readMarker } from './unsynced-marker.ts'
 
-const root = (): string => mkdtempSync(join(tmpdir(), 'klamm-salvage-'))
 let cleanUp = new AsyncDisposableStack()
 
 afterEach(async () => {
@@ -39,7 +37,6 @@ afterEach(async () => {
   cleanUp = new AsyncDisposableStack()
 })
 
-const temporary = (): string => cleanUp.adopt(root(), path => rmSync(path, { recursive: true }))
 const dataFile = (directory: string, id = 0): string => join(directory, segmentName(id), 'data.mdb')
 const batchAt = (baseOffset: number) => {
   return makeBatch({ baseOffset, sizeBytes: baseOffset % 5 === 0 ? 6_000 : 200 })
@@ -51,7 +48,7 @@ const factKey = Uint8Array.of(1)
 
 /** A running store with one log, and an environment such as that of the Raft state. */
 async function running(segmentBytes = 10_000_000) {
-  const directory = temporary()
+  const directory = temporaryDirectory()
   const clock = new TestClock()
   const engine = openLmdbEngine({ directory, durability: 'os', bootId: 'before' })
   cleanUp.defer(() => engine.close())
@@ -87,7 +84,7 @@ async function running(segmentBytes = 10_000_000) {
      * cache reaches the disk. `marker` replaces the contents of `.unsynced`.
      */
     killed(marker?: string): string {
-      const copy = temporary()
+      const copy = temporaryDirectory()
       cpSync(directory, copy, { recursive: true, filter: path => !/\.(lock|new)$/.test(path) })
       if (marker !== undefined) writeFileSync(join(copy, '.unsynced'), marker)
       return copy

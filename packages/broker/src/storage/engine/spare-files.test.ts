@@ -1,11 +1,11 @@
 // How many files are kept for reuse, and how much disk space they may use.
 
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { silentLogger } from '@klamm/base/env'
-import { afterEach, beforeEach, expect, test } from 'vitest'
+import { temporaryDirectory } from '@klamm/base/fixture'
+import { beforeEach, expect, test } from 'vitest'
 import { DiskThreads } from './disk-threads.ts'
 import { SpareFiles } from './spare-files.ts'
 
@@ -16,9 +16,8 @@ let directory = ''
 let freeBytes = enough
 beforeEach(async () => {
   freeBytes = enough
-  directory = await mkdtemp(join(tmpdir(), 'klamm-spare-'))
+  directory = temporaryDirectory()
 })
-afterEach(() => rm(directory, { recursive: true }))
 
 const disk = new DiskThreads('memory', silentLogger)
 const open = (): SpareFiles => new SpareFiles(directory, disk, () => freeBytes)

@@ -1,7 +1,5 @@
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import type { Durability, StorageEngine } from '@klamm/base/env'
+import { temporaryDirectory } from '@klamm/base/fixture'
 import { type StorageHarness, storageContract } from '@klamm/base/testing'
 import { openLmdbEngine } from './lmdb-engine.ts'
 import { MemoryEngine } from './memory-engine.ts'
@@ -30,7 +28,7 @@ async function lmdbHarness(
   durability: Exclude<Durability, 'memory'>,
   hasJournal = false,
 ): Promise<StorageHarness> {
-  const directory = await mkdtemp(join(tmpdir(), 'klamm-contract-'))
+  const directory = temporaryDirectory()
   const engines: StorageEngine[] = []
   return {
     async open() {
@@ -42,7 +40,6 @@ async function lmdbHarness(
     },
     async dispose() {
       for (const engine of engines) await engine.close()
-      await rm(directory, { recursive: true })
     },
   }
 }

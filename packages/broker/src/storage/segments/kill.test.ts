@@ -1,31 +1,22 @@
 // Repeatedly kills a process that writes to a store, then opens the store from another process.
 
-import { spawn } from 'node:child_process'
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
 import { seededRandom } from '@klamm/base'
 import { silentLogger } from '@klamm/base/env'
+import { spawn, temporaryDirectory } from '@klamm/base/fixture'
 import { seeds } from '@klamm/base/testing'
 import { splitBatches } from '@klamm/protocol'
-import { afterEach, expect, test } from 'vitest'
+import { expect, test } from 'vitest'
 import { openLmdbEngine } from '../engine/lmdb-engine.ts'
 import { crashBatch, crashLogs } from '../testing/crash-writer.ts'
 import { openSegmentStore } from './segment-store.ts'
 
 const writer = fileURLToPath(new URL('../testing/crash-writer.ts', import.meta.url))
-const directories: string[] = []
-
-afterEach(async () => {
-  for (const directory of directories.splice(0)) await rm(directory, { recursive: true })
-})
 
 for (const durability of ['fsync', 'os'] as const) {
   test(`a killed writer loses nothing that was durable (${durability})`, async () => {
-    const directory = await mkdtemp(join(tmpdir(), 'klamm-kill-'))
-    directories.push(directory)
+    const directory = temporaryDirectory()
     const random = seededRandom(durability)
     for (const _round of seeds(2)) {
       const durable = await writeAndKill(directory, durability, 50 + random.below(400))

@@ -1,7 +1,5 @@
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import { type StorageEngine, StorageError, silentLogger } from '@klamm/base/env'
+import { temporaryDirectory } from '@klamm/base/fixture'
 import { splitBatches } from '@klamm/protocol'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { openLmdbEngine } from '../engine/lmdb-engine.ts'
@@ -19,19 +17,16 @@ import {
 
 const stores: SegmentStore[] = []
 const engines: StorageEngine[] = []
-const directories: string[] = []
 let newEngine: () => Promise<StorageEngine>
 
 afterEach(async () => {
   for (const store of stores.splice(0)) await store.close()
   for (const engine of engines.splice(0)) await engine.close()
-  for (const directory of directories.splice(0)) await rm(directory, { recursive: true })
 })
 
 async function lmdb(): Promise<StorageEngine> {
-  const directory = await mkdtemp(join(tmpdir(), 'klamm-store-'))
+  const directory = temporaryDirectory()
   const engine = openLmdbEngine({ directory, durability: 'os' })
-  directories.push(directory)
   engines.push(engine)
   return engine
 }

@@ -1,15 +1,14 @@
 // Parsing of the IAM keys file, its error messages, and reloading it while it is in use.
 
-import fs, { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import fs, { rmSync, writeFileSync } from 'node:fs'
 import { syncBuiltinESMExports } from 'node:module'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { ConfigError } from '@klamm/base/env'
-import { afterAll, expect, onTestFinished, test, vi } from 'vitest'
+import { temporaryDirectory } from '@klamm/base/fixture'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { openKeysFile, parseKeysFile } from './keys-file.ts'
 
-const directory = mkdtempSync(join(tmpdir(), 'klamm-'))
-afterAll(() => rmSync(directory, { recursive: true }))
+const directory = temporaryDirectory()
 
 const secret = 'top/secret+='
 const settings = `aws_access_key_id = KEY1\naws_secret_access_key = ${secret}\n`

@@ -1,23 +1,21 @@
 // Validation of OAuth bearer tokens, both genuine and forged.
 
 import { once } from 'node:events'
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { silentLogger } from '@klamm/base/env'
+import { temporaryDirectory } from '@klamm/base/fixture'
 import { exportJWK, generateKeyPair, SignJWT, UnsecuredJWT } from 'jose'
-import { afterAll, expect, test, vi } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { bearerTokensOf } from './bearer-tokens.ts'
 
-const directory = mkdtempSync(join(tmpdir(), 'klamm-'))
+const directory = temporaryDirectory()
 const path = join(directory, 'keys.json')
 const [issuer, stranger] = await Promise.all([generateKeyPair('ES256'), generateKeyPair('ES256')])
 writeFileSync(path, JSON.stringify({ keys: [await exportJWK(issuer.publicKey)] }))
-
-afterAll(() => rmSync(directory, { recursive: true }))
 
 const nowMs = 1_800_000_000_000
 const config = {

@@ -1,19 +1,18 @@
 // Key rotation with a JWKS file and a JWKS endpoint. Each check receives the time as an argument.
 
 import { once } from 'node:events'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { rmSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { ConfigError, silentLogger } from '@klamm/base/env'
+import { temporaryDirectory } from '@klamm/base/fixture'
 import { exportJWK, generateKeyPair, SignJWT } from 'jose'
-import { afterAll, expect, onTestFinished, test, vi } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { bearerTokensOf } from './bearer-tokens.ts'
 
-const directory = mkdtempSync(join(tmpdir(), 'klamm-'))
-afterAll(() => rmSync(directory, { recursive: true }))
+const directory = temporaryDirectory()
 
 const startMs = 1_800_000_000_000
 

@@ -2,21 +2,20 @@
 // accepted, including after the files change.
 
 import { X509Certificate } from 'node:crypto'
-import { copyFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { copyFileSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { ConnectionOptions } from 'node:tls'
 import { ConfigError, silentLogger } from '@klamm/base/env'
+import { temporaryDirectory } from '@klamm/base/fixture'
 import { SocketNetwork } from '@klamm/base/node'
-import { afterAll, expect, onTestFinished, test, vi } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { peerTlsNetwork } from '../../peers/peer-tls.ts'
 import { certificatesOf } from './certificates.ts'
 import { greetingAt, presenting, storePath, storeText } from './testing/stores.ts'
 
 type Config = Readonly<Record<string, string>>
 
-const directory = mkdtempSync(join(tmpdir(), 'klamm-'))
-afterAll(() => rmSync(directory, { recursive: true }))
+const directory = temporaryDirectory()
 
 const aliceName = '1.2.840.113549.1.9.1=#1603614062,CN=alice'
 const alice = presenting('alice.pem')

@@ -1,0 +1,12 @@
+// A Vitest setup file that ends the processes and removes the directories of the fixture. Its hooks
+// are the first to be registered, so they run after those of the test file.
+
+import { afterAll, beforeEach } from 'vitest'
+import { cleanUp, processScope } from '../packages/base/src/testing/fixture.ts'
+
+beforeEach(({ task, onTestFinished }) => {
+  // Among concurrent tests, it is not known which one has started a process.
+  if (!task.concurrent) onTestFinished(processScope())
+})
+
+afterAll(cleanUp)
