@@ -185,6 +185,8 @@ export class Checker implements Disposable {
 
   async check(request: CheckRequest): Promise<string | undefined> {
     const execArgv = [...this.nodeOptions]
+    // The end of a test kills the process.
+    if (this.#process?.killed) this.#process = undefined
     this.#process ??= fork(fileURLToPath(new URL('./checker.ts', import.meta.url)), { execArgv })
     const checker = this.#process
     const settled = new AbortController()

@@ -45,7 +45,8 @@ test('a program that fails leaves no process, and only its kept directory', asyn
   const program = `import * as fixture from ${fixture}
     const parent = ${JSON.stringify(temporaryDirectory())}
     fixture.spawn('sleep', ['999'], { stdio: 'inherit' })
-    console.log(JSON.stringify([fixture.temporaryDirectory(parent), fixture.keptDirectory('a', parent)]))
+    const made = [fixture.temporaryDirectory(parent), fixture.keptDirectory('a', parent)]
+    console.log(JSON.stringify(made))
     throw new Error('failed')`
   const output = await text(spawn(node, ['--input-type=module', '-e', program]).stdout)
   expect(JSON.parse(output).map(existsSync)).toEqual([false, true])
