@@ -58,6 +58,7 @@ test('every source file that a page names exists', () => {
   expect(missing).toEqual([])
 })
 
+const maxDiagramColumns = 83
 const designFolder = 'docs/internals/design'
 const designPages = pages.filter(
   page => dirname(page) === designFolder && basename(page) !== 'README.md',
@@ -72,12 +73,12 @@ test('the index of the design lists every page under its title', () => {
   expect(entries.filter(entry => !index.includes(entry))).toEqual([])
 })
 
-test('every design page has rejected alternatives, and diagrams of at most 90 columns', () => {
+test('every design page has rejected alternatives, and diagrams that fit the site', () => {
   const faulty = designPages.filter(page => {
     const diagrams = [...readFile(page).matchAll(/^```text\n([\s\S]*?)^```/gm)]
     const widths = diagrams.flatMap(([, text = '']) => text.split('\n').map(line => line.length))
     const hasAlternatives = anchorsOf(page).includes('rejected-alternatives')
-    return diagrams.length === 0 || Math.max(...widths) > 90 || !hasAlternatives
+    return diagrams.length === 0 || Math.max(...widths) > maxDiagramColumns || !hasAlternatives
   })
   expect(faulty).toEqual([])
 })
