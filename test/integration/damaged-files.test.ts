@@ -2,6 +2,7 @@
 
 import { join } from 'node:path'
 import { execute } from '@klamm/base/fixture'
+import { seeds } from '@klamm/base/testing'
 import { expect, test } from 'vitest'
 import { repositoryRoot } from '../../scripts/repository.ts'
 import { damageBroker } from '../damage/damaged-broker.ts'
@@ -22,6 +23,6 @@ test.each(bugs)('the file fuzz catches the bug $name', async ({ name }) => {
   expect(signal ?? stderr).toMatch(/^SIG|, seed \d+, /)
 })
 
-test.each([1, 2])('a broker repairs its damaged files from the others, seed %i', async seed => {
+test.each(seeds(2))('a broker repairs its damaged files from the others, seed %i', async seed => {
   await damageBroker(seed, 4)
 })

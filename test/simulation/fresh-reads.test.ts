@@ -1,12 +1,10 @@
+import { seeds } from '@klamm/base/testing'
 import { expect, test } from 'vitest'
 import { runFreshReads, startSlowFollower } from './fresh-reads.ts'
 
-test.each([1, 2, 3])(
-  'a broker with a slow disk lists a new topic at once (seed %d)',
-  async seed => {
-    await expect(runFreshReads(seed)).resolves.toBeUndefined()
-  },
-)
+test.each(seeds(3))('a broker with a slow disk lists a new topic at once (seed %d)', async seed => {
+  await expect(runFreshReads(seed)).resolves.toBeUndefined()
+})
 
 test('a broker that applies nothing delays one answer, and waits again once it recovers', async () => {
   const follower = await startSlowFollower(1)

@@ -1,11 +1,12 @@
 // All stored batches are readable and in order, and the checker detects it when they are not.
 
+import { seeds } from '@klamm/base/testing'
 import { expect, test } from 'vitest'
 import { RecordWork } from '../../packages/broker/src/records/record-work.ts'
 import { produceMalformed } from './malformed-batches.ts'
 import { method } from './mutations/mutation.ts'
 
-test.each([1, 2, 3])('malformed batches are rejected, the rest stored (seed %i)', async seed => {
+test.each(seeds(3))('malformed batches are rejected, the rest stored (seed %i)', async seed => {
   const { acknowledged, rejected } = await produceMalformed(seed)
   expect(acknowledged).toBeGreaterThan(50)
   expect(rejected).toBeGreaterThan(20)

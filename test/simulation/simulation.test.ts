@@ -23,7 +23,7 @@ test.each(stores)('a job store keeps what its clients were told (seed $seed)', a
   expect(shared).toBeGreaterThan(0)
 })
 
-test.each([1, 2, 3])('the same seed gives the same run (seed %i)', async seed => {
+test.each(seeds(3))('the same seed gives the same run (seed %i)', async seed => {
   const first = await simulate(scenarioOf(seed, 5_000))
   const second = await simulate(scenarioOf(seed, 5_000))
   expect(second.traceHash).toBe(first.traceHash)

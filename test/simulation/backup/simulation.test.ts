@@ -1,15 +1,19 @@
 // A few seeds of the backup simulation. `npm run suite -- sim:backup` runs more.
 
 import { present } from '@klamm/base'
+import { seeds } from '@klamm/base/testing'
 import { expect, test } from 'vitest'
 import { scenarioOf, slowUploadScenarioOf } from './scenario.ts'
 import { checkPoints, simulateBackup } from './simulation.ts'
 
-test.each([1, 2, 3, 5])('a cluster goes on from a restore point with seed %i', async seed => {
-  const { failure, restores } = await simulateBackup(scenarioOf(seed))
-  expect(failure).toBeUndefined()
-  expect(restores).toBe(1)
-})
+test.each(seeds([1, 2, 3, 5]))(
+  'a cluster goes on from a restore point with seed %i',
+  async seed => {
+    const { failure, restores } = await simulateBackup(scenarioOf(seed))
+    expect(failure).toBeUndefined()
+    expect(restores).toBe(1)
+  },
+)
 
 test('a compacted log is not cleaned between a cut and its slow upload', async () => {
   const scenario = present(slowUploadScenarioOf(12), 'the seed has a compacted topic')

@@ -1,10 +1,11 @@
 // A few seeds of the BullMQ simulation. `npm run suite -- sim:bullmq` runs more.
 
+import { seeds } from '@klamm/base/testing'
 import { expect, test } from 'vitest'
 import { scenarioOf } from './scenario.ts'
 import { simulateBullmq } from './simulation.ts'
 
-test.each([1, 2, 3, 4])('locks, flows and events hold under faults with seed %i', async seed => {
+test.each(seeds(4))('locks, flows and events hold under faults with seed %i', async seed => {
   const { failure, jobs } = await simulateBullmq(scenarioOf(seed))
   expect(failure).toBeUndefined()
   expect(jobs).toBeGreaterThan(0)

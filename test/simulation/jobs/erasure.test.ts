@@ -1,5 +1,6 @@
 // `queue.erase` and the periodic purge, in virtual time.
 
+import { seeds } from '@klamm/base/testing'
 import { json, type Queue, UnrecoverableError } from '@klamm/client'
 import { expect, test } from 'vitest'
 import { recordCounts, simulateErasure, watchFiles } from './erasure.ts'
@@ -37,7 +38,7 @@ function onSite(body: (site: Site) => Promise<void>, brokers = 1, more = {}) {
   }
 }
 
-test.each([1, 2])('tenants are erased under faults with seed %i', async seed => {
+test.each(seeds(2))('tenants are erased under faults with seed %i', async seed => {
   expect((await simulateErasure(seed)).failure).toBeUndefined()
 })
 

@@ -1,5 +1,6 @@
 // A few seeds of the job store simulation. `npm run suite -- sim:jobs` runs more.
 
+import { seeds } from '@klamm/base/testing'
 import { expect, test } from 'vitest'
 import { simulateInbox } from './inbox.ts'
 import { simulateMoney } from './money.ts'
@@ -11,7 +12,7 @@ import { simulateJobs } from './simulation.ts'
 import { simulateStatistics } from './statistics.ts'
 import { simulateWaits } from './waits.ts'
 
-test.each([2, 3, 5, 7, 8])('job stores agree with their model with seed %i', async seed => {
+test.each(seeds([2, 3, 5, 7, 8]))('job stores agree with their model with seed %i', async seed => {
   const { failure, jobs } = await simulateJobs(scenarioOf(seed))
   expect(failure).toBeUndefined()
   expect(jobs).toBeGreaterThan(0)

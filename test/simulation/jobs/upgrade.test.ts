@@ -1,5 +1,6 @@
 // Upgrades a queue in virtual time, and uses the store with clients of both generations.
 
+import { seeds } from '@klamm/base/testing'
 import { type Job, type Queue, UnrecoverableError } from '@klamm/client'
 import { expect, test } from 'vitest'
 import { switchToStore } from '../../../packages/client/src/queue/queue.ts'
@@ -21,7 +22,7 @@ function work(queue: Queue, handler: (job: Job, signal: AbortSignal) => unknown)
     .on('error', () => {})
 }
 
-test.each([1, 2, 3, 4])(
+test.each(seeds(4))(
   'an upgrade loses and revives no job although a broker dies (seed %i)',
   async seed => {
     const { site, old, queue } = await start(seed, 3, 2)

@@ -1,5 +1,5 @@
-// Checks that the simulation detects the known bugs that need few seeds, one for each kind of
-// invariant. `npm run suite -- sim:bugs` tries all known bugs.
+// Checks that the simulation detects a few known bugs that need few seeds. The long tier and
+// `npm run suite -- sim:bugs` try all known bugs.
 
 import { seeds } from '@klamm/base/testing'
 import { expect, test } from 'vitest'
@@ -13,63 +13,12 @@ import { workerMutations } from './workers.ts'
 
 /** Most are found within 8 seeds. The higher limit allows for changes that shift the seeds. */
 const quicklyFound: ReadonlySet<string> = new Set([
-  'rep-truncate-to-hw-diverges',
-  'rep-hw-regress-new-leader',
-  'rep-hw-without-followers',
-  'rep-hw-counts-what-was-sent',
   'rep-ack-before-hw',
-  'rep-visible-not-durable',
-  'rep-follower-acks-undurable',
-  'rep-commits-below-min-isr',
-  'rep-idle-consumer-not-woken',
-  'isr-restart-keeps-membership',
-  'isr-unclean-restart-stays-eligible',
   'idem-no-duplicate-check',
-  'idem-duplicate-gets-new-offset',
-  'idem-state-lost-on-failover',
-  'idem-idle-producer-rejected',
-  'idem-producer-ids-given-twice',
-  'ret-answered-before-durable',
   'txn-lso-passes-uncommitted-marker',
-  'txn-offsets-lost-on-commit',
   'raft-acks-before-durable',
-  'join-callers-are-not-asked',
-  'join-id-is-not-reserved',
-  'rec-lost-partition-called-complete',
-  'grp-no-memory-kept-for-failover',
   'shr-accepted-is-available-again',
-  'shr-anyone-acknowledges',
-  'shr-delivers-without-lease',
-  'shr-new-leader-ignores-lease',
-  'que-retries-without-backoff',
-  'que-no-deduplication',
-  'que-late-cancel-succeeds',
   'job-answers-before-commit',
-  'job-first-group-takes-all',
-  'job-step-is-overwritten',
-  'step-failure-is-forgotten',
-  'bull-token-is-not-checked',
-  'bull-result-is-lost',
-  'bull-events-before-commit',
-  'backup-misses-a-change',
-  'backup-restore-drops-last-batch',
-  'snap-is-written-to',
-  'reg-registers-twice',
-  'reg-reads-uncommitted',
-  'acl-change-is-not-noticed',
-  'acl-topic-ids-are-not-looked-up',
-  'acl-forwarded-from-the-broker',
-  'iam-signature-is-not-compared',
-  'iam-expiry-is-not-checked',
-  'iam-session-outlives-signature',
-  'iam-other-user-renews-session',
-  'tst-verdict-is-overtaken',
-  'tst-heal-keeps-requests',
-  'int53-offsets',
-  'prototype-key',
-  'default-zero',
-  'timer-overflow',
-  'sim-random-is-not-seeded',
 ])
 const limits = { firstSeed: 1, seedCount: 30, faultsMs: shortRunFaultsMs }
 

@@ -1,12 +1,13 @@
 // A few seeds of the simulation of tiered storage. `npm run suite -- sim:tier` runs more.
 
+import { seeds } from '@klamm/base/testing'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { Partition } from '../../../packages/broker/src/partition/partition.ts'
 import { TransactionOutcomes } from '../../../packages/broker/src/tier/block-batches.ts'
 import { TierRequests } from '../../../packages/broker/src/tier/tier-requests.ts'
 import { simulateTier } from './simulation.ts'
 
-test.each([1, 2])('seed %i keeps the rules of a tier', async seed => {
+test.each(seeds(2))('seed %i keeps the rules of a tier', async seed => {
   const { failure, offloaded } = await simulateTier(seed)
   expect(failure).toBeUndefined()
   expect(offloaded).toBeGreaterThan(0)

@@ -4,10 +4,9 @@ import { parseSeeds, seeds } from './seeds.ts'
 test("SEEDS replaces a test's own seeds", () => {
   onTestFinished(() => void vi.unstubAllEnvs())
   vi.stubEnv('SEEDS', undefined)
-  expect([seeds(3), seeds(2, 0)]).toEqual([
-    [1, 2, 3],
-    [0, 1],
-  ])
+  expect(seeds(3)).toEqual([1, 2, 3])
+  expect(seeds(2, 0)).toEqual([0, 1])
+  expect(seeds([5, 8])).toEqual([5, 8])
   vi.stubEnv('SEEDS', '17..17')
   expect(seeds(3)).toEqual([17])
 })

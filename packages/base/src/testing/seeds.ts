@@ -12,10 +12,11 @@ import { type Random, seededRandom } from '../random.ts'
 /** Each seed may be a test, and Vitest holds all tests of a run in memory. */
 const maxSeedCount = 1_000_000
 
-/** `count` seeds from `first` on, unless SEEDS is set. */
-export function seeds(count: number, first = 1): readonly number[] {
+/** The test's own seeds, unless SEEDS is set: a list, or a count of them from `first` on. */
+export function seeds(own: number | readonly number[], first = 1): readonly number[] {
   const text = process.env.SEEDS
-  return text === undefined || text === '' ? sequence(first, count) : parseSeeds(text)
+  if (text !== undefined && text !== '') return parseSeeds(text)
+  return typeof own === 'number' ? sequence(first, own) : own
 }
 
 /** The seeds that a value of SEEDS selects. There is always at least one. */

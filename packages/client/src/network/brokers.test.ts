@@ -1,5 +1,6 @@
 // Tests requests to brokers that are healthy, slow, misbehaving, down, moved or restarted.
 
+import { seeds } from '@klamm/base/testing'
 import {
   ApiVersions,
   FindCoordinator,
@@ -227,7 +228,7 @@ test('reports a refused connection, and reconnects with increasing backoff', asy
   await fake.settle(core.brokers.request(1, ListOffsets, offsetsOf('a'), { lane: 'fetch' }))
 })
 
-test.each([1, 2, 3, 4])(
+test.each(seeds(4))(
   'dead and unresponsive bootstrap addresses cause little delay (seed %d)',
   async seed => {
     await using fake = new FakeCluster({ brokers: 4, seed })

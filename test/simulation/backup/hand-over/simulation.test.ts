@@ -1,5 +1,6 @@
 // A few seeds of the hand-overs of a single instance. `npm run suite -- sim:backup` runs more.
 
+import { seeds } from '@klamm/base/testing'
 import { Kafka } from '@klamm/client'
 import { SimObjectStore, SimWorld } from '@klamm/sim'
 import { expect, test, vi } from 'vitest'
@@ -8,7 +9,7 @@ import { SimCluster } from '../../../../packages/testing/src/simulation/sim-clus
 import { Instance } from './instance.ts'
 import { simulateHandOvers } from './simulation.ts'
 
-test.each([3, 6])('deploys of a single instance lose nothing with seed %i', async seed => {
+test.each(seeds([3, 6]))('deploys of a single instance lose nothing with seed %i', async seed => {
   const { failure, handOvers } = await simulateHandOvers(seed)
   expect(failure).toBeUndefined()
   expect(handOvers).toBeGreaterThan(0)

@@ -1,6 +1,7 @@
 // A layered table reads like a plain map, while its changes are sealed, stored and discarded.
 
 import { seededRandom } from '@klamm/base'
+import { seeds } from '@klamm/base/testing'
 import { expect, test } from 'vitest'
 import { type Changes, LayeredTable } from './layered-table.ts'
 import { pack, unpack } from './packed.ts'
@@ -9,7 +10,7 @@ function rowsOf(map: ReadonlyMap<string, string>, from: string, to: string) {
   return [...map].filter(([key]) => key >= from && key < to).sort(([a], [b]) => (a < b ? -1 : 1))
 }
 
-test.for([1])('random operations give the same results as a Map (seed %i)', seed => {
+test.for(seeds(1))('random operations give the same results as a Map (seed %i)', seed => {
   const random = seededRandom(seed)
   const stored = new Map<string, string>()
   const count = { total: 0 }

@@ -1,5 +1,6 @@
 import { Buffer } from 'node:buffer'
 import { seededRandom } from '@klamm/base'
+import { seeds } from '@klamm/base/testing'
 import { expect, test } from 'vitest'
 import { utf8 } from '../utf8.ts'
 import { FieldReader } from './fields.ts'
@@ -44,46 +45,43 @@ function scanned(tree: PageTree, how: 'scan' | 'scanBack', from: string, to: str
   return rows
 }
 
-test.each([1, 2, 3])(
-  'behaves as a sorted map through checkpoints and evictions (seed %i)',
-  seed => {
-    const random = seededRandom(seed)
-    const site = stored(20_000)
-    const model = new Map<string, string>()
-    // Long keys make the tree deep.
-    const keyOf = () =>
-      random.pick(['a', 'a😀', 'a\uffee']) + `${random.below(1_500)}`.padEnd(seed * 200 - 195, 'ü')
-    for (let i = 0; i < 12_000; i++) {
-      const key = keyOf()
-      if (random.float() < (i < 6_000 ? 0.8 : 0.05)) {
-        const value = 'v'.repeat(random.below(200) === 0 ? 40_000 : 1 + random.below(50))
-        site.set(key, value)
-        model.set(key, value)
-      } else {
-        site.set(key, '')
-        model.delete(key)
-      }
-      const probe = keyOf()
-      if (site.tree.get(probe) !== model.get(probe)) expect.fail(`step ${i}: ${probe}`)
-      if (i % 50 === 0) site.cache.trim()
-      if (i % 170 === 0) site.store()
-      if (i % 1_000 !== 0) continue
-      site.reopen()
-      const [from, to] = [keyOf(), keyOf()].sort() as [string, string]
-      const rows = [...model]
-        .filter(([k]) => k >= from && k < to)
-        .sort(([a], [b]) => (a < b ? -1 : 1))
-      expect(scanned(site.tree, 'scan', from, to)).toEqual(rows)
-      expect(scanned(site.tree, 'scanBack', from, to, 70)).toEqual(rows.reverse().slice(0, 70))
-      const length = [...model].reduce((sum, [k, value]) => sum + Buffer.byteLength(k + value), 0)
-      expect(site.tree.root.length).toBe(length)
+test.each(seeds(3))('behaves as a sorted map through checkpoints and evictions (seed %i)', seed => {
+  const random = seededRandom(seed)
+  const site = stored(20_000)
+  const model = new Map<string, string>()
+  // Long keys make the tree deep.
+  const keyOf = () =>
+    random.pick(['a', 'a😀', 'a\uffee']) + `${random.below(1_500)}`.padEnd(seed * 200 - 195, 'ü')
+  for (let i = 0; i < 12_000; i++) {
+    const key = keyOf()
+    if (random.float() < (i < 6_000 ? 0.8 : 0.05)) {
+      const value = 'v'.repeat(random.below(200) === 0 ? 40_000 : 1 + random.below(50))
+      site.set(key, value)
+      model.set(key, value)
+    } else {
+      site.set(key, '')
+      model.delete(key)
     }
-    for (const key of model.keys()) site.set(key, '')
-    site.store()
-    expect([...site.pages.values()].map(String)).toEqual(['L'])
-    expect(site.cache.unstoredBytes).toBe(0)
-  },
-)
+    const probe = keyOf()
+    if (site.tree.get(probe) !== model.get(probe)) expect.fail(`step ${i}: ${probe}`)
+    if (i % 50 === 0) site.cache.trim()
+    if (i % 170 === 0) site.store()
+    if (i % 1_000 !== 0) continue
+    site.reopen()
+    const [from, to] = [keyOf(), keyOf()].sort() as [string, string]
+    const rows = [...model]
+      .filter(([k]) => k >= from && k < to)
+      .sort(([a], [b]) => (a < b ? -1 : 1))
+    expect(scanned(site.tree, 'scan', from, to)).toEqual(rows)
+    expect(scanned(site.tree, 'scanBack', from, to, 70)).toEqual(rows.reverse().slice(0, 70))
+    const length = [...model].reduce((sum, [k, value]) => sum + Buffer.byteLength(k + value), 0)
+    expect(site.tree.root.length).toBe(length)
+  }
+  for (const key of model.keys()) site.set(key, '')
+  site.store()
+  expect([...site.pages.values()].map(String)).toEqual(['L'])
+  expect(site.cache.unstoredBytes).toBe(0)
+})
 
 test('a sealed page does not change with its rows', () => {
   const site = stored(1e6)
