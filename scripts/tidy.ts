@@ -47,6 +47,7 @@ const bannedGlobals: readonly Rule[] = [
     'packages/broker/src/backup/core/time-text.ts',
     'packages/broker/src/restore/core/choice.ts',
     'packages/broker/src/cron/cron.ts',
+    'packages/cli/src/bench/report.ts',
     'packages/client/src/kafkajs/logger.ts',
     // These restore the Dates in a job's data, and test that.
     'packages/client/src/{define/stored-values,define/*.test,serde/validation}.ts',

@@ -2,9 +2,10 @@
 // so a variant counts as slower only if all its rounds were, by a margin.
 
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
-import { cpus } from 'node:os'
 import { dirname } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { currentMachine } from '@klamm/cli/bench/machine'
+import { differenceOf } from '@klamm/cli/bench/statistics'
 import type { GroupResult } from './compare.ts'
 
 /** By task and variant: ratios to the task's first variant, and their range over the rounds. */
@@ -16,14 +17,13 @@ interface Range {
   readonly maxRatio: number
 }
 
-/** A variant is slower if all its rounds are below this fraction of its worst baseline round. */
-const margin = 0.8
+/** A variant is slower if all its rounds are this fraction below its worst baseline round. */
+const threshold = 0.2
 
 /** Like `amd-epyc-processor-2-cores-node-24`. */
 export function machineClass(): string {
-  const processors = cpus()
-  const node = process.version.split('.')[0]?.slice(1)
-  const text = `${processors[0]?.model} ${processors.length} cores node ${node}`
+  const { cpu, cores, node } = currentMachine()
+  const text = `${cpu} ${cores} cores node ${node.split('.')[0]}`
   return text.toLowerCase().replaceAll(/[^a-z0-9]+/g, '-')
 }
 
@@ -60,9 +60,14 @@ export function baselineOf(results: readonly GroupResult[]): Baseline {
 export function regressions(results: readonly GroupResult[], baseline: Baseline): string[] {
   return Object.entries(baselineOf(results)).flatMap(([name, now]) => {
     const before = baseline[name]
-    if (before === undefined || now.maxRatio >= margin * before.minRatio) return []
+    if (before === undefined) return []
+    if (differenceOf(limitsOf(now), limitsOf(before), threshold) !== 'lower') return []
     return [`${name} is slower: ${now.ratio.toPrecision(2)}, was ${before.ratio.toPrecision(2)}`]
   })
+}
+
+function limitsOf({ minRatio, maxRatio }: Range): { min: number; max: number } {
+  return { min: minRatio, max: maxRatio }
 }
 
 /** More digits would be noise, and would make diffs hard to read. */

@@ -1,29 +1,10 @@
 // What every benchmark's report is made of: statistics over rounds, numbers and tables as text, and
 // the description of the machine.
 
-import { cpus, release, totalmem } from 'node:os'
+import { currentMachine, machineText } from '@klamm/cli/bench/machine'
+import type { Spread } from '@klamm/cli/bench/statistics'
 
-/** At least half of the rounds lie between `low` and `high`. */
-export interface Spread {
-  readonly median: number
-  readonly low: number
-  readonly high: number
-}
-
-export function spreadOf(values: readonly number[]): Spread {
-  const sorted = values.toSorted((a, b) => a - b)
-  const last = sorted.length - 1
-  const at = (index: number): number => sorted[index] ?? Number.NaN
-  return {
-    median: (at(Math.floor(0.5 * last)) + at(Math.ceil(0.5 * last))) / 2,
-    low: at(Math.floor(0.25 * last)),
-    high: at(Math.ceil(0.75 * last)),
-  }
-}
-
-export function medianOf(values: readonly number[]): number {
-  return spreadOf(values).median
-}
+export { medianOf, type Spread, spreadOf } from '@klamm/cli/bench/statistics'
 
 /** The smallest value that at least `percent` of the values do not exceed. */
 export function percentileOf(values: readonly number[], percent: number): number {
@@ -53,9 +34,7 @@ export function markdownTable(
 }
 
 export function thisMachine(): string {
-  const processors = cpus()
-  const gigabytes = Math.round(totalmem() / 1e9)
-  return `${processors.length} × ${processors[0]?.model}, ${gigabytes} GB, Linux ${release()}`
+  return machineText(currentMachine())
 }
 
 /** The command that repeats this run. It does not contain the path of `checkout`. */

@@ -30,6 +30,7 @@ interface Events {
   /** The broker's process is frozen in this interval, counted from the start of the load. */
   readonly stall?: readonly [fromMs: number, toMs: number]
   readonly interruptAtMs?: number
+  readonly after?: (kafka: Kafka) => Promise<void>
 }
 
 async function bench(more: Partial<LoadSettings>, events: Events = {}): Promise<BenchResult> {
@@ -49,9 +50,11 @@ async function bench(more: Partial<LoadSettings>, events: Events = {}): Promise<
   }
   const run = async (): Promise<void> => {
     await using admin = kafka.admin()
-    await admin.createTopics({ topics: [{ topic: usual.name, numPartitions: 1 }] })
+    if (more.workload === 'queue') await (await kafka.queue(usual.name, { partitions: 1 })).close()
+    else await admin.createTopics({ topics: [{ topic: usual.name, numPartitions: 1 }] })
     const host = { kafka, clock, signal: interrupt.signal, ready }
     await runLoad({ ...usual, ...more }, { ...host, onInterval: each => totals.add(each) })
+    await events.after?.(kafka)
   }
   await world.scheduler.settle(run())
   for (const node of world.nodes) node.crash()
@@ -108,6 +111,36 @@ test('the consume workload fills its topic and then reads it repeatedly', async 
   expect(errors).toEqual([])
   expect(records).toBeGreaterThan(2 * 30)
   expect(mbPerSecond).toBeCloseTo((records * 100) / 1e6 / 0.1)
+})
+
+test('queue: a stall adds to the latency of the add, the start and the completion of a job', async () => {
+  const result = await bench({ workload: 'queue', concurrency: 1 }, { stall: [3e3, 5e3] })
+  const { addLatencyMs, latencyMs, completionLatencyMs, records, errors } = result
+  expect({ records, errors }).toEqual({ records: 200, errors: [] })
+  for (const each of [addLatencyMs, latencyMs, completionLatencyMs]) {
+    expect(each?.p50).toBeLessThan(50)
+    expectAbout(each?.max, 2_000)
+  }
+  expect(completionLatencyMs?.p50).toBeGreaterThan(latencyMs?.p50 ?? Number.NaN)
+})
+
+test('queue: jobs that were never sent or acknowledged are in all three latencies', async () => {
+  const result = await bench({ workload: 'queue' }, { stall: [5_990, 60_000] })
+  for (const each of [result.addLatencyMs, result.latencyMs, result.completionLatencyMs]) {
+    expectAbout(each?.p90, 3_000)
+    expectAbout(each?.max, 7_000)
+  }
+})
+
+test('queue: ageing leaves completed and delayed jobs, which are not measured', async () => {
+  const after = async (kafka: Kafka): Promise<void> => {
+    await using queue = await kafka.queue(usual.name, { create: false })
+    expect(await queue.getJobCounts()).toMatchObject({ waiting: 0, delayed: 30 })
+    const { jobs } = await queue.getJobs({ state: 'completed', name: 'aged' })
+    expect(jobs).toHaveLength(30)
+  }
+  const { records } = await bench({ workload: 'queue', ageJobs: 30, durationMs: 1_000 }, { after })
+  expect(records).toBe(20)
 })
 
 test('an interrupted run returns its partial result, even while the broker is stalled', async () => {

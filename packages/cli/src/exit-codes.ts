@@ -11,8 +11,12 @@ export const exitCodes = {
   usage: 2,
   /** The topic, group, broker or other named object does not exist. */
   notFound: 3,
-  /** The cluster is unhealthy, or the data is corrupt. */
+  /** The cluster is unhealthy, or data is corrupt or lost. */
   unhealthy: 10,
+  /** A benchmark is slower than its baseline, or no rate keeps its p99. */
+  tooSlow: 11,
+  /** A benchmark could not complete its comparison, its sweep or its check for lost records. */
+  inconclusive: 12,
 } as const
 
 /** Errors that mean that the named object does not exist. */

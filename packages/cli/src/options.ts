@@ -103,7 +103,7 @@ export function throttleOption(): Option {
   ).argParser(positive)
 }
 
-type ConnectionOptions = Pick<
+export type ConnectionOptions = Pick<
   GlobalOptions,
   'brokers' | 'commandConfig' | 'timeout' | 'peers' | 'network'
 >

@@ -1,10 +1,15 @@
 // The options of a benchmark run: their defaults and limits, and how the load is split among the
 // threads.
 
-import { accessSync, constants, statSync } from 'node:fs'
-import { dirname } from 'node:path'
+import type { Durability } from '@klamm/cluster'
 import { InvalidArgumentError } from 'commander'
-import type { LoadSettings, Workload } from './settings.ts'
+import { printStatus } from '../output.ts'
+import { readBaseline } from './baseline-file.ts'
+import { type ComparedRun, minRounds } from './comparison.ts'
+import { checkFaults, type FaultSpec } from './fault-spec.ts'
+import { checkOutputFiles } from './output-files.ts'
+import { type LoadSettings, maxDurationMs, maxRate, type Workload } from './settings.ts'
+import { minRateFor, type SweepLimits } from './sweep.ts'
 
 /** The flags as parsed. A flag that a subcommand does not have is undefined. */
 export interface BenchFlags {
@@ -22,20 +27,39 @@ export interface BenchFlags {
   readonly compression?: LoadSettings['compression']
   readonly concurrency?: number
   readonly fill?: number
+  readonly age?: number
   readonly chart?: string
+  readonly save?: string
+  readonly rounds?: number
+  readonly baseline?: string
+  /** In percent. */
+  readonly threshold: number
+  /** The number of brokers of a temporary cluster. */
+  readonly cluster?: number
+  readonly durability: Durability
+  readonly fault?: readonly FaultSpec[]
+  readonly maxP99?: number
+  readonly maxRate?: number
 }
 
 export interface BenchOptions extends BenchFlags {
   readonly workload: Workload
   readonly inFlight: number
+  readonly rounds: number
+  readonly fault: readonly FaultSpec[]
+  readonly baselineRun: ComparedRun | undefined
+  readonly sweep: SweepLimits | undefined
 }
 
 /** Default limits on in-flight data, per thread: enough for full speed on a local network. */
 const defaultInFlight = { records: 20_000, waitingJobs: 2_000, bytes: 16 * 2 ** 20 }
 
-/** Throws InvalidArgumentError for flags that contradict each other. */
+/** Where a sweep starts without --rate. */
+const defaultFirstRate = 1_000
+
+/** Reads the baseline. Throws InvalidArgumentError for flags that contradict each other. */
 export function benchOptions(workload: Workload, flags: BenchFlags): BenchOptions {
-  const { threads, size, partitions, topic, chart, concurrency = 0 } = flags
+  const { threads, size, partitions, topic, cluster, replicas, fault = [], concurrency = 0 } = flags
   const { records, waitingJobs, bytes } = defaultInFlight
   const count = workload === 'queue' ? waitingJobs + concurrency : records
   const perThread = Math.min(count, Math.ceil(bytes / size))
@@ -47,19 +71,49 @@ export function benchOptions(workload: Workload, flags: BenchFlags): BenchOption
   atLeastThreads('--in-flight', inFlight)
   const splitsPartitions = workload === 'consume' || workload === 'latency'
   if (splitsPartitions && topic === undefined) atLeastThreads('--partitions', partitions)
-  if (chart !== undefined) checkWritable(chart)
-  return { ...flags, workload, inFlight }
+  if (cluster !== undefined) {
+    checkFaults(fault, cluster, flags.duration)
+    if (replicas !== undefined && replicas > cluster)
+      throw new InvalidArgumentError(
+        `--replicas must be at most --cluster (${cluster}), got ${replicas}`,
+      )
+  }
+  const baselineRun =
+    flags.baseline === undefined ? undefined : readBaseline(flags.baseline, workload)
+  checkOutputFiles(flags)
+  const rounds = roundsOf(flags, baselineRun)
+  return {
+    ...flags,
+    workload,
+    inFlight,
+    fault,
+    rounds,
+    baselineRun,
+    sweep: sweepLimitsOf(flags, rounds),
+  }
 }
 
-/** Checks before the run that the output file can be written, so that the result is not lost. */
-function checkWritable(path: string): void {
-  try {
-    const existing = statSync(path, { throwIfNoEntry: false })
-    if (path === '' || existing?.isDirectory()) throw new Error('the path must name a file')
-    accessSync(existing === undefined ? dirname(path) : path, constants.W_OK)
-  } catch (error) {
-    throw new InvalidArgumentError(`--chart: cannot write '${path}': ${(error as Error).message}`)
+function roundsOf(flags: BenchFlags, baseline: ComparedRun | undefined): number {
+  const rounds = flags.rounds ?? baseline?.rounds.length ?? 1
+  if (rounds > 1 && rounds * (flags.warmUp + flags.duration) > maxDurationMs)
+    throw new InvalidArgumentError(`${rounds} rounds with their warm-ups must take at most 24h`)
+  if (baseline !== undefined && Math.min(rounds, baseline.rounds.length) < minRounds) {
+    const found = `the baseline has ${baseline.rounds.length} and this run ${rounds}`
+    printStatus(`warning: a verdict needs --rounds ${minRounds} or more on both sides; ${found}`)
   }
+  return rounds
+}
+
+function sweepLimitsOf(flags: BenchFlags, rounds: number): SweepLimits | undefined {
+  const { maxP99: maxP99Ms, maxRate: highest = maxRate } = flags
+  if (maxP99Ms === undefined) return undefined
+  const minRate = minRateFor(rounds * flags.duration)
+  if (highest < minRate) {
+    const advice = 'so that a step has enough records for a p99; or raise --duration'
+    throw new InvalidArgumentError(`--max-rate must be at least ${minRate}, ${advice}`)
+  }
+  const firstRate = Math.min(highest, Math.max(minRate, flags.rate ?? defaultFirstRate))
+  return { maxP99Ms, firstRate, minRate, maxRate: highest }
 }
 
 /**
@@ -70,7 +124,7 @@ export function threadSettings(
   options: BenchOptions,
   run: Pick<LoadSettings, 'id' | 'timeoutMs'> & { names: readonly string[]; partitions: number },
 ): LoadSettings[] {
-  const { threads, rate, acks = 'all', fill = 0 } = options
+  const { threads, rate, acks = 'all', fill = 0, age = 0 } = options
   const fillRecords = options.topic === undefined ? Math.ceil(fill / options.size) : 0
   const partitions = Array.from({ length: run.partitions }, (_, partition) => partition)
   return run.names.map((name, i) => ({
@@ -88,5 +142,8 @@ export function threadSettings(
     compression: options.compression ?? 'none',
     concurrency: options.concurrency,
     fillRecords: Math.ceil(fillRecords / threads),
+    ageJobs: Math.floor((age + i) / threads),
+    // Also without a fault, so that a run with one has the same load as its baseline.
+    isTracked: options.cluster !== undefined,
   }))
 }

@@ -1,114 +1,113 @@
-// The progress line and the result of `klamm bench`.
+// Prints the result of `klamm bench` to standard output, and its warnings to standard error.
 
-import type { GlobalOptions } from '../options.ts'
-import { counted, isHumanReadable, printFields, printJson, printStatus } from '../output.ts'
-import type { BenchOptions } from './bench-options.ts'
-import type { Target } from './target.ts'
-import type { BenchResult, TimelinePoint } from './totals.ts'
+import {
+  type Column,
+  counted,
+  isHumanReadable,
+  type OutputOptions,
+  printFields,
+  printJson,
+  printRows,
+  printStatus,
+  write,
+} from '../output.ts'
+import type { MetricComparison } from './comparison.ts'
+import { formatNumber, rangeText, unitOf } from './figures-text.ts'
+import { minRecordsFor } from './metrics.ts'
+import type { Heading, RunReport, SweepReport } from './report.ts'
+import type { ErrorCount } from './settings.ts'
+import { changeText, lossText, runSummary, sweepSummary, verdictText } from './summary.ts'
+import type { SweepStep } from './sweep.ts'
 
-export type RunSettings = ReturnType<typeof describeRun>
+/** A load thread that is busy for this share of its time may limit the throughput. */
+const busyUtilization = 0.9
 
-/** Returns the settings of a run for display. Settings that do not apply to it are undefined. */
-export function describeRun(options: BenchOptions, { partitions, replicas }: Target) {
-  const { workload, topic, threads, rate, acks, concurrency } = options
-  const isReadOnly = workload === 'consume' && topic !== undefined
-  return {
-    workload,
-    topic,
-    partitions,
-    replicas,
-    threads,
-    size: isReadOnly ? undefined : options.size,
-    rate,
-    inFlight: workload === 'consume' ? undefined : options.inFlight,
-    acks,
-    compression: isReadOnly ? undefined : options.compression,
-    concurrency,
-    warmUpSeconds: options.warmUp / 1_000,
+const comparisonColumns: readonly Column<MetricComparison>[] = [
+  { title: 'median (range)', cell: ({ name }) => name },
+  { title: 'baseline', cell: ({ baseline }) => baseline && rangeText(baseline) },
+  { title: 'this run', cell: ({ current }) => current && rangeText(current) },
+  { title: 'change', cell: changeText },
+  { title: 'difference', cell: ({ verdict }) => verdict },
+]
+
+const stepColumns: readonly Column<SweepStep>[] = [
+  { title: 'rate', cell: ({ rate }) => formatNumber(rate) },
+  { title: 'throughput', cell: ({ recordsPerSecond }) => formatNumber(recordsPerSecond) },
+  { title: 'p50, ms', cell: ({ latencyMs }) => latencyMs && formatNumber(latencyMs.p50) },
+  { title: 'p99, ms', cell: ({ latencyMs }) => latencyMs && formatNumber(latencyMs.p99) },
+  { title: 'outcome', cell: ({ outcome }) => outcome },
+]
+
+export function printRun(output: OutputOptions, report: RunReport): void {
+  const { settings, comparison, loss } = report
+  if (!isHumanReadable(output)) printJson(report)
+  else {
+    printFields(output, runSummary(report))
+    if (comparison !== undefined) printTable(output, comparison.metrics, comparisonColumns)
   }
+  printLoadWarnings(report)
+  printErrors(report.errors)
+  for (const warning of comparison?.warnings ?? []) printStatus(`warning: ${warning}`)
+  if (comparison?.verdict === 'slower' || comparison?.verdict === 'inconclusive')
+    printStatus(`klamm: compared with the baseline: ${verdictText(comparison)}`)
+  if (loss !== undefined && loss.status !== 'none')
+    printStatus(`klamm: lost: ${lossText(loss, unitOf(settings))}`)
 }
 
-/** The label and text of each summary line, shown in the result table and above the charts. */
-export function summaryOf(run: RunSettings, result: BenchResult): Record<string, string> {
-  const { workload, ...settings } = run
-  const { latencyMs, errors } = result
-  const given = Object.entries(settings).filter(([, value]) => value !== undefined)
-  const latencies = Object.entries(latencyMs ?? {}).map(
-    ([name, ms]) => `${name} ${formatNumber(ms)}`,
-  )
-  return {
-    [workload]: given.map(([name, value]) => `${name}=${value}`).join(' '),
-    measured: `${formatNumber(result.records)} ${unitOf(run)} in ${formatNumber(result.seconds)} s`,
-    throughput: throughput(run, result),
-    ...(latencyMs === undefined ? {} : { 'latency, ms': latencies.join(', ') }),
-    ...(result.unsent === 0 ? {} : { unsent: formatNumber(result.unsent) }),
-    errors: formatNumber(errors.reduce((sum, { count }) => sum + count, 0)),
+export function printSweep(output: OutputOptions, report: SweepReport): void {
+  const { steps, status, maxP99Ms } = report.sweep
+  if (!isHumanReadable(output)) printJson(report)
+  else {
+    printFields(output, sweepSummary(report))
+    printTable(
+      output,
+      steps.toSorted((a, b) => a.rate - b.rate),
+      stepColumns,
+    )
   }
+  printErrors(steps.flatMap(({ errors }) => errors))
+  if (status === 'found') printBusyWarning(report)
+  if (status === 'none') printStatus(`klamm: no rate has passed with a p99 of ${maxP99Ms} ms`)
+  if (status === 'incomplete') printStatus('the sweep was stopped early; this is the result so far')
 }
 
-export function printResult(
-  globals: GlobalOptions,
-  run: RunSettings,
-  result: BenchResult,
-  isInterrupted: boolean,
+function printTable<Row>(
+  output: OutputOptions,
+  rows: readonly Row[],
+  columns: readonly Column<Row>[],
 ): void {
-  if (isHumanReadable(globals)) printFields(globals, summaryOf(run, result))
-  else printJson({ settings: run, isInterrupted, ...result })
-  if (result.seconds === 0) printStatus('the run was stopped before the end of the warm-up')
+  write('')
+  printRows(output, rows, columns)
+}
+
+function printLoadWarnings(report: RunReport): void {
+  const { settings, seconds, records, rounds, unsent, isInterrupted } = report
+  const unit = unitOf(settings)
+  if (seconds === 0) printStatus('the run was stopped before the end of the warm-up')
   else if (isInterrupted) printStatus('the run was stopped early; this is the result so far')
-  else if (result.records === 0)
-    printStatus(`klamm: no ${unitOf(run)} were completed during the measurement`)
-  if (result.unsent > 0) {
-    const unsent = `${result.unsent} ${unitOf(run)}`
+  else if (rounds.some(round => round.records === 0))
+    printStatus(
+      `klamm: no ${unit} were completed during ${records === 0 ? 'the measurement' : 'a round'}`,
+    )
+  else if (report.latencyMs !== undefined && records < minRecordsFor.p99)
+    printStatus(`warning: a reliable p99 needs ${minRecordsFor.p99} ${unit}, got ${records}`)
+  if (unsent > 0) {
     const effect = 'their waiting time until the end of the run is counted as latency'
-    printStatus(`--rate ${run.rate} was not reached: ${unsent} were never sent; ${effect}`)
+    printStatus(
+      `--rate ${settings.rate} was not reached: ${unsent} ${unit} were never sent; ${effect}`,
+    )
   }
-  for (const { code, count, message } of result.errors) {
+  // `consume` and a run without a rate go as fast as the slower of cluster and load generator.
+  if (seconds > 0 && (unsent > 0 || settings.rate === undefined)) printBusyWarning(report)
+}
+
+function printBusyWarning({ loadThreadUtilization }: Heading): void {
+  if (loadThreadUtilization < busyUtilization) return
+  const busy = `a load thread was busy ${Math.round(100 * loadThreadUtilization)} % of the time`
+  printStatus(`warning: ${busy}, so the limit may be the load generator's; see --threads`)
+}
+
+function printErrors(errors: readonly ErrorCount[]): void {
+  for (const { code, count, message } of errors)
     printStatus(`klamm: ${counted(count, 'error')} ${code}, first: ${message}`)
-  }
-}
-
-/** Creates the progress line, which is shown only if stderr is a terminal. */
-export function progressLine(options: BenchOptions) {
-  const { stderr } = process
-  const write = (text: string): void => {
-    if (!stderr.isTTY) return
-    stderr.cursorTo(0)
-    stderr.clearLine(0)
-    // Keep the progress line within the terminal's width: a wrapped line could not be cleared.
-    stderr.write(text.slice(0, (stderr.columns || 80) - 1))
-  }
-  const totalSeconds = formatNumber((options.warmUp + options.duration) / 1_000)
-  let errors = 0
-  write('preparing')
-  return {
-    clear: () => write(''),
-    show(point: TimelinePoint): void {
-      errors += point.errors
-      const parts = [
-        `${formatNumber(point.seconds)}/${totalSeconds} s${point.isWarmUp ? ' (warm-up)' : ''}`,
-        throughput(options, point),
-        point.latencyMs && `p99 ${formatNumber(point.latencyMs.p99)} ms`,
-        errors > 0 && counted(errors, 'error'),
-      ]
-      write(parts.filter(Boolean).join(', '))
-    },
-  }
-}
-
-function throughput(
-  run: Pick<RunSettings, 'workload'>,
-  { recordsPerSecond, mbPerSecond }: Pick<BenchResult, 'recordsPerSecond' | 'mbPerSecond'>,
-): string {
-  return `${formatNumber(recordsPerSecond)} ${unitOf(run)}/s, ${formatNumber(mbPerSecond)} MB/s`
-}
-
-export function unitOf({ workload }: Pick<RunSettings, 'workload'>): string {
-  return workload === 'queue' ? 'jobs' : 'records'
-}
-
-function formatNumber(value: number): string {
-  return value >= 100
-    ? Math.round(value).toLocaleString('en-US')
-    : `${Number(value.toPrecision(3))}`
 }

@@ -16,6 +16,13 @@ export function newHistogram(): Histogram {
   return build({ bitBucketSize: 64, numberOfSignificantValueDigits: 3, autoResize: true })
 }
 
+/** Returns the histogram of this key, which is created at its first use. */
+export function histogramOf<Key>(histograms: Map<Key, Histogram>, key: Key): Histogram {
+  const histogram = histograms.get(key) ?? newHistogram()
+  histograms.set(key, histogram)
+  return histogram
+}
+
 export function recordLatency(histogram: Histogram, ms: number, count: number): void {
   histogram.recordValueWithCount(Math.max(0, Math.round(ms * 1_000)), count)
 }

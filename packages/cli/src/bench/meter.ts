@@ -1,12 +1,13 @@
 // Counts one thread's records, errors and latencies, interval by interval.
 
 import { KafkaError } from '@klamm/client'
-import { encodeIntoCompressedBase64 } from 'hdr-histogram-js'
-import { newHistogram, recordLatency } from './latencies.ts'
-import type { ErrorCount, Interval } from './settings.ts'
+import { encodeIntoCompressedBase64, type Histogram } from 'hdr-histogram-js'
+import { histogramOf, newHistogram, recordLatency } from './latencies.ts'
+import type { ErrorCount, Interval, JobStage } from './settings.ts'
 
 export class Meter {
   readonly #latencies = newHistogram()
+  readonly #stages = new Map<JobStage, Histogram>()
   readonly #errors = new Map<string, ErrorCount>()
   #records = 0
   #bytes = 0
@@ -17,8 +18,12 @@ export class Meter {
     this.#bytes += bytes
   }
 
-  latency(ms: number, records: number): void {
-    recordLatency(this.#latencies, ms, records)
+  latency(ms: number, records: number, stage?: JobStage): void {
+    recordLatency(
+      stage === undefined ? this.#latencies : histogramOf(this.#stages, stage),
+      ms,
+      records,
+    )
   }
 
   unsent(records: number): void {
@@ -40,12 +45,16 @@ export class Meter {
       unsent: this.#unsent,
       errors: [...this.#errors.values()],
       latencies: encodeIntoCompressedBase64(this.#latencies),
+      stages: Object.fromEntries(
+        [...this.#stages].map(([stage, each]) => [stage, encodeIntoCompressedBase64(each)]),
+      ),
     }
     this.#records = 0
     this.#bytes = 0
     this.#unsent = 0
     this.#errors.clear()
     this.#latencies.reset()
+    for (const histogram of this.#stages.values()) histogram.reset()
     return interval
   }
 }

@@ -6,7 +6,7 @@
 import { type Clock, NextTurn, type Timer } from '@klamm/base/env'
 import { KafkaError } from '@klamm/client'
 import type { Meter } from './meter.ts'
-import type { LoadSettings } from './settings.ts'
+import type { JobStage, LoadSettings } from './settings.ts'
 
 export interface Sink {
   /**
@@ -14,6 +14,11 @@ export interface Sink {
    * complete when `send` resolves.
    */
   readonly isEndToEnd: boolean
+  /**
+   * If true, two more latencies are measured: until `send` resolves, and until `markFinished` is
+   * called for a complete record.
+   */
+  readonly hasJobStages?: boolean
   /** Sends `count` records with consecutive sequence numbers, starting at `first`. */
   send(first: number, count: number): Promise<unknown>
 }
@@ -40,6 +45,8 @@ const maxSend = { records: 1_000, bytes: 256 * 1_024 }
  */
 const maxGroups = 10_000
 
+const jobStages: readonly JobStage[] = ['add', 'completion']
+
 export class Pacer {
   readonly #clock: Clock
   readonly #settings: PacerSettings
@@ -51,6 +58,8 @@ export class Pacer {
    * When latency is measured end to end, the map has one entry per record instead of one per call.
    */
   readonly #pending = new Map<number, Pending>()
+  /** For job stages: the unresolved `send` calls, and the started but unfinished jobs. */
+  readonly #awaited = { add: new Map<number, Pending>(), completion: new Map<number, Pending>() }
   #inFlight = 0
   #next = 0
   #startMs = 0
@@ -65,8 +74,9 @@ export class Pacer {
     this.#nextTurn = new NextTurn(clock, () => this.#sendDue())
   }
 
-  get inFlight(): number {
-    return this.#inFlight
+  /** Whether every latency of the records sent so far has been measured. */
+  get isIdle(): boolean {
+    return this.#inFlight + this.#awaited.add.size + this.#awaited.completion.size === 0
   }
 
   start(): void {
@@ -84,7 +94,10 @@ export class Pacer {
     if (this.#settings.rate === undefined) return
     const count = Math.max(0, this.#countDueBy(nowMs) - this.#next)
     this.#meter.unsent(count)
-    this.#recordLatencies(this.#next, { count, sentMs: nowMs })
+    const unsent = { count, sentMs: nowMs }
+    this.#recordLatencies(this.#next, unsent)
+    if (!this.#sink.hasJobStages) return
+    for (const stage of jobStages) this.#recordLatencies(this.#next, unsent, stage)
   }
 
   /**
@@ -98,6 +111,10 @@ export class Pacer {
     for (const [first, pending] of this.#pending) {
       this.#remove(first)
       this.#recordLatencies(first, pending)
+      if (this.#sink.hasJobStages) this.#awaited.completion.set(first, pending)
+    }
+    for (const stage of jobStages) {
+      for (const first of this.#awaited[stage].keys()) this.#endStage(stage, first)
     }
   }
 
@@ -110,6 +127,18 @@ export class Pacer {
     if (pending === undefined) return
     this.#meter.completed(pending.count, pending.count * this.#settings.recordBytes)
     this.#recordLatencies(sequence, pending)
+    if (this.#sink.hasJobStages) this.#awaited.completion.set(sequence, pending)
+  }
+
+  /** The broker has confirmed that the job with this sequence number is finished. */
+  markFinished(sequence: number): void {
+    this.#endStage('completion', sequence)
+  }
+
+  #endStage(stage: JobStage, first: number): void {
+    const pending = this.#awaited[stage].get(first)
+    this.#awaited[stage].delete(first)
+    if (pending !== undefined) this.#recordLatencies(first, pending, stage)
   }
 
   #sendDue(): void {
@@ -135,11 +164,14 @@ export class Pacer {
     for (let i = 0; i < count; i += pending.count) this.#pending.set(first + i, pending)
     this.#next += count
     this.#inFlight += count
+    if (this.#sink.hasJobStages) this.#awaited.add.set(first, { ...pending, count })
     this.#sink.send(first, count).then(
       () => {
         if (!isEndToEnd) this.markComplete(first)
+        this.#endStage('add', first)
       },
       (error: unknown) => {
+        this.#awaited.add.delete(first)
         for (let i = 0; i < count; i += pending.count) {
           if (this.#remove(first + i) !== undefined) this.#meter.failed(error, pending.count)
         }
@@ -156,12 +188,12 @@ export class Pacer {
     return pending
   }
 
-  #recordLatencies(first: number, { count, sentMs }: Pending): void {
+  #recordLatencies(first: number, { count, sentMs }: Pending, stage?: JobStage): void {
     const nowMs = this.#clock.monotonicMs()
     const perGroup = this.#settings.rate === undefined ? count : Math.ceil(count / maxGroups)
     for (let i = 0; i < count; i += perGroup) {
       const fromMs = Math.min(sentMs, this.#dueMs(first + i))
-      this.#meter.latency(nowMs - fromMs, Math.min(perGroup, count - i))
+      this.#meter.latency(nowMs - fromMs, Math.min(perGroup, count - i), stage)
     }
   }
 

@@ -1,63 +1,109 @@
-// One run of `klamm bench`: creates its topic or queues, runs the threads, and prints the result.
+// One run of `klamm bench`: measures its rounds or its sweep of rates, and prints and saves the
+// result.
 
-import { randomBytes } from 'node:crypto'
 import { statSync, writeFileSync } from 'node:fs'
-import type { Admin, Kafka } from '@klamm/client'
+import { nodeClock } from '@klamm/base/node'
 import { InvalidArgumentError } from 'commander'
 import { Exit } from '../exit-codes.ts'
 import type { GlobalOptions } from '../options.ts'
-import { type BenchOptions, threadSettings } from './bench-options.ts'
-import { describeRun, printResult, progressLine } from './bench-output.ts'
-import { Targets } from './target.ts'
-import { runInThreads } from './threads.ts'
-import { Totals } from './totals.ts'
+import { jsonText, printStatus } from '../output.ts'
+import type { BenchOptions } from './bench-options.ts'
+import { printRun, printSweep } from './bench-output.ts'
+import { type Heading, headingOf, outcomeOfRun, outcomeOfSweep, runReportOf } from './report.ts'
+import { type Connected, Measurement, Rounds } from './rounds.ts'
+import { nextRate, type SweepLimits, type SweepStep, stepOf, sweepOf } from './sweep.ts'
 
-export interface Connected {
-  readonly kafka: Kafka
-  readonly admin: Admin
+interface Run {
+  readonly options: BenchOptions
   readonly globals: GlobalOptions
+  readonly rounds: Rounds
+  readonly signal: AbortSignal
+  headingOf(measurement: Measurement): Heading
 }
 
 /**
- * Runs the benchmark. Aborting `signal` ends the run early and prints the result so far. Throws
- * `Exit` if any record failed.
+ * Runs the benchmark on the `given` cluster, or on a temporary one. Aborting `signal` ends the run
+ * early and prints the result so far. Throws `Exit` unless the exit code is 0.
  */
 export async function runBench(
   options: BenchOptions,
-  { kafka, admin, globals }: Connected,
+  globals: GlobalOptions,
+  given: Connected | undefined,
   signal: AbortSignal,
 ): Promise<void> {
-  const { commandConfig, timeout } = globals
+  const commandConfig = given?.connection.commandConfig
   if (commandConfig !== undefined && !statSync(commandConfig).isFile()) {
     const reason = `because each thread reads it; got ${commandConfig}`
     throw new InvalidArgumentError(`--command-config must be a regular file, ${reason}`)
   }
-  const id = randomBytes(6).toString('hex')
-  const targets = new Targets(kafka, admin, id)
-  let isRemoved: boolean
-  try {
-    const target = await targets.open(options)
-    const loads = threadSettings(options, { ...target, id, timeoutMs: timeout * 1_000 })
-    const totals = new Totals(options.threads)
-    const progress = progressLine(options)
-    const failure = await runInThreads(globals, loads, signal, each => {
-      const point = totals.add(each)
-      if (point !== undefined) progress.show(point)
-    })
-    progress.clear()
-    const result = totals.result()
-    if (failure !== undefined && result.seconds === 0) throw failure
-    const run = describeRun(options, target)
-    printResult(globals, run, result, signal.aborted || failure !== undefined)
-    if (options.chart !== undefined) {
-      const { chartPage } = await import('./chart.ts')
-      writeFileSync(options.chart, chartPage(run, totals))
-    }
-    if (failure !== undefined) throw failure
-    const isEmpty = result.records === 0 && !signal.aborted
-    if (result.errors.length > 0 || isEmpty) throw new Exit('failed')
-  } finally {
-    isRemoved = await targets.remove()
+  const startedMs = nodeClock.wallMs()
+  const rounds = new Rounds(given, globals.timeout, signal)
+  const run: Run = {
+    options,
+    globals,
+    rounds,
+    signal,
+    headingOf(measurement) {
+      const isInterrupted = signal.aborted || measurement.failure !== undefined
+      return headingOf(options, measurement, { startedMs, isInterrupted })
+    },
   }
-  if (!isRemoved) throw new Exit('failed')
+  let isClean: boolean
+  try {
+    await (options.sweep === undefined ? measureRounds(run) : sweepRates(run, options.sweep))
+  } finally {
+    isClean = await rounds.cleanUp()
+  }
+  if (!isClean) throw new Exit('failed')
+}
+
+async function measureRounds(run: Run): Promise<void> {
+  const { options } = run
+  const measurement = await run.rounds.measure(options)
+  const { failure, totals } = measurement
+  if (failure !== undefined && measurement.rounds.length === 0) throw failure
+  const report = runReportOf(run.headingOf(measurement), options, measurement)
+  printRun(run.globals, report)
+  save(options, report)
+  if (options.chart !== undefined)
+    writeFileSync(options.chart, (await import('./chart.ts')).runPage(report, totals))
+  const outcome = outcomeOfRun(report)
+  if (failure !== undefined) {
+    if (outcome !== 'unhealthy') throw failure
+    printStatus(`klamm: ${(failure as Error).message}`)
+  }
+  if (outcome !== 'done') throw new Exit(outcome)
+}
+
+async function sweepRates(run: Run, limits: SweepLimits): Promise<void> {
+  const { options } = run
+  const steps: SweepStep[] = []
+  const all = new Measurement(options.threads)
+  for (let rate = nextRate(steps, limits); rate !== undefined; rate = nextRate(steps, limits)) {
+    const { target, failure, totals, loadThreadUtilization } = await run.rounds.measure({
+      ...options,
+      rate,
+    })
+    all.target ??= target
+    all.failure = failure
+    all.loadThreadUtilization = Math.max(all.loadThreadUtilization, loadThreadUtilization)
+    if (failure !== undefined || run.signal.aborted) break
+    steps.push(stepOf(rate, totals.result(), limits.maxP99Ms))
+  }
+  if (all.failure !== undefined && steps.length === 0) throw all.failure
+  const report = { ...run.headingOf(all), sweep: sweepOf(steps, limits) }
+  printSweep(run.globals, report)
+  save(options, report)
+  if (options.chart !== undefined)
+    writeFileSync(options.chart, (await import('./chart.ts')).sweepPage(report))
+  if (all.failure !== undefined) throw all.failure
+  const outcome = outcomeOfSweep(report.sweep)
+  if (outcome !== 'done') throw new Exit(outcome)
+}
+
+/** An interrupted run must not replace a complete result. */
+function save({ save: path }: BenchOptions, report: Heading): void {
+  if (path === undefined) return
+  if (report.isInterrupted) printStatus(`${path} was not written, because the run is incomplete`)
+  else writeFileSync(path, `${jsonText(report)}\n`)
 }

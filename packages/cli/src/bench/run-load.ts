@@ -3,6 +3,7 @@
 
 import type { Clock } from '@klamm/base/env'
 import type { Kafka } from '@klamm/client'
+import type { Ledger } from './ledger.ts'
 import { Meter } from './meter.ts'
 import type { Interval, LoadSettings } from './settings.ts'
 import { type Load, workloads } from './workloads.ts'
@@ -12,6 +13,8 @@ export interface LoadHost {
   readonly clock: Clock
   /** Aborting this signal ends the run early. */
   readonly signal: AbortSignal
+  /** Accounts for the records if the settings have `isTracked`. */
+  readonly ledger?: Ledger
   /** Called when the clients are connected. The load starts when the returned promise resolves. */
   ready(): Promise<void>
   onInterval(interval: Interval): void
@@ -28,12 +31,13 @@ const drainPollMs = 10
  */
 export async function runLoad(settings: LoadSettings, host: LoadHost): Promise<void> {
   const { kafka, clock } = host
+  const ledger = settings.isTracked ? host.ledger : undefined
   const failure = new AbortController()
   const signal = AbortSignal.any([host.signal, failure.signal])
   const meter = new Meter()
   await using stack = new AsyncDisposableStack()
   const fail = (error: unknown): void => failure.abort(error)
-  const context = { kafka, clock, settings, meter, stack, signal, fail }
+  const context = { kafka, clock, settings, meter, ledger, stack, signal, fail }
   const load = await workloads[settings.workload](context).catch((error: unknown) => {
     if (!signal.aborted) throw error
   })
@@ -67,7 +71,7 @@ async function measure(
   }
   load.stop()
   const limitMs = (): number => takenMs + (signal.aborted ? interruptedDrainMs : timeoutMs)
-  while (load.inFlight > 0 && elapsedMs() < limitMs()) await clock.sleep(drainPollMs)
+  while (!load.isIdle && elapsedMs() < limitMs()) await clock.sleep(drainPollMs)
   const late = `still incomplete ${timeoutMs / 1_000} s after the end of the run (see --timeout)`
   load.abandon(signal.aborted ? undefined : late)
   take('drain')

@@ -2,6 +2,17 @@
 
 export type Workload = 'produce' | 'consume' | 'latency' | 'queue'
 
+/** The longest run, with all its rounds: the result has a data point for every second. */
+export const maxDurationMs = 24 * 3_600_000
+export const maxRounds = 100
+export const maxRate = 100_000_000
+
+/** The header that identifies a record without a key, as `THREAD:SEQUENCE`. */
+export const idHeader = 'id'
+
+/** The latencies of a job other than the one until its handler starts. */
+export type JobStage = 'add' | 'completion'
+
 export interface LoadSettings {
   readonly workload: Workload
   /** The topic or queue. */
@@ -24,6 +35,10 @@ export interface LoadSettings {
   readonly concurrency?: number | undefined
   /** For `consume`: the number of records to write before reading starts. */
   readonly fillRecords?: number
+  /** For `queue`: the number of completed jobs, and of delayed ones, that the queue gets first. */
+  readonly ageJobs?: number
+  /** Whether records are identified and accounted for in a ledger. */
+  readonly isTracked?: boolean
 }
 
 export interface ErrorCount {
@@ -54,4 +69,6 @@ export interface Interval {
   readonly errors: readonly ErrorCount[]
   /** An HdrHistogram of microseconds, in its compressed base64 format. */
   readonly latencies: string
+  /** For `queue`: further histograms in that format. */
+  readonly stages: Readonly<Partial<Record<JobStage, string>>>
 }

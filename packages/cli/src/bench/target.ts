@@ -13,16 +13,23 @@ export interface Target {
   readonly names: readonly string[]
   readonly partitions: number
   readonly replicas: number
+  /** The broker that leads the first partition. */
+  readonly leaderId: number
 }
 
 /** Keeps a long run from filling the brokers' disks. */
 const defaultConfigs = { 'retention.bytes': `${2 ** 30}` }
+/** The check for lost records needs all of them. */
+const checkedConfigs = { 'retention.bytes': '-1' }
 
 export class Targets {
   readonly #kafka: Kafka
   readonly #admin: Admin
   readonly #name: string
-  readonly #queues: { delete(): Promise<void>; close(): Promise<void> }[] = []
+  readonly #queues: {
+    delete(): Promise<void>
+    close(options?: { timeoutMs: number }): Promise<void>
+  }[] = []
   #mayHaveCreated = false
 
   constructor(kafka: Kafka, admin: Admin, id: string) {
@@ -43,7 +50,15 @@ export class Targets {
     const [described] = await this.#admin.describeTopics(names.slice(0, 1))
     const partitions = described?.partitions ?? []
     if (topic !== undefined) await this.#checkExisting(topic, partitions.length, options)
-    return { names, partitions: partitions.length, replicas: partitions[0]?.replicas.length ?? 0 }
+    const { replicas = [], leaderId: current } = partitions[0] ?? {}
+    // A new partition may not have its leader yet, which will be its first replica.
+    const leaderId = replicas.find(id => id === current) ?? replicas[0] ?? -1
+    return { names, partitions: partitions.length, replicas: replicas.length, leaderId }
+  }
+
+  /** Closes the queues without deleting anything. */
+  async close(): Promise<void> {
+    await Promise.all(this.#queues.map(queue => queue.close({ timeoutMs: 0 })))
   }
 
   /**
@@ -61,19 +76,19 @@ export class Targets {
       return true
     } catch (error) {
       if (!KafkaError.is(error)) throw error
-      await Promise.all(this.#queues.map(queue => queue.close()))
+      await this.close()
       printStatus(`klamm: cannot clean up after the benchmark: ${error.message}`)
       printStatus(`klamm: manually delete the topics and groups whose names contain ${this.#name}`)
       return false
     }
   }
 
-  async #createTopic({ partitions, replicas, config }: BenchOptions): Promise<string> {
+  async #createTopic({ partitions, replicas, config, fault }: BenchOptions): Promise<string> {
     const topic = {
       topic: this.#name,
       numPartitions: partitions,
       ...(replicas === undefined ? {} : { replicationFactor: replicas }),
-      configs: { ...defaultConfigs, ...config },
+      configs: { ...(fault.length === 0 ? defaultConfigs : checkedConfigs), ...config },
     }
     await this.#admin.createTopics({ topics: [topic] })
     return this.#name

@@ -1,7 +1,17 @@
 // Combines the per-interval measurements of all threads into the result of a run.
 
-import { decodeFromCompressedBase64, encodeIntoCompressedBase64 } from 'hdr-histogram-js'
-import { latencyMs, newHistogram, type Percentiles, percentilesOf } from './latencies.ts'
+import {
+  decodeFromCompressedBase64,
+  encodeIntoCompressedBase64,
+  type Histogram,
+} from 'hdr-histogram-js'
+import {
+  histogramOf,
+  latencyMs,
+  newHistogram,
+  type Percentiles,
+  percentilesOf,
+} from './latencies.ts'
 import { addErrors } from './meter.ts'
 import type { ErrorCount, Interval } from './settings.ts'
 
@@ -24,6 +34,9 @@ export interface BenchResult {
   /** Throughput in MB/s, counting the bytes of record values before compression. */
   readonly mbPerSecond: number
   readonly latencyMs: Percentiles | undefined
+  /** For `queue`: until the job's `add` is acknowledged, and until its completion is. */
+  readonly addLatencyMs: Percentiles | undefined
+  readonly completionLatencyMs: Percentiles | undefined
   /**
    * Records that should have been sent at the configured rate, but were not before the run ended.
    */
@@ -38,6 +51,7 @@ export interface BenchResult {
 export class Totals {
   readonly #threads: number
   readonly #latencies = newHistogram()
+  readonly #stages = new Map<string, Histogram>()
   readonly #errors = new Map<string, ErrorCount>()
   readonly #timeline: TimelinePoint[] = []
   /**
@@ -50,6 +64,11 @@ export class Totals {
 
   constructor(threads: number) {
     this.#threads = threads
+  }
+
+  /** Whether any thread has got past its warm-up. */
+  get hasMeasured(): boolean {
+    return this.#measured.ms > 0
   }
 
   /**
@@ -65,9 +84,11 @@ export class Totals {
       measured.records += interval.records
       measured.bytes += interval.bytes
     }
-    if (phase !== 'warm-up' && measured.ms > 0) {
+    if (phase !== 'warm-up' && this.hasMeasured) {
       measured.unsent += interval.unsent
-      this.#latencies.add(decode(interval))
+      this.#latencies.add(decode(interval.latencies))
+      for (const [stage, encoded] of Object.entries(interval.stages))
+        histogramOf(this.#stages, stage).add(decode(encoded))
     }
     if (phase === 'drain') return undefined
     const intervals = [...(this.#incomplete.get(endMs) ?? []), interval]
@@ -87,6 +108,8 @@ export class Totals {
       records,
       ...throughputOf(records, bytes, seconds),
       latencyMs: percentilesOf(this.#latencies),
+      addLatencyMs: percentilesOf(histogramOf(this.#stages, 'add')),
+      completionLatencyMs: percentilesOf(histogramOf(this.#stages, 'completion')),
       unsent,
       errors: [...this.#errors.values()],
       timeline: this.#timeline,
@@ -104,7 +127,7 @@ function pointOf({ phase, endMs }: Interval, intervals: readonly Interval[]): Ti
   const sum = (of: (interval: Interval) => number): number =>
     intervals.reduce((total, each) => total + of(each), 0)
   const latencies = newHistogram()
-  for (const each of intervals) latencies.add(decode(each))
+  for (const each of intervals) latencies.add(decode(each.latencies))
   const seconds = sum(({ lengthMs }) => lengthMs) / intervals.length / 1_000
   const [records, bytes] = [sum(each => each.records), sum(each => each.bytes)]
   return {
@@ -116,8 +139,8 @@ function pointOf({ phase, endMs }: Interval, intervals: readonly Interval[]): Ti
   }
 }
 
-function decode({ latencies }: Interval) {
-  return decodeFromCompressedBase64(latencies, 64)
+function decode(encoded: string): Histogram {
+  return decodeFromCompressedBase64(encoded, 64)
 }
 
 function throughputOf(records: number, bytes: number, seconds: number) {

@@ -2,18 +2,20 @@
 // record. It then returns an object that starts and stops the load.
 
 import type { Buffer } from 'node:buffer'
-import { type Clock, Deadline, TimeoutError } from '@klamm/base/env'
-import { bytes, type Kafka, KafkaError } from '@klamm/client'
+import { type Clock, Deadline, TimeoutError, untilAborted } from '@klamm/base/env'
+import { bytes, type Kafka, KafkaError, type Queue } from '@klamm/client'
+import type { Ledger } from './ledger.ts'
 import type { Meter } from './meter.ts'
 import { Pacer } from './pacer.ts'
 import { payloads } from './payloads.ts'
-import type { LoadSettings, Workload } from './settings.ts'
+import { idHeader, type LoadSettings, type Workload } from './settings.ts'
 
 export interface LoadContext {
   readonly kafka: Kafka
   readonly clock: Clock
   readonly settings: LoadSettings
   readonly meter: Meter
+  readonly ledger: Ledger | undefined
   /** Disposing of this stack closes the workload's clients. */
   readonly stack: AsyncDisposableStack
   /** Aborted when the run is interrupted or has failed. */
@@ -22,7 +24,7 @@ export interface LoadContext {
   readonly fail: (error: unknown) => void
 }
 
-export type Load = Pick<Pacer, 'start' | 'stop' | 'inFlight' | 'abandon'>
+export type Load = Pick<Pacer, 'start' | 'stop' | 'isIdle' | 'abandon'>
 
 export const workloads: Readonly<Record<Workload, (context: LoadContext) => Promise<Load>>> = {
   produce,
@@ -35,16 +37,23 @@ export const workloads: Readonly<Record<Workload, (context: LoadContext) => Prom
 const immediately = { timeoutMs: 0 }
 /** `consume` fills its topic with batches like those of a busy producer. */
 const [fillBatchBytes, fillBatchesPerSend] = [128 * 1_024, 12]
+/** The limits of one `addBulk` that ages a queue, and a delay that outlasts every run. */
+const ageing = { jobs: 1_000, bytes: 2 ** 20, delay: 7 * 86_400_000 }
 
 async function produce(context: LoadContext): Promise<Load> {
   const { clock, settings, meter } = context
   const producer = openProducer(context)
   const value = payloads(settings.recordBytes)
-  const send = (first: number, count: number, signal?: AbortSignal) => {
-    const messages = range(first, count).map(sequence => ({ value: value(sequence) }))
-    return producer.send({ topic: settings.name, messages }, { signal })
+  const send = (first: number, count: number) => {
+    const messages = range(first, count).map(sequence => ({
+      value: value(sequence),
+      headers: headersOf(context, sequence),
+    }))
+    return tracked(context, first, count, producer.send({ topic: settings.name, messages }))
   }
-  await runWithTimeout(context, 'sending the first record', signal => send(0, 1, signal))
+  await runWithTimeout(context, 'sending the first record', signal =>
+    producer.send({ topic: settings.name, messages: [{ value: value(0) }] }, { signal }),
+  )
   return new Pacer(clock, settings, meter, { isEndToEnd: false, send })
 }
 
@@ -68,7 +77,7 @@ async function consume(context: LoadContext): Promise<Load> {
     meter.completed(messages.length, size)
   }
   return {
-    inFlight: 0,
+    isIdle: true,
     abandon() {},
     start() {
       consumer.run({ eachBatch }).catch(fail)
@@ -90,9 +99,10 @@ async function fill(context: LoadContext, fillRecords: number): Promise<void> {
     const messages = range(first, Math.min(perSend, fillRecords - first)).map(sequence => ({
       partition: partitions[Math.floor(sequence / perBatch) % partitions.length],
       value: value(sequence),
+      headers: headersOf(context, sequence),
     }))
     await runWithTimeout(context, 'filling the topic', signal =>
-      producer.send({ topic, messages }, { signal }),
+      tracked(context, first, messages.length, producer.send({ topic, messages }, { signal })),
     )
   }
 }
@@ -114,7 +124,7 @@ async function latency(context: LoadContext): Promise<Load> {
       value: value(sequence),
       partition: partitions[sequence % partitions.length],
     }))
-    return producer.send({ topic, messages })
+    return tracked(context, first, count, producer.send({ topic, messages }))
   }
   const pacer = new Pacer(clock, settings, meter, { isEndToEnd: true, send })
   const eachBatch = ({ messages }: { messages: readonly { key: Buffer | null }[] }): void => {
@@ -133,22 +143,32 @@ async function latency(context: LoadContext): Promise<Load> {
 }
 
 /**
- * Measures the time from adding a job until its (empty) handler starts. Each job is identified by
- * its name.
+ * Measures the time from adding a job until its (empty) handler starts, until the `add` is
+ * acknowledged, and until the job is completed. Each job is identified by its name.
  */
 async function queue(context: LoadContext): Promise<Load> {
-  const { kafka, clock, settings, meter, stack, signal, fail } = context
+  const { kafka, clock, settings, meter, ledger, stack, signal, fail } = context
   const jobs = await kafka.queue(settings.name, { create: false, data: bytes(), signal })
   stack.defer(() => jobs.close(immediately))
   const value = payloads(settings.recordBytes)
-  const send = (first: number, count: number) =>
-    jobs.addBulk(range(first, count).map(each => ({ name: `${each}`, data: value(each) })))
-  const pacer = new Pacer(clock, settings, meter, { isEndToEnd: true, send })
+  await age(context, jobs, value(0))
+  const send = (first: number, count: number) => {
+    const added = range(first, count).map(each => ({ name: `${each}`, data: value(each) }))
+    return tracked(context, first, count, jobs.addBulk(added))
+  }
+  const pacer = new Pacer(clock, settings, meter, { isEndToEnd: true, hasJobStages: true, send })
   const firstJob = Promise.withResolvers<void>()
   const worker = jobs.worker(
-    async ({ name }) => (name === 'first' ? firstJob.resolve() : pacer.markComplete(Number(name))),
+    async ({ name }) => {
+      if (name === 'first') firstJob.resolve()
+      const sequence = Number(name)
+      if (Number.isNaN(sequence)) return
+      ledger?.find(sequence)
+      pacer.markComplete(sequence)
+    },
     { concurrency: settings.concurrency },
   )
+  worker.on('completed', ({ name }) => pacer.markFinished(Number(name)))
   // Give the worker time to leave its group, because the queue cannot be deleted until it has.
   stack.defer(() => worker.close({ timeoutMs: 1_000 }))
   worker.on('error', error => {
@@ -160,6 +180,47 @@ async function queue(context: LoadContext): Promise<Load> {
     await Promise.all([firstJob.promise, jobs.add('first', value(0), { signal: limit })])
   })
   return pacer
+}
+
+/** Gives the queue a history of completed jobs, and as many that are due long after the run. */
+async function age(context: LoadContext, jobs: Queue<Uint8Array>, data: Buffer): Promise<void> {
+  const { ageJobs = 0, concurrency } = context.settings
+  if (ageJobs === 0) return
+  const perAdd = Math.min(ageing.jobs, Math.ceil(ageing.bytes / data.length))
+  let onRun = (): void => {}
+  const worker = jobs.worker(async () => onRun(), { concurrency })
+  worker.on('error', context.fail)
+  for (let added = 0; added < ageJobs; added += perAdd) {
+    const due = range(0, Math.min(perAdd, ageJobs - added)).map(() => ({ name: 'aged', data }))
+    const delayed = due.map(job => ({ ...job, opts: { delay: ageing.delay } }))
+    const allRun = Promise.withResolvers<void>()
+    let left = due.length
+    onRun = () => {
+      if (--left === 0) allRun.resolve()
+    }
+    await runWithTimeout(context, 'ageing the queue', signal =>
+      untilAborted(
+        Promise.all([jobs.addBulk([...due, ...delayed], { signal }), allRun.promise]),
+        signal,
+      ),
+    )
+  }
+  await worker.close({ timeoutMs: context.settings.timeoutMs })
+}
+
+/** Identifies a record for the ledger. A key would change how records are batched. */
+function headersOf({ ledger, settings }: LoadContext, sequence: number) {
+  return ledger && { [idHeader]: `${settings.id}:${sequence}` }
+}
+
+/** Enters the records in the ledger once they are acknowledged. */
+function tracked(
+  { ledger }: LoadContext,
+  first: number,
+  count: number,
+  sending: Promise<unknown>,
+): Promise<unknown> {
+  return ledger === undefined ? sending : sending.then(() => ledger.acknowledge(first, count))
 }
 
 function openProducer({ kafka, settings: { acks, compression }, stack }: LoadContext) {

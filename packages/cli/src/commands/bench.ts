@@ -5,27 +5,43 @@ import { sizeBytes } from '@klamm/node/config/size'
 import { Command, InvalidArgumentError, Option } from 'commander'
 import { parseNameValue } from '../arguments.ts'
 import { type BenchFlags, benchOptions } from '../bench/bench-options.ts'
-import type { Workload } from '../bench/settings.ts'
-import { withAdmin } from '../options.ts'
+import { faultKinds, parseFault } from '../bench/fault-spec.ts'
+import { maxDurationMs, maxRate, maxRounds, type Workload } from '../bench/settings.ts'
+import { type GlobalOptions, withAdmin } from '../options.ts'
 
-/**
- * The maximum duration of a run. A limit is needed because the result has a data point for every
- * second.
- */
-const maxDurationMs = 24 * 3_600_000
 const maxRecordBytes = 16 * 2 ** 20
 /** The maximum size of a job's payload. */
 const maxJobBytes = 1_000_000
 
+/** Flags that have no effect without another one. */
+const needs = { durability: 'cluster', fault: 'cluster', threshold: 'baseline', maxRate: 'maxP99' }
+/** The global flags that name an existing cluster. */
+const connectionFlags = [
+  'brokers',
+  'commandConfig',
+  'peersSecretFile',
+  'brokerConfig',
+  'dataDirectory',
+]
+
 export function benchCommand(stopped: () => AbortSignal): Command {
   const subcommand = (workload: Workload, description: string, options: readonly Option[]) => {
     const command = new Command(workload).description(description)
-    for (const option of [...options, ...runOptions()]) command.addOption(option)
+    for (const option of [...options, ...runOptions(), ...comparisonOptions(), ...clusterOptions()])
+      command.addOption(option)
     return command.action(async (flags: BenchFlags) => {
+      checkCombination(command)
       const checked = benchOptions(workload, flags)
       const { runBench } = await import('../bench/run-bench.ts')
-      await withAdmin(command, (admin, globals, kafka) =>
-        runBench(checked, { kafka, admin, globals }, stopped()),
+      if (flags.cluster !== undefined)
+        return await runBench(
+          checked,
+          command.optsWithGlobals<GlobalOptions>(),
+          undefined,
+          stopped(),
+        )
+      await withAdmin(command, (admin, connection, kafka) =>
+        runBench(checked, connection, { kafka, admin, connection }, stopped()),
       )
     })
   }
@@ -55,12 +71,30 @@ export function benchCommand(stopped: () => AbortSignal): Command {
       new Option('--concurrency <jobs>', 'maximum number of concurrent jobs per thread')
         .argParser(upTo(100_000))
         .default(100),
+      new Option(
+        '--age <jobs>',
+        'first give the queue this many completed jobs, and as many delayed ones',
+      ).argParser(upTo(100_000_000)),
       ...placementOptions("each thread's queue", 1),
     ]),
   ]
   const bench = new Command('bench').description('measure the throughput and latency of a cluster')
   for (const command of commands) bench.addCommand(command)
   return bench
+}
+
+function checkCombination(command: Command): void {
+  const isGiven = (name: string): boolean => command.getOptionValueSourceWithGlobals(name) === 'cli'
+  const flag = (name: string): string => `--${name.replaceAll(/[A-Z]/g, '-$&').toLowerCase()}`
+  for (const [name, needed] of Object.entries(needs)) {
+    if (isGiven(name) && !isGiven(needed))
+      throw new InvalidArgumentError(`${flag(name)} needs ${flag(needed)}`)
+  }
+  const other = isGiven('cluster') ? connectionFlags.find(isGiven) : undefined
+  if (other !== undefined)
+    throw new InvalidArgumentError(
+      `--cluster starts its own cluster, and cannot be used with ${flag(other)}`,
+    )
 }
 
 function runOptions(): Option[] {
@@ -75,6 +109,46 @@ function runOptions(): Option[] {
       .argParser(upTo(64))
       .default(1),
     new Option('--chart <file>', 'also write the result and its charts to this HTML file'),
+    new Option('--save <file>', 'also write the result to this JSON file'),
+  ]
+}
+
+function comparisonOptions(): Option[] {
+  return [
+    new Option(
+      '--rounds <count>',
+      'how often to repeat the run; by default once, or as often as the baseline',
+    ).argParser(upTo(maxRounds)),
+    new Option(
+      '--baseline <file>',
+      'compare with this JSON result, and exit with 11 if the run is slower',
+    ),
+    new Option(
+      '--threshold <percent>',
+      'how far all rounds must be from all rounds of the baseline to differ',
+    )
+      .argParser(percent)
+      .default(10),
+  ]
+}
+
+function clusterOptions(): Option[] {
+  return [
+    new Option('--cluster <brokers>', 'run on a temporary cluster with this many brokers')
+      .argParser(upTo(26))
+      .conflicts('topic'),
+    new Option(
+      '--durability <level>',
+      'where the temporary cluster stores a record before it is acknowledged',
+    )
+      .choices(['fsync', 'os', 'memory'])
+      .default('fsync'),
+    new Option(
+      '--fault <kind@time>',
+      'inject a fault into the temporary cluster, such as kill@10s or ' +
+        'slow-disk@0s,delay=50ms,broker=all,for=5s, and check for lost records; may be repeated. ' +
+        `The kinds are ${faultKinds.join(', ')}`,
+    ).argParser(parseFault),
   ]
 }
 
@@ -82,12 +156,21 @@ function paceOptions(defaultRate?: number): Option[] {
   const without = defaultRate === undefined ? '; unlimited by default' : ''
   return [
     new Option('--rate <count>', `target records per second across all threads${without}`)
-      .argParser(upTo(100_000_000))
+      .argParser(upTo(maxRate))
       .default(defaultRate),
     new Option(
       '--in-flight <count>',
       'maximum number of records in flight; the default is high enough for full throughput',
     ).argParser(upTo(1_000_000)),
+    new Option(
+      '--max-p99 <duration>',
+      'sweep the rates, from --rate on, to find the highest with at most this p99 latency',
+    )
+      .argParser(time(1))
+      .conflicts(['baseline', 'fault']),
+    new Option('--max-rate <count>', 'the highest rate that the sweep tries').argParser(
+      upTo(maxRate),
+    ),
   ]
 }
 
@@ -143,6 +226,12 @@ function upTo(max: number): (text: string) => number {
     if (/^\d+$/.test(text) && Number(text) >= 1 && Number(text) <= max) return Number(text)
     throw new InvalidArgumentError(`must be an integer from 1 to ${max}`)
   }
+}
+
+function percent(text: string): number {
+  const value = Number(/^(\d+(?:\.\d+)?) ?%?$/.exec(text)?.[1])
+  if (value < 100) return value
+  throw new InvalidArgumentError('must be a percentage from 0 to below 100, such as 10')
 }
 
 function time(minMs: number): (text: string) => number {

@@ -1,0 +1,96 @@
+// Reads the JSON result of an earlier run as a baseline.
+
+import { ConfigError } from '@klamm/base/env'
+import { readTextFile } from '@klamm/base/node'
+import { InvalidArgumentError } from 'commander'
+import type { ComparedRun } from './comparison.ts'
+import { latencyFields, type RoundFigures } from './metrics.ts'
+import { maxRounds, type Workload } from './settings.ts'
+
+/** The result of the longest run, with a point for each of its seconds, is smaller. */
+const maxBytes = 128 * 2 ** 20
+
+type Fields = Readonly<Record<string, unknown>>
+
+/** Throws InvalidArgumentError unless the file has a result of this workload. */
+export function readBaseline(path: string, workload: Workload): ComparedRun {
+  try {
+    return parseBaseline(readTextFile(path, { maxBytes }), workload)
+  } catch (error) {
+    if (!(error instanceof ConfigError)) throw error
+    throw new InvalidArgumentError(`--baseline ${path}: ${error.message}`)
+  }
+}
+
+/** Throws ConfigError. */
+export function parseBaseline(text: string, workload: Workload): ComparedRun {
+  const result = fieldsOf(parseJson(text), 'the content')
+  const settings = fieldsOf(result.settings, 'settings')
+  if (settings.workload !== workload) {
+    const found = JSON.stringify(settings.workload)
+    throw new ConfigError(`its workload must be "${workload}", like this run's, got ${found}`)
+  }
+  if (result.sweep !== undefined) throw new ConfigError('a sweep of rates cannot be a baseline')
+  const { version, machine, errors, rounds, isInterrupted } = result
+  if (rounds !== undefined && (!Array.isArray(rounds) || rounds.length > maxRounds))
+    throw malformed('rounds', `a list of at most ${maxRounds} rounds`)
+  if (typeof isInterrupted !== 'boolean') throw malformed('isInterrupted', 'true or false')
+  // A result of 0.4.0 or earlier is a single round.
+  const figures = rounds?.map((each, i) => roundOf(each, `rounds[${i}]`)) ?? [roundOf(result, '')]
+  if (!figures.some(({ records }) => records > 0))
+    throw new ConfigError('its run completed no records')
+  return {
+    version: typeof version === 'string' ? version : undefined,
+    machine: machine === undefined ? undefined : fieldsOf(machine, 'machine'),
+    settings,
+    isInterrupted,
+    errors: Array.isArray(errors) ? errors : [],
+    rounds: figures,
+  }
+}
+
+function parseJson(text: string): unknown {
+  if (text.trim() === '') {
+    throw new ConfigError(
+      'the file is empty. If the output is redirected to it, the shell has erased it',
+    )
+  }
+  try {
+    return JSON.parse(text)
+  } catch (error) {
+    throw malformed('the content', `JSON (${(error as Error).message})`)
+  }
+}
+
+function roundOf(value: unknown, path: string): RoundFigures {
+  const round = fieldsOf(value, path)
+  const prefix = path === '' ? '' : `${path}.`
+  const latencies = latencyFields
+    .filter(field => round[field] !== undefined)
+    .map(field => {
+      const name = `${prefix}${field}`
+      const { p50, p99 } = fieldsOf(round[field], name)
+      return [field, { p50: figureOf(p50, `${name}.p50`), p99: figureOf(p99, `${name}.p99`) }]
+    })
+  return {
+    records: figureOf(round.records, `${prefix}records`),
+    recordsPerSecond: figureOf(round.recordsPerSecond, `${prefix}recordsPerSecond`),
+    ...Object.fromEntries(latencies),
+  }
+}
+
+function fieldsOf(value: unknown, name: string): Fields {
+  if (typeof value === 'object' && value !== null && !Array.isArray(value)) return value as Fields
+  throw malformed(name, 'an object')
+}
+
+function figureOf(value: unknown, name: string): number {
+  if (typeof value === 'number' && Number.isFinite(value) && value >= 0) return value
+  throw malformed(name, 'a number that is not negative')
+}
+
+function malformed(name: string, expected: string): ConfigError {
+  return new ConfigError(
+    `${name} must be ${expected}; write a baseline with \`klamm bench --save\``,
+  )
+}

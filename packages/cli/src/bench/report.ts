@@ -1,0 +1,129 @@
+// The result of `klamm bench` as it is printed and saved, and the exit code that follows from it.
+
+import manifest from '../../package.json' with { type: 'json' }
+import type { exitCodes } from '../exit-codes.ts'
+import type { BenchOptions } from './bench-options.ts'
+import { type Comparison, compare } from './comparison.ts'
+import type { FaultEvent } from './fault-schedule.ts'
+import { type Loss, lossOf, totalLoss } from './ledger.ts'
+import { currentMachine, type Machine } from './machine.ts'
+import { metrics, valuesOf } from './metrics.ts'
+import type { Measurement } from './rounds.ts'
+import { type Range, rangeOf } from './statistics.ts'
+import type { Sweep } from './sweep.ts'
+import type { Target } from './target.ts'
+import type { BenchResult } from './totals.ts'
+
+export type RunSettings = ReturnType<typeof describeRun>
+
+/** What every result begins with. */
+export interface Heading {
+  readonly version: string
+  readonly startedAt: string
+  readonly machine: Machine
+  readonly settings: RunSettings
+  readonly isInterrupted: boolean
+  readonly loadThreadUtilization: number
+}
+
+export interface RunReport extends Heading, BenchResult {
+  readonly rounds: readonly Omit<BenchResult, 'timeline' | 'histogram'>[]
+  /** By the name of the metric. Undefined for a single round. */
+  readonly spread: Readonly<Record<string, Range>> | undefined
+  readonly faults: readonly FaultEvent[] | undefined
+  readonly loss: Loss | undefined
+  readonly comparison: Comparison | undefined
+}
+
+export interface SweepReport extends Heading {
+  readonly sweep: Sweep
+}
+
+/** Returns the settings of a run for display. Settings that do not apply to it are undefined. */
+function describeRun(options: BenchOptions, target: Target | undefined) {
+  const { workload, topic, threads, rate, acks, concurrency, cluster, config, fault } = options
+  const isReadOnly = workload === 'consume' && topic !== undefined
+  const configs = Object.entries(config ?? {}).map(([name, value]) => `${name}=${value}`)
+  return {
+    workload,
+    topic,
+    partitions: target?.partitions,
+    replicas: target?.replicas,
+    threads,
+    size: isReadOnly ? undefined : options.size,
+    rate: options.maxP99 === undefined ? rate : undefined,
+    inFlight: workload === 'consume' ? undefined : options.inFlight,
+    acks,
+    compression: isReadOnly ? undefined : options.compression,
+    concurrency,
+    warmUpSeconds: options.warmUp / 1_000,
+    durationSeconds: options.duration / 1_000,
+    fill: isReadOnly ? undefined : options.fill,
+    age: options.age,
+    config: configs.length === 0 ? undefined : configs.sort(),
+    cluster,
+    durability: cluster === undefined ? undefined : options.durability,
+    faults: fault.length === 0 ? undefined : fault.map(({ text }) => text),
+  }
+}
+
+export function headingOf(
+  options: BenchOptions,
+  { target, loadThreadUtilization }: Pick<Measurement, 'target' | 'loadThreadUtilization'>,
+  { startedMs, isInterrupted }: { readonly startedMs: number; readonly isInterrupted: boolean },
+): Heading {
+  return {
+    version: manifest.version,
+    startedAt: new Date(startedMs).toISOString(),
+    machine: currentMachine(),
+    settings: describeRun(options, target),
+    isInterrupted,
+    loadThreadUtilization: Math.round(100 * loadThreadUtilization) / 100,
+  }
+}
+
+export function runReportOf(
+  heading: Heading,
+  { fault, rounds: planned, baselineRun, threshold }: BenchOptions,
+  { totals, rounds, faults, losses }: Measurement,
+): RunReport {
+  const ranges = metrics
+    .map(metric => [metric.name, valuesOf(metric, rounds)] as const)
+    .flatMap(([name, values]) => (values.length === 0 ? [] : [[name, rangeOf(values)] as const]))
+  // An interrupted run may lack whole rounds.
+  const isComplete = losses.length === planned
+  const checks = isComplete ? losses : [...losses, lossOf([], 'the run was stopped early')]
+  const run = {
+    ...heading,
+    ...totals.result(),
+    rounds: rounds.map(({ timeline: _, histogram: __, ...figures }) => figures),
+    spread: rounds.length > 1 ? Object.fromEntries(ranges) : undefined,
+    faults: fault.length === 0 ? undefined : faults,
+    loss: fault.length === 0 ? undefined : totalLoss(checks),
+  }
+  return { ...run, comparison: baselineRun && compare(run, baselineRun, threshold) }
+}
+
+type Outcome = keyof typeof exitCodes
+
+/** The most serious finding decides. */
+export function outcomeOfRun(
+  report: Pick<RunReport, 'isInterrupted' | 'errors'> & {
+    readonly rounds: readonly { readonly records: number }[]
+    readonly loss?: Pick<Loss, 'status'> | undefined
+    readonly comparison?: Pick<Comparison, 'verdict'> | undefined
+  },
+): Outcome {
+  const { loss, comparison, errors, rounds, isInterrupted } = report
+  if (loss?.status === 'lost') return 'unhealthy'
+  const isEmpty = !isInterrupted && rounds.some(({ records }) => records === 0)
+  if (errors.length > 0 || isEmpty) return 'failed'
+  if (comparison?.verdict === 'slower') return 'tooSlow'
+  const isOpen = comparison?.verdict === 'inconclusive' || loss?.status === 'unverified'
+  return isOpen ? 'inconclusive' : 'done'
+}
+
+export function outcomeOfSweep({ status }: Sweep): Outcome {
+  if (status === 'incomplete') return 'inconclusive'
+  return status === 'none' ? 'tooSlow' : 'done'
+}
