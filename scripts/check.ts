@@ -27,7 +27,7 @@ const steps: readonly Step[] = [
   {
     name: 'unit tests',
     command: 'vitest',
-    args: ['run', '--project', 'short:unit', '--exclude', simulationTests],
+    args: ['run', '--project', '*:unit', '--exclude', simulationTests],
   },
 ]
 

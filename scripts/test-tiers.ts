@@ -16,12 +16,25 @@ export const core: readonly string[] = [
   ...['registry/api', 'share-consumer', 'transaction-coordinator'],
 ].map(name => `test/integration/${name}.test.ts`)
 
-/** These need another program, or take more than 5 CPU seconds. */
+/** These need another program, or more than 5 CPU seconds. Each simulation keeps its main file. */
 export const slow: readonly string[] = [
+  'packages/base/src/node/compiled-code',
+  'packages/broker/src/storage/engine/flush',
+  'packages/raft/src/explore',
+  'packages/raft/src/mutants',
+  'packages/testing/src/test-cluster/snapshots',
   'scripts/alerts',
   'scripts/api-reference',
   'scripts/package-runtime',
+  'test/chaos/host-faults',
+  'test/fuzz/fuzz',
   'test/power-cuts/power-cuts',
+  ...[
+    ...['explain', 'new-partitions', 'recreated-topics', 'regressions', 'wrong-clock'],
+    ...['jobs/upgrade', 'jobs/upgrade-load', 'tier/damage', 'tier/faults'],
+    ...['queue-api/connections', 'queue-api/enqueue-full-disk', 'queue-api/faults'],
+    ...['queue-api/names', 'queue-api/restarts', 'queue-api/steps', 'queue-api/stuck'],
+  ].map(name => `test/simulation/${name}`),
 ].map(name => `${name}.test.ts`)
 
 /** Every test file. Those of the examples are run by tests of their own. */
