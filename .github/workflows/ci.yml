@@ -1,0 +1,33 @@
+name: CI
+
+on:
+  push:
+    branches: [main]
+  pull_request:
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+# A new commit of a pull request cancels the run of the one before.
+concurrency:
+  group: ${{ github.event.pull_request.number || github.run_id }}
+  cancel-in-progress: true
+
+jobs:
+  test:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 120
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          # The upgrade tests take earlier releases from the history.
+          fetch-depth: 0
+          persist-credentials: false
+      # The oldest Node that a clone supports. The scripts install the one that they run on.
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 20
+      # .ci/run installs SeaweedFS with it.
+      - uses: mamba-org/setup-micromamba@v3
+      - run: .ci/run
