@@ -182,6 +182,7 @@ function moreSeeds(scaled: Scaled): Part[] {
   return [
     test('steps', 'test/simulation/steps/simulation', 2, 16),
     test('steps-operator', 'test/simulation/steps/operator', 3, 7),
+    test('steps-limiters', 'test/simulation/steps/held-slots', 5, 35),
     test('raft', 'packages/raft/src/safety', 51, 500),
     test('coordinators', `${broker}/coordinator/testing/simulation/simulation`, 7, 40),
     test('disaster', 'test/simulation/disaster/disaster', 4, 18),

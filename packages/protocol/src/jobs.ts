@@ -566,12 +566,19 @@ export interface StepStart {
   readonly after?: number | undefined
   /** The time since then, which the handler has spent outside steps. */
   readonly gapMs?: number | undefined
-  /** In place of those two: the step whose function has begun it. */
+  /** A hash of the handler's source, by which a replay sees a deploy. Needs `klamm.version` 6. */
+  readonly code?: number | undefined
+  /** In place of those three: the step whose function has begun it. */
   readonly outer?: string | undefined
   /** With `outer`: the `after` of the outermost step, which has no row until it ends. */
   readonly outerAfter?: number | undefined
   /** The steps around `outer`, if any, innermost first. Needs `klamm.version` 6. */
   readonly around?: readonly string[] | undefined
+}
+
+export function stepStartOf(step: StepStart): StepStart {
+  const { name, after, gapMs, code, outer, outerAfter, around } = step
+  return { name, after, gapMs, code, outer, outerAfter, around }
 }
 
 export interface StepFailure {

@@ -7,11 +7,13 @@ import { Rows } from '../../../packages/broker/src/jobs/table/core/rows.ts'
 import { OutputFeed } from '../../../packages/client/src/queue/output/output-feed.ts'
 import { OutputReplay } from '../../../packages/client/src/queue/output/output-replay.ts'
 import { OutputWriter } from '../../../packages/client/src/queue/output/output-writer.ts'
+import { DroppedRuns } from '../../../packages/client/src/queue/steps/dropped-runs.ts'
 import { Refusals } from '../../../packages/client/src/queue/steps/ended-runs.ts'
 import { HandlerSteps } from '../../../packages/client/src/queue/steps/handler-steps.ts'
 import { JobSteps } from '../../../packages/client/src/queue/steps/job-steps.ts'
 import { LimiterSlots } from '../../../packages/client/src/queue/steps/limiter-slots.ts'
 import { StepReplay } from '../../../packages/client/src/queue/steps/step-replay.ts'
+import { checkHeldSlots } from '../steps/held-slots.ts'
 import { type Interruption, simulateSteps } from '../steps/simulation.ts'
 import { checkLimiter, checkSignals } from '../steps/surroundings.ts'
 import { getter, type Mutation, method, type Undo, violationOf } from './mutation.ts'
@@ -65,6 +67,12 @@ export const stepMutations: readonly Mutation[] = [
     what: 'a suspended job keeps its slots of a limiter',
     apply: () => method(LimiterSlots.prototype, 'close', () => () => undefined),
     hunt: huntWith(seed => checkLimiter(seed, 'wait')),
+  },
+  {
+    name: 'step-keeps-plain-slot',
+    what: 'a suspended job keeps its slots of a limiter that it has called itself',
+    apply: () => method(DroppedRuns.prototype, 'called', () => () => undefined),
+    hunt: huntWith(checkHeldSlots),
   },
   bug('replay-does-not-wait', 'a replay hands an end over before earlier steps have begun', () =>
     getter(StepReplay.prototype, 'missing', () => () => undefined),

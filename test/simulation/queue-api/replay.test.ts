@@ -1,6 +1,8 @@
 // What a handler sees and does beside its steps: signals, limiters, errors, job and context.
 
 import { AsyncLocalStorage } from 'node:async_hooks'
+import type { Steps } from '@klamm/client'
+import { defineQueue, type JobMiddleware, typed } from '@klamm/client/queue'
 import { expect, test } from 'vitest'
 import { restoreThrown, storeThrown } from '../../../packages/client/src/queue/steps/step-errors.ts'
 import { limiter } from '../steps/limiter.ts'
@@ -238,5 +240,94 @@ test(
     await world.until(() => charged.length === 2)
     await worker.close()
     expect(caught).toEqual([])
+  }),
+)
+
+test(
+  'a step with a computed name keeps its win if a cache that was warm is cold on a new worker',
+  onStore(async (kafka, world) => {
+    const queue = await kafka.queue('orders', { attempts: 1 })
+    const start = (load: () => Promise<void>) =>
+      queue.worker(async ({ data: vendor }, { step }) => {
+        const late = step.sleep('late', 500)
+        const quote = load().then(() => step.run(`quote-${vendor}`, () => 'won'))
+        const winner = await Promise.race([late, quote])
+        await step.waitForEvent('go')
+        return winner
+      })
+    const first = start(async () => {})
+    const job = await queue.add('a', 1)
+    await world.clock.sleep(200_000)
+    await first.close()
+    start(() => world.clock.sleep(20_000))
+    await queue.signal(job.id, 'go')
+    expect(await job.waitUntilFinished()).toBe('won')
+  }),
+)
+
+test.each(['plain', 'middleware'])(
+  'a job that is slow outside its steps runs no catch block of a suspended one (%s)',
+  kind =>
+    onStore(async (client, world) => {
+      const use =
+        kind === 'plain' ? [] : ([(_job, _context, next) => next()] satisfies JobMiddleware[])
+      const orders = defineQueue('orders', { client, jobs: { order: { data: typed<number>() } } })
+      const caught: unknown[] = []
+      const note = (error: unknown): void => void caught.push(error)
+      const backoff = { type: 'fixed', delay: 200_000 } as const
+      const rest = async (step: Pick<Steps, 'sleep'>) => await step.sleep('rest', 200_000)
+      await orders.worker(
+        {
+          async order({ data: slowMs }, { step }) {
+            if (slowMs > 0) await world.clock.sleep(slowMs)
+            await step.run('first', () => 1)
+            await Promise.all([
+              step.sleep('nap', 200_000).catch(note),
+              rest(step).catch(note),
+              ...['a', 'b'].map(name =>
+                step
+                  .run(name, ({ attempt }) => attempt > 1 || JSON.parse('{'), {
+                    attempts: 2,
+                    backoff,
+                  })
+                  .catch(note),
+              ),
+            ])
+          },
+        },
+        { use },
+      )
+      const added = [await orders.add('order', 0), await orders.add('order', 100_000)]
+      for (const job of added) await job.waitUntilFinished()
+      expect(caught).toEqual([])
+    })(),
+)
+
+test(
+  'a run that gives up its slot stores nothing, and its job sleeps without further replays',
+  onStore(async (kafka, world) => {
+    const queue = await kafka.queue('orders', { attempts: 1 })
+    const lock = limiter(1)
+    const effects: string[] = []
+    let runs = 0
+    queue.worker(async (job, { step }) => {
+      runs += 1
+      try {
+        await lock(() => step.sleep('nap', 700_000))
+      } catch {
+        void job.log('caught').catch(() => {})
+        void job.updateProgress(1).catch(() => {})
+        await step.run('refund', () => effects.push('refund'))
+      }
+      await step.run('ship', () => effects.push('ship'))
+    })
+    const added = await queue.addBulk([1, 2, 3].map(data => ({ name: 'a', data })))
+    await world.clock.sleep(600_000)
+    expect([runs, (await queue.getSummary()).counts.suspended]).toEqual([3, 3])
+    for (const job of added) {
+      await job.waitUntilFinished()
+      expect(await queue.getJob(job.id)).toMatchObject({ log: [], progress: undefined })
+    }
+    expect(effects).toEqual(['ship', 'ship', 'ship'])
   }),
 )

@@ -1,7 +1,7 @@
 // The results and failures of `step.run`, and which of them a retry of the job repeats.
 
 import { assert } from '@klamm/base'
-import { type JobOperations, type JobRefusal, jobLimits } from '@klamm/protocol/jobs'
+import { type JobOperations, type JobRefusal, jobLimits, stepStartOf } from '@klamm/protocol/jobs'
 import { retryDelayMs } from '../../retry/core/retry-delay.ts'
 import {
   deleteFormerChild,
@@ -98,24 +98,9 @@ function settleUndo(store: Store, job: Job, { name, failure }: Given, order?: nu
 
 function rowOf(store: Store, job: Job, given: Given, earlier: StepRow | undefined): StepRow {
   const { nowMs, random } = store
-  const { name, kind, after, gapMs, outer, outerAfter, around, value, failure } = given
-  const startedAt = earlier?.startedAt ?? given.startedAt
-  if (failure === undefined) {
-    return {
-      name,
-      kind,
-      after,
-      gapMs,
-      outer,
-      outerAfter,
-      around,
-      startedAt,
-      endedAt: nowMs,
-      value,
-      errors: earlier?.errors,
-    }
-  }
-  const step = { name, kind, after, gapMs, outer, outerAfter, around, startedAt }
+  const { name, kind, value, failure } = given
+  const step = { ...stepStartOf(given), kind, startedAt: earlier?.startedAt ?? given.startedAt }
+  if (failure === undefined) return { ...step, endedAt: nowMs, value, errors: earlier?.errors }
   const { error, thrown, stack, isFinal, backoff } = failure
   const latest = { at: nowMs, error: error.slice(0, jobLimits.stepErrorLength) }
   const errors = [...(earlier?.errors ?? []), latest].slice(-jobLimits.stepErrors)

@@ -1,7 +1,13 @@
 // The steps for which a job waits: sleeps, signals and invoked jobs. They end whether the job is
 // suspended or its handler is running.
 
-import { type JobOperations, type JobRefusal, jobLimits, type StepWait } from '@klamm/protocol/jobs'
+import {
+  type JobOperations,
+  type JobRefusal,
+  jobLimits,
+  type StepWait,
+  stepStartOf,
+} from '@klamm/protocol/jobs'
 import { deleteFormerChild, readFormerChild } from '../state/former-children.ts'
 import { extrasOf, isFinal, type Job, never, readJob, saveJob } from '../state/job.ts'
 import { post } from '../state/outbox.ts'
@@ -244,8 +250,8 @@ function startAll(
 function startWait(store: Store, job: Job, wait: StepWait, version = 0): StepRow | undefined {
   if (wait.kind === 'stored') return undefined
   const { nowMs } = store
-  const { name, kind, after, gapMs, outer, outerAfter, around } = wait
-  const step = { name, kind, after, gapMs, outer, outerAfter, around, startedAt: nowMs }
+  const { name, kind } = wait
+  const step = { ...stepStartOf(wait), kind, startedAt: nowMs }
   renewAttempts(store, job)
   noteProgress(store, job)
   raiseVersion(store, job, version)

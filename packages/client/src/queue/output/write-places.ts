@@ -45,6 +45,11 @@ export class WritePlaces {
     this.#clock = clock
   }
 
+  /** See `WritePlace.isPrompt`. */
+  get isPrompt(): boolean {
+    return this.#isPrompt
+  }
+
   /** Call right before the handler starts, or gets an end. */
   resumed(): void {
     this.#enter({ id: ++this.#turns, isHandler: true })

@@ -1,60 +1,216 @@
-// The runs that were dropped with an open `step.run`: by a closing worker, or in a back-off. Their
-// `catch` blocks must not run for that, so the calls stay open. But one may hold a lock, so they
-// are rejected after all if another run is blocked. Job threads import this file.
+// The runs that were dropped while they may hold a slot of a limiter: by a suspension, by a closing
+// worker, or with a wait that the handler has left behind. Their open calls must not settle,
+// because that would run `catch` blocks, but a limiter frees a slot in no other way. So they are
+// rejected after all once jobs are stuck at a place that such a run has passed (invariant STEP-7).
+// Nothing that follows is stored, so a handler whose I/O is in steps cannot tell. Job threads
+// import this file.
 
 import type { Clock, Timer } from '@klamm/base/env'
+import { callDepth } from '../output/handler-chain.ts'
+import { type HandlerCode, hashOfSource } from './handler-code.ts'
+import type { Answer } from './run-calls.ts'
 
-/** How long a run may do nothing before it is taken to wait for such a lock. */
-const blockedMs = { closing: 1_000, backOff: 5_000 }
-/** Only the latest runs are kept in memory. A limiter has fewer slots. */
+const checkMs = 1_000
+/** How long jobs must be stuck where the dropped run has awaited nothing. */
+const stuckMs = { released: 1_000, other: 5_000 }
+/** The same where it had an ordinary await, beyond twice the time of that. */
+const slowMs = 60_000
+/** Only the latest runs of a thread are kept in memory. A limiter has fewer slots. */
 const maxRuns = 256
+/** The call depth in a limiter: the handler, the limiter and its callback. */
+const wrappedDepth = 3
+const [maxDepths, maxNameLength] = [1_000, 1_024]
 
-/** The functions that reject the calls of each run: by handler, or by clock for a whole thread. */
-const droppedOf = new WeakMap<object, (() => void)[]>()
-/** The handlers whose steps have overlapped or waited for each other, as those in a limiter do. */
-const concurrent = new WeakSet<object>()
+export interface WatchedRun {
+  /** How long it has been without a running step or an end. */
+  idleMs(): number
+  /** The name of the step whose end it has got last. */
+  place(): string | undefined
+  /** Whether its worker is closing. */
+  isStopping(): boolean
+  /** Rejects its open calls of `step.run`, and these waits. */
+  unwind(waits: readonly Answer[]): void
+}
+
+export type CallKind = 'run' | 'wait'
+
+/** What the runs of one handler have shown about its limiters. */
+interface Known {
+  /** A step has begun because a step of another job had settled. */
+  sharesLock: boolean
+  /** Rejecting such calls has let a stuck job go on, so they are now rejected at once. */
+  readonly holders: Set<CallKind>
+  /** The call depth of each step, by name. A stack trace for each call would cost too much. */
+  readonly depths: Map<string, number>
+}
+
+interface Thread {
+  readonly live: Set<DroppedRuns>
+  dropped: DroppedRuns[]
+  /** The runs whose calls were rejected in this turn of the event loop. */
+  readonly freed: Set<DroppedRuns>
+}
+
+const threads = new WeakMap<Clock, Thread>()
+const knownOf = new WeakMap<object, Known>()
 
 /** What one run contributes. */
 export class DroppedRuns {
   readonly #clock: Clock
-  readonly #handler: object
+  readonly #code: HandlerCode
+  readonly #run: WatchedRun
+  readonly #thread: Thread
+  readonly #known: Known
+  /** The longest ordinary await at each place from which it has begun a step. */
+  readonly #passed = new Map<string | undefined, number>()
+  /** The unsettled calls that may be inside a limiter. */
+  readonly #open = new Map<Answer, CallKind>()
+  /** The kinds of those that were left open when the run was dropped. */
+  #kinds: readonly CallKind[] = []
+  #isReleased = false
   #timer: Timer | undefined
 
-  constructor(clock: Clock, handler: object) {
+  constructor(clock: Clock, code: HandlerCode, run: WatchedRun) {
     this.#clock = clock
-    this.#handler = handler
+    this.#code = code
+    this.#run = run
+    this.#thread = threads.get(clock) ?? { live: new Set(), dropped: [], freed: new Set() }
+    this.#known = knownOf.get(code.handler) ?? {
+      sharesLock: false,
+      holders: new Set(),
+      depths: new Map(),
+    }
+    threads.set(clock, this.#thread)
+    knownOf.set(code.handler, this.#known)
+    this.#thread.live.add(this)
+    this.#watch()
   }
 
-  /** `idleMs` returns how long the run has been without a running step or an end. */
-  watch(idleMs: () => number): void {
-    this.#timer = this.#clock.setTimer(blockedMs.closing, () => {
-      this.watch(idleMs)
-      if (idleMs() >= blockedMs.closing) rejectAll(this.#clock)
-      if (idleMs() >= blockedMs.backOff) rejectAll(this.#handler)
+  /** Whether the handler is executing only because its calls were rejected. */
+  get isUnwinding(): boolean {
+    return this.#thread.freed.has(this)
+  }
+
+  /** The handler begins a step after an ordinary await of `awaitedMs`, or after none. */
+  begun(awaitedMs: number): void {
+    const place = this.#run.place()
+    this.#passed.set(place, Math.max(awaitedMs, this.#passed.get(place) ?? 0))
+  }
+
+  /** The handler begins a step because a step of another run has settled. */
+  handedOver(): void {
+    this.#known.sharesLock = true
+    for (const run of this.#thread.freed) {
+      if (run.#kinds.includes('wait')) warnOfLostSlot(run.#code.jobName)
+      for (const kind of run.#kinds) run.#known.holders.add(kind)
+    }
+  }
+
+  /** Call within the handler's call of a step. `kind` is set if a dropped run may leave it open. */
+  called(name: string, answer: Answer, kind: CallKind | undefined): void {
+    const depth = this.#depthOf(name)
+    if (kind === undefined) return
+    // After an await in the callback, the trace may skip the limiter.
+    const before = depth > 1 ? this.#known.depths.get(this.#keyOf(this.#run.place())) : 0
+    const isWrapped = Math.max(depth, before ?? 0) >= wrappedDepth
+    if (!isWrapped && !(kind === 'run' && this.#known.sharesLock)) return
+    const settled = (): void => void this.#open.delete(answer)
+    this.#open.set(answer, kind)
+    answer.promise.then(settled, settled)
+  }
+
+  /** The run is over. If it has `ended`, its calls of `step.run` settle in any case. */
+  close(how: 'ended' | 'suspended' | 'released'): void {
+    if (!this.#thread.live.delete(this)) return
+    this.#timer?.cancel()
+    this.#isReleased = how === 'released'
+    this.#kinds = [...new Set(this.#open.values())].filter(
+      kind => kind === 'wait' || how !== 'ended',
+    )
+    if (this.#kinds.some(kind => this.#known.holders.has(kind))) this.#free()
+    // Code that takes a lock and returns it in a `finally` shows no sign of it.
+    else if (this.#kinds.length > 0 || this.#isReleased) this.#keep()
+  }
+
+  #depthOf(name: string): number {
+    const { depths } = this.#known
+    // Such a name is refused later, and must not be kept.
+    if (typeof name !== 'string' || name.length > maxNameLength) return 0
+    const key = this.#keyOf(name)
+    const depth = depths.get(key) ?? callDepth()
+    if (depths.size >= maxDepths) depths.clear()
+    depths.set(key, depth)
+    return depth
+  }
+
+  /** Steps whose names differ in an index or a numeric id come from the same line of code. */
+  #keyOf(name: string | undefined): string {
+    return `${this.#code.jobName} ${name?.replace(/\d+/g, '0')}`
+  }
+
+  #keep(): void {
+    const { dropped } = this.#thread
+    if (dropped.push(this) <= maxRuns) return
+    // One kind of job must not push out all others.
+    const oldest = dropped.findIndex(run => run.#isLike(this))
+    dropped.splice(dropped[oldest] === this ? 0 : oldest, 1)
+  }
+
+  #watch(): void {
+    this.#timer = this.#clock.setTimer(checkMs, () => {
+      this.#watch()
+      const thread = this.#thread
+      const idleMs = this.#run.idleMs()
+      const due = new Set(thread.dropped.filter(run => idleMs >= run.#stuckMsFor(this)))
+      if (due.size === 0) return
+      // The slots may simply be in use.
+      const isWorking = (run: DroppedRuns): boolean =>
+        run.#passed.size > 0 && run.#run.idleMs() < checkMs && run.#isLike(this)
+      if ([...thread.live].some(isWorking)) return
+      thread.dropped = thread.dropped.filter(run => !due.has(run))
+      for (const run of due) run.#free()
     })
   }
 
-  get isConcurrent(): boolean {
-    return concurrent.has(this.#handler)
+  /** How long `stuck` must have been idle before this dropped run is taken to be the cause. */
+  #stuckMsFor(stuck: DroppedRuns): number {
+    const never = Number.POSITIVE_INFINITY
+    if (this.#kinds.length === 0 && stuck.#run.isStopping()) return never
+    const awaitedMs = this.#isLike(stuck) ? this.#passed.get(stuck.#run.place()) : undefined
+    if (awaitedMs === 0) return this.#isReleased ? stuckMs.released : stuckMs.other
+    if (awaitedMs !== undefined) return slowMs + 2 * awaitedMs
+    // Handlers expect an error from any `step.run`, but not from a wait.
+    const isRunOnly = this.#kinds.length === 1 && this.#kinds[0] === 'run'
+    return isRunOnly && this.#code.handler === stuck.#code.handler ? slowMs : never
   }
 
-  noteConcurrency(): void {
-    concurrent.add(this.#handler)
+  /** The next worker of this process may have another function with the same code. */
+  #isLike(other: DroppedRuns): boolean {
+    const code = other.#code
+    return (
+      code.jobName === this.#code.jobName &&
+      hashOfSource(code.handler) === hashOfSource(this.#code.handler)
+    )
   }
 
-  keep(cause: keyof typeof blockedMs, reject: () => void): void {
-    if (cause === 'backOff' && !this.isConcurrent) return
-    const key = cause === 'closing' ? this.#clock : this.#handler
-    const dropped = droppedOf.get(key) ?? []
-    droppedOf.set(key, dropped)
-    if (dropped.push(reject) > maxRuns) dropped.shift()
-  }
-
-  close(): void {
-    this.#timer?.cancel()
+  #free(): void {
+    const { freed } = this.#thread
+    if (freed.size === 0) this.#clock.setTimer(0, () => freed.clear())
+    freed.add(this)
+    this.#run.unwind([...this.#open].flatMap(([answer, kind]) => (kind === 'wait' ? answer : [])))
   }
 }
 
-function rejectAll(key: object): void {
-  for (const reject of droppedOf.get(key)?.splice(0) ?? []) reject()
+let hasWarned = false
+
+/** Once per thread. */
+function warnOfLostSlot(jobName: string): void {
+  if (hasWarned) return
+  hasWarned = true
+  process.emitWarning(
+    `a job named ${jobName} was suspended while it held a slot of a limiter that other jobs need, ` +
+      'so its waits now reject with ERR_ABORTED at each suspension, and it goes on in a replay; ' +
+      'call step.withLimit(limit, work) in place of limit(work)',
+    { code: 'KLAMM_STEP_LIMITER' },
+  )
 }

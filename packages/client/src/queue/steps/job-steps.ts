@@ -15,6 +15,7 @@ import {
   jobLimits,
   type StepStart,
   type StepWait,
+  stepStartOf,
 } from '@klamm/protocol/jobs'
 import type { StepEvent } from '../../diagnostics.ts'
 import { KafkaError } from '../../errors.ts'
@@ -191,8 +192,8 @@ export class JobSteps implements AttemptSteps {
       throw new KafkaError('MESSAGE_TOO_LARGE', `job ${this.#held.job.id} ${problem}`)
     }
     const startedAt = this.#store.context.core.env.clock.wallMs()
-    if (request.around && !this.#store.context.level.has('undo'))
-      Object.assign(request, { around: undefined })
+    if (!this.#store.context.level.has('undo'))
+      Object.assign(request, { around: undefined, code: undefined })
     this.#begun.set(name, { request, startedAt, failures: 0 })
   }
 
@@ -216,27 +217,16 @@ export class JobSteps implements AttemptSteps {
 
   async save(name: string, result: unknown): Promise<void> {
     const { job } = this.#held
-    const { kind, after, gapMs, outer, outerAfter, around, startedAt } = this.#stepOf(name)
+    const step = this.#stepOf(name)
+    const { kind, after, gapMs, code, startedAt } = step
     const value = base64Of(this.#store.format.steps.encode(result, `${job.id} (step ${name})`))
     const { claim } = job
     const stored = this.#isNumbered
-      ? await this.#send({
-          op: 'endStep',
-          claim,
-          name,
-          kind,
-          after,
-          gapMs,
-          outer,
-          outerAfter,
-          around,
-          startedAt,
-          value,
-        })
+      ? await this.#send({ op: 'endStep', claim, ...step, value })
       : await this.#send({ op: 'step', claim, name, value, startedAt })
     this.#undoable.delete(name)
     const order = stored === true ? this.#lastEnd + 1 : stored.order
-    this.#add({ name, kind, after, gapMs, startedAt, order, endedAt: startedAt, value })
+    this.#add({ name, kind, after, gapMs, code, startedAt, order, endedAt: startedAt, value })
   }
 
   async fail(
@@ -332,8 +322,8 @@ export class JobSteps implements AttemptSteps {
       for (const [name, order] of due) {
         // The others are read from the store.
         if (!this.#openWaits.has(name) || order !== this.#lastEnd + 1) break
-        const { kind, after, gapMs, startedAt } = this.#stepOf(name)
-        this.#add({ name, kind, after, gapMs, startedAt, order, endedAt: startedAt })
+        const { kind, after, gapMs, code, startedAt } = this.#stepOf(name)
+        this.#add({ name, kind, after, gapMs, code, startedAt, order, endedAt: startedAt })
       }
       this.#catchUp(ends)
     }, ignore)
@@ -395,8 +385,7 @@ export class JobSteps implements AttemptSteps {
 
   #stepOf(name: string): StepStart & Pick<JobStep, 'kind' | 'startedAt'> {
     const { request, startedAt } = present(this.#begun.get(name), 'a step begins before it ends')
-    const { kind, after, gapMs, outer, outerAfter, around } = request
-    return { name, kind, after, gapMs, outer, outerAfter, around, startedAt }
+    return { ...stepStartOf(request), kind: request.kind, startedAt }
   }
 
   /** A refusal has stored nothing, and is the step's error. Any other failure ends the attempt. */
@@ -520,14 +509,11 @@ export class JobSteps implements AttemptSteps {
       await requireReplayLevel(level, 'the option event of step.waitForEvent')
     }
     if (!this.#steps.has(name) || !this.#isNumbered) {
-      const { after, gapMs, outer, outerAfter, around } = request
       const wait =
         request.kind === 'invoke'
           ? await this.#invocationOf(request)
           : timedWaitOf(request, startedAt, this.#isNumbered)
-      this.#await(
-        this.#isNumbered ? Object.assign(wait, { after, gapMs, outer, outerAfter, around }) : wait,
-      )
+      this.#await(this.#isNumbered ? Object.assign(wait, stepStartOf(request)) : wait)
     }
     if (this.#steps.get(name)?.endedAt === undefined) this.#openWaits.add(name)
   }

@@ -1,6 +1,10 @@
 // Decides how long a replay waits for a step that the handler has not begun again. Time cannot tell
 // changed code from a slow await, so the handler's reaction to the end that was held back decides:
-// one that was blocked on it goes on at once. Job threads import this file, which imports nothing.
+// one that was blocked on it goes on at once. Job threads import this file.
+
+import type { StepStart } from '@klamm/protocol/jobs'
+import { type HandlerCode, hashOfSource } from './handler-code.ts'
+import type { StepReplay } from './step-replay.ts'
 
 /** How long a replay waits for a step to begin, beyond twice the time that took before. */
 const missingStepMs = 1_000
@@ -22,13 +26,6 @@ const maxKnown = 1_000
 /** A longer name is refused later, and must not be kept. */
 const maxNameLength = 1_024
 const knownByHandler = new WeakMap<object, KnownSteps>()
-
-/** The code that a run executes. */
-export interface HandlerCode {
-  /** The same object for all runs of a handler in this thread. As a string, it is the source. */
-  readonly handler: object
-  readonly jobName: string
-}
 
 export class MissingSteps {
   readonly #known: KnownSteps
@@ -66,13 +63,19 @@ export class MissingSteps {
    * When to skip a step that has been missing since `sinceMs`. If a race is at stake, the job's
    * timeout must not shorten that, and so does not run meanwhile.
    */
-  skipAtMs(name: string, sinceMs: number, gapMs: number, mayChangeRace: boolean): number {
+  skipAtMs(
+    { name, gapMs = 0, code }: StepStart,
+    sinceMs: number,
+    { mayChangeRace, hasSibling }: Pick<StepReplay<unknown>, 'mayChangeRace' | 'hasSibling'>,
+  ): number {
     const neededMs = Math.max(gapMs, this.#neededMs)
     const isRemoved = this.#known.removed.has(this.#prefix + name)
     const patientMs = sinceMs + slowHandlerMs + 2 * neededMs
     if (mayChangeRace && this.#isInCode(name)) return patientMs
     const dueMs = this.dueAtMs(sinceMs, neededMs, false)
-    if (mayChangeRace && gapMs > awaitMs) return this.#hasChanged || isRemoved ? dueMs : patientMs
+    // An await that took no time at first, as for a warm cache, may be slow now.
+    const mayBeSlow = gapMs > awaitMs || (code === hashOfSource(this.#handler) && !hasSibling)
+    if (mayChangeRace && mayBeSlow) return this.#hasChanged || isRemoved ? dueMs : patientMs
     if (this.#hasChanged) return sinceMs
     return isRemoved ? Math.min(dueMs, sinceMs + 2 * neededMs) : dueMs
   }

@@ -66,14 +66,21 @@ export class StepReplay<Call> {
   get mayChangeRace(): boolean {
     const place = this.missing?.after ?? -1
     const open = this.#ready.flatMap(([step]) => ((step.after ?? place + 1) <= place ? step : []))
-    const missingGapMs = this.missing?.gapMs ?? 0
-    const isBeside = ({ after, gapMs = 0 }: JobStep): boolean =>
-      after === place && Math.abs(gapMs - missingGapMs) <= togetherMs
     // If the missing step ended first, it may have won a race of two branches with equal awaits.
     const isOver = (step: JobStep): boolean => rankOf(step) < rankOf(this.missing as JobStep)
-    if (open.some(step => isBeside(step) && isOver(step))) return false
+    if (open.some(step => this.#isBeside(step) && isOver(step))) return false
     if (open.some(({ after }) => after !== place)) return true
     return open.length > 0 && open.every(({ name }) => this.#stored.has(name))
+  }
+
+  /** Whether a step of the missing one's kind began together with it, and has begun again. */
+  get hasSibling(): boolean {
+    return this.#ready.some(([step]) => step.kind === this.missing?.kind && this.#isBeside(step))
+  }
+
+  #isBeside({ after, gapMs = 0 }: JobStep): boolean {
+    const { after: place = -1, gapMs: missingGapMs = 0 } = this.missing ?? {}
+    return after === place && Math.abs(gapMs - missingGapMs) <= togetherMs
   }
 
   /** What is stored for the step that the handler begins. */

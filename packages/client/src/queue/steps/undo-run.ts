@@ -5,6 +5,7 @@
 import type { Clock, Timer } from '@klamm/base/env'
 import { undoLabel } from '@klamm/protocol/job-output'
 import type { JobStep, StepUndo } from '@klamm/protocol/jobs'
+import { awaitJobHandler } from '../output/handler-chain.ts'
 import type { StepContext, StepOptions } from '../types/flow-types.ts'
 import { neverUnhandled } from './ended-runs.ts'
 import { callStep, runningStep, stepError } from './step-function.ts'
@@ -87,7 +88,8 @@ export class UndoRun {
       for (const controller of aborts) controller.abort(signal.reason)
     })
     this.#watch()
-    new Promise(resolve => resolve(handler())).then(() => this.#endReplay(), this.#endReplay)
+    const replayed = new Promise(resolve => resolve(handler()))
+    void awaitJobHandler(replayed, () => this.#endReplay(), this.#endReplay)
     const cause = await this.#replayed.promise
     for (const { name, attempt } of this.#wanted.values()) {
       const { options, hasResult } = this.#found.get(name) ?? {}

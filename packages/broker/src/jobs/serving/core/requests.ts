@@ -122,6 +122,7 @@ const stepStart = {
   name,
   after: optional(count),
   gapMs: optional(duration),
+  code: optional(count),
   outer: optional(name),
   outerAfter: optional(count),
   around: optional(list(name, limits.steps)),
