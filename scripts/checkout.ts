@@ -6,10 +6,10 @@ import { join } from 'node:path'
 
 const root = join(import.meta.dirname, '..')
 
-/** The commit of each release, from the table in the manual. */
+/** The commit or tag of each release, from the table in the manual. */
 export function releaseCommits(): ReadonlyMap<string, string> {
   const page = readFileSync(join(root, 'docs/compatibility.md'), 'utf8')
-  const rows = page.matchAll(/^\| (\d+\.\d+\.\d+) \| ([0-9a-f]{7,40}) \|/gm)
+  const rows = page.matchAll(/^\| (\d+\.\d+\.\d+) \| ([0-9a-f]{7,40}|v\1) \|/gm)
   return new Map([...rows].map(([, version, commit]) => [version!, commit!]))
 }
 

@@ -3,12 +3,13 @@
 
 import { spawnSync } from 'node:child_process'
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
-import { join, resolve } from 'node:path'
+import { dirname, join, resolve } from 'node:path'
 import { buildUi } from '../packages/console/src/server/ui-build.ts'
 import { bundle } from './package/bundle.ts'
 import { bundleDeclarations, emitDeclarations } from './package/declarations.ts'
 import { client, entriesOf, klamm, type Package } from './package/entries.ts'
 import { aliasManifest, controlApiFile, manifestOf } from './package/manifests.ts'
+import { manualFiles } from './package/manual.ts'
 import { notices } from './package/notices.ts'
 import { readFile } from './repository.ts'
 
@@ -59,6 +60,7 @@ async function writeCode(built: Package, output: string) {
   if (built === klamm) {
     sources.push(...(await writeConsoleUi(directory)))
     writeFileSync(join(directory, controlApiFile), readFile(`docs/reference/${controlApiFile}`))
+    writeManual(directory)
   }
   writeFileSync(join(directory, 'THIRD-PARTY.txt'), notices(sources))
   writeFileSync(join(directory, 'LICENSE'), readFile('LICENSE'))
@@ -73,6 +75,13 @@ async function writeConsoleUi(directory: string): Promise<readonly string[]> {
   const target = emptyDirectory(join(directory, 'console-ui'))
   for (const [name, text] of files) writeFileSync(join(target, name), text)
   return sources
+}
+
+function writeManual(directory: string): void {
+  for (const [path, contents] of manualFiles()) {
+    mkdirSync(dirname(join(directory, path)), { recursive: true })
+    writeFileSync(join(directory, path), contents)
+  }
 }
 
 function writeAlias(name: string, output: string): string {

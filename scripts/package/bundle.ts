@@ -76,7 +76,7 @@ export async function bundle(built: Package, directory: string): Promise<OutputC
   const write = (name: string, text: string): void => writeFileSync(join(directory, name), text)
   for (const { fileName, code, map } of chunks) {
     write(fileName, optimize(withLazyLibraries(code)))
-    if (map !== null) write(`${fileName}.map`, withOwnSources(map))
+    if (map !== null) write(`${fileName}.map`, map.toString())
   }
   write('check-node.js', libraryGuard + pastTsx + tracedFiles(built))
   // The command can be resolved as `klamm/klamm.js`, and exports nothing.
@@ -127,16 +127,11 @@ async function generate(built: Package): Promise<OutputChunk[]> {
     entryFileNames: '[name].js',
     chunkFileNames: '[name]-[hash].js',
     sourcemap: true,
+    // Stack traces need only the positions. The text would be the largest part of the package.
+    sourcemapExcludeSources: true,
     sourcemapPathTransform: path => path.replace(/^(?:.*\/(?=node_modules\/)|(?:\.\.\/)+)/, ''),
   })
   return output.filter(file => file.type === 'chunk')
-}
-
-/** The source map with the text of Klamm's sources only; the libraries' would double its size. */
-function withOwnSources(map: NonNullable<OutputChunk['map']>): string {
-  const { sources, sourcesContent, ...rest } = JSON.parse(map.toString()) as typeof map
-  const own = sources.map((path, i) => (path.startsWith('packages/') ? sourcesContent[i] : null))
-  return JSON.stringify({ ...rest, sources, sourcesContent: own })
 }
 
 /**

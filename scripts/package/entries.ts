@@ -7,6 +7,7 @@ import { readFile } from '../repository.ts'
 export interface Manifest {
   readonly name: string
   readonly version: string
+  readonly description: string
   readonly license: string
   readonly packageManager?: string
   readonly exports?: Readonly<Record<string, string>>
@@ -36,7 +37,7 @@ const jobThread = { 'job-thread': 'packages/client/src/queue/working/threads/job
 
 export const klamm: Package = {
   name: 'klamm',
-  description: 'Kafka-compatible broker clusters in Node.js',
+  description: manifestIn('.').description,
   entries: entriesOf('packages/library'),
   programs: {
     klamm: 'packages/cli/src/main.ts',
@@ -60,7 +61,7 @@ export const klamm: Package = {
 
 export const client: Package = {
   name: '@klamm/client',
-  description: 'Producer, consumer and admin client for Klamm and Apache Kafka',
+  description: 'Job queues, producer, consumer and admin client for Klamm and Apache Kafka',
   entries: entriesOf('packages/client'),
   programs: {},
   modules: jobThread,

@@ -16,10 +16,12 @@ const image = /\.(?:png|jpe?g|gif|svg|webp)$/
 const fenced = /^ *(?<fence>`{3,})[\s\S]*?^ *\k<fence>/
 /** It ends with its paragraph, and a backtick that is not closed by then is text. */
 const codeSpan = /(?<ticks>`+)[^`](?:(?!\n *\n)[\s\S])*?\k<ticks>/
+/** Matches the code of a page, with the flags `gm`. */
+export const code = new RegExp(`${fenced.source}|${codeSpan.source}`)
 /** In `[text](address "title")`, or in the definition `[name]: address`. */
 const address = /(?<=\]\(|^\[[^\]\n]+\]: )(?!\w+:|#)([^)\s#]+)([^)\s]*)/
 /** Code comes first, so that what looks like a link inside it is skipped. */
-const codeOrLink = new RegExp([fenced, codeSpan, address].map(each => each.source).join('|'), 'gm')
+const codeOrLink = new RegExp(`${code.source}|${address.source}`, 'gm')
 const unsearched = '---\nsearch: false\n---\n\n'
 const unlisted = /^(?:\.|node_modules$|dist$|data$|__pycache__$|README\.md$)/
 
@@ -70,8 +72,8 @@ function textOf(root: string, source: string): string {
   if (source.endsWith('.md')) return text
   const longestRun = Math.max(2, ...(text.match(/`+/g) ?? []).map(run => run.length))
   const fence = '`'.repeat(longestRun + 1)
-  const code = `${fence}${languageOf(source)}\n${text.trimEnd()}\n${fence}`
-  return `${unsearched}# \`${source}\`\n\n${code}\n`
+  const block = `${fence}${languageOf(source)}\n${text.trimEnd()}\n${fence}`
+  return `${unsearched}# \`${source}\`\n\n${block}\n`
 }
 
 function folderText(path: string, source: string): string {

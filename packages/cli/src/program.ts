@@ -1,9 +1,10 @@
 // Builds the tree of CLI commands. A command is a noun followed by a verb, such as `klamm topic
 // create`.
 
+import { fileURLToPath } from 'node:url'
 import { nodeClock } from '@klamm/base/node'
+import { releaseVersion } from '@klamm/base/version'
 import { Command } from 'commander'
-import manifest from '../package.json' with { type: 'json' }
 import { addAliases } from './aliases.ts'
 import { kafkaFlags } from './kafka-flags.ts'
 import { addGlobalOptions, nameOf } from './options.ts'
@@ -51,8 +52,9 @@ const commands = new Map<string, () => Promise<Command>>([
 /** Loads only the command named by the first argument, or all commands if it names none. */
 export async function newProgram([first = '']: readonly string[]): Promise<Command> {
   const program = addGlobalOptions(new Command('klamm'))
-    .description('Kafka-compatible broker clusters in Node.js')
-    .version(manifest.version)
+    .description('job queues and Kafka-compatible broker clusters in Node.js')
+    .version(releaseVersion)
+  program.addHelpText('afterAll', ({ error }) => (error ? '' : manualHelp()))
   const load = commands.get(first)
   for (const each of load === undefined ? commands.values() : [load]) {
     program.addCommand(await each())
@@ -66,6 +68,12 @@ export async function newProgram([first = '']: readonly string[]): Promise<Comma
     command.exitOverride().showHelpAfterError(isShort || `see \`${nameOf(command)} --help\``)
   })
   return program
+}
+
+/** The package has the manual beside its code, and a clone at its top. */
+function manualHelp(): string {
+  const top = import.meta.url.endsWith('.ts') ? '../../..' : '.'
+  return `\nManual: ${fileURLToPath(new URL(`${top}/docs/README.md`, import.meta.url))}`
 }
 
 async function addCompletion(program: Command): Promise<void> {

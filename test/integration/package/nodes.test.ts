@@ -1,6 +1,6 @@
 // Tests the installed package on each supported version of Node, and on unsupported ones.
 
-import { readFileSync, writeFileSync } from 'node:fs'
+import { readFileSync, realpathSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { spawn } from '@klamm/base/fixture'
 import { beforeAll, expect, onTestFinished, test } from 'vitest'
@@ -108,4 +108,13 @@ test('with --enable-source-maps, a stack trace names the source file and line', 
   const directory = await applicationDirectory()
   const { stdout } = await run(directory, process.execPath, '--enable-source-maps', '-e', program)
   expect(stdout).toMatch(/new Kafka \(.*\/packages\/client\/src\/kafka\.ts:\d+/)
+})
+
+test('the package has the manual at the path that --help prints', async () => {
+  const command = await installedCommand()
+  const { stdout } = await run(await applicationDirectory(), process.execPath, command, '--help')
+  const [, manual = ''] = /^Manual: (.+)$/m.exec(stdout) ?? []
+  expect(realpathSync(manual)).toBe(realpathSync(join(command, '../docs/README.md')))
+  expect(readFileSync(manual, 'utf8')).toMatch(/^# The Klamm manual/)
+  expect(readFileSync(join(command, '../README.md'), 'utf8')).toMatch(/^# Klamm/)
 })

@@ -1,6 +1,6 @@
 // Confluent's REST API: the paths, the ACL that each needs, and what it does.
 
-import manifest from '../../package.json' with { type: 'json' }
+import { releaseVersion } from '@klamm/base/version'
 import type { AclOperation } from '../metadata/index.ts'
 import { deleteSubject, deleteVersion } from './core/deletions.ts'
 import { RegistryError } from './core/errors.ts'
@@ -77,7 +77,7 @@ export const routes: readonly Route[] = [
     return { scope: { path: [], clusters } }
   }),
   get('/v1/metadata/version', undefined, () => ({
-    version: manifest.version,
+    version: releaseVersion,
     commitId: 'unknown',
   })),
   get('/v1/metadata/deployment', undefined, () => ({ attributes: [] })),

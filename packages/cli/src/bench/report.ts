@@ -1,6 +1,6 @@
 // The result of `klamm bench` as it is printed and saved, and the exit code that follows from it.
 
-import manifest from '../../package.json' with { type: 'json' }
+import { releaseVersion } from '@klamm/base/version'
 import type { exitCodes } from '../exit-codes.ts'
 import type { BenchOptions } from './bench-options.ts'
 import { type Comparison, compare } from './comparison.ts'
@@ -73,7 +73,7 @@ export function headingOf(
   { startedMs, isInterrupted }: { readonly startedMs: number; readonly isInterrupted: boolean },
 ): Heading {
   return {
-    version: manifest.version,
+    version: releaseVersion,
     startedAt: new Date(startedMs).toISOString(),
     machine: currentMachine(),
     settings: describeRun(options, target),

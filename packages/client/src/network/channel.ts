@@ -10,6 +10,7 @@ import {
   NetworkError,
   type Timer,
 } from '@klamm/base/env'
+import { releaseVersion } from '@klamm/base/version'
 import {
   type ApiSchema,
   ApiVersions,
@@ -60,7 +61,7 @@ const earliestRenewal = 0.85
  */
 export const apiVersionsBody = {
   clientSoftwareName: 'klamm',
-  clientSoftwareVersion: '0.5.0',
+  clientSoftwareVersion: releaseVersion,
   clusterId: null,
   nodeId: -1,
   klammUnordered: false,

@@ -5,9 +5,9 @@ import { createHash } from 'node:crypto'
 import { existsSync, readdirSync, readFileSync, realpathSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { releaseVersion } from '@klamm/base/version'
 
 interface Manifest {
-  readonly version: string
   readonly dependencies?: Readonly<Record<string, string>>
 }
 
@@ -17,12 +17,11 @@ interface Manifest {
  */
 export function installedVersion(): string {
   const root = packageOf(fileURLToPath(import.meta.url))
-  const { version } = manifestIn(root)
   const hash = createHash('sha256').update(`${process.version} ${root}`)
   for (const place of workspacePackages(root)) {
     for (const path of filesOf(place)) hash.update(path).update(readFileSync(path))
   }
-  return `${version}+${hash.digest('hex').slice(0, 8)}`
+  return `${releaseVersion}+${hash.digest('hex').slice(0, 8)}`
 }
 
 /** The package and all that it uses of the workspace. A release bundles them into one package. */
