@@ -1,7 +1,7 @@
 // The manual's site, built by VitePress and used in Chromium.
 
 import { spawnSync } from 'node:child_process'
-import { existsSync, mkdirSync, writeFileSync } from 'node:fs'
+import { existsSync, globSync, mkdirSync, writeFileSync } from 'node:fs'
 import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import { temporaryDirectory } from '@klamm/base/fixture'
@@ -13,13 +13,28 @@ import { chromiumPath, launchChromium, watchedPage } from './console-browser/bro
 
 const timeout = 1_200_000
 
+/** Runs in the page. Plain text with lines or arrows in it is a diagram. */
+const misfits = `[...document.querySelectorAll('html, main :is(pre, table)')].flatMap(element => {
+  const start = element.textContent.trim().slice(0, 40)
+  const isCutOff = element.scrollWidth > element.clientWidth + 1
+  if (isCutOff || element.getBoundingClientRect().right > innerWidth) return 'cut off: ' + start
+  const isText = element.matches('.language-text > pre, .language- > pre')
+  if (!isText || !/[─│]|\\+--|-->/.test(element.textContent)) return []
+  const heights = [...element.querySelectorAll('.line')].map(line => line.offsetHeight)
+  const lineHeight = parseFloat(getComputedStyle(element.querySelector('code')).lineHeight)
+  return Math.max(...heights) > 1.5 * lineHeight ? 'wrapped: ' + start : []
+})`
+
 describe.skipIf(chromiumPath === undefined)('the site', { timeout }, () => {
   let directory: string
   let browser: Browser
+  /** The directory of the repository's own site, which takes minutes to build. */
+  let manual: string
 
   beforeAll(async () => {
     directory = temporaryDirectory()
     await installGenerator()
+    manual = await built(repositoryRoot)
     browser = await launchChromium(chromiumPath!)
   }, timeout)
 
@@ -36,16 +51,24 @@ describe.skipIf(chromiumPath === undefined)('the site', { timeout }, () => {
     return root
   }
 
-  async function open(root: string) {
+  async function built(root: string): Promise<string> {
     const out = temporaryDirectory(directory)
     await buildSite(root, out)
+    return out
+  }
+
+  async function serve(out: string): Promise<string> {
     const server = await serveSite(out, 0)
     onTestFinished(() => {
       server.close().closeAllConnections()
     })
     const { address, port } = server.address() as AddressInfo
     expect(address).toBe('127.0.0.1')
-    const url = `http://${address}:${port}/`
+    return `http://${address}:${port}/`
+  }
+
+  async function open(out: string) {
+    const url = await serve(out)
     const watched = await watchedPage(browser, [url])
     await watched.page.goto(url)
     // Until Vue has mounted, the buttons do nothing.
@@ -64,7 +87,7 @@ describe.skipIf(chromiumPath === undefined)('the site', { timeout }, () => {
   })
 
   test('the search leads to the guides, and no request leaves the site', async () => {
-    const { page, problems } = await open(repositoryRoot)
+    const { page, problems } = await open(manual)
     await page.getByRole('link', { name: 'the examples' }).click()
     await page.locator('main').getByRole('link', { name: 'Live output' }).click()
     await page.locator('main').getByRole('link', { name: 'page.html' }).last().click()
@@ -74,6 +97,16 @@ describe.skipIf(chromiumPath === undefined)('the site', { timeout }, () => {
     const wanted = {
       'blue-green': /^\/docs\/run\/scaling\.html#.*deploy/,
       'exactly once': /^\/docs\/streams\/transactions\.html#exactly-once/,
+      saga: /^\/docs\/queues\/undo\.html/,
+      'unique jobs': /^\/docs\/queues\/jobs\.html#unique/,
+      'zero downtime': /^\/docs\/run\/scaling\.html#.*deploy/,
+      'delayed job': /^\/docs\/queues\/jobs\.html#delay/,
+      recurring: /^\/docs\/queues\/jobs\.html#cron/,
+      'rate limit': /^\/docs\/queues\/jobs\.html#rate-limit/,
+      DLQ: /^\/docs\/queues\/jobs\.html#dead-letters/,
+      'parent child': /^\/docs\/queues\/flows\.html/,
+      'high availability': /^\/docs\/run\/scaling\.html/,
+      dashboard: /^\/docs\/operate\/console\.html/,
       retry: /^\/docs\/queues\/jobs\.html#retr/,
     }
     for (const [query, guide] of Object.entries(wanted)) {
@@ -88,11 +121,33 @@ describe.skipIf(chromiumPath === undefined)('the site', { timeout }, () => {
     expect(problems).toEqual([])
   })
 
+  test.each([1360, 375])('at %i px, no code, diagram or table is cut off', async width => {
+    const url = await serve(manual)
+    // The pages are complete without their scripts, which would take most of the time.
+    await using context = await browser.newContext({
+      viewport: { width, height: 800 },
+      javaScriptEnabled: false,
+    })
+    const page = await context.newPage()
+    const paths = globSync('**/*.html', { cwd: manual })
+    expect(paths).toContain('docs/start/which-way-to-run.html')
+    const problems: string[] = []
+    for (const path of paths) {
+      await page.goto(`${url}${path}`)
+      problems.push(...(await page.evaluate<string[]>(misfits)).map(each => `${path}: ${each}`))
+    }
+    expect(problems).toEqual([])
+
+    await page.goto(`${url}docs/queues/jobs.html`)
+    await page.evaluate('document.querySelector("main td").style.minWidth = "2000px"')
+    expect(await page.evaluate(misfits)).toEqual([expect.stringMatching(/^cut off: option/)])
+  })
+
   test('what Vue would interpret stays text, and programs are highlighted', async () => {
     const text = '<T> of Queue<T> is {{ 1 + 1 }} at 12:100:00 {a}'
     const code = '```ts run\nconst a = "{{ b }}"\n```'
     const root = repositoryWith(`# Home\n\n${text}\n\n\`{{ c }}\` <!-- d -->\n\n${code}`)
-    const { page, problems } = await open(root)
+    const { page, problems } = await open(await built(root))
     const paragraphs = await page.locator('main p').allInnerTexts()
     expect(paragraphs).toEqual([text, '{{ c }}', 'manual'])
     expect(await page.locator('main pre').textContent()).toBe('const a = "{{ b }}"')

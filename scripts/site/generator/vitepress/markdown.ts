@@ -2,6 +2,7 @@
 // which `<T>` is a component and `{{ }}` an expression.
 
 import type { MarkdownOptions } from 'vitepress'
+import { markForFitting } from './fitting.ts'
 
 /** The only HTML in the pages. A comment is left out. */
 const knownHtml = /<a id="[\w-]+"><\/a>|<br ?\/?>|(<!--[\s\S]*?-->)/y
@@ -20,6 +21,7 @@ export const markdown: MarkdownOptions = {
   },
   config(md) {
     md.disable('emoji')
+    markForFitting(md)
     md.inline.ruler.before('html_inline', 'known_html', (state, isSilent) => {
       knownHtml.lastIndex = state.pos
       const [html, comment] = knownHtml.exec(state.src) ?? []
