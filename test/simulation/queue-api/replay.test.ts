@@ -3,6 +3,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks'
 import type { Steps } from '@klamm/client'
 import { defineQueue, type JobMiddleware, typed } from '@klamm/client/queue'
+import pLimit from 'p-limit'
 import { expect, test } from 'vitest'
 import { restoreThrown, storeThrown } from '../../../packages/client/src/queue/steps/step-errors.ts'
 import { limiter } from '../steps/limiter.ts'
@@ -307,7 +308,7 @@ test(
   'a run that gives up its slot stores nothing, and its job sleeps without further replays',
   onStore(async (kafka, world) => {
     const queue = await kafka.queue('orders', { attempts: 1 })
-    const lock = limiter(1)
+    const lock = pLimit(1)
     const effects: string[] = []
     let runs = 0
     queue.worker(async (job, { step }) => {
@@ -317,6 +318,7 @@ test(
       } catch {
         void job.log('caught').catch(() => {})
         void job.updateProgress(1).catch(() => {})
+        await world.clock.sleep(20)
         await step.run('refund', () => effects.push('refund'))
       }
       await step.run('ship', () => effects.push('ship'))
@@ -329,5 +331,23 @@ test(
       expect(await queue.getJob(job.id)).toMatchObject({ log: [], progress: undefined })
     }
     expect(effects).toEqual(['ship', 'ship', 'ship'])
+  }),
+)
+
+test(
+  "a run that a closing worker has dropped returns its lock to another queue's job",
+  onStore(async (kafka, world) => {
+    const [orders, mails] = [await kafka.queue('orders'), await kafka.queue('mails')]
+    const lock = pLimit(1)
+    const worker = orders.worker((_, { step }) =>
+      lock(async () => {
+        for (const name of 'ab') await step.run(name, () => world.clock.sleep(1_000))
+      }),
+    )
+    await orders.add('order', 1)
+    await world.clock.sleep(500)
+    await worker.close()
+    mails.worker((_, { step }) => lock(() => step.run('send', () => 'sent')))
+    expect(await (await mails.add('mail', 1)).waitUntilFinished({ timeoutMs: 8_000 })).toBe('sent')
   }),
 )

@@ -1,12 +1,12 @@
-// Generated handlers that keep a slot of a shared, plain limiter across waits, back-offs and lost
+// Generated handlers that keep a slot of a shared `p-limit` across waits, back-offs and lost
 // races, beside jobs that are slow outside their steps (STEP-7). All of their jobs must complete,
 // with each step run once, and no `catch` may run around a wait that holds no slot.
 
 import { seededRandom } from '@klamm/base'
 import type { Steps } from '@klamm/client'
 import { simulate } from '@klamm/cluster/simulation'
+import pLimit from 'p-limit'
 import { demand } from '../violation.ts'
-import { limiter, queueingLimiter } from './limiter.ts'
 
 type Held = (step: Steps, name: string, work: (name: string) => unknown) => Promise<unknown>
 
@@ -24,9 +24,15 @@ const inSlot: Record<string, Held> = {
   },
 }
 
+/** A wait that is as deep in the stack as one in a limiter. */
+async function flow(step: Steps): Promise<void> {
+  const pause = async () => await step.sleep('free', 20_000)
+  await pause()
+}
+
 export async function checkHeldSlots(seed: number): Promise<void> {
   const random = seededRandom(seed)
-  const limit = random.pick([limiter, queueingLimiter])(1 + random.below(3))
+  const limit = pLimit(1 + random.below(3))
   const [how, held] = random.pick(Object.entries(inSlot))
   const shape = random.pick(['all', 'loop', 'race'] as const)
   const [width, concurrency, slowMs] = [1 + random.below(4), 1 + random.below(4), 8_000]
@@ -41,7 +47,7 @@ export async function checkHeldSlots(seed: number): Promise<void> {
         const work = (name: string): void => void done.push(`${id} ${name}`)
         await step.run('first', () => work('first'))
         if (isSlow) await world.clock.sleep(slowMs)
-        await step.sleep('free', 20_000).catch(() => caught.push(id))
+        await flow(step).catch(() => caught.push(id))
         const start = (i: number) => limit(() => held(step, `${i}`, work))
         const indexes = Array.from({ length: width }, (_, i) => i)
         if (shape === 'loop') for (const i of indexes) await start(i)

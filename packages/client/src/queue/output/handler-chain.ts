@@ -3,6 +3,7 @@
 // this file.
 
 const maxFrames = 64
+const limiterFile = /node_modules[/\\](?:p-limit|p-queue|async-mutex)[/\\]/
 
 /** Like `then`, for the promise of a handler. */
 export async function awaitJobHandler<T>(
@@ -26,12 +27,21 @@ export function isAwaitedByHandler(): boolean {
   return askStack(sites => sites.some(isCaller)) === true
 }
 
-/**
- * How many functions of the application lead from the handler to the calling code: 1 for the
- * handler itself. Infinite if the trace breaks off, as it does in a callback; 0 if it is unknown.
- */
-export function callDepth(): number {
-  const depth = askStack(sites => {
+/** Where the application makes the current call. */
+export interface CallPath {
+  /**
+   * How many functions lead from the handler to the call: 1 for the handler itself. Infinite if the
+   * trace breaks off, as it does in a callback, and 0 if it is unknown.
+   */
+  readonly depth: number
+  /** One of them belongs to a well-known limiter. */
+  readonly hasLimiter: boolean
+}
+
+const unknownPath: CallPath = { depth: 0, hasLimiter: false }
+
+export function callPath(): CallPath {
+  const path = askStack((sites): CallPath => {
     const files = sites
       .flatMap(site => site.getFileName() ?? [])
       .filter(file => !file.startsWith('node:'))
@@ -39,10 +49,15 @@ export function callDepth(): number {
     const folder = files[0]?.replace(/(queue\/output\/)?[^/\\]*$/, '') ?? ''
     const isOwn = (file: string): boolean => file.startsWith(folder)
     const first = files.findIndex(file => !isOwn(file))
-    const callers = files.slice(first).findIndex(isOwn)
-    return first < 0 ? 0 : callers < 0 ? Number.POSITIVE_INFINITY : callers
+    if (first < 0) return unknownPath
+    const end = files.findIndex((file, i) => i > first && isOwn(file))
+    const callers = files.slice(first, end < 0 ? undefined : end)
+    return {
+      depth: end < 0 ? Number.POSITIVE_INFINITY : callers.length,
+      hasLimiter: callers.some(file => limiterFile.test(file)),
+    }
   })
-  return typeof depth === 'number' ? depth : 0
+  return typeof path === 'object' && path !== null ? (path as CallPath) : unknownPath
 }
 
 /** Returns a string or undefined if the question could not be asked. */

@@ -6,7 +6,7 @@
 // import this file.
 
 import type { Clock, Timer } from '@klamm/base/env'
-import { callDepth } from '../output/handler-chain.ts'
+import { type CallPath, callPath } from '../output/handler-chain.ts'
 import { type HandlerCode, hashOfSource } from './handler-code.ts'
 import type { Answer } from './run-calls.ts'
 
@@ -17,9 +17,9 @@ const stuckMs = { released: 1_000, other: 5_000 }
 const slowMs = 60_000
 /** Only the latest runs of a thread are kept in memory. A limiter has fewer slots. */
 const maxRuns = 256
-/** The call depth in a limiter: the handler, the limiter and its callback. */
+/** The call depth in any limiter: the handler, the limiter and its callback. */
 const wrappedDepth = 3
-const [maxDepths, maxNameLength] = [1_000, 1_024]
+const [maxKnown, maxNameLength] = [1_000, 1_024]
 
 export interface WatchedRun {
   /** How long it has been without a running step or an end. */
@@ -38,10 +38,10 @@ export type CallKind = 'run' | 'wait'
 interface Known {
   /** A step has begun because a step of another job had settled. */
   sharesLock: boolean
-  /** Rejecting such calls has let a stuck job go on, so they are now rejected at once. */
-  readonly holders: Set<CallKind>
-  /** The call depth of each step, by name. A stack trace for each call would cost too much. */
-  readonly depths: Map<string, number>
+  /** By job name, the kinds of call that have held a slot. They are now rejected at once. */
+  readonly holders: Set<string>
+  /** By job name and step name. A stack trace for every step would cost too much. */
+  readonly paths: Map<string, CallPath>
 }
 
 interface Thread {
@@ -56,17 +56,21 @@ const knownOf = new WeakMap<object, Known>()
 
 /** What one run contributes. */
 export class DroppedRuns {
+  /** Its calls were rejected, so what the handler does now is no reason to wake the job. */
+  isFreed = false
   readonly #clock: Clock
   readonly #code: HandlerCode
   readonly #run: WatchedRun
   readonly #thread: Thread
   readonly #known: Known
   /** The longest ordinary await at each place from which it has begun a step. */
-  readonly #passed = new Map<string | undefined, number>()
+  readonly #passed = new Map<string, number>()
   /** The unsettled calls that may be inside a limiter. */
   readonly #open = new Map<Answer, CallKind>()
   /** The kinds of those that were left open when the run was dropped. */
   #kinds: readonly CallKind[] = []
+  /** It has called a well-known limiter, or has run steps in parallel as those in a limiter do. */
+  #mayBeLimited = false
   #isReleased = false
   #timer: Timer | undefined
 
@@ -78,7 +82,7 @@ export class DroppedRuns {
     this.#known = knownOf.get(code.handler) ?? {
       sharesLock: false,
       holders: new Set(),
-      depths: new Map(),
+      paths: new Map(),
     }
     threads.set(clock, this.#thread)
     knownOf.set(code.handler, this.#known)
@@ -86,34 +90,43 @@ export class DroppedRuns {
     this.#watch()
   }
 
-  /** Whether the handler is executing only because its calls were rejected. */
-  get isUnwinding(): boolean {
-    return this.#thread.freed.has(this)
-  }
-
-  /** The handler begins a step after an ordinary await of `awaitedMs`, or after none. */
-  begun(awaitedMs: number): void {
-    const place = this.#run.place()
+  /**
+   * The handler begins a step after an ordinary await of `awaitedMs`, or after none. `overlaps`
+   * tells whether another of its steps is running.
+   */
+  begun(awaitedMs: number, overlaps: boolean): void {
+    const place = this.#place
     this.#passed.set(place, Math.max(awaitedMs, this.#passed.get(place) ?? 0))
+    this.#mayBeLimited ||= overlaps
   }
 
   /** The handler begins a step because a step of another run has settled. */
   handedOver(): void {
     this.#known.sharesLock = true
     for (const run of this.#thread.freed) {
+      if (!run.#isLike(this)) continue
       if (run.#kinds.includes('wait')) warnOfLostSlot(run.#code.jobName)
-      for (const kind of run.#kinds) run.#known.holders.add(kind)
+      const { holders } = run.#known
+      if (holders.size < maxKnown) for (const kind of run.#kinds) holders.add(run.#keyOf(kind))
     }
   }
 
   /** Call within the handler's call of a step. `kind` is set if a dropped run may leave it open. */
   called(name: string, answer: Answer, kind: CallKind | undefined): void {
-    const depth = this.#depthOf(name)
-    if (kind === undefined) return
-    // After an await in the callback, the trace may skip the limiter.
-    const before = depth > 1 ? this.#known.depths.get(this.#keyOf(this.#run.place())) : 0
-    const isWrapped = Math.max(depth, before ?? 0) >= wrappedDepth
-    if (!isWrapped && !(kind === 'run' && this.#known.sharesLock)) return
+    const { paths, sharesLock } = this.#known
+    // Such a name is refused later, and must not be kept.
+    if (typeof name !== 'string' || name.length > maxNameLength) return
+    const key = this.#keyOf(name)
+    const path = (kind === undefined ? paths.get(key) : undefined) ?? callPath()
+    // After an await in the callback, the trace ends before the limiter.
+    const before = Number.isFinite(path.depth) ? undefined : paths.get(this.#place)
+    const hasLimiter = path.hasLimiter || before?.hasLimiter === true
+    if (paths.size >= maxKnown) paths.clear()
+    paths.set(key, path)
+    // Handlers expect an error from any `step.run`, but not from a wait, so that needs proof.
+    const isSuspect = kind === 'run' && (sharesLock || path.depth >= wrappedDepth)
+    if (kind === undefined || !(hasLimiter || isSuspect)) return
+    this.#mayBeLimited ||= hasLimiter
     const settled = (): void => void this.#open.delete(answer)
     this.#open.set(answer, kind)
     answer.promise.then(settled, settled)
@@ -124,23 +137,15 @@ export class DroppedRuns {
     if (!this.#thread.live.delete(this)) return
     this.#timer?.cancel()
     this.#isReleased = how === 'released'
-    this.#kinds = [...new Set(this.#open.values())].filter(
-      kind => kind === 'wait' || how !== 'ended',
-    )
-    if (this.#kinds.some(kind => this.#known.holders.has(kind))) this.#free()
+    const hasRuns = how !== 'ended' && (this.#mayBeLimited || this.#known.sharesLock)
+    this.#kinds = [...new Set(this.#open.values())].filter(kind => kind === 'wait' || hasRuns)
+    if (this.#kinds.some(kind => this.#known.holders.has(this.#keyOf(kind)))) this.#free()
     // Code that takes a lock and returns it in a `finally` shows no sign of it.
     else if (this.#kinds.length > 0 || this.#isReleased) this.#keep()
   }
 
-  #depthOf(name: string): number {
-    const { depths } = this.#known
-    // Such a name is refused later, and must not be kept.
-    if (typeof name !== 'string' || name.length > maxNameLength) return 0
-    const key = this.#keyOf(name)
-    const depth = depths.get(key) ?? callDepth()
-    if (depths.size >= maxDepths) depths.clear()
-    depths.set(key, depth)
-    return depth
+  get #place(): string {
+    return this.#keyOf(this.#run.place())
   }
 
   /** Steps whose names differ in an index or a numeric id come from the same line of code. */
@@ -176,12 +181,13 @@ export class DroppedRuns {
   #stuckMsFor(stuck: DroppedRuns): number {
     const never = Number.POSITIVE_INFINITY
     if (this.#kinds.length === 0 && stuck.#run.isStopping()) return never
-    const awaitedMs = this.#isLike(stuck) ? this.#passed.get(stuck.#run.place()) : undefined
+    const awaitedMs = this.#isLike(stuck) ? this.#passed.get(stuck.#place) : undefined
     if (awaitedMs === 0) return this.#isReleased ? stuckMs.released : stuckMs.other
     if (awaitedMs !== undefined) return slowMs + 2 * awaitedMs
-    // Handlers expect an error from any `step.run`, but not from a wait.
-    const isRunOnly = this.#kinds.length === 1 && this.#kinds[0] === 'run'
-    return isRunOnly && this.#code.handler === stuck.#code.handler ? slowMs : never
+    // Other jobs may share the limiter too.
+    if (this.#kinds.includes('wait')) return never
+    if (this.#isReleased) return this.#kinds.length > 0 ? stuckMs.other : slowMs
+    return this.#code.handler === stuck.#code.handler ? slowMs : never
   }
 
   /** The next worker of this process may have another function with the same code. */
@@ -197,6 +203,7 @@ export class DroppedRuns {
     const { freed } = this.#thread
     if (freed.size === 0) this.#clock.setTimer(0, () => freed.clear())
     freed.add(this)
+    this.isFreed = true
     this.#run.unwind([...this.#open].flatMap(([answer, kind]) => (kind === 'wait' ? answer : [])))
   }
 }

@@ -204,7 +204,7 @@ export class HandlerSteps {
   /** Call whenever the handler is heard from. After a suspension, it was not waiting. */
   #isRunning(): boolean {
     const [calls, turns] = [this.#calls, this.#turns]
-    if (calls.state === 'suspended' && !this.#dropped.isUnwinding) {
+    if (calls.state === 'suspended' && !this.#dropped.isFreed) {
       calls.state = 'closed'
       if (calls.aborted === undefined) this.#run.host.wake(Math.ceil(2 * turns.silentMs + lingerMs))
     } else if (calls.state === 'running' && runningStep(this) === undefined) {
@@ -253,7 +253,8 @@ export class HandlerSteps {
       this.#dropped.handedOver()
     }
     if (runningStep(this) === undefined) {
-      this.#dropped.begun(isPrompt || isHandedOver ? 0 : Math.max(1, turns.silentMs))
+      const awaitedMs = isPrompt || isHandedOver ? 0 : Math.max(1, turns.silentMs)
+      this.#dropped.begun(awaitedMs, this.#calls.busy.size > 0)
     }
     turns.begun()
   }
