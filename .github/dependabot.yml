@@ -15,8 +15,8 @@ updates:
         update-types: [minor, patch]
     ignore:
       # The types must be those of the Node versions that the code runs on.
-      - dependency-name: '@types/node'
-        update-types: ['version-update:semver-major']
+      - dependency-name: "@types/node"
+        update-types: ["version-update:semver-major"]
 
   - package-ecosystem: github-actions
     directory: /
@@ -24,7 +24,7 @@ updates:
       interval: monthly
     groups:
       actions:
-        patterns: ['*']
+        patterns: ["*"]
 
   - package-ecosystem: docker
     directory: /
