@@ -14,7 +14,7 @@ import {
 import type { MetricComparison } from './comparison.ts'
 import { formatNumber, rangeText, unitOf } from './figures-text.ts'
 import { minRecordsFor } from './metrics.ts'
-import type { Heading, RunReport, SweepReport } from './report.ts'
+import { endsStalled, type Heading, type RunReport, type SweepReport } from './report.ts'
 import type { ErrorCount } from './settings.ts'
 import { changeText, lossText, runSummary, sweepSummary, verdictText } from './summary.ts'
 import type { SweepStep } from './sweep.ts'
@@ -91,6 +91,7 @@ function printLoadWarnings(report: RunReport): void {
     )
   else if (report.latencyMs !== undefined && records < minRecordsFor.p99)
     printStatus(`warning: a reliable p99 needs ${minRecordsFor.p99} ${unit}, got ${records}`)
+  if (endsStalled(report)) printStatus('reading did not resume between the fault and the end')
   if (unsent > 0) {
     const effect = 'their waiting time until the end of the run is counted as latency'
     printStatus(

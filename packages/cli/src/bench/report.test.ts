@@ -2,7 +2,13 @@ import { expect, test } from 'vitest'
 import { exitCodes } from '../exit-codes.ts'
 import { outcomeOfRun, outcomeOfSweep } from './report.ts'
 
-const fine = { isInterrupted: false, errors: [], rounds: [{ records: 1 }] }
+const fine = {
+  isInterrupted: false,
+  errors: [],
+  rounds: [{ records: 1 }],
+  settings: { workload: 'consume' as const, faults: ['kill@1s'] },
+  timeline: [{ recordsPerSecond: 0 }, { recordsPerSecond: 1 }],
+}
 const errors = [{ code: 'ERR_UNKNOWN', count: 1, message: '' }]
 
 test.each([
@@ -14,6 +20,7 @@ test.each([
   [10, { errors, loss: { status: 'lost' } }],
   [11, { comparison: { verdict: 'slower' }, loss: { status: 'unverified' } }],
   [12, { comparison: { verdict: 'inconclusive' } }],
+  [12, { timeline: [{ recordsPerSecond: 1 }, { recordsPerSecond: 0 }] }],
   [12, { comparison: { verdict: 'none' }, loss: { status: 'unverified' } }],
 ] as const)('the exit code is %i for %j', (code, more) => {
   expect(exitCodes[outcomeOfRun({ ...fine, ...more })]).toBe(code)

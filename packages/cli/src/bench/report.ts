@@ -106,13 +106,27 @@ export function runReportOf(
 
 type Outcome = keyof typeof exitCodes
 
+/**
+ * Whether reading has not resumed after a fault. A consumer retries without an error, and has no
+ * latency that would show the outage.
+ */
+export function endsStalled(report: {
+  readonly settings: Pick<RunSettings, 'workload' | 'faults'>
+  readonly timeline: readonly { readonly recordsPerSecond: number }[]
+}): boolean {
+  const { workload, faults } = report.settings
+  const isSilent = report.timeline.at(-1)?.recordsPerSecond === 0
+  return workload === 'consume' && faults !== undefined && isSilent
+}
+
 /** The most serious finding decides. */
 export function outcomeOfRun(
-  report: Pick<RunReport, 'isInterrupted' | 'errors'> & {
-    readonly rounds: readonly { readonly records: number }[]
-    readonly loss?: Pick<Loss, 'status'> | undefined
-    readonly comparison?: Pick<Comparison, 'verdict'> | undefined
-  },
+  report: Pick<RunReport, 'isInterrupted' | 'errors'> &
+    Parameters<typeof endsStalled>[0] & {
+      readonly rounds: readonly { readonly records: number }[]
+      readonly loss?: Pick<Loss, 'status'> | undefined
+      readonly comparison?: Pick<Comparison, 'verdict'> | undefined
+    },
 ): Outcome {
   const { loss, comparison, errors, rounds, isInterrupted } = report
   if (loss?.status === 'lost') return 'unhealthy'
@@ -120,7 +134,7 @@ export function outcomeOfRun(
   if (errors.length > 0 || isEmpty) return 'failed'
   if (comparison?.verdict === 'slower') return 'tooSlow'
   const isOpen = comparison?.verdict === 'inconclusive' || loss?.status === 'unverified'
-  return isOpen ? 'inconclusive' : 'done'
+  return isOpen || endsStalled(report) ? 'inconclusive' : 'done'
 }
 
 export function outcomeOfSweep({ status }: Sweep): Outcome {

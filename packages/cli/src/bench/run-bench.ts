@@ -73,6 +73,8 @@ async function measureRounds(run: Run): Promise<void> {
     printStatus(`klamm: ${(failure as Error).message}`)
   }
   if (outcome !== 'done') throw new Exit(outcome)
+  // A script must not go on with a file that is missing or old.
+  if (report.isInterrupted && options.save !== undefined) throw new Exit('inconclusive')
 }
 
 async function sweepRates(run: Run, limits: SweepLimits): Promise<void> {

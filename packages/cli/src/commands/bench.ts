@@ -139,9 +139,9 @@ function clusterOptions(): Option[] {
       .conflicts('topic'),
     new Option(
       '--durability <level>',
-      'where the temporary cluster stores a record before it is acknowledged',
+      'whether the temporary cluster flushes a record before it is acknowledged (fsync), or leaves it in the page cache (os)',
     )
-      .choices(['fsync', 'os', 'memory'])
+      .choices(['fsync', 'os'])
       .default('fsync'),
     new Option(
       '--fault <kind@time>',
