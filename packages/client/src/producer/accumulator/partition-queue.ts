@@ -97,10 +97,6 @@ export class PartitionQueue<S extends RecordSink, T> {
     return bytes
   }
 
-  get hasInFlight(): boolean {
-    return this.#inFlight > 0
-  }
-
   /** Whether the epoch must be raised but is at its maximum, so a new producer id is needed. */
   hasExhaustedEpochs(current: ProducerIdentity | undefined): boolean {
     const own = this.#identity
