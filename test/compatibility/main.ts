@@ -10,6 +10,7 @@ import { removeDirectory, temporaryDirectory } from '@klamm/base/fixture'
 import { Kafka } from '@klamm/client'
 import { startCluster } from '@klamm/cluster'
 import { ProvisionedCluster } from '@klamm/cluster/provision'
+import { repositoryRoot } from '../../scripts/repository.ts'
 import { freePorts } from '../integration/free-ports.ts'
 import { writeBackup, writeRecovered } from './backup-contents.ts'
 import { clusterSpec, contentsOf, fill, provisionSpec, users } from './contents.ts'
@@ -46,6 +47,8 @@ try {
     }),
     service: writeService(),
     workflows: runUntilKilled('workflow-contents.ts', join(scratch, 'workflows')),
+    definitions: runUntilKilled('definition-contents.ts', join(scratch, 'workspace')),
+    benchmark: writeBaseline(),
     backup: await writeBackup(join(scratch, 'backup')),
     outbox: await outboxStatements(),
   }
@@ -101,6 +104,16 @@ function runUntilKilled(program: string, directory: string): unknown {
   const { stdout, signal } = spawnSync(process.execPath, args, { stdio: ['ignore', 'pipe', 2] })
   assert.equal(signal, 'SIGKILL')
   return JSON.parse(`${stdout}`)
+}
+
+/** Returns the arguments of `klamm` that run the same load. */
+function writeBaseline(): string[] {
+  const load = 'bench produce --cluster 1 --durability os -p 1 --in-flight 1 --warm-up 0'.split(' ')
+  const args = [...load, '--timeout', '120', '--json']
+  const saving = ['-d', '2s', '--rounds', '3', '--save', join(scratch, 'baseline.json')]
+  const command = join(repositoryRoot, 'packages/cli/src/main.ts')
+  execFileSync(process.execPath, [command, ...args, ...saving])
+  return args
 }
 
 function writeService(): unknown {

@@ -113,7 +113,10 @@ async function fillTenants(kafka: Kafka): Promise<void> {
 }
 
 /** Waits until the queue has exactly these jobs. */
-export async function untilCounts(queue: Queue, expected: Record<string, number>): Promise<void> {
+export async function untilCounts(
+  queue: Pick<Queue, 'name' | 'getSummary'>,
+  expected: Record<string, number>,
+): Promise<void> {
   let found: Record<string, number> = {}
   await eventually(
     async () => {
