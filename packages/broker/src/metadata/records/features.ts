@@ -116,6 +116,8 @@ export const queueOriginLevel = 6
 /** The minimum `klammVersion` level at which brokers ping each other, and slow ones are demoted. */
 export const demotionLevel = 6
 
+// Level 7 is that of release 0.6.0.
+
 /**
  * Level 1 enables transactions, and level 2 the newer transaction protocol (KIP-890), which clients
  * then use. Unlike in Kafka, level 0 disables transactions: brokers without the feature do not
@@ -141,7 +143,7 @@ const metadataVersion = { name: 'metadata.version', minLevel: 25, maxLevel: 25 }
 
 /** The levels that this release supports. New clusters start at the highest. */
 export const supportedFeatures: readonly FeatureRange[] = [
-  { name: klammVersion, minLevel: 0, maxLevel: 6 },
+  { name: klammVersion, minLevel: 0, maxLevel: 7 },
   { name: transactionVersion, minLevel: 0, maxLevel: 2 },
   { name: groupVersion, minLevel: 0, maxLevel: 1 },
   { name: shareVersion, minLevel: 0, maxLevel: 2 },

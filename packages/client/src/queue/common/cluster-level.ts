@@ -35,7 +35,7 @@ export const levels = {
 } as const
 
 /** The highest level that changes what a client does. At that level nothing is polled. */
-const newestLevel = 6
+const newestLevel = Math.max(...Object.values(levels))
 
 const pollMs = 5_000
 
