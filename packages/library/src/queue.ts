@@ -16,5 +16,5 @@ export function defineQueue<
   name: string,
   options: DefineQueueOptions<Jobs, State, Output>,
 ): QueueDefinition<Jobs, State, Output> {
-  return definitionOf(name, options, defaultClient) as never
+  return definitionOf(name, options, defaultClient)
 }

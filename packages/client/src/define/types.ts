@@ -314,3 +314,13 @@ export interface QueueDefinition<Jobs, State = undefined, Output = undefined>
   /** Returns the same definition on another client. */
   using(client: QueueClient): QueueDefinition<Jobs, State, Output>
 }
+
+type AnySchema = TypeSchema<unknown>
+type AnyJobs = Record<string, { data: AnySchema; signals: Record<string, AnySchema> }>
+
+/**
+ * The type that the implementation is checked against: every name is allowed, and every value is
+ * `unknown`. At run time, the schemas narrow both.
+ */
+export type AnyDefinition = QueueDefinition<AnyJobs, AnySchema, AnySchema>
+export type AnyOptions = DefineQueueOptions<AnyJobs, AnySchema, AnySchema>

@@ -1,0 +1,102 @@
+// The methods of a definition and of its jobs that apply a job's schemas.
+
+import { mustBe } from '../option-checks.ts'
+import { jobLink } from '../queue/common/definitions.ts'
+import type { Queue } from '../queue/queue.ts'
+import type { WithDurations } from '../queue/types/duration-types.ts'
+import type { JobDetails } from '../queue/types/lookup-types.ts'
+import type { AddedJob, AddOptions, JobOptions } from '../queue/types/types.ts'
+import { type JobKind, named } from './job-kind.ts'
+import type { AnyDefinition } from './types.ts'
+
+type Open = () => Promise<Queue>
+type Writes = Pick<AnyDefinition, 'add' | 'addBulk' | 'upsertJobScheduler' | 'update' | 'signal'>
+
+export function writesOf(queue: string, kinds: ReadonlyMap<string, JobKind>, open: Open): Writes {
+  const kindOf = (name: string): JobKind => named(kinds, name, `queue ${queue}`, 'job')
+  const kindOfJob = async (id: string): Promise<JobKind | undefined> => {
+    const job = await (await open()).getJob(id)
+    return job && kindOf(job.name)
+  }
+  const bySignal = new Map<string, JobKind[]>()
+  for (const kind of kinds.values()) {
+    for (const name of kind.signals.keys())
+      bySignal.set(name, [...(bySignal.get(name) ?? []), kind])
+  }
+  return {
+    add: async (name: string, data?: unknown, options?: WithDurations<JobOptions> & AddOptions) =>
+      await add(kindOf(name), open, data, options),
+    async addBulk(jobs, options) {
+      if (!Array.isArray(jobs)) throw mustBe('the jobs of addBulk', 'an array', jobs)
+      const stored = await Promise.all(
+        jobs.map(async job => ({ ...job, data: await kindOf(job?.name).data.store(job.data) })),
+      )
+      const added = await (await open()).addBulk(stored, options)
+      return added.map(job => kindOf(job.name).withResult(job))
+    },
+    async upsertJobScheduler(id, repeat, template = { name: id }) {
+      const { data } = kindOf(template.name ?? id)
+      // Defaults are not stored, so that each of its jobs gets its own.
+      const stored = { ...template, data: data.copy(template.data) }
+      await data.store(template.data)
+      await (await open()).upsertJobScheduler(id, repeat, stored)
+    },
+    async update(id, changes) {
+      if (changes?.data === undefined) return await (await open()).update(id, changes)
+      const kind = await kindOfJob(id)
+      if (kind === undefined) return false
+      return await (await open()).update(id, {
+        ...changes,
+        data: await kind.data.store(changes.data),
+      })
+    },
+    async signal(id, name, value, options) {
+      const all = named(bySignal, name, `queue ${queue}`, 'signal')
+      // A job in an outbox cannot be found yet, so the value must then fit every job's schema.
+      const own = all.length > 1 ? await kindOfJob(id) : undefined
+      let stored: unknown
+      for (const kind of own ? [own] : all) stored = await kind.signal(name).store(value)
+      return await (await open()).signal(id, name, stored, options)
+    },
+  }
+}
+
+async function add(
+  kind: JobKind,
+  open: Open,
+  data: unknown,
+  options?: WithDurations<JobOptions> & AddOptions,
+): Promise<AddedJob> {
+  const stored = await kind.data.store(data)
+  return kind.withResult(await (await open()).add(kind.name, stored, options))
+}
+
+export function definedJob(
+  kind: JobKind,
+  open: Open,
+): AnyDefinition['jobs'][string] & { readonly [jobLink]: JobKind } {
+  return {
+    name: kind.name,
+    queueName: kind.target.name,
+    '~data': undefined,
+    [jobLink]: kind,
+    add: (data, options) => add(kind, open, data, options),
+    waitUntilFinished: async (id, options) =>
+      kind.readResult(await (await open()).waitUntilFinished(id, options)),
+    async signal(id, name, value, options) {
+      const stored = await kind.signal(name).store(value)
+      return await (await open()).signal(id, name, stored, options)
+    },
+    async getJob(id: string): Promise<JobDetails | undefined> {
+      const job = await (await open()).getJob(id)
+      if (job?.name !== kind.name) return undefined
+      if (job.result !== undefined)
+        Object.assign(job, { result: await kind.readResult(job.result) })
+      try {
+        return job.dataError === undefined ? { ...job, data: await kind.data.read(job.data) } : job
+      } catch (error) {
+        return { ...job, data: undefined, dataError: (error as Error).message }
+      }
+    },
+  }
+}
