@@ -1,198 +1,362 @@
-// The tests of releases that must fail today. Add one only for a wrong result that was corrected:
-// refusing what worked is a break, and is fixed in the product.
+// The assertions of releases that no longer hold. Add one only for a wrong result that was
+// corrected: refusing what worked is a break, and is fixed in the product.
 
-import type { Exception } from './verdict.ts'
+import type { Exception } from './exception.ts'
+
+type Cause = Pick<Exception, 'releases' | 'file' | 'corrected'>
+
+/** The assertions that change because of one correction. */
+function following(cause: Cause, all: readonly Omit<Exception, keyof Cause>[]): Exception[] {
+  return all.map(each => ({ ...cause, ...each }))
+}
 
 export const exceptions: readonly Exception[] = [
   {
     releases: ['0.3.0', '0.4.0'],
-    file: 'test/integration/share-consumer.test.ts',
-    test: 'queue: an option that needs Klamm works',
-    error: /Missing expected rejection/,
+    file: 'test/integration/interop/queue-scenarios.ts',
     corrected: 'A queue could never open if a producer had created its topic first.',
+    was: 'await assert.rejects(site.kafka.queue(await site.newTopic())',
+    now: 'await assert.doesNotReject(site.kafka.queue(await site.newTopic()).then(q => q.close()))',
   },
   {
     releases: ['0.3.0', '0.4.0'],
     file: 'test/simulation/queue-api/workers.test.ts',
-    test: 'a worker follows changes of its concurrency',
-    error: /waiting: 15, active: 2/,
     corrected: 'None: the test assumes that a handler has started once its job counts as active.',
+    was: 'await expectCounts(world, queue, { active: 5, waiting: 15 })',
+    now: 'await world.until(() => running.length === 5).then(() => expectCounts(world, queue, { active: 5, waiting: 15 }))',
   },
   {
     releases: ['0.3.0', '0.4.0'],
     file: 'test/integration/examples.test.ts',
-    test: 'background tasks: a webhook is delivered',
-    error: /to deeply equal \[ \+0, '' \]/,
     corrected: 'A job became a dead letter without a line in the log.',
+    when: "expect.getState().currentTestName.includes('a webhook is delivered')",
+    was: 'expect([await this.ended, this.err])',
+    now: 'expect([await this.ended, this.err]).toEqual([0, expect.stringMatching(/^(.*job has failed.*\\n)+$/)])',
   },
   {
     releases: ['0.4.0'],
     file: 'test/simulation/queue-api/versions.test.ts',
-    test: 'a stored step or new data raises a job',
-    error: /expected \[ 6, 6, 6, 7, 6 \]/,
     corrected: 'A step raised job.version, so a handler that tested it took both branches.',
+    was: 'expect(found.map(job => job?.version)).toEqual([7, 7,',
+    now: 'expect(found.map(job => job?.version)).toEqual([6, 6, 6, 7, 6])',
   },
   {
     releases: ['0.3.0', '0.4.0'],
     file: 'test/simulation/queue-api/adding.test.ts',
-    test: 'jobs added in a transaction run only if it commits',
-    error: /instead of rejecting/,
     corrected: 'A transaction refused a deduplicated jobId.',
+    when: 'await queue.getSummary().then(() => true, () => false)',
+    was: 'await expect(deduplicated)',
+    now: "await expect(deduplicated).resolves.toMatchObject({ id: 'x' })",
   },
   {
     releases: ['0.4.0'],
     file: 'test/simulation/queue-api/debounce.test.ts',
-    test: 'options that contradict debounce are refused',
-    error: /instead of rejecting/,
     corrected: 'A transaction refused debounce.',
+    when: "'transaction' in given",
+    was: "await expect(queue.add('a', 1, { ...opts, ...given }))",
+    now: "expect(await queue.add('a', 1, { ...opts, ...given })).toMatchObject({ id: opts.jobId })",
   },
-  {
-    releases: ['0.3.0', '0.4.0'],
-    file: 'test/simulation/queue-api/flows.test.ts',
-    test: 'nothing is stored of a flow that is invalid or too large',
-    error: /instead of rejecting/,
-    corrected: 'A flow refused a jobId.',
-  },
-  {
-    releases: ['0.4.0'],
-    file: 'test/simulation/queue-api/state.test.ts',
-    test: 'a mistake fails the job with a clear error, and nothing of it is stored',
-    error: /arguments \(undefined and string\)/,
-    corrected: 'enqueue refused a jobId, and so debounce.',
-  },
-  {
-    releases: ['0.4.0'],
-    file: 'test/simulation/queue-api/state.test.ts',
-    test: 'a job that was in another partition before the queue had state cannot split its ',
-    error: /to match object/,
-    corrected: "The jobs of one key stayed in their producer's partitions, and one was dead.",
-  },
+  ...following(
+    {
+      releases: ['0.3.0', '0.4.0'],
+      file: 'test/simulation/queue-api/flows.test.ts',
+      corrected: 'A flow refused a jobId.',
+    },
+    [
+      {
+        when: "message === 'cannot have a jobId'",
+        was: 'await expect(kafka.addFlow(jobs)).rejects.toThrow(message)',
+        now: "expect(await kafka.addFlow(jobs)).toMatchObject({ jobs: { a: { id: 'j' } } })",
+      },
+      {
+        after: 'the flow takes',
+        was: 'expect((await queue.getSummary()).totals.added)',
+        now: 'expect((await queue.getSummary()).totals.added).toBe(1)',
+      },
+      {
+        after: 'the flow takes',
+        was: 'expect((await queue.getSummary()).counts)',
+        now: 'expect((await queue.getSummary()).counts).toMatchObject({ waiting: 2, blocked: 999 })',
+      },
+    ],
+  ),
+  ...following(
+    {
+      releases: ['0.4.0'],
+      file: 'test/simulation/queue-api/state.test.ts',
+      corrected: 'enqueue refused a jobId, and so debounce.',
+    },
+    [
+      {
+        when: "name.startsWith('jobId')",
+        was: "expect(await errorOf(queue, name, 'a'))",
+        now: "expect(await errorOf(queue, name, 'a')).toBeUndefined()",
+      },
+      {
+        after: 'has no key, so it has no state',
+        was: 'expect([(await queue.getStates()).states, await dataIn(mail)])',
+        now: "expect([await queue.getState('a'), await dataIn(mail)]).toEqual(['changed', [1, 1]])",
+      },
+    ],
+  ),
+  ...following(
+    {
+      releases: ['0.4.0'],
+      file: 'test/simulation/queue-api/state.test.ts',
+      corrected: "The jobs of one key stayed in their producer's partitions, and one was dead.",
+    },
+    [
+      {
+        after: 'cannot split its key',
+        was: 'await expectCounts(',
+        now: 'await expectCounts(world, queue, {})',
+      },
+      {
+        after: 'cannot split its key',
+        was: 'expect((await queue.deadLetters',
+        now: 'expect(await queue.deadLetters.list()).toEqual([])',
+      },
+      {
+        after: 'cannot split its key',
+        was: 'expect((await queue.getStates',
+        now: "expect((await queue.getStates()).states).toMatchObject([{ key: 'a', value: 2 }])",
+      },
+    ],
+  ),
   {
     releases: ['0.4.0'],
     file: 'test/simulation/queue-api/scheduled.test.ts',
-    test: 'while an open transaction has the id',
-    error: /resolved "true" instead of rejecting/,
     corrected: 'A committed job could not be updated while an open transaction had its id.',
+    after: 'while an open transaction has the id',
+    was: 'await expect(queue.update(',
+    now: "expect(await queue.update('j', { data: 3 })).toBe(true)",
   },
   {
     releases: ['0.3.0', '0.4.0'],
     file: 'test/simulation/queue-api/lookup.test.ts',
-    test: 'a log line past a limit',
-    error: /expected undefined to be 'MESSAGE_TOO_LARGE'/,
     corrected: 'A full log failed every attempt of its job. The worker still emits the error.',
+    was: "expect(await job.waitUntilFinished()).toBe('MESSAGE_TOO_LARGE')",
+    now: 'expect(await job.waitUntilFinished()).toBeUndefined()',
   },
   {
     releases: ['0.3.0', '0.4.0'],
     file: 'test/simulation/queue-api/lookup.test.ts',
-    test: 'a delayed job of a transaction is counted',
-    error: /expected \[ 4, 3, 2, 1, \+0 \]/,
     corrected: 'getJobs ignored its order, newest first, for the delayed jobs of transactions.',
+    was: 'expect(listed.map(({ data }) => data)).toEqual([0, 1,',
+    now: 'expect(listed.map(({ data }) => data)).toEqual([4, 3, 2, 1, 0])',
   },
-  {
-    releases: ['0.4.0'],
-    file: 'test/simulation/queue-api/filters.test.ts',
-    test: 'although another job has reserved its id',
-    error: /to match object/,
-    corrected: 'In a transaction, dedupFor: 0 did not replace the delayed job, so both ran.',
-  },
-  {
-    releases: ['0.3.0'],
-    file: 'test/integration/client-in-process.test.ts',
-    test: 'without a socket',
-    error: /expected 1 to be \+0/,
-    corrected:
-      'Another server could take the port of a killed broker. One connection now reserves it.',
-  },
+  ...following(
+    {
+      releases: ['0.4.0'],
+      file: 'test/simulation/queue-api/filters.test.ts',
+      corrected: 'In a transaction, dedupFor: 0 did not replace the delayed job, so both ran.',
+    },
+    [
+      {
+        after: 'although another job has reserved its id',
+        was: 'await expectCounts(world, queue, { delayed: 2 })',
+        now: 'await expectCounts(world, queue, { delayed: 1 })',
+      },
+      {
+        after: 'although another job has reserved its id',
+        was: 'await expectCounts(world, queue, { delayed: 1, waiting',
+        now: 'await expectCounts(world, queue, { waiting: 1 })',
+      },
+    ],
+  ),
+  ...following(
+    {
+      releases: ['0.3.0'],
+      file: 'test/integration/client-in-process.test.ts',
+      corrected:
+        'Another server could take the port of a killed broker. One connection reserves it.',
+    },
+    [
+      {
+        after: 'reaches every broker without a socket',
+        was: 'expect(sockets.count)',
+        now: 'expect(sockets.count).toBe(1)',
+      },
+      {
+        after: 'in a group without a socket',
+        was: 'expect(sockets.count)',
+        now: 'expect(sockets.count).toBe(1)',
+      },
+    ],
+  ),
   {
     releases: ['0.3.0', '0.4.0'],
     file: 'test/integration/protocol.test.ts',
-    test: 'responds to an empty request',
-    error: /expected \[ (…\(3\)|Array\(1\)) \] to deeply equal \[\]/,
     corrected: 'The test takes its own tables for complete, but APIs and versions were added.',
+    was: 'expect(unanswered)',
+    now: "expect(unanswered.filter(text => !/version for this schema|'request' of 'undefined'/.test(text))).toEqual([])",
   },
   {
-    releases: ['0.3.0', '0.4.0'],
+    releases: ['0.3.0', '0.4.0', '0.5.0'],
     file: 'test/integration/protocol.test.ts',
-    test: 'finalizes every feature',
-    error: /expected \{ 'klamm.version': \d+/,
     corrected: 'The highest level was written as a number, and each release adds one.',
+    was: 'expect(Object.fromEntries(levels))',
+    now: "expect(Object.fromEntries(levels)).toEqual({ 'klamm.version': 7, 'share.version': 2, 'transaction.version': 2, 'group.version': 1, 'metadata.version': 25 })",
   },
+  ...following(
+    {
+      releases: ['0.3.0'],
+      file: 'test/simulation/queue-api/steps.test.ts',
+      corrected:
+        'A sleep whose time had passed failed its job. This handler now goes on to its loop.',
+    },
+    [
+      {
+        after: 'a step past a limit',
+        when: "name === 'negative'",
+        was: 'await expect(job.waitUntilFinished())',
+        now: "await expect(job.waitUntilFinished()).rejects.toThrow('the limit of 1000 steps')",
+      },
+      {
+        after: 'a step past a limit',
+        when: "name === 'negative'",
+        was: 'expect((await queue.getJob(job.id))?.steps)',
+        now: 'expect((await queue.getJob(job.id))?.steps).toHaveLength(1_000)',
+      },
+    ],
+  ),
   {
     releases: ['0.3.0'],
     file: 'test/simulation/queue-api/steps.test.ts',
-    test: 'a step past a limit',
-    error: /to have a length of \+0 but got 1/,
     corrected: 'A failed step was not stored, so getJob omitted it and a replay ran it again.',
+    when: "name === 'large' || name === 'heavy'",
+    was: 'expect((await queue.getJob(job.id))?.steps).toHaveLength(steps)',
+    now: 'expect((await queue.getJob(job.id))?.steps).toHaveLength(steps + 1)',
   },
   {
     releases: ['0.3.0'],
     file: 'packages/console/src/server/groups-and-queues.test.ts',
-    test: 'are listed by page',
-    error: /…\(8\) \} \], total: 3.* to deeply equal/,
-    corrected:
-      'A stuck group was listed only as Stable. The page has the new fields verdict and hidden.',
+    corrected: 'A stuck group was listed only as Stable. The fields verdict and hidden are new.',
+    was: "expect(await root.get('/groups', { pageSize: 2, page: 2 }))",
+    now: "expect(await root.get('/groups', { pageSize: 2, page: 2 })).toMatchObject({ total: 3, page: 2, pageSize: 2, hidden: 0, items: [{ groupId: 'billing', type: 'classic', state: 'Empty', members: 0, topics: 1, lag: 1, error: null, verdict: { kind: 'stopped' } }] })",
   },
   {
     releases: ['0.4.0'],
     file: 'test/integration/small-volume.test.ts',
-    test: 'fails the start',
-    error: /resolved .* instead of rejecting/,
     corrected: 'A volume that 0.3.0 had accepted was refused.',
+    was: 'await expect(testCluster(spec))',
+    now: 'await expect(testCluster(spec).then(started => started.close())).resolves.toBeUndefined()',
   },
   {
     releases: ['0.4.0'],
     file: 'test/integration/outbox/outbox.test.ts',
-    test: 'is refused as db',
-    error: /to throw error matching \/db is a pool/,
-    corrected: 'A pool as db, which worked in 0.3.0, was refused.',
+    corrected: 'A pool as db, which worked in 0.3.0, was refused. Here its table is still missing.',
+    was: "await expect(add('pooled')",
+    now: "await expect(add('pooled')(library.pool)).rejects.toThrow('run outboxTableSql()')",
   },
-  {
-    releases: ['0.4.0'],
-    file: 'test/integration/registry/files-and-lines.test.ts',
-    test: 'gets a hint, and nothing is registered',
-    error: /code: \+0.* to match object|to not include 'hinted'/,
-    corrected: 'Two valid JSON Schemas were refused. The other cases share their subject.',
-  },
-  {
-    releases: ['0.4.0'],
-    file: 'test/simulation/queue-api/steps.test.ts',
-    test: 'no retry can change is final',
-    error: /resolved "undefined" instead of rejecting/,
-    corrected: 'A wait inside step.run, which 0.3.0 had accepted, was refused.',
-  },
-  {
-    releases: ['0.3.0'],
-    file: 'test/integration/restore-if-empty.test.ts',
-    test: 'successor started too early',
-    error: /another instance has taken over/,
-    corrected: 'An instance went on acknowledging writes that its successor then lost.',
-  },
-  {
-    releases: ['0.3.0'],
-    file: 'test/integration/restore-if-empty.test.ts',
-    test: 'a deploy that is rolled back',
-    error: /another instance has taken over/,
-    corrected: 'An instance went on acknowledging writes that its successor then lost.',
-  },
+  ...following(
+    {
+      releases: ['0.4.0'],
+      file: 'test/integration/registry/files-and-lines.test.ts',
+      corrected: 'Two valid JSON Schemas were refused. The other cases share their subject.',
+    },
+    [
+      {
+        after: 'gets a hint, and nothing',
+        when: "name === 'body.json' || name === 'error.json'",
+        was: 'expect(refused)',
+        now: 'expect(refused).toMatchObject({ code: 0 })',
+      },
+      {
+        was: "expect(await registry.subjects()).not.toContain('hinted')",
+        now: "expect(await registry.subjects()).toContain('hinted')",
+      },
+    ],
+  ),
+  ...following(
+    {
+      releases: ['0.4.0'],
+      file: 'test/simulation/queue-api/steps.test.ts',
+      corrected: 'A wait inside step.run, which 0.3.0 had accepted, was refused.',
+    },
+    [
+      {
+        after: 'no retry can change is final',
+        when: "name === 'nested'",
+        was: 'await expect(job.waitUntilFinished())',
+        now: 'expect(await job.waitUntilFinished()).toBeUndefined()',
+      },
+      {
+        after: 'no retry can change is final',
+        when: "name === 'nested'",
+        was: 'expect((await queue.getJob(job.id))?.attempts)',
+        now: 'expect((await queue.getJob(job.id))?.attempts).toEqual([])',
+      },
+    ],
+  ),
+  ...following(
+    {
+      releases: ['0.3.0'],
+      file: 'test/integration/restore-if-empty.test.ts',
+      corrected: 'An instance went on acknowledging writes that its successor then lost.',
+    },
+    [
+      {
+        admittedAs: 'Stop the 0.3.0 instance before its successor starts',
+        was: 'expect([await append(old.client()),',
+        now: "expect([await append(old.client()).catch(String), await append(next.client())]).toEqual([expect.stringContaining('has taken over'), 1])",
+      },
+      {
+        was: 'expect(errors).toEqual([expect.stringMatching(/lacks',
+        now: 'expect(errors).toEqual([])',
+      },
+      {
+        after: 'await failed.ready()',
+        admittedAs: 'Stop the 0.3.0 instance before its successor starts',
+        was: 'await append(old.client())',
+        now: "await expect(async () => append(old.client())).rejects.toThrow('has taken over')",
+      },
+      {
+        after: 'await failed.ready()',
+        admittedAs: 'Stop the 0.3.0 instance before its successor starts',
+        was: 'await old.client().admin()',
+        now: "await expect(async () => old.client().admin().backUpNow()).rejects.toThrow('has taken over')",
+      },
+      {
+        after: 'await failed.ready()',
+        was: 'expect(await append(next.client()))',
+        now: 'expect(await append(next.client())).toBe(1)',
+      },
+    ],
+  ),
   {
     releases: ['0.3.0'],
     file: 'test/integration/backup/option.test.ts',
-    test: '?secret=hunter2',
-    error: /to match object/,
     corrected: 'The message listed two parameters of the URL, and there are more now.',
+    after: 'is refused without being repeated',
+    when: "backup.includes('?secret')",
+    was: 'expect(reason).toMatchObject(',
+    now: "expect(reason).toMatchObject({ name: 'ConfigError', message: expect.stringContaining('only the parameters endpoint, region') })",
   },
-  {
-    releases: ['0.4.0'],
-    file: 'test/integration/backup/lease-store.test.ts',
-    test: 'takes a backup, but no lease',
-    error: /expected 'ready' to contain/,
-    corrected: 'A store without conditional writes, which 0.3.0 had accepted, was refused.',
-  },
-  {
-    releases: ['0.4.0'],
-    file: 'test/integration/backup/lease-store.test.ts',
-    test: 'is checked before the lease is taken',
-    error: /expected \[\] to deeply equal/,
-    corrected: 'A store without conditional writes, which 0.3.0 had accepted, was refused.',
-  },
+  ...following(
+    {
+      releases: ['0.4.0'],
+      file: 'test/integration/backup/lease-store.test.ts',
+      corrected:
+        'A store without conditional writes, which 0.3.0 had accepted, was refused. The first start now makes a backup, so it gets a store of its own.',
+    },
+    [
+      {
+        was: 'expect(await refusalOf(s3, newDisk()))',
+        now: "expect(await refusalOf(await mockS3(({ headers }) => 'if-none-match' in headers ? reply : undefined), newDisk())).toBe('ready')",
+      },
+      {
+        was: 'expect(await refusalOf(s3, dataDirectory))',
+        now: "expect(await refusalOf(s3, dataDirectory)).toBe('ready')",
+      },
+      {
+        was: 'expect(s3.seen.filter',
+        now: "expect(s3.seen.some(({ url }) => url.includes('/lease/'))).toBe(true)",
+      },
+      {
+        was: 'await expect\n',
+        now: 'await expect.poll(async () => (await broker.health()).reasons).toEqual([])',
+      },
+    ],
+  ),
 ]

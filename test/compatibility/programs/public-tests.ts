@@ -9,6 +9,8 @@ export interface PublicTest {
   readonly path: string
   /** Such a file is run, but not compiled. */
   readonly importsInternals: boolean
+  /** The test and the helpers that it imports. */
+  readonly sources: readonly string[]
   /** Of the test and its helpers. Undefined if it may run files that it does not import. */
   readonly hash: string | undefined
 }
@@ -50,6 +52,7 @@ export function publicTests({ directory, replaced, stubbed }: ReleaseTree): Publ
     }
     const isUnitTest = importsInternals && /^packages\/(?!console\/src\/server\/[^/]+$)/.test(path)
     if (!usesProduct || isUnitTest) return []
-    return { path, importsInternals, hash: readsFiles ? undefined : hash.digest('hex') }
+    const sources = [...files].filter(file => !replaced.has(file) && !stubbed.has(file))
+    return { path, sources, importsInternals, hash: readsFiles ? undefined : hash.digest('hex') }
   })
 }

@@ -5,12 +5,13 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { join, relative } from 'node:path'
 import type { JsonTestResults } from 'vitest/node'
 import { repositoryRoot } from '../../../scripts/repository.ts'
-import type { Result } from './verdict.ts'
 
-export interface TestRun {
-  readonly results: Result[]
-  /** By file, also the tests that were skipped. */
-  readonly names: Map<string, string[]>
+export interface Result {
+  readonly file: string
+  /** The full name of a test, or `compiles`. */
+  readonly name: string
+  /** Empty if it has passed. */
+  readonly errors: readonly string[]
 }
 
 const binOf = (name: string): string => join(repositoryRoot, 'node_modules', '.bin', name)
@@ -19,6 +20,7 @@ const binOf = (name: string): string => join(repositoryRoot, 'node_modules', '.b
 const privateMembers = `import 'klamm'
 import 'klamm/provision'
 declare module 'klamm' { interface QueueOptions { readonly legacy?: boolean | undefined } }
+declare module 'klamm' { interface QueueSummary { readonly stuck?: any } }
 declare module 'klamm/provision' { interface ProvisionedCluster { brokerIdUsage(): any } }`
 
 /** With the release's own compiler options. Errors in files that `files` import count too. */
@@ -47,9 +49,14 @@ export function compile(cwd: string, files: readonly string[]): Result[] {
 }
 
 /** With the release's own Vitest config. */
-export function runTests(cwd: string, files: readonly string[], flags: readonly string[]): TestRun {
-  const run: TestRun = { results: [], names: new Map() }
-  if (files.length === 0) return run
+export function runTests(
+  cwd: string,
+  files: readonly string[],
+  flags: readonly string[],
+): Result[] {
+  const results: Result[] = []
+  const unrun = new Set(files)
+  if (files.length === 0) return results
   const output = ['--reporter=default', '--reporter=json', '--outputFile=results.json']
   const args = ['run', ...files.map(file => join(cwd, file)), ...output, ...flags]
   const { stderr } = spawnSync(binOf('vitest'), args, {
@@ -62,20 +69,20 @@ export function runTests(cwd: string, files: readonly string[], flags: readonly 
   const report: JsonTestResults = JSON.parse(readFileSync(join(cwd, 'results.json'), 'utf8'))
   for (const { name: path, message, status, assertionResults: tests } of report.testResults) {
     const file = relative(cwd, path)
-    run.names.set(file, ['compiles', ...tests.map(({ fullName }) => fullName)])
+    unrun.delete(file)
     for (const { fullName: name, status, failureMessages } of tests) {
       if (status !== 'passed' && status !== 'failed') continue
-      run.results.push({ file, name, errors: (failureMessages ?? []).map(withOwnFrames) })
+      results.push({ file, name, errors: (failureMessages ?? []).map(withOwnFrames) })
     }
     if (message || (status === 'failed' && tests.every(each => each.status !== 'failed'))) {
-      run.results.push({ file, name: 'the file', errors: [message || 'a hook has failed'] })
+      results.push({ file, name: 'the file', errors: [message || 'a hook has failed'] })
     }
   }
-  const errors = files.filter(file => !run.names.has(file)).map(file => `${file} was not run`)
+  const errors = [...unrun].map(file => `${file} was not run`)
   // The JSON report omits them.
   errors.push(...(/Vitest caught \d+ unhandled error.*/s.exec(stderr) ?? []))
-  if (errors.length > 0) run.results.push({ file: 'Vitest', name: 'the run', errors })
-  return run
+  if (errors.length > 0) results.push({ file: 'Vitest', name: 'the run', errors })
+  return results
 }
 
 function withOwnFrames(error: string): string {
