@@ -1,7 +1,7 @@
 // Extracts an earlier commit of this repository and installs its dependencies.
 
 import { execFileSync, spawnSync } from 'node:child_process'
-import { existsSync, mkdirSync, readFileSync } from 'node:fs'
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 
 const root = join(import.meta.dirname, '..')
@@ -18,12 +18,14 @@ export function hasCommit(commit: string): boolean {
   return spawnSync('git', ['cat-file', '-e', `${commit}^{commit}`], { cwd: root }).status === 0
 }
 
-/** Returns the directory, which is kept for the next run. */
+/** Returns the directory, which later tests and benchmarks share. */
 export function checkOut(commit: string): string {
   const git = (...args: readonly string[]): Buffer =>
     execFileSync('git', args, { cwd: root, maxBuffer: 2 ** 30 })
   const id = `${git('rev-parse', '--verify', '--end-of-options', `${commit}^{commit}`)}`.trim()
   const cwd = join(root, '.cache', 'releases', id)
+  const done = join(cwd, 'node_modules', '.checked-out')
+  if (existsSync(done)) return cwd
   mkdirSync(cwd, { recursive: true })
   execFileSync('tar', ['-x'], { cwd, input: git('archive', id) })
   const setUp = 'scripts/setup.cjs'
@@ -32,5 +34,6 @@ export function checkOut(commit: string): string {
     ? ['node', [setUp]]
     : ['npm', ['run', 'prestart']]
   execFileSync(command, args, { cwd, stdio: ['ignore', 'ignore', 'inherit'] })
+  writeFileSync(done, '')
   return cwd
 }

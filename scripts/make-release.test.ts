@@ -27,6 +27,7 @@ function repository(changes: Readonly<Record<string, string>> = {}) {
     'README.md': page('1.9.0'),
     'docs/compatibility.md': '| 1.10.0 | the main branch | 6 |',
     'scripts/build.ts': builder,
+    'test/long/main.ts': '',
     'test/compatibility/main.ts': recorder,
     ...changes,
   }
@@ -80,6 +81,12 @@ test('a step that fails leaves no change, commit or tag', () => {
     'test/compatibility/main.ts': `${recorder}\nprocess.exit(1)`,
   })
   expect(() => makeRelease(root, '1.10.0')).toThrow('test/compatibility/main.ts')
+  expect(state()).toEqual(['Begin', '', ''])
+})
+
+test('a failure in the full tier stops the release', () => {
+  const { root, state } = repository({ 'test/long/main.ts': 'process.exit(1)' })
+  expect(() => makeRelease(root, '1.10.0')).toThrow('test/long/main.ts --full')
   expect(state()).toEqual(['Begin', '', ''])
 })
 

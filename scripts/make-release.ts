@@ -1,5 +1,6 @@
-// `npm run release -- VERSION`: sets the version, builds the packages, records the release for the
-// compatibility tests, and commits and tags it. It neither pushes nor publishes.
+// `npm run release -- VERSION`: sets the version, runs the full tier of tests, builds the packages,
+// records the release for the compatibility tests, and commits and tags it. It neither pushes nor
+// publishes.
 
 import { execFileSync, spawnSync } from 'node:child_process'
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
@@ -53,6 +54,8 @@ export function makeRelease(root: string, version: string): void {
   const start = git(root, 'rev-parse', 'HEAD')
   try {
     setVersion(root, version)
+    // Before the notes name the tag, from which the tests would try to upgrade.
+    run(root, 'test/long/main.ts', '--full')
     edit(root, notesPage, text => text.replace(unreleased, `| ${version} | ${tag} |`))
     run(root, 'scripts/build.ts')
     run(root, 'test/compatibility/main.ts', version)

@@ -40,7 +40,10 @@ export const programs: Readonly<Record<string, Readonly<Record<string, Program>>
     ],
   },
   suite: {
-    long: ['test/long/main.ts', 'the long tier: slow test files, more seeds, known bugs, upgrades'],
+    long: [
+      'test/long/main.ts',
+      'slow test files, more seeds, known bugs, upgrades; all with --full',
+    ],
     sim: ['test/simulation/main.ts', 'a cluster under faults in virtual time, by seed'],
     'sim:elastic': [
       'test/simulation/elastic/main.ts',

@@ -1,5 +1,5 @@
-// The parts of the long tier: its test files, the randomized tests of `npm test` with more seeds,
-// every known bug, and the upgrade from each release. All seeds are fixed.
+// The parts of the long tier, which CI runs, and of the full tier, which a release and the nightly
+// workflow run. Every kind of check on this platform is in both; the full tier has more of each.
 
 import { hasCommit, releaseCommits } from '../../scripts/checkout.ts'
 import { computingFlags } from '../../scripts/computing-flags.ts'
@@ -10,74 +10,125 @@ import { shortRunFaultsMs } from '../simulation/short-run.ts'
 import type { Part } from './runner.ts'
 
 export interface Sizing {
-  /** Multiplies the numbers of seeds, states, frames and bugs. */
+  readonly full: boolean
+  /** Multiplies the numbers of seeds, states and frames. */
   readonly scale: number
+  /** Replaces the first seed of every range. */
+  readonly first?: number | undefined
   /** Whether the seeds that find the known bugs are saved. */
   readonly record: boolean
 }
 
-type Scaled = (count: number) => number
+/** A range has no gaps, and starts after the seeds of the area's test file. */
+type Range = readonly [first: number, countInLong: number, countInFull: number]
 
-/** Several shards keep all cores busy while one of them searches for a rare bug. */
-const bugShards = 4
+type Row = readonly [name: string, path: string, range: Range, ...flags: string[]]
+
+const simulations: readonly Row[] = [
+  ['sim', 'simulation', [11, 15, 190], '--seconds', `${shortRunFaultsMs / 1_000}`],
+  ['elastic', 'simulation/elastic', [5, 4, 50]],
+  ['elastic-deploys', 'simulation/elastic', [3, 1, 15], '--deploys'],
+  ['elastic-outages', 'simulation/elastic', [5, 2, 15], '--outages'],
+  ['copies', 'simulation/copies', [1, 2, 12]],
+  ['slow', 'simulation/slow', [11, 1, 8]],
+  ['jobs', 'simulation/jobs', [9, 15, 150]],
+  ['admission', 'simulation/admission', [1, 2, 30]],
+  ['bullmq', 'simulation/bullmq', [5, 5, 60]],
+  ['backup', 'simulation/backup', [6, 3, 30]],
+  ['tier', 'simulation/tier', [3, 2, 15]],
+  ['registry', 'simulation/registry', [3, 2, 20]],
+]
+
+const damages: readonly Row[] = [
+  ['damage', 'damage', [3, 0, 2], '--rounds', '16'],
+  ['damage-files', 'damage/files', [2, 1, 8]],
+]
+
+/** CI runs each of these files with its own seeds. */
+const seededFiles: readonly Row[] = [
+  ['steps', 'test/simulation/steps/simulation', [2, 2, 15]],
+  ['steps-operator', 'test/simulation/steps/operator', [3, 0, 5]],
+  ['steps-limiters', 'test/simulation/steps/held-slots', [5, 0, 31]],
+  ['raft', 'packages/raft/src/safety', [51, 0, 450]],
+  ['coordinators', 'packages/broker/src/coordinator/testing/simulation/simulation', [7, 0, 34]],
+  ['disaster', 'test/simulation/disaster/disaster', [4, 0, 15]],
+  ['injection', 'test/simulation/injection/injection', [4, 0, 37]],
+  ['snapshots', 'test/simulation/snapshots/snapshots', [3, 0, 18]],
+  ['reclaim', 'packages/broker/src/storage/segments/reclaim-task', [4, 0, 7]],
+]
+
+/** Shards keep all cores busy while one of them searches for a rare bug. CI has the first. */
+const bugShards = 8
 
 const vitest = ['node_modules/vitest/vitest.mjs', 'run']
 
-/** Vitest keeps all cores busy by itself. */
-const files: Part = { name: 'files', args: [...vitest, '--project', 'long:*'], runsAlone: true }
-
-const deploys: Part = {
-  name: 'deploys',
-  args: [
-    'test/chaos/deploys/main.ts',
-    '--stored',
-    '16MiB',
-    'blue-green-3',
-    'stop-all',
-    'single-instance',
-    'copies',
-    'previews',
-  ],
-}
-
-/** The parts whose time varies most come first, and the shortest last. */
-export function partsOf({ scale, record }: Sizing): Part[] {
-  const scaled: Scaled = count => Math.ceil(count * scale)
-  const bugs = Array.from({ length: bugShards }, (_, i): Part => {
-    const shard = ['--shard', `${i + 1}/${Math.round(bugShards / Math.min(1, scale))}`]
-    const args = ['--first', 'recorded', ...shard, ...(record ? ['--record'] : [])]
-    return computing(`bugs-${i + 1}`, 'test/simulation/mutations/main.ts', args)
-  })
+/** The longest parts come first. */
+export function partsOf(sizing: Sizing): Part[] {
+  const { full } = sizing
   return [
-    files,
-    ...bugs,
-    ...upgrades(),
-    releasedPrograms(),
-    deploys,
-    ...platforms(),
-    ...simulations(scaled),
-    ...powerCuts(scaled),
-    ...moreSeeds(scaled),
+    ...(full ? [files('short-files', 'short:*')] : []),
+    files('files', 'long:*'),
+    ...releasedPrograms(full),
+    deploys(full),
+    ...bugs(sizing),
+    ...upgrades(full),
+    ...(full ? platforms() : []),
+    ...programs(simulations, computingFlags, sizing),
+    ...programs(damages, [], sizing),
+    ...(full ? hostileInput(sizing) : []),
+    ...moreSeeds(sizing),
   ]
 }
 
-function upgrades(): Part[] {
-  const program = ['--disable-warning=TimeoutNegativeWarning', 'test/compatibility/upgrade/main.ts']
-  return [...releaseCommits()].map(([release, commit]) => ({
-    name: `upgrade-${release}`,
-    args: [...program, '--from', release],
-    obstacle: missingHistory(commit),
+/** Vitest keeps all cores busy by itself. */
+function files(name: string, project: string): Part {
+  return { name, args: [...vitest, '--project', project], runsAlone: true }
+}
+
+/** Both tiers compile them all. */
+function releasedPrograms(full: boolean): Part[] {
+  const releases = [...judgedReleases()].reverse()
+  // Today's tests include the last release's, except those that were edited.
+  const ofLast = ['--edited', 'integration/examples']
+  const ofEarlier = ['queue-api/steps', 'server/jobs', 'outbox', 'cli-job-store', 'tools-agree']
+  return releases.map(([release, commit], i) => {
+    const selection = full ? [] : [...(i === 0 ? ofLast : ofEarlier), '--workers', '2']
+    return {
+      name: `released-${release}`,
+      args: ['test/compatibility/programs/main.ts', ...selection, '--from', release],
+      runsAlone: full,
+      obstacle: missingHistory(commit),
+    }
+  })
+}
+
+function deploys(full: boolean): Part {
+  const further = ['stop-all', 'single-instance', 'copies', 'previews']
+  const scenarios = ['blue-green-3', ...(full ? further : [])]
+  return {
+    name: 'deploys',
+    args: ['test/chaos/deploys/main.ts', '--stored', '16MiB', ...scenarios],
+  }
+}
+
+function bugs({ full, record }: Sizing): Part[] {
+  const program = [...computingFlags, 'test/simulation/mutations/main.ts', '--first', 'recorded']
+  return Array.from({ length: full ? bugShards : 1 }, (_, i) => ({
+    name: `bugs-${i + 1}`,
+    args: [...program, '--shard', `${i + 1}/${bugShards}`, ...(record ? ['--record'] : [])],
   }))
 }
 
-/** Compiles them all, and runs those of the areas in which a release has broken programs before. */
-function releasedPrograms(): Part {
-  const files = ['queue-api/steps', 'server/jobs', 'outbox', 'cli-job-store', 'tools-agree']
-  return {
-    name: 'released-programs',
-    args: ['test/compatibility/programs/main.ts', ...files, '--workers', '1'],
-    obstacle: [...judgedReleases().values()].map(missingHistory).find(Boolean),
-  }
+/** CI has the oldest release and the last. */
+function upgrades(full: boolean): Part[] {
+  const program = ['--disable-warning=TimeoutNegativeWarning', 'test/compatibility/upgrade/main.ts']
+  return [...releaseCommits()]
+    .filter((_, i, all) => full || i === 0 || i === all.length - 1)
+    .map(([release, commit]) => ({
+      name: `upgrade-${release}`,
+      args: [...program, '--from', release],
+      obstacle: missingHistory(commit),
+    }))
 }
 
 function missingHistory(commit: string): string | undefined {
@@ -93,105 +144,40 @@ function platforms(): Part[] {
   }))
 }
 
-function simulations(scaled: Scaled): Part[] {
-  // `npm test` has the seeds up to 10.
-  const simulation = (name: string, first: number, count: number): Part => {
-    const seeds = ['--first', `${first}`, '--seeds', `${scaled(count)}`]
-    const args = [...seeds, '--seconds', `${shortRunFaultsMs / 1_000}`]
-    return computing(name, 'test/simulation/main.ts', args)
-  }
-  return [
-    simulation('sim-1', 11, 90),
-    simulation('sim-2', 101, 100),
-    computing('elastic', 'test/simulation/elastic/main.ts', [
-      '--first',
-      '5',
-      '--seeds',
-      `${scaled(50)}`,
-    ]),
-    computing('elastic-deploys', 'test/simulation/elastic/main.ts', [
-      '--deploys',
-      '--first',
-      '3',
-      '--seeds',
-      `${scaled(15)}`,
-    ]),
-    computing('elastic-outages', 'test/simulation/elastic/main.ts', [
-      '--outages',
-      '--first',
-      '5',
-      '--seeds',
-      `${scaled(15)}`,
-    ]),
-    computing('copies', 'test/simulation/copies/main.ts', ['--seeds', `${scaled(12)}`]),
-    computing('slow', 'test/simulation/slow/main.ts', ['--first', '11', '--seeds', `${scaled(8)}`]),
-    computing('jobs', 'test/simulation/jobs/main.ts', [
-      '--first',
-      '9',
-      '--seeds',
-      `${scaled(150)}`,
-    ]),
-    computing('bullmq', 'test/simulation/bullmq/main.ts', [
-      '--first',
-      '5',
-      '--seeds',
-      `${scaled(60)}`,
-    ]),
-    computing('backup', 'test/simulation/backup/main.ts', [
-      '--first',
-      '6',
-      '--seeds',
-      `${scaled(30)}`,
-    ]),
-    computing('tier', 'test/simulation/tier/main.ts', ['--first', '3', '--seeds', `${scaled(15)}`]),
-    computing('registry', 'test/simulation/registry/main.ts', [
-      '--first',
-      '3',
-      '--seeds',
-      `${scaled(20)}`,
-    ]),
-    {
-      name: 'damage',
-      args: ['test/damage/main.ts', '--first', '3', '--seeds', `${scaled(2)}`, '--rounds', '16'],
-    },
-    {
-      name: 'damage-files',
-      args: ['test/damage/files/main.ts', '--first', '2', '--seeds', `${scaled(8)}`],
-    },
-    // Whole seeds only: a shorter warm-up leaves code to be compiled, which looks like a leak.
-    { name: 'fuzz', args: ['test/fuzz/main.ts', '--frames', `${scaled(5) * 20_000}`] },
-  ]
-}
-
-function powerCuts(scaled: Scaled): Part[] {
-  return Object.entries({ fsync: 1_000, os: 250 }).map(([durability, states]) => ({
-    name: `power-cuts-${durability}`,
-    args: ['test/power-cuts/main.ts', '--durability', durability, '--states', `${scaled(states)}`],
-    obstacle: canRecord() ? undefined : 'the recorder needs Linux and a C compiler (cc)',
-  }))
-}
-
-/** Test files again, with the seeds after their own. */
-function moreSeeds(scaled: Scaled): Part[] {
-  const test = (name: string, path: string, first: number, last: number): Part => ({
-    name,
-    args: [...vitest, `${path}.test.ts`],
-    env: { SEEDS: `${first}..${first + scaled(last - first + 1) - 1}` },
+function programs(rows: readonly Row[], nodeFlags: readonly string[], sizing: Sizing): Part[] {
+  return rows.flatMap(([name, folder, range, ...flags]) => {
+    const { first, count } = seedsOf(range, sizing)
+    const args = [`test/${folder}/main.ts`, '--first', `${first}`, '--seeds', `${count}`, ...flags]
+    return count === 0 ? [] : { name, args: [...nodeFlags, ...args] }
   })
-  const broker = 'packages/broker/src'
-  return [
-    test('steps', 'test/simulation/steps/simulation', 2, 16),
-    test('steps-operator', 'test/simulation/steps/operator', 3, 7),
-    test('steps-limiters', 'test/simulation/steps/held-slots', 5, 35),
-    test('raft', 'packages/raft/src/safety', 51, 500),
-    test('coordinators', `${broker}/coordinator/testing/simulation/simulation`, 7, 40),
-    test('disaster', 'test/simulation/disaster/disaster', 4, 18),
-    test('injection', 'test/simulation/injection/injection', 4, 40),
-    test('snapshots', 'test/simulation/snapshots/snapshots', 3, 20),
-    test('reclaim', `${broker}/storage/segments/reclaim-task`, 4, 10),
-  ]
 }
 
-function computing(name: string, path: string, args: readonly string[]): Part {
-  return { name, args: [...computingFlags, path, ...args] }
+/** CI has their test files. */
+function hostileInput({ scale, first = 1 }: Sizing): Part[] {
+  const seed = ['--seed', `${first}`]
+  const powerCuts = Object.entries({ fsync: 1_000, os: 250 }).map(([durability, count]) => {
+    const states = ['--states', `${Math.ceil(count * scale)}`]
+    return {
+      name: `power-cuts-${durability}`,
+      args: ['test/power-cuts/main.ts', '--durability', durability, ...states, ...seed],
+      obstacle: canRecord() ? undefined : 'the recorder needs Linux and a C compiler (cc)',
+    }
+  })
+  // Whole seeds only: a shorter warm-up leaves code to be compiled, which looks like a leak.
+  const frames = ['--frames', `${Math.ceil(5 * scale) * 20_000}`]
+  return [{ name: 'fuzz', args: ['test/fuzz/main.ts', ...frames, ...seed] }, ...powerCuts]
+}
+
+function moreSeeds(sizing: Sizing): Part[] {
+  return seededFiles.flatMap(([name, path, range]) => {
+    const { first, count } = seedsOf(range, sizing)
+    const env = { SEEDS: `${first}..${first + count - 1}` }
+    return count === 0 ? [] : { name, args: [...vitest, `${path}.test.ts`], env }
+  })
+}
+
+function seedsOf(range: Range, sizing: Sizing): { first: number; count: number } {
+  const [first, countInLong, countInFull] = range
+  const count = sizing.full ? countInFull : countInLong
+  return { first: sizing.first ?? first, count: Math.ceil(count * sizing.scale) }
 }

@@ -5,9 +5,13 @@ function part(name: string, code: string): Part {
   return { name, args: ['-e', code] }
 }
 
-async function run(parts: readonly Part[], signal = new AbortController().signal) {
+async function run(
+  parts: readonly Part[],
+  signal = new AbortController().signal,
+  hangMs = 600_000,
+) {
   const lines: string[] = []
-  const counts = await runParts(parts, { jobs: 2, signal, print: text => lines.push(text) })
+  const counts = await runParts(parts, { jobs: 2, hangMs, signal, print: text => lines.push(text) })
   return { counts, printed: lines.join('\n') }
 }
 
@@ -51,4 +55,12 @@ test('an interrupt ends the running parts, and no part counts as passed', async 
   const running = run([endless, endless, part('waiting', '')], interrupt.signal)
   interrupt.abort()
   expect((await running).counts).toEqual({ passed: 0, failed: 3, skipped: 0 })
+})
+
+test('a part that hangs is killed even if it keeps logging, and the next one starts', async () => {
+  const endless = "setInterval(() => console.log('1 passed, 0 failed'), 5)"
+  const parts = [{ ...part('first', endless), runsAlone: true }, part('next', endless)]
+  const { counts, printed } = await run(parts, undefined, 300)
+  expect(counts.failed).toBe(2)
+  expect(printed).toMatch(/first is killed.*next is killed/s)
 })

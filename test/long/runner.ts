@@ -1,6 +1,7 @@
 // Runs the parts of the long tier as child processes, several at a time, and counts their tests.
 
 import { once } from 'node:events'
+import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { killGroup, spawn } from '@klamm/base/fixture'
 import { repositoryRoot } from '../../scripts/repository.ts'
@@ -25,15 +26,23 @@ export interface Counts {
 export interface RunOptions {
   /** How many parts run at a time. */
   readonly jobs: number
+  /**
+   * A part is killed, and fails, after this time. For one that runs alone, the time starts again
+   * with each test file that ends.
+   */
+  readonly hangMs: number
   /** Kills the running parts, which fail, as do those that have not started. */
   readonly signal: AbortSignal
   readonly print: (text: string) => void
 }
 
-/** Only ends a part that hangs: how long a part takes on a busy machine says nothing. */
-const hangMs = 60 * 60_000
 /** The end of a part's output that is kept, to be shown if the part fails. */
 const maxOutputLength = 100_000
+
+/** As Vitest reports it. */
+const endOfFile = /\.test\.ts \(\d+ tests?\b/
+/** Vitest's. Without it, every broker process would strip the types of its source again. */
+const compileCache = join(repositoryRoot, 'node_modules/.cache/compile-cache')
 
 const nothing: Counts = { passed: 0, failed: 0, skipped: 0 }
 
@@ -87,13 +96,19 @@ function countsOf(output: string, isOk: boolean): Counts {
 
 async function execute(
   { name, args, env, runsAlone }: Part,
-  { signal: interrupt, print }: RunOptions,
+  { signal: interrupt, hangMs, print }: RunOptions,
 ) {
   // With a process group of its own, a part can be killed together with the brokers it started.
   const child = spawn(process.execPath, args, {
     cwd: repositoryRoot,
     // SEEDS would override the fixed seeds.
-    env: { ...process.env, SEEDS: undefined, NO_COLOR: '1', ...env },
+    env: {
+      ...process.env,
+      SEEDS: undefined,
+      NO_COLOR: '1',
+      NODE_COMPILE_CACHE: compileCache,
+      ...env,
+    },
     stdio: ['ignore', 'pipe', 'pipe'],
     detached: true,
   })
@@ -103,7 +118,11 @@ async function execute(
   }
   for (const stream of [child.stdout, child.stderr]) {
     stream.setEncoding('utf8').on('data', keep)
-    if (runsAlone) createInterface(stream).on('line', line => print(line))
+    if (!runsAlone) continue
+    createInterface(stream).on('line', line => {
+      if (endOfFile.test(line)) timer.refresh()
+      print(line)
+    })
   }
   const kill = (): void => killGroup(child)
   const timer = setTimeout(() => {

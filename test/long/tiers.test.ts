@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { programs } from '../../scripts/programs.ts'
 import { filesBelow, readFile } from '../../scripts/repository.ts'
 import { core, isIntegration, slow, testFiles, tierOf } from '../../scripts/test-tiers.ts'
 import { projects } from '../../vitest.config.ts'
@@ -10,7 +11,9 @@ test('every test file is in exactly one project, of a tier that CI runs', () => 
   expect(included.sort()).toEqual(files.filter(path => !path.startsWith('examples/')))
   for (const { test } of projects) expect(test.name).toMatch(/^(?:short|long):/)
   expect(JSON.parse(readFile('package.json')).scripts.test).toMatch(/run --project 'short:\*'$/)
-  const commands = partsOf({ scale: 1, record: false }).map(({ args }) => args.join(' '))
+  const commands = partsOf({ full: false, scale: 1, record: false }).map(({ args }) =>
+    args.join(' '),
+  )
   expect(commands).toContainEqual(expect.stringMatching(/run --project long:\*$/))
 })
 
@@ -25,4 +28,14 @@ test('no file of the short tier uses a browser, another server or an installed p
     /from '[./\w-]*\/(?:browser|kcat|postgres|redis|s3-server|installed|workplace)\.ts'/
   const short = testFiles().filter(path => tierOf(path) === 'short' && path.startsWith('test/'))
   expect(short.filter(path => helpers.test(readFile(path)))).toEqual([])
+})
+
+test('CI runs every simulation, and the full tier has every part of CI', () => {
+  const [long = [], full = []] = [false, true].map(each => {
+    return partsOf({ full: each, scale: 1, record: false })
+  })
+  const simulations = Object.entries(programs.suite ?? {}).filter(([name]) => /^sim\b/.test(name))
+  expect(simulations.length).toBeGreaterThan(5)
+  for (const [, [path]] of simulations) expect(long.flatMap(({ args }) => args)).toContain(path)
+  for (const { name } of long) expect(full.map(each => each.name)).toContain(name)
 })

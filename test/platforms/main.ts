@@ -1,5 +1,5 @@
 // npm run suite -- platforms [--download] [NAME...]: the tarball on arm64, musl and Windows, and
-// the container image. A part that cannot run fails; the long tier skips it instead.
+// the container image. A part that cannot run fails; the full tier skips it instead.
 
 import { scopedDirectory } from '@klamm/base/fixture'
 import { Argument, Command } from 'commander'

@@ -1,4 +1,4 @@
-// Checks that the simulation detects a few known bugs that need few seeds. The long tier and
+// Checks that the simulation detects a few known bugs that need few seeds. The full tier and
 // `npm run suite -- sim:bugs` try all known bugs.
 
 import { seeds } from '@klamm/base/testing'
