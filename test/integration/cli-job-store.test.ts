@@ -1,6 +1,7 @@
 // The commands of `klamm queue` that need a job store, and the metrics of one.
 
 import { json as jsonSerde, UnrecoverableError } from '@klamm/client'
+import { defineQueue } from '@klamm/client/queue'
 import type { Cluster } from '@klamm/cluster'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { klamm as klammCommand } from './klamm-command.ts'
@@ -149,4 +150,16 @@ test('headers from the command reach a handler in a thread, and are shown', asyn
   queue.worker(new URL('./queue-handlers/headers.ts', import.meta.url))
   expect(await queue.waitUntilFinished('a')).toEqual({ ce_type: 'paid' })
   expect(await table('job', 'headers', 'a')).toMatch(/headers.*ce_type/)
+})
+
+test('health names the jobs without a handler, until they are removed', async () => {
+  const client = cluster.client()
+  await using _ = await defineQueue('renamed', { client, jobs: { kept: {} } }).worker({ kept() {} })
+  await run('add', 'renamed', '1', '--name', 'gone')
+  const health = async () =>
+    (await klammCommand('cluster', 'health', '-b', cluster.bootstrapServers.join())).out
+  await expect.poll(health, patiently).toMatch(/queue renamed: 1 job .*handler for .*gone.*Deploy/)
+  expect(await table('jobs', 'renamed')).toContain('no handler')
+  await run('remove', 'renamed', '--state', 'waiting', '--name', 'gone', '--yes')
+  expect(await health()).not.toContain('renamed')
 })

@@ -15,6 +15,8 @@ export type QueueHold = 'pause' | 'concurrency' | 'rate' | 'groups' | 'version' 
  * - `unclaimed`: workers are connected, but take no jobs.
  * - `group_hanging`, `group_failing`, `group_paused`: the running jobs of a tenant or key are
  *   overdue, the first job of a key fails again and again, or a tenant or key is paused.
+ * - `no_handler`: no worker has a handler for the jobs' names. Brokers send `unhandled` in its
+ *   place, because the tools of 0.5.0 fail on a reason that they do not know.
  */
 export const stuckReasons = [
   'paused',
@@ -29,6 +31,7 @@ export const stuckReasons = [
   'group_hanging',
   'group_failing',
   'group_paused',
+  'no_handler',
 ] as const
 
 export type StuckReason = (typeof stuckReasons)[number]
@@ -44,6 +47,38 @@ export interface Stuck {
   readonly group?: string | undefined
   /** For `version`: the id of the job that has waited longest. Left out like `group`. */
   readonly jobId?: string | undefined
+  /** For `no_handler`. */
+  readonly names?: UnhandledJobs['names'] | undefined
+}
+
+/** The waiting jobs for whose names no connected worker has a handler. */
+export interface UnhandledJobs {
+  readonly jobs: number
+  /** Up to 10, the most frequent first. Empty for a user who may not read the queue. */
+  readonly names: readonly { readonly name: string; readonly jobs: number }[]
+}
+
+const maxUnhandledNames = 10
+
+/** Undefined if there is no such job. */
+export function mergedUnhandled(
+  all: readonly (UnhandledJobs | undefined)[],
+): UnhandledJobs | undefined {
+  const jobs = all.reduce((sum, each) => sum + (each?.jobs ?? 0), 0)
+  if (jobs === 0) return undefined
+  const counts = new Map<string, number>()
+  for (const each of all.flatMap(part => part?.names ?? [])) {
+    counts.set(each.name, (counts.get(each.name) ?? 0) + each.jobs)
+  }
+  const most = [...counts].sort((a, b) => b[1] - a[1]).slice(0, maxUnhandledNames)
+  return { jobs, names: most.map(([name, count]) => ({ name, jobs: count })) }
+}
+
+export function stuckWithoutHandler(
+  summaries: readonly Pick<Judged, 'unhandled'>[],
+): Stuck | undefined {
+  const unhandled = mergedUnhandled(summaries.map(each => each.unhandled))
+  return unhandled && { reason: 'no_handler', ...unhandled }
 }
 
 interface Evidence {
@@ -74,7 +109,7 @@ export function stuckAcross(partitions: readonly Judged[], nowMs: number): Stuck
   const hasWorkers = partitions.some(({ workers }) => workers.length > 0)
   const hasActive = partitions.some(({ counts }) => counts.active > 0)
   const isBusy = partitions.some(({ counts, overdue = 0 }) => counts.active > overdue)
-  return firstStuck(
+  const first = firstStuck(
     partitions.flatMap((each): Stuck | [] => {
       const stuck = each.stuck ?? evidentlyStuck(each, each.counts.waiting)
       const isRecent = nowMs - (each.oldestWaitingAt ?? nowMs) < stuckAfterMs
@@ -87,11 +122,13 @@ export function stuckAcross(partitions: readonly Judged[], nowMs: number): Stuck
       return hasActive ? { ...stuck, reason: 'hanging' } : stuck
     }),
   )
+  return first ?? stuckWithoutHandler(partitions)
 }
 
 interface Judged extends Evidence {
   readonly counts: { readonly waiting: number; readonly active: number }
   readonly oldestWaitingAt?: number | undefined
   readonly stuck?: Stuck | undefined
+  readonly unhandled?: UnhandledJobs | undefined
   readonly overdue?: number | undefined
 }

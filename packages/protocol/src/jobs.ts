@@ -5,7 +5,7 @@
 import type { BullmqCommand, BullmqQuery, BullmqWait } from './bullmq.ts'
 import type { EraseProgress, EraseRequest, PurgeProgress, PurgeRequest } from './job-erasure.ts'
 import type { ErrorGroup } from './job-errors.ts'
-import type { QueueHold, Stuck } from './job-holds.ts'
+import type { QueueHold, Stuck, UnhandledJobs } from './job-holds.ts'
 import type { OutputAnswer, OutputRead, OutputWrite, WrittenOutput } from './job-output.ts'
 import type { StatisticsSpan, StoreStatistics } from './job-statistics.ts'
 
@@ -669,6 +669,12 @@ export type JobOutcome = { readonly claim: Claim } & (
       readonly isUnstarted?: boolean | undefined
       /** The job is delayed for this long, and others pass it. Brokers before 0.4.0 refuse it. */
       readonly delayMs?: number | undefined
+      /**
+       * Why no worker with this `build` can run the job: it has no `handler` for the job's name. The
+       * job waits for another build, and `delayMs` applies only if the store cannot record that.
+       * Needs `klamm.version` 7.
+       */
+      readonly lacks?: 'handler' | undefined
     }
   /** The job is waiting again as soon as one of `waits` has ended. */
   | { readonly is: 'suspended'; readonly waits: readonly StepWait[] }
@@ -688,6 +694,11 @@ export interface ClaimJobsBody {
   readonly label?: string | undefined
   /** The highest `JobRules.version` that it takes, the same in each request. Default: 0. */
   readonly version?: number | undefined
+  /**
+   * A 32-bit hash of all that decides which jobs it declines with `lacks`. It gets no job that a
+   * worker with the same hash has declined. Needs `klamm.version` 7.
+   */
+  readonly build?: number | undefined
   /** Repeating an outcome is safe. */
   readonly outcomes?: readonly JobOutcome[] | undefined
   /** The leader adds claims until the worker has this many in the partition. */
@@ -891,6 +902,8 @@ export interface DescribedJob {
    * `quorum`: a delayed job that may have killed an instance waits for one that may be lost.
    */
   readonly heldBy?: 'version' | 'quorum' | undefined
+  /** It is waiting, and no connected worker has a handler for its name. */
+  readonly unhandled?: boolean | undefined
   /** The lowest version of a worker that may take it, if that is above `rules.version`. */
   readonly minWorkerVersion?: number | undefined
   readonly undo?: DescribedUndo | undefined
@@ -952,6 +965,8 @@ export interface StoreSummary {
   readonly overdue?: number | undefined
   /** With workers: the waiting jobs above all their versions, and the highest version. */
   readonly tooNew?: { readonly jobs: number; readonly version: number } | undefined
+  /** With workers: the waiting jobs that none of them has a handler for. */
+  readonly unhandled?: UnhandledJobs | undefined
   readonly schedulers: number
   /** The number of keys with state. Missing unless the queue has `klamm.state`. */
   readonly states?: number | undefined

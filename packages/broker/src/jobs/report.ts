@@ -1,6 +1,7 @@
 // The part of a broker's monitoring report that is about one replica of a job store.
 
 import { KafkaError } from '@klamm/protocol'
+import { stuckWithoutHandler } from '@klamm/protocol/job-holds'
 import { cellsOf } from '@klamm/protocol/job-statistics'
 import type { JobStoreReport } from '../metrics/report.ts'
 import { judgedSummaryOf } from './rules/queries.ts'
@@ -22,6 +23,7 @@ function jobsOf(store: Store): NonNullable<JobStoreReport['jobs']> {
   const { nowMs } = store
   const { oldestWaitingAt = nowMs, nextDueAt = nowMs, ...summary } = judgedSummaryOf(store)
   const { counts, retrying, isPaused, heldBy, outbox, totals, bytes } = summary
+  const stuck = summary.stuck ?? stuckWithoutHandler([summary])
   return {
     ...{ counts, retrying, isPaused, outbox, totals, bytes },
     heldBy: counts.waiting > 0 ? heldBy : undefined,
@@ -29,7 +31,7 @@ function jobsOf(store: Store): NonNullable<JobStoreReport['jobs']> {
     overdueMs: store.kind.hasOwnWorkers ? 0 : Math.max(0, nowMs - nextDueAt),
     tooNew: summary.tooNew?.jobs ?? 0,
     workers: summary.workers.length,
-    stuck: summary.stuck && { reason: summary.stuck.reason, jobs: summary.stuck.jobs },
+    stuck: stuck && { reason: stuck.reason, jobs: stuck.jobs },
     overdue: summary.overdue,
     byName: [...store.statistics.counted].map(([name, figures]) => [name, cellsOf(figures)]),
     deliveries: { ...store.tally },

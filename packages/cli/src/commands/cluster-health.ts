@@ -3,6 +3,7 @@
 import { Deadline, waitAtMost } from '@klamm/base/env'
 import { nodeClock } from '@klamm/base/node'
 import type { Admin, AdminCallOptions, Kafka } from '@klamm/client'
+import { listQueues, QueueInspector } from '@klamm/client/internal'
 import type { HealthPage } from '@klamm/cluster'
 import { describeStuck, readHealthFacts, readReplicaSettings } from '@klamm/inspect'
 import {
@@ -11,14 +12,17 @@ import {
   healthOf,
   type Wording,
 } from '@klamm/inspect/health/rule'
+import { concurrently } from '@klamm/inspect/state/concurrently'
+import { counted } from '@klamm/inspect/state/core/counts'
+import { orError } from '@klamm/inspect/state/or-error'
 import { noControllerRemedy } from '@klamm/protocol/cluster-health'
+import { stuckWithoutHandler } from '@klamm/protocol/job-holds'
 import { replicaConfigs } from '@klamm/protocol/replica-health'
 import { Command, InvalidArgumentError } from 'commander'
 import { Exit } from '../exit-codes.ts'
 import { noticeLimitedView } from '../inspect.ts'
 import { type GlobalOptions, withAdmin } from '../options.ts'
 import { printFields, printStatus } from '../output.ts'
-import { openQueue } from './queue/open-queue.ts'
 
 /** Interval between health checks with --wait, in ms. */
 const pollIntervalMs = 500
@@ -29,8 +33,7 @@ const minRequestTimeoutMs = 2_000
 /** Timeout of the request to the local health endpoint, in ms. */
 const healthEndpointTimeoutMs = 3_000
 
-/** `klamm queue ls` judges all of them. */
-const maxQueues = 50
+const parallelQueues = 16
 
 /** With only these, every broker serves and is in sync, so a rolling restart can go on. */
 const risks: ReadonlySet<HealthProblem> = new Set(['fewReplicas', 'diskLow', 'clock', 'backup'])
@@ -45,24 +48,37 @@ interface HealthOptions {
   readonly page: string
 }
 
-/** The jobs that a rollback has left behind, as far as they are found within one request's time. */
-async function tooNewJobs(kafka: Kafka): Promise<string[]> {
+/** The jobs that a deploy has left behind. `klamm queue ls` judges all queues, without a time limit. */
+async function jobsWithoutWorker(kafka: Kafka): Promise<string[]> {
+  await using core = kafka.core()
   const warnings: string[] = []
+  let [unread, isLate] = [0, false]
   const look = async (name: string): Promise<void> => {
-    await using queue = await openQueue(kafka, name)
-    const { stuck } = await queue.getSummary()
+    const queue = await QueueInspector.open(core, name)
+    if (!queue.isStore) return
+    const { stuck, unhandled } = await queue.summary()
     if (stuck?.reason === 'version') warnings.push(`queue ${name}: ${describeStuck(stuck).text}`)
+    const unknown = stuckWithoutHandler([{ unhandled }])
+    if (unknown === undefined) return
+    const { text, remedy } = describeStuck(unknown)
+    warnings.push(`queue ${name}: ${text} ${remedy}`)
   }
-  // The user may not have access to the queues, and the health of the brokers does not need it.
-  const all = kafka
-    .listQueues()
-    .then(names => Promise.allSettled(names.slice(0, maxQueues).map(look)))
+  const all = listQueues(core).then(names => {
+    unread = names.length
+    return concurrently(names, parallelQueues, async name => {
+      // The user may not have access to the queue, and the health of the brokers does not need it.
+      if (!isLate) await orError(look(name))
+      unread -= 1
+    })
+  })
   await waitAtMost(
     all.catch(() => {}),
     nodeClock,
     minRequestTimeoutMs,
   )
-  return warnings.toSorted()
+  isLate = true
+  const late = `${counted(unread, 'queue')} could not be checked in time; run klamm queue ls`
+  return [...warnings.toSorted(), ...(unread > 0 ? [late] : [])]
 }
 
 export function healthCommand(): Command {
@@ -99,7 +115,7 @@ export function healthCommand(): Command {
         }
         const messages = reasons.map(({ message }) => message)
         const warnings = found.upgradeWarning ? [found.upgradeWarning] : []
-        if (isAtRisk && !wait) warnings.push(...(await tooNewJobs(kafka)))
+        if (isAtRisk && !wait) warnings.push(...(await jobsWithoutWorker(kafka)))
         printFields(globals, {
           status,
           reasons: messages,

@@ -4,7 +4,7 @@ import type { StandardSchemaV1 } from '@standard-schema/spec'
 import { invalid } from '../errors.ts'
 import type { Kafka } from '../kafka.ts'
 import { mustBe } from '../option-checks.ts'
-import { jobLink, linkOf } from '../queue/common/definitions.ts'
+import { handleOnly, jobLink, linkOf } from '../queue/common/definitions.ts'
 import { inMs } from '../queue/common/durations.ts'
 import { checkNames, checkQueueOptions } from '../queue/common/options.ts'
 import { settingNames } from '../queue/common/settings.ts'
@@ -129,6 +129,7 @@ export function definitionOf(
       const handler = handlerOfAll(name, kinds, handlers, use)
       const kafka = await client()
       const worker = (await opener.open(kafka)).worker(handler, rest)
+      worker[handleOnly]([...kinds.keys()])
       replaceWorker(kafka, name, rest.name, worker)
       return worker
     },

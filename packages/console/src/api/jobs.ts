@@ -52,6 +52,8 @@ export interface JobDetail extends ListedJob {
    * `quorum`: a delayed job that may have killed an instance waits for one that may be lost.
    */
   readonly heldBy?: 'version' | 'quorum' | undefined
+  /** No connected worker has a handler for its name. */
+  readonly unhandled?: boolean | undefined
   readonly minWorkerVersion?: number | undefined
   /** As `getJob` has it. */
   readonly undo?:

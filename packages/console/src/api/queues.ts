@@ -52,6 +52,8 @@ export interface StoreState {
   readonly heldBy?: QueueHold | undefined
   /** The waiting jobs above the versions of all workers, and their highest version. */
   readonly tooNew?: { readonly jobs: number; readonly version: number } | undefined
+  /** The waiting jobs that no worker has a handler for, also if `stuck` has another reason. */
+  readonly unhandled?: StuckQueue | undefined
   readonly bytes: number
   /** The number of keys with state. Missing if the queue keeps none. */
   readonly states?: number | undefined

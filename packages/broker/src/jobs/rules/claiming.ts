@@ -29,6 +29,7 @@ import { rowsUpTo, rowUpTo } from '../state/versions.ts'
 import type { Worker } from '../state/workers.ts'
 import { digitCount, end, numberAt } from '../table/core/key-parts.ts'
 import { holdMsOf, releaseHeld } from './crash-holds.ts'
+import { declineJob, wouldDecline } from './declining.ts'
 import { leftToOthers } from './demoted-workers.ts'
 import { allowedFollowers } from './key-runs.ts'
 import { attemptsOf } from './retries.ts'
@@ -36,7 +37,7 @@ import { claimedUndo, leaveToUndoers } from './undoing.ts'
 
 /** A response may exceed this by one job. */
 const maxResponseLength = 2 * 1024 * 1024
-/** How many jobs and groups one claim passes over, when they hold suspects that it cannot take. */
+/** How many jobs and groups one claim passes over, for suspects or jobs that it declines. */
 const maxSkipped = 200
 /** With `preventsStarvation`, one claim in this many goes to a lower priority. */
 const lowPriorityTurn = 11
@@ -70,14 +71,19 @@ export function queueHeldBy(store: Store): StoreSummary['heldBy'] {
   return allowedStarts(meta.starts, rules.rate, store.nowMs) === 0 ? 'rate' : undefined
 }
 
-/** Whether a worker with the version could get a job now. */
-export function hasClaimable(store: Store, version: number = jobLimits.version): boolean {
+/** Whether a worker with the version and the build could get a job now. */
+export function hasClaimable(
+  store: Store,
+  version: number = jobLimits.version,
+  build?: number,
+): boolean {
   if (store.meta.counts.waiting === 0) return false
   const heldBy = queueHeldBy(store)
   if (heldBy === 'rate') dueAt(store, nextFreeMs(store.meta.starts, store.rules.rate) ?? 0)
   else if (heldBy !== undefined) return false
   return (
-    rowUpTo(store, heldBy === 'rate' ? kinds.continuingTurn : kinds.turn, version) !== undefined
+    rowUpTo(store, heldBy === 'rate' ? kinds.continuingTurn : kinds.turn, version, '', build) !==
+    undefined
   )
 }
 
@@ -111,17 +117,18 @@ export function claimJobs(
   while (claiming.room > 0 && claiming.skipped < maxSkipped) {
     // Groups take turns with one job each. A group that is alone takes all at once.
     const rotation = claiming.starts > 0 ? kinds.turn : kinds.continuingTurn
-    const [first, second] = rowsUpTo(store, rotation, worker.version, 2)
+    const [first, second] = rowsUpTo(store, rotation, worker.version, 2, worker.build)
     if (first === undefined) break
     const group = openGroup(store, JSON.parse(first[1]) as string)
     const before = meta.counts.waiting
+    const { declined } = worker
     // A group that has left the rotation out of turn is counted until its place comes up.
     const isShared = second !== undefined && rules.partitionCount > 1
     claiming.groups = isShared ? meta.turn - group.turn + 1 : undefined
     // A change of the rules reaches the groups in the rotation only gradually.
     if (!hasStartable(group, groupHeldBy(store, group))) settleGroup(store, group)
     else takeTurn(store, claiming, group, second === undefined ? claiming.room : 1)
-    const isIdle = meta.counts.waiting === before
+    const isIdle = meta.counts.waiting === before && worker.declined === declined
     if (isIdle) claiming.skipped += 1
     if (second !== undefined) endTurn(store, group)
     else if (isIdle) break
@@ -177,15 +184,16 @@ function takeTurn(store: Store, claiming: Claiming, group: Group, count: number)
   const sharesTurns = rules.preventsStarvation && !isOrdered
   const untilLowTurn = lowPriorityTurn - 1 - (meta.claims % lowPriorityTurn)
   const version = isOrdered ? jobLimits.version : claiming.worker.version
+  const build = isOrdered ? undefined : claiming.worker.build
   const isLowTurn = sharesTurns && untilLowTurn === 0
-  const low = isLowTurn ? oldestOfLowerPriority(store, prefix, version) : undefined
+  const low = isLowTurn ? oldestOfLowerPriority(store, prefix, claiming.worker) : undefined
   if (low !== undefined && startJob(store, claiming, group, low)) return
   let left = sharesTurns ? Math.min(count, Math.max(1, untilLowTurn)) : count
   const { suspects, maxSuspicion } = claiming.worker
   const maySkip = suspects > 0 || maxSuspicion < suspicions.alone || claiming.skipped > 0
   // In an ordered queue, no job may overtake the first one with its key.
   const lookahead = isOrdered ? 1 : left + (maySkip ? maxSkipped : 0)
-  for (const [, value] of rowsUpTo(store, prefix, version, lookahead)) {
+  for (const [, value] of rowsUpTo(store, prefix, version, lookahead, build)) {
     if (startJob(store, claiming, group, numberAt(value))) left -= 1
     else claiming.skipped += 1
     if (left === 0 || claiming.room === 0 || group.turn === 0) return
@@ -198,12 +206,16 @@ function isRateUsedUp(store: Store, { starts }: Claiming, group: Group): boolean
 }
 
 /** The job that has waited longest among the first of the second and the third priority. */
-function oldestOfLowerPriority(store: Store, prefix: string, version: number): number | undefined {
+function oldestOfLowerPriority(
+  store: Store,
+  prefix: string,
+  { version, build }: Worker,
+): number | undefined {
   const next = (key: string | undefined) =>
     key === undefined
       ? undefined
-      : rowUpTo(store, prefix, version, key.slice(prefix.length, -digitCount) + end)
-  const second = next(rowUpTo(store, prefix, version)?.[0])
+      : rowUpTo(store, prefix, version, key.slice(prefix.length, -digitCount) + end, build)
+  const second = next(rowUpTo(store, prefix, version, '', build)?.[0])
   const third = next(second?.[0])
   if (second === undefined) return undefined
   const isThirdOlder = third !== undefined && numberAt(third[0]) < numberAt(second[0])
@@ -223,6 +235,8 @@ function startJob(
   assert(claiming.room > 0, 'a job must start only within the limits')
   const job = listedJob(store, number)
   if (versionOf(job) > worker.version) return false
+  if (wouldDecline(worker, job) && (follows !== undefined || declineJob(store, worker, job)))
+    return false
   if (isUndoing(job) && (!worker.canUndo || follows !== undefined)) {
     if (follows === undefined) leaveToUndoers(store, job)
     return false

@@ -81,6 +81,7 @@ export function releaseHeld(store: Store, worker: Worker): void {
     if (room <= 0) return
     const job = listedJob(store, numberAt(key))
     if (versionOf(job) > worker.version || job.suspicion > worker.maxSuspicion) continue
+    if (worker.unknownNames?.has(job.name)) continue
     if (!takesAll && returnedInstance(instances, job, worker) !== worker.instance) continue
     releaseJob(store, job)
     room -= 1

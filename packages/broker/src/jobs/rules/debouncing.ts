@@ -14,12 +14,12 @@ import {
 import { listAsEarlier } from '../state/states.ts'
 import type { Store } from '../state/store.ts'
 import { setTimer } from '../state/timers.ts'
-import { isTooNewBeside } from '../state/versions.ts'
+import { lacksWorkerBeside } from '../state/versions.ts'
 import { newJob } from './adding.ts'
 import { deleteJob, releaseSuccessor } from './endings.ts'
 import { deleteReplaced } from './waiters.ts'
 
-/** How often a job looks whether the one before it, which has a higher version, can still run. */
+/** How often a job looks whether the one before it, which needs other workers, can still run. */
 const rollbackCheckMs = 10_000
 
 /** Stores the job. `listJob` must follow. */
@@ -56,13 +56,21 @@ export function debouncedJob(
 export function checkSuccessor(store: Store, job: Job): void {
   const before = unfinishedJobs(store, job.id).find(each => each.extras?.successor === job.number)
   if (before === undefined) return
-  if (isTooNewBeside(store, before, job.rules)) releaseSuccessor(store, before)
+  if (lacksWorkerBeside(store, before, job)) releaseSuccessor(store, before)
   else checkLater(store, before, job)
 }
 
+/** Call when a worker has declined the job. */
+export function checkSuccessorOf(store: Store, before: Job): void {
+  const number = before.extras?.successor
+  const job = number === undefined ? undefined : readJob(store, number)
+  if (job !== undefined && isSuccessor(job)) checkLater(store, before, job)
+}
+
 function checkLater(store: Store, before: Job, job: Job): void {
-  if (!store.rules.hasUndoLevel || versionOf(before) <= versionOf(job)) return
-  const delayMs = isTooNewBeside(store, before, job.rules) ? 0 : rollbackCheckMs
+  const isRenamed = before.extras?.declinedBy !== undefined && before.name !== job.name
+  if (!store.rules.hasUndoLevel || !(isRenamed || versionOf(before) > versionOf(job))) return
+  const delayMs = lacksWorkerBeside(store, before, job) ? 0 : rollbackCheckMs
   setTimer(store, store.nowMs + delayMs, jobKey(job.number))
 }
 

@@ -21,6 +21,7 @@ import type { Worker } from '../state/workers.ts'
 import { digits, numberAt } from '../table/core/key-parts.ts'
 import { undoStart } from './claiming.ts'
 import { noteInstance } from './crash-holds.ts'
+import { declineJob, noteUnknownName } from './declining.ts'
 import { applyEffects, effectsRefusal } from './effects.ts'
 import { completeJob, type JobError, killJob, setError } from './endings.ts'
 import { hasTurn, loseRun, passTurn } from './key-runs.ts'
@@ -74,6 +75,10 @@ export function applyOutcome(
     if (outcome.isUnstarted === true) undoStart(store, job)
     const keepsTurn = outcome.isUnstarted === true && outcome.delayMs === undefined
     if (!keepsTurn && endIfReplaced(store, job)) return job.state
+    if (outcome.lacks !== undefined) {
+      noteUnknownName(worker, job)
+      if (declineJob(store, worker, job)) return job.state
+    }
     if (outcome.delayMs === undefined) moveJob(store, job, 'waiting')
     else postpone(store, job, outcome.delayMs)
     return job.state

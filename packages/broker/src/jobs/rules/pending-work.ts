@@ -51,7 +51,11 @@ function underWay(store: Store): string[] {
     phrases.push(`job ${readJob(store, number)?.id} is running (start ${start})`)
   }
   const free = connected.filter(({ capacity, claims }) => claims.size < capacity)
-  if (free.some(worker => agreesOnState(store, worker) && hasClaimable(store, worker.version))) {
+  if (
+    free.some(
+      worker => agreesOnState(store, worker) && hasClaimable(store, worker.version, worker.build),
+    )
+  ) {
     phrases.push(`a free worker has not taken any of ${meta.counts.waiting} waiting job(s)`)
   }
   if (meta.outbox > 0) {

@@ -15,6 +15,7 @@ import {
   type PageQuery,
   type StoreSummary,
 } from '@klamm/protocol/jobs'
+import { isUnhandled, unhandledJobs } from '../state/declined.ts'
 import { groupHeldBy } from '../state/groups.ts'
 import { readFact } from '../state/id-facts.ts'
 import { currentJob, findDependent, findJob, isReserved } from '../state/ids.ts'
@@ -118,20 +119,21 @@ const noItems = { items: [] }
 
 export function judgedSummaryOf(store: Store): StoreSummary {
   const summary = summaryOf(store)
-  return { ...summary, ...judge(store, summary) }
+  return { ...summary, ...judge(store, summary), unhandled: unhandledJobs(store) }
 }
 
 /** For a user who may not read the queue: without the texts of its jobs. */
 export function briefSummaryOf(store: Store): StoreSummary {
-  const { stuck, ...summary } = judgedSummaryOf(store)
+  const { stuck, unhandled, ...summary } = judgedSummaryOf(store)
   return {
     ...summary,
     lastError: undefined,
+    unhandled: unhandled && { ...unhandled, names: [] },
     stuck: stuck && { ...stuck, group: undefined, jobId: undefined },
   }
 }
 
-/** Without `stuck` and `overdue`, which may take thousands of rows. */
+/** Without `stuck`, `overdue` and `unhandled`, which may take thousands of rows. */
 export function summaryOf(store: Store): StoreSummary {
   const { meta, rows } = store
   const [oldest] = listed(store, { state: 'waiting' }, 1)
@@ -236,6 +238,7 @@ function describe(store: Store, job: Job, parts: readonly JobPart[]): DescribedJ
     startedAt: job.start > 0 ? job.startedAt : undefined,
     finishedAt: isFinal(state) ? job.at : undefined,
     heldBy: jobHeldBy(store, job),
+    unhandled: isUnhandled(store, job) || undefined,
     minWorkerVersion: extras?.ownVersion === undefined ? undefined : versionOf(job),
     undo: describeUndo(store, job, has('steps')),
     worker: store.workers.of(number)?.label,

@@ -34,11 +34,18 @@ const derived: readonly string[] = [
   kinds.held,
   kinds.priority,
   kinds.version,
+  kinds.declined,
 ]
 /** The kinds that are useless without their job's row. */
 const owned: readonly string[] = [kinds.payload, kinds.result, kinds.detail, kinds.output]
 
-const noContinuing = { continuing: undefined, hasContinuingTurn: undefined, version: undefined }
+const noPlaces = {
+  declined: undefined,
+  places: undefined,
+  continuing: undefined,
+  hasContinuingTurn: undefined,
+  version: undefined,
+}
 
 /** The first pass over all keys deletes what is derived, and the second one rebuilds it. */
 const passes = { clear: '1', rebuild: '2' }
@@ -48,7 +55,7 @@ export function startRepair(store: Store, builtFrom: number): void {
   Object.assign(meta, { counts: noCounts(), retrying: 0, schedulers: 0, outbox: 0 })
   Object.assign(meta, { historyLength: 0, keptLength: 0, relog: undefined, repair: passes.clear })
   meta.referencedBytes = undefined
-  Object.assign(meta, { states: undefined, held: undefined })
+  Object.assign(meta, { states: undefined, held: undefined, declined: undefined })
   store.kind.resetCounts(store)
   meta.completeFrom = builtFrom
   meta.repairedFrom = builtFrom
@@ -83,7 +90,7 @@ function clear(store: Store, [key, value]: Row): void {
   else if (owned.includes(kind) && rowOf(kinds.job) === undefined) rows.delete(key)
   else if (kind === kinds.group) {
     const { name, rules } = JSON.parse(value) as Group
-    Object.assign(openGroup(store, name), newGroup(name), { rules, ...noContinuing })
+    Object.assign(openGroup(store, name), newGroup(name), { rules, ...noPlaces })
   }
 }
 

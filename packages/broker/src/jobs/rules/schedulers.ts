@@ -3,7 +3,7 @@
 import type {
   DescribedScheduler,
   JobRefusal,
-  JobRules,
+  NewJob,
   SchedulerDefinition,
 } from '@klamm/protocol/jobs'
 import { decideTick, firstTick, type PendingTick, resumedTick } from '../../cron/core/cron-ticks.ts'
@@ -15,7 +15,7 @@ import { type Message, post } from '../state/outbox.ts'
 import { otherPartitionOf, partitionOfKey } from '../state/placement.ts'
 import type { Store } from '../state/store.ts'
 import { clearTimer, setTimer } from '../state/timers.ts'
-import { isTooNewBeside } from '../state/versions.ts'
+import { lacksWorkerBeside } from '../state/versions.ts'
 import { quoted } from '../table/core/key-parts.ts'
 import { sizeRefusal } from './adding.ts'
 import { admit } from './admission.ts'
@@ -138,7 +138,7 @@ export function runScheduler(store: Store, key: string): void {
   }
   const { isEnqueued, next } = decideTick({ ...tick, policy: missed }, nowMs, tickAfter)
   let { job } = scheduler
-  if (isEnqueued && !(skipsOverlap && overlaps(store, job, rules))) {
+  if (isEnqueued && !(skipsOverlap && overlaps(store, job, definition))) {
     const added = { id: `${id}:${tick.tickMs}`, name, data, headers, rules }
     // Its group has moved if partitions were added since it was declared.
     const other = otherPartitionOf(store, rules)
@@ -155,14 +155,14 @@ export function runScheduler(store: Store, key: string): void {
 
 export function tickArrived(store: Store, message: Message & { kind: 'tick' }): void {
   const { scheduler: id, job, skipsOverlap } = message
-  if (skipsOverlap && overlaps(store, readFact(store, 'tick', id) ?? 0, job.rules)) return
+  if (skipsOverlap && overlaps(store, readFact(store, 'tick', id) ?? 0, job)) return
   admit(store, { job, placedBy: 'sender' })
   if (skipsOverlap) writeFact(store, 'tick', id, store.meta.job, store.nowMs + lastTickMs)
 }
 
-function overlaps(store: Store, number: number, next: JobRules | undefined): boolean {
+function overlaps(store: Store, number: number, next: Pick<NewJob, 'name' | 'rules'>): boolean {
   const job = readJob(store, number)
-  return job !== undefined && !isFinal(job.state) && !isTooNewBeside(store, job, next)
+  return job !== undefined && !isFinal(job.state) && !lacksWorkerBeside(store, job, next)
 }
 
 /** Moves a tick back that a clock which was ahead has computed. */

@@ -18,6 +18,7 @@ import { longestRunMs, readStatisticsHead, type StatisticsHead } from '../state/
 import type { Group, Store } from '../state/store.ts'
 import { connectedVersion } from '../state/versions.ts'
 import { digits, quoted } from '../table/core/key-parts.ts'
+import { hasClaimable } from './claiming.ts'
 import { heldWithoutInstance } from './crash-holds.ts'
 
 /** How many rows of each list a verdict reads. */
@@ -40,9 +41,8 @@ export function judge(
   const isStill = head !== undefined && isLongAgo(store, Math.max(head.claimedMs, head.since))
   // Unless the store is still, the jobs that were not read may have started since.
   const count = isStill && overdue.length === active.length ? summary.counts.active : overdue.length
-  const stuck = stuckOf(store, summary, isStill ? stillReason(summary, count) : undefined, () =>
-    stuckGroups(store, active, overdue),
-  )
+  const reason = isStill && !isAllDeclined(store, summary) ? stillReason(summary, count) : undefined
+  const stuck = stuckOf(store, summary, reason, () => stuckGroups(store, active, overdue))
   return { stuck, overdue: count || undefined }
 }
 
@@ -76,6 +76,15 @@ function isOverdue(store: Store, head: StatisticsHead, { number, name, startedAt
   const { nowMs, workers } = store
   if (!isLongAgo(store, workers.reportedAt.get(number) ?? startedAt)) return false
   return nowMs - startedAt >= overdueFactor * longestRunMs(head, name, nowMs)
+}
+
+/** Whether the workers have declined all jobs that could start, which `unhandled` reports. */
+function isAllDeclined(store: Store, { heldBy }: StoreSummary): boolean {
+  if (store.meta.declined === undefined || heldBy !== undefined) return false
+  return [...store.workers.byId.values()].every(
+    ({ hasCalled, isDisconnected, version, build }) =>
+      !hasCalled || isDisconnected || !hasClaimable(store, version, build),
+  )
 }
 
 /** For a store in which no job has been claimed for a long time. */

@@ -35,6 +35,8 @@ const idleConfirmationMs = 2_000
 const stallMs = 1_000
 /** How long a worker has to renew its lease after a test has skipped time. */
 const renewalAfterSkipMs = 2_000
+/** One claim declines a bounded number of jobs. A request that waits goes on after this long. */
+const declinePauseMs = 5
 const maxWorkers = 10_000
 
 interface Waiting {
@@ -181,7 +183,13 @@ export class ClaimRequests implements LeaderPart {
     const { store } = this.#leader
     // The other workers may never come for the jobs that are left to them.
     if (leftToOthers(store, worker) > 0) this.#leader.callAt(store.monotonicMs + nextRequestMs)
-    return claimJobs(store, worker)
+    const { declined } = worker
+    const jobs = claimJobs(store, worker)
+    if (jobs.length === 0 && worker.declined > declined) {
+      this.#leader.spill()
+      this.#leader.callAt(store.monotonicMs + declinePauseMs)
+    }
+    return jobs
   }
 
   /** Whether the store has nothing for the request, and nothing in the request is urgent. */
@@ -254,6 +262,7 @@ export class ClaimRequests implements LeaderPart {
     worker.maxSuspicion = request.maxSuspicion ?? Number.POSITIVE_INFINITY
     worker.wantsSkipped = request.wantsSkipped === true
     worker.canUndo = request.canUndo === true
+    worker.build = request.build
     worker.followers = request.followers
     this.#answer(worker)
     this.#extend(worker)

@@ -12,6 +12,7 @@ import type { MetadataImage } from '../../metadata/index.ts'
 import {
   admissionLevel,
   deadEventsLevel,
+  declinedJobsLevel,
   dependencyRetriesLevel,
   jobMovesLevel,
   jobNamesLevel,
@@ -89,6 +90,7 @@ export function storeRules(
     hasAdmissionLevel: image.featureLevel(klammVersion) >= admissionLevel,
     tracksVoidOutput: image.featureLevel(klammVersion) >= voidOutputLevel,
     referencesPayloads: image.featureLevel(klammVersion) >= payloadReferencesLevel,
+    declinesJobs: image.featureLevel(klammVersion) >= declinedJobsLevel,
     notesMoves: image.featureLevel(klammVersion) >= jobMovesLevel,
     keepsStatistics: image.featureLevel(klammVersion) >= jobStatisticsLevel,
   }

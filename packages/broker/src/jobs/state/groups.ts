@@ -10,12 +10,13 @@ import {
   jobLimits,
 } from '@klamm/protocol/jobs'
 import { digits, numberAt, quoted } from '../table/core/key-parts.ts'
+import { declinedPart, partsFor } from './declined.ts'
 import { listedJob, versionOf } from './job.ts'
 import { continuingPrefix, kinds, waitingPrefix } from './keys.ts'
 import { allowedStarts, nextFreeMs } from './rate-window.ts'
 import type { Group, Store } from './store.ts'
 import { clearTimer, setTimer } from './timers.ts'
-import { rowUpTo, stateVersion, versionPart } from './versions.ts'
+import { firstVersionPart, rowUpTo, stateVersion, versionPart } from './versions.ts'
 
 /** Returns the group for a change, which `saveGroups` writes. */
 export function openGroup(store: Store, name: string): Group {
@@ -81,6 +82,8 @@ export function settleGroup(store: Store, group: Group): void {
   assert(store.groups.get(group.name) === group, 'a changed group must be open, or it is not saved')
   const heldBy = groupHeldBy(store, group)
   const mayStart = hasStartable(group, heldBy)
+  if ((group.declined ?? group.places) !== undefined)
+    setPlaces(store, group, mayStart && group.declined ? placesOf(store, group, heldBy) : undefined)
   if (store.meta.hasVersions)
     setVersion(store, group, mayStart ? nextVersion(store, group, heldBy) : 0)
   if (mayStart && group.turn === 0) joinRotation(store, group)
@@ -150,6 +153,37 @@ function setVersion(store: Store, group: Group, version: number): void {
   if (turn !== 0) placeAt(store, group, turn)
 }
 
+/** See `Group.places`. */
+function placesOf(store: Store, group: Group, heldBy: DescribedGroup['heldBy']): string[] {
+  const sectionsOf = (prefix: string): string[] => {
+    if (!isOrderKey(store, group.name)) {
+      return partsFor(store).flatMap(part => {
+        const version = firstVersionPart(store, prefix + part)
+        return version === undefined ? [] : part + version
+      })
+    }
+    const [, first] = rowUpTo(store, prefix, jobLimits.version) ?? []
+    if (first === undefined) return []
+    const { extras } = listedJob(store, numberAt(first))
+    return [declinedPart(extras?.declinedBy) + versionPart(nextVersion(store, group, heldBy))]
+  }
+  const continuing = group.continuing ? sectionsOf(continuingPrefix(group.name)) : []
+  const startable = heldBy === 'rate' ? continuing : sectionsOf(waitingPrefix(group.name))
+  return [
+    ...startable.map(section => kinds.turn + section),
+    ...continuing.map(section => kinds.continuingTurn + section),
+  ]
+}
+
+/** The group keeps its turn. */
+function setPlaces(store: Store, group: Group, places: Group['places']): void {
+  if (places?.join() === group.places?.join()) return
+  const { turn } = group
+  if (turn !== 0) leaveRotation(store, group)
+  group.places = places
+  if (turn !== 0) placeAt(store, group, turn)
+}
+
 function turnKey(kind: string, { version, turn }: Group): string {
   return kind + versionPart(version) + digits(turn)
 }
@@ -162,19 +196,21 @@ function joinRotation(store: Store, group: Group): void {
 function placeAt(store: Store, group: Group, turn: number): void {
   assert(group.turn === 0, 'a group must have one place in the rotation')
   group.turn = turn
-  store.rows.set(turnKey(kinds.turn, group), quoted(group.name))
+  if (group.places === undefined) store.rows.set(turnKey(kinds.turn, group), quoted(group.name))
+  else for (const place of group.places) store.rows.set(place + digits(turn), quoted(group.name))
   markContinuing(store, group, true)
 }
 
 function leaveRotation(store: Store, group: Group): void {
   assert(group.turn !== 0, 'a group that leaves the rotation must be in it')
   markContinuing(store, group, false)
-  store.rows.delete(turnKey(kinds.turn, group))
+  if (group.places === undefined) store.rows.delete(turnKey(kinds.turn, group))
+  else for (const place of group.places) store.rows.delete(place + digits(group.turn))
   group.turn = 0
 }
 
 function markContinuing({ rows }: Store, group: Group, isInRotation: boolean): void {
-  const isMarked = (isInRotation && group.continuing !== undefined) || undefined
+  const isMarked = (isInRotation && group.continuing !== undefined && !group.places) || undefined
   if (isMarked === group.hasContinuingTurn) return
   group.hasContinuingTurn = isMarked
   const key = turnKey(kinds.continuingTurn, group)

@@ -135,7 +135,9 @@ export interface Extras {
   isEarlier?: boolean | undefined
   /** A later job replaces it, so it gets no further attempt. */
   isReplaced?: boolean | undefined
-  /** Set while it waits under an order key, where its version is no part of its row's key. */
+  /** While it is waiting or active: the `Builds` that have no handler for it. */
+  declinedBy?: string | undefined
+  /** Set while it waits under an order key, where it is in no section of its list. */
   isInOrder?: boolean | undefined
   /** For a debounced job: when the first of those that it has replaced was added, or it itself. */
   debouncedAt?: number | undefined

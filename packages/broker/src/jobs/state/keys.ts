@@ -37,7 +37,7 @@ export const kinds = {
   output: 'O',
 
   // Owner: state/states.ts
-  /** Group, `versionPart`, priority, sequence. The job number. */
+  /** Group, `declinedPart`, `versionPart`, priority, sequence. The job number. */
   waiting: 'w',
   /** Sequence. The number of a waiting job with a group or a priority, to list it by its age. */
   arrival: 'o',
@@ -64,6 +64,10 @@ export const kinds = {
   /** Version. The number of jobs that wait with it. */
   version: 'N',
 
+  // Owner: state/declined.ts
+  /** `declinedPart`, version, job name. The number of such jobs that wait. */
+  declined: 'D',
+
   // Owner: state/ids.ts
   /** Job id. The number of the latest job with it, and its reservation. */
   id: 'i',
@@ -83,7 +87,7 @@ export const kinds = {
   // Owner: state/groups.ts
   /** Group name. `Group`. */
   group: 'g',
-  /** `versionPart`, turn. The name of a group that may start a job; they do so in this order. */
+  /** `declinedPart`, `versionPart`, turn. A group that may start a job; they do in this order. */
   turn: 't',
   /** As `turn`, for those of its groups that have a `continuing` job. */
   continuingTurn: 'T',

@@ -49,6 +49,10 @@ export interface Meta {
   /** Set once a waiting job or a state has had a version. Other stores save the look-ups. */
   hasVersions?: boolean | undefined
 
+  // Owner: state/declined.ts
+  /** The number of waiting jobs for each `Extras.declinedBy`. Missing if there is none. */
+  declined?: Record<string, number> | undefined
+
   // Owner: state/id-facts.ts
   /** Set with the first fact. Most stores never have one, and save the look-ups. */
   hasNotes?: boolean | undefined

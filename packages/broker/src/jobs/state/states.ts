@@ -4,6 +4,7 @@
 import { assert, present } from '@klamm/base'
 import type { JobData, JobPayload, JobState } from '@klamm/protocol/jobs'
 import { digits, numberAt, quoted } from '../table/core/key-parts.ts'
+import { type Builds, countDeclined, declinedPart } from './declined.ts'
 import { isOrderKey, openGroup, settleGroup } from './groups.ts'
 import {
   extrasOf,
@@ -85,6 +86,15 @@ export function raiseVersion(store: Store, job: Job, version = 0): void {
   if (isWaiting) listJob(store, job)
 }
 
+/** Makes the job wait in the section of these builds. It keeps its place in the order. */
+export function listAsDeclined(store: Store, job: Job, by: Builds): void {
+  unlist(store, job)
+  if (job.state !== 'waiting') job.at = store.nowMs
+  job.state = 'waiting'
+  extrasOf(job).declinedBy = by
+  listJob(store, job)
+}
+
 function setMinVersion(job: Job, version: number): void {
   extrasOf(job).ownVersion ??= versionOf(job)
   job.rules = { ...job.rules, version }
@@ -154,14 +164,18 @@ function isInHistory(state: JobState): boolean {
 
 /** The list of such jobs is in the order of arrival already, so they need no `arrival` row. */
 function isPlain(job: Job): boolean {
-  return job.priority === 0 && groupOf(job) === '' && versionOf(job) === 0
+  return job.priority === 0 && groupOf(job) === '' && sectionOf(job) === ''
+}
+
+function sectionOf(job: Job): string {
+  return declinedPart(job.extras?.declinedBy) + versionPart(versionOf(job))
 }
 
 function listKey(job: Job): string {
   const { state, number } = job
   if (state === 'waiting') {
     if (isPlain(job)) return plainPrefix + digits(job.sequence)
-    const section = job.extras?.isInOrder ? '' : versionPart(versionOf(job))
+    const section = job.extras?.isInOrder ? '' : sectionOf(job)
     return waitingPrefix(groupOf(job)) + section + priorityPart(job.priority) + digits(job.sequence)
   }
   const isByNumber = state === 'active' || state === 'blocked' || state === 'suspended'
@@ -188,6 +202,8 @@ function list(store: Store, job: Job): boolean {
   if (job.extras?.isEarlier === true && !isFinal(state)) rows.set(earlierKey(job), '1')
   if (state !== 'delayed' && job.extras !== undefined) job.extras.backoffMs = undefined
   if (state !== 'waiting' && job.extras?.dueAt !== undefined) job.extras.dueAt = undefined
+  if (job.extras?.declinedBy && state !== 'waiting' && state !== 'active')
+    job.extras.declinedBy = undefined
   saveJob(store, job)
   meta.counts[state] += 1
   return count(store, job, 1)
@@ -230,6 +246,11 @@ function count(store: Store, job: Job, step: 1 | -1): boolean {
   if (state === 'waiting' && job.extras?.hasSuspended === true) countContinuing(store, job, step)
   if (state === 'waiting' && job.priority !== 0) store.kind.countPriority(store, job.priority, step)
   if (state === 'waiting' && versionOf(job) > 0) countVersion(store, job, step)
+  if (state === 'waiting' && job.extras?.declinedBy !== undefined) {
+    const group = openGroup(store, groupOf(job))
+    group.declined = (group.declined ?? 0) + step || undefined
+    countDeclined(store, job, job.extras.declinedBy, step)
+  }
   if (state === 'waiting' || state === 'active') openGroup(store, groupOf(job))[state] += step
   else if (job.extras?.holdsKey === true) {
     const group = openGroup(store, groupOf(job))
@@ -268,7 +289,7 @@ function enterQueue(store: Store, job: Job): void {
   job.priority = isOrderKey(store, groupOf(job)) ? 0 : (job.rules?.priority ?? 0)
   const version = stateVersion(store, groupOf(job))
   if (version > versionOf(job)) setMinVersion(job, version)
-  if (versionOf(job) > 0 && isOrderKey(store, groupOf(job))) extrasOf(job).isInOrder = true
+  if (sectionOf(job) !== '' && isOrderKey(store, groupOf(job))) extrasOf(job).isInOrder = true
   if (job.sequence === 0) takeSequence(store, job)
   else backdate(store, job, waitingSince(store, job.sequence))
   if (job.hasRecord) return

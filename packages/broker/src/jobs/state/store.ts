@@ -74,6 +74,8 @@ export interface StoreRules {
   readonly referencesPayloads: boolean
   /** Whether every broker that may lead the store counts its jobs. */
   readonly keepsStatistics: boolean
+  /** Whether jobs get `Extras.declinedBy`. */
+  readonly declinesJobs: boolean
   /** Whether jobs get `Extras.leftAt`. */
   readonly notesMoves: boolean
 }
@@ -97,6 +99,13 @@ export interface Group {
   turn: number
   /** In the rotation: the lowest version of a worker that may take its next job. Missing for 0. */
   version?: number | undefined
+  /** The waiting jobs with `Extras.declinedBy`. Missing if none. */
+  declined?: number | undefined
+  /**
+   * With such jobs it is in several sections of the rotations. These are the keys of its rows there,
+   * without the turn. They replace the rows that `version` and `hasContinuingTurn` describe.
+   */
+  places?: readonly string[] | undefined
   /** The time of its timer; 0 without one. */
   wakeAt: number
   /** The starts that count for its rate limit. */

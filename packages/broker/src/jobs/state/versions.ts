@@ -3,9 +3,10 @@
 // it may not take cost it nothing, and no row moves when workers come and go
 // (docs/internals/design/job-store.md#versions).
 
-import { type JobRules, jobLimits, type StoreSummary } from '@klamm/protocol/jobs'
+import { jobLimits, type NewJob, type StoreSummary } from '@klamm/protocol/jobs'
 import { digitCount, digits, end, numberAt } from '../table/core/key-parts.ts'
 import type { Row } from '../table/core/rows.ts'
+import { isUnhandled, partsFor } from './declined.ts'
 import { type Job, versionOf } from './job.ts'
 import { kinds, stateKey } from './keys.ts'
 import type { Store } from './store.ts'
@@ -20,29 +21,66 @@ export function versionPart(version = 0): string {
   return version === 0 ? '' : marker + digits(version)
 }
 
-/** The first rows of a list for a worker with the version, in the order that ignores sections. */
-export function rowsUpTo(store: Store, prefix: string, version: number, limit: number): Row[] {
-  if (!store.meta.hasVersions) return store.rows.under(prefix, limit)
-  const found = sectionsUpTo(store, prefix, version).flatMap(section =>
-    store.rows
-      .under(section, limit)
-      .filter(([key]) => key[section.length] !== marker)
-      .map(([key, value]): Row => [prefix + key.slice(section.length), value]),
+/** The first rows of a list for such a worker, in the order that ignores sections. */
+export function rowsUpTo(
+  store: Store,
+  prefix: string,
+  version: number,
+  limit: number,
+  build?: number,
+): Row[] {
+  if (!hasSections(store)) return store.rows.under(prefix, limit)
+  const found = sectionsFor(store, prefix, version, build).flatMap(section =>
+    rowsOf(store, section, limit).map(
+      ([key, value]): Row => [prefix + key.slice(section.length), value],
+    ),
   )
-  return found.sort(([a], [b]) => (a < b ? -1 : 1)).slice(0, limit)
+  found.sort(([a], [b]) => (a < b ? -1 : 1))
+  // A group can have its turn in several sections.
+  return found.filter(([key], i) => key !== found[i - 1]?.[0]).slice(0, limit)
+}
+
+/** Without the rows of the sections whose keys begin like this one's. */
+function rowsOf({ rows }: Store, section: string, limit: number): Row[] {
+  const found: Row[] = []
+  rows.tree.scan(section, section + marker, (key, value) => found.push([key, value]) < limit)
+  return found
 }
 
 /** Like `rowsUpTo` for one row, from the key `prefix + from` on. */
-export function rowUpTo(store: Store, prefix: string, version: number, from = ''): Row | undefined {
-  if (!store.meta.hasVersions) return store.rows.first(prefix, prefix + from)
+export function rowUpTo(
+  store: Store,
+  prefix: string,
+  version: number,
+  from = '',
+  build?: number,
+): Row | undefined {
+  if (!hasSections(store)) return store.rows.first(prefix, prefix + from)
   let first: Row | undefined
-  for (const section of sectionsUpTo(store, prefix, version)) {
+  for (const section of sectionsFor(store, prefix, version, build)) {
     const [key, value = ''] = store.rows.first(section, section + from) ?? []
-    if (key === undefined || key[section.length] === marker) continue
+    if (key === undefined || key >= section + marker) continue
     const merged = prefix + key.slice(section.length)
     if (first === undefined || merged < first[0]) first = [merged, value]
   }
   return first
+}
+
+function hasSections({ meta }: Store): boolean {
+  return meta.hasVersions === true || meta.declined !== undefined
+}
+
+function sectionsFor(store: Store, prefix: string, version: number, build?: number): string[] {
+  if (store.meta.declined === undefined) return sectionsUpTo(store, prefix, version)
+  const highest = store.meta.hasVersions ? version : 0
+  return partsFor(store, build).flatMap(part => sectionsUpTo(store, prefix + part, highest))
+}
+
+/** The `versionPart` of the first row of a list, apart from declined jobs. Undefined without one. */
+export function firstVersionPart({ rows }: Store, prefix: string): string | undefined {
+  const rest = rows.first(prefix)?.[0].slice(prefix.length)
+  if (rest === undefined || rest > marker + end) return undefined
+  return rest < marker ? '' : rest.slice(0, marker.length + digitCount)
 }
 
 function sectionsUpTo({ rows }: Store, prefix: string, version: number): string[] {
@@ -86,11 +124,16 @@ export function connectedVersion({ meta, workers }: Store): number {
   return highest < 0 ? jobLimits.version : highest
 }
 
-/** Whether the job waits for a worker that a rollback has removed, while `next` could run. */
-export function isTooNewBeside(store: Store, job: Job, next: JobRules | undefined): boolean {
+/** Whether the job waits for a worker that a deploy has removed, while `next` could run. */
+export function lacksWorkerBeside(
+  store: Store,
+  job: Job,
+  next: Pick<NewJob, 'name' | 'rules'>,
+): boolean {
   if (job.state !== 'waiting') return false
+  if (job.name !== next.name && isUnhandled(store, job)) return true
   const version = connectedVersion(store)
-  return versionOf(job) > version && (next?.version ?? 0) <= version
+  return versionOf(job) > version && (next.rules?.version ?? 0) <= version
 }
 
 /** The waiting jobs above the version, as far as the next 1,000 versions have them. */

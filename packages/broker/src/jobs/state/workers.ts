@@ -16,6 +16,12 @@ export interface Worker {
   readonly instance: number | undefined
   /** The highest version of the jobs that it takes. */
   readonly version: number
+  /** See `ClaimJobsBody.build`. */
+  build: number | undefined
+  /** Some of the job names that it has no handler for. */
+  unknownNames: Set<string> | undefined
+  /** How many jobs were declined by it or for it. */
+  declined: number
   /** The value of the rows that list its jobs as active. */
   readonly row: string
   /** Of its latest request. */
@@ -85,6 +91,9 @@ export class Workers {
         label,
         instance: brokerOfWorker(id),
         version,
+        build: undefined,
+        unknownNames: undefined,
+        declined: 0,
         row: JSON.stringify(version === 0 ? [id, label] : [id, label, version]),
         sequence: -1,
         capacity: 0,

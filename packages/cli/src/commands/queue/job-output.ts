@@ -62,7 +62,7 @@ export function printJobPage(
     { title: 'TENANT', cell: job => job.group && shortened(job.group) },
     { title: 'KEY', cell: job => job.key && shortened(job.key) },
     { title: 'VERSION', cell: job => job.version },
-    { title: 'HELD BY', cell: job => job.heldBy },
+    { title: 'HELD BY', cell: job => job.heldBy ?? (job.unhandled ? 'no handler' : undefined) },
     { title: 'UNDO', cell: job => job.undo?.state },
     { title: 'WORKER', cell: job => job.worker },
     { title: 'WAITS FOR', cell: waitsText },
@@ -100,6 +100,7 @@ export function printJob(globals: GlobalOptions, job: JobDetails<Buffer, Buffer>
   const fields = {
     ...{ id, name, state, waitsFor: waitsText(job), tenant: group, key, worker, attemptsMade },
     ...{ version: job.version, minWorkerVersion: job.minWorkerVersion, heldBy: job.heldBy },
+    ...(job.unhandled && { unhandled: true }),
     undo: job.undo && `${job.undo.state} (job ${job.undo.cause})`,
     ...{ priority: opts.priority, attempts: opts.attempts },
     backoff: opts.backoff === undefined ? undefined : backoffText(opts.backoff),

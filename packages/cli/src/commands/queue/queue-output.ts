@@ -126,6 +126,7 @@ export async function printQueue(
       workers,
       stuck,
       overdue: summary?.overdue,
+      unhandled: summary?.unhandled,
       lastFailure,
       ...(ofBullmq ?? settings),
     })

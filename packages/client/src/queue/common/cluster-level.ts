@@ -28,6 +28,8 @@ export const levels = {
   undo: 6,
   /** Stores record which output is void, and how far a handler has got with its log. */
   voidOutput: 6,
+  /** A job that a worker has no handler for waits for another build. */
+  declining: 7,
   /** Every way into a queue has all options of `add`. */
   admission: 6,
   /** Signals may be repeated, and a parent gets the error of its child. */

@@ -6,6 +6,7 @@ import type { QueueOptions } from '../types/types.ts'
 export const jobLink: unique symbol = Symbol.for('klamm.jobLink')
 export const runLink: unique symbol = Symbol.for('klamm.runLink')
 export const retire: unique symbol = Symbol.for('klamm.retire')
+export const handleOnly: unique symbol = Symbol.for('klamm.handleOnly')
 export const isOpen: unique symbol = Symbol.for('klamm.isOpen')
 
 /** A `QueueReference` to a queue that is created if it is missing. Threads can copy it. */

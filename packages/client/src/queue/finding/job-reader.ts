@@ -1,6 +1,6 @@
 // Looks up, lists and counts the jobs of a job store, across its partitions.
 
-import { stuckAcross } from '@klamm/protocol/job-holds'
+import { mergedUnhandled, stuckAcross } from '@klamm/protocol/job-holds'
 import {
   type DescribedJob,
   type JobCriteria,
@@ -233,6 +233,7 @@ export async function summarize(
   const errors = all.flatMap(({ lastError }) => lastError ?? [])
   const limits = all[0]?.limits
   const stuck = stuckAcross(all, context.core.env.clock.wallMs())
+  const unhandled = mergedUnhandled(all.map(each => each.unhandled))
   const withWaiting = all.filter(each => each.counts.waiting > 0)
   return {
     counts: { ...counts, delayed: counts.delayed + (scheduled?.jobs ?? 0) },
@@ -244,6 +245,7 @@ export async function summarize(
       ? withWaiting[0]?.heldBy
       : undefined,
     ...tooNewIn(all),
+    ...(unhandled && { unhandled }),
     ...(stuck && { stuck }),
     ...(all.some(each => each.overdue) && sums(all.map(({ overdue = 0 }) => ({ overdue })))),
     totals: sums(all.map(({ totals }) => totals)),

@@ -57,6 +57,7 @@ export interface ClaimOwner {
   readonly id: string
   readonly label: string
   readonly version: number | undefined
+  build(): number | undefined
   maxSuspicion(): number
   canUndo(): boolean
   wantsSkipped(): boolean
@@ -239,6 +240,7 @@ export class ClaimSession implements Disposable {
       sequence: ++this.#sequence,
       label: this.#owner.label,
       version: this.#owner.version,
+      build: this.#owner.build(),
       outcomes: reported.length === 0 ? undefined : reported.map(({ outcome }) => outcome),
       capacity: ask === 0 ? 0 : Math.min(kept + ask, jobLimits.capacity),
       held: this.#claimsToList(reported, isWaiting && reported.length === 0),

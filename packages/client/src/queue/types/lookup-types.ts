@@ -43,6 +43,8 @@ export interface JobInfo<Data = unknown, Result = unknown> extends StoredJob<Dat
    * `quorum`: a delayed job that may have killed an instance waits for one that may be lost.
    */
   readonly heldBy?: 'version' | 'quorum' | undefined
+  /** True if it is waiting, and no connected worker has a handler for its name. */
+  readonly unhandled?: boolean | undefined
   /** The lowest version of a worker that may take it, if steps or state have raised that. */
   readonly minWorkerVersion?: number | undefined
   /** Set once the job has been cancelled or has failed for good with steps that have an `undo`. */
@@ -248,6 +250,16 @@ export interface QueueSummary {
    * their versions. Missing if there is no such job, or no worker.
    */
   readonly tooNew?: { readonly jobs: number; readonly version: number } | undefined
+  /**
+   * The waiting jobs for whose names no connected worker of a definition has a handler, and up to 10
+   * of those names. Missing if there is no such job, or no worker.
+   */
+  readonly unhandled?:
+    | {
+        readonly jobs: number
+        readonly names: readonly { readonly name: string; readonly jobs: number }[]
+      }
+    | undefined
   /** Since the queue was created or upgraded. `failed` counts attempts. */
   readonly totals: Readonly<Record<'added' | 'completed' | 'failed' | 'dead', number>>
   readonly lastError: { readonly at: number; readonly error: string } | undefined

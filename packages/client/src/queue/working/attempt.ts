@@ -282,7 +282,9 @@ export class Attempt<Data, Result> implements Holder {
     else if (end.type === 'cancelled' || end.type === 'lockLost') this.onAnswer('stale')
     else if (end.type === 'closing' && end.delayMs !== undefined) {
       worker.warnings.postponed(end.error)
-      this.#send({ claim, is: 'released', isUnstarted: true, delayMs: end.delayMs }, 0)
+      const isUnknown = worker.handled?.names.has(this.held.job.name) === false
+      const lacks = isUnknown && store.context.level.has('declining') ? 'handler' : undefined
+      this.#send({ claim, is: 'released', isUnstarted: true, delayMs: end.delayMs, lacks }, 0)
     } else if (end.type === 'closing') this.#send({ claim, is: 'released' }, 0)
     else if (end.type === 'suspended') {
       const { waits } = this.steps

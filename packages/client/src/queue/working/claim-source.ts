@@ -42,6 +42,7 @@ export class ClaimSource<Data, Result> implements JobSource {
       id: workerIdOn(id, env.localBrokerId?.()),
       label: `${(worker.name ?? clientId).slice(0, 240)}-${id.slice(0, 6)}`,
       version: store.context.version,
+      build: () => (store.context.level.has('declining') ? worker.handled?.build : undefined),
       maxSuspicion: () => this.#slots.suspects.maxSuspicion,
       onJobs: jobs => {
         worker.onReady()

@@ -28,6 +28,8 @@ export interface Batching<Data, Result> {
 export interface WorkerParts<Data, Result> {
   readonly name: string | undefined
   readonly runner: Runner<Data, Result>
+  /** For the worker of a definition: the job names that it has handlers for, and their hash. */
+  handled?: { readonly names: ReadonlySet<string>; readonly build: number }
   readonly inScope: JobScope
   /** If set, its handler runs instead of `runner`. */
   readonly batching: Batching<Data, Result> | undefined

@@ -1,13 +1,14 @@
 // The public `Worker` class: its events, its concurrency and its shutdown. A `JobSource` of the
 // queue's backend gets and runs the jobs.
 
+import { murmur2 } from '@klamm/base'
 import { once, type Timer } from '@klamm/base/env'
 import { EventHub } from '../../consumer/events.ts'
 import type { ClientCore } from '../../core.ts'
 import { KafkaError } from '../../errors.ts'
 import { checkInteger, checkOneOf } from '../../option-checks.ts'
 import { minBrokerCloseMs } from '../../share/core/limits.ts'
-import { retire } from '../common/definitions.ts'
+import { handleOnly, retire } from '../common/definitions.ts'
 import { inMs } from '../common/durations.ts'
 import { abortGraceMs, maxConcurrency, maxThreads, maxTimerMs } from '../common/limits.ts'
 import { checkLabel, checkNames } from '../common/options.ts'
@@ -223,6 +224,12 @@ export class Worker<Data = unknown, Result = unknown> implements AsyncDisposable
       this.#retired = undefined
       this.#shareSlots()
     })
+  }
+
+  /** @private Declares the names of the jobs that its handler does not release. Call it at once. */
+  [handleOnly](names: readonly string[]): void {
+    const build = murmur2(new TextEncoder().encode(JSON.stringify(names.toSorted()))) >>> 0
+    this.#parts.handled = { names: new Set(names), build }
   }
 
   /** @private Closes a worker that another has replaced. Its running jobs finish. */

@@ -190,6 +190,7 @@ function detailOf(job: JobDetails<JobData, JobData>): Omit<JobDetail, 'output'> 
     ...{
       version: job.version,
       heldBy: job.heldBy,
+      unhandled: job.unhandled,
       minWorkerVersion: job.minWorkerVersion,
       undo: job.undo,
     },

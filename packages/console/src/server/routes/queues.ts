@@ -4,10 +4,12 @@
 import { KafkaError, type Queue, type StoredJob } from '@klamm/client'
 import { QueueInspector } from '@klamm/client/internal'
 import { concurrently } from '@klamm/inspect/state/concurrently'
+import { describeStuck } from '@klamm/inspect/state/core/stuck-text'
 import { readLastFailure } from '@klamm/inspect/state/last-failure'
 import { orError } from '@klamm/inspect/state/or-error'
 import { type QueueState, readQueueState } from '@klamm/inspect/state/queue-state'
 import { withShortTimeout } from '@klamm/inspect/state/short-timeout'
+import { stuckWithoutHandler } from '@klamm/protocol/job-holds'
 import { type Context, Hono } from 'hono'
 import { z } from 'zod'
 import type { Page } from '../../api/common.ts'
@@ -127,7 +129,9 @@ async function queuesPage(c: Context<ConsoleEnv>): Promise<Page<QueueSummary>> {
 function storeStateOf({ summary }: QueueState): StoreState | null {
   if (summary === undefined) return null
   const { counts, heldBy, tooNew, bytes, states, workers, bullmq } = summary
-  return { counts, heldBy, tooNew, bytes, states, workers, bullmq }
+  const stuck = stuckWithoutHandler([summary])
+  const unhandled = stuck && describeStuck(stuck)
+  return { counts, heldBy, tooNew, unhandled, bytes, states, workers, bullmq }
 }
 
 async function listJobs(

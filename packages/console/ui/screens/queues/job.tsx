@@ -119,9 +119,10 @@ function factsOf(queue: string, job: JobDetail): (readonly [string, ComponentChi
     State: <StateBadge state={state} />,
     Undo: job.undo !== undefined && <Undo {...job.undo} />,
     'Waits for': state === 'suspended' && <Waits job={job} />,
-    'Held because':
-      job.heldBy === 'quorum' &&
-      'it may have killed an instance. It waits for one that the cluster can lose.',
+    'Held because': job.unhandled
+      ? 'no worker has a handler for its name. Deploy one that has, or remove the job.'
+      : job.heldBy === 'quorum' &&
+        'it may have killed an instance. It waits for one that the cluster can lose.',
     Name: <Plain text={job.name} />,
     'Tenant or key': group !== null && (
       <a href={href(['queues', queue], { group })}>

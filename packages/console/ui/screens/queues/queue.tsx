@@ -27,7 +27,7 @@ import { KeyStates } from './key-states.tsx'
 import { QueueCharts } from './queue-charts.tsx'
 import { lacksWorkers } from './queues.tsx'
 import { Settings } from './settings.tsx'
-import { OverdueNotice, StuckNotice } from './stuck.tsx'
+import { OverdueNotice, StuckNotice, UnhandledNotice } from './stuck.tsx'
 
 const commonTabs = { schedulers: 'Schedulers', workers: 'Workers', settings: 'Settings' }
 const shareTabs = { waiting: 'Waiting and active', delayed: 'Delayed', dead: 'Dead', ...commonTabs }
@@ -131,7 +131,8 @@ function Summary({ queue }: { queue: QueueDetail }) {
           <Plain text={error} maxLength={1_000} />
         </Notice>
       )}
-      {queue.stuck && <StuckNotice stuck={queue.stuck} />}
+      {queue.stuck && queue.stuck.reason !== 'no_handler' && <StuckNotice stuck={queue.stuck} />}
+      {store?.unhandled && <UnhandledNotice queue={queue.name} stuck={store.unhandled} />}
       <OverdueNotice queue={queue} />
       {isPaused && !queue.stuck && (
         <Notice tone="warn" icon="pause">

@@ -1,5 +1,6 @@
 // The verdicts that a queue is stuck or that its jobs hang, on the overview, the list and its page.
 
+import type { ComponentChildren } from 'preact'
 import type { QueueSummary, StuckQueue } from '../../../src/api/queues.ts'
 import { Badge } from '../../components/layout.tsx'
 import { Notice } from '../../components/states.tsx'
@@ -7,7 +8,13 @@ import { Plain } from '../../components/text.tsx'
 import { href } from '../../lib/route.ts'
 
 /** These may be intended, or part of a deploy. */
-const mild: readonly StuckQueue['reason'][] = ['paused', 'no_workers', 'version', 'group_paused']
+const mild: readonly StuckQueue['reason'][] = [
+  'paused',
+  'no_workers',
+  'version',
+  'no_handler',
+  'group_paused',
+]
 
 function toneOf({ reason }: StuckQueue): 'warn' | 'bad' {
   return mild.includes(reason) ? 'warn' : 'bad'
@@ -17,12 +24,36 @@ export function StuckBadge({ stuck }: { stuck: StuckQueue | undefined }) {
   return stuck === undefined ? null : <Badge tone={toneOf(stuck)}>stuck: {stuck.label}</Badge>
 }
 
-export function StuckNotice({ stuck }: { stuck: StuckQueue }) {
+export function StuckNotice({
+  stuck,
+  children,
+}: {
+  stuck: StuckQueue
+  children?: ComponentChildren
+}) {
   return (
     <Notice tone={toneOf(stuck)}>
       <strong>Stuck: {stuck.label}.</strong> <Plain text={stuck.text} maxLength={500} />{' '}
       {stuck.remedy}
+      {children}
     </Notice>
+  )
+}
+
+export function UnhandledNotice({ queue, stuck }: { queue: string; stuck: StuckQueue }) {
+  return (
+    <StuckNotice stuck={stuck}>
+      <span class="row">
+        {stuck.names
+          ?.filter(({ name }) => name !== '')
+          .map(({ name }) => (
+            <a key={name} href={href(['queues', queue], { tab: 'waiting', name })}>
+              Show <Plain text={name} maxLength={60} />
+            </a>
+          ))}
+        <a href={href(['queues', queue], { tab: 'schedulers' })}>Show the schedulers</a>
+      </span>
+    </StuckNotice>
   )
 }
 

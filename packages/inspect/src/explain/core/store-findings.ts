@@ -17,6 +17,7 @@ import {
   stuckJobs,
   throughputText,
   tooNewJobs,
+  unhandledJobs,
 } from './store-holds.ts'
 import {
   byPartition,
@@ -45,6 +46,7 @@ export function storeFindings(
   const paused = pausedQueue(observed, store)
   const unattended =
     noWorkers(observed, store) ?? statelessWorkers(observed, store) ?? tooNewJobs(observed, store)
+  const unhandled = unhandledJobs(observed, store)
   const stuck = stuckJobs(observed, store)
   const limit = fullOutbox(observed, store) ?? queueLimit(observed, store)
   const groups = heldGroups(observed, store)
@@ -52,7 +54,7 @@ export function storeFindings(
   // A paused group explains the backlog only if no other job may start.
   const isOpen = last(store.samples).some(({ counts, heldBy }) => counts.waiting > 0 && !heldBy)
   const isExplained =
-    (paused ?? unattended ?? stuck ?? limit) !== undefined ||
+    (paused ?? unattended ?? unhandled ?? stuck ?? limit) !== undefined ||
     groups.some(({ code }) => code !== 'paused' || !isOpen)
   return [
     stuck,
@@ -62,6 +64,7 @@ export function storeFindings(
     isBullmq(store) && isExplained ? undefined : overdueJobs(observed, store),
     paused,
     unattended,
+    unhandled,
     limit,
     ...groups,
     failing,

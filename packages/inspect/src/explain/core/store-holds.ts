@@ -1,7 +1,7 @@
 // Finds the settings of a job store that keep its jobs from starting: a pause, a limit of the queue
 // or of a group, the order of a key, and the dependencies of a flow.
 
-import { type StuckReason, stuckAcross } from '@klamm/protocol/job-holds'
+import { type StuckReason, stuckAcross, stuckWithoutHandler } from '@klamm/protocol/job-holds'
 import { describeOverdue, describeStuck } from '../../state/core/stuck-text.ts'
 import type { Finding } from './explanation.ts'
 import { first, last, sum } from './measures.ts'
@@ -59,6 +59,21 @@ export function tooNewJobs(observed: Observations, store: ObservedStore): Findin
       throughputText(observed, store),
     ],
     nextStep: `Deploy a worker whose queue has the option \`version: ${needed}\` or higher. The jobs use no attempt until then.`,
+  }
+}
+
+/** After a deploy that has deleted or renamed a job of a definition. */
+export function unhandledJobs(observed: Observations, store: ObservedStore): Finding | undefined {
+  const stuck = stuckWithoutHandler(last(store.samples))
+  if (stuck === undefined) return undefined
+  const { text, remedy, jobs, names } = describeStuck(stuck)
+  const name = shellWord(names?.[0]?.name ?? 'NAME')
+  return {
+    code: 'no_members',
+    severity: 'problem',
+    summary: `${counted(jobs, 'job')} of ${subjectText(observed)} ${jobs === 1 ? 'waits' : 'wait'} for a worker with a handler.`,
+    evidence: [text, throughputText(observed, store)],
+    nextStep: `${remedy} \`klamm queue remove ${shellWord(observed.name)} --state waiting --name ${name} --yes\` removes the jobs of one name.`,
   }
 }
 

@@ -19,7 +19,10 @@ const ifSlow = 'If they are only slow, let them finish; job.updateProgress shows
 
 /** `group` names the tenant or key. */
 const texts: Readonly<
-  Record<StuckReason, (group: string) => readonly [label: string, cause: string, remedy: string]>
+  Record<
+    StuckReason,
+    (group: string, stuck: Stuck) => readonly [label: string, cause: string, remedy: string]
+  >
 > = {
   paused: () => ['paused', 'the queue is paused', 'Resume the queue.'],
   no_workers: () => ['no workers', 'no worker is connected', 'Start a worker.'],
@@ -69,12 +72,27 @@ const texts: Readonly<
     'Fix the cause of its error, or cancel that job.',
   ],
   group_paused: group => ['tenant or key paused', `${group} is paused`, 'Resume it.'],
+  no_handler: (_, stuck) => [
+    'no handler',
+    `no worker has a handler for ${namesText(stuck)}`,
+    'Deploy a worker whose definition has these names, or remove the jobs and any scheduler that adds them.',
+  ],
+}
+
+function namesText({ jobs, names = [] }: Stuck): string {
+  if (names.length === 0) return jobs === 1 ? 'its name' : 'their names'
+  const isAll = names.reduce((sum, each) => sum + each.jobs, 0) === jobs
+  const listed = names.map(
+    each => JSON.stringify(each.name) + (each.jobs < jobs ? ` (${each.jobs})` : ''),
+  )
+  return `${listed.join(', ')}${isAll ? '' : ' and other names'}`
 }
 
 export function describeStuck(stuck: Stuck): StuckQueue {
   const { reason, jobs, group, jobId } = stuck
   const [label, cause, remedy] = texts[reason](
     group === undefined ? 'a tenant or key' : JSON.stringify(group),
+    stuck,
   )
   const verb = reason === 'full_disk' ? 'complete' : 'start'
   const oldest = jobId === undefined ? '' : ` Job ${JSON.stringify(jobId)} is waiting.`

@@ -265,7 +265,12 @@ export const outcomeShape = tagged<JobOutcome, 'is'>('is', {
     thrown: optional(text(limits.thrownLength)),
     repeats: optional(list(count, limits.steps)),
   },
-  released: { claim, isUnstarted: optional(boolean), delayMs: optional(integer(1, 86_400_000)) },
+  released: {
+    claim,
+    isUnstarted: optional(boolean),
+    delayMs: optional(integer(1, 86_400_000)),
+    lacks: optional(oneOf(['handler'])),
+  },
   suspended: { claim, waits: list(wait, limits.steps, 1) },
 })
 
@@ -276,6 +281,7 @@ export const claimShape = object<ClaimJobsBody>({
   worker: name,
   sequence: counter,
   label: optional(label),
+  build: optional(integer(0, 2 ** 32 - 1)),
   version: changeableRules.version,
   outcomes: optional(list(checkedLater<JobOutcome>(), limits.items)),
   capacity: integer(0, limits.capacity),
