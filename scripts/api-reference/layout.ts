@@ -17,7 +17,7 @@ const subjects: Readonly<Record<string, Readonly<Record<string, RegExp | undefin
     KeyState: undefined,
     DeadLetters: undefined,
     Outbox: /^(?:outboxTableSql|OutboxOptions)$/,
-    ServiceBroker: /^(?:startBroker|defaultBroker|BrokerOptions)$/,
+    ServiceBroker: /^(?:startBroker|defaultBroker|defaultClient|BrokerOptions)$/,
     Cluster: /^(?:startCluster|ClusterSpec|ClusterMode|Durability)$/,
     Faults: undefined,
     Kafka: /^(?:KafkaOptions|ClientEnv|SaslOptions)$/,

@@ -5,7 +5,7 @@ import { existsSync } from 'node:fs'
 import { NetworkError, silentLogger } from '@klamm/base/env'
 import { SocketNetwork } from '@klamm/base/node'
 import {
-  developmentDirectory,
+  findDevelopmentDirectory,
   productionSign,
 } from '@klamm/cluster/internal/service/development-directory'
 import { warn } from './config-file.ts'
@@ -20,7 +20,7 @@ export async function workspaceTarget(
   const { env } = host
   const named = env.KLAMM_BROKER_DATA_DIRECTORY || env.KLAMM_BROKER_DATA
   if (!named && productionSign(env) !== undefined) return {}
-  const dataDirectory = named || developmentDirectory(host.cwd())
+  const dataDirectory = named || findDevelopmentDirectory(host.cwd(), warn)
   if (!existsSync(dataDirectory)) return {}
   if (!(await isRefused(brokers))) {
     const advice = `for the jobs of this workspace, pass --data-directory ${dataDirectory}`

@@ -4,6 +4,7 @@
 import type { Clock } from '@klamm/base/env'
 import type { ClientCore } from './core.ts'
 import { KafkaError } from './errors.ts'
+import type { UnlimitedClose } from './unlimited-close.ts'
 
 /** @internal The owner's handle on a producer, consumer or admin client. */
 export interface OwnedClient {
@@ -22,6 +23,8 @@ export interface OwnedClient {
    * the brokers. The owner must not destroy the client earlier. Default: 0.
    */
   readonly closeOverrunMs?: number
+  /** @private */
+  readonly unlimitedClose?: UnlimitedClose
   /** Closes the client's connections immediately. */
   destroy(): Promise<void>
 }

@@ -51,7 +51,8 @@ export function openCore(
   const onSilent = (): void => metadata.look()
   const ofBrokers = { env, ...options, onStaleMetadata, onSilent, observer }
   const brokers = shared?.join(ofBrokers) ?? new Brokers(ofBrokers)
-  const problem = new ClusterProblem({ env, brokers, scope })
+  const hasStatedTimeout = given.requestTimeoutMs !== undefined
+  const problem = new ClusterProblem({ env, brokers, scope, hasStatedTimeout })
   const metadata: Metadata = new Metadata({
     env,
     brokers,

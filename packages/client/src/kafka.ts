@@ -27,6 +27,7 @@ import type { QueueOptions, SettingOptions } from './queue/types/types.ts'
 import { minBrokerCloseMs } from './share/core/limits.ts'
 import { ShareConsumer } from './share/share-consumer.ts'
 import type { ShareConsumerOptions } from './share/share-options.ts'
+import { unlimitedCloseOf } from './unlimited-close.ts'
 
 /** The entry point of the client: creates producers, consumers, queues and admin clients. */
 export class Kafka {
@@ -62,7 +63,8 @@ export class Kafka {
     const core = this.#openCore()
     const consumer = new Consumer(core, options)
     const close = (timeoutMs: number) => consumer[closeWithoutCaller](timeoutMs)
-    this.#owner?.adopt(ownedClient(core, { isConsumer: true, close }))
+    const unlimitedClose = unlimitedCloseOf(consumer, close)
+    this.#owner?.adopt(ownedClient(core, { isConsumer: true, close, unlimitedClose }))
     return consumer
   }
 
@@ -75,7 +77,10 @@ export class Kafka {
     const consumer = new ShareConsumer(core, options)
     const close = (timeoutMs: number) => consumer.close({ timeoutMs })
     const closeOverrunMs = minBrokerCloseMs
-    this.#owner?.adopt(ownedClient(core, { isConsumer: true, close, closeOverrunMs }))
+    const unlimitedClose = unlimitedCloseOf(consumer, close)
+    this.#owner?.adopt(
+      ownedClient(core, { isConsumer: true, close, closeOverrunMs, unlimitedClose }),
+    )
     return consumer
   }
 

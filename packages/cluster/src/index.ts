@@ -22,7 +22,11 @@ export type {
   LogRequestsOptions,
   RequestMatchers,
 } from './faults/rules.ts'
-export { defaultBroker } from './service/default-client.ts'
+export {
+  type DefaultBrokerOptions,
+  defaultBroker,
+  defaultClient,
+} from './service/default-client.ts'
 export type { ServiceHealth } from './service/member.ts'
 export type { ReadyOptions, ServiceBroker, ServiceCloseOptions } from './service/service-broker.ts'
 export { type BrokerOptions, startBroker } from './service/start-broker.ts'

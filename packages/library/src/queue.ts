@@ -3,11 +3,19 @@
 import { definitionOf } from '@klamm/client/internal/define'
 import type { DefineQueueOptions, JobSchemas, QueueDefinition } from '@klamm/client/queue'
 import { defaultClient } from '@klamm/cluster/internal/service/default-client'
+import { joinAtStart } from '@klamm/cluster/internal/service/join-at-start'
 
 export * from '@klamm/client/queue'
-export { defaultBroker } from '@klamm/cluster/internal/service/default-client'
+export {
+  type DefaultBrokerOptions,
+  defaultBroker,
+  defaultClient,
+} from '@klamm/cluster/internal/service/default-client'
 
-/** Defines a queue and its jobs, without any I/O. The queue is opened when it is first used. */
+/**
+ * Defines a queue and its jobs, without any I/O. The queue is opened when it is first used. With
+ * `KLAMM_BROKER_JOIN` and a data directory, the process joins its cluster once it listens on a port.
+ */
 export function defineQueue<
   Jobs extends Readonly<Record<string, JobSchemas>>,
   State extends JobSchemas['data'] = undefined,
@@ -16,5 +24,7 @@ export function defineQueue<
   name: string,
   options: DefineQueueOptions<Jobs, State, Output>,
 ): QueueDefinition<Jobs, State, Output> {
-  return definitionOf(name, options, defaultClient)
+  const definition = definitionOf(name, options, defaultClient)
+  if (options.client === undefined) joinAtStart()
+  return definition
 }

@@ -12,7 +12,12 @@ export interface ClusterProblemOptions {
   readonly env: ClientEnv
   readonly brokers: BrokerAccess
   readonly scope: TaskScope
+  /** Whether the application has set `requestTimeoutMs`, and so expects calls to end. */
+  readonly hasStatedTimeout: boolean
 }
+
+/** With a stated timeout. More than one, because that is chosen for requests, not for a start. */
+const maxStartAttempts = 4
 
 /**
  * In ms: how long trouble lasts before the client asks, which is longer than a fail-over; the pause
@@ -64,18 +69,21 @@ export class ClusterProblem {
 
   /**
    * Repeats an idempotent `attempt` for as long as it fails because the client's own instance has
-   * not been ready yet. The instances of a service may start minutes apart.
+   * not been ready yet. The instances of a service may start minutes apart. With a stated
+   * timeout, the attempts are limited.
    */
   async throughStart<T>(attempt: () => Promise<T>, signal: AbortSignal | undefined): Promise<T> {
-    const { env, scope } = this.#options
-    for (;;) {
+    const { env, scope, hasStatedTimeout } = this.#options
+    for (let count = 1; ; count++) {
       const before = this.#startingCount
       try {
         return await attempt()
       } catch (error) {
         if (!KafkaError.is(error) || !error.retriable) throw error
+        const isStarting = await this.#isStarting()
+        if (isStarting && hasStatedTimeout && count >= maxStartAttempts) throw this.explain(error)
         // The instance may have become ready too late for this attempt.
-        if (!(await this.#isStarting()) && this.#startingCount === before) throw error
+        if (!isStarting && this.#startingCount === before) throw error
       }
       await pause(env.clock, defaultRetry.initialMs, { signal, closed: scope.signal })
     }

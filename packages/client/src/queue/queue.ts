@@ -8,6 +8,7 @@ import { checkInteger, checkOneOf, formatValue } from '../option-checks.ts'
 import { Producer } from '../producer/producer.ts'
 import type { Serde } from '../serde/serde.ts'
 import { WaitingWrites } from '../serde/waiting-writes.ts'
+import { unlimitedCloseOf } from '../unlimited-close.ts'
 import type { StoreHost } from './adding/store-host.ts'
 import type { JobReceipt, QueueParts } from './common/backend.ts'
 import { DeadLetters } from './common/dead-letters.ts'
@@ -665,10 +666,12 @@ export class Queue<
 
   #start(worker: Worker<ReadData, ReadResult>): Worker<ReadData, Result> {
     const closed = new AbortController()
+    const close = (timeoutMs: number): Promise<void> => worker.close({ timeoutMs })
     this.#host.owner?.adopt({
       isConsumer: true,
       closed: closed.signal,
-      close: timeoutMs => worker.close({ timeoutMs }),
+      close,
+      unlimitedClose: unlimitedCloseOf(worker, close),
       defaultCloseMs,
       closeOverrunMs,
       destroy: () => worker[destroy](),

@@ -7,6 +7,7 @@ import { EventHub } from '../consumer/events.ts'
 import type { ClientCore } from '../core.ts'
 import { abortedError, invalid, KafkaError } from '../errors.ts'
 import { positiveInt32 } from '../option-checks.ts'
+import { noteCloseTimeout } from '../unlimited-close.ts'
 import { ShareEngine } from './share-engine.ts'
 import type { ShareConsumerEvents } from './share-events.ts'
 import type { ShareMessage } from './share-message.ts'
@@ -174,6 +175,7 @@ export class ShareConsumer<K = Buffer, V = Buffer> implements AsyncDisposable {
   async close({ timeoutMs = closeTimeoutMs }: { readonly timeoutMs?: number } = {}): Promise<void> {
     checkCloseTimeout(timeoutMs)
     this.#isClosing = true
+    noteCloseTimeout(this)
     this.#engine.limitStop(timeoutMs)
     await this.#close()
   }

@@ -3,6 +3,10 @@
 import { nodeClock } from '@klamm/base/node'
 import type { Admin } from '@klamm/client'
 import type { ClusterHealth } from '@klamm/node/metrics/health'
+import type { ServiceHealth } from './member.ts'
+
+/** `health()` promises to take at most 2 s. */
+export const healthTimeoutMs = 1_800
 
 /** Reading the whole cluster's health costs a request per broker, so a result is used this long. */
 const keptMs = 2_000
@@ -39,7 +43,18 @@ export class ClusterWatch implements AsyncDisposable {
   }
 
   /** Never rejects. */
-  health(timeoutMs: number): Promise<ClusterHealth> {
+  async serviceHealth(): Promise<ServiceHealth> {
+    const endMs = nodeClock.monotonicMs() + healthTimeoutMs
+    const obstacle = await this.obstacle(healthTimeoutMs)
+    if (obstacle !== undefined) {
+      const reasons = [obstacle.message]
+      return { isLive: true, isReady: false, reasons, cluster: { status: 'unavailable', reasons } }
+    }
+    const cluster = await this.#health(endMs - nodeClock.monotonicMs())
+    return { isLive: true, isReady: true, reasons: [], cluster }
+  }
+
+  #health(timeoutMs: number): Promise<ClusterHealth> {
     const nowMs = nodeClock.monotonicMs()
     if (this.#last === undefined || nowMs >= this.#last.untilMs)
       this.#last = { health: this.#read(timeoutMs), untilMs: nowMs + keptMs }

@@ -4,34 +4,67 @@
 import { nodeClock } from '@klamm/base/clock'
 import { ConfigError } from '@klamm/base/env'
 import type { Kafka } from '@klamm/client'
-import { offerBroker, processDefaults } from './process-defaults.ts'
+import {
+  forbidDevelopmentDirectory,
+  newestTestCluster,
+  offerBroker,
+  processDefaults,
+  takeUnusedBroker,
+} from './process-defaults.ts'
 import type { ServiceBroker } from './service-broker.ts'
 
-/** Resolves with the same object for as long as the queues that it has opened can be used. */
-export async function defaultClient(): Promise<Kafka> {
-  const { testClusters, brokers } = processDefaults()
-  if (testClusters.size + brokers.size === 0) await afterImports()
-  return (
-    [...processDefaults().testClusters].at(-1)?.() ?? (await defaultBroker()).definitionsClient()
-  )
+/** Options of `defaultBroker`. */
+export interface DefaultBrokerOptions {
+  /**
+   * With false, this process never stores jobs in `.klamm-dev`: without `KLAMM_BROKER_*` variables,
+   * this call and those of all queue definitions reject with ConfigError. Default: true.
+   */
+  readonly allowDevelopmentDirectory?: boolean | undefined
 }
 
 /**
- * Resolves with the broker that queue definitions use, for `health()`, `closeOnSignal()` or the
- * console. That is the oldest open broker of `startBroker`. Without one, it starts a broker from
- * the `KLAMM_BROKER_*` variables, or in development on `.klamm-dev` at the workspace's root. Such a
- * broker closes when the process has nothing left to do. Rejects with ConfigError in production if
- * no variable says where jobs are stored.
+ * Resolves with the client that queue definitions use, for transactions, topics and the outbox: that
+ * of the newest open test cluster, or else of `defaultBroker()`. It is the same object until its
+ * cluster is closed or reset.
  */
-export async function defaultBroker(): Promise<ServiceBroker> {
+export async function defaultClient(): Promise<Kafka> {
+  const { testClusters, brokers } = processDefaults()
+  if (testClusters.size + brokers.size === 0) await afterImports()
+  return newestTestCluster()?.() ?? (await defaultBroker()).definitionsClient()
+}
+
+/** Like `defaultBroker()`, and can forbid the development directory. */
+export function defaultBroker(options: DefaultBrokerOptions): Promise<ServiceBroker>
+/**
+ * Resolves with the broker that queue definitions use, for `health()`, `closeOnSignal()` or the
+ * console. That is the oldest open broker of `startBroker`, or one that stands for an open test
+ * cluster. Otherwise it starts a broker from the `KLAMM_BROKER_*` variables, or in development on
+ * `.klamm-dev` at the workspace's root. Such a broker closes when the process has nothing left to
+ * do. Rejects with ConfigError in production if no variable says where jobs are stored.
+ */
+export function defaultBroker(): Promise<ServiceBroker>
+export async function defaultBroker(options?: DefaultBrokerOptions): Promise<ServiceBroker> {
+  // Other keys are not checked, because programs pass this function as a callback.
+  const isAllowed: unknown = options?.allowDevelopmentDirectory ?? true
+  if (typeof isAllowed !== 'boolean')
+    throw new ConfigError(`allowDevelopmentDirectory must be a boolean, got ${typeof isAllowed}`)
+  if (!isAllowed) forbidDevelopmentDirectory()
   if (processDefaults().brokers.size === 0) await afterImports()
+  if (processDefaults().closing !== undefined) await processDefaults().closing
   const defaults = processDefaults()
   const [oldest] = defaults.brokers
   if (oldest !== undefined) return await oldest
+  const tested = newestTestCluster()
+  if (tested !== undefined) return await tested.broker()
   if (defaults.obstacle !== undefined)
     throw new ConfigError(`this process cannot use a queue: ${defaults.obstacle}`)
-  defaults.onDemand = import('./on-demand.ts').then(({ startOnDemand }) => startOnDemand())
+  defaults.onDemand = takeUnusedBroker() ?? startDefaultBroker()
   return await offerBroker(defaults.onDemand)
+}
+
+export async function startDefaultBroker(): Promise<ServiceBroker> {
+  const { startOnDemand } = await import('./on-demand.ts')
+  return await startOnDemand()
 }
 
 /** A module may start a worker at its import, before the main module calls `startBroker`. */

@@ -1,14 +1,17 @@
 // The data directory that the processes of a workspace share in development, and what counts as
 // development.
 
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { ConfigError } from '@klamm/base/env'
+import { isUnused } from '@klamm/node/directory/first-start'
 import type { Variables } from '@klamm/node/settings/broker-environment'
+import { tryLockAsOwner } from './sharing/owner-lock.ts'
 
 export const developmentName = '.klamm-dev'
 
-const workspaceFiles = ['pnpm-workspace.yaml', 'lerna.json', 'nx.json', 'rush.json']
+const pnpmFile = 'pnpm-workspace.yaml'
+const workspaceFiles = ['lerna.json', 'nx.json', 'rush.json']
 
 /** Hosting platforms set these, and not all of them set NODE_ENV. */
 const platformVariables = [
@@ -30,18 +33,59 @@ export function productionSign(env: Variables): string | undefined {
   return name && `${name} is set`
 }
 
-/** The nearest folder, from `start` upwards, that lists the packages of a workspace. */
-export function workspaceRoot(start: string): string | undefined {
-  return foldersOfProject(start).find(
-    folder => workspaceFiles.some(name => has(folder, name)) || listsWorkspaces(folder),
-  )
+/** Why a process that uses the directory may not be meant to. Undefined if NODE_ENV says so. */
+export function developmentDoubt(env: Variables): string | undefined {
+  if (env.NODE_ENV === 'test' || env.NODE_TEST_CONTEXT) return 'in a test, call useTestCluster'
+  if (env.NODE_ENV) return undefined
+  const advice = 'set KLAMM_BROKER_DATA_DIRECTORY, or NODE_ENV=development'
+  return `a deploy may delete it; ${advice}${turborepoHint(env)}`
 }
 
-/** At the root of the workspace, or else of the repository, or else of the package. */
-export function developmentDirectory(start: string): string {
-  const nearestWith = (name: string) => foldersOfProject(start).find(folder => has(folder, name))
-  const root = workspaceRoot(start) ?? nearestWith('.git') ?? nearestWith('package.json') ?? start
-  return join(root, developmentName)
+/** A further sentence for a message about missing variables. Empty outside Turborepo. */
+export function turborepoHint(env: Variables): string {
+  if (!env.TURBO_HASH) return ''
+  return '. Turborepo removes variables: list NODE_ENV and KLAMM_* in passThroughEnv of turbo.json'
+}
+
+/** The nearest folder, from `start` upwards, that lists the packages of a workspace. */
+export function workspaceRoot(start: string): string | undefined {
+  const folders = foldersOfProject(start)
+  return folders.find(listsPackages) ?? folders.findLast(folder => has(folder, pnpmFile))
+}
+
+/**
+ * The directory at the root of the workspace, or else of the repository, or else of the package.
+ * One that lies between there and `start` is moved to the root, or reported if it cannot be.
+ */
+export function findDevelopmentDirectory(start: string, warn: (text: string) => void): string {
+  const folders = foldersOfProject(start)
+  const nearestWith = (name: string) => folders.find(folder => has(folder, name))
+  const shared = folders.find(listsPackages) ?? nearestWith('.git') ?? workspaceRoot(start)
+  const root = shared ?? nearestWith('package.json') ?? start
+  const directory = join(root, developmentName)
+  for (const folder of folders.slice(0, folders.indexOf(root))) {
+    const inner = join(folder, developmentName)
+    if (isUnused(inner)) continue
+    warn(
+      tryMove(inner, directory)
+        ? `moved ${inner} to ${directory}, so that the whole workspace shares its jobs`
+        : `the jobs in ${inner} do not run, because the workspace uses ${directory}. To run them, ` +
+            `start a worker with KLAMM_BROKER_DATA_DIRECTORY=${inner}; then delete that directory`,
+    )
+  }
+  return directory
+}
+
+/** False if `from` is in use, or `to` exists. */
+function tryMove(from: string, to: string): boolean {
+  if (existsSync(to)) return false
+  try {
+    using lock = tryLockAsOwner(from)
+    if (lock !== undefined) renameSync(from, to)
+    return lock !== undefined
+  } catch {
+    return false
+  }
 }
 
 /** The directory ignores itself, so that no file of the user's changes. Throws ConfigError. */
@@ -67,6 +111,19 @@ function foldersOfProject(folder: string): string[] {
 
 function has(folder: string, name: string): boolean {
   return existsSync(join(folder, name))
+}
+
+function listsPackages(folder: string): boolean {
+  const hasFile = workspaceFiles.some(name => has(folder, name))
+  return hasFile || listsPnpmPackages(folder) || listsWorkspaces(folder)
+}
+
+/** pnpm also keeps the settings of a single package in this file, which then lists at most `.`. */
+function listsPnpmPackages(folder: string): boolean {
+  if (!has(folder, pnpmFile)) return false
+  const text = readFileSync(join(folder, pnpmFile), 'utf8').replaceAll(/#.*|\r|\uFEFF/g, '')
+  const [, list = ''] = /^[\s{]*["']?packages["']? *:(.*(?:\n(?:[ \t-].*)?)*)/m.exec(text) ?? []
+  return /[\p{L}\d*]/u.test(list)
 }
 
 function listsWorkspaces(folder: string): boolean {

@@ -16,7 +16,7 @@ import type { ObserveServer } from '@klamm/node/metrics/http'
 import { peerSockets } from '@klamm/node/peers/peer-network'
 import { isWrongSecret } from '@klamm/node/peers/wrong-secret'
 import type { DisklessSettings } from '@klamm/node/settings/diskless-settings'
-import { ClusterWatch } from './cluster-watch.ts'
+import { ClusterWatch, healthTimeoutMs } from './cluster-watch.ts'
 import { onDemandEnv } from './keep-alive.ts'
 import {
   type Member,
@@ -27,9 +27,6 @@ import {
 } from './member.ts'
 import { clientSockets, clusterNetwork } from './routes.ts'
 import { serviceClient } from './service-client.ts'
-
-/** `health()` promises to take at most 2 s. */
-const healthTimeoutMs = 1_800
 
 /** How `ready` polls: the time for an attempt, the pause, and when it logs why it waits, in ms. */
 const waitingMs = { attempt: 5_000, pause: 200, firstLog: 3_000, nextLog: 30_000 }
@@ -111,14 +108,7 @@ export class DisklessMember implements Member {
 
   async health(): Promise<ServiceHealth> {
     if (this.#isClosing) return unknownHealth('it is shutting down')
-    const endMs = nodeClock.monotonicMs() + healthTimeoutMs
-    const obstacle = await this.#watch.obstacle(healthTimeoutMs)
-    if (obstacle !== undefined) {
-      const reasons = [obstacle.message]
-      return { isLive: true, isReady: false, reasons, cluster: { status: 'unavailable', reasons } }
-    }
-    const cluster = await this.#watch.health(endMs - nodeClock.monotonicMs())
-    return { isLive: true, isReady: true, reasons: [], cluster }
+    return await this.#watch.serviceHealth()
   }
 
   async metrics(): Promise<string> {

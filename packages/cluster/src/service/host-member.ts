@@ -88,6 +88,10 @@ export class HostMember implements Member {
     return this.#status.ids?.clusterId ?? ''
   }
 
+  get dataDirectory(): string {
+    return this.#options.settings.dataDirectory
+  }
+
   get route(): Route {
     this.#route ??= hostRoute(this.#options.settings, () => this.#status, this.#options)
     return this.#route
@@ -178,7 +182,8 @@ export class HostMember implements Member {
       const { lock, link, isThisProcess } = await this.#findRole()
       if (lock !== undefined) return await this.#own(lock).start()
       this.#link = link
-      if (isThisProcess) throw usedTwice(dataDirectory)
+      // Threads that start their brokers on demand share one, as processes do.
+      if (isThisProcess && !this.#options.isOnDemand) throw usedTwice(dataDirectory)
       this.#checkSettings(link)
       // If the owner cannot start the broker, it lets go, and this process meets the same error.
       const isOpen = async (): Promise<boolean> => {
@@ -207,6 +212,7 @@ export class HostMember implements Member {
         const isYoung = process.uptime() * 1_000 < takeover.youngMs
         if (!isYoung || this.#closingSinceMs !== undefined)
           await nodeClock.sleep(takeover.yieldMs, signal)
+        if (this.#options.development?.isDeleted()) return
         const { lock, link } = await this.#findRole()
         if (lock !== undefined) {
           log.info('taking over the broker from another process', { pid })
@@ -227,8 +233,13 @@ export class HostMember implements Member {
   }
 
   async #findRole(): Promise<Role> {
-    const { dataDirectory } = this.#options.settings
-    const role = await findRole(dataDirectory, () => this.#onStatus(), this.#stopped.signal)
+    const { settings, log, development } = this.#options
+    const role = await findRole(settings.dataDirectory, {
+      log,
+      onStatus: () => this.#onStatus(),
+      signal: this.#stopped.signal,
+      waitsForOwner: development !== undefined,
+    })
     if (this.#options.isOnDemand) role.link?.unref()
     return role
   }

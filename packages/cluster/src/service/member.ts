@@ -38,6 +38,8 @@ export interface CloseLimits {
   readonly signal?: AbortSignal
   /** When the stopping broker gives up its hand-over, on the monotonic clock. */
   readonly handOverUntilMs?: number
+  /** Whether the process goes on with another broker, so that its exit code must not change. */
+  readonly isReplaced?: boolean
 }
 
 export interface StopOptions extends CloseLimits {
@@ -62,6 +64,8 @@ export interface MemberOptions {
   readonly log: Logger
   /** Whether a queue definition has started it. It then does not keep the process running. */
   readonly isOnDemand?: boolean | undefined
+  /** Set on the development directory. */
+  readonly development?: { readonly isDeleted: () => boolean } | undefined
 }
 
 export interface Member {
@@ -71,6 +75,8 @@ export interface Member {
   readonly clusterId: string
   readonly lost: Promise<Error>
   readonly route: Route
+  /** An absolute path. Undefined without a disk. */
+  readonly dataDirectory?: string
   /** The URLs of the schema registry of the host's broker, or why there are none. */
   readonly registry: RegistryUrls | string
   /** Rejects with `signal.reason`, which the caller must abort before it calls `stop`. */

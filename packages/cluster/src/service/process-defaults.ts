@@ -1,18 +1,39 @@
 // The brokers and test clusters of this process that queue definitions may use. They are kept on
 // the global object, because bundlers and hot reloading load this module more than once.
 
+import { ConfigError } from '@klamm/base/env'
 import type { Kafka } from '@klamm/client'
 import type { ServiceBroker } from './service-broker.ts'
+import type { ServiceClientOptions } from './service-client.ts'
+import { type OfferedCluster, offerToThreads } from './threads/thread-offer.ts'
+
+interface OpenTestCluster {
+  /** The client of queue definitions, or with options a new one. */
+  (options?: ServiceClientOptions): Kafka
+  readonly clusterId: string
+  /** The result of `defaultBroker`. */
+  readonly broker: () => Promise<ServiceBroker>
+}
 
 interface ProcessDefaults {
-  /** Each returns the client of an open test cluster. The newest is last. */
-  readonly testClusters: Set<() => Kafka>
+  /** The newest is last. */
+  readonly testClusters: Set<OpenTestCluster>
   /** The brokers that are starting or open. The oldest is first. */
   readonly brokers: Set<Promise<ServiceBroker>>
   /** The one of `brokers` that was started on demand. */
   onDemand?: Promise<ServiceBroker> | undefined
   /** Why none may be started on demand: a late job must not go to another data directory. */
   obstacle?: string | undefined
+  /** A broker that has joined at the start, until its first use. It is not one of `brokers`. */
+  unused?: Promise<ServiceBroker> | undefined
+  /** Whether the process has ever started a broker or a test cluster. */
+  hasStarted?: boolean
+  /** Set while `onDemand` runs on the development directory. */
+  developmentDirectory?: string | undefined
+  /** Set while `onDemand` closes because that was deleted. Calls wait, and start another. */
+  closing?: Promise<void> | undefined
+  forbidsDevelopmentDirectory?: boolean
+  endOfferToThreads?: (() => void) | undefined
 }
 
 const key = Symbol.for('klamm.defaults')
@@ -24,11 +45,71 @@ export function processDefaults(): ProcessDefaults {
   return known
 }
 
-/** Nothing stays on the global object once all brokers and clusters have closed. */
+/** Vitest and Jest, but not the processes that their tests start. */
+export function isInTestRunner(): boolean {
+  return '__vitest_worker__' in globalThis || Symbol.for('jest-native-promise') in globalThis
+}
+
+export function newestTestCluster(): OpenTestCluster | undefined {
+  return [...processDefaults().testClusters].at(-1)
+}
+
+/** Throws ConfigError if the process already uses the directory. */
+export function forbidDevelopmentDirectory(): void {
+  const defaults = processDefaults()
+  defaults.forbidsDevelopmentDirectory = true
+  publish(defaults)
+  if (defaults.developmentDirectory === undefined) return
+  throw new ConfigError(
+    'allowDevelopmentDirectory is false, but this process already stores jobs in ' +
+      `${defaults.developmentDirectory}: set KLAMM_BROKER_DATA_DIRECTORY`,
+  )
+}
+
+/** Once all brokers and clusters have closed, only a prohibition stays on the global object. */
 function publish(defaults: ProcessDefaults): void {
-  if (defaults.testClusters.size + defaults.brokers.size > 0)
+  const hasCluster = defaults.testClusters.size + defaults.brokers.size > 0 || !!defaults.unused
+  if (hasCluster) {
+    defaults.hasStarted = true
+    // No broker runs on Deno, whose channels differ.
+    if (!('Deno' in globalThis)) defaults.endOfferToThreads ??= offerToThreads(clusterForThreads)
+  } else {
+    defaults.endOfferToThreads?.()
+    defaults.endOfferToThreads = undefined
+  }
+  if (hasCluster || defaults.forbidsDevelopmentDirectory)
     Object.defineProperty(globalThis, key, { value: defaults, configurable: true })
   else if (processDefaults() === defaults) Reflect.deleteProperty(globalThis, key)
+}
+
+async function clusterForThreads(): Promise<OfferedCluster> {
+  const tested = newestTestCluster()
+  if (tested !== undefined) return { client: tested(), id: -1, clusterId: tested.clusterId }
+  const { brokers, unused } = processDefaults()
+  const broker = await ([...brokers][0] ?? unused)
+  if (broker === undefined) throw new ConfigError('the broker of its process was closed')
+  return { client: broker.definitionsClient(), id: broker.id, clusterId: broker.clusterId }
+}
+
+/** Keeps a broker for `takeUnusedBroker`, until it has stopped. Rejects if its start fails. */
+export async function keepUnusedBroker(starting: Promise<ServiceBroker>): Promise<void> {
+  const defaults = processDefaults()
+  defaults.unused = starting
+  publish(defaults)
+  try {
+    await (await starting).stopped
+  } finally {
+    defaults.unused = undefined
+    publish(defaults)
+  }
+}
+
+/** The caller must offer this broker. */
+export function takeUnusedBroker(): Promise<ServiceBroker> | undefined {
+  const defaults = processDefaults()
+  const { unused } = defaults
+  defaults.unused = undefined
+  return unused
 }
 
 /** Offers a broker to queue definitions, until it has stopped. */
@@ -50,7 +131,7 @@ export function offerBroker(starting: Promise<ServiceBroker>): Promise<ServiceBr
 }
 
 /** Returns the function that withdraws it. */
-export function offerTestCluster(client: () => Kafka): () => void {
+export function offerTestCluster(client: OpenTestCluster): () => void {
   const defaults = processDefaults()
   defaults.testClusters.add(client)
   publish(defaults)

@@ -16,6 +16,7 @@ import {
   type ServiceHealth,
   unknownHealth,
 } from './member.ts'
+import { newestTestCluster } from './process-defaults.ts'
 import {
   areSameOptions,
   type ServiceClientOptions,
@@ -48,6 +49,9 @@ export interface ServiceCloseOptions {
 
 /** How many clients with different options `client` remembers. */
 const maxRememberedClients = 32
+
+/** How long a broker that `startBroker` replaces may take to leave its cluster, in ms. */
+const replaceMs = 10_000
 
 /** An instance of a service as one member of a cluster, with or without a broker of its own. */
 export class ServiceBroker implements AsyncDisposable {
@@ -134,13 +138,25 @@ export class ServiceBroker implements AsyncDisposable {
 
   /** @private The client of queue definitions. */
   definitionsClient(): Kafka {
-    this.#definitionsClient ??= this.client()
+    this.#definitionsClient ??= this.#newClient({})
     return this.#definitionsClient
   }
 
   /** @private Closes the workers and consumers, unless `closeOnSignal` will. Never rejects. */
   async stopWorking(): Promise<void> {
-    if (this.#signalHandlers === undefined) await this.#clients.closeConsumers()
+    if (this.#signalHandlers === undefined) await this.#clients.stopConsumers()
+  }
+
+  /** @private Whether a worker or a consumer is open. */
+  get isWorking(): boolean {
+    return this.#clients.hasConsumers
+  }
+
+  /** @private Leaves the cluster too, unless the next broker has the same data directory. */
+  async closeToReplace(nextDirectory: string | undefined): Promise<void> {
+    const leave = nextDirectory !== this.#member.dataDirectory
+    this.#log.info('restarting the broker with the options of startBroker')
+    await this.#close({ timeoutMs: replaceMs, leave, isReplaced: true })
   }
 
   /** Resolves with the last error if the broker has crashed and cannot be restarted. */
@@ -151,11 +167,18 @@ export class ServiceBroker implements AsyncDisposable {
   /**
    * Creates a client that can reach the whole cluster and has all permissions. The client may be
    * used before `ready()` resolves; `queue()` then waits for as long as the start takes, and logs
-   * why. Closing this broker also closes the client's producers,
-   * consumers and admins that are still open. After `close()`, this method throws ConfigError.
+   * why; if `requestTimeoutMs` is set, it rejects after four attempts of that length. Closing this
+   * broker also closes the client's producers, consumers and admins that are still open. After
+   * `close()`, this method throws ConfigError.
    * The queues of all clients with the same options share their connections.
    */
   client(options: ServiceClientOptions = {}): Kafka {
+    // An application may have called `defaultBroker` before its test has started the cluster.
+    const tested = this.#isOnDemand ? newestTestCluster() : undefined
+    return tested?.(options) ?? this.#newClient(options)
+  }
+
+  #newClient(options: ServiceClientOptions): Kafka {
     if (this.#clients.isClosed) throw this.#closedError('create a client')
     const logger = options.logger ?? this.#log
     const owner = this.#ownerFor(options)
@@ -278,6 +301,7 @@ export class ServiceBroker implements AsyncDisposable {
     for (const wait of this.#waits ?? []) wait.abort()
     this.#waits = undefined
     const left = await this.#member.stop({ ...limits, consumerClosedMs: this.#consumerClosedMs })
+    if (limits.isReplaced) return
     // Not a rejection, which would skip the rest of the caller's shutdown. A program that goes on
     // after closing the last broker of its cluster, such as a test, has not failed.
     if (left !== undefined && (left.hasSurvivors || this.#isExiting)) process.exitCode ||= 1

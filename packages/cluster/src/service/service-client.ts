@@ -1,5 +1,6 @@
 // The Kafka client for a service that calls `startBroker`.
 
+import { present } from '@klamm/base'
 import { loadModule } from '@klamm/base/node'
 import type { ClientOwner, ConsumerOptions, Kafka, KafkaOptions } from '@klamm/client'
 import { serviceHeartbeatMs, serviceSessionMs } from '@klamm/node/config/config-defaults'
@@ -20,6 +21,15 @@ export function serviceClient(
     }
   }
   return new ServiceKafka({ ...options, brokers, env: { network, ...options.env } }, owner)
+}
+
+/** `client` must be that of an embedded broker or cluster, which has a network of its own. */
+export function routeOf(client: Kafka): Route {
+  const { brokers, env } = client.origin().options
+  return {
+    brokers: `${brokers}`.split(','),
+    network: present(env?.network, "the client's network"),
+  }
 }
 
 /** Compares plain objects by their members, and the rest, such as signals, by identity. */

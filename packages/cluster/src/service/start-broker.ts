@@ -15,6 +15,7 @@ import { disklessSettings } from '@klamm/node/settings/diskless-settings'
 import { developmentName } from './development-directory.ts'
 import { directoryWarning } from './directory-warnings.ts'
 import type { BrokerMode } from './host-launch.ts'
+import type { MemberOptions } from './member.ts'
 import { offerBroker, processDefaults } from './process-defaults.ts'
 import { isInNext, reusedBroker } from './reused-brokers.ts'
 import { ServiceBroker } from './service-broker.ts'
@@ -167,7 +168,7 @@ const routineOfCluster = /"message":"(?:registered|(?:no longer the )?active con
 /** Unlike `startBroker`, this does not offer the broker to queue definitions. */
 export async function startMember(
   given: Omit<BrokerOptions, 'reuse'>,
-  { isOnDemand }: { readonly isOnDemand: boolean },
+  { isOnDemand, development }: Omit<MemberOptions, 'log'>,
 ): Promise<ServiceBroker> {
   const { mode = 'worker', logger, env = process.env, beforeTakeOver: hook, ...options } = given
   if (hook !== undefined && typeof hook !== 'function')
@@ -195,6 +196,7 @@ export async function startMember(
     if (diskless.peers.secrets !== undefined) checkRuntime('secret')
     const log = createLogger({ ...logging, level: diskless.logLevel })
     warnOfJoin(environment.marks, false, log)
+    if (!isOnDemand) await closeUnused(undefined)
     const { DisklessMember } = await import('./diskless-member.ts')
     return await ServiceBroker.start(DisklessMember.start(diskless, { log, isOnDemand }), {
       log,
@@ -219,6 +221,7 @@ export async function startMember(
   }
   let asked: Promise<string | undefined> | undefined
   const beforeTakeOver = hook && (() => (asked ??= problemOf(hook)))
+  if (!isOnDemand) await closeUnused(settings.dataDirectory)
   const { HostMember } = await import('./host-member.ts')
   const starting = HostMember.start({
     mode,
@@ -227,8 +230,16 @@ export async function startMember(
     log,
     beforeTakeOver,
     isOnDemand,
+    development,
   })
   return await ServiceBroker.start(starting, { log, isOnDemand })
+}
+
+/** Closes a broker that has joined at the start of the process, and has not been used. */
+async function closeUnused(nextDirectory: string | undefined): Promise<void> {
+  // A failed start has been logged.
+  const unused = await processDefaults().unused?.catch(() => undefined)
+  await unused?.closeToReplace(nextDirectory)
 }
 
 /** Resolves with the message of the error, if `hook` fails. */

@@ -15,12 +15,17 @@ const previews = {
   /** Render. */
   IS_PULL_REQUEST: /^true$/,
   HEROKU_PR_NUMBER: /^\d+$/,
+  /** Railway has no variable for it, but names the environment `pr-7` or `shop-pr-7`. */
+  RAILWAY_ENVIRONMENT_NAME: /(^|-)pr-\d+$/,
   VERCEL_ENV: /^preview$/,
 }
 
 const oneOffs = {
-  /** Heroku. `scheduler.1` is a process of a Procfile; the add-on's dynos have random numbers. */
-  DYNO: /^(run\.\d+|release\.\d+|scheduler\.\d{3,})$/,
+  /**
+   * Heroku. `scheduler.1` is a process of a Procfile; the add-on's dynos have random numbers. On
+   * Fir, a process of a Procfile has two random parts, as in `web-12a34b56d-e78f9`.
+   */
+  DYNO: /^((run|release)(\.\d+|(-[a-z\d]+){1,2})|scheduler(\.\d{3,}|-[a-z\d]+))$/,
   RENDER_SERVICE_TYPE: /^cron$/,
   /** Fly.io. */
   RELEASE_COMMAND: /^1$/,

@@ -145,7 +145,12 @@ export class Membership implements AsyncDisposable {
     })
     if (!isFounder) log.info('joined the cluster', { clusterId, brokerId })
     else if (join.length === 0) log.info('creating a new cluster', { clusterId })
-    else log.warn('creating a new cluster, because no instance has data', { clusterId })
+    else {
+      const result =
+        'it is EMPTY, with no jobs or topics; unless this is the first start, start the instances ' +
+        'on their earlier disks, or restore a backup'
+      log.warn('creating a new cluster, because no instance has data', { clusterId, result })
+    }
     return admission
   }
 

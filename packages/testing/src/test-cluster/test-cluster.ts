@@ -5,10 +5,10 @@ import type { JobDetails, JobState, Kafka, KafkaOptions, Message, Queue } from '
 import { defaultCloseMs } from '@klamm/cluster/internal/clients/open-clients'
 import type { Cluster } from '@klamm/cluster/internal/cluster'
 import { helperClientId } from '@klamm/cluster/internal/faults/fault'
-import { offerTestCluster } from '@klamm/cluster/internal/service/process-defaults'
 import type { ClusterSpec } from '@klamm/cluster/internal/spec'
 import { type ControlHelpers, type ControlOptions, withControl } from './control-options.ts'
 import { waitForIdle, waitForJob } from './job-waits.ts'
+import { offerToDefinitions } from './offer.ts'
 import { type SeededTopics, seedTopics } from './seed.ts'
 import { type ClusterSnapshot, type SnapshotHelpers, startResettable } from './snapshots.ts'
 import { type TestClock, testClockOf } from './test-clock.ts'
@@ -113,20 +113,6 @@ export async function startTestCluster(spec: TestClusterSpec = {}): Promise<Test
   const controlled = await withControl(testCluster, control)
   stack.move()
   return controlled
-}
-
-/** Queue definitions use the cluster until it has closed, or the result is called. */
-function offerToDefinitions(cluster: TestCluster): () => void {
-  const { close, reset } = cluster
-  let client: Kafka | undefined
-  const withdraw = offerTestCluster(() => (client ??= cluster.client()))
-  cluster.close = options => close(options).finally(withdraw)
-  // A reset closes the queues. With a new client, definitions open theirs again.
-  cluster.reset = async snapshot => {
-    await reset(snapshot)
-    client = undefined
-  }
-  return withdraw
 }
 
 /** Also replaces the cluster's `clock`. */

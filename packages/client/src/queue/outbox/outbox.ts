@@ -10,6 +10,7 @@ import { KafkaError } from '../../errors.ts'
 import { pause } from '../../network/retry.ts'
 import { within } from '../../network/with-timeout.ts'
 import { checkInteger, checkOneOf } from '../../option-checks.ts'
+import { noteCloseTimeout, unlimitedCloseOf } from '../../unlimited-close.ts'
 import { defaultDedupMs, maxTimerMs } from '../common/limits.ts'
 import { checkNames, limitOf } from '../common/options.ts'
 import { asError } from '../common/thrown.ts'
@@ -84,7 +85,8 @@ export async function openOutbox(
   let outbox: Outbox | undefined
   const destroy = (): Promise<void> => core[Symbol.asyncDispose]()
   const close = (timeoutMs: number): Promise<void> => outbox?.close({ timeoutMs }) ?? destroy()
-  queues.owner?.adopt(ownedClient(core, { isConsumer: true, close }))
+  const unlimitedClose = unlimitedCloseOf(core, close)
+  queues.owner?.adopt(ownedClient(core, { isConsumer: true, close, unlimitedClose }))
   try {
     checkOutboxOptions(options)
     const database = databaseOf('pool', options.pool)
@@ -170,6 +172,7 @@ export class Outbox implements AsyncDisposable {
     checkNames('close', options, ['timeoutMs'])
     const { timeoutMs = defaultCloseMs } = options
     checkInteger('timeoutMs', timeoutMs, 0, maxTimerMs)
+    noteCloseTimeout(this.#core)
     this.#closing.abort()
     await waitAtMost(Promise.all(this.#sending.values()), this.#core.env.clock, timeoutMs)
     await this.#destroy()

@@ -8,6 +8,7 @@ import type { ClientCore } from '../../core.ts'
 import { KafkaError } from '../../errors.ts'
 import { checkInteger, checkOneOf } from '../../option-checks.ts'
 import { minBrokerCloseMs } from '../../share/core/limits.ts'
+import { noteCloseTimeout, unlimitedCloseOf } from '../../unlimited-close.ts'
 import { handleOnly, retire } from '../common/definitions.ts'
 import { inMs } from '../common/durations.ts'
 import { abortGraceMs, maxConcurrency, maxThreads, maxTimerMs } from '../common/limits.ts'
@@ -177,6 +178,7 @@ export class Worker<Data = unknown, Result = unknown> implements AsyncDisposable
     const { timeoutMs = defaultCloseMs } = inMs<{ timeoutMs?: number | undefined }>(options)
     checkInteger('timeoutMs', timeoutMs, 0, maxTimerMs)
     const { clock } = this.#core.env
+    noteCloseTimeout(this)
     const abortAtMs = clock.monotonicMs() + timeoutMs
     if (abortAtMs < this.#abortAtMs) {
       this.#abortAtMs = abortAtMs
@@ -237,7 +239,7 @@ export class Worker<Data = unknown, Result = unknown> implements AsyncDisposable
     if (this.#isClosing) return
     const message = 'a new worker has replaced the earlier one; to run both, give each a name'
     this.#core.env.log.info(message, { queue: this.#queueName })
-    void this.close({ timeoutMs: maxTimerMs })
+    void unlimitedCloseOf(this, timeoutMs => this.close({ timeoutMs })).start()
   }
 
   /** @private Stops at once, without waiting for brokers. */

@@ -2,7 +2,7 @@
 // lock on a file in it. The owner keeps the lock while its broker restarts after a crash, and says
 // in a second file how the other processes reach it.
 
-import { randomBytes } from 'node:crypto'
+import { createHash, randomBytes, timingSafeEqual } from 'node:crypto'
 import {
   existsSync,
   mkdirSync,
@@ -70,6 +70,11 @@ export function newContact(): OwnerContact {
     path,
     token: randomBytes(24).toString('hex'),
   }
+}
+
+export function isSameToken(a: string, b: string): boolean {
+  const hash = (text: string) => createHash('sha256').update(text).digest()
+  return timingSafeEqual(hash(a), hash(b))
 }
 
 export function isThisProcess(contact: OwnerContact): boolean {

@@ -1,13 +1,12 @@
 // The owner's side of a shared broker: tells the other processes of the host about the broker's
 // status, and answers their requests for its health and metrics.
 
-import { createHash, timingSafeEqual } from 'node:crypto'
 import { backgroundClock } from '@klamm/base/clock'
 import { type ByteStream, type Listener, Notifier } from '@klamm/base/env'
 import { nodeClock, SocketNetwork } from '@klamm/base/node'
 import type { BrokerView } from '../member.ts'
 import { receive, send, type ToOwner } from './messages.ts'
-import { newContact, publishContact } from './owner-lock.ts'
+import { isSameToken, newContact, publishContact } from './owner-lock.ts'
 import type { SettingsDigest } from './settings-digest.ts'
 
 /** Far more than the processes of any host. */
@@ -115,7 +114,7 @@ export class OwnerServer implements AsyncDisposable {
     const { kind } = message
     const state = this.#users.get(stream)
     if (state === 'unknown') {
-      if (kind !== 'hello' || !isSame(`${message.token}`, this.#contact.token))
+      if (kind !== 'hello' || !isSameToken(`${message.token}`, this.#contact.token))
         return stream.destroy()
       this.#users.set(stream, 'running')
       send(stream, { kind: 'welcome', settings: this.#settings, status: this.#broker.status })
@@ -126,9 +125,4 @@ export class OwnerServer implements AsyncDisposable {
       this.#changed.notify()
     }
   }
-}
-
-function isSame(a: string, b: string): boolean {
-  const hash = (text: string) => createHash('sha256').update(text).digest()
-  return timingSafeEqual(hash(a), hash(b))
 }

@@ -1,0 +1,106 @@
+// Runs the default broker on the development directory, if that is allowed, and until the directory
+// is deleted.
+
+import { closeSync, existsSync, fstatSync, openSync, statSync } from 'node:fs'
+import { join } from 'node:path'
+import { backgroundClock } from '@klamm/base/clock'
+import { ConfigError, type Timer } from '@klamm/base/env'
+import { skipStopAtExit } from '../launch/exit-stop.ts'
+import { defaultLog } from './default-log.ts'
+import {
+  createIgnored,
+  developmentDoubt,
+  findDevelopmentDirectory,
+  productionSign,
+  turborepoHint,
+} from './development-directory.ts'
+import { isInTestRunner, processDefaults } from './process-defaults.ts'
+import type { ServiceBroker } from './service-broker.ts'
+import { startMember } from './start-broker.ts'
+
+/** How often a process checks that the directory still exists, in ms. */
+const checkEveryMs = 500
+
+/** Rejects with ConfigError. */
+export async function startInDevelopment(): Promise<ServiceBroker> {
+  checkAllowed()
+  const log = defaultLog()
+  const dataDirectory = findDevelopmentDirectory(process.cwd(), text => log.warn(text))
+  createIgnored(dataDirectory)
+  const doubt = developmentDoubt(process.env)
+  if (doubt !== undefined)
+    log.warn(`jobs are stored in the development directory ${dataDirectory}: ${doubt}`)
+  using stack = new DisposableStack()
+  const defaults = processDefaults()
+  defaults.developmentDirectory = dataDirectory
+  stack.defer(() => {
+    defaults.developmentDirectory = undefined
+  })
+  const isDeleted = deletionCheck(dataDirectory, stack)
+  const development = { isDeleted }
+  const broker = await startMember({ dataDirectory }, { isOnDemand: true, development })
+  let timer: Timer | undefined
+  const check = (): void => {
+    if (broker.isClosed) return
+    if (isDeleted()) onDeleted(broker, dataDirectory)
+    else timer = backgroundClock.setTimer(checkEveryMs, check)
+  }
+  check()
+  stack.defer(() => timer?.cancel())
+  const owned = stack.move()
+  void broker.stopped.then(() => owned.dispose())
+  return broker
+}
+
+function checkAllowed(): void {
+  const advice =
+    'Set KLAMM_BROKER_DATA_DIRECTORY to a directory that outlasts deploys, or KLAMM_BROKER_JOIN ' +
+    'and KLAMM_BROKER_PEERS_SECRET to use the instances that store them, or call startBroker ' +
+    `first${turborepoHint(process.env)}`
+  if (processDefaults().forbidsDevelopmentDirectory)
+    throw new ConfigError(`jobs cannot be stored: allowDevelopmentDirectory is false. ${advice}`)
+  const sign = productionSign(process.env)
+  if (sign !== undefined) {
+    throw new ConfigError(
+      `Klamm does not choose where to store jobs in production (${sign}). ${advice}. For ` +
+        'development, set NODE_ENV=development',
+    )
+  }
+  if (isInTestRunner()) {
+    throw new ConfigError(
+      'a test must not use the jobs of development: call useTestCluster of klamm/testing, and ' +
+        'add jobs and start workers inside a test or hook',
+    )
+  }
+}
+
+/** Also true if the directory was emptied, or if another process has created it again. */
+function deletionCheck(directory: string, stack: DisposableStack): () => boolean {
+  // Windows does not delete a directory that is in use.
+  if (process.platform === 'win32') return () => false
+  // While it is open, no new directory gets its inode.
+  const { ino } = fstatSync(stack.adopt(openSync(directory, 'r'), closeSync))
+  let hadData = false
+  return () => {
+    const hasData = existsSync(join(directory, 'meta'))
+    hadData ||= hasData
+    return hadData !== hasData || statSync(directory, { throwIfNoEntry: false })?.ino !== ino
+  }
+}
+
+/** Workers cannot move to a new cluster, and only the program's start adds its schedulers again. */
+function onDeleted(broker: ServiceBroker, directory: string): void {
+  const problem = `the development directory ${directory} was deleted`
+  if (broker.isWorking) {
+    defaultLog().error(`exiting, because ${problem}: start this process again`)
+    skipStopAtExit()
+    process.exit(1)
+  }
+  defaultLog().warn(`${problem}: the next call of a queue creates it again`)
+  const defaults = processDefaults()
+  defaults.closing = broker.stopped.then(() => {
+    defaults.closing = undefined
+  })
+  // Nothing is left that a failed stop could lose.
+  broker.close({ timeoutMs: 0 }).catch(() => {})
+}
