@@ -5,8 +5,11 @@ import { createHash } from 'node:crypto'
 import { appendFileSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 
-/** `added`: `add` resolved. `failed`: it rejected. `ran`: a handler got the job. */
-type Event = 'added' | 'failed' | 'ran'
+/**
+ * `added`: `add` resolved. `failed`: it rejected. `ran`: a handler got the job. `started` and
+ * `finished` are about one run of a handler.
+ */
+type Event = 'added' | 'failed' | 'ran' | 'started' | 'finished'
 
 export interface Job {
   readonly name: string
@@ -20,7 +23,8 @@ export function record(file: string, event: Event, { name, payload }: Job): void
 }
 
 export function readLedger(directory: string): Record<Event, Set<string>> {
-  const jobs = { added: new Set<string>(), failed: new Set<string>(), ran: new Set<string>() }
+  const none = (): Set<string> => new Set()
+  const jobs = { added: none(), failed: none(), ran: none(), started: none(), finished: none() }
   for (const file of readdirSync(directory)) {
     // The last line is empty, or is being written.
     for (const line of readFileSync(join(directory, file), 'utf8').split('\n').slice(0, -1)) {

@@ -5,21 +5,29 @@ import { keptDirectory, removeDirectory } from '@klamm/base/fixture'
 import { Argument, Command, InvalidArgumentError } from 'commander'
 import { freePorts } from '../../integration/free-ports.ts'
 import { maxInstances, Platform } from './platform.ts'
+import { deployReadme, readmeVariants } from './readme/deploy.ts'
 import { scenarios } from './scenarios.ts'
+
+/** Each runs in an empty directory, and resolves with a summary. */
+const runs = new Map<string, (directory: string) => Promise<string>>()
+for (const [name, run] of Object.entries(scenarios))
+  runs.set(name, directory => check(run, directory))
+for (const [name, variant] of Object.entries(readmeVariants))
+  runs.set(name, directory => deployReadme(variant, directory))
 
 const command = new Command('chaos:deploys')
   .description('deploys a service in several ways, under queue load, and checks every job')
-  .addArgument(new Argument('[scenarios...]', 'default: all').choices(Object.keys(scenarios)))
+  .addArgument(new Argument('[scenarios...]', 'default: all').choices([...runs.keys()]))
   .option('--stored <size>', 'the size of the waiting jobs, in MiB or GiB', parseSize, 2 ** 30)
   .parse()
 const { stored: storedBytes } = command.opts<{ stored: number }>()
 
-for (const [name, run] of Object.entries(scenarios)) {
+for (const [name, run] of runs) {
   if (command.args.length > 0 && !command.args.includes(name)) continue
   process.stdout.write(`${name}\n`)
   const directory = keptDirectory('deploys')
   try {
-    await check(run, directory)
+    process.stdout.write(`  ${await run(directory)}\n`)
     removeDirectory(directory)
   } catch (error) {
     process.stdout.write(`  FAILED: ${error}\n  the logs are in ${directory}\n`)
@@ -27,11 +35,14 @@ for (const [name, run] of Object.entries(scenarios)) {
   }
 }
 
-async function check(run: (platform: Platform) => Promise<void>, directory: string): Promise<void> {
+async function check(
+  run: (platform: Platform) => Promise<void>,
+  directory: string,
+): Promise<string> {
   const firstPort = await freePorts(maxInstances)
   await using platform = new Platform({ directory, firstPort, storedBytes })
   await run(platform)
-  process.stdout.write(`  ${await platform.checkJobs()}\n`)
+  return await platform.checkJobs()
 }
 
 function parseSize(text: string): number {

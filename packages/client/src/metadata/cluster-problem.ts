@@ -17,7 +17,7 @@ export interface ClusterProblemOptions {
 }
 
 /** With a stated timeout. More than one, because that is chosen for requests, not for a start. */
-const maxStartAttempts = 4
+const maxStartAttempts = 5
 
 /**
  * In ms: how long trouble lasts before the client asks, which is longer than a fail-over; the pause

@@ -167,7 +167,7 @@ export class ServiceBroker implements AsyncDisposable {
   /**
    * Creates a client that can reach the whole cluster and has all permissions. The client may be
    * used before `ready()` resolves; `queue()` then waits for as long as the start takes, and logs
-   * why; if `requestTimeoutMs` is set, it rejects after four attempts of that length. Closing this
+   * why; if `requestTimeoutMs` is set, it rejects after five attempts of that length. Closing this
    * broker also closes the client's producers, consumers and admins that are still open. After
    * `close()`, this method throws ConfigError.
    * The queues of all clients with the same options share their connections.

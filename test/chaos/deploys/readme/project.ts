@@ -1,0 +1,92 @@
+// The project of a reader of the README: the tarball, the program and the variables of the section
+// "In production", and an application that writes to the ledger.
+
+import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { parseEnv } from 'node:util'
+import { present } from '@klamm/base'
+import { readFile } from '../../../../scripts/repository.ts'
+import { installedApplication, tool } from '../../../integration/package/installed.ts'
+
+export interface ProjectOptions {
+  /** Only the variables, and a plain server: no readiness check, and no shutdown. */
+  readonly omitsProgram?: boolean
+  readonly usesTurborepo?: boolean
+}
+
+export interface Project {
+  readonly directory: string
+  /** Followed by the role and the name of an instance. */
+  readonly command: readonly string[]
+  readonly variables: NodeJS.Dict<string>
+}
+
+const plainServer = `import { createServer } from 'node:http'
+import { app } from './app.js'
+createServer(app).listen(process.env.PORT)`
+
+/** An API uses a queue only in requests. The jobs of `backlog` wait until after the deploy. */
+const application = (
+  ledger: string,
+  childOptions: string,
+): string => `import { randomUUID } from 'node:crypto'
+import { defineQueue, typed } from 'klamm/queue'
+import { record } from ${JSON.stringify(new URL('../ledger.ts', import.meta.url))}
+
+const [role, name] = process.argv.slice(2)
+const note = (event, job) => record(${JSON.stringify(ledger)} + '/' + name, event, job)
+const jobs = { quick: { data: typed() }, child: { data: typed() } }
+const queues = { orders: defineQueue('orders', { jobs }), backlog: defineQueue('backlog', { jobs }) }
+
+const recorded = work => async job => {
+  const run = { name: [name, job.name, randomUUID()].join('/'), payload: '' }
+  note('started', run)
+  await work()
+  note('finished', run)
+  note('ran', job.data)
+}
+async function work(queue) {
+  const { execa } = await import('execa')
+  const child = recorded(() => execa('sleep', ['3'], { ${childOptions} }))
+  await queue.worker({ quick: recorded(() => {}), child }, { concurrency: 4 })
+}
+if (role === 'worker') await work(queues.orders)
+
+export async function app(request, response) {
+  const [, action, queue, kind, job] = request.url.split('/')
+  if (action === 'add') await queues[queue].add(kind, { name: job, payload: job })
+  if (action === 'drain') await work(queues.backlog)
+  response.end()
+}`
+
+export async function createProject(
+  directory: string,
+  ledger: string,
+  { omitsProgram, usesTurborepo }: ProjectOptions,
+): Promise<Project> {
+  const write = (name: string, text: string): void => writeFileSync(join(directory, name), text)
+  const link = (name: string, to: string): void =>
+    symlinkSync(to, join(directory, 'node_modules', name))
+  mkdirSync(join(directory, 'node_modules'), { recursive: true })
+  link('klamm', join(await installedApplication(), 'node_modules', 'klamm'))
+  link('execa', await tool('execa', '9.6.0'))
+  write('main.js', omitsProgram ? plainServer : fromReadme(/```js\n(.*?)```/s))
+  write('app.js', application(ledger, usesTurborepo ? fromReadme(/`(detached.*?)`/) : ''))
+  const manifest = { name: 'shop', type: 'module', packageManager: 'npm@10.9.0' }
+  write('package.json', JSON.stringify({ ...manifest, scripts: { start: 'node main.js' } }))
+  const variables = parseEnv(fromReadme(/```sh\n(.*?)```/s))
+  if (!usesTurborepo) return { directory, variables, command: [process.execPath, 'main.js'] }
+  const start = `"cache": false, "persistent": true, ${fromReadme(/`("passThroughEnv".*?)`/)}`
+  write('turbo.json', `{ "noUpdateNotifier": true, "tasks": { "start": { ${start} } } }`)
+  const turbo = join(await tool('turbo', '2.11.14'), 'bin', 'turbo')
+  return {
+    directory,
+    variables: { ...variables, TURBO_TELEMETRY_DISABLED: '1' },
+    command: [process.execPath, turbo, 'run', 'start', '--'],
+  }
+}
+
+function fromReadme(pattern: RegExp): string {
+  const [section = ''] = /\n## In production\n.*?\n## /s.exec(readFile('README.md')) ?? []
+  return present(pattern.exec(section)?.[1], `${pattern} in the README's section on production`)
+}
