@@ -246,3 +246,29 @@ test('a change goes on with a new leader, and counts each job once', async () =>
   expect([total, result]).toEqual([2_500, { done: 2_500, failed: 0 }])
   expect(await queue.getJobCounts()).toMatchObject({ waiting: 3 })
 })
+
+test.for([{ legacy: false }, { legacy: true }])(
+  'a search deletes by a key or by indented JSON only with --wide-search, with %o',
+  async ({ legacy }) => {
+    await using queue = await kafka.queue(`wide-${legacy}`, { legacy, ordered: true })
+    const { id } = await queue.add('job', { n: 7 }, { key: 'demo' })
+    await queue.add('job', 'a demo', { key: 'demo' })
+    await queue.add('demos', 1, { key: 'other' })
+    await killAll(queue, 3, () => 'failed')
+    const discard = ['discard', queue.name, '--yes', '--search']
+    expect(await json(...discard, 'demo', '--dry-run')).toMatchObject({ matched: 2 })
+    const { out, err } = await klamm(...discard, 'demo', '--json')
+    expect(JSON.parse(out)).toEqual({ discarded: 2 })
+    expect(err).toContain(`such as ${id}; --wide-search includes them`)
+    expect(await json(...discard, '"n": 7')).toEqual({ discarded: 0 })
+    expect(await json(...discard, 'demo', '--wide-search')).toEqual({ discarded: 1 })
+  },
+)
+
+test("a search changes more jobs than one request can name, but not a tenant's", async () => {
+  await using queue = await kafka.queue('many-found', { partitions: 2 })
+  await addMany(queue, 1_200, later)
+  await queue.add('mail', 1, { group: 'job' })
+  expect(await json('remove', queue.name, '--search', 'job', '--yes')).toEqual({ removed: 1_200 })
+  expect(await queue.getJobCounts()).toMatchObject({ waiting: 1, delayed: 0 })
+})

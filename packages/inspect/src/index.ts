@@ -12,6 +12,7 @@ export {
 export {
   changeJobs,
   countJobs,
+  countParts,
   exportJobs,
   type JobCount,
   type Selection,

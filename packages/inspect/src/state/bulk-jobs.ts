@@ -51,14 +51,37 @@ export async function countJobs<Data, Result>(
     snapshot = step.snapshot
     cursor = step.cursor
     tally = sumOf([tally, ...step.tallies])
-    const total = Object.values(tally.counts).reduce((sum, each) => sum + each, 0)
-    const needed = tally.needed && {
-      jobs: tally.needed.jobs,
-      by: tally.needed.by.map(({ topic, id }) => ({ queue: queueNameOf(topic), id })),
-    }
-    const count = { ...tally, needed, total, snapshot, cursor }
+    const count = countOf(tally, snapshot, cursor)
     if (cursor === undefined || mayContinue?.(count) === false) return count
   }
+}
+
+/** Like `countJobs`, for selections without a common job. */
+export async function countParts<Data, Result>(
+  queue: Queue<Data, Result>,
+  parts: readonly Selection[],
+  snapshot: string,
+  byError: boolean,
+): Promise<JobCount> {
+  let tally: JobTally = { counts: {}, errors: [] }
+  for (const part of parts) {
+    let cursor: string | undefined
+    do {
+      const step = await queue[selector]().count({ ...part, snapshot }, byError, cursor)
+      tally = sumOf([tally, ...step.tallies])
+      cursor = step.cursor
+    } while (cursor !== undefined)
+  }
+  return countOf(tally, snapshot, undefined)
+}
+
+function countOf(tally: JobTally, snapshot: string, cursor: string | undefined): JobCount {
+  const total = Object.values(tally.counts).reduce((sum, each) => sum + each, 0)
+  const needed = tally.needed && {
+    jobs: tally.needed.jobs,
+    by: tally.needed.by.map(({ topic, id }) => ({ queue: queueNameOf(topic), id })),
+  }
+  return { ...tally, needed, total, snapshot, cursor }
 }
 
 function sumOf(tallies: readonly JobTally[]): JobTally {

@@ -3,7 +3,15 @@
 import { once } from 'node:events'
 import { nodeClock } from '@klamm/base/node'
 import { type JobState, KafkaError } from '@klamm/client'
-import { changeJobs, countJobs, exportJobs, type JobCount, type Selection } from '@klamm/inspect'
+import type { ChangeStep } from '@klamm/client/internal'
+import {
+  changeJobs,
+  countJobs,
+  countParts,
+  exportJobs,
+  type JobCount,
+  type Selection,
+} from '@klamm/inspect'
 import { type JobAction, jobStates } from '@klamm/protocol/jobs'
 import { Command, InvalidArgumentError, Option } from 'commander'
 import { positive } from '../../arguments.ts'
@@ -20,6 +28,7 @@ import {
 import { barOf, sigintExitCode } from '../../progress.ts'
 import { stopSignal } from '../../stop-signal.ts'
 import { type FilterOptions, filterIn, filterText, withFilters } from './filters.ts'
+import { literalParts } from './literal-search.ts'
 import { type RawQueue, withQueue } from './open-queue.ts'
 import { timeText } from './queue-output.ts'
 
@@ -27,6 +36,7 @@ export interface BulkOptions extends FilterOptions {
   readonly all?: true
   readonly state?: JobState[]
   readonly dryRun?: true
+  readonly wideSearch?: true
   readonly yes?: true
 }
 
@@ -50,7 +60,12 @@ export function withBulkOptions(command: Command, states: readonly JobState[] = 
       new Option('-s, --state <states...>', 'only jobs in these states').choices(states),
     )
   }
-  return withFilters(command).option('--dry-run', 'count the jobs that match, and change nothing')
+  return withFilters(command, { isLiteral: true })
+    .option(
+      '--wide-search',
+      'let --search also match a whole tenant or key, and JSON with other indentation',
+    )
+    .option('--dry-run', 'count the jobs that match, and change nothing')
 }
 
 /** Whether the jobs are chosen by options. Throws unless they are chosen in exactly one way. */
@@ -90,26 +105,30 @@ export function changeAll(command: Command, change: BulkChange): Promise<void> {
       else printStatus(`${verb} ${counted(done, 'job')} in ${queue.name}${more}`)
     }
     let count: JobCount
+    let parts: readonly Selection[] = [selection]
     try {
       const isDestructive = action === 'remove' || action === 'cancel'
-      count = await countFirst(queue, selection, isDestructive && options.dryRun)
+      const byError = isDestructive && options.dryRun === true
+      const text = options.wideSearch ? undefined : options.search
+      if (text === undefined) count = await countFirst(queue, selection, byError)
+      else {
+        const { snapshot } = await countJobs(queue, selection, { mayContinue: () => false })
+        parts = await literalParts(queue, { ...selection, snapshot }, text)
+        count = await countParts(queue, parts, snapshot, byError)
+        printCount(queue, selection, count)
+      }
     } catch (error) {
       const isOld = KafkaError.is(error) && error.code === 'ERR_UNSUPPORTED_VERSION'
       const done = isOld && !options.dryRun ? await change.uncounted?.(queue) : undefined
       if (done === undefined) throw error
       return report(done)
     }
-    const { total, snapshot } = count
+    const { total } = count
     if (options.dryRun) return printPreview(globals, count)
     if (total === 0) return report(0)
     const { done, failed, reason, cursor, error } = await untilStopped(verb, moved =>
-      changeJobs(
-        queue,
-        action,
-        { ...selection, snapshot },
-        {
-          mayContinue: ({ done, failed }) => moved(Math.min(done + failed, total), total),
-        },
+      changeParts(queue, action, parts, count.snapshot, jobs =>
+        moved(Math.min(jobs, total), total),
       ),
     )
     const rest = Math.max(0, total - done - failed)
@@ -122,6 +141,31 @@ export function changeAll(command: Command, change: BulkChange): Promise<void> {
     if (cursor !== undefined) throw new Exit(sigintExitCode)
     if (failed > 0) throw new Exit('failed')
   })
+}
+
+/** The result has a cursor if `mayContinue` has stopped the work. */
+async function changeParts(
+  queue: RawQueue,
+  action: JobAction,
+  parts: readonly Selection[],
+  snapshot: string,
+  mayContinue: (jobs: number) => boolean,
+): Promise<ChangeStep> {
+  let sum: ChangeStep = { done: 0, failed: 0, cursor: undefined }
+  for (const [i, part] of parts.entries()) {
+    const before = sum.done + sum.failed
+    if (i > 0 && !mayContinue(before)) return { ...sum, cursor: '' }
+    const step = await changeJobs(
+      queue,
+      action,
+      { ...part, snapshot },
+      { mayContinue: ({ done, failed }) => mayContinue(before + done + failed) },
+    )
+    const [done, failed] = [sum.done + step.done, sum.failed + step.failed]
+    sum = { ...step, done, failed, reason: sum.reason ?? step.reason }
+    if ((step.error ?? step.cursor) !== undefined) break
+  }
+  return sum
 }
 
 function printPreview(globals: GlobalOptions, { total, counts, errors, needed }: JobCount): void {
@@ -149,13 +193,17 @@ async function countFirst(
     return true
   }
   const count = await countJobs(queue, selection, { byError, mayContinue })
+  printCount(queue, selection, count)
+  return count
+}
+
+function printCount(queue: RawQueue, selection: Selection, count: JobCount): void {
   const parts = Object.entries(count.counts).map(([state, jobs]) => `${jobs} ${state}`)
   const filter = filterText(selection)
   const scope = filter === '' ? `the whole queue ${queue.name}` : `${queue.name} with ${filter}`
   printStatus(
     `${counted(count.total, 'job')} in ${scope}${parts.length > 0 ? ': ' : ''}${parts.join(', ')}`,
   )
-  return count
 }
 
 /** `moved` shows the progress, and returns false after Ctrl-C or SIGTERM. */

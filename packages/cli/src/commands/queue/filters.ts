@@ -15,7 +15,10 @@ export function tenantOption(description: string): Option {
 }
 
 /** In a listing an empty search matches every job, and the last of a repeated option counts. */
-export function withFilters(command: Command, { isListing = false } = {}): Command {
+export function withFilters(
+  command: Command,
+  { isListing = false, isLiteral = false } = {},
+): Command {
   const value = (text: string, before?: string) => filterValue(text, isListing ? undefined : before)
   const tenant = tenantOption('only jobs of this tenant or, in an ordered queue, with this key')
   return command
@@ -23,7 +26,7 @@ export function withFilters(command: Command, { isListing = false } = {}): Comma
     .addOption(tenant.argParser(value))
     .option(
       '--search <text>',
-      'only jobs with this tenant or key, or this text in their id, name, payload, error or causes',
+      `only jobs with ${isLiteral ? '' : 'this tenant or key, or '}this text in their id, name, payload, error or causes`,
       (text: string, before?: string) =>
         text === '' && isListing ? undefined : value(text, before),
     )
