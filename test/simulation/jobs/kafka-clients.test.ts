@@ -123,3 +123,27 @@ test('a job with a version wakes the waiting fetch of a member that may take it'
   await site.runFor(200)
   expect(versions).toEqual(['6'])
 })
+
+test('batches grow while a consumer is quick, and hold only jobs like the quick ones', async () => {
+  const { site, poll } = await start()
+  const many = (length: number, name: string, rules = {}) =>
+    site.alter(Array.from({ length }, (_, i) => add(`${name} ${length} ${i}`, { name, rules })))
+  let held: Delivery[] = []
+  const sizesOf = async (jobs: number): Promise<number[]> => {
+    const sizes: number[] = []
+    for (let left = jobs; left > 0; left -= held.length) {
+      held = await poll(held.map(each => [each, 'accept']))
+      sizes.push(held.length)
+    }
+    return sizes
+  }
+  await many(500, 'quick')
+  const sizes = await sizesOf(500)
+  expect([sizes[0], Math.max(...sizes)]).toEqual([1, 64])
+  await many(5, 'quick', { priority: 9 })
+  await many(3, 'quick', { priority: 1 })
+  await many(9, 'slow', { priority: 9 })
+  expect(await sizesOf(9)).toEqual([3, 5, 1])
+  await site.runFor(1_500)
+  expect(await sizesOf(3)).toEqual([1, 1, 1])
+})

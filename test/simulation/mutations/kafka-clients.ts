@@ -62,7 +62,7 @@ export const kafkaClientMutations: readonly Mutation[] = [
     apply: () =>
       method(ShareBridge.prototype, 'acquire', original => {
         return function (member, client, limits) {
-          return original.call(this, member, client, { ...limits, maxRecords: 500 })
+          return original.call(this, member, client, { ...limits, isDefault: false })
         }
       }),
   },

@@ -15,8 +15,8 @@ import type { DeliveredRecords, SharePartition } from './share-partition.ts'
 import type { SharePartitions } from './share-partitions.ts'
 import {
   type ClaimedRecords,
+  hasDefaultLimit,
   isStoreOf,
-  jobsPerFetch,
   type ShareClient,
   type StoreShare,
 } from './store-shares.ts'
@@ -304,18 +304,19 @@ export class ShareFetch {
       maxBytes -= result.sizeInBytes
     }
     for (const { result } of fetched) count(result)
-    maxRecords = Math.min(maxRecords, jobsPerFetch(member.client, limits.maxRecords))
+    const isDefault = hasDefaultLimit(member.client, limits.maxRecords)
     maxBytes = Math.min(maxBytes, Math.max(1, memory.availableBytes ?? 0))
     const rotated = stores.splice(member.fetchCount % stores.length).concat(stores)
     for (const { partition, store } of rotated) {
       if (store === undefined || maxRecords <= 0 || maxBytes <= 0) continue
       this.#parkedAt.add(store)
-      const rest = { ...limits, maxRecords, maxBytes, atLeastOneBatch: true }
+      const rest = { ...limits, maxRecords, maxBytes, atLeastOneBatch: true, isDefault }
       const result = store.acquire(member.session.memberId, member.client, rest)
       if (result === undefined) continue
       count(result)
       memory.read(result.sizeInBytes)
       fetched.push({ partition, result })
+      if (isDefault) break
     }
     const isLoading = rotated.some(({ store }) => store === undefined)
     return Math.min(this.#deadlineMs, isLoading ? nowMs + loadingRetryMs : this.#deadlineMs)

@@ -31,19 +31,21 @@ export interface ShareClient {
 /** The `max.poll.records` of a Java, librdkafka or franz-go client that has not set it. */
 const defaultMaxRecords = 500
 
-/**
- * How many jobs one fetch gets. A client with its defaults runs its records in turn, so further
- * ones would wait there, past more urgent jobs and while other workers are idle.
- */
-export function jobsPerFetch({ isKlamm }: ShareClient, maxRecords: number): number {
-  return !isKlamm && maxRecords === defaultMaxRecords ? 1 : maxRecords
+/** Whether the client has left it to the store how many jobs one fetch gets. */
+export function hasDefaultLimit({ isKlamm }: ShareClient, maxRecords: number): boolean {
+  return !isKlamm && maxRecords === defaultMaxRecords
+}
+
+export interface ClaimLimits extends AcquireLimits {
+  /** See `hasDefaultLimit`. */
+  readonly isDefault: boolean
 }
 
 /** One store, for one leader epoch. */
 export interface StoreShare {
   /** The callbacks of waiting fetches, oldest first. */
   readonly parked: Set<() => void>
-  acquire(member: string, client: ShareClient, limits: AcquireLimits): ClaimedRecords | undefined
+  acquire(member: string, client: ShareClient, limits: ClaimLimits): ClaimedRecords | undefined
   acknowledge(
     member: string,
     acknowledgements: readonly Acknowledgement[],

@@ -59,6 +59,7 @@ interface Claiming {
   skipped: number
   /** See `ClaimedJob.groups`. */
   groups?: number | undefined
+  readonly fits: ((job: Job) => boolean) | undefined
 }
 
 /** Why no job may start now, whatever its group. `rate` holds no job that continues an attempt. */
@@ -92,11 +93,12 @@ export function agreesOnState({ rules }: Store, worker: Worker): boolean {
   return rules.hasState === (worker.followers !== undefined)
 }
 
-/** The jobs may exceed `maxLength` by one of them. */
+/** The jobs may exceed `maxLength` by one of them. They end before the first that `fits` denies. */
 export function claimJobs(
   store: Store,
   worker: Worker,
   maxLength: number = maxResponseLength,
+  fits?: Claiming['fits'],
 ): ClaimedJob[] {
   const { meta, rules } = store
   if (store.kind.hasOwnWorkers) return []
@@ -113,7 +115,7 @@ export function claimJobs(
   )
   const starts = allowedStarts(meta.starts, rules.rate, store.nowMs)
   const length = Math.max(0, maxResponseLength - maxLength)
-  const claiming: Claiming = { worker, jobs: [], room, starts, length, skipped: 0 }
+  const claiming: Claiming = { worker, jobs: [], room, starts, length, skipped: 0, fits }
   while (claiming.room > 0 && claiming.skipped < maxSkipped) {
     // Groups take turns with one job each. A group that is alone takes all at once.
     const rotation = claiming.starts > 0 ? kinds.turn : kinds.continuingTurn
@@ -129,6 +131,8 @@ export function claimJobs(
     if (!hasStartable(group, groupHeldBy(store, group))) settleGroup(store, group)
     else takeTurn(store, claiming, group, second === undefined ? claiming.room : 1)
     const isIdle = meta.counts.waiting === before && worker.declined === declined
+    // A group whose job did not fit keeps its turn.
+    if (isIdle && claiming.room === 0) break
     if (isIdle) claiming.skipped += 1
     if (second !== undefined) endTurn(store, group)
     else if (isIdle) break
@@ -187,7 +191,7 @@ function takeTurn(store: Store, claiming: Claiming, group: Group, count: number)
   const build = isOrdered ? undefined : claiming.worker.build
   const isLowTurn = sharesTurns && untilLowTurn === 0
   const low = isLowTurn ? oldestOfLowerPriority(store, prefix, claiming.worker) : undefined
-  if (low !== undefined && startJob(store, claiming, group, low)) return
+  if (low !== undefined && (startJob(store, claiming, group, low) || claiming.room === 0)) return
   let left = sharesTurns ? Math.min(count, Math.max(1, untilLowTurn)) : count
   const { suspects, maxSuspicion } = claiming.worker
   const maySkip = suspects > 0 || maxSuspicion < suspicions.alone || claiming.skipped > 0
@@ -252,6 +256,10 @@ function startJob(
   if (suspicion > (worker.hasAlone ? suspicions.none : worker.maxSuspicion)) return false
   if (isAlone && (worker.suspects > 0 || jobs.length > 0)) return false
   if (follows !== undefined && suspicion !== suspicions.none) return false
+  if (claiming.fits?.(job) === false) {
+    claiming.room = 0
+    return false
+  }
   if (group.run !== undefined) group.run = undefined
   if (job.extras?.heldUntil !== undefined) job.extras.heldUntil = undefined
   job.start += 1

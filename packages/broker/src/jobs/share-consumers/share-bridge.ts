@@ -8,11 +8,11 @@
 import { type ErrorName, KafkaError } from '@klamm/protocol'
 import { type Claim, type JobOutcome, jobLimits } from '@klamm/protocol/jobs'
 import type { Acknowledgement, ShareError } from '../../share/core/acknowledgements.ts'
-import type { AcquireLimits } from '../../share/core/acquisition-plan.ts'
 import { noOutcomes, outcomesAfter } from '../../share/core/recent-outcomes.ts'
 import { notAcquired } from '../../share/core/share-partition-state.ts'
 import type {
   ClaimedRecords,
+  ClaimLimits,
   ShareClient,
   ShareDescription,
   StoreShare,
@@ -25,6 +25,7 @@ import type { LeaderPart, StoreLeader } from '../serving/store-leader.ts'
 import { readJob } from '../state/job.ts'
 import type { Store } from '../state/store.ts'
 import { isShareMember, type Report, shareWorkerPrefix, type Worker } from '../state/workers.ts'
+import { BatchSize } from './batch-size.ts'
 import { recordsOf } from './delivered-records.ts'
 import { type GroupMembers, memberCheckMs } from './group-members.ts'
 
@@ -55,6 +56,8 @@ interface Member {
   /** By job number. A cancelled job keeps its lock. */
   readonly locks: Map<number, Lock>
   fetchCount: number
+  /** Only for a member that leaves the size to the store. */
+  batches?: BatchSize
   /**
    * The locks from earlier fetches are not extended. The client has acknowledged a later job or
    * has opened a new session, so it may have dropped those records.
@@ -85,11 +88,7 @@ export class ShareBridge implements LeaderPart, StoreShare {
     this.#leader = leader
   }
 
-  acquire(
-    memberId: string,
-    client: ShareClient,
-    limits: AcquireLimits,
-  ): ClaimedRecords | undefined {
+  acquire(memberId: string, client: ShareClient, limits: ClaimLimits): ClaimedRecords | undefined {
     const leader = this.#leader
     const member = this.#open(memberId, client)
     if (!leader.isReady || !this.#hasReleasedEarlier || leader.writeError() !== undefined) {
@@ -102,9 +101,16 @@ export class ShareBridge implements LeaderPart, StoreShare {
     const jobs = this.#ifLeading(() =>
       leader.change(store => {
         const worker = this.#workerOf(member)
-        worker.capacity = Math.min(jobLimits.capacity, worker.claims.size + limits.maxRecords)
+        if (limits.isDefault) member.batches ??= new BatchSize()
+        const batch = limits.isDefault ? member.batches?.next(store.monotonicMs) : undefined
+        const size = Math.min(limits.maxRecords, batch?.size ?? limits.maxRecords)
+        worker.capacity = Math.min(jobLimits.capacity, worker.claims.size + size)
         worker.maxSuspicion = limits.maxSuspicion ?? Number.POSITIVE_INFINITY
-        const claimed = claimJobs(store, worker, limits.maxBytes)
+        const claimed = claimJobs(store, worker, limits.maxBytes, batch?.fits)
+        member.batches?.delivered(
+          claimed.map(({ name }) => name),
+          store.monotonicMs,
+        )
         // The jobs of one fetch are acknowledged together, so they share their timeouts.
         let limitMs = store.monotonicMs
         for (const { rules } of claimed) limitMs += rules?.timeoutMs ?? Number.POSITIVE_INFINITY
@@ -160,6 +166,9 @@ export class ShareBridge implements LeaderPart, StoreShare {
       if (!isRenewal) outcomes.push(outcomeOf(claim, acknowledgement))
     }
     if (outcomes.length === 0) return Promise.resolve('NONE')
+    if (member.batches && [...member.locks.values()].every(({ limitMs }) => limitMs === 0)) {
+      member.batches.finished(leader.store.monotonicMs)
+    }
     const failed = (): ErrorName =>
       leader.isLeading ? 'COORDINATOR_NOT_AVAILABLE' : 'NOT_LEADER_OR_FOLLOWER'
     const apply = (hasResults: boolean): Promise<ErrorName> => {
