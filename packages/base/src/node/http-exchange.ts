@@ -7,6 +7,7 @@ import { nodeClock } from './clock.ts'
 import { lookupHost } from './host-lookup.ts'
 import { openTunnel } from './http-tunnel.ts'
 import { nodeModule } from './node-module.ts'
+import { trustApplicationCas, withPreloadRemedy } from './omitted-preloads.ts'
 import type { TlsConnectOptions } from './socket-network.ts'
 
 export interface HttpRequest {
@@ -38,6 +39,7 @@ export function exchange(request: HttpRequest, signal: AbortSignal): Promise<Htt
   const { origin, method, path, headers, body, maxResponseBytes, idleMs, totalMs } = request
   const { promise, resolve, reject } = Promise.withResolvers<HttpResponse>()
   const http = nodeModule(origin.protocol === 'https:' ? 'https' : 'http')
+  if (origin.protocol === 'https:') trustApplicationCas()
   const agent = agentFor(request)
   const options = { ...request.tls, method, path, headers, agent, lookup, signal, timeout: idleMs }
   const outgoing = http.request(origin, options, incoming => {
@@ -62,7 +64,7 @@ export function exchange(request: HttpRequest, signal: AbortSignal): Promise<Htt
   }
   const timer = nodeClock.setTimer(totalMs, () => fail(`no complete response in ${totalMs} ms`))
   outgoing.on('timeout', () => fail(`no response for ${idleMs} ms`))
-  outgoing.on('error', reject)
+  outgoing.on('error', error => reject(withPreloadRemedy(error)))
   outgoing.end(body)
   return promise.finally(() => timer.cancel())
 }

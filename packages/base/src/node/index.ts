@@ -27,6 +27,7 @@ export {
 } from './logger.ts'
 export { keepMemory } from './memory-keeper.ts'
 export { nodeModule } from './node-module.ts'
+export { trustApplicationCas, withPreloadRemedy } from './omitted-preloads.ts'
 export { isOwnMessage, ownMessage } from './own-messages.ts'
 export { PortHub } from './port-hub.ts'
 export { PortNetwork } from './port-network.ts'

@@ -86,6 +86,12 @@ export function preloadHint(host: Host = process): string {
   )
 }
 
+/** Whether Klamm's own threads start without one of this thread's preloads. */
+export function omitsPreloads(host: Host = process): boolean {
+  const flags = flagsIn([...host.execArgv, ...splitOptions(host.env.NODE_OPTIONS ?? '')])
+  return flags.some(flag => isForApplication(flag, host))
+}
+
 const preloads = /^(-r|--require|--import|--(experimental-)?loader)$/
 
 /**

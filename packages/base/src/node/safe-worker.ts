@@ -14,6 +14,7 @@ import {
 } from 'node:worker_threads'
 import { isBun } from './is-bun.ts'
 import { preloadHint } from './launch-options.ts'
+import { noteOmittedPreloads } from './omitted-preloads.ts'
 import { isOwnMessage, ownMessage } from './own-messages.ts'
 import { setTimeout } from './real-time.ts'
 
@@ -90,6 +91,7 @@ export class SafeWorker extends Worker {
 
   constructor(entry: URL, options: WorkerOptions) {
     const gate = new Int32Array(new SharedArrayBuffer(4 * (firstDescriptor + maxDescriptors)))
+    noteOmittedPreloads()
     setEnvironmentData(dataKey, [...ownGates, gate])
     try {
       // A later Bun must not close the descriptors of `closedWithThread` a second time.

@@ -262,8 +262,9 @@ export class BackupController implements AsyncDisposable {
     onStatus({ pointMs, ageMs, problem, refusedCopy: this.#term?.writer?.refusedCopy })
     // An instance without its lease logs that itself.
     if (this.#options.lease?.isValid === false) return
-    // Single failures are part of every deploy.
-    if (before.ageMs < 2 * settings.intervalMs || this.#loggedProblem !== undefined) return
+    // Single failures are part of every deploy, but an untrusted certificate stays untrusted.
+    const mayPass = before.ageMs < 2 * settings.intervalMs && !problem.includes('certificate')
+    if (mayPass || this.#loggedProblem !== undefined) return
     this.#loggedProblem = problem
     log.warn('the backup makes no restore point', { problem })
   }

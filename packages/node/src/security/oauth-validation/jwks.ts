@@ -3,7 +3,13 @@
 
 import { fileURLToPath } from 'node:url'
 import { ConfigError, type Logger } from '@klamm/base/env'
-import { decodeText, nodeClock, readTextFile } from '@klamm/base/node'
+import {
+  decodeText,
+  nodeClock,
+  readTextFile,
+  trustApplicationCas,
+  withPreloadRemedy,
+} from '@klamm/base/node'
 import { createLocalJWKSet, errors, type JWTVerifyGetKey } from 'jose'
 
 export interface Jwks {
@@ -136,7 +142,7 @@ export class RemoteJwks implements Jwks {
       this.#isFailing = true
       this.#log.warn('fetching the JWKS failed; any previous keys stay in use', {
         url: name,
-        error,
+        error: withPreloadRemedy(error),
       })
     }
   }
@@ -198,6 +204,7 @@ async function download(url: URL): Promise<Uint8Array> {
     abort.abort(new Error(`no response within ${fetchTimeoutMs} ms`))
   })
   try {
+    trustApplicationCas()
     const headers = { accept: 'application/json, application/jwk-set+json' }
     const { status, body } = await fetch(url, { headers, redirect: 'manual', signal: abort.signal })
     if (status !== 200) throw new Error(`the response has HTTP status ${status}`)
