@@ -322,9 +322,17 @@ export interface JobOperations {
   ]
   /**
    * Deletes a job with its history, and ends the reservation of its id. False if it is unknown or
-   * not in the state `only`. Refused for an active job.
+   * not in the state `only`. Refused for an active job. `addedAt`, which needs `klamm.version` 7,
+   * is the time of a job with the id that the client has added to a transaction or an outbox.
    */
-  remove: [{ readonly id: string; readonly only?: JobState | undefined }, boolean]
+  remove: [
+    {
+      readonly id: string
+      readonly only?: JobState | undefined
+      readonly addedAt?: number | undefined
+    },
+    boolean,
+  ]
   /**
    * Makes a finished job waiting, with all its attempts. False if it is in another state. Refused
    * if it would wait for a dependency that was deleted. With `from`, it forgets that step and the
@@ -1028,6 +1036,11 @@ export interface JobQueries {
   ]
   /** For each id, whether `add` would drop a job with it. */
   reserved: [{ readonly ids: readonly string[] }, readonly boolean[]]
+  /**
+   * For each id, what has reserved it: a record of `Q.later`, or a job that came in another way.
+   * `waiting`: nothing has, but a job of `Q.later` is not due yet. Needs `klamm.version` 7.
+   */
+  holders: [{ readonly ids: readonly string[] }, readonly ('inbox' | 'other' | 'waiting' | null)[]]
   /** Whether the queue's other partitions have this one's messages up to the sequence. */
   delivered: [{ readonly sequence: number }, boolean]
   /** Asked of partition 0: whether that many partitions have the kept cancellations and signals. */

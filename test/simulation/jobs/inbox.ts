@@ -1,5 +1,5 @@
 // A producer schedules, replaces and cancels jobs through `Q.later` while brokers fail, with some
-// seeds across the upgrade to `klamm.version` 6. What it was told must agree with what a queue
+// seeds across an upgrade of `klamm.version`. What it was told must agree with what a queue
 // client finds next, and with what the handlers see (invariant JOB-31).
 
 import { seededRandom } from '@klamm/base'
@@ -25,7 +25,7 @@ interface Told {
 export async function simulateInbox(seed: number, durationMs = 8_000): Promise<NamesResult> {
   const told: Told = { calls: 0, certain: new Set(), uncertain: new Set(), ids: [] }
   let simulation: Simulation | undefined
-  using _level = startingAtLevel(seed % 3 === 0 ? 5 : 6)
+  using _level = startingAtLevel([5, 7, 6][seed % 3]!)
   const failure = await simulate({ seed, faults, config, limit: '30m' }, world => {
     simulation = world
     return run(world, told, durationMs)
@@ -44,7 +44,9 @@ async function run(world: Simulation, told: Told, durationMs: number): Promise<v
   const endMs = clock.monotonicMs() + durationMs
   const calling = Promise.all([
     ...['a', 'b', 'c'].map(name => produce(world, queue, told, name, endMs)),
-    clock.sleep(durationMs / 2).then(() => persistently(world, () => raiseLevel(kafka, 6))),
+    clock
+      .sleep(durationMs / 2)
+      .then(() => persistently(world, () => raiseLevel(kafka, seed % 6 === 0 ? 6 : 7))),
   ])
   await Promise.race([calling, clock.sleep(durationMs)])
   await world.heal()
@@ -77,6 +79,7 @@ async function produce(
     const key = `${name}${told.calls}`
     told.ids.push(key)
     let current: number | undefined
+    let isReserved = true
     const sent: number[] = []
     try {
       for (let left = 1 + random.below(4); left > 0; left--) {
@@ -84,7 +87,8 @@ async function produce(
         const kind = random.pick(['delay', 'delay', 'cancel', left === 1 ? 'due' : 'unique'])
         const headers = {
           'klamm.at': kind === 'due' ? undefined : `${Math.floor(clock.wallMs()) + dayMs}`,
-          'klamm.dedup': kind === 'unique' ? '1' : undefined,
+          'klamm.dedup':
+            kind === 'unique' ? (current === undefined || isReserved ? '1' : '0') : undefined,
           'klamm.rules': JSON.stringify({ group: `g${random.below(3)}` }),
         }
         sent.push(data)
@@ -98,6 +102,7 @@ async function produce(
         const isIdle = current === undefined ? kind === 'cancel' : kind === 'unique'
         demand('JOB-31', isDropped === isIdle, () => `${kind} ${key}: dropped is ${isDropped}`)
         if (!isDropped) current = kind === 'cancel' ? undefined : data
+        if (!isDropped) isReserved = kind === 'unique'
         if (kind === 'due' || random.chance(0.5)) continue
         const job = await persistently(world, () => queue.getJob(key))
         const found = job?.state === 'delayed' ? job.data : undefined

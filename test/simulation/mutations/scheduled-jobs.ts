@@ -3,6 +3,8 @@
 import { InboxFeed } from '../../../packages/broker/src/jobs/old-clients/inbox-feed.ts'
 import { Inbox } from '../../../packages/broker/src/schedule/inbox.ts'
 import { Operations } from '../../../packages/client/src/queue/store/operations.ts'
+import { programOf } from '../admission/program.ts'
+import { compareWays, variantsOf } from '../admission/simulation.ts'
 import { simulateInbox } from '../jobs/inbox.ts'
 import { simulateScheduled } from '../jobs/scheduled.ts'
 import { Violation } from '../violation.ts'
@@ -36,6 +38,13 @@ export const scheduledJobMutations: readonly Mutation[] = [
     what: 'a store answers before it has the committed jobs of `Q.later`',
     hunt: huntInInbox,
     apply: () => method(Inbox.prototype, 'whenMoved', () => () => Promise.resolve(true)),
+  },
+  {
+    name: 'inbox-owns-windows',
+    what: '`Q.later` decides about duplicates without its store (Klamm 0.5.0)',
+    hunt: async seed =>
+      (await compareWays(programOf(seed, 40), variantsOf('later-headers/1'))).failure,
+    apply: () => method(Inbox.prototype, 'usesOf', () => async keys => keys.map(() => 'reserved')),
   },
   {
     name: 'inbox-tombstone-lost',

@@ -81,10 +81,16 @@ export interface ScheduleHooks {
   /**
    * Lets a request wait until the index of delayed jobs has caught up with the log. Await the
    * result and call again until it is undefined. The wait is limited and starts at `sinceMs`.
+   * `sent` is the batch as the client sent it, which may also have to wait for a job store.
    */
-  whenReady(sinceMs: number): Promise<unknown> | undefined
+  whenReady(sinceMs: number, sent: Uint8Array): Promise<unknown> | undefined
   /** Checks a client's batch and rewrites it for the log. Append the result in the same tick. */
-  prepare(batch: Uint8Array, header: BatchHeader, wallMs: number): Uint8Array | BatchRejection
+  prepare(
+    batch: Uint8Array,
+    header: BatchHeader,
+    wallMs: number,
+    sent: Uint8Array,
+  ): Uint8Array | BatchRejection
   /** The indexes of the records that `prepare` dropped from the batch at this offset. */
   droppedFrom(baseOffset: number): readonly number[]
 }

@@ -177,7 +177,7 @@ export function appendAdmitted(
   let batch = recompressed ?? admitted.batch
   let header = recompressed === undefined ? admitted.header : readBatchHeader(recompressed)
   if (partition.schedule !== undefined && options.origin === 'client') {
-    const prepared = partition.schedule.prepare(batch, header, wallMs)
+    const prepared = partition.schedule.prepare(batch, header, wallMs, admitted.batch)
     if ('error' in prepared) return prepared
     batch = prepared
     header = readBatchHeader(prepared)

@@ -4,6 +4,7 @@
 // - A note stays in place of a moved job until that is due. It has no data. By it, the leader can
 //   still tell a producer that a job is a duplicate, or that a tombstone has come in time.
 // - A cancellation is stored in place of such a tombstone, and moves like a job.
+// From level 7, a job or a cancellation with `__klamm.keep.earlier` ends only its key's window.
 
 import { Buffer } from 'node:buffer'
 import {
@@ -25,6 +26,7 @@ import {
   dedupRecord,
   inboxMoveId,
   type KeyedRecord,
+  keepEarlierHeader,
   movedUntilHeader,
   tombstone,
 } from './schedule-records.ts'
@@ -85,4 +87,8 @@ export function remainderOf(
 
 export function cancellation(key: Uint8Array): NewRecord {
   return { key, value: new Uint8Array(0), headers: [textHeader(cancelHeader, '')], timestamp: 0 }
+}
+
+export function keepingEarlier(record: NewRecord): NewRecord {
+  return { ...record, headers: [...(record.headers ?? []), textHeader(keepEarlierHeader, '')] }
 }

@@ -12,11 +12,12 @@ import type { Pacer } from '../background/pacer.ts'
 import { maxInboxWaitMs } from '../metadata/image/inboxes.ts'
 import type { Partition } from '../partition/partition.ts'
 import { batchBytesOf } from '../produce/batch-size.ts'
+import type { KeyUse } from './core/batch-admission.ts'
 import { isMovable, type ListedEntry } from './core/schedule-index.ts'
 import { appendOwnRecords, type DueJobsOptions, whenCommitted } from './due-jobs.ts'
 import { type InboxRecord, inboxMoveRecord, inboxRecordsOf, remainderOf } from './inbox-records.ts'
 import { readEntries, readEntry } from './log-reads.ts'
-import { inboxMoveId, type KeyedRecord, tombstone } from './schedule-records.ts'
+import { idOf, inboxMoveId, type KeyedRecord, tombstone } from './schedule-records.ts'
 
 export interface Place {
   /** The partition of the store that a job belongs in. */
@@ -27,6 +28,9 @@ export interface Place {
 
 /** The way from an inbox to its store, for one leader epoch. */
 export interface StoreFeed {
+  /** Whether the store decides when a deduplication window ends. */
+  readonly ownsWindows: boolean
+  usesOf(keys: readonly Uint8Array[], signal: AbortSignal): Promise<KeyUse[]>
   placeOf(record: KeyedRecord, wallMs: number): Place
   /** Tells the store to catch up with the inbox from now on. Gives up after a short time. */
   announce(signal: AbortSignal): Promise<void>
@@ -99,6 +103,22 @@ export class Inbox implements AsyncDisposable {
     }
     this.#announced ||= this.#feed.announce(this.#scope.signal).then(done, done)
     return this.#announced === true ? undefined : this.#announced
+  }
+
+  get storeOwnsWindows(): boolean {
+    return this.#feed.ownsWindows
+  }
+
+  /** Like `StoreFeed.usesOf`, once the store has the earlier records. Never rejects. */
+  async usesOf(keys: readonly Uint8Array[]): Promise<KeyUse[]> {
+    try {
+      if (await this.whenMoved(keys.map(idOf))) {
+        return await this.#feed.usesOf(keys, this.#scope.signal)
+      }
+    } catch (error) {
+      this.#options.onError(error)
+    }
+    return keys.map(() => 'unknown')
   }
 
   /** Whether the store may stop catching up. If so, the next write is announced to it. */

@@ -27,9 +27,9 @@ import {
 import { firstTick, type PendingTick, resumedTick } from '../cron/core/cron-ticks.ts'
 import { type TickAfter, ticksOf } from '../cron/cron.ts'
 import type { BatchRejection, Partition } from '../partition/partition.ts'
-import { BatchAdmission } from './core/batch-admission.ts'
+import { BatchAdmission, type KeyUse } from './core/batch-admission.ts'
 import type { ScheduleIndex } from './core/schedule-index.ts'
-import { cancellation, keepWindowHeader } from './inbox-records.ts'
+import { cancellation, keepingEarlier, keepWindowHeader } from './inbox-records.ts'
 import { readEntry } from './log-reads.ts'
 import {
   cronRecord,
@@ -48,7 +48,11 @@ import { sizeRejectionReasonOf, type Targets } from './targets.ts'
  * Batches produced to a schedule topic are decompressed and checked on the event loop, so they have
  * their own limits.
  */
-const batchLimits = { records: 100_000, decompressedBytes: 16 * 1024 * 1024, cronSchedules: 1_000 }
+export const batchLimits = {
+  records: 100_000,
+  decompressedBytes: 16 * 1024 * 1024,
+  cronSchedules: 1_000,
+}
 const maxRecordErrors = 100
 
 export interface ProduceContext {
@@ -58,6 +62,8 @@ export interface ProduceContext {
   readonly targets: Targets
   readonly isInbox: boolean
   readonly wallMs: number
+  /** Set if a job store owns the windows. See `DuplicateCheck.useOf`. */
+  readonly useOf?: ((id: string, offset: number) => KeyUse) | undefined
 }
 
 export interface AcceptedBatch {
@@ -110,12 +116,18 @@ export function checkProducedBatch(
   }
   const [first] = recordErrors
   if (first !== undefined) return { error: first.error, message: first.message, recordErrors }
+  if (check.isUndecided) {
+    const message = 'the job store has not confirmed whether a job is a duplicate; retry'
+    return { error: 'REQUEST_TIMED_OUT', message, recordErrors: [] }
+  }
   return { error: 'NONE', batch: check.rewrite(batch), endedWindows: check.endedWindows }
 }
 
 class BatchCheck {
   readonly endedWindows: Uint8Array[] = []
   cronCount = 0
+  /** The job store has not said whether one of the records is a duplicate. */
+  isUndecided = false
   readonly #header: BatchHeader
   readonly #context: ProduceContext
   readonly #admission: BatchAdmission
@@ -165,7 +177,10 @@ class BatchCheck {
         'header klamm.dedup is not allowed in a transaction, because the transaction might abort',
       )
     }
-    if (!this.#admission.admitsJob(id, schedule.dedupMs)) this.#dropped.add(batchIndex)
+    const isFree = this.#isFreeInStore(id, record, schedule)
+    if (!this.#admission.admitsJob(id, isFree ? undefined : schedule.dedupMs)) {
+      this.#dropped.add(batchIndex)
+    } else if (isFree) this.#replaced.set(batchIndex, keepingEarlier(record))
     const tick = schedule.cron && this.#firstTick(id, schedule, schedule.cron)
     if (typeof tick === 'string') return invalid(tick)
     const replacement = tick ? cronRecord(record, tick) : timelyRetry(record, this.#context.wallMs)
@@ -192,6 +207,18 @@ class BatchCheck {
     return filterBatch(batch, readBatchHeader(batch), {
       keeps: ({ offsetDelta }) => !this.#dropped.has(offsetDelta),
     })
+  }
+
+  #isFreeInStore(id: string, { headers }: KeyedRecord, { dedupMs, cron }: JobSchedule): boolean {
+    const { useOf, index } = this.#context
+    if (useOf === undefined || dedupMs === undefined) return false
+    if (!this.#admission.dependsOnStore(id)) return false
+    const use = useOf(id, index.get(id).offset)
+    if (use === 'unknown') this.isUndecided = true
+    // As with `add`, a window is checked only against other windows. That is not so for the records
+    // that have their id in a header, such as those of clients before 0.3.0.
+    const isLikeAdd = dedupMs > 0 && (cron ?? headerText(headers, jobHeaders.id)) === undefined
+    return use === 'free' || (use === 'waiting' && isLikeAdd)
   }
 
   /** Returns the cron schedule's first run time, or an error message if it has none. */

@@ -54,10 +54,11 @@ export interface Move extends Destination {
 }
 
 const dedupUntilHeader = `${reservedSchedulePrefix}dedup.until`
-/** These three are described in inbox-records.ts. */
+/** These four are described in inbox-records.ts. */
 export const inboxMoveId = `${reservedSchedulePrefix}inbox`
 export const movedUntilHeader = `${reservedSchedulePrefix}moved.until`
 export const cancelHeader = `${reservedSchedulePrefix}cancel`
+export const keepEarlierHeader = `${reservedSchedulePrefix}keep.earlier`
 const missedCountHeader = `${reservedSchedulePrefix}missed`
 /**
  * Holds the numbers of a `TickHistory`. A broker of release 0.2.0 passes this header on to the
@@ -78,6 +79,7 @@ const scheduleOnlyHeaders: ReadonlySet<string> = new Set([
   jobHeaders.timeZone,
   jobHeaders.missed,
   jobHeaders.dedup,
+  keepEarlierHeader,
   jobHeaders.ifOffset,
   jobHeaders.adoption,
   jobHeaders.error,

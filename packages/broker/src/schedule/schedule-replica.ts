@@ -9,7 +9,9 @@ import type { ScheduleReport } from '../metrics/report.ts'
 import type { BatchRejection, Partition, ScheduleHooks } from '../partition/partition.ts'
 import { ClockRepair } from './clock-repair.ts'
 import { appendOwnRecords, DueJobs, type MoveServices, type Step } from './due-jobs.ts'
+import { DuplicateCheck } from './duplicate-check.ts'
 import { Inbox, type InboxServices } from './inbox.ts'
+import { cancellation, keepingEarlier } from './inbox-records.ts'
 import type { LogIndexer } from './log-indexer.ts'
 import { visitRecords } from './log-reads.ts'
 import { checkProducedBatch, type ProduceContext } from './produced-batch.ts'
@@ -45,6 +47,8 @@ export class ScheduleReplica implements ScheduleHooks {
   readonly indexer: LogIndexer
   readonly #options: ScheduleReplicaOptions
   readonly #progress: Notifier
+  /** By the batch as its producer sent it. */
+  readonly #duplicateChecks = new WeakMap<Uint8Array, DuplicateCheck>()
   readonly #unsubscribe: readonly (() => void)[]
   #leading:
     | {
@@ -120,8 +124,16 @@ export class ScheduleReplica implements ScheduleHooks {
     this.#progress.notify()
   }
 
-  whenReady(sinceMs: number): Promise<unknown> | undefined {
-    return this.inbox()?.beforeWrite() ?? this.whenIndexed(sinceMs)
+  whenReady(sinceMs: number, sent: Uint8Array): Promise<unknown> | undefined {
+    return this.inbox()?.beforeWrite() ?? this.whenIndexed(sinceMs) ?? this.#askStore(sent)
+  }
+
+  #askStore(sent: Uint8Array): Promise<void> | undefined {
+    const inbox = this.inbox()
+    if (!inbox?.storeOwnsWindows) return undefined
+    const check = this.#duplicateChecks.get(sent) ?? new DuplicateCheck(sent)
+    this.#duplicateChecks.set(sent, check)
+    return this.read(({ index }) => check.ask(inbox, index, this.#options.clock.wallMs()))
   }
 
   /** Like `whenReady`, for a request that only reads. */
@@ -140,8 +152,17 @@ export class ScheduleReplica implements ScheduleHooks {
     return this.indexer.isCurrent ? undefined : this.#progress.wait(leftMs)
   }
 
-  prepare(batch: Uint8Array, header: BatchHeader, wallMs: number): Uint8Array | BatchRejection {
-    const checked = this.read(context => checkProducedBatch(batch, header, { ...context, wallMs }))
+  prepare(
+    batch: Uint8Array,
+    header: BatchHeader,
+    wallMs: number,
+    sent: Uint8Array,
+  ): Uint8Array | BatchRejection {
+    const check = this.#duplicateChecks.get(sent)
+    const useOf = check?.useOf.bind(check)
+    const checked = this.read(context =>
+      checkProducedBatch(batch, header, { ...context, wallMs, useOf }),
+    )
     if (checked === undefined) {
       return { error: 'REQUEST_TIMED_OUT', message: indexIsBehindMessage, recordErrors: [] }
     }
@@ -150,7 +171,9 @@ export class ScheduleReplica implements ScheduleHooks {
     // But the broker still remembers their ids to detect duplicates. Append tombstones, so that the
     // ids can be used again. The tombstones go before the producer's batch, so that they are
     // committed by the time the producer gets its response.
-    const ended = checked.endedWindows.map(tombstone)
+    const ended = checked.endedWindows.map(key =>
+      this.inbox()?.storeOwnsWindows ? keepingEarlier(cancellation(key)) : tombstone(key),
+    )
     if (ended.length > 0) appendOwnRecords(this.partition, ended, 1, wallMs)
     return checked.batch
   }

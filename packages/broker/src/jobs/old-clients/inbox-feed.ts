@@ -1,6 +1,6 @@
 // Turns the records that leave `Q.later` into jobs, and sends them to the partitions of the store.
 
-import { Buffer } from 'node:buffer'
+import { Buffer, isUtf8 } from 'node:buffer'
 import { present } from '@klamm/base'
 import {
   headerBytes,
@@ -8,14 +8,17 @@ import {
   headerText,
   jobHeaders,
   maxScheduleTimeMs,
+  retryKeyPrefix,
   textHeader,
 } from '@klamm/protocol'
 import { addedHeader, jobLimits } from '@klamm/protocol/jobs'
 import { isTrue, nameOf } from '../../config/topic-config.ts'
+import { klammVersion, storeOwnsIdsLevel } from '../../metadata/records/features.ts'
 import type { Partition } from '../../partition/partition.ts'
+import type { KeyUse } from '../../schedule/core/batch-admission.ts'
 import type { Place, StoreFeed } from '../../schedule/inbox.ts'
 import type { InboxRecord } from '../../schedule/inbox-records.ts'
-import { type KeyedRecord, movedJobOf } from '../../schedule/schedule-records.ts'
+import { type KeyedRecord, keepEarlierHeader, movedJobOf } from '../../schedule/schedule-records.ts'
 import { producedJobOf } from '../serving/produced-jobs.ts'
 import type { ProducedJob } from '../state/adapters.ts'
 import { isGeneratedId } from '../state/ids.ts'
@@ -24,6 +27,8 @@ import { partitionOfKey } from '../state/placement.ts'
 import type { Forwarded } from './core/forwarded.ts'
 import type { ScheduledItem } from './core/scheduled.ts'
 import { type FeedServices, feed, sourceOf } from './forwarders.ts'
+import { holdersOf } from './id-holders.ts'
+import { otherKeys } from './old-records.ts'
 
 /** A producer waits for the announcement. A store that misses it learns from the first move. */
 const announceMs = 500
@@ -59,9 +64,38 @@ export class InboxFeed implements StoreFeed {
     await this.#send(0, () => [], announceMs, signal)
   }
 
-  deliver(offset: number, records: readonly InboxRecord[], signal: AbortSignal): Promise<boolean> {
+  get ownsWindows(): boolean {
+    return this.#services.image().featureLevel(klammVersion) >= storeOwnsIdsLevel
+  }
+
+  async usesOf(keys: readonly Uint8Array[], signal: AbortSignal): Promise<KeyUse[]> {
+    const ids = keys.map(key => Buffer.from(key).toString())
+    const all = await holdersOf(this.#services, this.#topic, ids, signal)
+    return keys.map((key, i) => {
+      const holders = all.map(each => each?.[i])
+      if (!mayBeJobId(key) || holders.includes('inbox') || holders.includes('other'))
+        return 'reserved'
+      if (holders.includes(undefined)) return 'unknown'
+      return holders.includes('waiting') ? 'waiting' : 'free'
+    })
+  }
+
+  async deliver(
+    offset: number,
+    records: readonly InboxRecord[],
+    signal: AbortSignal,
+  ): Promise<boolean> {
     const count = this.#count
     const all = records.map(each => ({ ...each, item: this.#itemOf(offset, each) }))
+    const unique = count > 1 && this.ownsWindows ? all.filter(each => each.item.isDeduplicated) : []
+    if (unique.length > 0) {
+      const ids = unique.map(each => each.item.key)
+      const found = await holdersOf(this.#services, this.#topic, ids, signal)
+      if (found.includes(undefined)) return false
+      for (const [i, each] of unique.entries()) {
+        each.item = { ...each.item, isDuplicate: found.some(holders => holders?.[i] === 'other') }
+      }
+    }
     const itemsFor = (target: number): ScheduledItem[] =>
       all.flatMap(({ partition, item }) => {
         if (partition !== undefined && partition % count === target) return item
@@ -70,7 +104,7 @@ export class InboxFeed implements StoreFeed {
         const isNew = earlier === 'replaced' && isGeneratedId(key)
         return earlier === undefined || isNew ? [] : { is, offset, key, earlier }
       })
-    return this.#send(offset + 1, itemsFor, deliverMs, signal)
+    return await this.#send(offset + 1, itemsFor, deliverMs, signal)
   }
 
   get #count(): number {
@@ -99,12 +133,13 @@ export class InboxFeed implements StoreFeed {
   #itemOf(offset: number, { record, partition, noteOffset }: InboxRecord): ScheduledItem {
     const key = Buffer.from(record.key).toString()
     const common = { is: 'scheduled', offset, key } as const
-    if (partition === undefined) return { ...common, earlier: 'cancelled' }
+    const kept = headerBytes(record.headers, keepEarlierHeader) && 'kept'
+    if (partition === undefined) return { ...common, earlier: kept ?? 'cancelled' }
     const { job, ...produced } = this.#jobOf(record)
     const adoption = adoptionOf(record)
     const runAt = adoption?.runAt ?? job.runAt ?? headerInteger(record.headers, jobHeaders.at)
-    // `Q.later` has applied this window, and its forwarder keeps the store informed of it.
-    const hasWindow = Boolean(headerInteger(record.headers, jobHeaders.dedup))
+    const windowMs = headerInteger(record.headers, jobHeaders.dedup) || undefined
+    const hasWindow = windowMs !== undefined
     // A retry or a redrive of an old client has another key, and replaces no job with its id.
     const dedup = job.dedup ?? (hasWindow || job.id !== key ? undefined : 0)
     // Clients before 0.3.0 could not be told that the store has dropped their job.
@@ -112,10 +147,11 @@ export class InboxFeed implements StoreFeed {
       produced.isFromOldClient && headerBytes(record.headers, jobHeaders.id) !== undefined
     return {
       ...common,
-      earlier: (job.dedup ?? produced.error) === undefined ? 'replaced' : undefined,
+      earlier: (job.dedup ?? produced.error) === undefined ? (kept ?? 'replaced') : undefined,
       produced: { ...produced, job: { ...job, runAt, dedup }, isFromOldClient, isScheduled: true },
       note: noteOffset === undefined ? undefined : [this.#partition.partitionIndex, noteOffset],
       isDeduplicated: hasWindow && job.id === key && !isFromOldClient,
+      windowMs: this.ownsWindows && mayBeJobId(record.key) ? windowMs : undefined,
       ageMs: Math.floor(this.#services.clock.wallMs()) - record.timestamp,
       token: adoption?.token,
       error: headerText(record.headers, jobHeaders.error)?.slice(0, jobLimits.errorLength),
@@ -140,6 +176,12 @@ export class InboxFeed implements StoreFeed {
     }
     return producedJobOf(this.#partition, { ...record, key, headers }, queue)
   }
+}
+
+/** The windows of other keys stay with `Q.later`. */
+function mayBeJobId(key: Uint8Array): boolean {
+  const text = Buffer.from(key).toString()
+  return isUtf8(key) && ![retryKeyPrefix, ...otherKeys].some(prefix => text.startsWith(prefix))
 }
 
 /** See `jobHeaders.adoption`. */

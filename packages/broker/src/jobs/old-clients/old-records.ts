@@ -34,7 +34,7 @@ const storeHeader = 'klamm.store'
 const pageBytes = 256 * 1024
 const pageRecords = 1_000
 /** Their deduplication windows are not for the ids of jobs. */
-const otherKeys = [reservedSchedulePrefix, 'redrive:', 'scheduler:']
+export const otherKeys = [reservedSchedulePrefix, 'redrive:', 'scheduler:']
 /** How long a retry may stay in the schedule topic after its time. */
 const lateRetryMs = 86_400_000
 

@@ -17,6 +17,7 @@ import { applyEarlyEndings, linkJob } from './dependencies.ts'
 import { cancelJob, killJob } from './endings.ts'
 import { applyKept, isCancelledWithSuccessor } from './kept-changes.ts'
 import { copyKeptOf } from './kept-copies.ts'
+import { wasRemoved } from './kept-removals.ts'
 import { noteFailure } from './last-error.ts'
 import { addLogLine } from './progress.ts'
 import { isOvertaken, makeWayFor, replaceElsewhere } from './reused-ids.ts'
@@ -60,7 +61,12 @@ export function admit(store: Store, arrival: Arrival): Job | undefined {
 function isDropped(store: Store, given: NewJob, isLate: boolean): boolean {
   const { id, dedup } = given
   if ((dedup && isReserved(store, id, true)) || store.kind.isIdTaken(store, id)) return true
-  return isLate && (isCancelledWithSuccessor(store, given) || isOvertaken(store, given))
+  return (
+    isLate &&
+    (isCancelledWithSuccessor(store, given) ||
+      isOvertaken(store, given) ||
+      wasRemoved(store, given))
+  )
 }
 
 /** Stores the job in the place of those that it replaces. `listJob` must follow. */

@@ -26,7 +26,15 @@ const maxRead = { rows: 500, length: 256 * 1024 }
 /** What reading a row counts towards the work of one request. */
 const readCost = 100
 /** The other facts are about schedulers, or about an `add` that is in progress. */
-const idFacts = ['cancelled', 'earlier', 'keptCancel', 'keptSignals', 'retry', 'scheduled'] as const
+const idFacts = [
+  'cancelled',
+  'earlier',
+  'keptCancel',
+  'keptSignals',
+  'removed',
+  'retry',
+  'scheduled',
+] as const
 
 export function eraseJobs(store: Store, given: EraseRequest): EraseProgress {
   const { by, offset, cursor = by === 'id' ? kinds.job : kinds.scheduler } = given

@@ -9,7 +9,7 @@ import {
   type NewJob,
 } from '@klamm/protocol/jobs'
 import { addedAtOf, storedAddedAt } from '../state/added-at.ts'
-import { deleteFact, type KeptSignal, readFact, writeFact } from '../state/id-facts.ts'
+import { deleteFact, endOfFact, type KeptSignal, readFact, writeFact } from '../state/id-facts.ts'
 import { endReservation, findJob, unfinishedJobs } from '../state/ids.ts'
 import { isFinal, type Job } from '../state/job.ts'
 import { postToOtherPartitions } from '../state/outbox.ts'
@@ -19,7 +19,7 @@ import { noteKept } from './kept-copies.ts'
 import { signalJob } from './waits.ts'
 
 /** How long a job may take to arrive, for example while no relay of its outbox runs. */
-const keptMs = 7 * 86_400_000
+export const keptMs = 7 * 86_400_000
 /** The signals that are kept for one id. They share a row, which each one rewrites. */
 const maxKeptSignals = 100
 /** The length of a partition's kept signals with their ids and names. */
@@ -40,6 +40,12 @@ export function cancelById(store: Store, { id, at }: JobOperations['cancel'][0])
     noteKept(store)
   }
   return state
+}
+
+/** When the kept cancellation of the id arrived, by the store's clock. */
+export function cancelledAtMs(store: Store, id: string): number | undefined {
+  const endMs = endOfFact(store, 'keptCancel', id)
+  return endMs && endMs - keptMs
 }
 
 export function signalById(

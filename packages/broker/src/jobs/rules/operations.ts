@@ -37,6 +37,7 @@ import { addFlow } from './flows.ts'
 import { takeIntent } from './id-checks.ts'
 import { receive } from './inbox.ts'
 import { cancelById, signalById } from './kept-changes.ts'
+import { keepRemoval } from './kept-removals.ts'
 import { claimedJob } from './outcomes.ts'
 import { addLogLine, setProgress } from './progress.ts'
 import { retryJob, wrongState } from './redriving.ts'
@@ -117,11 +118,13 @@ const appliers: {
     return isRouted ? nodes.map(({ partition }) => partition) : result
   },
   cancel: (store, given) => (given.children ? cancelWithChildren : cancelById)(store, given),
-  remove(store, { id, only }) {
+  remove(store, { id, only, addedAt }) {
     const job = findIn(store, id, only)
     if (job?.state === 'active') return wrongState(job, 'removed; cancel it first')
+    // A reservation outlasts a job that has left the history.
+    if (job !== undefined || only === undefined) endReservation(store, id)
     if (job === undefined) return false
-    endReservation(store, id)
+    keepRemoval(store, job, addedAt)
     return removeJob(store, job)
   },
   retry(store, { id, only, from, force }) {

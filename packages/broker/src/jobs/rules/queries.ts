@@ -18,7 +18,7 @@ import {
 import { isUnhandled, unhandledJobs } from '../state/declined.ts'
 import { groupHeldBy } from '../state/groups.ts'
 import { readFact } from '../state/id-facts.ts'
-import { currentJob, findDependent, findJob, isReserved } from '../state/ids.ts'
+import { currentJob, findDependent, findJob, holderOf, isReserved } from '../state/ids.ts'
 import { isFinal, type Job, listedJob, readJob, shownRules, versionOf } from '../state/job.ts'
 import { findState, listStates } from '../state/key-state.ts'
 import { detailKey, kinds } from '../state/keys.ts'
@@ -80,6 +80,7 @@ const answerers: {
     return found
   },
   reserved: (store, { ids }) => ids.map(id => isReserved(store, id, false)),
+  holders: (store, { ids }) => ids.map(id => holderOf(store, id)),
   delivered: (store, { sequence }) => isDelivered(store, sequence),
   keptIn: (store, { partitions }) => isKeptIn(store, partitions),
   retriesReported: areRetriesReported,

@@ -22,6 +22,7 @@ import {
   numberedStepsLevel,
   payloadReferencesLevel,
   replayLevel,
+  storeOwnsIdsLevel,
   undoLevel,
   voidOutputLevel,
 } from '../../metadata/records/features.ts'
@@ -88,6 +89,7 @@ export function storeRules(
     hasReplayLevel: image.featureLevel(klammVersion) >= replayLevel,
     hasUndoLevel: image.featureLevel(klammVersion) >= undoLevel,
     hasAdmissionLevel: image.featureLevel(klammVersion) >= admissionLevel,
+    ownsIds: image.featureLevel(klammVersion) >= storeOwnsIdsLevel,
     tracksVoidOutput: image.featureLevel(klammVersion) >= voidOutputLevel,
     referencesPayloads: image.featureLevel(klammVersion) >= payloadReferencesLevel,
     declinesJobs: image.featureLevel(klammVersion) >= declinedJobsLevel,

@@ -33,6 +33,11 @@ interface Facts {
   keptCancel: number
   /** The signals for such jobs, each with that time. */
   keptSignals: readonly KeptSignal[]
+  /**
+   * A removal also applies to the job on its way with this time by its client's clock, and to those
+   * that `Q.later` had before this time by the store's. -1 stands for none.
+   */
+  removed: readonly [addedAt: number, appendedBeforeMs: number]
   /** Under a scheduler's id: the number of the last job that it has sent from another partition. */
   tick: number
 }
@@ -48,6 +53,10 @@ export function readFact<N extends keyof Facts>(
 ): Facts[N] | undefined {
   const row = meta.hasNotes ? rows.read<[number, Facts[N]]>(keyOf(fact, id)) : undefined
   return row !== undefined && row[0] > nowMs ? row[1] : undefined
+}
+
+export function endOfFact({ rows }: Store, fact: keyof Facts, id: string): number | undefined {
+  return rows.read<[number]>(keyOf(fact, id))?.[0]
 }
 
 export function writeFact<N extends keyof Facts>(

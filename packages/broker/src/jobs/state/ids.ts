@@ -11,9 +11,9 @@ import { setTimer } from './timers.ts'
 
 /**
  * The id is reserved for `window` ms from `sinceMs`, or until the job has finished. A reservation
- * outlasts its job. The job number of a token is 0.
+ * outlasts its job. The job number of a token is 0. `byInbox`: a record of `Q.later` made it.
  */
-type IdRow = [job: number, window?: number | 'finished', sinceMs?: number]
+type IdRow = [job: number, window?: number | 'finished', sinceMs?: number, byInbox?: true]
 
 function keyOf(id: string): string {
   return kinds.id + quoted(id)
@@ -116,14 +116,36 @@ export function isReserved(store: Store, id: string, corrects: boolean): boolean
 /** Like `isReserved`, without the windows of the schedule topic. */
 export function isReservedByJob(store: Store, id: string, corrects: boolean): boolean {
   const { rows, nowMs } = store
-  const [number = 0, window, sinceMs = 0] = rows.read<IdRow>(keyOf(id)) ?? []
+  const [number = 0, window, sinceMs = 0, ...rest] = rows.read<IdRow>(keyOf(id)) ?? []
   if (window === undefined) return false
-  if (corrects && sinceMs > nowMs) rows.write(keyOf(id), [number, window, nowMs])
+  if (corrects && sinceMs > nowMs) rows.write(keyOf(id), [number, window, nowMs, ...rest])
   if (window !== 'finished' && nowMs < sinceMs + window) return true
   const job = readJob(store, number)
   if (job === undefined || isFinal(job.state)) return false
   // A delayed job keeps its id beyond the window, until it is due.
   return window === 'finished' || !job.hasRecord
+}
+
+/** For a new job whose record in `Q.later` has the header `klamm.dedup`. */
+export function reserveForInbox({ rows }: Store, job: Job, window: number, sinceMs: number): void {
+  rows.write(keyOf(job.id), [job.number, window, sinceMs, true] satisfies IdRow)
+}
+
+export function endInboxReservation(store: Store, id: string): void {
+  if (isByInbox(store, id)) endReservation(store, id)
+  else deleteFact(store, 'window', id)
+}
+
+function isByInbox({ rows }: Store, id: string): boolean {
+  return rows.read<IdRow>(keyOf(id))?.[3] === true
+}
+
+/** Answers the query `holders`. */
+export function holderOf(store: Store, id: string): 'inbox' | 'other' | 'waiting' | null {
+  if (isReservedByJob(store, id, false)) return isByInbox(store, id) ? 'inbox' : 'other'
+  if (readFact(store, 'window', id)) return 'inbox'
+  const [, , , , dueMs = 0] = readFact(store, 'scheduled', id) ?? []
+  return dueMs > store.nowMs ? 'waiting' : null
 }
 
 export function endReservation(store: Store, id: string): void {

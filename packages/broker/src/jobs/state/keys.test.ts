@@ -28,7 +28,7 @@ test('each kind of row has the key that it was released with', () => {
   expect(listed(facts)).toEqual(
     words(
       `c=cancelled e=earlier h=hold i=intent k=keptCancel l=scheduled
-      r=retry s=keptSignals t=tick w=window`,
+      r=retry s=keptSignals t=tick w=window x=removed`,
     ),
   )
   expect(childSets.map(set => childSetKeys[set] + set).sort()).toEqual(

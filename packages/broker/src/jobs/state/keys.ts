@@ -215,6 +215,7 @@ export const facts = {
   keptSignals: 's',
   tick: 't',
   window: 'w',
+  removed: 'x',
 } as const
 
 /** Ends the `source` of the operation `feed` if an inbox sends it. */

@@ -58,6 +58,7 @@ export type Message =
   | { readonly kind: 'produced'; readonly produced: ProducedJob }
   /** A cancellation or a signal that was kept before the target was a partition of the queue. */
   | { readonly kind: 'keptCancel'; readonly id: string; readonly at: number }
+  | { readonly kind: 'removed'; readonly id: string; readonly addedAt: number }
   | { readonly kind: 'keptSignal'; readonly id: string; readonly signal: KeptSignal }
   /** The signals that were kept for `id` between these times have reached their job. */
   | { readonly kind: 'signalled'; readonly id: string; readonly from: number; readonly to: number }

@@ -66,6 +66,8 @@ export interface StoreRules {
   readonly hasReplayLevel?: boolean
   /** Whether it has reached `admissionLevel`. */
   readonly hasAdmissionLevel: boolean
+  /** Whether it has reached `storeOwnsIdsLevel`. */
+  readonly ownsIds?: boolean
   /** Whether the feature level allows undos, and the messages from a job to its children. */
   readonly hasUndoLevel: boolean
   /** Whether it has reached `voidOutputLevel`. */

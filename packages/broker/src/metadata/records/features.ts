@@ -107,6 +107,12 @@ export const deadEventsLevel = 6
 /** The minimum `klammVersion` level at which jobs leave `Q.later` for the store at their commit. */
 export const inboxLevel = 6
 
+/**
+ * The minimum `klammVersion` level at which a job store owns the deduplication windows of its
+ * `Q.later`, and remembers a removal for the jobs that are on their way.
+ */
+export const storeOwnsIdsLevel = 7
+
 /** The minimum `klammVersion` level at which an ordinary topic can become a job store. */
 export const takeoverLevel = 6
 

@@ -29,6 +29,11 @@ export class BatchAdmission {
     return isScheduled(entry) && entry.offset === offset && entry.openTransactionRecords === 0
   }
 
+  /** In an inbox: whether only the store can tell if a record with this id is a duplicate. */
+  dependsOnStore(id: string): boolean {
+    return !this.#changed.has(id) && mayBeFreeInStore(this.#entryOf(id), this.#wallMs)
+  }
+
   /**
    * Returns false if the delayed job is a duplicate. Only a job that sets `dedupMs` can be a
    * duplicate. Any other job replaces an earlier job with the same id.
@@ -59,6 +64,15 @@ export class BatchAdmission {
   #stateOf(id: string): IdState {
     return this.#changed.get(id) ?? this.#entryOf(id)
   }
+}
+
+/** What a job store knows of a key. `waiting`: its job is not due, and has not reserved it. */
+export type KeyUse = 'reserved' | 'waiting' | 'free' | 'unknown'
+
+/** Whether the index of an inbox has a key as in use, although its store may not. */
+export function mayBeFreeInStore({ kind, dedupEndMs }: IdState, wallMs: number): boolean {
+  if (kind === 'job') return dedupEndMs === 0
+  return kind === 'note' || (kind === 'dedup' && dedupEndMs > wallMs)
 }
 
 /** A job that has moved into a job store is waiting there, as long as it has its note. */

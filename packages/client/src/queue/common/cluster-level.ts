@@ -24,6 +24,8 @@ export const levels = {
   erasure: 6,
   /** `Q.later` is only an inbox of its store. */
   inbox: 6,
+  /** Stores keep a removal for a job that arrives later. */
+  earlyRemoval: 7,
   /** Undos of steps, and what else came with them: `children`, `force` and `around`. */
   undo: 6,
   /** Stores record which output is void, and how far a handler has got with its log. */

@@ -112,9 +112,10 @@ export class JobControl<Data> {
 
   async remove(id: string): Promise<boolean> {
     const store = this.#store
-    const addedAt = this.#adder.earlyIds.timeOf(id)
+    const addedAt = this.#adder.earlyIds.replacing(id)
+    const early = store.context.level.has('earlyRemoval') && { addedAt }
     const remove = async (): Promise<boolean> =>
-      (await store.operations.everywhere({ op: 'remove', id })).includes(true)
+      (await store.operations.everywhere({ op: 'remove', id, ...early })).includes(true)
     await this.#adder.sent(id)
     const isRemoved = await (store.scheduleTopic()?.remove(id, remove) ?? remove())
     if (isRemoved) this.#adder.earlyIds.forget(id, addedAt)

@@ -117,11 +117,17 @@ export function applyForwarded(store: Store, source: string, message: Forwarded)
 function applyItem(store: Store, source: string, item: ForwardedItem): void {
   if (item.is === 'job') addProduced(store, source, item)
   else if (item.is === 'scheduled') applyScheduled(store, source, item)
-  else if (item.is === 'window') writeFact(store, 'window', item.id, true, item.untilMs)
+  else if (item.is === 'window') copyWindow(store, item.id, item.untilMs)
   else if (item.is === 'retry') writeFact(store, 'retry', item.id, item.key, item.untilMs)
   else if (item.is === 'cancelled') cancel(store, item)
   else if (item.is === 'redriven') removeRedriven(store, item)
   else report(store, item)
+}
+
+/** A store that owns the windows needs only those from before the upgrade of its queue. */
+function copyWindow(store: Store, id: string, untilMs: number): void {
+  if (store.rules.ownsIds && store.meta.upgrade === undefined) return
+  writeFact(store, 'window', id, true, untilMs)
 }
 
 /** The latest job with the id, and the one before it if that had not finished or is dead. */

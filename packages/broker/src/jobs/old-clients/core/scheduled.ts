@@ -2,12 +2,22 @@
 // delayed job with its key, and a tombstone cancels it. So the store remembers the key until the
 // job is due, and every partition is told of every key.
 
+import { addedHeader, type NewJob } from '@klamm/protocol/jobs'
 import { addProduced } from '../../rules/arrivals.ts'
 import { cancelJob, deleteJob, setError } from '../../rules/endings.ts'
+import { cancelledAtMs } from '../../rules/kept-changes.ts'
+import { wasRemoved, wasRemovedSince } from '../../rules/kept-removals.ts'
 import type { ProducedJob } from '../../state/adapters.ts'
 import { addedAtOf, storedAddedAt } from '../../state/added-at.ts'
 import { deleteFact, readFact, writeFact } from '../../state/id-facts.ts'
-import { findJob, isReservedByJob, takeToken, unfinishedJobs } from '../../state/ids.ts'
+import {
+  endInboxReservation,
+  findJob,
+  isReservedByJob,
+  reserveForInbox,
+  takeToken,
+  unfinishedJobs,
+} from '../../state/ids.ts'
 import { type Job, readJob, saveJob } from '../../state/job.ts'
 import { post, type Target } from '../../state/outbox.ts'
 import type { Store } from '../../state/store.ts'
@@ -20,8 +30,11 @@ export interface ScheduledItem {
   /** That of the move record. */
   readonly offset: number
   readonly key: string
-  /** What becomes of the earlier job with the key. Undefined leaves that to the job's options. */
-  readonly earlier: 'cancelled' | 'replaced' | undefined
+  /**
+   * What becomes of the earlier job with the key, whose window ends. Undefined leaves both to the
+   * job's options. `kept` needs `klamm.version` 7.
+   */
+  readonly earlier: 'cancelled' | 'replaced' | 'kept' | undefined
   /** The other fields are only for the partition that takes the job. */
   readonly produced?: ProducedJob
   readonly note?: NotePosition | undefined
@@ -29,6 +42,10 @@ export interface ScheduledItem {
   readonly ageMs?: number
   /** Set if it is a duplicate of a job whose id was reserved on another way in. */
   readonly isDeduplicated?: boolean
+  /** Another partition has such a reservation. */
+  readonly isDuplicate?: boolean
+  /** From `klamm.version` 7: for how long its key is reserved. */
+  readonly windowMs?: number | undefined
   /** A client of 0.4.0 has begun to copy the job into the store, with this token. */
   readonly token?: string | undefined
   /** Of the last attempt, for a retry from before the upgrade of the queue. */
@@ -54,21 +71,21 @@ export function applyScheduled(store: Store, source: string, item: ScheduledItem
     later.addedAt < runAt &&
     later.reservedMs === 0 &&
     !isReservedByJob(store, id, false)
-  if (isCopied || isReplaced || (item.isDeduplicated && isReservedByJob(store, id, true))) {
+  const isDuplicate = item.isDeduplicated && (item.isDuplicate || isReservedByJob(store, id, true))
+  const isRemoved = wasRemoved(store, produced.job) || wasRemovedSince(store, id, item.ageMs ?? 0)
+  if (isCopied || isReplaced || isDuplicate || isRemoved) {
     if (note !== undefined) post<EndedNote>(store, notesTarget, [key, ...note, false])
     return
   }
   const lastNumber = store.meta.job
-  addProduced(
-    store,
-    source,
-    later ? { ...produced, job: { ...produced.job, dedup: undefined } } : produced,
-  )
+  const given = afterCancellation(store, produced, item.ageMs ?? 0)
+  addProduced(store, source, { ...produced, job: later ? { ...given, dedup: undefined } : given })
   const job = store.meta.job > lastNumber ? readJob(store, store.meta.job) : undefined
   if (job?.state === 'delayed' && error !== undefined) {
     setError(store, job, { error })
     saveJob(store, job)
   }
+  if (job?.state !== 'cancelled') reserveKey(store, item, job, runAt)
   if (note === undefined) return
   if (produced.error !== undefined) {
     // The new note stands for the earlier job, if there is one.
@@ -81,6 +98,26 @@ export function applyScheduled(store: Store, source: string, item: ScheduledItem
   if (job?.state === 'cancelled') endNote(store, job, false)
 }
 
+/**
+ * A kept cancellation has the time of its client, whose clock may be ahead. It spares a job without
+ * a time, so a record that the brokers got after it loses the time of its append.
+ */
+function afterCancellation(store: Store, { job, timestamp }: ProducedJob, ageMs: number): NewJob {
+  if (timestamp > (readFact(store, 'keptCancel', job.id) ?? -1)) return job
+  const isLater = Math.min(timestamp, store.nowMs - ageMs) > (cancelledAtMs(store, job.id) ?? 0)
+  if (!isLater || addedAtOf(store, job) !== timestamp) return job
+  return { ...job, headers: job.headers?.filter(([key]) => key !== addedHeader) }
+}
+
+/** There is no `job` while it waits in the outbox. */
+function reserveKey(store: Store, item: ScheduledItem, job: Job | undefined, runAt: number): void {
+  const { key, windowMs, ageMs = 0 } = item
+  if (windowMs === undefined) return
+  const sinceMs = store.nowMs - Math.max(0, ageMs)
+  if (job?.id === key) reserveForInbox(store, job, windowMs, sinceMs)
+  else writeFact(store, 'window', key, true, Math.max(sinceMs + windowMs, runAt))
+}
+
 /** A job that has taken the id while the record waited, above all before the upgrade. */
 function laterJob(store: Store, { produced, earlier, key, ageMs = 0 }: ScheduledItem) {
   if (earlier === undefined || produced?.job.id !== key) return undefined
@@ -91,12 +128,13 @@ function laterJob(store: Store, { produced, earlier, key, ageMs = 0 }: Scheduled
 }
 
 function endEarlier(store: Store, { key, earlier, produced }: ScheduledItem): void {
+  if (store.rules.ownsIds) endInboxReservation(store, key)
   const [id, number] = readFact(store, 'scheduled', key) ?? []
   if (id === undefined) return
   deleteFact(store, 'scheduled', key)
   // Not a later job with the id: a client of 0.3.0 adds a copy before it sends the tombstone.
   const job = unfinishedJobs(store, id).find(each => each.number === (number || each.number))
-  if (job === undefined) return
+  if (job === undefined || earlier === 'kept') return
   if (earlier === 'cancelled') cancelJob(store, job)
   else if (job.state === 'delayed' && !job.hasRecord) deleteJob(store, job, produced?.job.id === id)
 }

@@ -167,7 +167,7 @@ export const operationShapeWith = (command: Shape<BullmqCommand>): Shape<JobOper
     hold: { id, token: name, target: optional(count), takesOver: optional(boolean) },
     flow: { id, nodes: list(flowNode, limits.flowJobs, 1) },
     cancel: { id, at: optional(time), children: optional(boolean) },
-    remove: { id, only: optional(state) },
+    remove: { id, only: optional(state), addedAt: optional(time) },
     retry: { id, only: optional(state), from: optional(name), force: optional(boolean) },
     promote: { id },
     update: {
@@ -312,6 +312,7 @@ export const queryShapeWith = (
     statistics: { span: oneOf(['hour', 'day', 'week']) },
     find: { ids, parts },
     reserved: { ids },
+    holders: { ids },
     delivered: { sequence: counter },
     keptIn: { partitions: counter },
     retriesReported: {},
