@@ -52,7 +52,7 @@ test('steps have the same values in a module handler as in a function handler', 
 
 test('a thread frees its limiter, fails a large value at once, and stops between steps', async () => {
   await using queue = await cluster.client().queue('limited', { backoff: false })
-  const worker = queue.worker(moduleOf('limited')).on('error', () => {})
+  const worker = queue.worker(moduleOf('limited'), { stopBetweenSteps: true }).on('error', () => {})
   for (const name of ['throw', 'race', 'race', 'wait']) {
     await (await queue.add(name, 1)).waitUntilFinished()
   }

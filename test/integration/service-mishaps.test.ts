@@ -5,6 +5,8 @@ import { join } from 'node:path'
 import { execute, temporaryDirectory } from '@klamm/base/fixture'
 import { startBroker } from '@klamm/cluster'
 import { expect, test } from 'vitest'
+import { mockS3 } from './backup/aws-mocks.ts'
+import { authority, signed } from './certificates.ts'
 import { bundledCommand } from './package/bundled.ts'
 
 function scratch() {
@@ -97,4 +99,54 @@ test.each([
   await expect.poll(() => lines.join()).toMatch(/was deleted or moved|ENOENT/)
   await expect(broker.ready({ timeoutMs: 4_000 })).rejects.toThrow()
   expect(await broker.health()).toMatchObject({ isReady: false })
+})
+
+test("a backup trusts a preload's default CAs, and else names the remedy", async () => {
+  const ca = await authority()
+  const { port } = await mockS3(undefined, await signed(ca, 'localhost'))
+  const program = `process.env.AWS_EC2_METADATA_DISABLED = 'true'
+    const backup = {
+      url: 's3://bucket/app?region=eu-west-1&endpoint=https://localhost:${port}',
+      credentials: () => ({ accessKeyId: 'made', secretAccessKey: 'up' }),
+    }
+    const end = text => {
+      console.log(text)
+      process.exit()
+    }
+    const note = (...args) => /PRELOADS/.test(JSON.stringify(args)) && end(JSON.stringify(args))
+    const logger = { debug() {}, info() {}, warn: note, error: note }
+    const broker = await klamm.startBroker({ dataDirectory: 'data', backup, logger })
+    await broker.ready()
+    await broker.client().admin().backUpNow().then(() => end('done'), () => end('not logged'))`
+  const preload = `require('node:tls').setDefaultCACertificates([${JSON.stringify(ca.cert)}])`
+  expect(await outputOf(program, preload, '')).toBe('done\n')
+  expect(await outputOf(program, '', '')).toMatch(/certificate.*KLAMM_THREAD_PRELOADS=true/)
+})
+
+test('a branch that replaces the error of its ended run does not end the process', async () => {
+  const program = `import { setTimeout as sleep } from 'node:timers/promises'
+    const broker = await klamm.startBroker({ dataDirectory: 'data', logLevel: 'error' })
+    const queue = await broker.client().queue('orders', { backoff: false })
+    const warned = new Promise(resolve => process.on('warning', resolve))
+    let thrown
+    const failed = new Promise(resolve => { thrown = resolve })
+    queue.worker(async (job, { step }) => {
+      const branch = (async () => {
+        try {
+          await step.run('a', () => 1)
+          await failed
+          return await step.run('b', () => 'done')
+        } catch {
+          await sleep(1)
+          throw new Error('wrapped')
+        }
+      })()
+      await step.run('flaky', () => job.attemptsMade > 0 || JSON.parse('{'))
+      return await branch
+    }).on('failed', thrown)
+    console.log(await (await queue.add('a', 1)).waitUntilFinished(), (await warned).code)
+    process.on('unhandledRejection', error => console.log(error.message))
+    Promise.reject(new Error('unrelated'))
+    await broker.close()`
+  expect(await outputOf(program)).toBe('done KLAMM_ABANDONED_BRANCH\nunrelated\n')
 })

@@ -4,7 +4,7 @@ import { AsyncLocalStorage } from 'node:async_hooks'
 import type { Steps } from '@klamm/client'
 import { defineQueue, type JobMiddleware, typed } from '@klamm/client/queue'
 import pLimit from 'p-limit'
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { restoreThrown, storeThrown } from '../../../packages/client/src/queue/steps/step-errors.ts'
 import { limiter } from '../steps/limiter.ts'
 import { checkLimiter, checkSignals, limiterCases } from '../steps/surroundings.ts'
@@ -108,16 +108,19 @@ test(
     const queue = await kafka.queue('orders', { attempts: 1 })
     const calls: number[] = []
     const start = () =>
-      queue.worker(async (_, { step }) => {
-        for (const i of [0, 1, 2, 3]) {
-          await step
-            .run(`${i}`, () => {
-              calls.push(i)
-              return world.clock.sleep(4_000)
-            })
-            .catch(() => calls.push(-1))
-        }
-      })
+      queue.worker(
+        async (_, { step }) => {
+          for (const i of [0, 1, 2, 3]) {
+            await step
+              .run(`${i}`, () => {
+                calls.push(i)
+                return world.clock.sleep(4_000)
+              })
+              .catch(() => calls.push(-1))
+          }
+        },
+        { stopBetweenSteps: true },
+      )
     const worker = start()
     const events = eventsOf(worker)
     const job = await queue.add('a', 1)
@@ -208,9 +211,12 @@ test(
     const queue = await kafka.queue('orders', { attempts: 1 })
     const lock = limiter(1)
     const start = () =>
-      queue.worker(async (_, { step }) => {
-        for (const name of 'abc') await lock(() => step.run(name, () => world.clock.sleep(1_000)))
-      })
+      queue.worker(
+        async (_, { step }) => {
+          for (const name of 'abc') await lock(() => step.run(name, () => world.clock.sleep(1_000)))
+        },
+        { stopBetweenSteps: true },
+      )
     const [worker, job] = [start(), await queue.add('a', 1)]
     await world.clock.sleep(500)
     await worker.close()
@@ -233,7 +239,7 @@ test(
         if (name === 'slow') await world.clock.sleep(3_000)
         await step.run('ship', () => 1).catch(error => caught.push(error))
       },
-      { concurrency: 2 },
+      { concurrency: 2, stopBetweenSteps: true },
     )
     await queue.add('fast', 1)
     await world.clock.sleep(100)
@@ -339,10 +345,12 @@ test(
   onStore(async (kafka, world) => {
     const [orders, mails] = [await kafka.queue('orders'), await kafka.queue('mails')]
     const lock = pLimit(1)
-    const worker = orders.worker((_, { step }) =>
-      lock(async () => {
-        for (const name of 'ab') await step.run(name, () => world.clock.sleep(1_000))
-      }),
+    const worker = orders.worker(
+      (_, { step }) =>
+        lock(async () => {
+          for (const name of 'ab') await step.run(name, () => world.clock.sleep(1_000))
+        }),
+      { stopBetweenSteps: true },
     )
     await orders.add('order', 1)
     await world.clock.sleep(500)
@@ -351,3 +359,58 @@ test(
     expect(await (await mails.add('mail', 1)).waitUntilFinished({ timeoutMs: 8_000 })).toBe('sent')
   }),
 )
+
+test.for([
+  ['kafka.queue', undefined, ['a', 'b', 'finally']],
+  ['defineQueue', undefined, ['a']],
+  ['defineQueue', false, ['a', 'b', 'finally']],
+] as const)(
+  'a closing worker of %s with stopBetweenSteps: %s runs %j',
+  ([kind, stopBetweenSteps, all]) =>
+    onStore(async (client, world) => {
+      const calls: string[] = []
+      const order = async (_: unknown, { step }: { step: Pick<Steps, 'run'> }): Promise<void> => {
+        try {
+          for (const name of 'ab')
+            await step.run(name, () => world.clock.sleep(500 * calls.push(name)))
+        } finally {
+          calls.push('finally')
+        }
+      }
+      const defined = defineQueue('orders', { client, jobs: { order: { data: typed<number>() } } })
+      await defined.add('order', 1)
+      const worker =
+        kind === 'defineQueue'
+          ? await defined.worker({ order }, { stopBetweenSteps })
+          : (await client.queue('orders')).worker(order)
+      await world.until(() => calls.length > 0)
+      await worker.close()
+      expect(calls).toEqual(all)
+    })(),
+)
+
+test('a stored error is told from its namesakes, or a warning says that it cannot be', () => {
+  using warn = vi.spyOn(process, 'emitWarning').mockReturnValue()
+  onTestFinished(() => void vi.unstubAllEnvs())
+  const own = class TimeoutError extends Error {}
+  const derived = class TimeoutError extends PaymentError {}
+  const changed = class TimeoutError extends Error {
+    readonly code = 'LATE'
+  }
+  const known = new Map()
+  const text = storeThrown(new own(), known)
+  storeThrown(new changed(), known)
+  const matches = (classes = new Map()) => {
+    const { thrown } = restoreThrown(text, classes)
+    return [changed, derived, own].map(each => thrown instanceof each)
+  }
+  expect(matches(known)).toEqual([false, false, true])
+  expect(warn).not.toHaveBeenCalled()
+  expect(matches()).toEqual([true, false, true])
+  expect(warn).toHaveBeenCalledWith(expect.stringContaining('other code'), {
+    code: 'KLAMM_ERROR_CLASS',
+  })
+  expect(restoreThrown(text, new Map()).thrown instanceof derived).toBe(false)
+  vi.stubEnv('KLAMM_STRICT_ERROR_CLASSES', 'true')
+  expect(matches()).toEqual([false, false, true])
+})

@@ -182,7 +182,9 @@ class Operator {
     const { kafka, node, clock } = this.#start()
     const queue = await this.#open(kafka, version)
     const handler = workflowHandler(this.#workflows, clock)
-    queue.worker(handler, { concurrency: workflowCount }).on('error', () => {})
+    queue
+      .worker(handler, { concurrency: workflowCount, stopBetweenSteps: true })
+      .on('error', () => {})
     await this.#clock.sleep(this.#random.below(300))
     this.#note(`${crashes ? 'crash' : 'deploy'} to ${version}`)
     await this.#stopBuild(crashes)

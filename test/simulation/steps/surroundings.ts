@@ -70,7 +70,7 @@ export async function checkLimiter(
           if (how === 'deadline') await Promise.race([Promise.all(all), step.sleep('late', 1e7)])
           else await (how === 'race' ? Promise.race(all) : Promise.all(all))
         },
-        { concurrency: 3, timeout: how === 'timeout' ? 100 : undefined },
+        { concurrency: 3, stopBetweenSteps: true, timeout: how === 'timeout' ? 100 : undefined },
       )
     const worker = start()
     await queue.addBulk([1, 2, 3, 4].map(data => ({ name: 'a', data })))

@@ -124,11 +124,11 @@ export function definitionOf(
       yield* (await open()).output(...args)
     },
     async worker(handlers, all = {}) {
-      checkNames('a worker', all, ['concurrency', 'timeout', 'name', 'use'])
-      const { use, ...rest } = all
+      checkNames('a worker', all, ['concurrency', 'timeout', 'name', 'stopBetweenSteps', 'use'])
+      const { use, stopBetweenSteps = true, ...rest } = all
       const handler = handlerOfAll(name, kinds, handlers, use)
       const kafka = await client()
-      const worker = (await opener.open(kafka)).worker(handler, rest)
+      const worker = (await opener.open(kafka)).worker(handler, { ...rest, stopBetweenSteps })
       worker[handleOnly]([...kinds.keys()])
       replaceWorker(kafka, name, rest.name, worker)
       return worker

@@ -6,6 +6,12 @@ const [maxDepth, maxNameLength] = [8, 100]
 
 /** The names of the original's classes below `Error`, its own first. */
 const namesOfCopies = new WeakMap<object, readonly string[]>()
+/** Ends such a list if the further classes were not stored. */
+export const unknownClasses = '?'
+/** Tells whether a class has the code of the original's own class, if that was stored. */
+const codeTests = new WeakMap<object, (prototype: object) => boolean>()
+const warnedNames = new Set<string>()
+const maxWarnings = 100
 const isInstance = Function.prototype[Symbol.hasInstance]
 /** What `hasInstance` has replaced. */
 let before: typeof isInstance | undefined
@@ -18,6 +24,10 @@ export function classNamesOf(error: Error): readonly string[] | undefined {
 
 export function noteClassNames(copy: Error, names: readonly string[]): void {
   namesOfCopies.set(copy, names)
+}
+
+export function noteClassCode(copy: Error, hasCode: (prototype: object) => boolean): void {
+  codeTests.set(copy, hasCode)
 }
 
 /** Call for a copy that a handler gets. Other values are not affected. */
@@ -40,13 +50,40 @@ function hasInstance(this: ErrorClass, value: object): boolean {
   if (before?.call(this, value)) return true
   const names = namesOfCopies.get(value)
   if (names === undefined || !names.includes(nameOf(this))) return false
-  const known = classesOf(value)
-  const namesake = known.find(each => nameOf(each) === nameOf(this))
+  const namesake = classesOf(value).find(each => nameOf(each) === nameOf(this))
+  const hasCode = names[0] === nameOf(this) ? codeTests.get(value)?.(this.prototype) : undefined
+  if (!hasSameAncestors(this, names)) {
+    if (namesake === undefined) warnOfNamesake(this, 'extends other classes, so it does not match')
+    return false
+  }
   // A class that is declared inside a handler is a new one in each run, with the same source.
-  if (namesake !== undefined) return `${namesake}` === `${this}`
+  if (namesake !== undefined && (!hasCode || `${namesake}` === `${this}`))
+    return `${namesake}` === `${this}`
+  // It is a namesake, or a deploy has changed it. Only the user knows which.
+  const isStrict = /^(1|true)$/.test(process.env.KLAMM_STRICT_ERROR_CLASSES ?? '')
+  if (hasCode === false && isStrict) return false
+  if (hasCode === false)
+    warnOfNamesake(this, 'has other code, but matches unless KLAMM_STRICT_ERROR_CLASSES=true')
   // From now on it also has the methods of the class.
   Reflect.setPrototypeOf(value, this.prototype)
   return true
+}
+
+function hasSameAncestors(tested: ErrorClass, names: readonly string[]): boolean {
+  if (names.at(-1) === unknownClasses || names.length === maxDepth) return true
+  const own = classesOf(Object.create(tested.prototype)).map(nameOf)
+  return `${names.slice(-own.length)}` === `${own}`
+}
+
+function warnOfNamesake(tested: ErrorClass, difference: string): void {
+  const name = nameOf(tested)
+  if (warnedNames.has(name) || warnedNames.size === maxWarnings) return
+  warnedNames.add(name)
+  process.emitWarning(
+    `a job handler tests a stored ${name} with instanceof, and the class that it names ` +
+      `${difference}; test error.code instead, or catch the error inside its step`,
+    { code: 'KLAMM_ERROR_CLASS' },
+  )
 }
 
 function classesOf(error: object): ErrorClass[] {

@@ -1,6 +1,8 @@
 // Settles the `step.run` calls of a run that is over, because each may hold a lock, or a slot of a
 // limiter that other jobs need (invariant STEP-7). Job threads import this file.
 
+import { AsyncLocalStorage } from 'node:async_hooks'
+import { errorFields, stackText } from '../common/thrown.ts'
 import { partsOf } from './step-errors.ts'
 import { stepError } from './step-function.ts'
 
@@ -14,6 +16,38 @@ const handOverTicks = 32
 const endErrors = new WeakSet<object>()
 let filter: unknown
 let ticksLeft = 0
+
+const contexts = new AsyncLocalStorage<RunContext | undefined>()
+/** Infinite once a run has rejected a call, because its branches can fail at any later time. */
+let openContexts = 0
+
+/**
+ * The asynchronous context of a run. A branch may replace the error of an ended run with its own,
+ * and then nothing else shows where that came from. Create it in the handler's context.
+ */
+export class RunContext {
+  hasRejected = false
+  #isOpen = true
+
+  constructor() {
+    openContexts += 1
+    contexts.enterWith(this)
+  }
+
+  rejected(): void {
+    this.hasRejected = true
+    openContexts = Number.POSITIVE_INFINITY
+    // This enables the storage again.
+    contexts.run(this, () => {})
+  }
+
+  close(): void {
+    // Before Node.js 24, an enabled storage slows every promise. From 24, `disable` would clear
+    // the context of its caller.
+    if (this.#isOpen && --openContexts === 0) contexts.run(undefined, () => contexts.disable())
+    this.#isOpen = false
+  }
+}
 
 /** Counts the calls that a run makes after its abort or its end. */
 export class Refusals {
@@ -48,12 +82,25 @@ export function neverUnhandled<T>(error: T): T {
   if (process.emit === filter) return error
   const { emit } = process
   const isOurs = (reason: unknown): boolean =>
-    [...partsOf(reason)].some(part => endErrors.has(part as object))
+    [...partsOf(reason)].some(part => endErrors.has(part as object)) || warnedOf(reason)
   Reflect.set(process, 'emit', function (this: unknown, ...args: unknown[]): unknown {
     return (args[0] === 'unhandledRejection' && isOurs(args[1])) || Reflect.apply(emit, this, args)
   })
   filter = process.emit
   return error
+}
+
+/** The error of such a branch may be unrelated to the end of its run, so it is still shown. */
+function warnedOf(reason: unknown): boolean {
+  if (!contexts.getStore()?.hasRejected) return false
+  process.emitWarning(
+    'a branch that a job handler no longer awaits has failed after its run ended',
+    {
+      code: 'KLAMM_ABANDONED_BRANCH',
+      detail: stackText(errorFields(reason), 1_000),
+    },
+  )
+  return true
 }
 
 /** Call when the promise of a `step.run` is settled. */

@@ -170,6 +170,7 @@ export class HandlerSteps {
     const calls = this.#calls
     if (calls.state !== 'suspended') calls.state = 'closed'
     this.#run.undo?.close()
+    calls.context.close()
     this.#turns.close()
     for (const timer of calls.waiting.values()) timer?.cancel()
     this.#slots?.close()

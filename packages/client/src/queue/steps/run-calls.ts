@@ -10,6 +10,7 @@ import {
   neverUnhandled,
   noteSettled,
   Refusals,
+  RunContext,
   runEndedError,
 } from './ended-runs.ts'
 import type { Running } from './step-function.ts'
@@ -48,6 +49,7 @@ export class RunCalls {
   /** The running functions, and the other work that a suspension would cut short. */
   readonly busy = new Set<Promise<unknown>>()
   readonly refusals = new Refusals()
+  readonly context = new RunContext()
   readonly #hasSerializer: boolean
   readonly #onBusyChange: () => void
 
@@ -125,6 +127,7 @@ export class RunCalls {
   }
 
   #endError(): unknown {
+    this.context.rejected()
     return this.aborted === undefined ? runEndedError() : neverUnhandled(this.aborted.reason)
   }
 }

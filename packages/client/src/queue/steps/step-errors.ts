@@ -2,18 +2,21 @@
 // file, so it imports nothing else from the client.
 
 import { isDeepStrictEqual, types } from 'node:util'
-import { enableInstanceOf } from '../common/error-classes.ts'
+import { enableInstanceOf, noteClassCode, unknownClasses } from '../common/error-classes.ts'
 import { type ErrorFields, errorFields, errorWith } from '../common/thrown.ts'
+import { hashOfSource } from './handler-code.ts'
 
 type Stored = {
   /** Something was left out, such as a property that is an object. */
   readonly isPartial: boolean
+  /** Tells classes with one name apart. Missing for a built-in class, and before 0.6.0. */
+  readonly classHash?: number | undefined
 } & ({ readonly error: ErrorFields; readonly className: string } | { readonly value?: unknown })
 
-/** The prototypes of the errors that steps have thrown in this thread, by the name of the class. */
+/** The prototypes of the errors that steps have thrown in this thread, by `keyOf`. */
 export type ErrorClasses = Map<string, object>
 
-const maxClasses = 256
+const maxClasses = 512
 
 /** Below `jobLimits.thrownLength`, whatever a message needs to be escaped. */
 const [maxLength, shortMessageLength] = [32_000, 4_096]
@@ -29,11 +32,14 @@ export function storeThrown(thrown: unknown, classes: ErrorClasses): string {
   if (plain !== undefined) return plain
   const error = errorFields(thrown)
   const className = isError(thrown) ? `${thrown.constructor?.name}`.slice(0, 100) : 'Error'
-  if (isError(thrown) && !builtInClasses.has(className) && classes.size < maxClasses) {
-    classes.set(className, Object.getPrototypeOf(thrown) as object)
+  const isCustom = isError(thrown) && !builtInClasses.has(className)
+  const classHash = isCustom ? hashOfClass(thrown) : undefined
+  if (isCustom && classes.size < maxClasses) {
+    const prototype = Object.getPrototypeOf(thrown) as object
+    classes.set(className, prototype).set(keyOf(className, classHash), prototype)
   }
   const isPartial = !isError(thrown) || isLeftOut(thrown, error)
-  const text = JSON.stringify({ error, className, isPartial } satisfies Stored)
+  const text = JSON.stringify({ error, className, classHash, isPartial } satisfies Stored)
   if (text.length <= maxLength) return text
   const { name, message } = error
   const short = {
@@ -43,7 +49,15 @@ export function storeThrown(thrown: unknown, classes: ErrorClasses): string {
     properties: codeOf(error),
     classes: error.classes,
   }
-  return JSON.stringify({ error: short, className, isPartial: true })
+  return JSON.stringify({ error: short, className, classHash, isPartial: true })
+}
+
+function hashOfClass(instance: object): number | undefined {
+  return typeof instance.constructor === 'function' ? hashOfSource(instance.constructor) : undefined
+}
+
+function keyOf(className: string, classHash: number | undefined): string {
+  return classHash === undefined ? className : `${className} ${classHash}`
 }
 
 /** The error of a dead job, for its parent. It is short, because a parent may have 1,000. */
@@ -73,11 +87,14 @@ export function restoreThrown(
 ): { readonly thrown: unknown; readonly isExact: boolean } {
   const stored = JSON.parse(text) as Stored
   if (!('error' in stored)) return { thrown: stored.value, isExact: true }
-  const prototype = builtInClasses.get(stored.className) ?? classes.get(stored.className)
+  const { className, classHash } = stored
+  const prototype = builtInClasses.get(className) ?? classes.get(keyOf(className, classHash))
   // 0.4.0 has stored only the name of the error's own class.
   const own = stored.className === 'Error' ? undefined : [stored.className]
   if (stored.error.errors?.length) own?.push('AggregateError')
+  if (!builtInClasses.has(className)) own?.push(unknownClasses)
   const error = errorWith({ classes: own, ...stored.error })
+  if (classHash !== undefined) noteClassCode(error, each => hashOfClass(each) === classHash)
   if (prototype !== undefined) Object.setPrototypeOf(error, prototype)
   for (const part of partsOf(error)) if (isError(part)) enableInstanceOf(part)
   // As in most errors, so that the two are equal in a comparison and as JSON.

@@ -345,6 +345,11 @@ export interface WorkerOptions {
   readonly timeout?: number | undefined
   /** Shown, with a random suffix, beside the worker's running jobs. Default: the `clientId`. */
   readonly name?: string | undefined
+  /**
+   * Whether `close` returns a job to the queue before its next `step.run`, instead of waiting for
+   * its end. The handler's `finally` blocks then do not run. Default: true only with `defineQueue`.
+   */
+  readonly stopBetweenSteps?: boolean | undefined
 }
 
 /** A job of a batch. The first call of `complete` or `fail` decides its outcome. */

@@ -109,7 +109,7 @@ export class ClaimSource<Data, Result> implements JobSource {
       this.#closing = { atMs, timer: clock.setTimer(timeoutMs, this.#stop) }
     }
     this.setPaused(true)
-    this.#slots.stopBetweenSteps()
+    if (this.#worker.stopsBetweenSteps) this.#slots.stopBetweenSteps()
     return this.#stopped.promise
   }
 

@@ -34,6 +34,7 @@ export interface WorkerParts<Data, Result> {
   /** If set, its handler runs instead of `runner`. */
   readonly batching: Batching<Data, Result> | undefined
   readonly timeoutMs: number | undefined
+  readonly stopsBetweenSteps: boolean
   readonly events: EventHub<WorkerEvents<Data, Result>>
   readonly warnings: JobWarnings
   readonly onError: (error: unknown) => void

@@ -40,7 +40,7 @@ export const start = Symbol('start')
 export const moveTo = Symbol('moveTo')
 export const destroy = Symbol('destroy')
 
-export const workerOptionNames = ['concurrency', 'timeout', 'name']
+export const workerOptionNames = ['concurrency', 'timeout', 'name', 'stopBetweenSteps']
 
 /** Runs the jobs of a queue. Any number of workers, in any processes, can share one queue. */
 export class Worker<Data = unknown, Result = unknown> implements AsyncDisposable {
@@ -74,7 +74,8 @@ export class Worker<Data = unknown, Result = unknown> implements AsyncDisposable
     options: WorkerOptions,
     batching?: Batching<Data, Result>,
   ) {
-    const { concurrency = 1, timeout: timeoutMs, name } = options
+    const { concurrency = 1, timeout: timeoutMs, name, stopBetweenSteps = false } = options
+    checkOneOf('stopBetweenSteps', stopBetweenSteps, [true, false])
     if (timeoutMs !== undefined) checkInteger('timeout', timeoutMs, 1, maxTimerMs)
     if (name !== undefined) checkLabel('the name of a worker', name)
     const onError = (error: unknown): void => this.#report(asError(error))
@@ -101,6 +102,7 @@ export class Worker<Data = unknown, Result = unknown> implements AsyncDisposable
       inScope: jobScope(),
       batching,
       timeoutMs,
+      stopsBetweenSteps: stopBetweenSteps,
       events,
       warnings: new JobWarnings(core, queueName, () => !!this.#listeners.get('failed')?.size),
       onError,
@@ -169,7 +171,7 @@ export class Worker<Data = unknown, Result = unknown> implements AsyncDisposable
   /**
    * Stops starting new jobs, and waits for the running jobs to finish. After `timeoutMs` (default:
    * 30 s), aborts the remaining jobs and returns them to the queue. A job handler must not await
-   * this method. A job with steps returns to the queue before its next `step.run`.
+   * this method. With `stopBetweenSteps`, a job returns to the queue before its next `step.run`.
    */
   async close<Form extends string = 'text'>(
     options: { readonly timeoutMs?: DurationIn<Form> | undefined } = {},
