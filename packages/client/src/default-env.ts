@@ -15,6 +15,7 @@ import {
   systemSecrets,
   type TrackedTask,
   takesMessageFirst,
+  thisProcess,
   trackedTask,
   weakReference,
 } from '@klamm/base/node'
@@ -35,6 +36,7 @@ export function environmentOf(options: KafkaOptions, connectionTimeoutMs: number
     lastResortLog: (env.log ?? options.logger) ? undefined : () => loggerOf('warn'),
     // A run with its own randomness is meant to be repeatable.
     weakReference: env.random === undefined ? weakReference : undefined,
+    process: env.process ?? (env.random === undefined ? thisProcess() : undefined),
     localBrokerId: env.localBrokerId,
     startProblem: env.startProblem,
   }

@@ -2,7 +2,7 @@
 // implementations. The simulator supplies its own, so that the same client runs in virtual time.
 
 import type { Random } from '@klamm/base'
-import type { Clock, Logger, Network, Secrets } from '@klamm/base/env'
+import type { Clock, Logger, Network, ProcessInfo, Secrets } from '@klamm/base/env'
 
 /** The clock, randomness, network and logger of a client. The simulator supplies its own. */
 export interface ClientEnv {
@@ -12,6 +12,8 @@ export interface ClientEnv {
   readonly secrets: Secrets
   readonly network: Network
   readonly log: Logger
+  /** @private Undefined if it is unknown; each opening of a queue then counts as the latest. */
+  readonly process?: ProcessInfo | undefined
   /** @private Set if no logger was chosen: creates one for jobs that would die unnoticed. */
   readonly lastResortLog?: (() => Logger) | undefined
   /** @private Disposes of `rest` once `target` has been collected. A simulation has none. */

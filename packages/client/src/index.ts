@@ -240,6 +240,12 @@ export type {
 } from './queue/types/outbox-types.ts'
 export type { OutputEntry, OutputOptions, OutputRequest } from './queue/types/output-types.ts'
 export type {
+  SettingInfo,
+  SettingName,
+  SettingOverrides,
+  SettingValue,
+} from './queue/types/setting-types.ts'
+export type {
   Enqueue,
   EnqueueOptions,
   KeyState,

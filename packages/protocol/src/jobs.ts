@@ -3,6 +3,7 @@
 // fields are left out, never null.
 
 import type { BullmqCommand, BullmqQuery, BullmqWait } from './bullmq.ts'
+import type { Declarations, Declarer, SchedulerChange, SchedulerProblem } from './declarations.ts'
 import type { EraseProgress, EraseRequest, PurgeProgress, PurgeRequest } from './job-erasure.ts'
 import type { ErrorGroup } from './job-errors.ts'
 import type { QueueHold, Stuck, UnhandledJobs } from './job-holds.ts'
@@ -426,7 +427,29 @@ export interface JobOperations {
    * removed from all others. Returns the sequence for the query `delivered`; 0 if that is done.
    */
   placeScheduler: [{ readonly scheduler: SchedulerDefinition }, number]
-  removeScheduler: [{ readonly id: string }, boolean]
+  /** A declared scheduler needs `force`. That and the next three operations need `klamm.version` 7. */
+  removeScheduler: [{ readonly id: string; readonly force?: boolean | undefined }, boolean]
+  /** Sent to partition 0. Replaces the declared schedulers, if `mayReplace` allows it. */
+  declareSchedulers: [
+    {
+      readonly by: Declarer
+      /** Missing if the definition has no such option. */
+      readonly schedulers?: readonly SchedulerDefinition[] | undefined
+      /** Further ones, which the client could not encode. They stay unchanged. */
+      readonly invalid?: readonly SchedulerProblem[] | undefined
+      /** The ids that have a scheduler outside partition 0. */
+      readonly elsewhere?: readonly string[] | undefined
+      readonly hasWorker?: boolean | undefined
+    },
+    {
+      readonly changes: readonly SchedulerChange[]
+      readonly problems: readonly SchedulerProblem[]
+    },
+  ]
+  /** Sent to partition 0, and then to that of the scheduler. Resuming also undoes `force`. */
+  pauseScheduler: [{ readonly id: string; readonly isPaused: boolean }, true]
+  /** Adds the scheduler's job now. False if the partition has no such scheduler. */
+  runScheduler: [{ readonly id: string; readonly jobId: string }, boolean]
   /**
    * False if the job is unknown or finished, or has a signal of that name already. With `at`, as
    * for `cancel`, it is kept for a job that comes later; the result is `kept` if the id is unknown.
@@ -950,6 +973,11 @@ export interface DescribedGroup {
 
 export interface DescribedScheduler extends SchedulerDefinition {
   readonly nextAt: number
+  readonly isDeclared?: true | undefined
+  /** The newest definition has no `schedulers`, and the declaring build has not been seen since. */
+  readonly isOmitted?: true | undefined
+  /** While it is set, ticks add no job. */
+  readonly override?: 'paused' | 'removed' | undefined
 }
 
 export interface StoreSummary {
@@ -1097,6 +1125,11 @@ export interface JobQueries {
     Page<DescribedGroup & { readonly cursor: string }>,
   ]
   schedulers: [PageQuery, Page<DescribedScheduler>]
+  /** With `build`, it is also a heartbeat. Needs `klamm.version` 7. */
+  declarations: [
+    { readonly build?: string | undefined; readonly ids?: readonly string[] | undefined },
+    Declarations,
+  ]
   state: [{ readonly key: string }, StoredState | null]
   /** In the order of the UTF-8 of the keys as JSON. */
   states: [

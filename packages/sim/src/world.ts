@@ -3,7 +3,7 @@
 // `SimNode.start` returns.
 
 import { assert, type Random, seededRandom } from '@klamm/base'
-import type { Env } from '@klamm/base/env'
+import type { Env, ProcessInfo } from '@klamm/base/env'
 import { SimClock, type WallClock, wallMsOf } from './clock.ts'
 import { type DiskOptions, SimDisk } from './disk.ts'
 import { type Around, Gate } from './gate.ts'
@@ -103,7 +103,7 @@ export class SimNode {
   }
 
   /** Starts a process and returns the Env for its broker or client. The machine must be down. */
-  start(around?: Around): Env {
+  start(around?: Around): Env & { readonly process: ProcessInfo } {
     assert(this.#gate === undefined, 'cannot start a node that is already up', () => this.name)
     const { scheduler, network, logLevel } = this.#world
     const gate = new Gate(scheduler, around)
@@ -116,7 +116,9 @@ export class SimNode {
     }
     const self = { name: this.name, gate }
     const random = this.#random.fork(`${this.#incarnation}`)
+    const startMs = scheduler.nowMs
     return {
+      process: { id: `${this.name}:${this.#incarnation}`, ageMs: () => scheduler.nowMs - startMs },
       clock: new SimClock(scheduler, gate, this.#wall),
       random,
       secrets: seededSecrets(random.fork('secrets')),

@@ -55,6 +55,9 @@ export function predict(model: Model, operation: JobOperation): unknown {
     case 'unfinished':
     case 'replace':
     case 'placeScheduler':
+    case 'declareSchedulers':
+    case 'pauseScheduler':
+    case 'runScheduler':
     case 'bullmq':
     case 'deliver':
     case 'feed':

@@ -27,6 +27,7 @@ export {
   type ObjectStoreErrorCode,
 } from './object-store.ts'
 export { once } from './once.ts'
+export type { ProcessInfo } from './process.ts'
 export { RoutedNetwork, type Routes } from './routed-network.ts'
 export type { Secrets } from './secrets.ts'
 export { sleepOn } from './sleep.ts'

@@ -44,6 +44,7 @@ import {
 } from '../jobs/serving/core/requests.ts'
 import { refusalOf, type Shape } from '../jobs/serving/core/shapes.ts'
 import { isInboxBacklog } from '../jobs/serving/inbox-barrier.ts'
+import { logSchedulerChanges } from '../jobs/serving/scheduler-log.ts'
 import { partitionOfKey } from '../jobs/state/placement.ts'
 import type { Store } from '../jobs/state/store.ts'
 import type { Leading, StoreReplica } from '../jobs/store-replica.ts'
@@ -67,6 +68,7 @@ type Needs = Pick<
   | 'backups'
   | 'brokerId'
   | 'jobStores'
+  | 'log'
   | 'metadata'
   | 'pacer'
   | 'partitions'
@@ -178,6 +180,7 @@ export const alterJobs = handler({
       throw new KafkaError('REQUEST_TIMED_OUT', 'the request was overtaken')
     await leader.settled(mark)
     audit(results)
+    logSchedulerChanges(needs.log, request.topic, operations, results)
     return results
   }),
 })
@@ -311,7 +314,7 @@ function needsSpace(operation: JobOperation): boolean {
 function isAdd(operation: JobOperation): boolean {
   if (operation.op === 'feed') return isInboxBacklog(operation)
   const name = operation.op === 'bullmq' ? operation.command.do : operation.op
-  return name === 'add' || name === 'flow'
+  return name === 'add' || name === 'flow' || name === 'runScheduler'
 }
 
 function deliversEnqueued(operation: JobOperation): boolean {

@@ -86,6 +86,12 @@ export const groupConfigs = {
     min: 0,
     doc: 'Maximum number of running jobs in a job store, across all workers; 0 means no limit.',
   },
+  'klamm.declared': {
+    type: 'string',
+    default: '',
+    internal: true,
+    doc: "Which process has declared each setting of a queue, and the overrides. Klamm's client writes it.",
+  },
   'klamm.groups.concurrency': {
     type: 'int',
     default: '0',

@@ -14,6 +14,7 @@ import type { QueueOptions } from '../queue/types/types.ts'
 import { handlerOfAll } from './handlers.ts'
 import { JobKind } from './job-kind.ts'
 import { type Client, clientFrom, Opener, replaceWorker } from './opening.ts'
+import { buildOf, definedSchedulers } from './schedulers.ts'
 import type {
   AnyDefinition,
   AnyOptions,
@@ -26,9 +27,20 @@ import { definedJob, writesOf } from './writes.ts'
 
 type Schema = StandardSchemaV1 | undefined
 
-const optionNames = ['jobs', 'state', 'output', 'client', 'version', 'outboxTable', 'create']
+const optionNames = [
+  'jobs',
+  'schedulers',
+  'state',
+  'output',
+  'client',
+  'version',
+  'outboxTable',
+  'create',
+]
 const forwarded = [
   'cancel',
+  'clearOverrides',
+  'describeSettings',
   'drain',
   'erase',
   'getDelayed',
@@ -44,12 +56,17 @@ const forwarded = [
   'getSummary',
   'getWaiting',
   'outputResponse',
+  'overrideSettings',
   'pause',
+  'pauseJobScheduler',
   'promote',
   'remove',
   'removeJobScheduler',
+  'removeSettings',
   'resume',
+  'resumeJobScheduler',
   'retry',
+  'runJobScheduler',
   'setGroup',
   'waitUntilFinished',
 ] as const
@@ -96,14 +113,20 @@ export function definitionOf(
 ): AnyDefinition & { readonly [jobLink]: never } {
   checkQueueName(name)
   checkNames('defineQueue', given, [...optionNames, ...settingNames])
-  const { jobs, state, output, client: own, ...settings } = given
+  const { jobs, schedulers: _, state, output, client: own, ...settings } = given
   const options = inMs<QueueOptions>(settings)
   checkQueueOptions(options)
   if (typeof jobs !== 'object' || Array.isArray(jobs) || Object.keys(jobs ?? {}).length === 0) {
     throw mustBe('jobs', 'an object such as { welcome: { data: schema } }', jobs)
   }
   const client = own === undefined ? defaultClient : clientFrom(own)
-  const target = { name, defined: { options, hasState: state !== undefined } }
+  const target = {
+    name,
+    defined: {
+      options: { ...options, build: buildOf(options, given) },
+      hasState: state !== undefined,
+    },
+  }
   // While one queue is open, the client keeps those of a flow open too.
   const opened = (): Promise<Client> => open().then(client)
   const kinds = new Map(
@@ -112,6 +135,7 @@ export function definitionOf(
   const opener = new Opener(target, {
     state: state && new Values('state', state).schema,
     output: output && new Values('output', output).schema,
+    schedulers: definedSchedulers(name, given, kinds),
   })
   const open = async (): Promise<Queue> => await opener.open(await client())
   return {

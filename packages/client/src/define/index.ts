@@ -16,6 +16,12 @@ export type {
   QueueSummary,
 } from '../queue/types/lookup-types.ts'
 export type { OutputEntry } from '../queue/types/output-types.ts'
+export type {
+  SettingInfo,
+  SettingName,
+  SettingOverrides,
+  SettingValue,
+} from '../queue/types/setting-types.ts'
 export type { StatePage } from '../queue/types/state-types.ts'
 export type {
   AddedJob,
@@ -41,6 +47,7 @@ export type {
   AnyDefinedJob,
   DefinedContext,
   DefinedJob,
+  DefinedScheduler,
   DefinedSteps,
   DefineQueueOptions,
   HandlerOf,

@@ -4,7 +4,13 @@
 import type { StandardSchemaV1 } from '@standard-schema/spec'
 import type { Kafka } from '../kafka.ts'
 import { mustBe } from '../option-checks.ts'
-import { type DefinedTarget, isOpen, retire } from '../queue/common/definitions.ts'
+import {
+  type DefinedSchedulers,
+  type DefinedTarget,
+  declareSchedulers,
+  isOpen,
+  retire,
+} from '../queue/common/definitions.ts'
 import type { Queue } from '../queue/queue.ts'
 import type { Worker } from '../queue/working/worker.ts'
 import type { QueueClient } from './types.ts'
@@ -15,6 +21,7 @@ export type Client = Pick<Kafka, 'queue' | 'addFlow'>
 interface Schemas {
   readonly state: StandardSchemaV1 | undefined
   readonly output: StandardSchemaV1 | undefined
+  readonly schedulers: DefinedSchedulers | undefined
 }
 
 interface Opened {
@@ -110,12 +117,17 @@ export class Opener {
 
   #create(client: Client, key: string): Opened {
     const { name, defined } = this.#target
-    const opening: Promise<Queue> = client.queue(name, {
+    const created: Promise<Queue> = client.queue(name, {
       ...defined.options,
       data: serdeOf(),
       result: serdeOf(),
       output: this.#schemas.output && serdeOf(() => opened.schemas.output),
       state: this.#schemas.state && serdeOf(() => opened.schemas.state),
+    })
+    const opening = created.then(async queue => {
+      // The client may be of an earlier release.
+      await queue[declareSchedulers]?.(this.#schemas.schedulers)
+      return queue
     })
     const opened: Opened = { key, schemas: this.#schemas, opening }
     opening.then(

@@ -44,6 +44,10 @@ export interface DefineQueueOptions<Jobs, State = undefined, Output = undefined>
     Pick<QueueOptions, 'version' | 'outboxTable' | 'create'> {
   /** The queue's jobs, by name. */
   readonly jobs: Jobs
+  /** The queue's schedulers, by id. One that is deleted here is removed from the cluster. */
+  readonly schedulers?:
+    | Readonly<Record<string, DefinedScheduler<NoInfer<Jobs>> | undefined>>
+    | undefined
   /** The schema of the state that each key has. It makes the queue `ordered`. */
   readonly state?: State
   /** The schema of the values of `job.write`. */
@@ -51,6 +55,17 @@ export interface DefineQueueOptions<Jobs, State = undefined, Output = undefined>
   /** Default: the test cluster or the broker of this process, which is started if necessary. */
   readonly client?: QueueClient | undefined
 }
+
+/** An entry of the option `schedulers`: its times, and the name, data and options of its job. */
+export type DefinedScheduler<Jobs> = WithDurations<RepeatOptions> &
+  {
+    [Name in keyof Jobs & string]: {
+      readonly job: Name
+      readonly options?: WithDurations<JobTemplate['opts']>
+    } & (undefined extends DataIn<Jobs[Name]>
+      ? { readonly data?: DataIn<Jobs[Name]> }
+      : { readonly data: DataIn<Jobs[Name]> })
+  }[keyof Jobs & string]
 
 type In<S, Else> = S extends {
   readonly '~standard': { readonly types?: { readonly input: infer T } | undefined }
@@ -240,6 +255,8 @@ type InOrder<Use, Before = unknown> = Use extends readonly [infer First, ...infe
 /** The methods that a definition passes on to its `Queue`. */
 export type ForwardedMethod =
   | 'cancel'
+  | 'clearOverrides'
+  | 'describeSettings'
   | 'drain'
   | 'erase'
   | 'getDelayed'
@@ -255,12 +272,17 @@ export type ForwardedMethod =
   | 'getSummary'
   | 'getWaiting'
   | 'outputResponse'
+  | 'overrideSettings'
   | 'pause'
+  | 'pauseJobScheduler'
   | 'promote'
   | 'remove'
   | 'removeJobScheduler'
+  | 'removeSettings'
   | 'resume'
+  | 'resumeJobScheduler'
   | 'retry'
+  | 'runJobScheduler'
   | 'setGroup'
   | 'update'
   | 'waitUntilFinished'

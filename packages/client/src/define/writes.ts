@@ -35,10 +35,7 @@ export function writesOf(queue: string, kinds: ReadonlyMap<string, JobKind>, ope
       return added.map(job => kindOf(job.name).withResult(job))
     },
     async upsertJobScheduler(id, repeat, template = { name: id }) {
-      const { data } = kindOf(template.name ?? id)
-      // Defaults are not stored, so that each of its jobs gets its own.
-      const stored = { ...template, data: data.copy(template.data) }
-      await data.store(template.data)
+      const stored = await storedTemplate(kindOf(template.name ?? id), template)
       await (await open()).upsertJobScheduler(id, repeat, stored)
     },
     async update(id, changes) {
@@ -99,4 +96,14 @@ export function definedJob(
       }
     },
   }
+}
+
+/** Defaults are not stored, so that each job of the scheduler gets its own. */
+export async function storedTemplate<Template extends { readonly data?: unknown }>(
+  { data }: JobKind,
+  template: Template,
+): Promise<Template> {
+  const stored = { ...template, data: data.copy(template.data) }
+  await data.store(template.data)
+  return stored
 }

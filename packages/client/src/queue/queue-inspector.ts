@@ -19,8 +19,10 @@ import {
 import { checkQueueName } from './common/topics.ts'
 import { summarize } from './finding/job-reader.ts'
 import { countScheduled, TopicInspector } from './older-levels.ts'
+import { describeSettings } from './setup/overrides.ts'
 import { isJobStore, leadersOf, summariesOf } from './setup/upkeep.ts'
 import type { QueueSummary } from './types/lookup-types.ts'
+import type { SettingInfo } from './types/setting-types.ts'
 import type { QueueSettings } from './types/types.ts'
 
 type States = Readonly<Record<TopicRole, TopicState>>
@@ -85,6 +87,10 @@ export class QueueInspector {
   /** The messages of a job store that have not reached other queues and partitions yet. */
   async undelivered(): Promise<number> {
     return (await summariesOf(this.#context)).reduce((sum, { outbox }) => sum + outbox, 0)
+  }
+
+  describeSettings(): Promise<SettingInfo[]> {
+    return describeSettings(this.#context, this.isStore)
   }
 
   settings(): Promise<QueueSettings> {

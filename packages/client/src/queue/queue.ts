@@ -12,7 +12,7 @@ import { unlimitedCloseOf } from '../unlimited-close.ts'
 import type { StoreHost } from './adding/store-host.ts'
 import type { JobReceipt, QueueParts } from './common/backend.ts'
 import { DeadLetters } from './common/dead-letters.ts'
-import { isOpen } from './common/definitions.ts'
+import { type DefinedSchedulers, declareSchedulers, isOpen } from './common/definitions.ts'
 import { inMs } from './common/durations.ts'
 import { closedError, hasCode, needsStore } from './common/errors.ts'
 import { deliveryMs, maxBatchSize, maxTimerMs, minFlushMs } from './common/limits.ts'
@@ -41,6 +41,13 @@ import {
 import { insertJobs } from './outbox/jobs.ts'
 import { outputResponse } from './output/output-response.ts'
 import { usedBy } from './queue-references.ts'
+import { warnOf } from './setup/declaring.ts'
+import {
+  clearOverrides,
+  describeSettings,
+  overrideSettings,
+  removeSettings,
+} from './setup/overrides.ts'
 import { deleteQueue, type OpenedQueue } from './setup/setup.ts'
 import { StoreQueue } from './store-queue.ts'
 import type { DurationIn, WithDurations } from './types/duration-types.ts'
@@ -61,6 +68,7 @@ import type {
   QueueSummary,
 } from './types/lookup-types.ts'
 import type { OutputEntry, OutputOptions, OutputRequest } from './types/output-types.ts'
+import type { SettingInfo, SettingName, SettingOverrides } from './types/setting-types.ts'
 import type { StateFilter, StatePage } from './types/state-types.ts'
 import type {
   AddedJob,
@@ -391,6 +399,34 @@ export class Queue<
     return usedBy(readSettings(this.#context), this)
   }
 
+  /** Lists the settings with their sources, and marks those that are stored but no longer declared. */
+  describeSettings(): Promise<SettingInfo[]> {
+    return usedBy(describeSettings(this.#context, this.isStore), this)
+  }
+
+  /** Sets values that apply instead of those in the code, until `clearOverrides`. */
+  async overrideSettings<Form extends string = 'text'>(
+    settings: WithDurations<SettingOverrides, Form>,
+  ): Promise<void> {
+    this[storeFor]('overrideSettings')
+    await usedBy(overrideSettings(this.#context, inMs<SettingOverrides>(settings)), this)
+  }
+
+  /** Lets the declared values apply again. Resolves with the settings that had an override. */
+  async clearOverrides(names: readonly SettingName[]): Promise<SettingName[]> {
+    this[storeFor]('clearOverrides')
+    return await usedBy(clearOverrides(this.#context, names), this)
+  }
+
+  /**
+   * Restores the defaults of settings that the code no longer declares; overrides stay. Resolves
+   * with those that had a value. Rejects if the newest definition declares one of them.
+   */
+  async removeSettings(names: readonly SettingName[]): Promise<SettingName[]> {
+    this[storeFor]('removeSettings')
+    return await usedBy(removeSettings(this.#context, names), this)
+  }
+
   /** Lists the due jobs that are not finished, including running ones, in the order they run. */
   async getWaiting(options: ListOptions = {}): Promise<WaitingJob<ReadData>[]> {
     const limit = limitOf('getWaiting', options)
@@ -538,16 +574,59 @@ export class Queue<
 
   /**
    * Removes a scheduler, but not the jobs that it has already added. Resolves with false if there
-   * is no such scheduler.
+   * is no such scheduler. One that a definition declares needs `force`, and then stays removed
+   * until `resumeJobScheduler`.
    */
-  async removeJobScheduler(id: string): Promise<boolean> {
+  removeJobScheduler(
+    id: string,
+    options: { readonly force?: boolean | undefined } | undefined,
+  ): Promise<boolean>
+  /** Leaves a declared scheduler unchanged. */
+  removeJobScheduler(id: string): Promise<boolean>
+  async removeJobScheduler(
+    id: string,
+    options?: { readonly force?: boolean | undefined },
+  ): Promise<boolean> {
     checkLabel('the id of a scheduler', id)
-    return await this.#backend.removeScheduler(id)
+    // As the callback of `map`, it gets an index.
+    checkOneOf('force', options?.force, [true, false])
+    const isRemoved = await this.#backend.removeScheduler(id, options?.force)
+    // A declared scheduler may be waiting for the id.
+    if (isRemoved) await this.#opened.declaring?.refresh()
+    return isRemoved
   }
 
-  /** Lists the recurring schedules that `upsertJobScheduler` created. */
-  async getJobSchedulers(options: ListOptions = {}): Promise<JobScheduler[]> {
-    return await this.#backend.schedulers(limitOf('getJobSchedulers', options))
+  /**
+   * Skips a scheduler's runs until `resumeJobScheduler`, even if the code sets it again. Resolves
+   * with false if there is no such scheduler.
+   */
+  async pauseJobScheduler(id: string): Promise<boolean> {
+    checkLabel('the id of a scheduler', id)
+    return await this[storeFor]('pauseJobScheduler').pauseScheduler(id, true)
+  }
+
+  /** Ends a pause, or the removal of a declared scheduler. Skipped runs are not made up for. */
+  async resumeJobScheduler(id: string): Promise<boolean> {
+    checkLabel('the id of a scheduler', id)
+    return await this[storeFor]('resumeJobScheduler').pauseScheduler(id, false)
+  }
+
+  /**
+   * Adds a scheduler's job now, in addition to its runs. Resolves with the job's id, or with
+   * undefined if there is no such scheduler.
+   */
+  async runJobScheduler(id: string): Promise<string | undefined> {
+    checkLabel('the id of a scheduler', id)
+    return await this[storeFor]('runJobScheduler').runScheduler(id)
+  }
+
+  /** Lists the schedulers. With `removed`, also the declared ones that an operator has removed. */
+  async getJobSchedulers(
+    options: ListOptions & { readonly removed?: boolean | undefined } = {},
+  ): Promise<JobScheduler[]> {
+    const limit = limitOf('getJobSchedulers', options, ['removed'])
+    checkOneOf('removed', options.removed, [true, false])
+    return await this.#backend.schedulers(limit, options.removed)
   }
 
   /**
@@ -598,6 +677,22 @@ export class Queue<
   /** @private */
   get [isOpen](): boolean {
     return !this.#isClosing && !this.#context.core.scope.signal.aborted
+  }
+
+  /** @private A definition calls it once, also without schedulers. */
+  async [declareSchedulers](schedulers: DefinedSchedulers | undefined): Promise<void> {
+    const { declaring } = this.#opened
+    if (schedulers?.size && !(declaring && this.#context.level.has('declarations'))) {
+      const feature = 'the option schedulers'
+      const problem = declaring
+        ? 'they start after klamm cluster upgrade'
+        : needsStore(this.#context, feature).message
+      warnOf(this.#context, `the declared schedulers are not running: ${problem}`)
+    }
+    if (declaring?.build === undefined) return
+    await declaring.add(
+      this[storeFor]('').declaredSchedulers(declaring.build, schedulers, this.#workers),
+    )
   }
 
   /** @private Returns the store, or throws that `feature` needs one. */

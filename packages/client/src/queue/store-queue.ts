@@ -1,10 +1,17 @@
 // The backend of a queue that is a job store. It puts together the other parts of this directory.
 
 import { JobAdder, type StoreReceipt } from './adding/job-adder.ts'
-import { removeScheduler, schedulersOf, setScheduler } from './adding/schedulers.ts'
+import {
+  pauseScheduler,
+  removeScheduler,
+  runScheduler,
+  schedulersOf,
+  setScheduler,
+} from './adding/schedulers.ts'
 import type { StoreHost } from './adding/store-host.ts'
 import type { JobReceipt, QueueParts, Wait } from './common/backend.ts'
 import type { DeadLetterSource } from './common/dead-letters.ts'
+import type { DefinedSchedulers } from './common/definitions.ts'
 import type { Payloads } from './common/records.ts'
 import type { JobSelector } from './common/selector.ts'
 import { Erasure } from './finding/erasure.ts'
@@ -15,6 +22,7 @@ import { StateReader } from './finding/state-reader.ts'
 import { StoreSelector } from './finding/store-selector.ts'
 import { oldSchedulersOf, scheduleTopicOf } from './older-levels.ts'
 import { OutputReaders } from './output/output-readers.ts'
+import { DeclaredSchedulers } from './setup/declared-schedulers.ts'
 import type { OpenedQueue } from './setup/setup.ts'
 import { Groups } from './store/groups.ts'
 import { JobFormat } from './store/job-format.ts'
@@ -52,8 +60,7 @@ export class StoreQueue<Data, Result> implements Backend<Data, Result> {
     const { context, producer } = parts
     const leaders = new Leaders(context, host.polls)
     const operations = new Operations(leaders)
-    const isOrdered = opened.isOrderKnown ? opened.ordered : undefined
-    const format = new JobFormat(parts, leaders.topic, isOrdered)
+    const format = new JobFormat(parts, leaders.topic, opened.order)
     const store: Store<Data, Result> = {
       context,
       leaders,
@@ -66,7 +73,7 @@ export class StoreQueue<Data, Result> implements Backend<Data, Result> {
     this.topic = leaders.topic
     this.results = parts.results
     this.operations = operations
-    this.adder = new JobAdder(store, isOrdered)
+    this.adder = new JobAdder(store, opened.order)
     this.reader = new JobReader(store)
     this.control = new JobControl(store, this.reader, this.adder)
     this.groups = new Groups(leaders, operations)
@@ -120,12 +127,28 @@ export class StoreQueue<Data, Result> implements Backend<Data, Result> {
     return setScheduler(this.#store, id, repeat, template)
   }
 
-  removeScheduler(id: string): Promise<boolean> {
-    return removeScheduler(this.#store, id)
+  removeScheduler(id: string, force?: boolean): Promise<boolean> {
+    return removeScheduler(this.#store, id, { force })
   }
 
-  schedulers(limit: number): Promise<JobScheduler[]> {
-    return schedulersOf(this.#store, limit)
+  pauseScheduler(id: string, isPaused: boolean): Promise<boolean> {
+    return pauseScheduler(this.#store, id, isPaused)
+  }
+
+  runScheduler(id: string): Promise<string | undefined> {
+    return runScheduler(this.#store, id)
+  }
+
+  declaredSchedulers(
+    build: string,
+    schedulers: DefinedSchedulers | undefined,
+    workers: ReadonlySet<unknown>,
+  ): DeclaredSchedulers {
+    return new DeclaredSchedulers(this.#store, { build, schedulers, workers, adder: this.adder })
+  }
+
+  schedulers(limit: number, withRemoved?: boolean): Promise<JobScheduler[]> {
+    return schedulersOf(this.#store, limit, withRemoved)
   }
 
   source(worker: WorkerParts<Data, Result>): JobSource {

@@ -31,6 +31,7 @@ import { isStopping, isUndoing } from '../state/undo-rows.ts'
 import { levelRefusal, sizeRefusal } from './adding.ts'
 import { admit } from './admission.ts'
 import { cancelWithChildren } from './children.ts'
+import { declareSchedulers } from './declared-schedulers.ts'
 import { cancelJob, deleteJob } from './endings.ts'
 import { eraseJobs, noteRemoval } from './erasing.ts'
 import { addFlow } from './flows.ts'
@@ -42,7 +43,8 @@ import { claimedJob } from './outcomes.ts'
 import { addLogLine, setProgress } from './progress.ts'
 import { retryJob, wrongState } from './redriving.ts'
 import { replaceJob } from './reused-ids.ts'
-import { placeScheduler, removeScheduler, setScheduler } from './schedulers.ts'
+import { pauseScheduler, removeOnRequest } from './scheduler-overrides.ts'
+import { placeScheduler, runSchedulerNow, setScheduler } from './schedulers.ts'
 import { bulkLimitOf, candidates, costOf, isFound, isKept, maxRead } from './selection.ts'
 import { endStep, saveStep } from './steps.ts'
 import { endUndo, registerUndo } from './undoing.ts'
@@ -159,7 +161,14 @@ const appliers: {
     if (scheduler.pattern !== undefined) store.rows.charge(patternCost)
     return placeScheduler(store, scheduler)
   },
-  removeScheduler: (store, { id }) => removeScheduler(store, id),
+  removeScheduler: removeOnRequest,
+  declareSchedulers(store, given) {
+    store.rows.charge((given.schedulers?.length ?? 0) * patternCost)
+    return declarationsRefusal(store) ?? declareSchedulers(store, given)
+  },
+  pauseScheduler: (store, given) => declarationsRefusal(store) ?? pauseScheduler(store, given),
+  runScheduler: (store, { id, jobId }) =>
+    declarationsRefusal(store) ?? runSchedulerNow(store, id, jobId),
   signal: signalById,
   progress(store, { claim, value }) {
     const job = claimedJob(store, claim)
@@ -211,6 +220,12 @@ const appliers: {
     receive(store, outgoing.source, outgoing)
     return true
   },
+}
+
+function declarationsRefusal({ rules }: Store): JobRefusal | undefined {
+  if (rules.hasDeclarationsLevel) return undefined
+  const message = 'declaring, pausing or running a scheduler needs klamm.version 7'
+  return { refused: 'INVALID_REQUEST', message }
 }
 
 function findIn(store: Store, id: string, state: JobState | undefined): Job | undefined {

@@ -34,12 +34,13 @@ import { connectedVersion, jobsAbove, rowUpTo } from '../state/versions.ts'
 import type { Watcher } from '../state/watchers.ts'
 import { after, end, numberAt, quoted } from '../table/core/key-parts.ts'
 import { agreesOnState, queueHeldBy } from './claiming.ts'
+import { declarationsOf, describeSchedulers } from './declared-schedulers.ts'
 import { areRetriesReported } from './dependencies.ts'
 import { errorOf, eventOf } from './endings.ts'
 import { isKeptIn } from './kept-copies.ts'
 import { claimedJob } from './outcomes.ts'
 import { readOutputs } from './output.ts'
-import { describeScheduler, type Scheduler } from './schedulers.ts'
+import type { Scheduler } from './schedulers.ts'
 import {
   candidates,
   costOf,
@@ -108,11 +109,12 @@ const answerers: {
   },
   state: (store, { key }) => findState(store, key),
   states: listStates,
+  declarations: declarationsOf,
   // A queue of that kind answers the query, and the API refuses it for others.
   bullmq: () => [],
   schedulers(store, query) {
     const { items, cursor } = pageOf<Scheduler>(store, kinds.scheduler, query)
-    return { items: items.map(describeScheduler), cursor }
+    return { items: describeSchedulers(store, items), cursor }
   },
 }
 

@@ -1,12 +1,13 @@
 // Schedulers, which add a job at each tick of a cron pattern or an interval.
 
-import type {
-  DescribedScheduler,
-  JobRefusal,
-  NewJob,
-  SchedulerDefinition,
-} from '@klamm/protocol/jobs'
-import { decideTick, firstTick, type PendingTick, resumedTick } from '../../cron/core/cron-ticks.ts'
+import type { JobRefusal, NewJob, SchedulerDefinition } from '@klamm/protocol/jobs'
+import {
+  clockToleranceMs,
+  decideTick,
+  firstTick,
+  type PendingTick,
+  resumedTick,
+} from '../../cron/core/cron-ticks.ts'
 import { deleteFact, readFact, writeFact } from '../state/id-facts.ts'
 import { isFinal, never, readJob } from '../state/job.ts'
 import { kinds } from '../state/keys.ts'
@@ -31,16 +32,29 @@ export interface Scheduler {
   readonly writtenMs: number
   /** The number of the last job that it has added, for `skipsOverlap`; 0 before the first. */
   readonly job: number
+  /** Set if a definition declares it. */
+  readonly isDeclared?: true | undefined
 }
 
 /** How long a scheduler waits when this broker cannot read its pattern or time zone. */
 const unreadableRetryMs = 60_000
 
+/** For this long, a client that declares schedulers may not have seen one in another partition. */
+const placedMs = 3_600_000
+
 /** How long a partition remembers the last job of a scheduler in another one. */
 const lastTickMs = 366 * 86_400_000
 
+export function readScheduler({ rows }: Store, id: string): Scheduler | undefined {
+  return rows.read<Scheduler>(kinds.scheduler + quoted(id))
+}
+
 /** Returns the first tick of a valid scheduler. */
-function checkScheduler(store: Store, definition: SchedulerDefinition): number | JobRefusal {
+export function checkScheduler(
+  store: Store,
+  definition: SchedulerDefinition,
+  afterMs: number = store.nowMs,
+): number | JobRefusal {
   const { id, pattern, everyMs } = definition
   const invalid = (message: string): JobRefusal => ({ refused: 'INVALID_REQUEST', message })
   if ((pattern === undefined) === (everyMs === undefined)) {
@@ -50,7 +64,7 @@ function checkScheduler(store: Store, definition: SchedulerDefinition): number |
   if (typeof tickAfter === 'string') return invalid(tickAfter)
   return (
     sizeRefusal(store, definition) ??
-    tickAfter(store.nowMs) ??
+    tickAfter(afterMs) ??
     invalid(`the pattern of scheduler ${id} never matches again`)
   )
 }
@@ -65,12 +79,23 @@ export function placeScheduler(store: Store, definition: SchedulerDefinition): n
   if (address.partition !== 0) {
     return { refused: 'INVALID_REQUEST', message: `scheduler ${id} must be sent to partition 0` }
   }
-  const tickMs = checkScheduler(store, definition)
+  const before = readScheduler(store, id)
+  const afterMs = Math.max(store.nowMs, before?.isDeclared ? before.writtenMs : 0)
+  const tickMs = checkScheduler(
+    store,
+    definition,
+    Math.min(afterMs, store.nowMs + clockToleranceMs),
+  )
   if (typeof tickMs !== 'number') return tickMs
   const own = partitionOfKey(definition.rules?.group ?? id, rules.partitionCount)
+  if (own !== 0 && rules.hasDeclarationsLevel)
+    writeFact(store, 'placed', id, true, store.nowMs + placedMs)
+  // The removal was that of a declared scheduler, which this one replaces.
+  if (readFact(store, 'override', id) === 'removed') deleteFact(store, 'override', id)
+  const isPaused = readFact(store, 'override', id) === 'paused' || undefined
   for (let partition = 0; partition < rules.partitionCount; partition++) {
     const placed = partition === own ? { definition, tickMs } : undefined
-    const message = { kind: 'scheduler', id, placed } as const
+    const message = { kind: 'scheduler', id, placed, isPaused } as const
     if (partition === 0) schedulerPlaced(store, message)
     else post(store, { ...address, partition }, message)
   }
@@ -79,8 +104,13 @@ export function placeScheduler(store: Store, definition: SchedulerDefinition): n
 
 export function schedulerPlaced(
   store: Store,
-  { id, placed }: Message & { kind: 'scheduler' },
+  { id, placed, isPaused }: Message & { kind: 'scheduler' },
 ): void {
+  if (store.address.partition !== 0) {
+    if (placed === undefined) deleteFact(store, 'override', id)
+    else if (isPaused && !readScheduler(store, id))
+      writeFact(store, 'override', id, 'paused', never)
+  }
   if (placed === undefined) removeScheduler(store, id)
   else keepScheduler(store, placed.definition, placed.tickMs)
 }
@@ -90,7 +120,12 @@ export function setScheduler(store: Store, definition: SchedulerDefinition): tru
   return typeof tickMs === 'number' ? keepScheduler(store, definition, tickMs) : tickMs
 }
 
-function keepScheduler(store: Store, definition: SchedulerDefinition, tickMs: number): true {
+export function keepScheduler(
+  store: Store,
+  definition: SchedulerDefinition,
+  tickMs: number,
+  isDeclared?: true,
+): true {
   const { rows, nowMs } = store
   const { id, pattern, timeZone, everyMs } = definition
   const key = kinds.scheduler + quoted(id)
@@ -103,12 +138,12 @@ function keepScheduler(store: Store, definition: SchedulerDefinition, tickMs: nu
     old?.timeZone === timeZone &&
     old?.everyMs === everyMs
   ) {
-    rows.write(key, { ...before, definition })
+    rows.write(key, { ...before, definition, isDeclared })
     return true
   }
   const job = before?.job ?? readFact(store, 'tick', id) ?? 0
   removeScheduler(store, id)
-  save(store, key, { definition, tick: firstTick(tickMs, 0), writtenMs: nowMs, job })
+  save(store, key, { definition, tick: firstTick(tickMs, 0), writtenMs: nowMs, job, isDeclared })
   countSchedulers(store, 1)
   return true
 }
@@ -130,27 +165,47 @@ export function runScheduler(store: Store, key: string): void {
   const scheduler = rows.read<Scheduler>(key)
   if (scheduler === undefined || scheduler.tick.tickMs > nowMs) return
   const { definition, tick } = scheduler
-  const { id, name, data, headers, rules, missed, skipsOverlap } = definition
+  const { id, missed, skipsOverlap } = definition
   const tickAfter = store.ticksOf(definition)
   if (typeof tickAfter === 'string') {
     setTimer(store, nowMs + unreadableRetryMs, key)
     return
   }
   const { isEnqueued, next } = decideTick({ ...tick, policy: missed }, nowMs, tickAfter)
-  let { job } = scheduler
-  if (isEnqueued && !(skipsOverlap && overlaps(store, job, definition))) {
-    const added = { id: `${id}:${tick.tickMs}`, name, data, headers, rules }
-    // Its group has moved if partitions were added since it was declared.
-    const other = otherPartitionOf(store, rules)
-    if (other !== undefined)
-      post(store, other, { kind: 'tick', scheduler: id, job: added, skipsOverlap })
-    else if (admit(store, { job: added, placedBy: 'sender' })) {
-      job = store.meta.job
-      inheritCrash(store, scheduler.job, job)
-    }
-  }
+  const adds = isEnqueued && readFact(store, 'override', id) === undefined
+  const job = adds ? addJob(store, scheduler, `${id}:${tick.tickMs}`, skipsOverlap) : scheduler.job
   if (next === undefined) removeScheduler(store, id)
-  else save(store, key, { definition, tick: next, writtenMs: nowMs, job })
+  else save(store, key, { ...scheduler, tick: next, writtenMs: nowMs, job })
+}
+
+/** Adds a job beside the ticks, even if the scheduler is paused or its last job has not finished. */
+export function runSchedulerNow(store: Store, id: string, jobId: string): boolean {
+  const scheduler = readScheduler(store, id)
+  if (scheduler === undefined) return false
+  const job = addJob(store, scheduler, jobId, false)
+  store.rows.write(kinds.scheduler + quoted(id), { ...scheduler, job })
+  return true
+}
+
+/** Returns the new value of `Scheduler.job`. */
+function addJob(
+  store: Store,
+  { definition, job }: Scheduler,
+  jobId: string,
+  skipsOverlap: boolean | undefined,
+): number {
+  const { id, name, data, headers, rules } = definition
+  if (skipsOverlap && overlaps(store, job, definition)) return job
+  const added = { id: jobId, name, data, headers, rules }
+  // Its group is elsewhere if a definition declares it, or if partitions were added.
+  const other = otherPartitionOf(store, rules)
+  if (other !== undefined) {
+    post(store, other, { kind: 'tick', scheduler: id, job: added, skipsOverlap })
+    return job
+  }
+  if (!admit(store, { job: added, placedBy: 'sender' })) return job
+  inheritCrash(store, job, store.meta.job)
+  return store.meta.job
 }
 
 export function tickArrived(store: Store, message: Message & { kind: 'tick' }): void {
@@ -173,10 +228,6 @@ export function correctScheduler(store: Store, key: string, scheduler: Scheduler
   if (tick === undefined) return
   clearTimer(store, Math.min(scheduler.tick.tickMs, never), key)
   save(store, key, { ...scheduler, tick, writtenMs: store.nowMs })
-}
-
-export function describeScheduler({ definition, tick }: Scheduler): DescribedScheduler {
-  return { ...definition, nextAt: tick.tickMs }
 }
 
 function save(store: Store, key: string, scheduler: Scheduler): void {

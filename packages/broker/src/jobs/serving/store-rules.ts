@@ -1,5 +1,6 @@
 // Reads the settings of a store from the configs of its topic, group and dead letter topic.
 
+import { declaredConfig, parseSettingsHead } from '@klamm/protocol/declarations'
 import type { JobRate, SchedulerDefinition } from '@klamm/protocol/jobs'
 import { defaultDeadLetterRetentionMs } from '@klamm/protocol/jobs'
 import { type BrokerLayers, topicValue } from '../../config/effective.ts'
@@ -13,6 +14,7 @@ import {
   admissionLevel,
   deadEventsLevel,
   declinedJobsLevel,
+  declarationsLevel,
   dependencyRetriesLevel,
   jobMovesLevel,
   jobNamesLevel,
@@ -88,6 +90,8 @@ export function storeRules(
     hasVersionsLevel: image.featureLevel(klammVersion) >= jobVersionsLevel,
     hasReplayLevel: image.featureLevel(klammVersion) >= replayLevel,
     hasUndoLevel: image.featureLevel(klammVersion) >= undoLevel,
+    hasDeclarationsLevel: image.featureLevel(klammVersion) >= declarationsLevel,
+    settingsRevision: parseSettingsHead(values.get(declaredConfig))?.revision ?? 0,
     hasAdmissionLevel: image.featureLevel(klammVersion) >= admissionLevel,
     ownsIds: image.featureLevel(klammVersion) >= storeOwnsIdsLevel,
     tracksVoidOutput: image.featureLevel(klammVersion) >= voidOutputLevel,

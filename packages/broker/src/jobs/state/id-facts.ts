@@ -40,6 +40,10 @@ interface Facts {
   removed: readonly [addedAt: number, appendedBeforeMs: number]
   /** Under a scheduler's id: the number of the last job that it has sent from another partition. */
   tick: number
+  /** Under a scheduler's id: an operator has stopped it. Partition 0 and its own partition have it. */
+  override: 'paused' | 'removed'
+  /** Under a scheduler's id, in partition 0: it was sent to another partition. */
+  placed: true
 }
 
 function keyOf(fact: keyof Facts, id: string): string {

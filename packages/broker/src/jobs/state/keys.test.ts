@@ -14,7 +14,7 @@ test('each kind of row has the key that it was released with', () => {
   expect(listed(kinds).sort()).toEqual(
     words(`A=waiter
       B=bullmq Bd=bullmqDeduplication Bm=bullmqMetrics Bn=bullmqNext Bs=bullmqScheduler
-      D=declined E=event H=statistics
+      C=declaration D=declined E=event H=statistics
       I=earlier K=skipped M=meta N=version O=output P=priority S=keyState T=continuingTurn
       W=continuing Y=held a=active b=blocked c=completed d=delayed e=timer
       f=dependent g=group h=scheduler i!=token i=id j=job k=cancelled l=fact m=outbox n=detail
@@ -28,7 +28,7 @@ test('each kind of row has the key that it was released with', () => {
   expect(listed(facts)).toEqual(
     words(
       `c=cancelled e=earlier h=hold i=intent k=keptCancel l=scheduled
-      r=retry s=keptSignals t=tick w=window x=removed`,
+      o=override p=placed r=retry s=keptSignals t=tick w=window x=removed`,
     ),
   )
   expect(childSets.map(set => childSetKeys[set] + set).sort()).toEqual(

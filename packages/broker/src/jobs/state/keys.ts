@@ -126,6 +126,10 @@ export const kinds = {
   /** Scheduler id. `Scheduler`. */
   scheduler: 'h',
 
+  // Owner: rules/declared-schedulers.ts
+  /** Nothing. `SchedulerDeclaration`. */
+  declaration: 'C',
+
   // Owner: rules/sessions.ts
   /** Session name. The sequence and the results of its last request. */
   session: 's',
@@ -211,6 +215,8 @@ export const facts = {
   intent: 'i',
   keptCancel: 'k',
   scheduled: 'l',
+  override: 'o',
+  placed: 'p',
   retry: 'r',
   keptSignals: 's',
   tick: 't',

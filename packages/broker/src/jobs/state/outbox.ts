@@ -38,6 +38,7 @@ export type Message =
   /** Sets a scheduler, or without `placed` removes it. Only partition 0 sends it. */
   | {
       readonly kind: 'scheduler'
+      readonly isPaused?: true | undefined
       readonly id: string
       readonly placed:
         | { readonly definition: SchedulerDefinition; readonly tickMs: number }

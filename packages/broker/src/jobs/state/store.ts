@@ -70,6 +70,10 @@ export interface StoreRules {
   readonly ownsIds?: boolean
   /** Whether the feature level allows undos, and the messages from a job to its children. */
   readonly hasUndoLevel: boolean
+  /** Whether schedulers may be declared and overridden. */
+  readonly hasDeclarationsLevel: boolean
+  /** Of the group config `klamm.declared`; 0 without it. */
+  readonly settingsRevision: number
   /** Whether it has reached `voidOutputLevel`. */
   readonly tracksVoidOutput: boolean
   /** Whether all brokers can read a payload whose row refers to a record. */
@@ -182,6 +186,8 @@ export interface Store extends Omit<StoreOptions, 'rules'> {
   readonly statistics: Statistics
   readonly workers: Workers
   readonly watchers: Watchers
+  /** For `builds.ts`: the monotonic times of each build's first and last heartbeat in a row. */
+  builds: Map<string, { readonly firstMs: number; readonly lastMs: number }> | undefined
 }
 
 /** Work stops, and goes on after a commit, once its changes have this length. */
@@ -213,6 +219,7 @@ export function newStore(options: StoreOptions): Store {
     statistics: { open: undefined, counted: new Map() },
     workers: new Workers(),
     watchers: new Watchers(),
+    builds: undefined,
   }
 }
 

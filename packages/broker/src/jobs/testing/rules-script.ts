@@ -219,6 +219,12 @@ function bodyOf(command: ScriptCommand): Fields {
     return { scheduler: { missed: 'skip', ...jobOf(fields) } }
   }
   if (lines.length === 0) return fields
+  if (command.name === 'declareSchedulers') {
+    return {
+      ...fields,
+      schedulers: lines.map(line => ({ missed: 'skip', ...jobOf(fieldsOf(line)) })),
+    }
+  }
   const list = { flow: 'nodes', completed: 'enqueued' }[command.name] ?? 'waits'
   return { ...fields, [list]: lines.map(itemOf) }
 }

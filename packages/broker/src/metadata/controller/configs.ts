@@ -19,6 +19,7 @@ import {
   problemWithListenerConfigs,
   problemWithTopicConfigs,
 } from './config-schema.ts'
+import { problemWithRevision, withOverrides } from './declared-settings.ts'
 import { MetadataRoom } from './metadata-room.ts'
 import { recordsAfterMinIsrChange } from './min-isr.ts'
 import { problemWithQueueConfigs } from './queue-configs.ts'
@@ -85,10 +86,15 @@ function alter<R extends ConfigResource>(
     if (problem !== undefined) return { type, name, ...problem }
     const next = valuesOf(resource)
     if (next.kind === 'refused') return { type, name, ...next.result }
-    const values = type === 'topic' ? acceptedConfigs(state.image, name, next.values) : next.values
+    const before = state.image.configs.of(type, name)
+    const values =
+      type === 'topic'
+        ? acceptedConfigs(state.image, name, next.values)
+        : withOverrides(before, next.values)
     const conflict =
+      problemWithRevision(before, values) ??
       conflictWith(state, resource, values) ??
-      room.take(configsBytes(name, values) - configsBytes(name, state.image.configs.of(type, name)))
+      room.take(configsBytes(name, values) - configsBytes(name, before))
     if (conflict !== undefined) return { type, name, ...conflict }
     for (const record of changedConfigRecords(state.image, resource, values)) records.push(record)
     return { type, name, ...noError }

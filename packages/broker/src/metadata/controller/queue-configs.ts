@@ -6,6 +6,7 @@ import { brokerValue, topicValue } from '../../config/effective.ts'
 import { isTrue, nameOf } from '../../config/topic-config.ts'
 import { replicaMarks } from '../autopilot/topic-policy.ts'
 import {
+  declarationsLevel,
   jobStoresLevel,
   keyStateLevel,
   klammVersion,
@@ -25,6 +26,7 @@ const maxPriorityTopics = 10
 
 const laterLevels = new Map([
   ['klamm.state', keyStateLevel],
+  ['klamm.declared', declarationsLevel],
   ['klamm.queue.origin', queueOriginLevel],
 ])
 

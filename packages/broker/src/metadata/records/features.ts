@@ -119,6 +119,9 @@ export const takeoverLevel = 6
 /** The minimum `klammVersion` level for `klamm.queue.origin`, which marks the copy of a queue. */
 export const queueOriginLevel = 6
 
+/** The minimum `klammVersion` level for declared settings and schedulers, and their overrides. */
+export const declarationsLevel = 7
+
 /** The minimum `klammVersion` level at which brokers ping each other, and slow ones are demoted. */
 export const demotionLevel = 6
 

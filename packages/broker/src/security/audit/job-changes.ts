@@ -51,6 +51,12 @@ function textOf(operation: JobOperation): string | undefined {
       return `delete the records before offset ${operation.offset}`
     case 'pause':
       return operation.isPaused ? 'pause' : 'resume'
+    case 'pauseScheduler':
+      return `${operation.isPaused ? 'pause' : 'resume'} scheduler ${operation.id}`
+    case 'runScheduler':
+      return `run scheduler ${operation.id}`
+    case 'removeScheduler':
+      return operation.force ? `remove scheduler ${operation.id}` : undefined
     case 'setGroup':
       return `set group ${operation.group} ${JSON.stringify(operation.rules)}`
     default:

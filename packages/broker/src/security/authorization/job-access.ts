@@ -51,6 +51,7 @@ export function mayAlter(
     case 'cancel':
     case 'signal':
     case 'setScheduler':
+    case 'declareSchedulers':
     case 'removeScheduler':
       return mayAddJobs(access, topic)
     case 'flow':
@@ -131,6 +132,10 @@ const resultParts: readonly JobPart[] = ['result', 'progress']
 export function mayQuery(access: Access, topic: string, query: JobQuery): boolean {
   if (query.op === 'purge') return mayErase(access, topic)
   if (access.may('read', 'topic', topic)) return true
+  if (query.op === 'declarations') {
+    const isPassive = query.build === undefined && query.ids === undefined
+    return isPassive ? access.may('describe', 'topic', topic) : mayAddJobs(access, topic)
+  }
   if (query.op === 'summary') return access.may('describe', 'topic', topic)
   if (query.op === 'bullmq') {
     const isBrief = query.queries.every(each => each.get === 'overview')

@@ -20,9 +20,11 @@ import {
 } from './bulk.ts'
 import { filterText, tenantOption } from './filters.ts'
 import { grantCommand } from './grant.ts'
-import { concurrency, limitOf, priority, retention } from './job-arguments.ts'
+import { priority } from './job-arguments.ts'
 import { isBullmq, openQueue, type RawQueue, withQueue } from './open-queue.ts'
 import { type JobState, printJobs, printQueue, printQueues, printStacks } from './queue-output.ts'
+import { schedulerCommand, schedulersCommand } from './scheduler-commands.ts'
+import { alterCommand, settingsCommand } from './settings-commands.ts'
 import { storeCommands } from './store-commands.ts'
 
 export function queueCommand(nowMs: () => number): Command {
@@ -38,7 +40,10 @@ export function queueCommand(nowMs: () => number): Command {
     .addCommand(discard())
     .addCommand(grantCommand())
     .addCommand(cancel())
-    .addCommand(alter())
+    .addCommand(settingsCommand())
+    .addCommand(alterCommand())
+    .addCommand(schedulersCommand())
+    .addCommand(schedulerCommand())
     .addCommand(remove())
     .addCommand(importFromRedis())
   for (const command of storeCommands()) queue.addCommand(command)
@@ -237,39 +242,6 @@ function cancel(): Command {
           if (!isHumanReadable(globals)) printJson(results)
           else for (const { id, result } of results) printStatus(`${id} ${texts[result]}`)
         }
-      })
-    })
-}
-
-interface AlterOptions {
-  readonly partitions?: number
-  readonly deadLetterRetention?: number
-  readonly retention?: number
-  readonly concurrency?: number | 'none'
-}
-
-function alter(): Command {
-  return new Command('alter')
-    .description('add partitions to a queue, or change its concurrency or a retention')
-    .argument('<queue>')
-    .option('-p, --partitions <count>', 'the new number of partitions', positive)
-    .option('--retention <duration>', 'how long consumers can read its topic, or none', retention)
-    .option('--dead-letter-retention <duration>', 'such as 12h or 30d', duration)
-    .option('--concurrency <jobs>', 'how many jobs run at the same time, or none', concurrency)
-    .action((name: string, options: AlterOptions, command: Command) => {
-      const settings = { ...options, concurrency: limitOf(options.concurrency) }
-      if (Object.keys(options).length === 0) {
-        const names = '--concurrency, --partitions, --retention or --dead-letter-retention'
-        throw new InvalidArgumentError(`${names} must be given`)
-      }
-      return withAdmin(command, async (_admin, _globals, kafka) => {
-        // Open it without options first, so that a misspelled name does not create a queue.
-        await using existing = await openQueue(kafka, name)
-        if (options.deadLetterRetention !== undefined && (await isBullmq(existing))) {
-          throw new InvalidArgumentError('a BullMQ queue keeps failed jobs as removeOnFail says')
-        }
-        await using _altered = await kafka.queue(name, settings)
-        printStatus(`updated queue ${name}`)
       })
     })
 }

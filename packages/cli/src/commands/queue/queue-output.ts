@@ -4,6 +4,7 @@
 import type { Buffer } from 'node:buffer'
 import {
   type JobCounts,
+  type JobScheduler,
   type Kafka,
   KafkaError,
   type QueueSettings,
@@ -24,6 +25,7 @@ import {
   write,
 } from '../../output.ts'
 import { isBullmq, openQueue, type RawQueue } from './open-queue.ts'
+import { settingNotes } from './setting-notes.ts'
 
 export type JobState = 'waiting' | 'delayed' | 'dead' | 'schedulers'
 
@@ -34,7 +36,7 @@ export type JobState = 'waiting' | 'delayed' | 'dead' | 'schedulers'
 const maxCellLength = 60
 
 /** The number of queues whose counts are requested concurrently. */
-const parallelQueues = 8
+export const parallelQueues = 8
 
 interface QueueRow extends JobCounts {
   readonly name: string
@@ -108,6 +110,7 @@ export async function printQueue(
     ...(summary.states !== undefined && { keysWithState: summary.states }),
   }
   const { partitions, replicationFactor, history } = settings
+  const notes = isStore ? settingNotes(name, await queue.describeSettings()) : []
   // Its jobs have their own attempts, back-off and retention.
   const ofBullmq = summary?.bullmq && {
     isBullmq: true,
@@ -129,6 +132,7 @@ export async function printQueue(
       unhandled: summary?.unhandled,
       lastFailure,
       ...(ofBullmq ?? settings),
+      ...(notes.length > 0 && { notes }),
     })
   }
   const { oldestWaitingAt, ...numbers } = counts
@@ -159,6 +163,7 @@ export async function printQueue(
       : settingsFields(settings, isStore)),
     ...(settings.retention !== undefined && { retention: `${settings.retention} ms` }),
   })
+  for (const note of notes) printStatus(note)
 }
 
 function settingsFields(settings: QueueSettings, isStore: boolean) {
@@ -224,16 +229,29 @@ export async function printJobs(
         { title: 'ERROR', cell: job => shortened(job.error.split('\n')[0] ?? '') },
       ])
     case 'schedulers': {
-      const defaultZone = (await isBullmq(queue)) ? "the workers'" : 'UTC'
-      return printRows(globals, await queue.getJobSchedulers({ limit }), [
-        { title: 'ID', cell: each => each.id },
-        { title: 'NAME', cell: each => shortened(each.name) },
-        { title: 'PATTERN', cell: each => (each.every ? `every ${each.every} ms` : each.pattern) },
-        { title: 'ZONE', cell: each => each.tz ?? defaultZone },
-        { title: 'NEXT', cell: each => timeText(each.next) },
-      ])
+      const isOfBullmq = await isBullmq(queue)
+      return printRows(
+        globals,
+        await queue.getJobSchedulers({ limit }),
+        schedulerColumns(() => isOfBullmq),
+      )
     }
   }
+}
+
+export function schedulerColumns<Row extends JobScheduler>(
+  isOfBullmq: (row: Row) => boolean,
+): Column<Row>[] {
+  return [
+    { title: 'ID', cell: each => each.id },
+    { title: 'NAME', cell: each => shortened(each.name) },
+    { title: 'PATTERN', cell: each => (each.every ? `every ${each.every} ms` : each.pattern) },
+    { title: 'ZONE', cell: each => each.tz ?? (isOfBullmq(each) ? "the workers'" : 'UTC') },
+    {
+      title: 'NEXT',
+      cell: each => (each.removed ? 'removed' : each.paused ? 'paused' : timeText(each.next)),
+    },
+  ]
 }
 
 export async function printStacks(queue: RawQueue, limit: number): Promise<void> {

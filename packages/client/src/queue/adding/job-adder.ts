@@ -18,6 +18,7 @@ import { needsLevel, requireLevel } from '../common/errors.ts'
 import { encodedHeaders } from '../common/job-headers.ts'
 import { defaultDedupMs } from '../common/limits.ts'
 import { type Limit, whenPrepared } from '../common/preparing.ts'
+import type { QueueOrder } from '../common/settings.ts'
 import { base64Of, rulesOf, runAtOf } from '../store/job-format.ts'
 import type { Store } from '../store/store.ts'
 import { type IdKind, StoreIds } from '../store/store-ids.ts'
@@ -46,12 +47,12 @@ export class JobAdder<Data> {
   readonly earlyIds: EarlyIds
   readonly #store: Store<Data, unknown>
   /** Undefined if the user may not read the queue's settings. */
-  readonly #isOrdered: boolean | undefined
+  readonly #order: QueueOrder
   readonly #router: JobRouter
 
-  constructor(store: Store<Data, unknown>, isOrdered: boolean | undefined) {
+  constructor(store: Store<Data, unknown>, order: QueueOrder) {
     this.#store = store
-    this.#isOrdered = isOrdered
+    this.#order = order
     this.ids = new StoreIds(store.context.core.env.random, store.leaders.topic)
     this.earlyIds = new EarlyIds(store.context.core.env.clock)
     this.#router = new JobRouter(store)
@@ -128,10 +129,15 @@ export class JobAdder<Data> {
 
   checkAllowed({ key, group, priority = 0 }: JobOptions): void {
     const { name } = this.#store.context
-    if (key !== undefined && this.#isOrdered === false) {
+    const { isOrdered, isExpected } = this.#order
+    if (key !== undefined && isOrdered === false) {
+      if (this.#order.isDeclared) {
+        const problem = `queue ${name} is not ordered, because ordered: true could not be applied`
+        throw invalid(`${problem}, so a job cannot have a key; see klamm queue settings`)
+      }
       throw invalid(`the job option key requires kafka.queue('${name}', { ordered: true })`)
     }
-    if (key === undefined && this.#isOrdered !== true) return
+    if (key === undefined && !(isOrdered && isExpected)) return
     if (group !== undefined) {
       throw invalid(`queue ${name} is ordered, so its jobs have no group; each key takes its turn`)
     }

@@ -1,35 +1,46 @@
 // The schedulers of a job store. Those of clients before 0.3.0 are in its schedule topic.
 
-import { type DescribedScheduler, jobLimits } from '@klamm/protocol/jobs'
-import { KafkaError } from '../../errors.ts'
-import { needsLevel } from '../common/errors.ts'
+import { type DescribedScheduler, jobLimits, type SchedulerDefinition } from '@klamm/protocol/jobs'
+import { invalid, KafkaError } from '../../errors.ts'
+import { levels } from '../common/cluster-level.ts'
+import { needsLevel, requireDeclarations } from '../common/errors.ts'
 import { encodedHeaders } from '../common/job-headers.ts'
-import { deliveryMs } from '../common/limits.ts'
+import { deliveryMs, maxListed } from '../common/limits.ts'
+import { randomId } from '../common/records.ts'
 import { base64Of, rulesOf } from '../store/job-format.ts'
 import type { Store } from '../store/store.ts'
 import type { JobScheduler, JobTemplate, RepeatOptions } from '../types/types.ts'
 
-export async function setScheduler<Data>(
-  store: Store<Data, unknown>,
+export function schedulerDefinitionOf<Data>(
+  { context, format }: Store<Data, unknown>,
   id: string,
   { pattern, every, tz, missed = 'once', overlap }: RepeatOptions,
   { name = id, data, opts = {} }: JobTemplate<Data>,
-): Promise<void> {
-  const { context, leaders, operations, format } = store
+): SchedulerDefinition {
   const rules = rulesOf(opts, context.version)
   const headers = encodedHeaders(opts.headers)
   if (headers && !context.level.has('admission'))
     throw needsLevel('admission', 'a scheduler with headers')
   const job = { name, headers, data: base64Of(format.data.encode(data as Data, name)), rules }
   const times = { pattern, timeZone: tz, everyMs: every, missed }
-  const scheduler = { id, ...times, skipsOverlap: overlap === 'skip' || undefined, ...job }
+  return { id, ...times, skipsOverlap: overlap === 'skip' || undefined, ...job }
+}
+
+export async function setScheduler<Data>(
+  store: Store<Data, unknown>,
+  id: string,
+  repeat: RepeatOptions,
+  template: JobTemplate<Data>,
+): Promise<void> {
+  const { context, leaders, operations } = store
+  const scheduler = schedulerDefinitionOf(store, id, repeat, template)
   if (context.level.has('routing')) {
     await whenDelivered(store, id, await operations.run(0, { op: 'placeScheduler', scheduler }))
     await store.oldSchedulers.remove(id)
   } else {
-    const own = leaders.partitionOf(rules?.group ?? id)
+    const own = leaders.partitionOf(scheduler.rules?.group ?? id)
     await operations.run(own, { op: 'setScheduler', scheduler })
-    await removeScheduler(store, id, own)
+    await removeScheduler(store, id, { except: own })
   }
 }
 
@@ -41,17 +52,62 @@ async function whenDelivered({ leaders }: Store, id: string, sequence: number): 
   throw new KafkaError('ERR_DELIVERY_TIMEOUT', message, { mayBeStored: true })
 }
 
-export async function removeScheduler(store: Store, id: string, except?: number): Promise<boolean> {
-  const { leaders, operations } = store
+export async function removeScheduler(
+  store: Store,
+  id: string,
+  { except, force }: { readonly except?: number; readonly force?: boolean | undefined },
+): Promise<boolean> {
+  const { context, leaders, operations } = store
+  const isForced = force && (await context.level.reaches(levels.declarations))
+  const operation = { op: 'removeScheduler', id, force: isForced || undefined } as const
   const removed = await Promise.all([
-    leaders.each(async at => at !== except && operations.run(at, { op: 'removeScheduler', id })),
+    leaders.each(async at => at !== except && operations.run(at, operation)),
     store.oldSchedulers.remove(id),
   ])
   return removed.flat().includes(true)
 }
 
+export async function pauseScheduler(
+  store: Store,
+  id: string,
+  isPaused: boolean,
+): Promise<boolean> {
+  const own = await partitionWith(store, id, 'pausing or resuming')
+  if (own === undefined) return false
+  // Partition 0 passes the pause on when the scheduler moves.
+  for (const at of new Set([0, own]))
+    await store.operations.run(at, { op: 'pauseScheduler', id, isPaused })
+  return true
+}
+
+export async function runScheduler(store: Store, id: string): Promise<string | undefined> {
+  const own = await partitionWith(store, id, 'running')
+  if (own === undefined) return undefined
+  const jobId = `${id}:run-${randomId(store.context.core.env.random, 12)}`
+  return (await store.operations.run(own, { op: 'runScheduler', id, jobId })) ? jobId : undefined
+}
+
+async function partitionWith(
+  store: Store,
+  id: string,
+  action: string,
+): Promise<number | undefined> {
+  const { context, leaders } = store
+  await requireDeclarations(context, `${action} a scheduler`)
+  const answers = await leaders.each(at => leaders.query(at, { op: 'declarations', ids: [id] }))
+  const own = answers.findIndex(({ existing }) => existing.length > 0)
+  if (own !== -1) return own
+  if (!(await schedulersOf(store, maxListed)).some(each => each.id === id)) return undefined
+  const problem = 'BullMQ or a client before 0.3.0 has created it, so it can only be removed'
+  throw invalid(`${action} scheduler ${id} of queue ${context.name} is not possible: ${problem}`)
+}
+
 /** Returns those that are due soonest among the first `limit` of each partition. */
-export async function schedulersOf(store: Store, limit: number): Promise<JobScheduler[]> {
+export async function schedulersOf(
+  store: Store,
+  limit: number,
+  withRemoved = false,
+): Promise<JobScheduler[]> {
   const { leaders } = store
   const stored = await leaders.each(async partition => {
     const found: DescribedScheduler[] = []
@@ -59,7 +115,7 @@ export async function schedulersOf(store: Store, limit: number): Promise<JobSche
     let cursor: string | undefined
     do {
       const page = await leaders.query(partition, { ...query, cursor })
-      found.push(...page.items)
+      found.push(...page.items.filter(({ override }) => withRemoved || override !== 'removed'))
       cursor = page.cursor
     } while (cursor !== undefined && found.length < limit)
     return found.map(publicForm)
@@ -71,5 +127,21 @@ export async function schedulersOf(store: Store, limit: number): Promise<JobSche
 function publicForm(scheduler: DescribedScheduler): JobScheduler {
   const { id, name, pattern = '', everyMs, timeZone: tz, missed, nextAt: next } = scheduler
   const overlap = scheduler.skipsOverlap && ({ overlap: 'skip' } as const)
-  return { id, name, pattern, ...(everyMs && { every: everyMs }), ...overlap, tz, missed, next }
+  const { isDeclared: declared, isOmitted: undeclared, override } = scheduler
+  const flags = {
+    ...(declared && { declared }),
+    ...(undeclared && { undeclared }),
+    ...(override && { [override]: true }),
+  }
+  return {
+    id,
+    name,
+    pattern,
+    ...(everyMs && { every: everyMs }),
+    ...overlap,
+    tz,
+    missed,
+    next,
+    ...flags,
+  }
 }

@@ -56,8 +56,8 @@ export interface QueueBackend<Data, Result> {
     delayed(limit: number): Promise<DelayedJob<Data>[]>
   }
   setScheduler(id: string, repeat: RepeatOptions, template: JobTemplate<Data>): Promise<void>
-  removeScheduler(id: string): Promise<boolean>
-  schedulers(limit: number): Promise<JobScheduler[]>
+  removeScheduler(id: string, force?: boolean): Promise<boolean>
+  schedulers(limit: number, withRemoved?: boolean): Promise<JobScheduler[]>
   /** Rejects the pending waits, and gives the jobs that are being added this long to be stored. */
   close(timeoutMs: number): Promise<void>
 }

@@ -36,6 +36,10 @@ export const levels = {
   admission: 6,
   /** Signals may be repeated, and a parent gets the error of its child. */
   replay: 6,
+  /** Below it, a broker that ignores the queue's `retention` may lead it. */
+  retention: 6,
+  /** The sources of settings are recorded; schedulers can be declared, paused and run. */
+  declarations: 7,
 } as const
 
 /** The highest level that changes what a client does. At that level nothing is polled. */

@@ -1,12 +1,13 @@
 // What the queue's code and `defineQueue` know of each other. Bundlers and hot reloads duplicate
 // modules, so the symbols are global. Job threads import this file, which imports only types.
 
-import type { QueueOptions } from '../types/types.ts'
+import type { JobTemplate, QueueOptions, RepeatOptions } from '../types/types.ts'
 
 export const jobLink: unique symbol = Symbol.for('klamm.jobLink')
 export const runLink: unique symbol = Symbol.for('klamm.runLink')
 export const retire: unique symbol = Symbol.for('klamm.retire')
 export const handleOnly: unique symbol = Symbol.for('klamm.handleOnly')
+export const declareSchedulers: unique symbol = Symbol.for('klamm.declareSchedulers')
 export const isOpen: unique symbol = Symbol.for('klamm.isOpen')
 
 /** A `QueueReference` to a queue that is created if it is missing. Threads can copy it. */
@@ -14,6 +15,12 @@ export interface DefinedTarget {
   readonly name: string
   readonly defined: { readonly options: QueueOptions; readonly hasState: boolean }
 }
+
+/** The option `schedulers`, by id. `template` validates the data. */
+export type DefinedSchedulers = ReadonlyMap<
+  string,
+  { readonly repeat: RepeatOptions; template(): Promise<JobTemplate> }
+>
 
 /** How flows, `step.invoke` and `enqueue` add a job of a definition. */
 export interface JobLink {

@@ -59,6 +59,13 @@ export async function requireUndoLevel(
   if (!(await level.reaches(levels.undo))) throw needsLevel('undo', feature)
 }
 
+export async function requireDeclarations(
+  { level }: { level: ClusterLevel },
+  feature: string,
+): Promise<void> {
+  if (!(await level.reaches(levels.declarations))) throw needsLevel('declarations', feature)
+}
+
 export function cancelledError(id: string): KafkaError {
   return new KafkaError('ERR_JOB_CANCELLED', `job ${id} was cancelled`)
 }

@@ -119,19 +119,23 @@ export function checkJobId(id: unknown): void {
 
 export function checkQueueOptions<D, R>(options: QueueOptions<D, R>): void {
   const isObject = typeof options === 'object' && options !== null
-  checkNames('a queue', isObject ? { ...options, legacy: undefined } : options, [
-    ...settingNames,
-    'create',
-    'takeOver',
-    'data',
-    'result',
-    'output',
-    'steps',
-    'state',
-    'outboxTable',
-    'version',
-    'signal',
-  ])
+  checkNames(
+    'a queue',
+    isObject ? { ...options, legacy: undefined, build: undefined, isOverride: undefined } : options,
+    [
+      ...settingNames,
+      'create',
+      'takeOver',
+      'data',
+      'result',
+      'output',
+      'steps',
+      'state',
+      'outboxTable',
+      'version',
+      'signal',
+    ],
+  )
   if (options.outboxTable !== undefined) quotedTable('outboxTable', options.outboxTable)
   if (options.version !== undefined) checkInteger('version', options.version, 1, jobLimits.version)
   checkOneOf('takeOver', options.takeOver, [true, false])

@@ -24,6 +24,18 @@ import type { QueueTopics } from './topics.ts'
 export type Configs = Record<string, ConfigValue>
 export type StoredConfigs = ReadonlyMap<string, ConfigEntry>
 
+export type ConfigValues = ReadonlyMap<string, Pick<ConfigEntry, 'value'>>
+
+/** What an open queue knows of the setting `ordered`. */
+export interface QueueOrder {
+  /** Undefined if the user may not read the settings. A definition keeps it current. */
+  isOrdered: boolean | undefined
+  /** False if the code may be from before the queue was ordered, as after a rollback. */
+  readonly isExpected: boolean
+  /** Whether the code has `ordered: true`. */
+  readonly isDeclared: boolean
+}
+
 /** What the cluster has stored about a queue. */
 export interface StoredSettings {
   readonly group: StoredConfigs
@@ -233,7 +245,7 @@ function backoffConfigs(backoff: BackoffOptions | false): Configs {
   }
 }
 
-function backoffOf(group: StoredConfigs): BackoffOptions | false {
+export function backoffOf(group: ConfigValues): BackoffOptions | false {
   const type = group.get(klamm.backoffType)?.value ?? 'none'
   const delay = numberOf(group, klamm.backoffMs)
   if (type === 'none' || delay === 0) return false
@@ -253,12 +265,16 @@ function rateConfigs(
   return limiter === false ? { [maxConfig]: 0 } : {}
 }
 
-function rateOf(group: StoredConfigs, maxConfig: string, windowConfig: string): RateLimit | false {
+export function rateOf(
+  group: ConfigValues,
+  maxConfig: string,
+  windowConfig: string,
+): RateLimit | false {
   const max = numberOf(group, maxConfig)
   return max > 0 && { max, duration: numberOf(group, windowConfig) }
 }
 
-export function attemptsOf(group: StoredConfigs): number {
+export function attemptsOf(group: ConfigValues): number {
   return numberOf(group, klamm.attempts) || numberOf(group, deliveryLimit)
 }
 
@@ -267,7 +283,7 @@ export function concurrencyOf(group: StoredConfigs): QueueSettings['concurrency'
   return numberOf(group, klamm.concurrency) || false
 }
 
-export function isOrdered(group: StoredConfigs): boolean {
+export function isOrdered(group: ConfigValues): boolean {
   return group.get(klamm.ordered)?.value === 'true'
 }
 
@@ -277,7 +293,7 @@ export function checkOrderOrPriorities(queue: string, ordered: boolean, prioriti
   throw invalid(`queue ${queue} cannot enable both 'ordered' and 'priorities': ${problem}`)
 }
 
-function numberOf(configs: StoredConfigs, name: string): number {
+export function numberOf(configs: ConfigValues, name: string): number {
   return Number(configs.get(name)?.value ?? 0)
 }
 

@@ -6,7 +6,7 @@
 // - The share group's configs come before the topics that hold the jobs. Otherwise a broker could
 //   see such a topic before it knows that the group must start at the earliest offset.
 
-import { controlTopicConfigs, queueGroupConfigs, queueTopicConfigs } from '@klamm/protocol'
+import { queueGroupConfigs, queueTopicConfigs } from '@klamm/protocol'
 import { alterConfigs, type ConfigEntry, type ConfigsToAlter } from '../../admin/configs.ts'
 import { listTopics } from '../../admin/describe-topics.ts'
 import { deleteGroups, describeGroups } from '../../admin/groups.ts'
@@ -20,10 +20,9 @@ import { formatValue } from '../../option-checks.ts'
 import { hasCode, isDenied, needsLevel, needsStore } from '../common/errors.ts'
 import {
   type Configs,
-  checkOrderOrPriorities,
-  concurrencyOf,
   givenGroupConfigs,
   isOrdered,
+  type QueueOrder,
   type StoredConfigs,
   storeOnlySetting,
 } from '../common/settings.ts'
@@ -50,6 +49,8 @@ import {
 } from '../common/topics.ts'
 import type { QueueOptions, SettingOptions } from '../types/types.ts'
 import { baseGroupConfigs, topicConfigs } from './base-configs.ts'
+import { checkConflicts, type Problems, withoutConflicts } from './conflicts.ts'
+import { type Declaring, warnOf } from './declaring.ts'
 import {
   foreignRoles,
   planTakeover,
@@ -57,11 +58,15 @@ import {
   type Takeover,
   takeOverTopics,
 } from './existing-topics.ts'
-import { checkRetention, setRetention } from './topic-retention.ts'
+import { declareSettings, irreversiblePart, orderOf, warnOfDirectOverride } from './opening-rule.ts'
+import { checkRetention, setDeadLetterRetention, setRetention } from './topic-retention.ts'
 import { copyRules, isJobStore, summariesOf } from './upkeep.ts'
 
 type SetupOptions = SettingOptions &
-  Pick<QueueOptions, 'create' | 'signal' | 'legacy' | 'state' | 'takeOver'> & {
+  Pick<
+    QueueOptions,
+    'create' | 'signal' | 'legacy' | 'state' | 'takeOver' | 'build' | 'isOverride'
+  > & {
     readonly isBullmq?: boolean
   }
 
@@ -73,7 +78,9 @@ export interface OpenedQueue {
    */
   readonly ordered: boolean
   readonly priorities: boolean
-  readonly isOrderKnown: boolean
+  readonly order: QueueOrder
+  /** Set for a definition on a job store. */
+  readonly declaring?: Declaring | undefined
   readonly isStore: boolean
   /** The topics that the workers of a queue that is not a job store read. */
   readonly subscription: readonly string[]
@@ -120,14 +127,15 @@ export async function setUp(
   const addsState = wanted.state !== undefined && wanted.create !== false
   if (addsState && !isKlamm) throw needsStore(context, 'the queue option state')
   if (addsState && !context.level.has('state')) throw needsLevel('state', 'the queue option state')
-  const options = addsState ? { ...wanted, ordered: true } : wanted
-  const { signal, create = true } = options
-  const given = givenGroupConfigs(topics, options, isKlamm)
-  if (addsState) given[queueGroupConfigs.state] = true
+  const asked = addsState ? { ...wanted, ordered: true } : wanted
+  const { signal, create = true } = asked
   const stored = await readStored(context, create, signal)
   const { states, configs } = stored
   const isNew = states.normal === 'missing'
   const isPlain = foreignRoles(context, stored).includes('normal')
+  const problems: Problems = {}
+  const isLenient = asked.build !== undefined && create && !isNew && !isPlain
+  const options = isLenient ? withoutConflicts(context, stored, asked, problems) : asked
   const config = configs.normal?.get(queueTopicConfigs.store)?.value === 'true'
   let isStore = isNew || isPlain ? wantsStore(context, options) : config
   const createsStore = create && isStore && options.isBullmq !== true
@@ -135,27 +143,50 @@ export async function setUp(
   if (!isNew && configs.normal === undefined) isStore = await isJobStore(context, signal)
   const setting = addsState ? 'state' : storeOnlySetting(options)
   if (setting !== undefined && !isStore) throw needsStore(context, `the queue option ${setting}`)
-  if (create) await apply(context, stored, given, { ...options, isStore, takeover })
+  const hasRecord = isStore && configs.group !== undefined && context.level.has('declarations')
+  const usesRule = hasRecord && !isNew && !isPlain
+  const direct = usesRule ? irreversiblePart(options) : options
+  const given = givenGroupConfigs(topics, direct, isKlamm)
+  if (addsState) given[queueGroupConfigs.state] = true
+  if (create) {
+    if (!isLenient) checkConflicts(context, stored, options)
+    const changes = {
+      ...options,
+      deadLetterRetention: direct.deadLetterRetention,
+      isStore,
+      takeover,
+    }
+    await apply(context, stored, given, changes, isLenient ? problems : undefined)
+  }
+  for (const [setting, problem] of Object.entries(problems)) {
+    warnOf(context, `${setting} could not be applied: ${problem}`)
+  }
+  if (!usesRule) warnOfDirectOverride(context, options)
+  const order = orderOf(stored, asked, direct)
   if (createsStore && isFirstTry && (isNew || states.later === 'missing')) {
     // A producer may have created a topic in the meantime.
     const roles = foreignRoles(context, await readStored(context, true, signal))
     if (roles.some(role => !takeover.roles.includes(role))) return setUp(context, wanted, false)
   }
   if (!isKlamm) {
-    return { ordered: false, priorities: false, isOrderKnown: true, isStore, subscription: [name] }
+    return { ordered: false, priorities: false, order, isStore, subscription: [name] }
   }
   // Another process may have created the queue first, as the other kind.
   if (isNew) isStore = await isJobStore(context, signal)
   // On a queue of the other kind, it would delete waiting jobs.
-  if (isStore) await setRetention(context, options, configs.normal)
+  if (isStore) await setRetention(context, direct, configs.normal)
   if (isStore) await core.metadata.topic(topics.normal, { signal })
+  const opening = { stored, usesRule, problems, order }
+  const declares = isStore && create && options.isBullmq !== true
+  const declaring = declares ? await declareSettings(context, options, opening) : undefined
   // Workers subscribe to the priority topics even if those topics do not exist yet, in case
   // priorities are turned on later.
   const roles = (['high', 'normal', 'low'] as const).filter(role => states[role] !== 'denied')
   return {
-    ordered: options.ordered ?? (configs.group === undefined || isOrdered(configs.group)),
+    ordered: order.isOrdered ?? true,
     priorities: options.priorities ?? states.high !== 'missing',
-    isOrderKnown: options.ordered !== undefined || configs.group !== undefined,
+    order,
+    declaring,
     isStore,
     subscription: roles.map(role => topics[role]),
   }
@@ -163,22 +194,23 @@ export async function setUp(
 
 type Changes = SetupOptions & { readonly isStore: boolean; readonly takeover: Takeover }
 
+/** With `problems`, a setting that is refused is noted there, unless jobs depend on it. */
 async function apply(
   context: QueueContext,
   stored: Stored,
   given: Configs,
   options: Changes,
+  problems: Problems | undefined,
 ): Promise<void> {
-  const { core, name, topics, isKlamm } = context
+  const { core, topics, isKlamm } = context
   const { states, configs } = stored
   const { signal } = options
   const ordered = options.ordered ?? (configs.group !== undefined && isOrdered(configs.group))
-  checkOrderOrPriorities(name, ordered, options.priorities ?? (isKlamm && exists(states.high)))
-  if (options.priorities === false && isKlamm && exists(states.high)) {
-    throw invalid(`priorities cannot be turned off for queue ${name}; omit the priorities option`)
+  const tolerate = (setting: string) => (error: unknown) => {
+    if (!problems || !KafkaError.is(error) || ['ERR_CLOSED', 'ERR_ABORTED'].includes(error.code))
+      throw error
+    problems[setting] = error.message
   }
-  checkPartitions(name, states, options.partitions)
-  checkConcurrency(name, stored, options)
   await checkRetention(context, options)
   const isNew = states.normal === 'missing'
   if (isNew || options.takeover.roles.includes('normal')) await checkGroupIsFree(context, signal)
@@ -194,17 +226,19 @@ async function apply(
   // A queue with state cannot get more partitions, so one that is about to grow gets it afterwards.
   const { [queueGroupConfigs.state]: state, ...others } = changes
   const grows = exists(states.normal) && states.normal.length < (options.partitions ?? 0)
-  await change(grows ? others : changes)
+  const isNeeded = state !== undefined || changes[queueGroupConfigs.ordered] === true
+  await change(grows ? others : changes).catch(isNeeded ? undefined : tolerate('the settings'))
   // Only older clients use the control topic of a store, and the brokers create it for them.
   const needsControl = !(options.isStore && context.level.has('controlOnDemand'))
   const control = needsControl ? { control: await controlState(context, { signal }) } : {}
   await createMissing(context, { ...states, ...control }, ['normal', 'events', 'control'], options)
   if (isKlamm) await createMissing(context, states, ['later'], options)
   if (options.takeover.roles.length > 0) await takeOverTopics(context, options.takeover, { signal })
-  if (options.priorities === true) await createMissing(context, states, ['high', 'low'], options)
-  await growPartitions(context, ordered, options)
+  if (options.priorities === true)
+    await createMissing(context, states, ['high', 'low'], options).catch(tolerate('priorities'))
+  await growPartitions(context, ordered, options).catch(tolerate('partitions'))
   if (grows && state !== undefined) await change({ [queueGroupConfigs.state]: state })
-  await setDeadLetterRetention(context, stored, options)
+  await setDeadLetterRetention(context, stored, options).catch(tolerate('deadLetterRetention'))
 }
 
 async function readStored(
@@ -251,21 +285,6 @@ async function checkGroupIsFree(context: QueueContext, signal?: AbortSignal): Pr
   throw invalid(
     `cannot create queue ${context.name}: ${problem}; choose another name, or delete the group`,
   )
-}
-
-function checkPartitions(queue: string, { normal }: TopicStates, wanted: number | undefined): void {
-  if (wanted === undefined || !exists(normal) || wanted >= normal.length) return
-  throw invalid(`queue ${queue} has ${normal.length} partitions and cannot shrink to ${wanted}`)
-}
-
-/** Each partition runs at least one job at a time. */
-function checkConcurrency(queue: string, { states, configs }: Stored, options: Changes): void {
-  if (options.concurrency === undefined && options.partitions === undefined) return
-  const { concurrency = configs.group && concurrencyOf(configs.group) } = options
-  const { partitions = exists(states.normal) ? states.normal.length : 1 } = options
-  if (!concurrency || concurrency >= partitions) return
-  const problem = `its concurrency of ${concurrency} cannot be divided among ${partitions} partitions`
-  throw invalid(`queue ${queue}: ${problem}; it must be at least their number`)
 }
 
 /** Skips a role that has no state. */
@@ -344,27 +363,6 @@ async function holdsJobs(
   return (await summariesOf(context)).some(({ counts, schedulers }) => {
     const { waiting, active, delayed, blocked, suspended } = counts
     return waiting + active + delayed + blocked + suspended + schedulers > 0
-  })
-}
-
-async function setDeadLetterRetention(
-  context: QueueContext,
-  { states, configs }: Stored,
-  { deadLetterRetention: ms, signal, isStore }: Changes,
-): Promise<void> {
-  const isUnreadable = states.dead !== 'missing' && configs.dead === undefined
-  if (ms === undefined || configs.dead?.get('retention.ms')?.value === `${ms}`) return
-  const { core, topics } = context
-  const ofControl = { 'retention.ms': controlTopicConfigs(ms)['retention.ms'] }
-  const hasControl =
-    !(isStore && context.level.has('controlOnDemand')) ||
-    exists(await controlState(context, { signal }))
-  const resources = [
-    { type: 'topic', name: topics.control, configs: hasControl ? ofControl : {} },
-    { type: 'topic', name: topics.dead, configs: { 'retention.ms': ms } },
-  ] as const
-  await alter(core, resources, signal).catch((error: unknown) => {
-    if (!isUnreadable || !isDenied(error)) throw error
   })
 }
 

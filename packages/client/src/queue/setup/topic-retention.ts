@@ -1,17 +1,19 @@
-// Applies the queue option `retention`, which is `retention.ms` of the queue's topic.
+// Applies the queue options `retention` and `deadLetterRetention`, which are `retention.ms` of topics.
 
+import { controlTopicConfigs } from '@klamm/protocol'
 import { alterConfigs } from '../../admin/configs.ts'
 import { describeFeatures } from '../../admin/features.ts'
 import { KafkaError } from '../../errors.ts'
+import { levels } from '../common/cluster-level.ts'
 import { isDenied } from '../common/errors.ts'
 import type { StoredConfigs } from '../common/settings.ts'
-import type { QueueContext } from '../common/stored-queue.ts'
-
-/** Below this `klamm.version`, a broker that ignores the retention may lead the queue. */
-const retentionLevel = 6
+import { controlState, exists, type QueueContext } from '../common/stored-queue.ts'
+import type { Stored } from './existing-topics.ts'
 
 interface Wanted {
   readonly retention?: number | undefined
+  readonly deadLetterRetention?: number | undefined
+  readonly isStore?: boolean
   readonly signal?: AbortSignal | undefined
 }
 
@@ -23,28 +25,64 @@ export async function checkRetention(
   if (!retention) return
   const features = await describeFeatures(core, { signal })
   const level = features.find(({ name }) => name === 'klamm.version')?.level ?? 0
-  if (level >= retentionLevel) return
-  const problem = `the queue option retention needs klamm.version ${retentionLevel}, but the cluster has ${level}`
+  if (level >= levels.retention) return
+  const problem = `the queue option retention needs klamm.version ${levels.retention}, but the cluster has ${level}`
   const advice = 'update all brokers, then run klamm cluster upgrade'
   throw new KafkaError('ERR_UNSUPPORTED_VERSION', `${problem}; ${advice}`)
 }
 
 /** `stored` is undefined if the topic is new, or the user may not describe its configs. */
 export async function setRetention(
-  { core, name, topics }: QueueContext,
+  context: QueueContext,
   { retention, signal }: Wanted,
   stored: StoredConfigs | undefined,
 ): Promise<void> {
   if (retention === undefined || stored?.get('retention.ms')?.value === `${retention}`) return
-  const configs = { 'retention.ms': retention }
-  const resources = [{ type: 'topic', name: topics.normal, configs }] as const
   try {
-    await alterConfigs(core, { resources }, { signal })
+    await writeRetention(context, retention, signal)
   } catch (error) {
     // Services that may not configure a queue often share the code that opens it.
     if (stored !== undefined || !isDenied(error)) throw error
     const message =
       'not authorized to change the configs of the queue: ignoring the given retention'
-    core.env.log.warn(message, { queue: name })
+    context.core.env.log.warn(message, { queue: context.name })
   }
+}
+
+export async function writeRetention(
+  { core, topics }: QueueContext,
+  ms: number,
+  signal?: AbortSignal,
+): Promise<void> {
+  const resources = [
+    { type: 'topic', name: topics.normal, configs: { 'retention.ms': ms } },
+  ] as const
+  await alterConfigs(core, { resources }, { signal })
+}
+
+export async function setDeadLetterRetention(
+  context: QueueContext,
+  { states, configs }: Stored,
+  wanted: Wanted,
+): Promise<void> {
+  const { deadLetterRetention: ms } = wanted
+  const isUnreadable = states.dead !== 'missing' && configs.dead === undefined
+  if (ms === undefined || configs.dead?.get('retention.ms')?.value === `${ms}`) return
+  await writeDeadLetterRetention(context, ms, wanted).catch((error: unknown) => {
+    if (!isUnreadable || !isDenied(error)) throw error
+  })
+}
+
+export async function writeDeadLetterRetention(
+  context: QueueContext,
+  ms: number,
+  { isStore, signal }: Wanted,
+): Promise<void> {
+  const { core, topics, level } = context
+  const ofControl = { 'retention.ms': controlTopicConfigs(ms)['retention.ms'] }
+  const hasControl =
+    !(isStore && level.has('controlOnDemand')) || exists(await controlState(context, { signal }))
+  const control = { type: 'topic', name: topics.control, configs: ofControl } as const
+  const dead = { type: 'topic', name: topics.dead, configs: { 'retention.ms': ms } } as const
+  await alterConfigs(core, { resources: hasControl ? [control, dead] : [dead] }, { signal })
 }

@@ -17,6 +17,7 @@ import {
 import { fromFakeDate } from '../../default-env.ts'
 import { headersField } from '../common/job-headers.ts'
 import { Payloads } from '../common/records.ts'
+import type { QueueOrder } from '../common/settings.ts'
 import { asError } from '../common/thrown.ts'
 import { queueNameOf } from '../common/topics.ts'
 import type { JobReference } from '../types/flow-types.ts'
@@ -84,8 +85,7 @@ export class JobFormat<Data, Result> {
   readonly steps: StepFormat
   /** Plain JSON. */
   readonly values: Payloads<unknown>
-  /** Undefined if the user may not read the queue's settings. */
-  readonly #isOrdered: boolean | undefined
+  readonly #order: QueueOrder
 
   constructor(
     {
@@ -98,7 +98,7 @@ export class JobFormat<Data, Result> {
       readonly stepValues?: Payloads<unknown> | undefined
     },
     topic: string,
-    isOrdered: boolean | undefined,
+    order: QueueOrder,
   ) {
     this.data = data
     this.results = results
@@ -107,7 +107,7 @@ export class JobFormat<Data, Result> {
     this.progress = new Payloads('progress', topic, undefined)
     this.values = new Payloads('step value', topic, undefined)
     this.steps = new StepFormat(this.values, stepValues)
-    this.#isOrdered = isOrdered
+    this.#order = order
   }
 
   ruleFields(
@@ -116,12 +116,15 @@ export class JobFormat<Data, Result> {
   ): RuleFields {
     if (rules === undefined && payload?.key === undefined) return withoutRules
     const { group, priority = 0 } = rules ?? {}
-    const isBinary = this.#isOrdered === true && group?.startsWith(binaryKeyPrefix)
+    const { isOrdered, isExpected } = this.#order
+    const isBinary = isOrdered === true && group?.startsWith(binaryKeyPrefix)
     const recordKey = isBinary ? group : bytesOf(payload?.key)?.toString()
-    const isKey = this.#isOrdered ?? recordKey === group
+    const isKey = isOrdered ?? recordKey === group
+    // Code from before the queue was ordered still adds jobs with a group.
+    const mayBeGroup = !isExpected && payload !== undefined && recordKey === undefined
     return {
       key: recordKey ?? (isKey ? group : undefined),
-      group: isKey ? undefined : group,
+      group: isKey && !mayBeGroup ? undefined : group,
       priority: priority < 0 ? 'high' : priority > 0 ? 'low' : 'normal',
       opts: rules && optionsIn(rules),
       ...(rules?.version && { version: rules.version }),

@@ -137,6 +137,10 @@ export interface QueueOptions<
   readonly signal?: AbortSignal | undefined
   /** @private For tests: whether a new queue is created as before job stores existed. */
   readonly legacy?: boolean | undefined
+  /** @private Set by `defineQueue`: a hash of the definition's settings and schedulers. */
+  readonly build?: string | undefined
+  /** @private For `klamm queue alter`: the settings are overrides, if the queue can have them. */
+  readonly isOverride?: boolean | undefined
 }
 
 /** The options that stay with a job, and that `Queue.update` can change. */
@@ -480,4 +484,12 @@ export interface JobScheduler {
   readonly missed: 'skip' | 'once' | 'all'
   /** The time of the next run. */
   readonly next: number
+  /** Set if it comes from the option `schedulers` of a definition. */
+  readonly declared?: true | undefined
+  /** Set if it was declared, but the newest definition has no `schedulers`. */
+  readonly undeclared?: true | undefined
+  /** Set while its runs are skipped. */
+  readonly paused?: true | undefined
+  /** Set if it is declared, but an operator has removed it. */
+  readonly removed?: true | undefined
 }

@@ -2,6 +2,7 @@
 // know are arguments.
 
 import type { BullmqCommand, BullmqQuery, BullmqWait } from '@klamm/protocol/bullmq'
+import { type Declarer, declarationLimits } from '@klamm/protocol/declarations'
 import { type OutputRead, outputLimits } from '@klamm/protocol/job-output'
 import {
   type AlterJobsBody,
@@ -112,6 +113,8 @@ const scheduler = object<SchedulerDefinition>({
   rules: optional(rulesShape),
 })
 
+const schedulerIds = optional(list(name, declarationLimits.schedulers))
+
 const groupRules = object<GroupRules>({
   concurrency: optional(count),
   rate: optional(object<JobRate>({ max: count, windowMs: integer(1, 3_155_760_000_000) })),
@@ -195,7 +198,16 @@ export const operationShapeWith = (command: Shape<BullmqCommand>): Shape<JobOper
     },
     setScheduler: { scheduler },
     placeScheduler: { scheduler },
-    removeScheduler: { id: name },
+    removeScheduler: { id: name, force: optional(boolean) },
+    declareSchedulers: {
+      by: object<Declarer>({ process: name, since: time, build: optional(name) }),
+      schedulers: optional(list(scheduler, declarationLimits.schedulers)),
+      invalid: optional(list(pair(name, label), declarationLimits.schedulers)),
+      elsewhere: schedulerIds,
+      hasWorker: optional(boolean),
+    },
+    pauseScheduler: { id: name, isPaused: boolean },
+    runScheduler: { id: name, jobId: id },
     signal: { id, name, value: payload, at: optional(time), repeat: optional(name) },
     progress: { claim, value: payload },
     log: { claim, text: text(limits.logLineLength) },
@@ -331,6 +343,7 @@ export const queryShapeWith = (
     output: { reads: list(outputRead, limits.items, 1) },
     groups: { ...page, group: optional(label) },
     schedulers: page,
+    declarations: { build: optional(name), ids: schedulerIds },
     state: { key: name },
     states: { ...page, prefix: optional(label) },
     bullmq: { queries: list(bullmqQuery, limits.items, 1) },

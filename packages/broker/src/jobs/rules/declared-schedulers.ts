@@ -1,0 +1,132 @@
+// The schedulers that a definition declares. All of them are in partition 0, so one commit replaces
+// them, and none is ever in two partitions.
+
+import {
+  type Declarations,
+  type Declarer,
+  declarationLimits,
+  hasEnded,
+  mayReplace,
+  runsAfter,
+  type SchedulerChange,
+  type SchedulerDeclaration,
+} from '@klamm/protocol/declarations'
+import type {
+  DescribedScheduler,
+  JobOperations,
+  JobQueries,
+  JobRefusal,
+} from '@klamm/protocol/jobs'
+import { runningBuilds } from '../state/builds.ts'
+import { readFact } from '../state/id-facts.ts'
+import { kinds } from '../state/keys.ts'
+import type { Store } from '../state/store.ts'
+import {
+  checkScheduler,
+  keepScheduler,
+  readScheduler,
+  removeScheduler,
+  type Scheduler,
+} from './schedulers.ts'
+
+type Request = JobOperations['declareSchedulers'][0]
+
+const upserted =
+  'upsertJobScheduler has created one with this id, which runs instead until it is removed'
+
+function readDeclaration({ rows }: Store): SchedulerDeclaration | undefined {
+  return rows.read<SchedulerDeclaration>(kinds.declaration)
+}
+
+export function declarationsOf(
+  store: Store,
+  { build, ids = [] }: JobQueries['declarations'][0],
+): Declarations {
+  return {
+    ...runningBuilds(store, build),
+    revision: store.rules.settingsRevision,
+    schedulers: readDeclaration(store),
+    existing: ids.flatMap(id => {
+      const scheduler = readScheduler(store, id)
+      return scheduler ? [[id, scheduler.isDeclared === true] as const] : []
+    }),
+  }
+}
+
+export function declareSchedulers(
+  store: Store,
+  request: Request,
+): JobOperations['declareSchedulers'][1] | JobRefusal {
+  if (store.address.partition !== 0) {
+    return { refused: 'INVALID_REQUEST', message: 'schedulers must be declared in partition 0' }
+  }
+  const { by, schedulers, hasWorker } = request
+  const stored = readDeclaration(store)
+  const running = runningBuilds(store, by.build)
+  if (!mayReplace(stored?.by, by, running)) return { changes: [], problems: [] }
+  if (schedulers !== undefined) return replaceAll(store, stored, request)
+  // A definition without `schedulers` may be that of a service which only knows a part of the queue.
+  if (stored !== undefined && hasWorker && hasEnded(stored.by, running)) {
+    const earliest: Declarer = { ...by, since: 0 }
+    return replaceAll(store, stored, { by: earliest })
+  }
+  if (stored !== undefined && stored.omittedAt === undefined) {
+    store.rows.write(kinds.declaration, { ...stored, omittedAt: store.nowMs })
+  }
+  return { changes: [], problems: [] }
+}
+
+function replaceAll(
+  store: Store,
+  stored: SchedulerDeclaration | undefined,
+  { by, schedulers = [], invalid = [], elsewhere = [] }: Request,
+): JobOperations['declareSchedulers'][1] {
+  const { nowMs } = store
+  const ids = [...schedulers.map(({ id }) => id), ...invalid.map(([id]) => id)]
+  const problems = [...invalid]
+  const changes: SchedulerChange[] = []
+  let tickedAt = stored?.tickedAt ?? 0
+  for (const id of stored?.ids ?? []) {
+    const scheduler = readScheduler(store, id)
+    if (!scheduler?.isDeclared) continue
+    tickedAt = Math.max(tickedAt, scheduler.writtenMs)
+    if (ids.includes(id) && !elsewhere.includes(id)) continue
+    removeScheduler(store, id)
+    changes.push([id, 'removed'])
+  }
+  if (tickedAt > nowMs + declarationLimits.clockToleranceMs) tickedAt = 0
+  for (const definition of schedulers) {
+    const { id } = definition
+    const before = readScheduler(store, id)
+    if ((before && !before.isDeclared) || elsewhere.includes(id) || readFact(store, 'placed', id)) {
+      problems.push([id, upserted])
+    } else if (JSON.stringify(before?.definition) !== JSON.stringify(definition)) {
+      // The clock of an earlier leader may have been ahead.
+      const tickMs = checkScheduler(store, definition, Math.max(nowMs, tickedAt))
+      if (typeof tickMs === 'number') {
+        keepScheduler(store, definition, tickMs, true)
+        changes.push([id, before ? 'changed' : 'added'])
+      } else problems.push([id, tickMs.message])
+    }
+  }
+  store.rows.write(kinds.declaration, {
+    by,
+    ids,
+    problems,
+    tickedAt,
+  } satisfies SchedulerDeclaration)
+  return { changes, problems }
+}
+
+export function describeSchedulers(store: Store, all: readonly Scheduler[]): DescribedScheduler[] {
+  const stored = readDeclaration(store)
+  const isOmitted =
+    stored?.omittedAt !== undefined && !runsAfter(stored.by, stored.omittedAt, runningBuilds(store))
+  return all.map(({ definition, tick, isDeclared }) => ({
+    ...definition,
+    nextAt: tick.tickMs,
+    isDeclared,
+    isOmitted: (isDeclared && isOmitted) || undefined,
+    override: readFact(store, 'override', definition.id),
+  }))
+}

@@ -1,0 +1,63 @@
+// The option `schedulers` of a definition, and the hash by which its builds are told apart.
+
+import { murmur2 } from '@klamm/base'
+import { declarationLimits } from '@klamm/protocol/declarations'
+import { invalid } from '../errors.ts'
+import { mustBe } from '../option-checks.ts'
+import type { DefinedSchedulers } from '../queue/common/definitions.ts'
+import { inMs } from '../queue/common/durations.ts'
+import { checkNames, checkScheduler } from '../queue/common/options.ts'
+import type { JobTemplate, QueueOptions, RepeatOptions } from '../queue/types/types.ts'
+import { type JobKind, named } from './job-kind.ts'
+import type { AnyOptions } from './types.ts'
+import { storedTemplate } from './writes.ts'
+
+const optionNames = ['job', 'data', 'options', 'pattern', 'every', 'tz', 'missed', 'overlap']
+
+export function definedSchedulers(
+  queue: string,
+  { schedulers, create }: AnyOptions,
+  kinds: ReadonlyMap<string, JobKind>,
+): DefinedSchedulers | undefined {
+  if (schedulers === undefined) return undefined
+  if (typeof schedulers !== 'object' || schedulers === null || Symbol.iterator in schedulers) {
+    throw mustBe(
+      'schedulers',
+      "an object such as { nightly: { job: 'digest', pattern: '0 3 * * *' } }",
+      schedulers,
+    )
+  }
+  if (create === false) {
+    throw invalid(
+      'schedulers must not be set with create: false, because the queue then stays unchanged',
+    )
+  }
+  const entries = Object.entries(schedulers).flatMap(([id, given]) => {
+    if (given === undefined) return []
+    checkNames(`scheduler ${id}`, given, optionNames)
+    const { job: name, data, options: opts, ...times } = given
+    const kind = named(kinds, name, `queue ${queue}`, 'job')
+    const [repeat, template] = [inMs<RepeatOptions>(times), inMs<JobTemplate>({ name, data, opts })]
+    checkScheduler(id, repeat, template)
+    return [
+      [
+        id,
+        { repeat, template: async () => inMs<JobTemplate>(await storedTemplate(kind, template)) },
+      ] as const,
+    ]
+  })
+  if (entries.length <= declarationLimits.schedulers) return new Map(entries)
+  const rule = `at most ${declarationLimits.schedulers} schedulers, got ${entries.length}`
+  throw invalid(`a definition must have ${rule}; use upsertJobScheduler for more`)
+}
+
+export function buildOf(options: QueueOptions, { schedulers, jobs }: AnyOptions): string {
+  const defaults = Object.values(schedulers ?? {}).map(each =>
+    Reflect.get(Object(jobs[each?.job ?? '']), 'options'),
+  )
+  const text = JSON.stringify([options, schedulers, defaults], (_, value: unknown) => {
+    if (value instanceof Map || value instanceof Set) return [...value]
+    return typeof value === 'bigint' ? `${value}` : value
+  })
+  return (murmur2(new TextEncoder().encode(text)) >>> 0).toString(36)
+}

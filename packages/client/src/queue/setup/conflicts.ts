@@ -1,0 +1,88 @@
+// Finds the settings that a queue cannot take. `kafka.queue` rejects them. A definition opens its
+// queue inside calls such as `add`, so it goes on without them, and reports them.
+
+import { queueGroupConfigs } from '@klamm/protocol'
+import { invalid } from '../../errors.ts'
+import { needsLevel } from '../common/errors.ts'
+import { checkOrderOrPriorities, concurrencyOf, isOrdered } from '../common/settings.ts'
+import { exists, type QueueContext, type TopicStates } from '../common/stored-queue.ts'
+import type { QueueOptions, SettingOptions } from '../types/types.ts'
+import type { Stored } from './existing-topics.ts'
+
+/** Why a setting was not applied, by its name. */
+export type Problems = Record<string, string>
+
+export function checkConflicts(
+  context: QueueContext,
+  stored: Stored,
+  options: SettingOptions,
+): void {
+  const { name, isKlamm } = context
+  const { states, configs } = stored
+  const ordered = options.ordered ?? (configs.group !== undefined && isOrdered(configs.group))
+  checkOrderOrPriorities(name, ordered, options.priorities ?? (isKlamm && exists(states.high)))
+  if (options.priorities === false && isKlamm && exists(states.high)) {
+    throw invalid(`priorities cannot be turned off for queue ${name}; omit the priorities option`)
+  }
+  checkPartitions(name, states, options.partitions)
+  checkConcurrency(name, stored, options)
+}
+
+/** Adds to `problems`. Still throws for state, whose jobs depend on their order. */
+export function withoutConflicts<Options extends SettingOptions & Pick<QueueOptions, 'state'>>(
+  context: QueueContext,
+  stored: Stored,
+  options: Options,
+  problems: Problems,
+): Options {
+  const fitting: { -readonly [Name in keyof SettingOptions]: SettingOptions[Name] } = { ...options }
+  const fits = (name: keyof SettingOptions, settings: SettingOptions): boolean => {
+    try {
+      checkConflicts(context, stored, settings)
+      return true
+    } catch (error) {
+      if (name === 'ordered' && options.state !== undefined) throw error
+      problems[name] = (error as Error).message
+      return false
+    }
+  }
+  const { ordered, priorities, partitions, concurrency, retention } = options
+  if (ordered === false && stored.configs.group?.get(queueGroupConfigs.state)?.value === 'true') {
+    problems.ordered = `queue ${context.name} has state, so it stays ordered`
+  }
+  if (problems.ordered || !fits('ordered', { ordered })) fitting.ordered = undefined
+  if (!fits('priorities', { ordered: fitting.ordered, priorities })) fitting.priorities = undefined
+  const count = exists(stored.states.normal) ? stored.states.normal.length : 0
+  if (
+    partitions !== undefined &&
+    partitions !== count &&
+    !fits('partitions', { partitions, concurrency })
+  )
+    fitting.partitions = undefined
+  // It is stored anyway: one job in each partition is the nearest to it.
+  fits('concurrency', { concurrency })
+  if (retention && context.level.has('stores') && !context.level.has('retention')) {
+    problems.retention = needsLevel('retention', 'the queue option retention').message
+    fitting.retention = undefined
+  }
+  return { ...options, ...fitting }
+}
+
+function checkPartitions(queue: string, { normal }: TopicStates, wanted: number | undefined): void {
+  if (wanted === undefined || !exists(normal) || wanted >= normal.length) return
+  throw invalid(`queue ${queue} has ${normal.length} partitions and cannot shrink to ${wanted}`)
+}
+
+/** Each partition runs at least one job at a time. */
+export function checkConcurrency(
+  queue: string,
+  { states, configs }: Stored,
+  options: SettingOptions,
+): void {
+  if (options.concurrency === undefined && options.partitions === undefined) return
+  const { concurrency = configs.group && concurrencyOf(configs.group) } = options
+  const { partitions = exists(states.normal) ? states.normal.length : 1 } = options
+  if (!concurrency || concurrency >= partitions) return
+  const problem = `its concurrency of ${concurrency} cannot be divided among ${partitions} partitions`
+  throw invalid(`queue ${queue}: ${problem}; it must be at least their number`)
+}

@@ -1,0 +1,123 @@
+// Sends the schedulers of a definition to partition 0, which decides whether they apply.
+
+import {
+  type Declarer,
+  hasEnded,
+  mayReplace,
+  type SchedulerProblem,
+} from '@klamm/protocol/declarations'
+import { type JobOperations, jobLimits, type SchedulerDefinition } from '@klamm/protocol/jobs'
+import { schedulerDefinitionOf } from '../adding/schedulers.ts'
+import type { DefinedSchedulers } from '../common/definitions.ts'
+import { isDenied } from '../common/errors.ts'
+import { maxListed } from '../common/limits.ts'
+import { asError } from '../common/thrown.ts'
+import type { Store } from '../store/store.ts'
+import type { JobOptions } from '../types/types.ts'
+import { type DeclaredPart, definitionName, type Round } from './declaring.ts'
+
+type Request = JobOperations['declareSchedulers'][0]
+
+interface Options {
+  readonly build: string
+  readonly schedulers: DefinedSchedulers | undefined
+  readonly workers: ReadonlySet<unknown>
+  readonly adder: { checkAllowed(options: JobOptions): void }
+}
+
+export class DeclaredSchedulers implements DeclaredPart {
+  readonly what = 'schedulers'
+  readonly values: ReadonlyMap<string, string>
+  readonly schedulerIds: readonly string[]
+  readonly urgency: DeclaredPart['urgency']
+  readonly #store: Store
+  readonly #options: Options
+
+  constructor(store: Store, options: Options) {
+    const { build, schedulers } = options
+    this.values = new Map(schedulers && [[this.what, build]])
+    this.schedulerIds = [...(schedulers?.keys() ?? [])]
+    this.urgency = schedulers ? 'changed' : 'unchanged'
+    this.#store = store
+    this.#options = options
+  }
+
+  async apply(round: Round): Promise<void> {
+    const { context, operations } = this.#store
+    const { schedulers } = this.#options
+    const request = schedulers ? await this.#declaration(round, schedulers) : this.#omission(round)
+    if (request === undefined) return
+    const { changes, problems } = await operations.run(0, { op: 'declareSchedulers', ...request })
+    for (const [scheduler, change] of changes) {
+      context.core.env.log.info(`a declared scheduler was ${change}`, {
+        queue: context.name,
+        scheduler,
+      })
+    }
+    for (const [id, problem] of problems)
+      round.warn(`the declared scheduler ${id} was not set: ${problem}`)
+  }
+
+  #omission({ running, declarerOf }: Round): Request | undefined {
+    const { build, workers } = this.#options
+    const [stored, by] = [running.schedulers, declarerOf(definitionName, build)]
+    if (!stored?.ids.length || !by || !mayReplace(stored.by, by, running)) return undefined
+    const hasWorker = workers.size > 0
+    if (stored.omittedAt !== undefined)
+      return hasWorker && hasEnded(stored.by, running) ? { by, hasWorker } : undefined
+    const { core, name } = this.#store.context
+    const effect =
+      'a worker removes them once their build has ended, and schedulers: {} does so immediately'
+    core.env.log.warn(
+      `the queue has declared schedulers, but this definition has none; ${effect}`,
+      { queue: name },
+    )
+    return { by, hasWorker }
+  }
+
+  async #declaration(round: Round, all: DefinedSchedulers): Promise<Request | undefined> {
+    const by = this.#declarer(round)
+    if (by === undefined) return undefined
+    const { data } = this.#store.format
+    const schedulers: SchedulerDefinition[] = []
+    const invalid: SchedulerProblem[] = []
+    for (const [id, { repeat, template }] of all) {
+      try {
+        const job = await template()
+        this.#options.adder.checkAllowed(job.opts ?? {})
+        if (data.preparesEncoding) await data.prepareEncoding()
+        schedulers.push(schedulerDefinitionOf(this.#store, id, repeat, job))
+      } catch (error) {
+        invalid.push([id, asError(error).message.slice(0, jobLimits.labelLength)])
+      }
+    }
+    return { by, schedulers, invalid, elsewhere: await this.#elsewhere() }
+  }
+
+  /** Undefined if there is nothing to send. */
+  #declarer({ running, declarerOf }: Round): Declarer | undefined {
+    const [stored, by] = [running.schedulers, declarerOf(this.what, this.#options.build)]
+    if (by === undefined) return undefined
+    const replaces = mayReplace(stored?.by, by, running)
+    if (stored === undefined || stored.by.build !== by.build) return replaces ? by : undefined
+    if (replaces && stored.by.process !== by.process) return by
+    // Any process of the build sets those that are missing, as after a conflicting one was removed.
+    const count = running.existing.filter(([, isDeclared]) => isDeclared).length
+    return count < this.schedulerIds.length || stored.problems.length > 0 ? stored.by : undefined
+  }
+
+  async #elsewhere(): Promise<string[]> {
+    const { leaders, oldSchedulers } = this.#store
+    const ids = this.schedulerIds
+    if (ids.length === 0) return []
+    const stored = await leaders.each(async at =>
+      at === 0 ? [] : (await leaders.query(at, { op: 'declarations', ids })).existing,
+    )
+    const old = await oldSchedulers.list(maxListed).catch((error: unknown) => {
+      if (isDenied(error)) return []
+      throw error
+    })
+    const taken = new Set([...stored.flat().map(([id]) => id), ...old.map(({ id }) => id)])
+    return ids.filter(id => taken.has(id))
+  }
+}

@@ -1,0 +1,184 @@
+// Declares the settings and schedulers of an open queue. It retries in the background, so that
+// `add` does not depend on it. A definition then sends heartbeats, and declares again when the
+// build that had replaced its values has ended.
+
+import { type ProcessInfo, waitAtMost } from '@klamm/base/env'
+import { type Declarations, type Declarer, declarationLimits } from '@klamm/protocol/declarations'
+import { KafkaError } from '../../errors.ts'
+import { unlessAborted } from '../../network/with-timeout.ts'
+import { hasCode, isDenied } from '../common/errors.ts'
+import { declareWaitMs, maxClockReadMs } from '../common/limits.ts'
+import type { QueueContext } from '../common/stored-queue.ts'
+import {
+  declaredAtAge,
+  noteDeclaration,
+  type OwnDeclarations,
+  ownDeclarations,
+} from './own-declarations.ts'
+import { leadersOf } from './upkeep.ts'
+
+/** The settings, or the schedulers. */
+export interface DeclaredPart {
+  readonly what: string
+  /** The values by which a later opening in this process supersedes this one. */
+  readonly values: ReadonlyMap<string, unknown>
+  readonly schedulerIds?: readonly string[] | undefined
+  /** How long opening waits for it. `required`: until it is applied, and it rejects otherwise. */
+  readonly urgency: keyof typeof declareWaitMs | 'required'
+  apply(round: Round): Promise<void>
+}
+
+export interface Round {
+  readonly running: Declarations
+  /** Undefined if this process has declared another value since. */
+  declarerOf(name: string, value: unknown): Declarer | undefined
+  /** Logs each text once. */
+  warn(text: string): void
+}
+
+/** Each of its declarations replaces the one before. */
+const unknownProcess: ProcessInfo = { id: 'unknown', ageMs: () => 0 }
+
+/** The name under which a process notes its latest definition of a queue. */
+export const definitionName = 'definition'
+
+export class Declaring {
+  readonly build: string | undefined
+  readonly #context: QueueContext
+  readonly #process: ProcessInfo
+  readonly #own: OwnDeclarations
+  readonly #isReopened: boolean
+  /** Those that heartbeats apply. */
+  readonly #parts = new Set<DeclaredPart>()
+  #isBeating = false
+
+  constructor(context: QueueContext, build: string | undefined) {
+    const { core, topics } = context
+    this.build = build
+    this.#context = context
+    this.#process = core.env.process ?? { ...unknownProcess }
+    this.#own = ownDeclarations(
+      this.#process,
+      core.metadata.cached(topics.normal)?.topicId ?? topics.normal,
+    )
+    this.#isReopened = build === undefined && this.#own.wasOpened
+    if (build === undefined) this.#own.wasOpened = true
+    else noteDeclaration(this.#own, definitionName, build, this.#process.ageMs())
+  }
+
+  async add(part: DeclaredPart, signal?: AbortSignal): Promise<void> {
+    const { core, level } = this.#context
+    for (const [name, value] of part.values) {
+      noteDeclaration(this.#own, name, value, this.#process.ageMs(), this.#isReopened)
+    }
+    if (!level.has('declarations')) return this.#keep(part)
+    const { urgency } = part
+    const first = this.#first(part)
+    const waited =
+      urgency === 'required'
+        ? first
+        : waitAtMost(first, core.env.clock, declareWaitMs[urgency], () => {
+            if (urgency === 'changed')
+              this.#warn(
+                `the declared ${part.what} are not applied yet; the cluster is slow or unavailable`,
+              )
+          })
+    await unlessAborted(waited, signal)
+  }
+
+  /** Applies the parts without waiting for the next heartbeat. */
+  async refresh(): Promise<void> {
+    if (this.#parts.size === 0 || !this.#context.level.has('declarations')) return
+    const parts = [...this.#parts]
+    const round = this.#round(parts.flatMap(({ schedulerIds = [] }) => schedulerIds))
+    for (const part of parts) {
+      try {
+        await part.apply(await round)
+        if (this.build === undefined) this.#parts.delete(part)
+      } catch (error) {
+        // The calls that an outage affects report it.
+        if (!isTransient(error)) this.#failed(part, error)
+      }
+    }
+  }
+
+  async #first(part: DeclaredPart): Promise<void> {
+    try {
+      await part.apply(await this.#round(part.schedulerIds))
+      if (this.build === undefined) return
+    } catch (error) {
+      const isInvalid = this.build === undefined && hasCode(error, 'INVALID_CONFIG')
+      if (isInvalid || part.urgency === 'required') throw error
+      if (part.urgency === 'changed') this.#failed(part, error)
+    }
+    this.#keep(part)
+  }
+
+  #failed(part: DeclaredPart, error: unknown): void {
+    if (isDenied(error) || hasCode(error, 'ERR_CLOSED')) this.#parts.delete(part)
+    if (
+      this.#context.core.scope.signal.aborted ||
+      (isDenied(error) && part.urgency === 'unchanged')
+    )
+      return
+    this.#warn(`the declared ${part.what} could not be applied: ${(error as Error).message}`)
+  }
+
+  #keep(part: DeclaredPart): void {
+    const { env, scope } = this.#context.core
+    this.#parts.add(part)
+    if (this.#isBeating) return
+    this.#isBeating = true
+    scope.spawn('declaring the settings of a queue', async signal => {
+      while (this.#parts.size > 0) {
+        await (env.clock.background ?? env.clock).sleep(declarationLimits.heartbeatMs, signal)
+        await unlessAborted(this.refresh(), signal)
+      }
+      this.#isBeating = false
+    })
+  }
+
+  /** Hosts' clocks differ, so a process's start is its age before the time of one broker. */
+  async #round(ids: readonly string[] | undefined): Promise<Round> {
+    const [{ build }, process] = [this, this.#process]
+    using leaders = await leadersOf(this.#context)
+    for (let attempt = 1; ; attempt++) {
+      const sentMs = process.ageMs()
+      const running = await leaders.query(0, {
+        op: 'declarations',
+        build,
+        ids: ids?.length ? ids : undefined,
+      })
+      const ageMs = process.ageMs()
+      if (ageMs - sentMs > maxClockReadMs && attempt < 3) continue
+      const declarerOf = (name: string, value: unknown): Declarer | undefined => {
+        const atMs = declaredAtAge(this.#own, name, value)
+        if (atMs === undefined) return undefined
+        return {
+          process: process.id,
+          since: Math.max(1, Math.round(running.now - ageMs + atMs)),
+          build,
+        }
+      }
+      return { running, declarerOf, warn: text => this.#warn(text) }
+    }
+  }
+
+  #warn(text: string): void {
+    const { warnings } = this.#own
+    if (warnings.has(text)) return
+    if (warnings.size >= 2 * declarationLimits.schedulers) warnings.clear()
+    warnings.add(text)
+    warnOf(this.#context, text)
+  }
+}
+
+/** Also without a logger, because no call rejects. */
+export function warnOf({ core: { env }, name }: QueueContext, text: string): void {
+  const log = env.lastResortLog?.() ?? env.log
+  log.warn(text, { queue: name })
+}
+
+function isTransient(error: unknown): boolean {
+  return KafkaError.is(error) && (error.retriable || error.code === 'UNKNOWN_TOPIC_OR_PARTITION')
+}

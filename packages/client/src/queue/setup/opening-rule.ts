@@ -1,0 +1,75 @@
+// Divides the settings of a queue that is being opened: those that can be changed back go through
+// the rule for settings, and `setup.ts` applies the others.
+
+import { queueGroupConfigs } from '@klamm/protocol'
+import { isOrdered, type QueueOrder } from '../common/settings.ts'
+import type { QueueContext } from '../common/stored-queue.ts'
+import type { QueueOptions, SettingOptions } from '../types/types.ts'
+import type { Problems } from './conflicts.ts'
+import { DeclaredSettings } from './declared-settings.ts'
+import { Declaring, warnOf } from './declaring.ts'
+import type { Stored } from './existing-topics.ts'
+import { writeOverrides } from './overrides.ts'
+import { valuesOf } from './setting-values.ts'
+import { stateOf } from './settings-record.ts'
+
+type Options = SettingOptions &
+  Pick<QueueOptions, 'build' | 'create' | 'isOverride' | 'signal' | 'state'>
+
+/** What must be written directly where the rule applies. State and priorities fix the order. */
+export function irreversiblePart({ priorities, ordered, state }: Options): SettingOptions {
+  return { priorities, ordered: priorities || state ? ordered : undefined }
+}
+
+/** `written` is what opening has written directly. */
+export function orderOf(
+  { configs: { group } }: Stored,
+  options: Options,
+  written: SettingOptions,
+): QueueOrder {
+  const hasState = group?.get(queueGroupConfigs.state)?.value === 'true'
+  return {
+    isOrdered: written.ordered ?? (group && isOrdered(group)),
+    isExpected: options.ordered === true || options.create === false || hasState,
+    isDeclared: options.ordered === true,
+  }
+}
+
+export function warnOfDirectOverride(context: QueueContext, options: Options): void {
+  if (!options.isOverride || valuesOf(options, context.topics).size === 0) return
+  const needs = 'a lasting override needs a job store, klamm.version 7 and DescribeConfigs'
+  warnOf(context, `the next process that declares these settings replaces them: ${needs}`)
+}
+
+interface Opening {
+  readonly stored: Stored
+  /** Whether the reversible settings were left to the rule. */
+  readonly usesRule: boolean
+  readonly problems: Problems
+  readonly order: QueueOrder
+}
+
+/** For a job store. Resolves with the object that keeps a definition declared. */
+export async function declareSettings(
+  context: QueueContext,
+  options: Options,
+  { stored, usesRule, problems, order }: Opening,
+): Promise<Declaring | undefined> {
+  const { build, signal } = options
+  if (options.isOverride) {
+    if (usesRule) await writeOverrides(context, options)
+    return undefined
+  }
+  if (build === undefined && !context.level.has('declarations')) return undefined
+  const declaring = new Declaring(context, build)
+  const values = valuesOf(options, context.topics)
+  const others = (['partitions', 'priorities'] as const).filter(name => options[name] !== undefined)
+  const names = [...new Set([...values.keys(), ...others, ...Object.keys(problems)])]
+  if (options.state !== undefined) values.delete('ordered')
+  if (stored.configs.group !== undefined && (build !== undefined || values.size > 0)) {
+    const definition = build === undefined ? undefined : { build, names, problems }
+    const state = usesRule ? stateOf(stored.configs) : undefined
+    await declaring.add(new DeclaredSettings(context, { values, definition, state, order }), signal)
+  }
+  return build === undefined ? undefined : declaring
+}

@@ -1,0 +1,157 @@
+// What an operator does with a queue's settings: list their sources, override and remove them.
+
+import { queueGroupConfigs } from '@klamm/protocol'
+import type { Declarations } from '@klamm/protocol/declarations'
+import { invalid } from '../../errors.ts'
+import { checkOneOf, mustBe } from '../../option-checks.ts'
+import { requireDeclarations } from '../common/errors.ts'
+import { checkNames } from '../common/options.ts'
+import { checkSettings } from '../common/settings.ts'
+import { exists, notFound, type QueueContext, topicStates } from '../common/stored-queue.ts'
+import type { SettingInfo, SettingName, SettingOverrides } from '../types/setting-types.ts'
+import { checkConcurrency } from './conflicts.ts'
+import * as rule from './core/settings-rule.ts'
+import { reversibleNames, valueInEffect, valuesOf } from './setting-values.ts'
+import { readState, type SettingsState, updateSettings } from './settings-record.ts'
+import { leadersOf } from './upkeep.ts'
+
+const overridable = [
+  'attempts',
+  'backoff',
+  'limiter',
+  'concurrency',
+  'groups',
+  'history',
+  'retention',
+  'deadLetterRetention',
+]
+const withoutStore = ['attempts', 'backoff', 'limiter', 'ordered', 'deadLetterRetention']
+const noDeclarations: Declarations = {
+  now: 0,
+  builds: [],
+  isComplete: false,
+  revision: 0,
+  existing: [],
+}
+
+export async function overrideSettings(
+  context: QueueContext,
+  settings: SettingOverrides,
+): Promise<void> {
+  checkNames('overrideSettings', settings, overridable)
+  checkSettings(settings, checkNames)
+  await requireDeclarations(context, 'overriding a setting')
+  checkConcurrency(context.name, { states: await topicStates(context), configs: {} }, settings)
+  await writeOverrides(context, settings)
+}
+
+export async function writeOverrides(
+  context: QueueContext,
+  settings: SettingOverrides,
+): Promise<void> {
+  const values = valuesOf(settings, context.topics)
+  if (values.size === 0) return
+  await updateSettings(context, { by: 'operator', decide: state => rule.override(state, values) })
+}
+
+export function clearOverrides(
+  context: QueueContext,
+  names: readonly SettingName[],
+): Promise<SettingName[]> {
+  return change(context, names, 'clearing an override', rule.clearOverrides)
+}
+
+export function removeSettings(
+  context: QueueContext,
+  names: readonly SettingName[],
+): Promise<SettingName[]> {
+  return change(context, names, 'removing a setting', state => {
+    const declared = names.find(name => state.sources.newest?.names.includes(name))
+    if (declared === undefined) return rule.remove(state, names)
+    const advice = 'delete it there first, or override it'
+    throw invalid(
+      `cannot remove ${declared} of queue ${context.name}: its definition declares it; ${advice}`,
+    )
+  })
+}
+
+async function change(
+  context: QueueContext,
+  names: readonly SettingName[],
+  what: string,
+  decide: typeof rule.remove,
+): Promise<SettingName[]> {
+  if (!Array.isArray(names)) throw mustBe('the names of the settings', 'an array', names)
+  for (const name of names) checkOneOf('the name of a setting', name ?? null, reversibleNames)
+  await requireDeclarations(context, what)
+  const { writes } = await updateSettings(context, {
+    by: 'operator',
+    decide: state => decide(state, names),
+  })
+  return [...writes.keys()] as SettingName[]
+}
+
+export async function describeSettings(
+  context: QueueContext,
+  isStore: boolean,
+): Promise<SettingInfo[]> {
+  const { normal, high } = await topicStates(context)
+  if (!exists(normal)) throw notFound(context.name)
+  const state = await readState(context)
+  const { newest } = state.sources
+  let running = noDeclarations
+  let problems: string[] = []
+  if (isStore && context.level.has('declarations')) {
+    using leaders = await leadersOf(context)
+    running = await leaders.query(0, { op: 'declarations' })
+    problems = running.schedulers?.problems.map(([id, problem]) => `${id}: ${problem}`) ?? []
+  }
+  const fixed = (name: SettingName, value: number | boolean, isDefault: boolean): SettingInfo => {
+    const problem = newest?.problems[name]
+    const isDeclared = newest?.names.includes(name) && problem === undefined
+    const source = isDeclared ? 'code' : isDefault ? 'default' : 'stored'
+    return { name, value, source, undeclared: false, problem }
+  }
+  const hasPriorities = context.isKlamm && exists(high)
+  const all = [
+    ...(isStore ? reversibleNames : withoutStore).flatMap(
+      name => infoOf(state, name, running) ?? [],
+    ),
+    fixed('partitions', normal.length, normal.length === 1),
+    fixed('priorities', hasPriorities, !hasPriorities),
+  ]
+  if (problems.length === 0) return all
+  const value = running.schedulers?.ids.length ?? 0
+  return [
+    ...all,
+    { name: 'schedulers', value, source: 'code', undeclared: false, problem: problems.join('; ') },
+  ]
+}
+
+function infoOf(
+  state: SettingsState,
+  given: string,
+  running: Declarations,
+): SettingInfo | undefined {
+  const name = given as SettingName
+  const value = valueInEffect(state.configs, name)
+  if (value === undefined) return undefined
+  const { sources, configs } = state
+  if (name === 'ordered' && configs.group?.get(queueGroupConfigs.state)?.value === 'true') {
+    return {
+      name,
+      value,
+      source: 'code',
+      undeclared: false,
+      problem: sources.newest?.problems[name],
+    }
+  }
+  const declared = sources.declared[name]
+  return {
+    name,
+    value,
+    declared: declared?.value,
+    declaredBy: declared?.by.process,
+    ...rule.provenanceOf(state, name, running),
+  }
+}

@@ -1,0 +1,259 @@
+// A queue's settings and declared schedulers across processes, deploys and an operator's changes.
+
+import type { SettingName } from '@klamm/client'
+import { type DefineQueueOptions, defineQueue } from '@klamm/client/queue'
+import { expect, onTestFinished, test } from 'vitest'
+import { z } from 'zod'
+import { supportedFeatures } from '../../../packages/broker/src/metadata/records/features.ts'
+import { queueName, Site, type SiteProcess } from './site.ts'
+
+const jobs = { send: {}, digest: { data: z.object({ at: z.date() }) } }
+type Options = Omit<DefineQueueOptions<typeof jobs>, 'jobs'>
+
+const define = ({ kafka }: SiteProcess, options: Options = {}) =>
+  defineQueue(queueName, { jobs, client: kafka, ...options })
+const rate = (max: number) => ({ limiter: { max, duration: 1_000 } })
+const nightly = { job: 'send', every: '10s' } as const
+const handlers = { send() {}, digest() {} }
+
+function onSite(
+  body: (site: Site) => Promise<void>,
+): () => Promise<void> {
+  return () => {
+    const site = new Site()
+    return site.run(() => body(site))
+  }
+}
+
+async function deploy(site: Site, options?: Options) {
+  const process = await site.start()
+  const mail = define(process, options)
+  await mail.open()
+  return { ...process, mail }
+}
+
+async function setting(site: Site, name: SettingName) {
+  return (await (await site.operator()).describeSettings()).find(each => each.name === name)
+}
+
+test(
+  'an earlier process does not replace a setting, and a rollback does',
+  onSite(async site => {
+    const [old, plain] = [await site.start(), await site.start()]
+    const { mail } = await deploy(site, rate(5))
+    await define(old, rate(1_000)).getJobCounts()
+    await plain.kafka.queue(queueName, { ...rate(1_000), attempts: 2 })
+    expect(await mail.getSettings()).toMatchObject({ ...rate(5), attempts: 2 })
+    expect(old.lines.join()).toContain('the process app-3:1, which started later')
+    const { lines } = await deploy(site, rate(1_000))
+    expect(await mail.getSettings()).toMatchObject(rate(1_000))
+    expect(lines.join()).toMatch(/a setting of the queue was changed.*limiter.*:5,.*:1000,/)
+  }),
+)
+
+test(
+  'an override outlasts deploys and direct writes, until it is cleared',
+  onSite(async site => {
+    const { mail, kafka } = await deploy(site, { concurrency: 50, retention: '1s' })
+    const write = (configs: Record<string, number>) =>
+      kafka.admin().alterConfigs({ resources: [{ type: 'group', name: queueName, configs }] })
+    await mail.overrideSettings({ concurrency: 2, retention: '1m' })
+    await deploy(site, { concurrency: 60, retention: '2s' })
+    await write({ 'klamm.concurrency': 50, 'klamm.attempts': 9 })
+    expect(await mail.getSettings()).toMatchObject({
+      concurrency: 2,
+      retention: 60_000,
+      attempts: 9,
+    })
+    expect(await setting(site, 'concurrency')).toMatchObject({ source: 'override', declared: 60 })
+    expect(await mail.clearOverrides(['concurrency', 'retention', 'limiter'])).toEqual([
+      'concurrency',
+      'retention',
+    ])
+    expect(await mail.getSettings()).toMatchObject({ concurrency: 60, retention: 2_000 })
+    await write({ 'klamm.concurrency': 50 })
+    expect(await setting(site, 'concurrency')).toMatchObject({
+      value: 50,
+      source: 'stored',
+      problem: expect.stringContaining('60 is not in effect'),
+    })
+  }),
+)
+
+test(
+  'a deleted setting is reported and can be removed, but not one of another service',
+  onSite(async site => {
+    await deploy(site, { attempts: 2 })
+    const { node } = await deploy(site, rate(5))
+    node.crash()
+    const { mail, lines } = await deploy(site, { concurrency: 3 })
+    expect(lines.join()).toContain('--unset limiter')
+    await site.sleep(16_000)
+    const undeclared = (await mail.describeSettings()).filter(each => each.undeclared)
+    expect(undeclared.map(({ name }) => name)).toEqual(['limiter'])
+    await expect(mail.removeSettings(['concurrency'])).rejects.toThrow('its definition declares it')
+    await mail.removeSettings(['limiter'])
+    expect(await mail.getSettings()).toMatchObject({ limiter: false, attempts: 2, concurrency: 3 })
+  }),
+)
+
+test(
+  'after a rollback of ordered, jobs may have a priority or a group, and keys keep their order',
+  onSite(async site => {
+    await deploy(site, { ordered: true })
+    const { mail } = await deploy(site)
+    await mail.add('send', undefined, { priority: 1 })
+    await mail.add('send', undefined, { group: 'acme' })
+    await mail.add('send', undefined, { key: 'k' })
+    const groups: unknown[] = []
+    await mail.worker({ ...handlers, send: job => void groups.push(job.group) })
+    await site.sleep(1_000)
+    expect(groups.sort()).toEqual(['acme', undefined, undefined])
+    expect(await setting(site, 'ordered')).toMatchObject({ value: true, undeclared: true })
+  }),
+)
+
+test(
+  'a setting that cannot be applied stops only the jobs that would lose their order',
+  onSite(async site => {
+    await deploy(site, { partitions: 3, priorities: true })
+    const { mail } = await deploy(site, {
+      partitions: 2,
+      priorities: false,
+      ordered: true,
+      concurrency: 2,
+      attempts: 7,
+    })
+    await mail.add('send')
+    await expect(mail.add('send', undefined, { key: 'k' })).rejects.toThrow('could not be applied')
+    const problems = (await mail.describeSettings()).filter(each => each.problem)
+    expect(problems.map(({ name }) => name)).toEqual([
+      'ordered',
+      'concurrency',
+      'partitions',
+      'priorities',
+    ])
+    expect(await mail.getSettings()).toMatchObject({ attempts: 7, partitions: 3 })
+  }),
+)
+
+test(
+  'a process that changes its own options is the latest, and repeating them writes nothing',
+  onSite(async site => {
+    const first = await deploy(site, { attempts: 2, schedulers: { nightly } })
+    await first.kafka.queue(queueName)
+    await deploy(site, { attempts: 2, concurrency: 9, schedulers: { nightly } })
+    await define(first, { attempts: 3, schedulers: {} }).open()
+    await first.kafka.queue(queueName, { concurrency: 4 })
+    const record = () =>
+      site.cluster.running[0]?.metadata.image.configs.of('group', queueName).get('klamm.declared')
+    const before = record()
+    await first.kafka.queue(queueName, { concurrency: 4 })
+    await site.sleep(100_000)
+    expect(record()).toBe(before ?? 'a record')
+    expect(await first.mail.getSettings()).toMatchObject({ attempts: 3, concurrency: 4 })
+    expect(await first.mail.getJobSchedulers()).toEqual([])
+  }),
+)
+
+test(
+  'the values of an old build that restarts late last only while it runs',
+  onSite(async site => {
+    const { mail } = await deploy(site, { ...rate(5), schedulers: { nightly } })
+    const { node } = await deploy(site, { ...rate(1_000), schedulers: {} })
+    await site.sleep(100_000)
+    expect(await mail.getSettings()).toMatchObject(rate(1_000))
+    node.crash()
+    await site.sleep(76_000)
+    expect(await mail.getSettings()).toMatchObject(rate(5))
+    expect(await mail.getJobSchedulers()).toMatchObject([{ id: 'nightly', declared: true }])
+  }),
+)
+
+test(
+  'without the option schedulers, only a worker removes them, after their build has ended',
+  onSite(async site => {
+    const { node } = await deploy(site, { schedulers: { nightly } })
+    const { mail } = await deploy(site)
+    node.crash()
+    await site.sleep(100_000)
+    expect(await mail.getJobSchedulers()).toMatchObject([{ undeclared: true }])
+    await mail.worker(handlers)
+    await site.sleep(16_000)
+    expect(await mail.getJobSchedulers()).toEqual([])
+  }),
+)
+
+test.each([1, 8])(
+  'a declared scheduler waits for an upserted one with its id (%i partitions)',
+  partitions =>
+    onSite(async site => {
+      const old = await deploy(site, { partitions })
+      await old.mail.upsertJobScheduler('nightly', { every: 7_000 }, { name: 'send' })
+      const { mail } = await deploy(site, { schedulers: { nightly } })
+      expect(await mail.getJobSchedulers()).toMatchObject([{ every: 7_000 }])
+      expect((await setting(site, 'schedulers'))?.problem).toContain('upsertJobScheduler')
+      expect([
+        await mail.removeJobScheduler('nightly'),
+        await mail.removeJobScheduler('nightly'),
+      ]).toEqual([true, false])
+      expect(await mail.getJobSchedulers()).toMatchObject([{ every: 10_000, declared: true }])
+      expect(await setting(site, 'schedulers')).toBeUndefined()
+      await mail.pauseJobScheduler('nightly')
+      await old.mail.upsertJobScheduler('nightly', { every: 7_000 }, { name: 'send' })
+      await site.sleep(16_000)
+      expect(await mail.getJobSchedulers()).toMatchObject([{ every: 7_000, paused: true }])
+    })(),
+)
+
+test(
+  'an invalid scheduler is reported, and stops neither add nor the others',
+  onSite(async site => {
+    const data = { at: new Date(5) }
+    const { mail } = await deploy(site, {
+      schedulers: {
+        good: { job: 'digest', every: '1d', data },
+        pattern: { job: 'send', pattern: 'often' },
+        // @ts-expect-error The data must fit the job's schema.
+        data: { job: 'digest', every: '1d', data: { at: 1 } },
+      },
+    })
+    await mail.add('send')
+    expect((await setting(site, 'schedulers'))?.problem).toMatch(/^data: .*; pattern: .*often/)
+    expect(await mail.jobs.digest.getJob(`${await mail.runJobScheduler('good')}`)).toMatchObject({
+      data,
+    })
+    expect(await mail.runJobScheduler('pattern')).toBeUndefined()
+  }),
+)
+
+test.each([
+  [[], 'schedulers must be an object'],
+  [{ a: { job: 'sned', every: 1 } }, "has no job 'sned'"],
+  [{ a: { job: 'send' } }, 'pattern must be'],
+  [{ a: { ...nightly, cron: '' } }, 'cron is not an option of scheduler a'],
+  [{ a: { ...nightly, options: { delay: 1 } } }, 'delay is not an option'],
+])('defineQueue rejects the schedulers %j', (schedulers, message) => {
+  expect(() => defineQueue(queueName, { jobs, schedulers: schedulers as never })).toThrow(message)
+})
+
+test('below klamm.version 7 settings are written directly, and schedulers wait for the upgrade', () => {
+  const feature = supportedFeatures[0] as { maxLevel: number }
+  const { maxLevel } = feature
+  feature.maxLevel = 6
+  onTestFinished(() => void Object.assign(feature, { maxLevel }))
+  return onSite(async site => {
+    await deploy(site, { partitions: 2, attempts: 2 })
+    const { mail, kafka, lines } = await deploy(site, { partitions: 1, attempts: 3, schedulers: { nightly } })
+    expect(lines.join()).toContain('they start after klamm cluster upgrade')
+    expect(await setting(site, 'attempts')).toMatchObject({ value: 3, source: 'stored' })
+    await expect(mail.overrideSettings({ attempts: 1 })).rejects.toThrow('needs klamm.version 7')
+    feature.maxLevel = maxLevel
+    await site.cluster.stop(1, 1_000)
+    site.cluster.start(1)
+    await kafka.admin().updateFeatures({ features: [{ name: 'klamm.version', level: 7 }] })
+    await site.sleep(31_000)
+    expect(await setting(site, 'attempts')).toMatchObject({ value: 3, source: 'code' })
+    expect(await mail.getJobSchedulers()).toMatchObject([{ id: 'nightly' }])
+  })()
+})
