@@ -50,7 +50,10 @@ export const programs: Readonly<Record<string, Readonly<Record<string, Program>>
       'instances that join, leave and lose their disks in virtual time',
     ],
     'sim:jobs': ['test/simulation/jobs/main.ts', 'job stores under faults against a model'],
-    'sim:definitions': ['test/simulation/definitions/main.ts', 'deploys and rollbacks of a queue definition, beside an operator'],
+    'sim:definitions': [
+      'test/simulation/definitions/main.ts',
+      'deploys and rollbacks of a queue definition, beside an operator',
+    ],
     'sim:admission': [
       'test/simulation/admission/main.ts',
       'one program for every way into a queue',

@@ -2,6 +2,7 @@
 
 import { Readable } from 'node:stream'
 import { bytes, UnrecoverableError } from '@klamm/client'
+import { defineQueue } from '@klamm/client/queue'
 import type { Cluster } from '@klamm/cluster'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import { klamm as klammCommand } from './klamm-command.ts'
@@ -142,4 +143,44 @@ test('klamm group lists, describes, resets and deletes a share group', async () 
   expect(await json('group', 'lag', 'crew')).toEqual([])
   expect((await klamm('group', 'delete', 'crew', '--yes')).code).toBe(0)
   expect((await klamm('group', 'describe', 'crew')).code).toBe(3)
+})
+
+test('shows the sources of settings, and overrides, clears and unsets them', async () => {
+  const open = (options: object) =>
+    defineQueue('tuned', { client: cluster.client(), jobs: { a: {} }, ...options }).open()
+  const table = (command: string) => klamm('queue', command, 'tuned', '--format', 'table')
+  await (await open({ concurrency: 50, attempts: 2 })).close()
+  await klamm('queue', 'alter', 'tuned', '--concurrency', '2', '--rate', '5/1s')
+  await using queue = await open({ concurrency: 60 })
+  const { out } = await table('settings')
+  expect(out).toMatch(/concurrency +2 +override +60/)
+  expect(out).toMatch(/attempts +2 +code, no longer declared/)
+  expect((await table('describe')).err).toContain('klamm queue alter tuned --unset attempts')
+  expect((await klamm('queue', 'alter', 'tuned', '--clear', 'speed')).err).toContain("got 'speed'")
+  await klamm('queue', 'alter', 'tuned', '--clear', 'concurrency,rate', '--unset', 'attempts')
+  expect(await queue.getSettings()).toMatchObject({ concurrency: 60, limiter: false, attempts: 5 })
+})
+
+test('lists schedulers across queues, and pauses, runs, removes and resumes one', async () => {
+  const pattern = '0 3 29 2 *'
+  const schedulers = { leap: { job: 'a', pattern } } as const
+  await using queue = await defineQueue('timed', {
+    client: cluster.client(),
+    jobs: { a: {} },
+    schedulers,
+  }).open()
+  await using other = await cluster.client().queue('upserted')
+  await other.upsertJobScheduler('own', { pattern })
+  const change = (action: string) => json('queue', 'scheduler', action, 'timed', 'leap')
+  await change('pause')
+  expect((await klamm('queue', 'schedulers', '--format', 'table')).out).toMatch(
+    /timed +leap .* paused +declared *\nupserted +own .* upsert/,
+  )
+  expect(await queue.getJob((await change('run')).jobId)).toMatchObject({ name: 'a' })
+  await change('remove')
+  expect(await queue.getJobSchedulers()).toEqual([])
+  expect(await json('queue', 'schedulers', 'timed')).toMatchObject([{ removed: true }])
+  await change('resume')
+  expect(await queue.getJobSchedulers()).toHaveLength(1)
+  expect((await klamm('queue', 'scheduler', 'pause', 'timed', 'nope')).code).toBe(3)
 })

@@ -119,12 +119,21 @@ export function checkTicks(
   return ticks.length
 }
 
-export async function checkUnknownNames(queue: Queue, jobs: readonly JobInfo[], build: Build): Promise<void> {
+export async function checkUnknownNames(
+  queue: Queue,
+  jobs: readonly JobInfo[],
+  build: Build,
+): Promise<void> {
   const left = jobs.filter(({ name, state }) => !build.jobs.includes(name) && state !== 'completed')
   const busy = left.filter(({ state }) => state !== 'waiting').map(({ id }) => id)
   same('JOB-71', 'the jobs without a handler that do not wait', busy, [])
   // There, only the first job of each key is reported.
   if ((await queue.getSettings()).ordered) return
   const reported = (await queue.getSummary()).unhandled?.names.map(({ name }) => name) ?? []
-  same('JOB-71', 'the names without a handler', reported.sort(), [...new Set(left.map(({ name }) => name))].sort())
+  same(
+    'JOB-71',
+    'the names without a handler',
+    reported.sort(),
+    [...new Set(left.map(({ name }) => name))].sort(),
+  )
 }

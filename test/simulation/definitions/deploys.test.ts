@@ -16,9 +16,7 @@ const rate = (max: number) => ({ limiter: { max, duration: 1_000 } })
 const nightly = { job: 'send', every: '10s' } as const
 const handlers = { send() {}, digest() {} }
 
-function onSite(
-  body: (site: Site) => Promise<void>,
-): () => Promise<void> {
+function onSite(body: (site: Site) => Promise<void>): () => Promise<void> {
   return () => {
     const site = new Site()
     return site.run(() => body(site))
@@ -146,11 +144,12 @@ test(
     await define(first, { attempts: 3, schedulers: {} }).open()
     await first.kafka.queue(queueName, { concurrency: 4 })
     const record = () =>
-      site.cluster.running[0]?.metadata.image.configs.of('group', queueName).get('klamm.declared')
-    const before = record()
+      first.kafka.admin().describeConfigs({ resources: [{ type: 'group', name: queueName }] })
+    const before = await record()
     await first.kafka.queue(queueName, { concurrency: 4 })
     await site.sleep(100_000)
-    expect(record()).toBe(before ?? 'a record')
+    expect(before[0]?.configs.has('klamm.declared')).toBe(true)
+    expect(await record()).toEqual(before)
     expect(await first.mail.getSettings()).toMatchObject({ attempts: 3, concurrency: 4 })
     expect(await first.mail.getJobSchedulers()).toEqual([])
   }),
@@ -244,14 +243,18 @@ test('below klamm.version 7 settings are written directly, and schedulers wait f
   onTestFinished(() => void Object.assign(feature, { maxLevel }))
   return onSite(async site => {
     await deploy(site, { partitions: 2, attempts: 2 })
-    const { mail, kafka, lines } = await deploy(site, { partitions: 1, attempts: 3, schedulers: { nightly } })
+    const { mail, kafka, lines } = await deploy(site, {
+      partitions: 1,
+      attempts: 3,
+      schedulers: { nightly },
+    })
     expect(lines.join()).toContain('they start after klamm cluster upgrade')
     expect(await setting(site, 'attempts')).toMatchObject({ value: 3, source: 'stored' })
     await expect(mail.overrideSettings({ attempts: 1 })).rejects.toThrow('needs klamm.version 7')
     feature.maxLevel = maxLevel
     await site.cluster.stop(1, 1_000)
     site.cluster.start(1)
-    await kafka.admin().updateFeatures({ features: [{ name: 'klamm.version', level: 7 }] })
+    await kafka.admin().updateFeatures({ updates: [{ name: 'klamm.version', level: 7 }] })
     await site.sleep(31_000)
     expect(await setting(site, 'attempts')).toMatchObject({ value: 3, source: 'code' })
     expect(await mail.getJobSchedulers()).toMatchObject([{ id: 'nightly' }])

@@ -21,7 +21,8 @@ import {
   checkReports,
   checkSchedulers,
   checkSettings,
-  checkTicks, checkUnknownNames,
+  checkTicks,
+  checkUnknownNames,
   type Overrides,
   upsertedId,
 } from './checks.ts'

@@ -4,9 +4,7 @@ import { type Logger, silentLogger } from '@klamm/base/env'
 import { Kafka, type Queue } from '@klamm/client'
 import { defaultConfig } from '@klamm/node/config/config-defaults'
 import { type SimNode, SimWorld } from '@klamm/sim'
-import {
-  SimCluster,
-} from '../../../packages/testing/src/simulation/sim-cluster.ts'
+import { SimCluster } from '../../../packages/testing/src/simulation/sim-cluster.ts'
 
 export interface SiteProcess {
   readonly kafka: Kafka
@@ -23,10 +21,7 @@ export class Site {
   #processCount = 0
   #operator: Promise<Queue> | undefined
 
-  constructor(
-    world: SimWorld = new SimWorld({ seed: 1 }),
-    brokerIds: readonly number[] = [1],
-  ) {
+  constructor(world: SimWorld = new SimWorld({ seed: 1 }), brokerIds: readonly number[] = [1]) {
     const config = new Map([
       ...defaultConfig(brokerIds.length),
       ['offsets.topic.num.partitions', '1'],

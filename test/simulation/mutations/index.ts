@@ -11,6 +11,7 @@ import { consensusMutations } from './consensus.ts'
 import { consumerGroupMutations } from './consumer-groups.ts'
 import { copyMutations } from './copies.ts'
 import { crashingJobMutations } from './crashing-jobs.ts'
+import { definitionMutations } from './definitions.ts'
 import { diskMutations } from './disks.ts'
 import { erasureMutations } from './erasure.ts'
 import { groupMutations } from './groups.ts'
@@ -73,6 +74,7 @@ export const mutations: readonly Mutation[] = [
   ...jobVersionMutations,
   ...kafkaClientMutations,
   ...jobAdmissionMutations,
+  ...definitionMutations,
   ...jobStatisticsMutations,
   ...jobWaitMutations,
   ...crashingJobMutations,

@@ -13,8 +13,8 @@ import type { MetadataImage } from '../../metadata/index.ts'
 import {
   admissionLevel,
   deadEventsLevel,
-  declinedJobsLevel,
   declarationsLevel,
+  declinedJobsLevel,
   dependencyRetriesLevel,
   jobMovesLevel,
   jobNamesLevel,

@@ -44,7 +44,11 @@ const adds = (has: Granted): boolean => has.write || has.writeLater
 
 const table: [string, Check[], (has: Granted) => boolean][] = [
   ['adding', altering('add', 'hold', 'cancel', 'signal', 'setScheduler', 'removeScheduler'), adds],
-  ['routing', altering('intend', 'contest', 'unfinished', 'replace', 'placeScheduler'), adds],
+  [
+    'routing',
+    altering('intend', 'contest', 'unfinished', 'replace', 'placeScheduler', 'declareSchedulers'),
+    adds,
+  ],
   ['a delivery', asking({ op: 'delivered' }), has => adds(has) || has.read],
   ['kept changes', asking({ op: 'keptIn' }), has => adds(has) || has.read],
   ['a reserved id', asking({ op: 'reserved' }), has => adds(has) || has.read],
