@@ -17,6 +17,7 @@ function add(n: number, options: Add['options'], direct = 0): Add {
 }
 
 const reminder = { jobId: 'r', dedupFor: 0, delay: hourMs }
+const debounced = { jobId: 'd', debounce: { wait: hourMs, maxWait: hourMs } }
 const key = { key: 'ada' }
 
 const cases: [name: string, way: string, steps: Step[], attempts: number][] = [
@@ -24,6 +25,29 @@ const cases: [name: string, way: string, steps: Step[], attempts: number][] = [
     'a reminder that is rescheduled in a transaction runs once',
     'transaction/1',
     [add(1, reminder, 1), add(2, reminder), add(3, reminder, 1), { op: 'pass', hours: 2 }],
+    1,
+  ],
+  [
+    'a record of Q.later is no duplicate of a job without a window, and replaces only one job',
+    'later-headers/1',
+    [
+      add(1, reminder),
+      add(2, { jobId: 'r', delay: hourMs }),
+      add(3, reminder),
+      { op: 'pass', hours: 2 },
+    ],
+    2,
+  ],
+  [
+    'a record keeps the time of the overdue job that it debounces',
+    'record/1',
+    [
+      { op: 'pause' },
+      add(1, debounced),
+      { op: 'pass', hours: 9 },
+      add(2, debounced),
+      { op: 'resume' },
+    ],
     1,
   ],
   [

@@ -85,8 +85,8 @@ function applyRecord(store: Store, job: Job, record: ProducedRecordFields): void
   job.attemptsMade = attemptsMade
   if (isRetry || (job.state === 'waiting' && !isScheduled)) {
     job.hasRecord = true
-    // The producer's clock may be ahead.
-    job.timestamp = timestamp >= 0 ? Math.min(timestamp, store.nowMs) : store.nowMs
+    // The producer's clock may be ahead. A debounced job is due since the one that it replaces.
+    job.timestamp = timestamp >= 0 ? Math.min(timestamp, store.nowMs, job.at) : store.nowMs
   } else if (!isScheduled) extrasOf(job).isProduced = true
   // It must stay ahead of the jobs with its key.
   if (isRetry && job.state === 'delayed' && isOrderKey(store, groupOf(job))) {

@@ -127,14 +127,19 @@ function laterJob(store: Store, { produced, earlier, key, ageMs = 0 }: Scheduled
   return storedAddedAt(store, job) > addedAtOf(store, produced.job) ? job : undefined
 }
 
-function endEarlier(store: Store, { key, earlier, produced }: ScheduledItem): void {
+function endEarlier(store: Store, item: ScheduledItem): void {
+  const { key, earlier, produced, token } = item
   if (store.rules.ownsIds) endInboxReservation(store, key)
   const [id, number] = readFact(store, 'scheduled', key) ?? []
   if (id === undefined) return
   deleteFact(store, 'scheduled', key)
   // Not a later job with the id: a client of 0.3.0 adds a copy before it sends the tombstone.
-  const job = unfinishedJobs(store, id).find(each => each.number === (number || each.number))
+  const jobs = unfinishedJobs(store, id)
+  const job = jobs.find(each => each.number === (number || each.number))
   if (job === undefined || earlier === 'kept') return
+  // `admit` replaces the latest job with the id, and would take a second one if this one were gone.
+  const replacesLatest = produced?.job.id === id && produced.job.dedup === 0 && token === undefined
+  if (replacesLatest && jobs.length > 1 && job === jobs[0] && !laterJob(store, item)) return
   if (earlier === 'cancelled') cancelJob(store, job)
   else if (job.state === 'delayed' && !job.hasRecord) deleteJob(store, job, produced?.job.id === id)
 }
