@@ -116,7 +116,7 @@ const nodeImporters: readonly Permission[] = [
   },
   {
     files: [
-      'packages/client/src/queue/steps/{handler-steps,limiter-slots,step-attempts}.ts',
+      'packages/client/src/queue/steps/{ended-runs,handler-steps,limiter-slots,step-attempts}.ts',
       'packages/client/src/queue/working/{job-effects,job-scope,threads/thread-calls}.ts',
     ],
     why: 'carrying the asynchronous context of a job does no I/O',

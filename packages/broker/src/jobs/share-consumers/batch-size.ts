@@ -4,7 +4,7 @@
 
 import type { Job } from '../state/job.ts'
 
-/** A batch that takes longer, from its claim to its last acknowledgement, starts over at one job. */
+/** A batch that takes longer, until its last acknowledgement, starts over at one job. */
 const slowMs = 1_000
 /** So does a pause of this length, because the jobs after it may be unlike those before. */
 const pauseMs = 3_000
