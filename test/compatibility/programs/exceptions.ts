@@ -359,4 +359,33 @@ export const exceptions: readonly Exception[] = [
       },
     ],
   ),
+  ...following(
+    {
+      releases: ['0.5.0'],
+      file: 'test/simulation/queue-api/replay.test.ts',
+      corrected:
+        'Stopping between steps skipped the finally blocks of 0.4.0, and is now an option.',
+    },
+    [
+      {
+        admittedAs: '`stopBetweenSteps: true`',
+        was: 'expect([calls, events])',
+        now: 'expect([calls, events]).toEqual([[0, 1, 2], []])',
+      },
+      {
+        after: 'stops between two steps',
+        admittedAs: '`stopBetweenSteps: true`',
+        was: 'expect(calls)',
+        now: 'expect(calls).toEqual([0, 1, 2, 2, -1, -1, 3])',
+      },
+    ],
+  ),
+  {
+    releases: ['0.5.0'],
+    file: 'test/integration/queue-steps.test.ts',
+    corrected: 'Stopping between steps skipped the finally blocks of 0.4.0, and is now an option.',
+    admittedAs: '`stopBetweenSteps: true`',
+    was: "expect(await queue.getJob(id)).toMatchObject({ state: 'waiting'",
+    now: "expect(await queue.getJob(id)).toMatchObject({ state: 'completed', attempts: [] })",
+  },
 ]

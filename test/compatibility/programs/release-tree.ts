@@ -112,6 +112,9 @@ function replacementsIn(directory: string, { application, tarballs }: Today): Ma
       files.set(join('packages', name, file), `export * from '${join('klamm', entry)}'`)
     }
   }
+  // A test serves this file to a browser, which cannot follow an import.
+  const browser = 'packages/library/src/browser.ts'
+  if (files.has(browser)) files.set(browser, readFileSync(join(repositoryRoot, browser), 'utf8'))
   return files
 }
 
