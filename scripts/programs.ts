@@ -25,6 +25,7 @@ export const programs: Readonly<Record<string, Readonly<Record<string, Program>>
     sick: ['bench/src/sick/main.ts', 'one sick instance of three, against Kafka and NATS'],
     steps: ['bench/src/steps.ts', 'what a durable step costs, against the last release'],
     output: ['bench/src/output.ts', 'a thousand jobs that stream tokens to their readers'],
+    define: ['bench/src/define.ts', 'the CPU time of addBulk on a definition and on a plain queue'],
     state: ['bench/src/state.ts', 'what state per key costs, with many keys and with one'],
     schedule: ['bench/src/schedule.ts', 'what a million delayed jobs cost a broker'],
     endurance: ['bench/src/endurance.ts', 'the store under sustained writes with retention'],

@@ -61,6 +61,50 @@ test.skipIf(chromiumPath === undefined)(
   240_000,
 )
 
+test.skipIf(chromiumPath === undefined)(
+  'a page resumes from another origin that does not allow Last-Event-ID',
+  async () => {
+    await using cluster = await testCluster({ durability: 'memory' })
+    await using queue = await cluster.client().queue('answers')
+    queue.worker(job => Promise.all(['a', 'b'].map(value => job.write(value))))
+    const job = await queue.add('answer', {})
+    await job.waitUntilFinished()
+    const lastBodies = new Map<unknown, string>()
+    const listening = async (server: ReturnType<typeof createServer>): Promise<string> => {
+      await once(server.listen(0, '127.0.0.1'), 'listening')
+      onTestFinished(() => server.close().closeAllConnections())
+      return `http://127.0.0.1:${(server.address() as AddressInfo).port}`
+    }
+    const api = await listening(
+      createServer(async (request, response) => {
+        response.setHeader('access-control-allow-origin', '*')
+        response.setHeader('access-control-allow-headers', 'content-type, authorization')
+        if (request.method === 'OPTIONS') return void response.end()
+        // As a server of 0.5.0, which ignores the parameter `after`.
+        if (request.url === '/old') request.headers.accept = 'text/event-stream; void=1'
+        const all = await (await queue.outputResponse(job.id, request)).text()
+        const body = lastBodies.has(request.url) ? all : all.slice(0, all.indexOf('"b"'))
+        lastBodies.set(request.url, body)
+        response.setHeader('content-type', 'text/event-stream').end(body)
+      }),
+    )
+    const code = `${stripTypeScriptTypes(readFileSync(reader, 'utf8'))}
+    window.all = await Promise.all(['new', 'old'].map(path => readOutput('${api}/' + path)))`
+    const site = await listening(
+      createServer((_, response) => {
+        response.setHeader('content-type', 'text/html').end(`<script type=module>${code}</script>`)
+      }),
+    )
+    await using browser = await launchChromium(chromiumPath as string)
+    const tab = await browser.newPage()
+    await tab.goto(site)
+    const whole = { state: 'completed', values: ['a', 'b'] }
+    await expect.poll(() => tab.evaluate('window.all'), { timeout: 90_000 }).toEqual([whole, whole])
+    expect(lastBodies.get('/new')).not.toContain('"a"')
+  },
+  240_000,
+)
+
 test('the reader stops at a refusal, a login page, a bad address and an abort', async () => {
   const responding = (status: number) => ({ fetch: async () => new Response('no', { status }) })
   await expect(readOutput('/', responding(404))).rejects.toMatchObject({ status: 404 })

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { durationMs } from './duration.ts'
+import { computedDurationMs, durationMs } from './duration.ts'
 
 test.each([
   ['500ms', 500],
@@ -24,4 +24,19 @@ test.each([
   ['1s ', 1_000],
 ])('%s is %s ms', (text, ms) => {
   expect(durationMs(text)).toBe(ms)
+})
+
+test('a program may compute the number of a duration', () => {
+  const texts = [0.125, 1.125, 0.1 + 0.2, 1e-7, -5, '.5', '1m30', '1m-', NaN].map(n => `${n}s`)
+  expect(texts.map(computedDurationMs)).toEqual([
+    125,
+    1_125,
+    300,
+    0,
+    -5_000,
+    500,
+    90_000,
+    undefined,
+    undefined,
+  ])
 })

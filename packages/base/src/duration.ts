@@ -22,6 +22,20 @@ const term = /(\d{1,12}(?:\.\d{1,2})?)\s*([a-z]+)\s*/giy
  * Parses `500ms`, `90min`, `6 h`, `1.5 days` or `1h30m` to whole ms. Returns undefined if invalid.
  */
 export function durationMs(text: string): number | undefined {
+  return sumOf(text, term)
+}
+
+/** A number in any form that JavaScript prints, such as `0.125` or `1e-7`. */
+const computedTerm = /((?:\d+(?:\.\d*)?|\.\d+)(?:e[+-]?\d+)?)\s*([a-z]+)\s*/giy
+
+/** Like `durationMs`, for a text in a program, where a point is always a decimal point. */
+export function computedDurationMs(text: string): number | undefined {
+  const trimmed = text.trim()
+  const ms = sumOf(trimmed.replace(/^[+-]/, ''), computedTerm)
+  return ms && trimmed.startsWith('-') ? -ms : ms
+}
+
+function sumOf(text: string, term: RegExp): number | undefined {
   const trimmed = text.trim()
   let [totalMs, length] = [0, 0]
   for (const [whole, count, unit = ''] of trimmed.matchAll(term)) {

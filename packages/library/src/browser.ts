@@ -60,28 +60,29 @@ export async function readOutput<Value = unknown>(
   const { onChange, onReconnect, signal } = options
   // `fetch` reports a malformed URL or header like a network error, which would be retried.
   if (options.fetch === undefined) new Request(url)
-  const headers = new Headers(options.headers)
-  headers.set('accept', 'text/event-stream; void=1')
+  const position = new Position(new Headers(options.headers))
   let entries: ReadOutputEntry<Value>[] = []
   const values = (): Value[] => entries.map(({ value }) => value)
   for (let failures = 0; ; failures++) {
     signal?.throwIfAborted()
     let cause: unknown = new Error('the stream has ended before the job')
-    const onLost = (error: unknown): void => {
+    const onLost = (error: unknown, hasResponded: boolean): void => {
       cause = error
+      if (!hasResponded) position.noResponse()
     }
-    for await (const events of eventsAt(String(url), headers, options, onLost)) {
+    for await (const events of eventsAt(String(url), position.connect(), options, onLost)) {
       signal?.throwIfAborted()
       let end: Omit<ReadOutputResult, 'values'> | undefined
       let hasChanged = false
       for (const { type, data } of events) {
+        if (position.isRestart(type)) [entries, hasChanged] = [[], true]
         const count = entries.length
         if (type === 'end') end = JSON.parse(data)
         else if (type === 'void') entries = without(entries, JSON.parse(data))
         else if (type === 'message') {
           const entry: ReadOutputEntry<Value> = JSON.parse(data)
           entries.push(entry)
-          headers.set('last-event-id', entry.cursor)
+          position.cursor = entry.cursor
           failures = 0
         }
         hasChanged ||= entries.length !== count
@@ -92,6 +93,44 @@ export async function readOutput<Value = unknown>(
     signal?.throwIfAborted()
     onReconnect?.(cause)
     await pause(Math.min(minDelayMs * 2 ** failures, maxDelayMs), signal)
+  }
+}
+
+/**
+ * Where the next connection resumes. Another origin may not allow the header `Last-Event-ID`, which
+ * `fetch` reports like a network error. So after such an error the cursor goes into `Accept`, which
+ * needs no permission, and after the next one back again.
+ */
+class Position {
+  cursor: string | undefined
+  readonly #headers: Headers
+  #usesAccept = false
+  #isUnconfirmed = false
+
+  constructor(headers: Headers) {
+    this.#headers = headers
+  }
+
+  /** The headers of a new connection. */
+  connect(): Headers {
+    const headers = new Headers(this.#headers)
+    this.#isUnconfirmed = this.#usesAccept && this.cursor !== undefined
+    const after = this.#isUnconfirmed ? `; after=${this.cursor}` : ''
+    headers.set('accept', `text/event-stream; void=1${after}`)
+    if (!this.#usesAccept && this.cursor !== undefined) headers.set('last-event-id', this.cursor)
+    return headers
+  }
+
+  noResponse(): void {
+    if (this.cursor !== undefined) this.#usesAccept = !this.#usesAccept
+  }
+
+  /** Call for each event. A server before 0.6.0 ignores `after`, and sends all values again. */
+  isRestart(type: string): boolean {
+    const isRestart = this.#isUnconfirmed && type !== 'resumed'
+    this.#isUnconfirmed = false
+    if (isRestart) this.cursor = undefined
+    return isRestart
   }
 }
 
@@ -109,25 +148,27 @@ async function* eventsAt(
   url: string,
   headers: Headers,
   { fetch: send = fetch, signal }: Pick<ReadOutputOptions, 'fetch' | 'signal'>,
-  onLost: (error: unknown) => void,
+  onLost: (error: unknown, hasResponded: boolean) => void,
 ): AsyncGenerator<StreamEvent[]> {
   const connection = new AbortController()
   const close = (): void => connection.abort()
+  let hasResponded = false
   const heard = <T>(work: Promise<T>): Promise<T | undefined> => {
     const timer = setTimeout(close, silenceMs)
-    return work.catch(error => void onLost(error)).finally(() => clearTimeout(timer))
+    return work.catch(error => void onLost(error, hasResponded)).finally(() => clearTimeout(timer))
   }
   signal?.addEventListener('abort', close)
   try {
     const init = { headers: Object.fromEntries(headers), signal: connection.signal }
     const response = await heard(send(url, init))
     if (response === undefined) return
+    hasResponded = true
     const { status, body } = response
     const type = response.headers.get('content-type')
     if (status !== 200 || body === null || !type?.startsWith('text/event-stream')) {
       const message = `${url} must respond with an event stream, got status ${status} and ${type}`
       const error = Object.assign(new Error(message), { status })
-      if (status === 408 || status === 429 || status >= 500) return onLost(error)
+      if (status === 408 || status === 429 || status >= 500) return onLost(error, true)
       throw error
     }
     const [reader, decoder] = [body.getReader(), new TextDecoder()]

@@ -46,6 +46,8 @@ export const jobLimits = {
   items: 1_000,
   /** A job's data, result, progress or signal, before base64. */
   payloadBytes: 1_048_576,
+  /** All validations of a job together, in base64. */
+  validationsLength: 2_097_152,
   /** Names, groups and other labels. An id may have four times as many characters. */
   labelLength: 256,
   priority: 2_097_152,
@@ -467,6 +469,14 @@ export interface JobOperations {
   ]
   /** This one and the next two are false if the claim is not valid any more. */
   progress: [{ readonly claim: Claim; readonly value: Base64 }, boolean]
+  /**
+   * From level 7. Stores what a worker's schema has made of a value, for `ClaimedJob.validations`.
+   * `index` counts those of the claim.
+   */
+  keepValidation: [
+    { readonly claim: Claim; readonly index: number; readonly value: Base64 },
+    boolean,
+  ]
   log: [{ readonly claim: Claim; readonly text: string }, boolean]
   /** Appends to the job's output. Needs `ClaimJobsResult.numbersSteps`. False as for `log`. */
   write: [OutputWrite & { readonly claim: Claim }, boolean]
@@ -690,6 +700,8 @@ export type JobOutcome = { readonly claim: Claim } & (
       readonly thrown?: string | undefined
       /** No further attempt. */
       readonly isFinal?: boolean | undefined
+      /** From level 7: replaces the back-off before the next attempt. */
+      readonly retryAfterMs?: number | undefined
       /** The `order` of each failed step that a retry repeats. */
       readonly repeats?: readonly number[] | undefined
     }
@@ -851,6 +863,10 @@ export interface ClaimedJob extends JobPayload<JobData> {
   readonly follows?: number | undefined
   /** A failure would make the job a dead letter. Brokers before 0.4.0 do not tell. */
   readonly isLastAttempt?: boolean | undefined
+  /** The job runs again after a lost attempt, although its limit is one attempt. */
+  readonly hasOneAttempt?: boolean | undefined
+  /** The values of `keepValidation`, the oldest first. */
+  readonly validations?: readonly Base64[] | undefined
   /** About how many groups took turns, if there were several in one of several partitions. */
   readonly groups?: number | undefined
 }

@@ -65,6 +65,7 @@ export function predict(model: Model, operation: JobOperation): unknown {
     case 'erase':
     case 'reclaim':
     case 'registerUndo':
+    case 'keepValidation':
     case 'endUndo':
     case 'write':
       return refused

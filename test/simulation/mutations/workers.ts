@@ -2,10 +2,13 @@
 // program on the public client.
 
 import type { Kafka } from '@klamm/client'
+import { defineQueue, RetryAfterError } from '@klamm/client/queue'
 import { type Simulation, simulate } from '@klamm/cluster/simulation'
 import type { ClaimedJob } from '@klamm/protocol/jobs'
+import { z } from 'zod'
 import { kinds } from '../../../packages/broker/src/jobs/state/keys.ts'
 import { Rows } from '../../../packages/broker/src/jobs/table/core/rows.ts'
+import { ClusterLevel } from '../../../packages/client/src/queue/common/cluster-level.ts'
 import { Leaders } from '../../../packages/client/src/queue/store/leaders.ts'
 import { ForbiddenJobs } from '../../../packages/client/src/queue/working/forbidden-jobs.ts'
 import { config, jobs } from '../queue-api/world.ts'
@@ -85,7 +88,49 @@ const waitsUnderLimit: Program = async (kafka, world) => {
   demand('JOB-6', state === 'completed', () => `a job whose wait is over is ${state}`)
 }
 
+const asksForDelay: Program = async (kafka, world) => {
+  const queue = await kafka.queue('calls', { attempts: 2 })
+  const starts: number[] = []
+  queue.worker(() => {
+    if (starts.push(world.clock.wallMs()) === 1) throw new RetryAfterError('5s')
+  })
+  await (await queue.add('call', 1)).waitUntilFinished()
+  const [first = 0, second = 0] = starts
+  demand('JOB-5', second - first >= 5_000, () => `a retry after 5 s took ${second - first} ms`)
+}
+
+const sleepsPastItsSchema: Program = async (client, world) => {
+  const data = z.number().refine(atMs => atMs > world.clock.wallMs())
+  const queue = defineQueue('trips', { client, jobs: { trip: { data } } })
+  await queue.worker((job, { step }) => step.sleepUntil('start', job.data))
+  const { id } = await queue.add('trip', world.clock.wallMs() + 3_000)
+  await world.clock.sleep(6_000)
+  const state = (await queue.getJob(id))?.state
+  demand(
+    'STEP-8',
+    state === 'completed',
+    () => `a job whose data was valid at its start is ${state}`,
+  )
+}
+
 export const workerMutations: readonly Mutation[] = [
+  bug(
+    'ignores-retry-after',
+    'a job is retried before the time that it has asked for',
+    asksForDelay,
+    () =>
+      method(ClusterLevel.prototype, 'has', original => {
+        return function (feature) {
+          return feature !== 'retryAfter' && original.call(this, feature)
+        }
+      }),
+  ),
+  bug(
+    'validates-anew',
+    'a job dies of a second validation',
+    sleepsPastItsSchema,
+    claiming({ validations: undefined }),
+  ),
   bug(
     'batch-dies-together',
     'one bad job makes its whole batch dead letters',

@@ -95,6 +95,16 @@ export const uses: Record<Member, Use> = {
   'job.opts': field('opts'),
   'job.headers': field('headers'),
   'job.version': field('version'),
+  'job.queueName': async ({ job, run, sees }) => {
+    sees('STEP-8', job.queueName, await run('queue', () => `${job.queueName}`))
+  },
+  'job.isLastAttempt': async ({ job, run, sees }) => {
+    let isNew = false
+    await run('progress', () => {
+      isNew = true
+    })
+    if (isNew) sees('STEP-8', job.isLastAttempt, false)
+  },
   'job.timestamp': scene => {
     scene.workflow.fields.timestamp ??= scene.job.timestamp
     return field('timestamp')(scene)

@@ -4,17 +4,18 @@ import type { StandardSchemaV1 } from '@standard-schema/spec'
 import { invalid } from '../errors.ts'
 import type { Kafka } from '../kafka.ts'
 import { mustBe } from '../option-checks.ts'
-import { handleOnly, jobLink, linkOf } from '../queue/common/definitions.ts'
+import { registerSerde } from '../queue/common/defined-serdes.ts'
+import { jobLink, linkOf } from '../queue/common/definitions.ts'
 import { inMs } from '../queue/common/durations.ts'
 import { checkNames, checkQueueOptions } from '../queue/common/options.ts'
 import { settingNames } from '../queue/common/settings.ts'
 import { checkQueueName } from '../queue/common/topics.ts'
 import type { Queue } from '../queue/queue.ts'
 import type { QueueOptions } from '../queue/types/types.ts'
-import { handlerOfAll } from './handlers.ts'
 import { JobKind } from './job-kind.ts'
-import { type Client, clientFrom, Opener, replaceWorker } from './opening.ts'
+import { type Client, clientFrom, Opener } from './opening.ts'
 import { buildOf, definedSchedulers } from './schedulers.ts'
+import { serdeOver } from './serdes.ts'
 import type {
   AnyDefinition,
   AnyOptions,
@@ -23,6 +24,7 @@ import type {
   QueueDefinition,
 } from './types.ts'
 import { Values } from './values.ts'
+import { workersOf } from './workers.ts'
 import { definedJob, writesOf } from './writes.ts'
 
 type Schema = StandardSchemaV1 | undefined
@@ -32,6 +34,7 @@ const optionNames = [
   'schedulers',
   'state',
   'output',
+  'serializer',
   'client',
   'version',
   'outboxTable',
@@ -113,7 +116,7 @@ export function definitionOf(
 ): AnyDefinition & { readonly [jobLink]: never } {
   checkQueueName(name)
   checkNames('defineQueue', given, [...optionNames, ...settingNames])
-  const { jobs, schedulers: _, state, output, client: own, ...settings } = given
+  const { jobs, schedulers: _, state, output, serializer, client: own, ...settings } = given
   const options = inMs<QueueOptions>(settings)
   checkQueueOptions(options)
   if (typeof jobs !== 'object' || Array.isArray(jobs) || Object.keys(jobs ?? {}).length === 0) {
@@ -127,14 +130,19 @@ export function definitionOf(
       hasState: state !== undefined,
     },
   }
+  if (serializer !== undefined) registerSerde(target, serializer, serdeOver(serializer))
   // While one queue is open, the client keeps those of a flow open too.
   const opened = (): Promise<Client> => open().then(client)
   const kinds = new Map(
     Object.entries(jobs).map(([job, each]) => [job, new JobKind(job, each, target, opened)]),
   )
+  const values = {
+    state: state && new Values('state', state),
+    output: output && new Values('output', output),
+  }
   const opener = new Opener(target, {
-    state: state && new Values('state', state).schema,
-    output: output && new Values('output', output).schema,
+    state: values.state?.schema,
+    output: values.output?.schema,
     schedulers: definedSchedulers(name, given, kinds),
   })
   const open = async (): Promise<Queue> => await opener.open(await client())
@@ -147,16 +155,7 @@ export function definitionOf(
     async *output(...args) {
       yield* (await open()).output(...args)
     },
-    async worker(handlers, all = {}) {
-      checkNames('a worker', all, ['concurrency', 'timeout', 'name', 'stopBetweenSteps', 'use'])
-      const { use, stopBetweenSteps = true, ...rest } = all
-      const handler = handlerOfAll(name, kinds, handlers, use)
-      const kafka = await client()
-      const worker = (await opener.open(kafka)).worker(handler, { ...rest, stopBetweenSteps })
-      worker[handleOnly]([...kinds.keys()])
-      replaceWorker(kafka, name, rest.name, worker)
-      return worker
-    },
+    ...workersOf(target, kinds, values, client, opener),
     open,
     close: opener.close.bind(opener),
     using: other => definitionOf(name, { ...given, client: other }, defaultClient),

@@ -2,14 +2,21 @@
 
 import { invalid } from '../errors.ts'
 import { formatValue, mustBe } from '../option-checks.ts'
-import { type RunLink, runLink } from '../queue/common/definitions.ts'
+import {
+  type JobLink,
+  jobLink,
+  linkOf,
+  type RunLink,
+  runLink,
+} from '../queue/common/definitions.ts'
 import { hasCode, UnrecoverableError } from '../queue/common/errors.ts'
 import { asError } from '../queue/common/thrown.ts'
 import type { Steps } from '../queue/types/flow-types.ts'
 import type { Job, JobContext, JobHandler } from '../queue/types/types.ts'
 import type { JobKind } from './job-kind.ts'
-import { fromStored, toStored } from './stored-values.ts'
-import type { JobMiddleware, RunOutcome } from './types.ts'
+import { readInRun } from './replayed-values.ts'
+import { fromStored, storedText } from './stored-values.ts'
+import type { JobMiddleware, RunOutcome, WorkerMiddleware } from './types.ts'
 import { restoredFrom } from './values.ts'
 
 /** How long a job whose name the worker does not know waits for the next worker. */
@@ -17,27 +24,54 @@ const unknownJobDelayMs = 5_000
 
 /** Returns `middleware`, with the type of the context that it passes to `next`. */
 export function defineMiddleware<Added = unknown, Needed = unknown>(
-  middleware: JobMiddleware<Added, Needed>,
+  middleware: WorkerMiddleware<Added, Needed>,
 ): JobMiddleware<Added, Needed> {
-  return middleware
+  return middleware as JobMiddleware<Added, Needed>
 }
 
-/** Throws ERR_INVALID_ARGUMENT unless there is one handler for each job. */
-export function handlerOfAll(
+type AnyFunction = (...args: never[]) => unknown
+
+/** Throws ERR_INVALID_ARGUMENT unless `handlers` is a function, or has one for each job. */
+export function functionsOf(
   queue: string,
   kinds: ReadonlyMap<string, JobKind>,
-  handlers: Readonly<Record<string, unknown>>,
-  use: unknown,
-): JobHandler {
-  if (typeof handlers !== 'object' || handlers === null) {
+  handlers: unknown,
+): Map<JobKind, AnyFunction> {
+  if (Object(handlers) !== handlers) {
     throw mustBe(
       `the handlers of queue ${queue}`,
-      'an object with a function for each job',
+      'an object with a function for each job, or one function',
       handlers,
     )
   }
+  const functionOf = (kind: JobKind): AnyFunction =>
+    checkedHandler(
+      kind,
+      typeof handlers === 'function' ? handlers : Reflect.get(Object(handlers), kind.name),
+    )
+  return new Map([...kinds.values()].map(kind => [kind, functionOf(kind)]))
+}
+
+function checkedHandler(kind: JobKind, handler: unknown): AnyFunction {
+  if (typeof handler === 'function') return handler as AnyFunction
+  throw mustBe(
+    `the handler of job ${kind.name} in queue ${kind.target.name}`,
+    'a function',
+    handler,
+  )
+}
+
+export function handlerOfAll(
+  queue: string,
+  kinds: ReadonlyMap<string, JobKind>,
+  handlers: unknown,
+  use: unknown,
+): JobHandler {
   const byName = new Map(
-    [...kinds].map(([name, kind]) => [name, handlerOf(kind, handlers[name], use, handlers)]),
+    [...functionsOf(queue, kinds, handlers)].map(([kind, each]) => [
+      kind.name,
+      handlerOf(kind, each, use, handlers),
+    ]),
   )
   const dispatch: JobHandler = (job, context) => {
     const handler = byName.get(job.name)
@@ -54,22 +88,15 @@ export function handlerOf(
   kind: JobKind,
   handler: unknown,
   use: unknown = [],
-  self?: object,
+  self?: unknown,
 ): JobHandler {
-  if (typeof handler !== 'function') {
-    throw mustBe(
-      `the handler of job ${kind.name} in queue ${kind.target.name}`,
-      'a function',
-      handler,
-    )
-  }
+  const bound = checkedHandler(kind, handler).bind(self) as JobHandler
   if (!Array.isArray(use) || use.some(each => typeof each !== 'function')) {
     throw mustBe('use', 'an array of middleware functions', use)
   }
-  const bound: JobHandler = handler.bind(self)
   const run: JobHandler = async (job, base) => {
     try {
-      Object.assign(job, { data: await kind.data.read(job.data) })
+      Object.assign(job, { data: await readInRun(kind.data, job.data, runOf(base)) })
     } catch (error) {
       // A schema that has thrown, as for a failed query, may pass in the next attempt.
       const isInvalid = hasCode(error, 'ERR_SERIALIZATION')
@@ -89,7 +116,9 @@ export function handlerOf(
     } catch (error) {
       if (!hasCode(error, 'ERR_SERIALIZATION')) return result
       // The job's work is done, so only those who ask for its result get the error.
-      return runOf(base)?.withoutResult(error as Error) ?? Promise.reject(error)
+      const link = runOf(base)
+      if (link === undefined) throw error
+      return link.withoutResult(error)
     }
   }
   return withSource(run, [handler, ...use])
@@ -107,9 +136,10 @@ function withRestoredResults(dependencies: Job['dependencies']): Job['dependenci
 /** A result that is not declared is often incidental, such as the response of a mail library. */
 function storable(result: unknown): unknown {
   try {
-    toStored(result)
+    storedText(result)
     return result
-  } catch {
+  } catch (error) {
+    if (hasCode(error, 'MESSAGE_TOO_LARGE')) return result
     try {
       return JSON.parse(JSON.stringify(result))
     } catch {
@@ -120,11 +150,11 @@ function storable(result: unknown): unknown {
 }
 
 /** A replay looks for the names of steps in the handler's source. */
-function withSource(handler: JobHandler, parts: readonly unknown[]): JobHandler {
+export function withSource(handler: JobHandler, parts: readonly unknown[]): JobHandler {
   return Object.assign(handler, { toString: () => parts.join('\n') })
 }
 
-function runOf(context: JobContext): RunLink | undefined {
+export function runOf(context: JobContext): RunLink | undefined {
   return (context as { readonly [runLink]?: RunLink })[runLink]
 }
 
@@ -142,19 +172,36 @@ function contextOf(kind: JobKind, base: JobContext): JobContext {
       return base.enqueue
     },
     get step() {
-      step ??= { ...base.step, waitForEvent: waitForSignal(kind, base.step) }
+      step ??= { ...base.step, waitForEvent: waitForSignal(kind, base), invoke: invokeIn(base) }
       return step
     },
   }
 }
 
-function waitForSignal(kind: JobKind, steps: Steps): Steps['waitForEvent'] {
+/** Reads the result of a definition's job with the validations of this run. */
+function invokeIn(context: JobContext): Steps['invoke'] {
+  return (name, queue, data, options) => {
+    const link = linkOf(queue)
+    const inRun: JobLink | undefined = link && {
+      name: link.name,
+      target: link.target,
+      prepare: data => link.prepare(data),
+      checkData: data => link.checkData(data),
+      optionsFor: given => link.optionsFor(given),
+      readResult: stored => link.readResult(stored, runOf(context), name),
+    }
+    const target: typeof queue = inRun ? { ...Object(queue), [jobLink]: inRun } : queue
+    return context.step.invoke(name, target, data, options)
+  }
+}
+
+function waitForSignal(kind: JobKind, context: JobContext): Steps['waitForEvent'] {
   const wait = async (...[name, options]: Parameters<Steps['waitForEvent']>): Promise<unknown> => {
     const values = kind.signal(options?.event ?? name)
-    const stored = await steps.waitForEvent(name, options)
+    const stored = await context.step.waitForEvent(name, options)
     if (stored === undefined) return undefined
     try {
-      const value = await values.read(stored)
+      const value = await readInRun(values, stored, runOf(context), name)
       return value === undefined ? true : value
     } catch (error) {
       if (!hasCode(error, 'ERR_SERIALIZATION')) throw error

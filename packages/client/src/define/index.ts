@@ -2,6 +2,7 @@
 // It repeats the queue's types, which the declaration files of its users must be able to name.
 
 export { UnrecoverableError } from '../queue/common/errors.ts'
+export { RetryAfterError } from '../queue/common/retry-after.ts'
 export type { Queue } from '../queue/queue.ts'
 export type { Duration, DurationIn, WithDurations } from '../queue/types/duration-types.ts'
 export type { AddedFlow } from '../queue/types/flow-types.ts'
@@ -26,10 +27,13 @@ export type { StatePage } from '../queue/types/state-types.ts'
 export type {
   AddedJob,
   AddOptions,
+  BatchJob,
+  BatchWorkerOptions,
   DeadLetter,
   DelayedJob,
   Job,
   JobCounts,
+  JobHandler,
   JobOptions,
   JobScheduler,
   JobStatus,
@@ -53,6 +57,7 @@ export type {
   HandlerOf,
   InputOf,
   JobMiddleware,
+  JobOf,
   JobSchemas,
   QueueClient,
   QueueDefinition,

@@ -2,10 +2,14 @@
 
 import { invalid } from '../errors.ts'
 import { formatValue } from '../option-checks.ts'
-import type { DefinedTarget, JobLink } from '../queue/common/definitions.ts'
+import type { DefinedTarget, JobLink, RunLink } from '../queue/common/definitions.ts'
 import { checkLabel, checkNames } from '../queue/common/options.ts'
-import type { AddedJob } from '../queue/types/types.ts'
+import { markOversize } from '../queue/common/thrown.ts'
+import type { WithDurations } from '../queue/types/duration-types.ts'
+import type { AddedJob, JobOptions, JobTemplate } from '../queue/types/types.ts'
+import { checkedDefaults, schedulerDefaults, withDefaultOptions } from './default-options.ts'
 import type { Client } from './opening.ts'
+import { readInRun } from './replayed-values.ts'
 import type { JobSchemas } from './types.ts'
 import { Values } from './values.ts'
 
@@ -17,6 +21,7 @@ export class JobKind implements JobLink {
   /** Undefined if the job declares no result. */
   readonly result: Values | undefined
   readonly signals = new Map<string, Values>()
+  readonly #defaults: JobOptions | undefined
 
   constructor(
     name: string,
@@ -28,7 +33,8 @@ export class JobKind implements JobLink {
     checkLabel('the name of a job', name)
     if ('~standard' in Object(schemas))
       throw invalid(`${job} must be { data: schema }, got a schema`)
-    checkNames(`the definition of ${job}`, schemas, ['data', 'result', 'signals'])
+    checkNames(`the definition of ${job}`, schemas, ['data', 'result', 'signals', 'options'])
+    this.#defaults = checkedDefaults(job, schemas.options)
     this.name = name
     this.target = target
     this.client = client
@@ -40,7 +46,12 @@ export class JobKind implements JobLink {
   }
 
   prepare(given: unknown): { readonly queue: DefinedTarget; readonly data: unknown } {
-    const data = this.data.store(given)
+    let data: unknown
+    try {
+      data = this.data.store(given)
+    } catch (error) {
+      throw markOversize(error)
+    }
     if (!(data instanceof Promise)) return { queue: this.target, data }
     data.catch(() => {})
     const queue = Object.defineProperty({ ...this.target }, 'checkedData', { value: data })
@@ -51,8 +62,24 @@ export class JobKind implements JobLink {
     return await this.data.store(data)
   }
 
-  readResult(stored: unknown): unknown {
-    return (this.result ?? anyResult).read(stored)
+  optionsFor<Given extends object | undefined>(given: Given): Given {
+    return withDefaultOptions(this.#defaults, given)
+  }
+
+  /** Validates the template of a scheduler, and returns it as the queue takes it. */
+  async template(given: WithDurations<JobTemplate>): Promise<WithDurations<JobTemplate>> {
+    // The schema's defaults are not stored, so that each of its jobs gets its own.
+    const data = this.data.copy(given.data)
+    await this.data.encode(given.data)
+    return {
+      ...given,
+      data,
+      opts: withDefaultOptions(schedulerDefaults(this.#defaults), given.opts),
+    }
+  }
+
+  readResult(stored: unknown, run?: RunLink, step?: string): unknown {
+    return readInRun(this.result ?? anyResult, stored, run, step)
   }
 
   signal(name: string): Values {
@@ -60,6 +87,7 @@ export class JobKind implements JobLink {
   }
 
   withResult(job: AddedJob): AddedJob {
+    if (!this.result?.validates) return job
     return {
       ...job,
       waitUntilFinished: async options => this.readResult(await job.waitUntilFinished(options)),

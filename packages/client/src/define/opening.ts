@@ -4,6 +4,7 @@
 import type { StandardSchemaV1 } from '@standard-schema/spec'
 import type { Kafka } from '../kafka.ts'
 import { mustBe } from '../option-checks.ts'
+import { definedSerde } from '../queue/common/defined-serdes.ts'
 import {
   type DefinedSchedulers,
   type DefinedTarget,
@@ -13,8 +14,8 @@ import {
 } from '../queue/common/definitions.ts'
 import type { Queue } from '../queue/queue.ts'
 import type { Worker } from '../queue/working/worker.ts'
+import { serdeOf } from './serdes.ts'
 import type { QueueClient } from './types.ts'
-import { serdeOf } from './values.ts'
 
 export type Client = Pick<Kafka, 'queue' | 'addFlow'>
 
@@ -117,12 +118,14 @@ export class Opener {
 
   #create(client: Client, key: string): Opened {
     const { name, defined } = this.#target
+    const serde = definedSerde(name, defined)?.serde
     const created: Promise<Queue> = client.queue(name, {
       ...defined.options,
-      data: serdeOf(),
-      result: serdeOf(),
-      output: this.#schemas.output && serdeOf(() => opened.schemas.output),
-      state: this.#schemas.state && serdeOf(() => opened.schemas.state),
+      data: serdeOf(serde),
+      result: serdeOf(serde),
+      steps: serde,
+      output: this.#schemas.output ? serdeOf(serde, () => opened.schemas.output) : serde,
+      state: this.#schemas.state && serdeOf(serde, () => opened.schemas.state),
     })
     const opening = created.then(async queue => {
       // The client may be of an earlier release.

@@ -10,7 +10,6 @@ import { checkNames, checkScheduler } from '../queue/common/options.ts'
 import type { JobTemplate, QueueOptions, RepeatOptions } from '../queue/types/types.ts'
 import { type JobKind, named } from './job-kind.ts'
 import type { AnyOptions } from './types.ts'
-import { storedTemplate } from './writes.ts'
 
 const optionNames = ['job', 'data', 'options', 'pattern', 'every', 'tz', 'missed', 'overlap']
 
@@ -42,7 +41,7 @@ export function definedSchedulers(
     return [
       [
         id,
-        { repeat, template: async () => inMs<JobTemplate>(await storedTemplate(kind, template)) },
+        { repeat, template: async () => inMs<JobTemplate>(await kind.template(template)) },
       ] as const,
     ]
   })
@@ -51,11 +50,16 @@ export function definedSchedulers(
   throw invalid(`a definition must have ${rule}; use upsertJobScheduler for more`)
 }
 
-export function buildOf(options: QueueOptions, { schedulers, jobs }: AnyOptions): string {
+export function buildOf(
+  options: QueueOptions,
+  { schedulers, jobs, serializer }: AnyOptions,
+): string {
   const defaults = Object.values(schedulers ?? {}).map(each =>
     Reflect.get(Object(jobs[each?.job ?? '']), 'options'),
   )
-  const text = JSON.stringify([options, schedulers, defaults], (_, value: unknown) => {
+  // With a serializer, the schedulers' data has another stored form.
+  const parts = [options, schedulers, defaults, serializer !== undefined]
+  const text = JSON.stringify(parts, (_, value: unknown) => {
     if (value instanceof Map || value instanceof Set) return [...value]
     return typeof value === 'bigint' ? `${value}` : value
   })

@@ -2,6 +2,8 @@
 // and a Set an array. One more member lists the places of such values, and only if there are any.
 
 import { Buffer } from 'node:buffer'
+import { KafkaError } from '../errors.ts'
+import { maxPayloadBytes } from '../queue/common/limits.ts'
 
 /** Holds `[type, ...path]` for each value to restore, inner ones first. */
 const typesKey = 'klamm.types'
@@ -29,29 +31,84 @@ const restorers = new Map<unknown, (json: never) => unknown>(
 export function isPlain(value: unknown): value is Members {
   if (typeof value !== 'object' || value === null) return false
   const prototype: unknown = Object.getPrototypeOf(value)
-  return prototype === null || Object.getPrototypeOf(prototype) === null
+  return (
+    prototype === Object.prototype ||
+    prototype === null ||
+    Object.getPrototypeOf(prototype) === null
+  )
 }
 
 export function hasTypes(value: unknown): value is Members {
   return isPlain(value) && Object.hasOwn(value, typesKey)
 }
 
-/** Returns a copy that JSON does not change, or throws a TypeError that names the field. */
+/** The stored form as JSON, which is empty for undefined. Throws like `toStored`. */
+export function storedText(value: unknown): string {
+  const isStored = roomAfter(value, maxPayloadBytes, 0) >= 0 && reservedIn(value) === undefined
+  return JSON.stringify(isStored ? value : toStored(value)) ?? ''
+}
+
+/** Deeper values take the way that finds cycles. */
+const maxQuickDepth = 32
+
+/** Counts the parts of a value down from `room`. Negative unless it is its own stored form. */
+function roomAfter(value: unknown, room: number, depth: number): number {
+  if (typeof value === 'string' || typeof value === 'boolean' || value === null) return room - 1
+  if (typeof value !== 'object') return Number.isFinite(value) ? room - 1 : -1
+  if (depth === maxQuickDepth || 'toJSON' in value) return -1
+  let left = room - 1
+  if (Array.isArray(value)) {
+    for (let i = 0; i < value.length && left >= 0; i++) left = roomAfter(value[i], left, depth + 1)
+    return left
+  }
+  if (!isPlain(value)) return -1
+  for (const key in value) {
+    const member = value[key]
+    if (member !== undefined) left = roomAfter(member, left, depth + 1)
+    if (left < 0) break
+  }
+  return left
+}
+
+function reservedIn(value: unknown): string | undefined {
+  if (typeof value !== 'object' || value === null) return undefined
+  return typesKey in value ? typesKey : valueKey in value ? valueKey : undefined
+}
+
+/** The stored form of a `storedText`. */
+export function parseStored(text: string): unknown {
+  return text === '' ? undefined : JSON.parse(text)
+}
+
+/** A new copy of the value of a `storedText`. */
+export function fromText(text: string): unknown {
+  const stored = parseStored(text)
+  return hasTypes(stored) ? restoredInPlace(stored) : stored
+}
+
+/**
+ * Returns a copy that JSON does not change. Throws a TypeError that names the field, and
+ * MESSAGE_TOO_LARGE as soon as the value has too many parts for a payload.
+ */
 export function toStored(value: unknown, keepsUndefined = false): unknown {
   if (value === undefined) return undefined
-  const reserved = [typesKey, valueKey].find(key => isPlain(value) && Object.hasOwn(value, key))
+  const reserved = reservedIn(value)
   if (reserved !== undefined) throw new TypeError(`${reserved}: this name is reserved`)
   const writer = new Writer()
   writer.keepsUndefined = keepsUndefined
   const json = writer.write(value)
   if (writer.types.length === 0) return json
-  return { ...(isPlain(json) ? json : { [valueKey]: json }), [typesKey]: writer.types }
+  const stored: Members = isPlain(json) ? json : { [valueKey]: json }
+  stored[typesKey] = writer.types
+  return stored
 }
 
 /** Leaves a value that has been restored before unchanged. */
 export function fromStored(stored: unknown): unknown {
-  if (!hasTypes(stored)) return stored
-  const { [typesKey]: types, ...members } = JSON.parse(JSON.stringify(stored)) as Members
+  return hasTypes(stored) ? fromText(JSON.stringify(stored)) : stored
+}
+
+function restoredInPlace({ [typesKey]: types, ...members }: Members): unknown {
   const root = { value: Object.hasOwn(members, valueKey) ? members[valueKey] : members }
   for (const [type, ...path] of types as Path[]) {
     const restore = restorers.get(type)
@@ -66,7 +123,19 @@ export function fromStored(stored: unknown): unknown {
   return root.value
 }
 
-function memberOf(parent: unknown, key: string | number): unknown {
+/** Unlike an assignment, it never changes a prototype. */
+export function setMember(parent: object, key: string | number, value: unknown): void {
+  if (key !== '__proto__') (parent as Members)[key] = value
+  else
+    Object.defineProperty(parent, key, {
+      value,
+      enumerable: true,
+      writable: true,
+      configurable: true,
+    })
+}
+
+export function memberOf(parent: unknown, key: string | number): unknown {
   const isOwn = typeof parent === 'object' && parent !== null && Object.hasOwn(parent, key)
   return isOwn ? (parent as Members)[key] : undefined
 }
@@ -76,8 +145,11 @@ class Writer {
   readonly types: Path[] = []
   readonly #path: Path = []
   readonly #parents = new Set<object>()
+  /** The JSON has at least this many bytes. */
+  #minBytes = 0
 
   write(value: unknown): unknown {
+    this.#count(1)
     if (typeof value === 'string' || typeof value === 'boolean' || value === null) return value
     if (value === undefined) return this.#typed('undefined', null)
     if (typeof value === 'number' || typeof value === 'bigint') {
@@ -94,12 +166,18 @@ class Writer {
   #object(value: object): unknown {
     if (Array.isArray(value)) return this.#items(value)
     if (isPlain(value)) {
-      const entries = Object.entries(value).filter(
-        ([, member]) => this.keepsUndefined || member !== undefined,
-      )
-      return Object.fromEntries(entries.map(([key, member]) => [key, this.#member(key, member)]))
+      const json: Members = {}
+      for (const key of Object.keys(value)) {
+        const member = value[key]
+        if (member !== undefined || this.keepsUndefined)
+          setMember(json, key, this.#member(key, member))
+      }
+      return json
     }
-    const type = Object.prototype.toString.call(value).slice('[object '.length, -1)
+    const type =
+      value instanceof Date
+        ? 'Date'
+        : Object.prototype.toString.call(value).slice('[object '.length, -1)
     if (type === 'Set' || type === 'Map')
       return this.#typed(type, this.#items(value as Set<unknown>))
     if (type === 'Uint8Array') {
@@ -115,7 +193,9 @@ class Writer {
   }
 
   #items(items: Iterable<unknown>): unknown[] {
-    return Array.from(items, (item, i) => this.#member(i, item))
+    const json: unknown[] = []
+    for (const item of items) json.push(this.#member(json.length, item))
+    return json
   }
 
   #member(key: string | number, value: unknown): unknown {
@@ -126,8 +206,17 @@ class Writer {
   }
 
   #typed(type: string, json: unknown): unknown {
+    // Each entry repeats its path, so the list can be far larger than the value.
+    for (const key of this.#path) this.#count(typeof key === 'string' ? key.length + 3 : 2)
     this.types.push([type, ...this.#path])
     return json
+  }
+
+  #count(bytes: number): void {
+    this.#minBytes += bytes
+    if (this.#minBytes <= maxPayloadBytes) return
+    const size = `the stored form of the value exceeds the limit of ${maxPayloadBytes} bytes`
+    throw new KafkaError('MESSAGE_TOO_LARGE', `${size}; store it elsewhere and pass a reference`)
   }
 
   #refusal(what: string): TypeError {

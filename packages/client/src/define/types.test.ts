@@ -9,6 +9,7 @@ import {
   defineMiddleware,
   defineQueue,
   type HandlerOf,
+  type JobOf,
   typed,
 } from './index.ts'
 
@@ -56,6 +57,62 @@ compiles('adding needs the name and the data of one job', async () => {
   defineQueue('q', { atempts: 1, jobs: { a: {} } })
   // @ts-expect-error: a schema in place of a job
   defineQueue('q', { jobs: { a: z.string() } })
+})
+
+compiles('a union of jobs is added if each of its names has its data', () => {
+  type Item =
+    | { name: 'welcome'; data: typeof to }
+    | { name: 'receipt'; data: { id: number } }
+    | { name: 'sweep'; data?: undefined }
+  return async (item: Item, wrong: Item | { name: 'receipt'; data: { id: string } }) => {
+    await mail.add(item.name, item.data, { delay: '1s' })
+    // @ts-expect-error: data of no job
+    await mail.add(wrong.name, wrong.data)
+    // @ts-expect-error: the data of other jobs too
+    await mail.add('welcome', item.data)
+    // @ts-expect-error: a misspelled member
+    await mail.add('welcome', { to: 'a', m: 1 })
+    expectTypeOf(
+      await (await mail.add<'welcome'>('welcome', to)).waitUntilFinished(),
+    ).toEqualTypeOf<Date>()
+    defineQueue('q', {
+      jobs: { a: { options: { delay: '1s', backoff: { type: 'fixed', delay: '1m' } } } },
+    })
+    // @ts-expect-error: a wrong default
+    defineQueue('q', { jobs: { a: { options: { attempts: 'many' } } } })
+  }
+})
+
+compiles('one handler for all names, batches and threads have the types of the jobs', async () => {
+  const withUser = defineMiddleware((job, _context, next) => next({ user: job.queueName }))
+  await mail.worker(
+    async (job, { step, user }) => {
+      if (job.name === 'receipt') expectTypeOf(job.data).toEqualTypeOf<{ id: number }>()
+      expectTypeOf(await step.waitForEvent('paid')).toEqualTypeOf<number>()
+      expectTypeOf(user).toEqualTypeOf<string>()
+    },
+    { use: [withUser] },
+  )
+  const general = (job: JobOf<typeof mail>, _: DefinedContext) =>
+    job.name === 'welcome' && job.data.to
+  const shared = (_job: unknown, { step }: DefinedContext) => step.sleep('a', 1)
+  await mail.worker(general)
+  await mail.worker(general, { use: [(job, _context, next) => next({ n: job.queueName.length })] })
+  await mail.worker({ ...all, sweep: shared, receipt: shared })
+  mail.threadHandler(
+    { ...all, receipt: (job, { user }) => job.data.id + user },
+    { use: [withUser] },
+  )
+  await mail.batchWorker(
+    { ...all, welcome: ([job]) => job?.complete(new Date(job.data.n + job.context.user)) },
+    { size: 2, use: [withUser] },
+  )
+  // @ts-expect-error: the data of only one job
+  await mail.worker(job => job.data.to)
+  // @ts-expect-error: a wrong result
+  await mail.batchWorker({ ...all, welcome: ([job]) => job?.complete(1) }, { size: 2 })
+  // @ts-expect-error: a missing handler
+  mail.threadHandler({ sweep: all.sweep })
 })
 
 compiles('a flow has the types of its jobs', async () => {

@@ -11,7 +11,10 @@ import type { JobDetails } from '../queue/types/lookup-types.ts'
 import type {
   AddedJob,
   AddOptions,
+  BatchJob,
+  BatchWorkerOptions,
   Job,
+  JobHandler,
   JobOptions,
   JobTemplate,
   QueueOptions,
@@ -21,11 +24,12 @@ import type {
   WorkerOptions,
 } from '../queue/types/types.ts'
 import type { Worker } from '../queue/working/worker.ts'
+import type { Serde } from '../serde/serde.ts'
 
 /** The result of `typed`. */
 export interface TypeSchema<T> extends StandardSchemaV1<T> {}
 
-/** The schemas of one job. Each is a Standard Schema, or `typed<T>()`. */
+/** The schemas and default options of one job. Each schema is a Standard Schema, or `typed<T>()`. */
 export interface JobSchemas {
   /** Default: the job has no data. */
   readonly data?: StandardSchemaV1 | undefined
@@ -33,6 +37,8 @@ export interface JobSchemas {
   readonly result?: StandardSchemaV1 | undefined
   /** The values of the signals that the job can wait for, by name. */
   readonly signals?: Readonly<Record<string, StandardSchemaV1>> | undefined
+  /** Defaults for the options of each way of adding the job. `dedupFor` applies if it has a `jobId`. */
+  readonly options?: WithDurations<Omit<JobOptions, 'runAt'>> | undefined
 }
 
 /** A client, or a function that is called once, when the client is first needed. */
@@ -52,6 +58,11 @@ export interface DefineQueueOptions<Jobs, State = undefined, Output = undefined>
   readonly state?: State
   /** The schema of the values of `job.write`. */
   readonly output?: Output
+  /**
+   * Turns a JSON value into bytes and back, for example with encryption. It gets data, results,
+   * output, state, signals and the values of steps. Default: JSON.
+   */
+  readonly serializer?: Serde<unknown> | undefined
   /** Default: the test cluster or the broker of this process, which is started if necessary. */
   readonly client?: QueueClient | undefined
 }
@@ -106,6 +117,29 @@ type DataOfEach<Jobs, Name extends keyof Jobs> = (
     : never
 ) extends (data: infer Data) => void
   ? Data
+  : never
+
+type Fitting<Data, Wanted> = Data extends Wanted ? true : never
+
+/** The names that are no part of a union, or that no member of `Data` fits. */
+type Unmatched<Jobs, Name extends keyof Jobs, Data, All = Name> = Name extends unknown
+  ? [All] extends [Name]
+    ? Name
+    : true extends Fitting<Data, DataIn<Jobs[Name]>>
+      ? never
+      : Name
+  : never
+
+/**
+ * The data in `add(item.name, item.data)`, where `item` is a union. The compiler forgets which name
+ * goes with which data, so each name must have its data, and each data its name.
+ */
+type DataOfUnion<Jobs, Name extends keyof Jobs, Data> = [Unmatched<Jobs, Name, Data>] extends [
+  never,
+]
+  ? [Data] extends [{ [Each in Name]: DataIn<Jobs[Each]> }[Name]]
+    ? Data
+    : never
   : never
 
 type Named<Jobs, Options> = {
@@ -192,7 +226,8 @@ export interface DefinedSteps<Schemas = unknown>
 }
 
 /** `JobContext` with the types of a definition. */
-export interface DefinedContext<Schemas = unknown, State = unknown> {
+// biome-ignore lint/suspicious/noExplicitAny: with `unknown`, the context of a job would not be one
+export interface DefinedContext<Schemas = any, State = unknown> {
   readonly signal: AbortSignal
   readonly step: DefinedSteps<Schemas>
   readonly state: {
@@ -211,8 +246,11 @@ export interface DefinedContext<Schemas = unknown, State = unknown> {
   }
 }
 
-type Handler<Schemas, State, Output, Added> = (
-  job: Job<DataOut<Schemas>, In<Output, unknown>>,
+/** What the job of a worker always has. In `Job` they are optional, for the sake of test doubles. */
+type Running = { readonly queueName: string; readonly isLastAttempt: boolean }
+
+type Handler<Schemas, State, Output, Added, More = unknown> = (
+  job: Job<DataOut<Schemas>, In<Output, unknown>> & More,
   context: DefinedContext<Schemas, State> & Added,
 ) => In<Member<Schemas, 'result'>, unknown> | PromiseLike<In<Member<Schemas, 'result'>, unknown>>
 
@@ -223,6 +261,53 @@ export type HandlerOf<J extends AnyDefinedJob, Added = unknown> = Handler<
   TypesOf<J>['output'],
   Added
 >
+
+type ResultIn<J> = In<Member<J, 'result'>, unknown>
+
+type JobOfAny<Jobs, Output> = {
+  [Name in keyof Jobs]: Job<DataOut<Jobs[Name]>, In<Output, unknown>> &
+    Running & { readonly name: Name }
+}[keyof Jobs]
+
+/** Any job of a definition, as in `JobOf<typeof mail>`. A test of its `name` narrows its `data`. */
+export type JobOf<Definition extends { readonly jobs: Readonly<Record<string, AnyDefinedJob>> }> =
+  JobOfAny<
+    { [Name in keyof Definition['jobs']]: TypesOf<Definition['jobs'][Name]>['schemas'] },
+    TypesOf<Definition['jobs'][keyof Definition['jobs']]>['output']
+  >
+
+type ResultOfAny<Jobs> = { [Name in keyof Jobs]: ResultIn<Jobs[Name]> }[keyof Jobs]
+
+type SignalOfAny<J, Name> = J extends unknown
+  ? Name extends SignalName<J>
+    ? Signal<J, Name>
+    : never
+  : never
+
+type HandlerOfAll<Jobs, State, Output, Added> = (
+  job: JobOfAny<Jobs, Output>,
+  context: DefinedContext<
+    { signals: { [Name in SignalName<Jobs[keyof Jobs]>]: SignalOfAny<Jobs[keyof Jobs], Name> } },
+    State
+  > &
+    Added,
+) => ResultOfAny<Jobs> | PromiseLike<ResultOfAny<Jobs>>
+
+type Handlers<Jobs, State, Output, Added> = {
+  readonly [Name in keyof Jobs]: Handler<Jobs[Name], State, Output, Added, Running>
+}
+
+/** A job's `context` has what the middleware has added for it. */
+type BatchHandlerOf<Jobs, Names extends keyof Jobs, Added> = (
+  jobs: readonly {
+    [Name in Names]: BatchJob<DataOut<Jobs[Name]>, ResultIn<Jobs[Name]>> &
+      Running & {
+        readonly name: Name
+        readonly context: Added
+      }
+  }[Names][],
+  context: { readonly signal: AbortSignal },
+) => unknown
 
 /** How a run of a handler has ended. A `suspended` job runs again later, from the top. */
 export interface RunOutcome<Added = unknown> {
@@ -242,15 +327,27 @@ export type JobMiddleware<Added = unknown, Needed = unknown> = (
   next: <More = unknown>(added?: More & object) => Promise<RunOutcome<More>>,
 ) => PromiseLike<RunOutcome<Added>>
 
+/** A `JobMiddleware` as a worker calls it. */
+export type WorkerMiddleware<Added = unknown, Needed = unknown> = (
+  job: Job & Running,
+  context: DefinedContext & Needed,
+  next: Parameters<JobMiddleware>[2],
+) => PromiseLike<RunOutcome<Added>>
+
 /** What a list of middleware adds to the context. */
-export type AddedBy<Use> = Use extends readonly [JobMiddleware<infer Added, never>, ...infer Rest]
+export type AddedBy<Use> = Use extends readonly [
+  WorkerMiddleware<infer Added, never>,
+  ...infer Rest,
+]
   ? Added & AddedBy<Rest>
   : unknown
 
 /** The list, if each middleware comes after those that it needs. */
 type InOrder<Use, Before = unknown> = Use extends readonly [infer First, ...infer Rest]
-  ? readonly [JobMiddleware<unknown, Before>, ...InOrder<Rest, Before & AddedBy<[First]>>]
-  : readonly JobMiddleware<unknown, Before>[]
+  ? readonly [WorkerMiddleware<unknown, Before>, ...InOrder<Rest, Before & AddedBy<[First]>>]
+  : readonly WorkerMiddleware<unknown, Before>[]
+
+type Using<Use> = { readonly use?: (Use & InOrder<Use>) | undefined }
 
 /** The methods that a definition passes on to its `Queue`. */
 export type ForwardedMethod =
@@ -304,9 +401,11 @@ export interface QueueDefinition<Jobs, State = undefined, Output = undefined>
   readonly jobs: { readonly [Name in keyof Jobs]: DefinedJob<Jobs[Name], State, Output> }
   readonly deadLetters: Pick<DeadLetters, 'list' | 'redrive' | 'remove'>
   /** Adds a job. Rejects with ERR_SERIALIZATION, which names the field, for invalid data. */
-  add<Name extends keyof Jobs & string>(
+  add<Name extends keyof Jobs & string, Data = never>(
     name: Name,
-    ...data: Given<DataOfEach<Jobs, Name>, WithDurations<JobOptions> & AddOptions>
+    ...data:
+      | Given<DataOfEach<Jobs, Name>, WithDurations<JobOptions> & AddOptions>
+      | [value: DataOfUnion<Jobs, Name, Data>, options?: WithDurations<JobOptions> & AddOptions]
   ): Promise<AddedJob<ResultOut<Jobs[Name]>>>
   /** As `Queue.addBulk`. */
   addBulk<Name extends keyof Jobs>(
@@ -322,14 +421,37 @@ export interface QueueDefinition<Jobs, State = undefined, Output = undefined>
   /** As `Queue.signal`. */
   signal(id: string, ...signal: SignalArguments<Jobs[keyof Jobs]>): Promise<boolean>
   /**
+   * Starts a worker with one handler for all jobs. Given the URL or absolute path of a module, it
+   * runs the module's `threadHandler` in worker threads.
+   */
+  worker<const Use extends readonly unknown[] = readonly WorkerMiddleware[]>(
+    handler: HandlerOfAll<Jobs, State, Output, NoInfer<AddedBy<Use>>> | URL | string,
+    options?: WithDurations<WorkerOptions> & Using<Use>,
+  ): Promise<Worker>
+  /**
    * Starts a worker with a handler for each job. It replaces this client's earlier worker of this
    * queue with the same `name`, as a hot reload needs.
    */
-  worker<const Use extends readonly unknown[] = readonly JobMiddleware[]>(
-    handlers: {
-      readonly [Name in keyof Jobs]: Handler<Jobs[Name], State, Output, NoInfer<AddedBy<Use>>>
-    },
-    options?: WithDurations<WorkerOptions> & { readonly use?: (Use & InOrder<Use>) | undefined },
+  worker<const Use extends readonly unknown[] = readonly WorkerMiddleware[]>(
+    handlers: Handlers<Jobs, State, Output, NoInfer<AddedBy<Use>>>,
+    options?: WithDurations<WorkerOptions> & Using<Use>,
+  ): Promise<Worker>
+  /** Returns the default export for the module of a worker with threads. */
+  threadHandler<const Use extends readonly unknown[] = readonly WorkerMiddleware[]>(
+    handlers:
+      | Handlers<Jobs, State, Output, NoInfer<AddedBy<Use>>>
+      | HandlerOfAll<Jobs, State, Output, NoInfer<AddedBy<Use>>>,
+    options?: Using<Use>,
+  ): JobHandler
+  /**
+   * As `Queue.batchWorker`, with a handler for each job or one for all. Schemas and middleware apply
+   * to each job of a batch.
+   */
+  batchWorker<const Use extends readonly unknown[] = readonly WorkerMiddleware[]>(
+    handlers:
+      | { readonly [Name in keyof Jobs]: BatchHandlerOf<Jobs, Name, NoInfer<AddedBy<Use>>> }
+      | BatchHandlerOf<Jobs, keyof Jobs, NoInfer<AddedBy<Use>>>,
+    options: WithDurations<BatchWorkerOptions> & Using<Use>,
   ): Promise<Worker>
   /** Returns the `Queue` that the definition uses. It does not apply the schemas of the jobs. */
   open(): Promise<Opened<Jobs, State, Output>>

@@ -5,15 +5,17 @@ import { jobLink } from '../queue/common/definitions.ts'
 import type { Queue } from '../queue/queue.ts'
 import type { WithDurations } from '../queue/types/duration-types.ts'
 import type { JobDetails } from '../queue/types/lookup-types.ts'
-import type { AddedJob, AddOptions, JobOptions } from '../queue/types/types.ts'
+import type { AddedJob, AddOptions, BulkJob, JobOptions } from '../queue/types/types.ts'
 import { type JobKind, named } from './job-kind.ts'
+import { Encoded } from './serdes.ts'
 import type { AnyDefinition } from './types.ts'
 
 type Open = () => Promise<Queue>
 type Writes = Pick<AnyDefinition, 'add' | 'addBulk' | 'upsertJobScheduler' | 'update' | 'signal'>
 
 export function writesOf(queue: string, kinds: ReadonlyMap<string, JobKind>, open: Open): Writes {
-  const kindOf = (name: string): JobKind => named(kinds, name, `queue ${queue}`, 'job')
+  const kindOf = (name: string): JobKind =>
+    kinds.get(name) ?? named(kinds, name, `queue ${queue}`, 'job')
   const kindOfJob = async (id: string): Promise<JobKind | undefined> => {
     const job = await (await open()).getJob(id)
     return job && kindOf(job.name)
@@ -28,14 +30,12 @@ export function writesOf(queue: string, kinds: ReadonlyMap<string, JobKind>, ope
       await add(kindOf(name), open, data, options),
     async addBulk(jobs, options) {
       if (!Array.isArray(jobs)) throw mustBe('the jobs of addBulk', 'an array', jobs)
-      const stored = await Promise.all(
-        jobs.map(async job => ({ ...job, data: await kindOf(job?.name).data.store(job.data) })),
-      )
+      const stored = await encodedJobs(jobs, kindOf)
       const added = await (await open()).addBulk(stored, options)
       return added.map(job => kindOf(job.name).withResult(job))
     },
     async upsertJobScheduler(id, repeat, template = { name: id }) {
-      const stored = await storedTemplate(kindOf(template.name ?? id), template)
+      const stored = await kindOf(template.name ?? id).template(template)
       await (await open()).upsertJobScheduler(id, repeat, stored)
     },
     async update(id, changes) {
@@ -58,14 +58,35 @@ export function writesOf(queue: string, kinds: ReadonlyMap<string, JobKind>, ope
   }
 }
 
+/** It makes no promise for a job whose schema is synchronous. */
+function encodedJobs(
+  jobs: Parameters<Writes['addBulk']>[0],
+  kindOf: (name: string) => JobKind,
+): WithDurations<BulkJob>[] | Promise<WithDurations<BulkJob>[]> {
+  const waits: Promise<unknown>[] = []
+  const encoded = jobs.map(job => {
+    const kind = kindOf(job?.name)
+    const [text, opts] = [kind.data.encode(job.data), kind.optionsFor(job.opts)]
+    const copy = { ...job, data: typeof text === 'string' ? new Encoded(text) : undefined }
+    if (opts !== job.opts) Object.assign(copy, { opts })
+    if (typeof text === 'string') return copy
+    const wait = text.then(text => Object.assign(copy, { data: new Encoded(text) }))
+    // A later job may throw before this is awaited.
+    wait.catch(() => {})
+    waits.push(wait)
+    return copy
+  })
+  return waits.length === 0 ? encoded : Promise.all(waits).then(() => encoded)
+}
+
 async function add(
   kind: JobKind,
   open: Open,
   data: unknown,
   options?: WithDurations<JobOptions> & AddOptions,
 ): Promise<AddedJob> {
-  const stored = await kind.data.store(data)
-  return kind.withResult(await (await open()).add(kind.name, stored, options))
+  const stored = new Encoded(await kind.data.encode(data))
+  return kind.withResult(await (await open()).add(kind.name, stored, kind.optionsFor(options)))
 }
 
 export function definedJob(
@@ -96,14 +117,4 @@ export function definedJob(
       }
     },
   }
-}
-
-/** Defaults are not stored, so that each job of the scheduler gets its own. */
-export async function storedTemplate<Template extends { readonly data?: unknown }>(
-  { data }: JobKind,
-  template: Template,
-): Promise<Template> {
-  const stored = { ...template, data: data.copy(template.data) }
-  await data.store(template.data)
-  return stored
 }

@@ -8,6 +8,7 @@ import { formatValue } from '../option-checks.ts'
 import type { KafkaOptions } from '../options.ts'
 import { json } from '../serde/json.ts'
 import type { AnyStore } from './adding/store-host.ts'
+import { definedSerde } from './common/defined-serdes.ts'
 import { definedOf } from './common/definitions.ts'
 import { inMs } from './common/durations.ts'
 import { needsStore, requireLevel } from './common/errors.ts'
@@ -135,9 +136,11 @@ export class Queues implements QueueHost {
 
   async #borrow(name: string, feature: string, reference: QueueReference): Promise<Queue> {
     const { options = { create: false }, hasState } = definedOf(reference) ?? {}
+    const serde = definedSerde(name, definedOf(reference))?.serde
+    const formats = { data: serde, result: serde, state: hasState ? json() : undefined }
     let queue: Queue | undefined
     try {
-      queue = (await this.#create(name, hasState ? { ...options, state: json() } : options)).queue
+      queue = (await this.#create(name, { ...options, ...formats })).queue
       queue[storeFor](feature)
       return queue
     } catch (error) {
@@ -195,5 +198,6 @@ export class Queues implements QueueHost {
 }
 
 function borrowKey(name: string, reference: QueueReference): string {
-  return JSON.stringify([name, definedOf(reference)])
+  const defined = definedOf(reference)
+  return JSON.stringify([name, defined, definedSerde(name, defined)?.id])
 }

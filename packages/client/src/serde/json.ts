@@ -23,8 +23,8 @@ export function json(schema?: StandardSchemaV1): Serde<unknown> {
   return {
     serialize(value, context) {
       const output = outputOf(schema['~standard'].validate(value))
-      const text = stringify(value)
-      if (!isOfQueue(context) || isJson(value)) return text
+      const text = stringify(value, context)
+      if (!isOfQueue(context) || value === undefined || isJson(value)) return text
       const change = changeOf(schema, text, output, isEmptied(value))
       if (change !== undefined && !hasWarned) {
         hasWarned = true
@@ -35,7 +35,7 @@ export function json(schema?: StandardSchemaV1): Serde<unknown> {
       return text
     },
     deserialize(bytes, context) {
-      const value = parse(bytes)
+      const value = parse(bytes, context)
       return outputOf(
         isOfQueue(context) ? validateParsed(schema, value) : schema['~standard'].validate(value),
       )
@@ -108,13 +108,16 @@ function changedPath(written: unknown, read: unknown): string[] | undefined {
   return undefined
 }
 
-function stringify(value: unknown): string {
+/** In a queue, undefined has no bytes, as with the default format. */
+function stringify(value: unknown, context: SerdeContext): string {
+  if (value === undefined && isOfQueue(context)) return ''
   const text = JSON.stringify(value)
   // JSON.stringify returns undefined for a function, a symbol or undefined.
   if (text === undefined) throw new TypeError(`${typeof value} cannot be represented as JSON`)
   return text
 }
 
-function parse(bytes: Uint8Array): unknown {
+function parse(bytes: Uint8Array, context: SerdeContext): unknown {
+  if (bytes.length === 0 && isOfQueue(context)) return undefined
   return JSON.parse(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString('utf8'))
 }

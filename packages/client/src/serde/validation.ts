@@ -25,11 +25,15 @@ export function outputOf(result: Validation | Promise<Validation>): unknown {
   throw new TypeError(issuesText(result.issues))
 }
 
+const maxListedIssues = 100
+
 /** Such as `items.0.quantity: expected a number`. */
 export function issuesText(issues: readonly StandardSchemaV1.Issue[]): string {
-  return issues
+  const texts = issues
+    .slice(0, maxListedIssues)
     .map(issue => [pathOf(issue).join('.'), issue.message].filter(Boolean).join(': '))
-    .join('; ')
+  if (issues.length > texts.length) texts.push(`and ${issues.length - texts.length} more`)
+  return texts.join('; ')
 }
 
 /**
@@ -67,6 +71,6 @@ function reviveDate(parent: unknown, [key = '', ...rest]: readonly string[]): bo
   )
 }
 
-function pathOf({ path = [] }: StandardSchemaV1.Issue): string[] {
+export function pathOf({ path = [] }: StandardSchemaV1.Issue): string[] {
   return Array.from(path, part => String(typeof part === 'object' ? part?.key : part))
 }

@@ -2,7 +2,8 @@
 // run on the application's thread use this clock. To a broker, `advance` is as if the machine had
 // been suspended. A test cluster moves only the wall time instead, which its clients share.
 
-import { assert, durationMs } from '@klamm/base'
+import { assert } from '@klamm/base'
+import { computedDurationMs } from '@klamm/base/duration'
 import { type Clock, ConfigError, sleepOn, type Timer } from '@klamm/base/env'
 
 interface Pending {
@@ -23,7 +24,7 @@ const turnsPerTimer = 12
  * Throws ConfigError for an invalid duration.
  */
 export function checkedDurationMs(duration: number | string): number {
-  const ms = typeof duration === 'string' ? durationMs(duration) : duration
+  const ms = typeof duration === 'string' ? computedDurationMs(duration) : duration
   if (typeof ms !== 'number' || !(ms >= 0) || ms === Number.POSITIVE_INFINITY) {
     throw new ConfigError(
       `a duration must be a number of ms or a string such as 45s, 15m, 2h or 7d, got ${duration}`,

@@ -17,6 +17,10 @@ export function checkedJob(job: Job, options: CheckHandlerOptions): Job {
   return {
     ...job,
     ...{ id: 'checked', name, key, timestamp: Date.UTC(2030, 0) },
+    queueName: linkOf(Reflect.get(options, 'job'))?.target.name ?? 'checked',
+    get isLastAttempt() {
+      return job.isLastAttempt === true
+    },
     data: structuredClone(data),
     dependencies: async () => structuredClone(dependencies),
   }
@@ -53,7 +57,10 @@ export function notingEffects(context: JobContext, others: Queue, effects: Effec
       const link = linkOf(target)
       if (link !== undefined) {
         const stored = link.prepare(name).data
-        enqueue<Queue>(others, link.name, stored, { ...Object(given), key: undefined })
+        enqueue<Queue>(others, link.name, stored, {
+          ...link.optionsFor(Object(given)),
+          key: undefined,
+        })
         effects.enqueued ??= []
         effects.enqueued.push({
           queue: link.target.name,

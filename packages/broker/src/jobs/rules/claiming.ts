@@ -25,6 +25,7 @@ import { stepsOf } from '../state/step-rows.ts'
 import type { Group, Store } from '../state/store.ts'
 import { dueAt } from '../state/timers.ts'
 import { isUndoing } from '../state/undo-rows.ts'
+import { validationsOf } from '../state/validation-rows.ts'
 import { rowsUpTo, rowUpTo } from '../state/versions.ts'
 import type { Worker } from '../state/workers.ts'
 import { digitCount, end, numberAt } from '../table/core/key-parts.ts'
@@ -315,6 +316,8 @@ function claimedJobOf(store: Store, job: Job, groups?: number): Writable<Claimed
     logLines: job.extras?.logLines,
     hasDependencies: job.extras?.pending === undefined ? undefined : true,
     isLastAttempt: job.attemptsMade + 1 >= attemptsOf(store, job) || undefined,
+    hasOneAttempt: (job.attemptsMade > 0 && attemptsOf(store, job) === 1) || undefined,
+    validations: validationsOf(store, job),
     groups,
   }
 }

@@ -28,6 +28,7 @@ import { payloadOf, replacePayload } from '../state/payloads.ts'
 import { lengthChanged, moveJob, raiseVersion } from '../state/states.ts'
 import { hasRoom, type Store } from '../state/store.ts'
 import { isStopping, isUndoing } from '../state/undo-rows.ts'
+import { deleteValidations, keepValidation } from '../state/validation-rows.ts'
 import { levelRefusal, sizeRefusal } from './adding.ts'
 import { admit } from './admission.ts'
 import { cancelWithChildren } from './children.ts'
@@ -177,6 +178,10 @@ const appliers: {
     store.oldClients.progressed(store, job, value)
     return true
   },
+  keepValidation(store, given) {
+    const job = claimedJob(store, given.claim)
+    return job !== undefined && keepValidation(store, job, given)
+  },
   log(store, { claim, text }) {
     const job = claimedJob(store, claim)
     return job !== undefined && addLogLine(store, job, text)
@@ -255,6 +260,7 @@ function updateJob(store: Store, given: JobOperations['update'][0]): Result<'upd
     if (tooLarge !== undefined) return tooLarge
     const { length } = job
     replacePayload(store, job, payload)
+    deleteValidations(store, job)
     lengthChanged(store, job, length)
   }
   raiseVersion(store, job, rules?.version)

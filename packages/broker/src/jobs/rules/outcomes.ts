@@ -104,7 +104,7 @@ export function applyOutcome(
   } else if (outcome.is === 'suspended') suspendJob(store, job, outcome.waits, worker)
   else if (outcome.isFinal === true) killJob(store, job, 'rejected', outcome)
   else if (job.attemptsMade >= attemptsOf(store, job)) killJob(store, job, 'released', outcome)
-  else if (!endIfReplaced(store, job)) backOff(store, job)
+  else if (!endIfReplaced(store, job)) backOff(store, job, outcome.retryAfterMs)
   return job.state
 }
 

@@ -17,11 +17,12 @@ export function attemptsOf({ rules }: Store, job: Job): number {
 }
 
 /** Delays a job whose failure has been counted in `attemptsMade`. */
-export function backOff(store: Store, job: Job): void {
+export function backOff(store: Store, job: Job, retryAfterMs?: number): void {
   const own = job.rules?.backoff
   // A job's fixed back-off is an exponential one whose maximum is its first delay.
   const backoff = own ? { ...own, type: 'exponential' as const } : store.rules.backoff
-  const delayMs = retryDelayMs({ ...backoff, topic: undefined }, job.attemptsMade, store.random)
+  const delayMs =
+    retryAfterMs ?? retryDelayMs({ ...backoff, topic: undefined }, job.attemptsMade, store.random)
   extrasOf(job).backoffMs = delayMs
   if (delayMs > 0) moveJob(store, job, 'delayed', backoffStartMs(store) + delayMs)
   else moveJob(store, job, 'waiting')

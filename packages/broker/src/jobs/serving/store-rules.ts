@@ -26,6 +26,7 @@ import {
   replayLevel,
   storeOwnsIdsLevel,
   undoLevel,
+  validationsLevel,
   voidOutputLevel,
 } from '../../metadata/records/features.ts'
 import type { Partition } from '../../partition/partition.ts'
@@ -88,6 +89,7 @@ export function storeRules(
     numbersSteps: image.featureLevel(klammVersion) >= numberedStepsLevel,
     hasNamesLevel: image.featureLevel(klammVersion) >= jobNamesLevel,
     hasVersionsLevel: image.featureLevel(klammVersion) >= jobVersionsLevel,
+    keepsValidations: image.featureLevel(klammVersion) >= validationsLevel,
     hasReplayLevel: image.featureLevel(klammVersion) >= replayLevel,
     hasUndoLevel: image.featureLevel(klammVersion) >= undoLevel,
     hasDeclarationsLevel: image.featureLevel(klammVersion) >= declarationsLevel,

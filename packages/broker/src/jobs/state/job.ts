@@ -101,6 +101,8 @@ export interface Extras {
   eventWaits?: number | undefined
   /** `attemptsMade` at the start of the current attempt, if progress has reset that since. */
   attemptsBefore?: number | undefined
+  /** What its validations count towards their limit, if it has any. */
+  validationsLength?: number | undefined
   undo?: Undo | undefined
   /** The step whose failure has killed it, and one with which its handler has reacted to that. */
   compensated?: readonly [failed: string, by: string] | false | undefined

@@ -191,6 +191,8 @@ export const details = {
   failure: 'f',
   /** Name; from level 6 also its number. The value of a signal that has come before its step. */
   signal: 'g',
+  /** The start, and an index. A value of `keepValidation`. */
+  validation: 'k',
   /** Line number. The time and the text. */
   log: 'l',
   /** Nothing. The last progress. */

@@ -64,6 +64,8 @@ export interface StoreRules {
   readonly hasVersionsLevel: boolean
   /** Whether it has reached `replayLevel`. */
   readonly hasReplayLevel?: boolean
+  /** Whether it has reached `validationsLevel`. */
+  readonly keepsValidations?: boolean
   /** Whether it has reached `admissionLevel`. */
   readonly hasAdmissionLevel: boolean
   /** Whether it has reached `storeOwnsIdsLevel`. */

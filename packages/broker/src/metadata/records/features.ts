@@ -130,6 +130,9 @@ export const demotionLevel = 6
 /** The minimum `klammVersion` level at which jobs without a handler wait for another build. */
 export const declinedJobsLevel = 7
 
+/** The minimum `klammVersion` level at which a job keeps its worker's validations. */
+export const validationsLevel = 7
+
 /**
  * Level 1 enables transactions, and level 2 the newer transaction protocol (KIP-890), which clients
  * then use. Unlike in Kafka, level 0 disables transactions: brokers without the feature do not

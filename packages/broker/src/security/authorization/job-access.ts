@@ -61,6 +61,7 @@ export function mayAlter(
     case 'write':
     case 'step':
     case 'endStep':
+    case 'keepValidation':
     case 'registerUndo':
     case 'endUndo':
     case 'wake':

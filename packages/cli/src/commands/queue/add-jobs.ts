@@ -89,6 +89,8 @@ export function payloadProblem(
   }
 }
 
+const maxWarnings = 10
+
 class JobAdder {
   readonly #queue: RawQueue
   readonly #globals: GlobalOptions
@@ -96,6 +98,7 @@ class JobAdder {
   #added = 0
   #line = 0
   #isExport = false
+  #warnings = 0
 
   constructor(queue: RawQueue, globals: GlobalOptions, options: AddOptions) {
     this.#queue = queue
@@ -182,7 +185,8 @@ class JobAdder {
         if (problem !== undefined) return problem
         const job = this.#options.text ? undefined : exportedJob(line, this.#isExport)
         if (typeof job === 'string') return job
-        if (job !== undefined && !this.#isExport) {
+        if (job?.notExported !== undefined) this.#warn(job.notExported)
+        else if (job !== undefined && !this.#isExport) {
           this.#isExport = true
           printStatus('adding the jobs of an export, with new ids; --text adds lines as payloads')
         }
@@ -194,6 +198,14 @@ class JobAdder {
       this.#line += 1
       return tooLong
     }
+  }
+
+  /** It is no error, because a payload may have the same fields. */
+  #warn(reason: string): void {
+    if (++this.#warnings > maxWarnings) return
+    const more = this.#warnings === maxWarnings ? '; further such lines are not reported' : ''
+    const effect = `line ${this.#line} is added whole as a payload, and not as an exported job`
+    printStatus(`klamm: warning: ${effect}: ${reason}${more}`)
   }
 
   #failed(error: unknown, firstLine: number): never {

@@ -8,23 +8,45 @@ export interface JobToAdd {
   readonly name?: string
   readonly data: Buffer
   readonly opts?: JobOptions
+  /** Set for a payload that has the fields of an exported job: why it is none. */
+  readonly notExported?: string
 }
 
 type Exported = JobInfo & { readonly dataEncoding?: unknown; readonly incomplete?: unknown }
+
+type Rule = readonly [test: (value: unknown) => boolean, text: string]
+
+const aString: Rule = [value => typeof value === 'string', 'a string']
+const aNumber: Rule = [Number.isFinite, 'a number']
+
+/** The fields by which a line is known as an exported job. */
+const required: Readonly<Record<string, Rule>> = {
+  id: aString,
+  name: aString,
+  state: [value => jobStates.some(state => state === value), `one of ${jobStates.join(', ')}`],
+  addedAt: aNumber,
+  timestamp: aNumber,
+  attemptsMade: aNumber,
+}
 
 /**
  * `line` must be JSON. Returns undefined if it is not from an export, and a string for a problem.
  * The job gets a new id, because its queue would drop the old one as a duplicate.
  */
 export function exportedJob(line: Buffer, followsExport: boolean): JobToAdd | string | undefined {
-  if (!followsExport && !line.includes('"attemptsMade"')) return undefined
+  if (!followsExport && !line.includes('"attemptsMade"') && !line.includes('"addedAt"'))
+    return undefined
   const text = line.toString()
   const job = (JSON.parse(text) ?? {}) as Exported
-  const { id, name, state, data, dataEncoding, key, group, priority, version, headers } = job
+  const { name, state, data, dataEncoding, key, group, priority, version, headers } = job
   if (followsExport && job.incomplete !== undefined) return 'the end of an incomplete export'
-  const hasNumbers = [job.addedAt, job.timestamp, job.attemptsMade].every(Number.isFinite)
-  const hasNames = typeof id === 'string' && typeof name === 'string'
-  if (!hasNumbers || !hasNames || !jobStates.includes(state)) return undefined
+  const [field, rule] =
+    Object.entries(required).find(([field, [test]]) => !test(Reflect.get(Object(job), field))) ?? []
+  if (rule !== undefined) {
+    const missing = Object.keys(required).filter(field => !(field in Object(job)))
+    if (missing.length > 1 && !followsExport) return undefined
+    return { data: line, notExported: `its ${field} must be ${rule[1]}` }
+  }
   if (data === undefined) return 'an exported job without data'
   const runAt = state === 'delayed' ? job.runAt : undefined
   const opts = {

@@ -4,11 +4,13 @@ import { untilAborted } from '@klamm/base/env'
 import { type FlowNode, jobLimits, type JobDependency as Stored } from '@klamm/protocol/jobs'
 import { abortedError } from '../../errors.ts'
 import { allPrepared } from '../../serde/prepare.ts'
+import { definedSerde } from '../common/defined-serdes.ts'
 import { type JobLink, linkOf } from '../common/definitions.ts'
 import { inMs } from '../common/durations.ts'
 import { deliveryMs } from '../common/limits.ts'
 import { checkNames, waitOptionsOf } from '../common/options.ts'
 import { whenPrepared } from '../common/preparing.ts'
+import type { Payloads } from '../common/records.ts'
 import { bytesOf, referenceTo, tryDecode } from '../store/job-format.ts'
 import type { Store } from '../store/store.ts'
 import type { AddedFlow, FlowJob, JobDependency, JobReference } from '../types/flow-types.ts'
@@ -24,7 +26,7 @@ export async function addFlow(
 ): Promise<AddedFlow> {
   checkNames('addFlow', options, ['signal'])
   const { signal } = options
-  const sorted = sortedFlow(Array.isArray(jobs) ? jobs.map(job => inMs<FlowJob>(job)) : jobs)
+  const sorted = sortedFlow(Array.isArray(jobs) ? jobs.map(withDefaults) : jobs)
   const links = sorted.map(({ job }) => linkOf(job.queue))
   for (const [i, { job, dependsOn }] of sorted.entries()) {
     const link = links[i]
@@ -64,6 +66,11 @@ export async function addFlow(
   return await (signal?.aborted ? adding : untilAborted(adding, signal, abortedAdd))
 }
 
+function withDefaults(given: FlowJob): FlowJob {
+  const [job, link] = [inMs<FlowJob>(given), linkOf(given?.queue)]
+  return link === undefined ? job : { ...job, opts: link.optionsFor(job.opts) }
+}
+
 function addedJob(
   host: StoreHost,
   queue: FlowJob['queue'],
@@ -89,7 +96,7 @@ export async function dependenciesOf(
   const decoded = async (stored: Stored): Promise<[string, JobDependency]> => {
     const { ref, state } = stored
     const reference = referenceTo(stored)
-    const results = host.openStore(reference.queue)?.results ?? format.values
+    const results = (await resultFormatOf(host, reference.queue)) ?? format.values
     const text = stored.isResultOmitted ? await resultOf(host, reference) : stored.result
     if (text !== undefined && results.preparesDecoding) {
       const prepare = () => results.prepareDecoding(bytesOf(text))
@@ -110,6 +117,14 @@ export async function dependenciesOf(
     cursor = page.cursor
   } while (cursor !== undefined)
   return Object.fromEntries(entries)
+}
+
+async function resultFormatOf(
+  host: StoreHost,
+  queue: string,
+): Promise<Payloads<unknown> | undefined> {
+  if (definedSerde(queue) === undefined) return host.openStore(queue)?.results
+  return await host.withStores([queue], 'a flow', ([store]) => store?.results)
 }
 
 function resultOf(host: StoreHost, { queue, id }: JobReference): Promise<string | undefined> {

@@ -22,6 +22,10 @@ export const levels = {
   output: 5,
   versions: 5,
   erasure: 6,
+  /** A failed attempt may state the delay of its retry. */
+  retryAfter: 7,
+  /** A job keeps what its worker's schemas have made of its values. */
+  validations: 7,
   /** `Q.later` is only an inbox of its store. */
   inbox: 6,
   /** Stores keep a removal for a job that arrives later. */

@@ -1,9 +1,12 @@
 // What the queue's code and `defineQueue` know of each other. Bundlers and hot reloads duplicate
 // modules, so the symbols are global. Job threads import this file, which imports only types.
 
+import type { Clock } from '@klamm/base/env'
+import type { Serde } from '../../serde/serde.ts'
 import type { JobTemplate, QueueOptions, RepeatOptions } from '../types/types.ts'
 
 export const jobLink: unique symbol = Symbol.for('klamm.jobLink')
+export const threadLink: unique symbol = Symbol.for('klamm.threadLink')
 export const runLink: unique symbol = Symbol.for('klamm.runLink')
 export const retire: unique symbol = Symbol.for('klamm.retire')
 export const handleOnly: unique symbol = Symbol.for('klamm.handleOnly')
@@ -13,7 +16,12 @@ export const isOpen: unique symbol = Symbol.for('klamm.isOpen')
 /** A `QueueReference` to a queue that is created if it is missing. Threads can copy it. */
 export interface DefinedTarget {
   readonly name: string
-  readonly defined: { readonly options: QueueOptions; readonly hasState: boolean }
+  readonly defined: {
+    readonly options: QueueOptions
+    readonly hasState: boolean
+    /** Differs for each serializer; see defined-serdes.ts. */
+    readonly serializerId?: number | undefined
+  }
 }
 
 /** The option `schedulers`, by id. `template` validates the data. */
@@ -30,12 +38,32 @@ export interface JobLink {
   prepare(data: unknown): { readonly queue: DefinedTarget; readonly data: unknown }
   /** The data of `prepare`, once an asynchronous schema has accepted it. */
   checkData(data: unknown): Promise<unknown>
-  readResult(stored: unknown): unknown
+  /** Adds the default options of the job. */
+  optionsFor<Given extends object | undefined>(given: Given): Given
+  /** A step passes its run and its name. */
+  readResult(stored: unknown, run?: RunLink, step?: string): unknown
+}
+
+/** That a schema has accepted a value of a job. It is stored as JSON. */
+export interface KeptValidation {
+  /** A hash of the value, and of what it is. */
+  readonly input: string
+  /** The stored form of the schema's output, as text. Missing if it equals the input. */
+  readonly output?: string | undefined
+}
+
+export interface Validations {
+  /** Those of the job's earlier runs. */
+  readonly stored: readonly KeptValidation[]
+  /** The function is called only if the job may run again. */
+  add(validation: () => KeptValidation): void
 }
 
 /** What the context of a handler offers to the worker of a definition. */
 export interface RunLink {
   readonly undoes: boolean
+  /** Undefined if the queue cannot keep any. */
+  readonly validations: Validations | undefined
   abort(type: 'failed', error: Error): void
   /** Called when the run ends, with the error unless the job has completed or will continue. */
   onEnded: ((error: Error | undefined) => void) | undefined
@@ -43,6 +71,28 @@ export interface RunLink {
   release(error: Error, delayMs: number): void
   /** What a handler returns in place of a result that cannot be stored. */
   withoutResult(error: Error): unknown
+}
+
+/** What the context of a batch handler has in place of a `RunLink`. */
+export interface BatchLink {
+  readonly clock: Clock
+  readonly run: Pick<RunLink, 'onEnded'>
+  linkOf(index: number): RunLink
+  /** Like an error that the batch handler throws, it does not end a job that may be innocent. */
+  failWithOthers(index: number, error: unknown): void
+}
+
+/**
+ * A worker's option `threadLink`. The values of a definition pass between threads in their stored
+ * form, because a copy would lose URLs, Buffers and classes, and the thread applies the schemas.
+ */
+export interface ThreadLink {
+  /** The module's handler must have this name as its `threadLink`. */
+  readonly queue: string
+  /** Reads the state in its stored form. */
+  readonly state: Serde<unknown>
+  toThread(value: unknown): unknown
+  fromThread(value: unknown): unknown
 }
 
 export function linkOf(reference: unknown): JobLink | undefined {

@@ -1,6 +1,6 @@
 // Turns the durations that are given as strings into ms, where options enter the queue's code.
 
-import { durationMs } from '@klamm/base/duration'
+import { computedDurationMs } from '@klamm/base/duration'
 import { mustBe } from '../../option-checks.ts'
 import type { DurationName, NestedName, WithDurations } from '../types/duration-types.ts'
 
@@ -33,8 +33,8 @@ const nestedNames: ReadonlySet<string> = new Set<NestedName>([
 
 /** A value that is not a number with a unit is left to the option's own check. */
 export function msOf(name: string, value: unknown): number {
-  if (typeof value !== 'string' || !/^\s*[-.]?\d.*[a-z]/i.test(value)) return value as number
-  const ms = durationMs(value)
+  if (typeof value !== 'string' || !/^\s*[+-]?\.?\d.*[a-z]/i.test(value)) return value as number
+  const ms = computedDurationMs(value)
   if (ms !== undefined) return ms
   throw mustBe(name, "a number of ms, or a duration such as '30s', '5m', '2h' or '7d'", value)
 }

@@ -26,7 +26,7 @@ import { checkBackoff, checkSettings, settingNames } from './settings.ts'
 export const runOptionNames = ['priority', 'attempts', 'backoff', 'timeout'] as const
 
 /** A scheduler gives each of its jobs an id and a time. */
-const templateOptionNames = [...runOptionNames, 'key', 'group', 'headers'] as const
+export const templateOptionNames = [...runOptionNames, 'key', 'group', 'headers'] as const
 
 export const jobOptionNames = [
   'delay',

@@ -70,12 +70,17 @@ export class Payloads<T> {
 
   /** Throws ERR_SERIALIZATION or MESSAGE_TOO_LARGE. */
   encode(value: T, job: string, maxBytes: number = maxPayloadBytes): Uint8Array {
+    return this.#encode(value, job, maxBytes, false)
+  }
+
+  #encode(value: T, job: string, maxBytes: number, copies: boolean): Uint8Array {
     if (value === undefined && this.#isDefault) return noBytes
     let bytes: Uint8Array
     try {
       const data = this.#serde.serialize(value, this.#context)
-      bytes = data instanceof Uint8Array ? data : Buffer.from(data)
+      bytes = data instanceof Uint8Array && !copies ? data : Buffer.from(data)
     } catch (cause) {
+      if (KafkaError.is(cause) && cause.code === 'MESSAGE_TOO_LARGE') throw cause
       throw this.#failed(job, 'serialized', cause)
     }
     if (bytes.length <= maxBytes) return bytes
@@ -86,15 +91,14 @@ export class Payloads<T> {
 
   /** Like `encode`, but the bytes are not those of the caller or of its serializer. */
   encodeToKeep(value: T, job: string): Uint8Array {
-    const bytes = this.encode(value, job)
-    return this.#isDefault ? bytes : Buffer.from(bytes)
+    return this.#encode(value, job, maxPayloadBytes, true)
   }
 
   /** Throws ERR_SERIALIZATION. */
-  decode(bytes: Uint8Array | null, job: string): T {
+  decode(bytes: Uint8Array | null, job: string, serde: Serde<T> = this.#serde): T {
     if (this.#isDefault && (bytes === null || bytes.length === 0)) return undefined as T
     try {
-      return this.#serde.deserialize(bytes ?? noBytes, this.#context)
+      return serde.deserialize(bytes ?? noBytes, this.#context)
     } catch (cause) {
       throw this.#failed(job, 'deserialized', cause)
     }

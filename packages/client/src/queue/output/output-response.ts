@@ -29,19 +29,22 @@ export async function outputResponse(
   id: string,
   request: OutputRequest,
 ): Promise<Response> {
-  const after = headerOf(request, 'last-event-id')
+  const accept = headerOf(request, 'accept') ?? ''
+  const lastId = headerOf(request, 'last-event-id')
+  // Unlike `Last-Event-ID`, a page may send `Accept` to another origin without its permission.
+  const after = lastId ?? /;\s*after=([^\s;,]+)/.exec(accept)?.[1]
   if (after === endId) return new Response(null, { status: 204, headers })
   let reader: OutputReader | undefined
   try {
     checkJobId(id)
-    const accept = headerOf(request, 'accept') ?? ''
     const options = { after, signal: signalOf(request), dropsVoid: /;\s*void=1/.test(accept) }
     reader = await readers.open(id, options, accept.includes('text/event-stream'))
     // The sender of a POST does not repeat it, so its stream gets the time of any other request.
     if (Reflect.get(request, 'method') !== 'POST') readers.closeOnExit(reader)
     const first = await reader.next()
     const { clock } = readers.store.context.core.env
-    return new Response(streamOf(reader, first, clock), { headers })
+    const start = after === lastId ? opening : `${opening}event: resumed\ndata: {}\n\n`
+    return new Response(streamOf(reader, start, first, clock), { headers })
   } catch (error) {
     reader?.[Symbol.dispose]()
     if (hasCode(error, 'ERR_INVALID_ARGUMENT')) return refusal(400, error)
@@ -82,7 +85,12 @@ function isPassing(error: unknown): boolean {
 }
 
 /** Reads only when the response is read, so a slow browser holds one page. */
-function streamOf(reader: OutputReader, first: OutputBatch, clock: Clock): ReadableStream {
+function streamOf(
+  reader: OutputReader,
+  start: string,
+  first: OutputBatch,
+  clock: Clock,
+): ReadableStream {
   let unsent: OutputBatch | undefined = first
   let heartbeat: Timer | undefined
   let isCancelled = false
@@ -91,7 +99,7 @@ function streamOf(reader: OutputReader, first: OutputBatch, clock: Clock): Reada
       if (stream.desiredSize === 0) stream.enqueue(Buffer.from(':\n\n'))
       heartbeat = clock.setTimer(eventStreamMs.heartbeat, beat)
     }
-    let text = unsent === undefined ? '' : opening
+    let text = unsent === undefined ? '' : start
     let isLast = true
     heartbeat = clock.setTimer(eventStreamMs.heartbeat, beat)
     try {

@@ -11,7 +11,10 @@ export function invocationOf(request: Invocation): Invocation {
   const link = linkOf(request.queue)
   if (link === undefined) return request
   links.set(request, link)
-  Object.assign(request, { queue: link.target, options: { ...request.options, name: link.name } })
+  Object.assign(request, {
+    queue: link.target,
+    options: { ...link.optionsFor(request.options), name: link.name },
+  })
   try {
     return Object.assign(request, link.prepare(request.data))
   } catch (error) {

@@ -52,11 +52,15 @@ import type {
   Verdict,
   WakeToken,
 } from './step-host.ts'
-import { checkStep, timedWaitOf } from './step-requests.ts'
+import { askedDelayMs, checkStep, timedWaitOf } from './step-requests.ts'
 
 /** What the steps need of the run of their handler. */
 export interface StepRun {
   readonly timeoutMs: number | undefined
+  /** A step begins that has no stored end. */
+  beginning(): void
+  /** The store has given the job all its attempts again. */
+  progressed(): void
   suspend(): void
   /** Aborts the handler, because the job is to be undone. */
   stop(): void
@@ -187,6 +191,7 @@ export class JobSteps implements AttemptSteps {
     this.#begun.delete(name)
     if (request.turn !== undefined) this.output?.claim(request.turn)
     checkStep(request)
+    this.run?.beginning()
     if (!this.#steps.has(name) && ++this.#count > jobLimits.steps) {
       const problem = `has reached the limit of ${jobLimits.steps} steps and signals`
       throw new KafkaError('MESSAGE_TOO_LARGE', `job ${this.#held.job.id} ${problem}`)
@@ -225,6 +230,7 @@ export class JobSteps implements AttemptSteps {
       ? await this.#send({ op: 'endStep', claim, ...step, value })
       : await this.#send({ op: 'step', claim, name, value, startedAt })
     this.#undoable.delete(name)
+    if (this.#isNumbered) this.run?.progressed()
     const order = stored === true ? this.#lastEnd + 1 : stored.order
     this.#add({ name, kind, after, gapMs, code, startedAt, order, endedAt: startedAt, value })
   }
@@ -237,7 +243,11 @@ export class JobSteps implements AttemptSteps {
     const step = this.#stepOf(name)
     const begun = present(this.#begun.get(name), 'a step begins before it ends')
     const options = begun.request.kind === 'run' ? begun.request.options : undefined
-    const backoff = isRetried ? jobBackoffOf(options?.backoff ?? defaultBackoff) : undefined
+    const delay = askedDelayMs(fields, this.#store.context.core.env.clock)
+    const asked = delay === undefined ? undefined : ({ type: 'fixed', delay, jitter: 0 } as const)
+    const backoff = isRetried
+      ? jobBackoffOf(asked ?? options?.backoff ?? defaultBackoff)
+      : undefined
     const ending = { ...given, error: given.error.slice(0, jobLimits.errorLength) }
     const stack = backoff && stackText(fields, jobLimits.stepStackLength)
     const needsNoUndo =
@@ -447,6 +457,7 @@ export class JobSteps implements AttemptSteps {
     this.#unsent = []
     const { claim } = this.#held.job
     const result = await this.#send({ op: 'startWaits', claim, waits }).catch(this.#failed)
+    if (waits.length > 0 && result.noSpace === undefined) this.run?.progressed()
     for (const wait of waits) {
       if (result.noSpace !== undefined && wait.kind === 'invoke') this.#unsent.push(wait)
       else if (this.#unconfirmed.delete(wait.name)) this.#waitsLength -= JSON.stringify(wait).length

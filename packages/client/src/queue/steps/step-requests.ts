@@ -1,5 +1,6 @@
 // Validates what a handler passes to its `step` object, and gives a wait its form in a request.
 
+import type { Clock } from '@klamm/base/env'
 import { maxScheduleTimeMs } from '@klamm/protocol'
 import type { StepWait } from '@klamm/protocol/jobs'
 import { fromFakeDate } from '../../default-env.ts'
@@ -12,6 +13,8 @@ import {
   checkNames,
   jobOptionNames,
 } from '../common/options.ts'
+import { retryAfterMs } from '../common/retry-after.ts'
+import type { ErrorFields } from '../common/thrown.ts'
 import type { StepRequest } from './step-host.ts'
 
 /** Throws ERR_INVALID_ARGUMENT. */
@@ -66,4 +69,9 @@ export function timedWaitOf(
   const until = whole(fromFakeDate(Number(request.time), nowMs))
   if (numbersSteps) return { kind: 'sleep', name, ms: 0, until }
   return { kind: 'sleep', name, ms: whole(until - nowMs) }
+}
+
+/** The delay of a `RetryAfterError`, from now. */
+export function askedDelayMs(error: ErrorFields, clock: Clock): number | undefined {
+  return retryAfterMs(error, atMs => fromFakeDate(atMs, clock.wallMs()) - clock.wallMs())
 }

@@ -2,7 +2,7 @@
 // queue's serializer `steps`. Each says which, so a job may have both.
 
 import { Buffer } from 'node:buffer'
-import { type Base64, type JobStep, jobLimits } from '@klamm/protocol/jobs'
+import { type Base64, type ClaimedJob, type JobStep, jobLimits } from '@klamm/protocol/jobs'
 import { KafkaError } from '../../errors.ts'
 import { allPrepared, type Preparing } from '../../serde/prepare.ts'
 import { maxPayloadBytes } from '../common/limits.ts'
@@ -45,8 +45,9 @@ export class StepFormat {
   }
 
   /** What a worker waits for before it starts a job. A permanent failure shows at the step. */
-  prepareJob(steps: readonly JobStep[] | undefined): Preparing {
-    const all = [this.serde?.prepareEncoding(), this.prepareDecoding(steps)]
+  prepareJob({ steps = [], validations = [] }: ClaimedJob): Preparing {
+    const values = [...steps, ...validations.map(value => ({ kind: 'run' as const, value }))]
+    const all = [this.serde?.prepareEncoding(), this.prepareDecoding(values)]
     return allPrepared(all.map(each => each?.catch(ifOutage)))
   }
 

@@ -272,6 +272,12 @@ interface JobFields {
 
 /** The members of `Job` that a test double may omit. */
 type FurtherJob<Output> = {
+  readonly queueName: string
+  /**
+   * Whether the job gets no retry if its handler throws now. It turns false when a step succeeds or
+   * a wait starts, which gives the job its attempts again. It needs a job store.
+   */
+  readonly isLastAttempt: boolean
   /**
    * The option `headers`, or the headers of the record that a Kafka producer has sent, as UTF-8.
    * Of several with one name, it has the last. Klamm's own are left out.

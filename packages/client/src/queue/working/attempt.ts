@@ -28,6 +28,7 @@ import { JobSteps } from '../steps/job-steps.ts'
 import { withCodeOnly } from '../steps/serialized-failures.ts'
 import { storeForParent } from '../steps/step-errors.ts'
 import type { JobMethods } from '../steps/step-host.ts'
+import { askedDelayMs } from '../steps/step-requests.ts'
 import type { Answer, HeldJob, Holder } from '../store/claim-session.ts'
 import { base64Of, bytesOf } from '../store/job-format.ts'
 import { isRefusal, refusalError } from '../store/operations.ts'
@@ -37,6 +38,7 @@ import { JobEffects } from './job-effects.ts'
 import { encodeResult, reportedResult } from './job-result.ts'
 import type { RunEnd } from './job-run.ts'
 import type { WorkerParts } from './job-source.ts'
+import { JobValidations } from './job-validations.ts'
 import type { KeyRuns } from './key-runs.ts'
 
 export interface AttemptContext<Data, Result> {
@@ -61,6 +63,7 @@ export class Attempt<Data, Result> implements Holder {
   #steps: JobSteps | undefined
   #effects: JobEffects | undefined
   #output: JobReports | undefined
+  #validations: JobValidations | undefined
   #hasWriteFailed = false
   /** Progress and log lines on their way. The outcome waits for them, because it ends the claim. */
   #writes: Promise<unknown> | undefined
@@ -100,8 +103,28 @@ export class Attempt<Data, Result> implements Holder {
     return this.#effects
   }
 
+  /** Undefined if the cluster cannot keep any. */
+  get validations(): JobValidations | undefined {
+    const { context, format } = this.#context.store
+    if (!context.level.has('validations') && !this.held.job.validations) return undefined
+    this.#validations ??= new JobValidations(format.steps, this.held.job)
+    return this.#validations
+  }
+
+  /** Call when the job may run again. Without them, that run only depends on its schemas. */
+  saveValidations(): void {
+    for (const operation of this.#validations?.take() ?? []) this.#write(operation).catch(ignore)
+  }
+
+  /** Progress gives a job its attempts again, so this one is the last only if it has no others. */
+  progressed(): void {
+    const { attemptsMade, hasOneAttempt } = this.held.job
+    if (attemptsMade > 0 && !hasOneAttempt) Reflect.set(this.job ?? {}, 'isLastAttempt', false)
+  }
+
   end(end: RunEnd<Result>): void {
     assert(this.#end === undefined, 'an attempt ends once')
+    if (end.type !== 'returned') this.saveValidations()
     const isConcurrent = (this.#steps?.waits.length ?? 0) > 1
     const written = this.#output?.end(end.type === 'suspended' ? { isConcurrent } : undefined)
     this.#end = end
@@ -165,7 +188,12 @@ export class Attempt<Data, Result> implements Holder {
         answer === 'unknown' ? 'the broker has not confirmed its end' : 'its claim has ended'
       worker.events.emit('failed', [job, lockLostError(job.id, why)])
     } else if (end.type !== 'suspended' && end.type !== 'closing') {
-      worker.warnings.failed(job, end.error, answer === 'dead')
+      worker.warnings.failed(
+        job,
+        end.error,
+        answer === 'dead',
+        store.context.level.has('retryAfter'),
+      )
       worker.events.emit('failed', [job, end.error])
     }
   }
@@ -183,6 +211,8 @@ export class Attempt<Data, Result> implements Holder {
       headers: headersField(claimed.headers)?.headers ?? noHeaders,
       ...store.format.ruleFields(claimed.rules, claimed),
       attemptsMade: claimed.attemptsBefore ?? attemptsMade,
+      isLastAttempt: claimed.isLastAttempt === true,
+      queueName: store.context.name,
       timestamp,
       updateProgress: progress => this.#methods.updateProgress(progress),
       log: text => this.#methods.log(text),
@@ -255,7 +285,7 @@ export class Attempt<Data, Result> implements Holder {
     return written
   }
 
-  async #write(operation: JobOperation<'progress' | 'log'>): Promise<void> {
+  async #write(operation: JobOperation<'progress' | 'log' | 'keepValidation'>): Promise<void> {
     if (this.#end !== undefined || this.held.revoked !== undefined) return
     const written = this.#context.store.operations.run(this.held.session.partition, operation)
     // Operations finish in order, so the last one stands for all.
@@ -312,15 +342,17 @@ export class Attempt<Data, Result> implements Holder {
     const stack = stackText(fields)
     const { claim } = this.held.job
     const verdict = this.#steps?.verdict
+    const { level, core } = this.#context.store.context
     const outcome = {
       thrown: undefined as string | undefined,
       error,
       stack,
       isFinal: isFinal || isUnrecoverable(fields) || verdict?.isFinal || undefined,
+      retryAfterMs: level.has('retryAfter') ? askedDelayMs(fields, core.env.clock) : undefined,
       repeats: verdict?.repeats.length ? verdict.repeats : undefined,
     }
     const mayDie = outcome.isFinal || this.held.job.isLastAttempt
-    if (mayDie && this.#context.store.context.level.has('replay')) {
+    if (mayDie && level.has('replay')) {
       outcome.thrown = storeForParent(
         this.#context.store.format.steps.serde ? withCodeOnly(fields) : fields,
       )

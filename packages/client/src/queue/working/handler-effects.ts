@@ -1,6 +1,7 @@
 // The `state` and `enqueue` of a handler. Job threads import this file, so it imports only types
 // from the client.
 
+import type { Serde } from '../../serde/serde.ts'
 import { linkOf } from '../common/definitions.ts'
 import { runningStep, stepError } from '../steps/step-function.ts'
 import type { QueueReference } from '../types/flow-types.ts'
@@ -9,7 +10,8 @@ import type { JobContext } from '../types/types.ts'
 
 /** Collects what one run of a handler does when its job completes. It validates the arguments. */
 export interface EffectHost {
-  read(): unknown
+  /** `serde` replaces that of the queue. */
+  read(serde?: Serde<unknown>): unknown
   set(value: unknown, options: { readonly ttl?: number | undefined } | undefined): void
   delete(): void
   enqueue(queue: QueueReference, name: string, data: unknown, options?: EnqueueOptions): void
@@ -42,7 +44,7 @@ export function effectsOver(host: EffectHost, steps: () => object | undefined): 
       if (link === undefined) return effects.enqueue(queue, name, data, options)
       // The job of a definition has its name, so the other arguments come one place earlier.
       const job = link.prepare(name)
-      effects.enqueue(job.queue, link.name, job.data, data as EnqueueOptions)
+      effects.enqueue(job.queue, link.name, job.data, link.optionsFor(data as EnqueueOptions))
     },
   }
 }

@@ -6,6 +6,7 @@ import { assert, present } from '@klamm/base'
 import { type EnqueuedJob, jobLimits, type StateChange } from '@klamm/protocol/jobs'
 import { invalid, KafkaError } from '../../errors.ts'
 import { checkInteger } from '../../option-checks.ts'
+import type { Serde } from '../../serde/serde.ts'
 import { withHeaders } from '../adding/job-adder.ts'
 import type { AnyStore, StoreHost } from '../adding/store-host.ts'
 import { checkedDataOf } from '../common/definitions.ts'
@@ -63,11 +64,11 @@ export class JobEffects implements EffectHost {
     return this.#jobsLength + (this.change?.value?.length ?? 0)
   }
 
-  read(): unknown {
+  read(serde?: Serde<unknown>): unknown {
     if (this.#decoded !== undefined) return this.#decoded.value
     const [values, key] = this.#keyState()
     const bytes = bytesOf(this.change === undefined ? this.#held.job.state : this.change.value)
-    this.#decoded = { value: bytes === null ? undefined : values.decode(bytes, key) }
+    this.#decoded = { value: bytes === null ? undefined : values.decode(bytes, key, serde) }
     return this.#decoded.value
   }
 

@@ -43,6 +43,7 @@ export interface RunSettings {
   steps(): AttemptSteps
   effects(): EffectHost
   readonly hasState?: boolean
+  validations?(): RunLink['validations']
   readonly canDelay?: boolean
   /** Whether this run undoes the job. */
   readonly undoes?: boolean
@@ -149,6 +150,10 @@ export class JobRun<Data, Result> implements RunLink {
 
   get undoes(): boolean {
     return this.#settings.undoes === true
+  }
+
+  get validations(): RunLink['validations'] {
+    return this.#settings.validations?.()
   }
 
   get hasState(): boolean {

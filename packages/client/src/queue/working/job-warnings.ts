@@ -2,6 +2,7 @@
 
 import { type Logger, LogThrottle } from '@klamm/base/env'
 import type { ClientCore } from '../../core.ts'
+import { retryAfterMs } from '../common/retry-after.ts'
 import { errorFields, errorText, stackText } from '../common/thrown.ts'
 import type { Job } from '../types/types.ts'
 
@@ -25,8 +26,17 @@ export class JobWarnings {
     this.#throttles = { failed: throttle(), dead: throttle(), postponed: throttle() }
   }
 
-  /** Does nothing if the worker has a listener for `failed`. */
-  failed({ id, name, attemptsMade }: Job, error: Error, isDead: boolean): void {
+  /** The failure itself is not logged if the worker has a listener for `failed`. */
+  failed(
+    { id, name, attemptsMade }: Job,
+    error: Error,
+    isDead: boolean,
+    hasRetryAfter = false,
+  ): void {
+    if (!hasRetryAfter && !isDead && retryAfterMs(errorFields(error), () => 0) !== undefined) {
+      const needs = 'the delay of a RetryAfterError needs a job store and klamm.version 7'
+      this.postponed({ message: `${needs}; job ${id} is retried after its ordinary back-off` })
+    }
     if (this.#hasListener()) return
     this.#throttles[isDead ? 'dead' : 'failed'].log(suppressed => {
       const fields = errorFields(error)
@@ -39,7 +49,7 @@ export class JobWarnings {
     })
   }
 
-  postponed({ message }: Error): void {
+  postponed({ message }: Pick<Error, 'message'>): void {
     this.#throttles.postponed.log(suppressed =>
       this.#urgentLog().warn(message, { queue: this.#queue, suppressed }),
     )

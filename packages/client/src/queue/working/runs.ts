@@ -3,6 +3,7 @@
 import { present } from '@klamm/base'
 import type { ProcessEvent } from '../../diagnostics.ts'
 import { Headers } from '../../headers.ts'
+import { type BatchLink, runLink } from '../common/definitions.ts'
 import { cancelledError, lockLostError, workerClosedError } from '../common/errors.ts'
 import { asError } from '../common/thrown.ts'
 import type { JobSteps } from '../steps/job-steps.ts'
@@ -10,6 +11,7 @@ import type { HeldJob } from '../store/claim-session.ts'
 import { bytesOf } from '../store/job-format.ts'
 import type { BatchJob, Job } from '../types/types.ts'
 import type { Attempt, AttemptContext } from './attempt.ts'
+import { MissingResult } from './job-result.ts'
 import { JobRun, type RunEnd, type Runner } from './job-run.ts'
 import type { Batching } from './job-source.ts'
 
@@ -17,6 +19,9 @@ export interface PreparedRun<Data, Result> {
   readonly run: JobRun<Data, Result>
   start(): void
 }
+
+/** The ends that the jobs of a batch have got one by one; see `BatchLink.failWithOthers`. */
+type OwnEnds<Result> = ((RunEnd<Result> & { readonly sharedError?: Error }) | undefined)[]
 
 type Ended<Data, Result> = (run: JobRun<Data, Result>) => void
 
@@ -31,6 +36,8 @@ export function singleRun<Data, Result>(
   const steps = (): JobSteps => {
     attempt.steps.run ??= {
       timeoutMs,
+      beginning: () => attempt.saveValidations(),
+      progressed: () => attempt.progressed(),
       suspend: () => run.suspend(),
       stop: () => abortFor(run, job.id, 'cancelled'),
       release: () => run.release(workerClosedError()),
@@ -46,6 +53,7 @@ export function singleRun<Data, Result>(
     steps,
     effects,
     hasState,
+    validations: () => attempt.validations,
     canDelay: store.context.level.has('enqueue'),
     undoes: attempt.held.job.undo !== undefined,
     isUndoableRunning: () => attempt.steps.isUndoableRunning,
@@ -81,7 +89,7 @@ export function batchRun<Data, Result>(
   spares: (held: HeldJob, error: Error) => boolean,
 ): PreparedRun<Data, Result> {
   const { store, worker } = context
-  const ends: (RunEnd<Result> | undefined)[] = []
+  const ends: OwnEnds<Result> = []
   const jobs = attempts.map(({ job }, i): BatchJob<Data, Result> => {
     const decide = (end: RunEnd<Result>): void => {
       ends[i] ??= end
@@ -106,7 +114,8 @@ export function batchRun<Data, Result>(
   const run: JobRun<Data, Result> = new JobRun(first.job as Job<Data>, settings, end => {
     const isShared = attempts.length > 1 && (end.type === 'threw' || end.type === 'timeout')
     attempts.forEach((attempt, i) => {
-      if (isShared && ends[i] === undefined && spares(attempt.held, end.error)) return
+      const shared = isShared && ends[i] === undefined ? end.error : ends[i]?.sharedError
+      if (shared !== undefined && spares(attempt.held, shared)) return
       const isInnocent = end.type === 'lockLost' && attempt.held.revoked === undefined
       attempt.end(ends[i] ?? (isInnocent ? { type: 'closing', error: end.error } : end))
     })
@@ -121,7 +130,8 @@ export function batchRun<Data, Result>(
   }
   const runner: Runner<Data, Result> = async () => {
     run.started()
-    await handler(jobs, { signal: run.context.signal })
+    const link = { value: batchLink(context, run, attempts, ends) }
+    await handler(jobs, Object.defineProperty({ signal: run.context.signal }, runLink, link))
     return undefined as Result
   }
   const start = (): void => {
@@ -130,6 +140,34 @@ export function batchRun<Data, Result>(
     else trace.around(() => run.start(runner))
   }
   return { run, start }
+}
+
+function batchLink<Data, Result>(
+  { store: { context } }: AttemptContext<Data, Result>,
+  run: JobRun<Data, Result>,
+  attempts: readonly Attempt<Data, Result>[],
+  ends: OwnEnds<Result>,
+): BatchLink {
+  return {
+    clock: context.core.env.clock,
+    run,
+    failWithOthers(i, thrown) {
+      const error = asError(thrown)
+      ends[i] ??= { type: 'threw', error, sharedError: error }
+    },
+    linkOf: i => ({
+      undoes: false,
+      onEnded: undefined,
+      validations: attempts[i]?.validations,
+      abort(type, error) {
+        ends[i] ??= { type, error }
+      },
+      release(error, delayMs) {
+        if (context.level.has('enqueue')) ends[i] ??= { type: 'closing', error, delayMs }
+      },
+      withoutResult: error => new MissingResult(error),
+    }),
+  }
 }
 
 function abortFor<D, R>(run: JobRun<D, R>, id: string, reason: 'cancelled' | 'lost'): void {

@@ -182,7 +182,7 @@ export class Slots<Data, Result> {
       prepare: ({ job }) =>
         allPrepared([
           prepareJob(store.format, bytesOf(job.data), bytesOf(job.state)),
-          store.format.steps.prepareJob(job.steps),
+          store.format.steps.prepareJob(job),
         ]),
       pass: (held, failure) => {
         held.data = decodedNow(store, held, failure)

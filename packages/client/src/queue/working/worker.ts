@@ -9,8 +9,9 @@ import { KafkaError } from '../../errors.ts'
 import { checkInteger, checkOneOf } from '../../option-checks.ts'
 import { minBrokerCloseMs } from '../../share/core/limits.ts'
 import { noteCloseTimeout, unlimitedCloseOf } from '../../unlimited-close.ts'
-import { handleOnly, retire } from '../common/definitions.ts'
+import { handleOnly, retire, type ThreadLink, threadLink } from '../common/definitions.ts'
 import { inMs } from '../common/durations.ts'
+import { needsStore } from '../common/errors.ts'
 import { abortGraceMs, maxConcurrency, maxThreads, maxTimerMs } from '../common/limits.ts'
 import { checkLabel, checkNames } from '../common/options.ts'
 import type { QueueContext } from '../common/stored-queue.ts'
@@ -68,20 +69,24 @@ export class Worker<Data = unknown, Result = unknown> implements AsyncDisposable
 
   /** Do not call this directly; use `queue.worker`. Throws ERR_INVALID_ARGUMENT. */
   constructor(
-    { core, name: queueName }: QueueContext,
+    context: QueueContext,
     backend: Backend<Data, Result>,
     handler: JobHandler<Data, Result> | URL | string,
-    options: WorkerOptions,
+    options: WorkerOptions & { readonly [threadLink]?: ThreadLink },
     batching?: Batching<Data, Result>,
   ) {
+    const { core, name: queueName } = context
     const { concurrency = 1, timeout: timeoutMs, name, stopBetweenSteps = false } = options
     checkOneOf('stopBetweenSteps', stopBetweenSteps, [true, false])
     if (timeoutMs !== undefined) checkInteger('timeout', timeoutMs, 1, maxTimerMs)
     if (name !== undefined) checkLabel('the name of a worker', name)
     const onError = (error: unknown): void => this.#report(asError(error))
     const threads =
-      typeof handler === 'function' ? undefined : new ThreadPool(handler, core.env.clock, onError)
+      typeof handler === 'function'
+        ? undefined
+        : new ThreadPool(handler, core.env.clock, onError, options[threadLink])
     const runner: Runner<Data, Result> = run => {
+      if (run.job.queueName === undefined) completeLegacyJob(run.job, context)
       if (threads) return threads.run(run as JobRun<unknown, unknown>) as Promise<Result>
       run.started()
       return run.call(handler as JobHandler<Data, Result>)
@@ -286,4 +291,12 @@ export class Worker<Data = unknown, Result = unknown> implements AsyncDisposable
     checkInteger('concurrency', concurrency, 1, this.#threads ? maxThreads : maxConcurrency)
     return concurrency
   }
+}
+
+/** A share group does not tell a worker the limit of its deliveries. */
+function completeLegacyJob(job: object, context: QueueContext): void {
+  const get = (): never => {
+    throw needsStore(context, 'job.isLastAttempt')
+  }
+  Object.defineProperty(Object.assign(job, { queueName: context.name }), 'isLastAttempt', { get })
 }

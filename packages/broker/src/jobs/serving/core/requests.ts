@@ -210,6 +210,7 @@ export const operationShapeWith = (command: Shape<BullmqCommand>): Shape<JobOper
     runScheduler: { id: name, jobId: id },
     signal: { id, name, value: payload, at: optional(time), repeat: optional(name) },
     progress: { claim, value: payload },
+    keepValidation: { claim, index: count, value: payload },
     log: { claim, text: text(limits.logLineLength) },
     write: {
       claim,
@@ -275,6 +276,7 @@ export const outcomeShape = tagged<JobOutcome, 'is'>('is', {
     stack: optional(text(limits.stackLength)),
     isFinal: optional(boolean),
     thrown: optional(text(limits.thrownLength)),
+    retryAfterMs: optional(duration),
     repeats: optional(list(count, limits.steps)),
   },
   released: {

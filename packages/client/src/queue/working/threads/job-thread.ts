@@ -8,7 +8,8 @@ import { AsyncLocalStorage } from 'node:async_hooks'
 import { type MessagePort, parentPort, threadId } from 'node:worker_threads'
 import { nodeClock } from '@klamm/base/clock'
 import type { JobStep } from '@klamm/protocol/jobs'
-import { type ErrorFields, errorFields, errorWith } from '../../common/thrown.ts'
+import { type KeptValidation, type RunLink, runLink, threadLink } from '../../common/definitions.ts'
+import { asError, type ErrorFields, errorFields, errorWith } from '../../common/thrown.ts'
 import { awaitJobHandler } from '../../output/handler-chain.ts'
 import { HandlerSteps } from '../../steps/handler-steps.ts'
 import { stepError } from '../../steps/step-function.ts'
@@ -24,6 +25,7 @@ export interface ThreadTask {
   readonly job: Omit<Job, keyof JobMethods>
   readonly history: StepHistory
   readonly state: ThreadState | undefined
+  readonly validations: readonly KeptValidation[] | undefined
   readonly token: WakeToken
   readonly port: MessagePort
 }
@@ -36,7 +38,7 @@ export interface WakeMessage {
 
 /** `isBroken`: the thread has had an uncaught exception. It then waits to be terminated. */
 export type JobEnd = { readonly isBroken: boolean } & (
-  | { readonly type: 'returned'; readonly result: unknown }
+  | Returned
   | { readonly type: 'suspended'; readonly names: readonly string[] }
   /** The handler has succeeded, but its result cannot be copied between threads. */
   | { readonly type: 'uncopyable'; readonly error: ErrorFields }
@@ -68,6 +70,10 @@ export interface ThreadMethods
   /** The start and the end of a step's function, for its span. */
   enter(name: string): void
   leave(name: string, error: ErrorFields | undefined): void
+  /** For `RunLink`. */
+  abort(error: ErrorFields): void
+  postpone(error: ErrorFields, delayMs: number): void
+  keepValidation(validation: KeptValidation): void
 }
 
 export interface ThreadCall {
@@ -89,6 +95,7 @@ export type FromThread =
 
 export type ToThread =
   | { readonly type: 'stop' }
+  | { readonly type: 'progressed' }
   | { readonly type: 'abort'; readonly error: ErrorFields }
   | { readonly type: 'step'; readonly step: JobStep }
   | {
@@ -105,7 +112,13 @@ const maxStrayErrors = 10
 const origins = new AsyncLocalStorage<ThreadTask | 'module'>()
 let jobCount = 0
 
-type HandlerEnd = { readonly type: 'returned'; readonly result: unknown } | Suspension
+/** `invalid`: why the schema of a definition has rejected the result. */
+type Returned = {
+  readonly type: 'returned'
+  readonly result: unknown
+  readonly invalid?: ErrorFields | undefined
+}
+type HandlerEnd = Returned | Suspension
 type Suspension = { readonly type: 'suspended'; readonly names: readonly string[] }
 type Answer = Extract<ToThread, { type: 'answer' }>
 /** The value of a step: as JSON, or a copy for the serializer of its queue. */
@@ -125,8 +138,12 @@ async function handlerIn(module: string): Promise<JobHandler> {
   return handler as JobHandler
 }
 
-export async function load(module: string): Promise<void> {
-  await handlerIn(module)
+/** `queue` is set for the worker of a definition, whose schemas another handler would skip. */
+export async function load([module, queue]: readonly [string, string?]): Promise<void> {
+  const handler = await handlerIn(module)
+  if (queue === undefined || Reflect.get(handler, threadLink) === queue) return
+  const expected = `threadHandler(handlers) of the definition of queue ${queue}`
+  throw new TypeError(`the module's default export must be the result of ${expected}`)
 }
 
 export async function run(task: ThreadTask): Promise<void> {
@@ -197,6 +214,7 @@ function call(
   port.on('message', (message: ToThread) => {
     if (message.type === 'step') onEnd(message.step)
     else if (message.type === 'stop') steps.stop()
+    else if (message.type === 'progressed') Reflect.set(given, 'isLastAttempt', false)
     else if (message.type === 'abort') {
       const reason = errorWith(message.error)
       steps.abort(reason)
@@ -210,20 +228,46 @@ function call(
     write: async (value, place) => ask('write', copyable(value), place),
     dependencies: () => ask('dependencies'),
   })
-  const run = async () =>
-    handler(
-      { ...job, ...methods },
-      { signal: abort.signal, step: steps.steps, ...effectsOver(effects, () => steps) },
-    )
+  const [given, link] = [{ ...job, ...methods }, linkOver(ask, task, promise)]
+  const context = { signal: abort.signal, step: steps.steps, ...effectsOver(effects, () => steps) }
+  const run = async () => handler(given, Object.defineProperty(context, runLink, { value: link }))
   void awaitJobHandler(
     steps.callHandler(run, abort.signal),
-    result => steps.returned().then(() => resolve({ type: 'returned', result }), reject),
+    result =>
+      steps
+        .returned()
+        .then(() => resolve({ type: 'returned', result, invalid: link.invalid }), reject),
     (error: unknown) => {
       const end = (): void => reject(error)
       steps.threw(error).then(end, end)
     },
   )
   return promise
+}
+
+function linkOver(
+  ask: Ask,
+  { history, validations }: ThreadTask,
+  ended: Promise<HandlerEnd>,
+): RunLink & { invalid?: ErrorFields } {
+  const link: ReturnType<typeof linkOver> = {
+    undoes: history.undo !== undefined,
+    validations: validations && {
+      stored: validations,
+      add: validation => void ask('keepValidation', validation()),
+    },
+    onEnded: undefined,
+    abort: (_type, error) => void ask('abort', errorFields(error)),
+    release: (error, delayMs) => void ask('postpone', errorFields(error), delayMs),
+    withoutResult(error) {
+      link.invalid = errorFields(error)
+    },
+  }
+  ended.then(
+    () => link.onEnded?.(undefined),
+    (error: unknown) => link.onEnded?.(asError(error)),
+  )
+  return link
 }
 
 function callsOver(port: MessagePort): { ask: Ask; answered(answer: Answer): void; end(): void } {

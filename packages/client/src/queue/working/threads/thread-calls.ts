@@ -1,6 +1,7 @@
 // Serves the calls that a handler in a thread makes on its `job` and `step` objects.
 
 import { AsyncResource } from 'node:async_hooks'
+import type { ThreadLink } from '../../common/definitions.ts'
 import { errorFields, errorWith } from '../../common/thrown.ts'
 import { restoreBuffers, withBuffers } from '../copyable.ts'
 import type { JobRun } from '../job-run.ts'
@@ -14,14 +15,23 @@ export class ThreadCalls {
   /** The steps whose function is running in the thread. */
   readonly #spans = new Map<string, PromiseWithResolvers<void>>()
 
-  constructor(run: JobRun<unknown, unknown>, post: (message: ToThread) => void) {
+  constructor(run: JobRun<unknown, unknown>, post: (message: ToThread) => void, link?: ThreadLink) {
     const { updateProgress, log, write, dependencies } = run.steps.methods ?? run.job
     this.#post = post
     this.#methods = {
       updateProgress,
       log,
       write,
-      dependencies,
+      async dependencies() {
+        const all = await dependencies()
+        if (link === undefined) return all
+        for (const each of Object.values(all))
+          Object.assign(each, { result: link.toThread(each.result) })
+        return all
+      },
+      abort: error => run.abort('failed', errorWith(error)),
+      postpone: (error, delayMs) => run.release(errorWith(error), delayMs),
+      keepValidation: validation => run.validations?.add(() => validation),
       begin: request => run.steps.begin(request),
       prepare: name => run.steps.prepare(name),
       save: (name, saved) =>

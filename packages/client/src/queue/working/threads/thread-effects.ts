@@ -1,6 +1,7 @@
 // The state and the enqueued jobs of a handler in a thread. The thread gets the state with its job,
 // and sends its calls when the handler has returned, so that an interrupted run leaves none.
 
+import type { Serde } from '../../../serde/serde.ts'
 import { definedOf } from '../../common/definitions.ts'
 import { type ErrorFields, errorFields, errorWith } from '../../common/thrown.ts'
 import { copyable } from '../copyable.ts'
@@ -13,9 +14,9 @@ export interface ThreadState {
 }
 
 /** In the worker's own thread. */
-export function stateOf(host: EffectHost): ThreadState {
+export function stateOf(host: EffectHost, serde?: Serde<unknown>): ThreadState {
   try {
-    return { value: host.read() }
+    return { value: host.read(serde) }
   } catch (error) {
     return { error: errorFields(error) }
   }

@@ -11,6 +11,7 @@ import type { Piscina } from 'piscina'
 import { invalid, KafkaError } from '../../../errors.ts'
 import { within } from '../../../network/with-timeout.ts'
 import { formatValue } from '../../../option-checks.ts'
+import type { ThreadLink } from '../../common/definitions.ts'
 import {
   abortGraceMs,
   maxThreadInterruptions,
@@ -38,6 +39,8 @@ export class ThreadPool implements AsyncDisposable {
   readonly #clock: Clock
   readonly #onError: (error: unknown) => void
   readonly #suspended: SuspendedJobs<Worker>
+  /** Undefined unless the worker is that of a definition. */
+  readonly #link: ThreadLink | undefined
   #isClosed = false
   #pool: Promise<Piscina> | undefined
   #wakeJob: AttemptSteps['wakeJob'] | undefined
@@ -45,7 +48,8 @@ export class ThreadPool implements AsyncDisposable {
   /**
    * `onError` receives the errors that belong to no running job, such as that of a leftover timer.
    */
-  constructor(module: unknown, clock: Clock, onError: (error: unknown) => void) {
+  constructor(module: unknown, clock: Clock, onError: (error: unknown) => void, link?: ThreadLink) {
+    this.#link = link
     this.#module = urlOf(module)
     this.#clock = clock
     this.#onError = onError
@@ -60,7 +64,7 @@ export class ThreadPool implements AsyncDisposable {
     const pool = await this.#pool
     using deadline = new Deadline(this.#clock, threadStartMs, 'importing it')
     try {
-      await pool.run(this.#module, { name: 'load', signal: deadline.signal })
+      await pool.run([this.#module, this.#link?.queue], { name: 'load', signal: deadline.signal })
     } catch (error) {
       const cause = asError(deadline.signal.reason ?? error)
       const message = `cannot load the job handler ${this.#module}: ${cause.message}`
@@ -77,7 +81,9 @@ export class ThreadPool implements AsyncDisposable {
       const end = await this.#runOnce(pool, run, effects)
       const hasSucceeded = end.type === 'returned' || end.type === 'uncopyable'
       if (hasSucceeded && effects.length > 0) applyCalls(run.effects, effects)
-      if (end.type === 'returned') return end.result
+      if (end.type === 'returned' && end.invalid) return new MissingResult(errorWith(end.invalid))
+      if (end.type === 'returned')
+        return this.#link ? this.#link.fromThread(end.result) : end.result
       if (end.type === 'suspended') return run.steps.suspend(end.names)
       if (end.type === 'uncopyable') return new MissingResult(end.error.message)
       if (end.type === 'threw' || interruptions === maxThreadInterruptions)
@@ -102,8 +108,8 @@ export class ThreadPool implements AsyncDisposable {
   ): Promise<JobEnd> {
     const { signal } = run.context
     const { port1: port, port2 } = new MessageChannel()
-    const post = (message: ToThread): void => port.postMessage(message)
-    const calls = new ThreadCalls(run, post)
+    const post = posterOf(run.job, port)
+    const calls = new ThreadCalls(run, post, this.#link)
     const terminate = new AbortController()
     const terminateIn = (ms: number): Timer => this.#clock.setTimer(ms, () => terminate.abort())
     let timer = terminateIn(threadStartMs)
@@ -222,12 +228,29 @@ export class ThreadPool implements AsyncDisposable {
     const own = data instanceof Uint8Array ? Uint8Array.from(data) : data
     return {
       module: this.#module,
-      job: { ...fields, data: own },
+      job: { ...fields, data: this.#link ? this.#link.toThread(data) : own },
       history,
-      state: run.hasState ? stateOf(run.effects) : undefined,
+      state: run.hasState ? stateOf(run.effects, this.#link?.state) : undefined,
+      validations: this.#link && run.validations?.stored,
       token: steps.token,
       port,
     }
+  }
+}
+
+/** Also tells the thread when the attempt has ceased to be the last, before the step that did it. */
+function posterOf(
+  job: JobRun<unknown, unknown>['job'],
+  port: ThreadTask['port'],
+): (message: ToThread) => void {
+  // A copy lacks the getter that throws without a job store.
+  let wasLast = { ...job }.isLastAttempt
+  return message => {
+    if (wasLast && !job.isLastAttempt) {
+      wasLast = false
+      port.postMessage({ type: 'progressed' } satisfies ToThread)
+    }
+    port.postMessage(message)
   }
 }
 

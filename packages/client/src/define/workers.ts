@@ -1,0 +1,71 @@
+// The methods of a definition that start workers.
+
+import { invalid } from '../errors.ts'
+import { type DefinedTarget, handleOnly, threadLink } from '../queue/common/definitions.ts'
+import { checkNames } from '../queue/common/options.ts'
+import type { Queue } from '../queue/queue.ts'
+import type { WithDurations } from '../queue/types/duration-types.ts'
+import type { BatchWorkerOptions, WorkerOptions } from '../queue/types/types.ts'
+import type { Worker } from '../queue/working/worker.ts'
+import { batchHandlerOf } from './batches.ts'
+import { handlerOfAll } from './handlers.ts'
+import type { JobKind } from './job-kind.ts'
+import { type Client, type Opener, replaceWorker } from './opening.ts'
+import { inThread, type QueueValues, threadLinkOf } from './threads.ts'
+import type { AnyDefinition } from './types.ts'
+
+type Use = { readonly use?: unknown }
+
+const optionNames = ['concurrency', 'timeout', 'name', 'stopBetweenSteps', 'use']
+
+export function workersOf(
+  target: DefinedTarget,
+  kinds: ReadonlyMap<string, JobKind>,
+  values: QueueValues,
+  client: () => Promise<Client>,
+  opener: Opener,
+): Pick<AnyDefinition, 'worker' | 'batchWorker' | 'threadHandler'> {
+  const { name } = target
+  const started = async (
+    options: Pick<WorkerOptions, 'name'>,
+    start: (queue: Queue) => Worker,
+  ): Promise<Worker> => {
+    const kafka = await client()
+    const worker = start(await opener.open(kafka))
+    worker[handleOnly]([...kinds.keys()])
+    replaceWorker(kafka, name, options.name, worker)
+    return worker
+  }
+  return {
+    async worker(handlers: unknown, all: WithDurations<WorkerOptions> & Use = {}) {
+      checkNames('a worker', all, optionNames)
+      const { use, stopBetweenSteps = true, ...rest } = all
+      const options = { ...rest, stopBetweenSteps }
+      if (!isModule(handlers)) {
+        const handler = handlerOfAll(name, kinds, handlers, use)
+        return await started(options, queue => queue.worker(handler, options))
+      }
+      if (use !== undefined) {
+        throw invalid(
+          'middleware cannot be sent to a thread; pass use to threadHandler in the module',
+        )
+      }
+      const linked = { ...options, [threadLink]: threadLinkOf(target) }
+      return await started(options, queue => queue.worker(handlers, linked))
+    },
+    async batchWorker(handlers: unknown, all: WithDurations<BatchWorkerOptions> & Use) {
+      checkNames('a batch worker', all, ['size', 'maxWait', ...optionNames])
+      const { use, ...options } = all
+      const handler = batchHandlerOf(name, kinds, handlers, use)
+      return await started(options, queue => queue.batchWorker(handler, options))
+    },
+    threadHandler(handlers: unknown, options: Use = {}) {
+      checkNames('threadHandler', options, ['use'])
+      return inThread(name, handlerOfAll(name, kinds, handlers, options.use), values)
+    },
+  }
+}
+
+function isModule(handlers: unknown): handlers is URL | string {
+  return typeof handlers === 'string' || typeof (handlers as URL | undefined)?.href === 'string'
+}

@@ -1,0 +1,46 @@
+// `RetryAfterError`, by which a handler or a step chooses the time of its retry.
+
+import { mustBe } from '../../option-checks.ts'
+import type { Duration } from '../types/duration-types.ts'
+import { msOf } from './durations.ts'
+import { yearMs } from './limits.ts'
+import type { ErrorFields } from './thrown.ts'
+
+/**
+ * The error is known by one of these properties, which survive threads, replays and minifiers. An
+ * application's own class with the same name has neither.
+ */
+const [delayKey, timeKey] = ['klamm.retryAfterMs', 'klamm.retryAt']
+
+/**
+ * A handler or a step throws this error to be retried after a delay or at a time, in place of its
+ * back-off. The attempt counts like any other.
+ */
+export class RetryAfterError extends Error {
+  override name = 'RetryAfterError'
+
+  /** Throws ERR_INVALID_ARGUMENT unless `after` is a duration or a valid Date. */
+  constructor(
+    after: Duration | Date,
+    options: { readonly message?: string | undefined; readonly cause?: unknown } = {},
+  ) {
+    const [subject, isTime] = ['the delay of a RetryAfterError', typeof after === 'object']
+    const ms = typeof after === 'object' ? after?.getTime?.() : msOf(subject, after)
+    if (!Number.isFinite(ms))
+      throw mustBe(subject, "a number of ms, a duration such as '30s', or a Date", after)
+    const when = isTime ? new Date(ms).toISOString() : `${ms} ms`
+    super(options.message ?? `retry after ${when}`, options)
+    Object.assign(this, { [isTime ? timeKey : delayKey]: ms })
+  }
+}
+
+/** The delay that the error or one of its causes asks for. `untilMs` gives that until a time. */
+export function retryAfterMs(
+  { properties, cause }: ErrorFields,
+  untilMs: (atMs: number) => number,
+): number | undefined {
+  const atMs = properties[timeKey]
+  const ms = typeof atMs === 'number' ? untilMs(atMs) : properties[delayKey]
+  if (typeof ms === 'number') return Math.min(Math.max(0, Math.ceil(ms)), 100 * yearMs)
+  return typeof cause === 'object' ? retryAfterMs(cause, untilMs) : undefined
+}

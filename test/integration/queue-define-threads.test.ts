@@ -1,0 +1,34 @@
+// The handlers of a definition in worker threads.
+
+import { expect, test } from 'vitest'
+import { pages } from './queue-handlers/defined.ts'
+import { testCluster } from './test-cluster.ts'
+
+test('a thread has the schemas, middleware, defaults and serializer of its definition', async () => {
+  await using cluster = await testCluster({ durability: 'memory' })
+  const queue = pages.using(cluster.client())
+  const module = new URL('queue-handlers/defined.ts', import.meta.url)
+  const unknown = await (await queue.open()).add('unknown', undefined)
+  const worker = await queue.worker(module)
+  worker.on('error', () => {})
+  const [url, echo] = [new URL('https://example.com/'), new URL('https://example.com/9')]
+  for (const before of [undefined, 'a+']) {
+    const job = await queue.add('visit', { url, pattern: 'a+' }, { key: 'k' })
+    expect(await job.waitUntilFinished()).toEqual({
+      echo,
+      where: 'pages false',
+      before,
+      first: 'suspended',
+    })
+    expect((await queue.output(job.id).next()).value.value).toEqual(echo)
+  }
+  expect(await (await queue.add('flaky', 1)).waitUntilFinished()).toBe(false)
+  await expect((await queue.add('wrong')).waitUntilFinished()).rejects.toThrow(
+    'completed, but the result of job wrong',
+  )
+  expect(await queue.getJob(unknown.id)).toMatchObject({ attemptsMade: 0 })
+  await expect(queue.worker(module, { use: [] })).rejects.toThrow('pass use to threadHandler')
+  const plain = await queue.worker(new URL('queue-handlers/socket-output.ts', import.meta.url))
+  await expect(plain.waitUntilReady()).rejects.toThrow('threadHandler(handlers)')
+  await queue.close()
+}, 120_000)

@@ -1,0 +1,54 @@
+// A definition, and its handlers for a worker with threads.
+
+import { Buffer } from 'node:buffer'
+import { isMainThread } from 'node:worker_threads'
+import { defineMiddleware, defineQueue, RetryAfterError } from '@klamm/client/queue'
+import { z } from 'zod'
+
+const url = z.instanceof(URL)
+const expired = new Set<number>()
+
+export const pages = defineQueue('pages', {
+  attempts: 2,
+  backoff: { type: 'fixed', delay: '1h' },
+  serializer: {
+    serialize: value => Buffer.from(JSON.stringify(value)).reverse(),
+    deserialize: bytes => JSON.parse(Buffer.from(bytes).reverse().toString()),
+  },
+  state: z.string().transform(text => new RegExp(text)),
+  output: url,
+  jobs: {
+    visit: { data: z.object({ url, pattern: z.string().transform(text => new RegExp(text)) }) },
+    echo: { data: url, result: url, options: { attempts: 9 } },
+    flaky: { data: z.int().refine(n => !expired.has(n)) },
+    wrong: { result: z.int() },
+  },
+})
+
+const statuses: string[] = []
+const noting = defineMiddleware(async (job, _context, next) => {
+  const outcome = await next({ where: `${job.queueName} ${isMainThread}` })
+  statuses.push(outcome.status)
+  return outcome
+})
+
+export default pages.threadHandler(
+  {
+    async visit(job, { step, state, where }) {
+      const echo = await step.invoke('echo', pages.jobs.echo, job.data.url)
+      const before = state.value?.source
+      await job.write(echo)
+      state.set(job.data.pattern.source)
+      return { echo, where, before, first: statuses[0] }
+    },
+    echo: job => new URL(`${job.opts?.attempts}`, job.data.href),
+    async flaky(job, { step }) {
+      expired.add(job.data)
+      if (!job.isLastAttempt) throw new RetryAfterError('1ms')
+      await step.run('a', () => 1)
+      return job.isLastAttempt
+    },
+    wrong: () => 0.5,
+  },
+  { use: [noting] },
+)
