@@ -146,7 +146,7 @@ const nodeImporters: readonly Permission[] = [
   {
     files: [
       'packages/cluster/src/{members,directory/*,service/start-broker}.ts',
-      'packages/cluster/src/service/{development-directory,directory-warnings,on-demand}.ts',
+      'packages/cluster/src/service/{development-*,directory-warnings,replace-unused}.ts',
       'packages/node/src/directory/*.ts',
     ],
     why: 'data directories',
@@ -170,6 +170,10 @@ const nodeImporters: readonly Permission[] = [
   {
     files: ['packages/cluster/src/service/{service-broker,stop-signals,sharing/*}.ts'],
     why: 'signals, and the processes of a host that share a broker',
+  },
+  {
+    files: ['packages/cluster/src/service/{close-with-process,join-at-start,threads/*}.ts'],
+    why: "the default broker follows the application's servers and threads",
   },
   {
     files: ['packages/testing/src/check-handler/{shifted-globals,captured-variables,trial}.ts'],

@@ -82,7 +82,9 @@ test.each([`{ zone: 'b' }`, `{ dataDirectory: 'other' }`])(
     await server.prints('it is EMPTY')
     await server.prints('registered')
     server.child.stdin?.end('go')
-    expect((await server).stdout).toBe("true [ 'mail' ]\n")
+    const { stdout, stderr } = await server
+    expect(stdout).toBe("true [ 'mail' ]\n")
+    expect(stderr.match(/it is EMPTY/g)).toHaveLength(1)
   },
 )
 

@@ -14,7 +14,7 @@ export {
 
 /**
  * Defines a queue and its jobs, without any I/O. The queue is opened when it is first used. With
- * `KLAMM_BROKER_JOIN` and a data directory, the process joins its cluster once it listens on a port.
+ * `KLAMM_BROKER_JOIN` and a data directory, a server joins its cluster once it listens.
  */
 export function defineQueue<
   Jobs extends Readonly<Record<string, JobSchemas>>,

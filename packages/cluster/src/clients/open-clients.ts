@@ -55,8 +55,8 @@ export class OpenClients implements ClientOwner {
   }
 
   /**
-   * Closes the consumers beside the application's own shutdown. Each has its default timeout, unless
-   * the application closes it too, before or meanwhile. Never rejects.
+   * Closes the consumers beside the application's own shutdown. Each has its default timeout,
+   * unless the application closes it too, before or meanwhile. Never rejects.
    */
   async stopConsumers(): Promise<void> {
     const stop = async (client: OwnedClient): Promise<void> => {

@@ -46,5 +46,5 @@ function exitHookCount(): number {
 function listenDuringEvent(signal: StopSignal): void {
   const listener = (): void => {}
   process.on(signal, listener)
-  process.nextTick(() => process.off(signal, listener))
+  void Promise.resolve().then(() => process.off(signal, listener))
 }

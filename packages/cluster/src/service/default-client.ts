@@ -23,9 +23,9 @@ export interface DefaultBrokerOptions {
 }
 
 /**
- * Resolves with the client that queue definitions use, for transactions, topics and the outbox: that
- * of the newest open test cluster, or else of `defaultBroker()`. It is the same object until its
- * cluster is closed or reset.
+ * Resolves with the client that queue definitions use, for transactions, topics and the outbox:
+ * that of the newest open test cluster, or else of `defaultBroker()`. It is the same object until
+ * its cluster is closed or reset.
  */
 export async function defaultClient(): Promise<Kafka> {
   const { testClusters, brokers } = processDefaults()

@@ -17,7 +17,7 @@ import {
 import { type HostOptions, OwnBroker } from './own-broker.ts'
 import { hostRoute } from './routes.ts'
 import type { OwnerLink } from './sharing/owner-link.ts'
-import { useDirectory, usedTwice } from './sharing/owner-lock.ts'
+import { isEmptyDirectory, useDirectory, usedTwice } from './sharing/owner-lock.ts'
 import { OwnerServer } from './sharing/owner-server.ts'
 import { findRole, type Role } from './sharing/ownership.ts'
 import { differenceOf, digestOf, type SettingsDigest } from './sharing/settings-digest.ts'
@@ -41,6 +41,7 @@ interface Ownership {
 }
 
 export class HostMember implements Member {
+  readonly host: NonNullable<Member['host']>
   readonly #options: HostOptions
   readonly #digest: SettingsDigest
   readonly #use: Disposable
@@ -61,6 +62,7 @@ export class HostMember implements Member {
     const { settings } = options
     this.#options = options
     this.#digest = digestOf(settings)
+    this.host = { settings, wasEmpty: isEmptyDirectory(settings.dataDirectory) }
     this.#use = useDirectory(settings.dataDirectory)
   }
 
@@ -86,10 +88,6 @@ export class HostMember implements Member {
 
   get clusterId(): string {
     return this.#status.ids?.clusterId ?? ''
-  }
-
-  get dataDirectory(): string {
-    return this.#options.settings.dataDirectory
   }
 
   get route(): Route {

@@ -38,14 +38,20 @@ export function joinAtStart(): void {
   if (isServer) backgroundClock.setTimer(0, join)
   else for (const name of serverEvents) subscribe(name, onServer)
   backgroundClock.setTimer(warnAfterMs, () => {
-    if (isServer) return join()
-    if (!lacksBroker()) return
-    void warn(
-      'this process has not joined its cluster, because it has neither used a queue nor listened ' +
-        'on a port. If it is an instance of the service, a deploy can LOSE ALL JOBS: call ' +
-        'defaultBroker() at its start',
-    )
+    if (isServer) join()
+    else if (lacksBroker()) void warnOfNotJoining()
   })
+}
+
+async function warnOfNotJoining(): Promise<void> {
+  // The primary of `node:cluster` leaves serving, and so joining, to its workers.
+  const { default: cluster } = await import('node:cluster')
+  if (Object.keys(cluster.workers ?? {}).length > 0) return
+  await warn(
+    'this process has not joined its cluster, because it has neither used a queue nor listened ' +
+      'on a port. If it is an instance of the service, a deploy can LOSE ALL JOBS: call ' +
+      'defaultBroker() at its start',
+  )
 }
 
 /** Whether the variables are those of a lasting instance that stores the jobs of a cluster. */

@@ -5,6 +5,7 @@ import type { Logger, Network } from '@klamm/base/env'
 import type { LeftBehind } from '@klamm/broker'
 import type { HostIds } from '@klamm/node/host/host-broker'
 import type { ClusterHealth } from '@klamm/node/metrics/health'
+import type { BrokerSettings } from '@klamm/node/settings/broker-settings'
 import type { PeerAddresses } from '@klamm/node/settings/peer-addresses'
 
 /** The result of `ServiceBroker.health`, for liveness and readiness probes. */
@@ -75,8 +76,8 @@ export interface Member {
   readonly clusterId: string
   readonly lost: Promise<Error>
   readonly route: Route
-  /** An absolute path. Undefined without a disk. */
-  readonly dataDirectory?: string
+  /** With a disk: the settings, and whether the data directory was empty at the start. */
+  readonly host?: { readonly settings: BrokerSettings; readonly wasEmpty: boolean }
   /** The URLs of the schema registry of the host's broker, or why there are none. */
   readonly registry: RegistryUrls | string
   /** Rejects with `signal.reason`, which the caller must abort before it calls `stop`. */

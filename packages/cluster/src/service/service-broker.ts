@@ -152,9 +152,13 @@ export class ServiceBroker implements AsyncDisposable {
     return this.#clients.hasConsumers
   }
 
-  /** @private Leaves the cluster too, unless the next broker has the same data directory. */
-  async closeToReplace(nextDirectory: string | undefined): Promise<void> {
-    const leave = nextDirectory !== this.#member.dataDirectory
+  /** @private */
+  get host(): Member['host'] {
+    return this.#member.host
+  }
+
+  /** @private Like `close`, in a process that goes on with another broker. */
+  async closeToReplace({ leave }: { readonly leave: boolean }): Promise<void> {
     this.#log.info('restarting the broker with the options of startBroker')
     await this.#close({ timeoutMs: replaceMs, leave, isReplaced: true })
   }

@@ -17,6 +17,7 @@ import { directoryWarning } from './directory-warnings.ts'
 import type { BrokerMode } from './host-launch.ts'
 import type { MemberOptions } from './member.ts'
 import { offerBroker, processDefaults } from './process-defaults.ts'
+import { replaceUnusedBroker } from './replace-unused.ts'
 import { isInNext, reusedBroker } from './reused-brokers.ts'
 import { ServiceBroker } from './service-broker.ts'
 
@@ -196,7 +197,7 @@ export async function startMember(
     if (diskless.peers.secrets !== undefined) checkRuntime('secret')
     const log = createLogger({ ...logging, level: diskless.logLevel })
     warnOfJoin(environment.marks, false, log)
-    if (!isOnDemand) await closeUnused(undefined)
+    if (!isOnDemand) await replaceUnusedBroker(undefined)
     const { DisklessMember } = await import('./diskless-member.ts')
     return await ServiceBroker.start(DisklessMember.start(diskless, { log, isOnDemand }), {
       log,
@@ -221,7 +222,7 @@ export async function startMember(
   }
   let asked: Promise<string | undefined> | undefined
   const beforeTakeOver = hook && (() => (asked ??= problemOf(hook)))
-  if (!isOnDemand) await closeUnused(settings.dataDirectory)
+  if (!isOnDemand) await replaceUnusedBroker(settings)
   const { HostMember } = await import('./host-member.ts')
   const starting = HostMember.start({
     mode,
@@ -233,13 +234,6 @@ export async function startMember(
     development,
   })
   return await ServiceBroker.start(starting, { log, isOnDemand })
-}
-
-/** Closes a broker that has joined at the start of the process, and has not been used. */
-async function closeUnused(nextDirectory: string | undefined): Promise<void> {
-  // A failed start has been logged.
-  const unused = await processDefaults().unused?.catch(() => undefined)
-  await unused?.closeToReplace(nextDirectory)
 }
 
 /** Resolves with the message of the error, if `hook` fails. */
