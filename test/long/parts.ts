@@ -103,8 +103,11 @@ function releasedPrograms(full: boolean): Part[] {
 }
 
 function deploys(full: boolean): Part {
-  const further = ['stop-all', 'single-instance', 'copies', 'previews']
-  const scenarios = ['blue-green-3', ...(full ? further : [])]
+  const further = [
+    ...['blue-green-3', 'stop-all', 'single-instance', 'copies', 'previews', 'readme-turborepo'],
+    ...['readme-new-disks-idle', 'readme-kept-disks', 'readme-kept-disks-idle'],
+  ]
+  const scenarios = ['readme-variables-only', 'readme-new-disks', ...(full ? further : [])]
   return {
     name: 'deploys',
     args: ['test/chaos/deploys/main.ts', '--stored', '16MiB', ...scenarios],

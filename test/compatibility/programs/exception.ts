@@ -31,7 +31,10 @@ export function applyException(source: string, exception: Exception, upgradeNote
   const start = source.indexOf(was, source.indexOf(after ?? was))
   const released = statementAt(source, start)
   if (released === undefined) throw problem('must name the start of a statement')
-  const isAdmitted = admittedAs !== undefined && upgradeNotes.includes(admittedAs)
+  const isAdmitted = admittedAs !== undefined
+  if (isAdmitted && !upgradeNotes.includes(admittedAs)) {
+    throw problem(`is a break, but the upgrade notes do not say '${admittedAs}'`)
+  }
   // A call that worked may have had no assertion around it.
   if (assertionsIn(released) > 1 || (assertionsIn(released) === 0 && !isAdmitted)) {
     throw problem('must cover exactly one assertion')

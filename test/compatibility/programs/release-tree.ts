@@ -12,7 +12,7 @@ import {
   symlinkSync,
   writeFileSync,
 } from 'node:fs'
-import { dirname, join } from 'node:path'
+import { basename, dirname, join } from 'node:path'
 import { releaseCommits } from '../../../scripts/checkout.ts'
 import { klamm } from '../../../scripts/package/entries.ts'
 import type { Release } from '../../../scripts/release.ts'
@@ -61,6 +61,11 @@ export function unpackRelease(commit: string, directory: string, today: Today): 
   for (const [path, text] of replacements) writeFileSync(join(directory, path), `${text}\n`)
   for (const path of globSync('**/package.json', { cwd: directory })) {
     linkModules(directory, dirname(path), today)
+  }
+  // As a user upgrades: the examples that are installed name today's tarball.
+  for (const path of globSync(join(directory, 'examples/*/pnpm-workspace.yaml'))) {
+    const text = readFileSync(path, 'utf8')
+    writeFileSync(path, text.replace(/klamm-[\d.]+\.tgz/, basename(today.tarballs.klamm)))
   }
   return { directory, replaced: new Set(replacements.keys()), stubbed: new Set(stubbed) }
 }

@@ -33,7 +33,7 @@ test.each([
   [{ now: 'await add()' }, 'the new result'],
   [{ now: 'reset(); expect(1).toBe(1)' }, 'the new result'],
   [refusing, 'is a break'],
-  [{ ...refusing, admittedAs: 'not in the notes' }, 'is a break'],
+  [{ admittedAs: 'not in the notes' }, 'is a break'],
 ])('the exception %j is refused', (changes, message) => {
   expect(() => apply(changes)).toThrow(message)
 })
