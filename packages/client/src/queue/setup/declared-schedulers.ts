@@ -32,6 +32,7 @@ export class DeclaredSchedulers implements DeclaredPart {
   readonly urgency: DeclaredPart['urgency']
   readonly #store: Store
   readonly #options: Options
+  #isDenied = false
 
   constructor(store: Store, options: Options) {
     const { build, schedulers } = options
@@ -43,6 +44,21 @@ export class DeclaredSchedulers implements DeclaredPart {
   }
 
   async apply(round: Round): Promise<void> {
+    try {
+      if (!this.#isDenied) await this.#send(round)
+    } catch (error) {
+      if (!isDenied(error)) throw error
+      // A worker often shares the definition with the service that may add jobs.
+      this.#isDenied = true
+      const { build, schedulers } = this.#options
+      if (schedulers === undefined || round.running.schedulers?.by.build === build) return
+      round.warn(
+        'not authorized to add jobs to the queue: leaving its schedulers to another process',
+      )
+    }
+  }
+
+  async #send(round: Round): Promise<void> {
     const { context, operations } = this.#store
     const { schedulers } = this.#options
     const request = schedulers ? await this.#declaration(round, schedulers) : this.#omission(round)

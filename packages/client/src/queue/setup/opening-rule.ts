@@ -46,6 +46,8 @@ interface Opening {
   /** Whether the reversible settings were left to the rule. */
   readonly usesRule: boolean
   readonly problems: Problems
+  /** The options, including those with a problem. */
+  readonly asked: SettingOptions
   readonly order: QueueOrder
 }
 
@@ -53,7 +55,7 @@ interface Opening {
 export async function declareSettings(
   context: QueueContext,
   options: Options,
-  { stored, usesRule, problems, order }: Opening,
+  { stored, usesRule, asked, problems, order }: Opening,
 ): Promise<Declaring | undefined> {
   const { build, signal } = options
   if (options.isOverride) {
@@ -63,11 +65,11 @@ export async function declareSettings(
   if (build === undefined && !context.level.has('declarations')) return undefined
   const declaring = new Declaring(context, build)
   const values = valuesOf(options, context.topics)
-  const others = (['partitions', 'priorities'] as const).filter(name => options[name] !== undefined)
-  const names = [...new Set([...values.keys(), ...others, ...Object.keys(problems)])]
+  const irreversible = { partitions: asked.partitions, priorities: asked.priorities }
+  const names = [...valuesOf(asked, context.topics).keys()]
   if (options.state !== undefined) values.delete('ordered')
   if (stored.configs.group !== undefined && (build !== undefined || values.size > 0)) {
-    const definition = build === undefined ? undefined : { build, names, problems }
+    const definition = build === undefined ? undefined : { build, names, irreversible, problems }
     const state = usesRule ? stateOf(stored.configs) : undefined
     await declaring.add(new DeclaredSettings(context, { values, definition, state, order }), signal)
   }

@@ -107,10 +107,16 @@ export async function describeSettings(
     problems = running.schedulers?.problems.map(([id, problem]) => `${id}: ${problem}`) ?? []
   }
   const fixed = (name: SettingName, value: number | boolean, isDefault: boolean): SettingInfo => {
-    const problem = newest?.problems[name]
-    const isDeclared = newest?.names.includes(name) && problem === undefined
-    const source = isDeclared ? 'code' : isDefault ? 'default' : 'stored'
-    return { name, value, source, undeclared: false, problem }
+    const declared = newest?.irreversible?.[name]
+    const info = { name, value, declared, undeclared: false }
+    if (declared === value) return { ...info, source: 'code' }
+    const source = isDefault ? 'default' : 'stored'
+    if (declared === undefined) return { ...info, source }
+    return {
+      ...info,
+      source,
+      problem: newest?.problems[name] ?? `it cannot be changed back to ${declared}`,
+    }
   }
   const hasPriorities = context.isKlamm && exists(high)
   const all = [

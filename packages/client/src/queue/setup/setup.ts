@@ -176,7 +176,7 @@ export async function setUp(
   // On a queue of the other kind, it would delete waiting jobs.
   if (isStore) await setRetention(context, direct, configs.normal)
   if (isStore) await core.metadata.topic(topics.normal, { signal })
-  const opening = { stored, usesRule, problems, order }
+  const opening = { stored, usesRule, asked, problems, order }
   const declares = isStore && create && options.isBullmq !== true
   const declaring = declares ? await declareSettings(context, options, opening) : undefined
   // Workers subscribe to the priority topics even if those topics do not exist yet, in case

@@ -30,6 +30,8 @@ export interface Definition {
   readonly by: Declarer
   /** All settings that it declares. */
   readonly names: readonly string[]
+  /** The values of those that cannot be changed back, and so are not under the rule. */
+  readonly irreversible?: ByName<number | boolean>
   /** Why some of them could not be applied. */
   readonly problems: ByName<string>
 }
