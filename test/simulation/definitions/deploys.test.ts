@@ -260,3 +260,20 @@ test('below klamm.version 7 settings are written directly, and schedulers wait f
     expect(await mail.getJobSchedulers()).toMatchObject([{ id: 'nightly' }])
   })()
 })
+
+test(
+  'builds with different partitions may create an ordered queue at the same time',
+  onSite(async site => {
+    const [first, second] = [await site.start(), await site.start()]
+    const adding = define(first, { ordered: true, partitions: 3 }).add('send')
+    // The first one stops between finding no queue and creating its main topic.
+    while (
+      !site.cluster.running[0]?.partitions.all.some(({ topicName }) => topicName === 'dlq.mail')
+    )
+      await site.sleep(0.1)
+    first.node.freeze(2_000)
+    await define(second, { ordered: true }).add('send')
+    await adding
+    expect(first.lines.join()).toContain('partitions could not be applied')
+  }),
+)

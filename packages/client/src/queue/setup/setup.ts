@@ -156,7 +156,7 @@ export async function setUp(
       isStore,
       takeover,
     }
-    await apply(context, stored, given, changes, isLenient ? problems : undefined)
+    await apply(context, stored, given, changes, asked.build === undefined ? undefined : problems)
   }
   for (const [setting, problem] of Object.entries(problems)) {
     warnOf(context, `${setting} could not be applied: ${problem}`)
@@ -226,7 +226,11 @@ async function apply(
   // A queue with state cannot get more partitions, so one that is about to grow gets it afterwards.
   const { [queueGroupConfigs.state]: state, ...others } = changes
   const grows = exists(states.normal) && states.normal.length < (options.partitions ?? 0)
-  const isNeeded = state !== undefined || changes[queueGroupConfigs.ordered] === true
+  const isNeeded =
+    isNew ||
+    options.takeover.roles.length > 0 ||
+    state !== undefined ||
+    changes[queueGroupConfigs.ordered] === true
   await change(grows ? others : changes).catch(isNeeded ? undefined : tolerate('the settings'))
   // Only older clients use the control topic of a store, and the brokers create it for them.
   const needsControl = !(options.isStore && context.level.has('controlOnDemand'))
