@@ -4,6 +4,7 @@ import { queueGroupConfigs as klamm } from '@klamm/protocol'
 import { isDenied } from '../common/errors.ts'
 import type { QueueOrder } from '../common/settings.ts'
 import type { QueueContext } from '../common/stored-queue.ts'
+import { isPlainName } from '../common/topics.ts'
 import type { SettingValue } from '../types/setting-types.ts'
 import {
   type Decision,
@@ -112,6 +113,7 @@ export class DeclaredSettings implements DeclaredPart {
     isOpening: boolean,
   ): void {
     const { core, name: queue } = this.#context
+    const alter = `klamm queue alter ${isPlainName(queue) ? queue : 'QUEUE'}`
     const stored = { ...before.stored, ...Object.fromEntries(writes) }
     // Calls that have worked so far must not begin to reject.
     if (stored.ordered === true) this.#order.isOrdered = true
@@ -122,7 +124,7 @@ export class DeclaredSettings implements DeclaredPart {
       // Every deploy replaces the values of the running processes.
       if (!isOpening && name !== 'ordered') continue
       const reason = sources.overrides[name]
-        ? `an operator has overridden it; end that with klamm queue alter QUEUE --clear ${name}`
+        ? `an operator has overridden it; end that with ${alter} --clear ${name}`
         : `the process ${sources.declared[name]?.by.process}, which started later, has declared that`
       warn(
         `${name} is ${JSON.stringify(wanted)} and not ${JSON.stringify(value)}, because ${reason}`,
@@ -132,7 +134,7 @@ export class DeclaredSettings implements DeclaredPart {
     for (const name of reversibleNames) {
       if (name === 'ordered' && fixedOrder(before)) continue
       if (!provenanceOf({ sources, stored }, name, running).undeclared) continue
-      const advice = `unless another service does, remove it with klamm queue alter QUEUE --unset ${name}`
+      const advice = `unless another service does, remove it with ${alter} --unset ${name}`
       core.env.log.warn(`${name} is stored, but this definition does not declare it; ${advice}`, {
         queue,
       })
