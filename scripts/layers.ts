@@ -63,6 +63,7 @@ const pureModules = [
   '@klamm/protocol/job-errors',
   '@klamm/protocol/job-erasure',
   '@klamm/protocol/job-holds',
+  '@klamm/protocol/declarations',
   '@klamm/protocol/job-output',
   '@klamm/protocol/job-statistics',
   '@klamm/protocol/suspicion',

@@ -429,7 +429,7 @@ export interface JobOperations {
    * removed from all others. Returns the sequence for the query `delivered`; 0 if that is done.
    */
   placeScheduler: [{ readonly scheduler: SchedulerDefinition }, number]
-  /** A declared scheduler needs `force`. That and the next three operations need `klamm.version` 7. */
+  /** A declared scheduler needs `force`. That and the next three need `klamm.version` 7. */
   removeScheduler: [{ readonly id: string; readonly force?: boolean | undefined }, boolean]
   /** Sent to partition 0. Replaces the declared schedulers, if `mayReplace` allows it. */
   declareSchedulers: [

@@ -4,10 +4,12 @@ import type { SettingName } from '@klamm/client'
 import { type DefineQueueOptions, defineQueue } from '@klamm/client/queue'
 import { expect, onTestFinished, test } from 'vitest'
 import { z } from 'zod'
+import { Controller } from '../../../packages/broker/src/metadata/controller/controller.ts'
 import { supportedFeatures } from '../../../packages/broker/src/metadata/records/features.ts'
+import { method } from '../mutations/patching.ts'
 import { queueName, Site, type SiteProcess } from './site.ts'
 
-const jobs = { send: {}, digest: { data: z.object({ at: z.date() }) } }
+const jobs = { send: {}, digest: { data: z.object({ at: z.bigint().positive() }) } }
 type Options = Omit<DefineQueueOptions<typeof jobs>, 'jobs'>
 
 const define = ({ kafka }: SiteProcess, options: Options = {}) =>
@@ -208,13 +210,12 @@ test.each([1, 8])(
 test(
   'an invalid scheduler is reported, and stops neither add nor the others',
   onSite(async site => {
-    const data = { at: new Date(5) }
+    const data = { at: 5n }
     const { mail } = await deploy(site, {
       schedulers: {
         good: { job: 'digest', every: '1d', data },
         pattern: { job: 'send', pattern: 'often' },
-        // @ts-expect-error The data must fit the job's schema.
-        data: { job: 'digest', every: '1d', data: { at: 1 } },
+        data: { job: 'digest', every: '1d', data: { at: -1n } },
       },
     })
     await mail.add('send')
@@ -276,4 +277,25 @@ test(
     await adding
     expect(first.lines.join()).toContain('partitions could not be applied')
   }),
+)
+
+test.each([
+  ['REQUEST_TIMED_OUT', 'not applied yet', 3],
+  ['GROUP_AUTHORIZATION_FAILED', 'not authorized', 2],
+] as const)('add works while the controller answers %s', (error, warning, attempts) =>
+  onSite(async site => {
+    await deploy(site, { attempts: 2 })
+    const undo = method(Controller.prototype, 'incrementalAlterConfigs', () => resources => ({
+      records: [],
+      reply: resources.map(({ type, name }) => ({ type, name, error, message: undefined })),
+    }))
+    onTestFinished(undo)
+    const { mail, lines } = await deploy(site, { attempts: 3 })
+    await mail.add('send')
+    expect(lines.join()).toContain(warning)
+    await site.sleep(40_000)
+    undo()
+    await site.sleep(20_000)
+    expect(await mail.getSettings()).toMatchObject({ attempts })
+  })(),
 )

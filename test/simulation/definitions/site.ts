@@ -48,7 +48,7 @@ export class Site {
     return new Promise(resolve => this.world.scheduler.after(ms, resolve))
   }
 
-  /** Starts a process 2 s after the last one. Each host's clock is a minute behind the one before. */
+  /** Starts a process 2 s after the last one. Each host's clock is a minute further behind. */
   async start(): Promise<SiteProcess> {
     await this.sleep(2_000)
     const node = this.world.node(`app-${++this.#processCount}`)

@@ -3,7 +3,7 @@
 import type { Scheduler } from '../../../packages/broker/src/jobs/rules/schedulers.ts'
 import { Rows } from '../../../packages/broker/src/jobs/table/core/rows.ts'
 import { Controller } from '../../../packages/broker/src/metadata/controller/controller.ts'
-import { DeclaredSchedulers } from '../../../packages/client/src/queue/setup/declared-schedulers.ts'
+import { DeclaredSchedulers } from '../../../packages/client/src/queue/adding/declared-schedulers.ts'
 import { DeclaredSettings } from '../../../packages/client/src/queue/setup/declared-settings.ts'
 import { type DeclaredPart, Declaring } from '../../../packages/client/src/queue/setup/declaring.ts'
 import { simulateDefinitions } from '../definitions/simulation.ts'

@@ -201,3 +201,18 @@ compiles('the released options are still read as numbers', async () => {
   await steps.sleep('a', '1s')
   return double
 })
+
+compiles('a declared scheduler has a job of its definition, with its data', () => {
+  const own = { digest: { data: typed<{ id: number }>() }, sweep: {} }
+  defineQueue('mail', {
+    jobs: own,
+    schedulers: {
+      a: { job: 'digest', pattern: '0 3 * * *', data: { id: 1 }, options: { timeout: '1m' } },
+      b: { job: 'sweep', every: '5m' },
+      // @ts-expect-error
+      c: { job: 'digest', every: '5m' },
+      // @ts-expect-error
+      d: { job: 'other', every: '5m' },
+    },
+  })
+})

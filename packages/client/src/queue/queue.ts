@@ -399,7 +399,7 @@ export class Queue<
     return usedBy(readSettings(this.#context), this)
   }
 
-  /** Lists the settings with their sources, and marks those that are stored but no longer declared. */
+  /** Lists the settings with their sources, and marks those that are no longer declared. */
   describeSettings(): Promise<SettingInfo[]> {
     return usedBy(describeSettings(this.#context, this.isStore), this)
   }

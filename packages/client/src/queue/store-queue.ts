@@ -1,5 +1,6 @@
 // The backend of a queue that is a job store. It puts together the other parts of this directory.
 
+import { DeclaredSchedulers } from './adding/declared-schedulers.ts'
 import { JobAdder, type StoreReceipt } from './adding/job-adder.ts'
 import {
   pauseScheduler,
@@ -22,7 +23,6 @@ import { StateReader } from './finding/state-reader.ts'
 import { StoreSelector } from './finding/store-selector.ts'
 import { oldSchedulersOf, scheduleTopicOf } from './older-levels.ts'
 import { OutputReaders } from './output/output-readers.ts'
-import { DeclaredSchedulers } from './setup/declared-schedulers.ts'
 import type { OpenedQueue } from './setup/setup.ts'
 import { Groups } from './store/groups.ts'
 import { JobFormat } from './store/job-format.ts'

@@ -65,7 +65,7 @@ export function declareSchedulers(
   const running = runningBuilds(store, by.build)
   if (!mayReplace(stored?.by, by, running)) return { changes: [], problems: [] }
   if (schedulers !== undefined) return replaceAll(store, stored, request)
-  // A definition without `schedulers` may be that of a service which only knows a part of the queue.
+  // A definition without `schedulers` may be that of a service which knows a part of the queue.
   if (stored !== undefined && hasWorker && hasEnded(stored.by, running)) {
     const earliest: Declarer = { ...by, since: 0 }
     return replaceAll(store, stored, { by: earliest })

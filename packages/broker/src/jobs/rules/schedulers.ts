@@ -178,7 +178,7 @@ export function runScheduler(store: Store, key: string): void {
   else save(store, key, { ...scheduler, tick: next, writtenMs: nowMs, job })
 }
 
-/** Adds a job beside the ticks, even if the scheduler is paused or its last job has not finished. */
+/** Adds a job beside the ticks, even if the scheduler is paused or its last job is unfinished. */
 export function runSchedulerNow(store: Store, id: string, jobId: string): boolean {
   const scheduler = readScheduler(store, id)
   if (scheduler === undefined) return false

@@ -8,6 +8,7 @@ import {
   type Kafka,
   KafkaError,
   type QueueSettings,
+  type QueueSummary,
   type StoredJob,
 } from '@klamm/client'
 import { QueueInspector } from '@klamm/client/internal'
@@ -99,16 +100,8 @@ export async function printQueue(
   const { counts, workers, summary, stuck, overdue } = state
   if (KafkaError.is(counts)) throw counts
   if (KafkaError.is(workers)) throw workers
-  const lastFailure = await readLastFailure(inspector, counts).catch((error: unknown) => {
-    if (!KafkaError.is(error) || error.code !== 'TOPIC_AUTHORIZATION_FAILED') throw error
-    return undefined
-  })
-  const ofStore = summary && {
-    ...summary.counts,
-    paused: summary.paused,
-    heldBy: summary.heldBy,
-    ...(summary.states !== undefined && { keysWithState: summary.states }),
-  }
+  const lastFailure = await readLastFailure(inspector, counts).catch(ignoreDenial)
+  const ofStore = summary && storeFields(summary)
   const { partitions, replicationFactor, history } = settings
   const notes = isStore ? settingNotes(name, await queue.describeSettings()) : []
   // Its jobs have their own attempts, back-off and retention.
@@ -164,6 +157,14 @@ export async function printQueue(
     ...(settings.retention !== undefined && { retention: `${settings.retention} ms` }),
   })
   for (const note of notes) printStatus(note)
+}
+
+function storeFields({ counts, paused, heldBy, states }: QueueSummary) {
+  return { ...counts, paused, heldBy, ...(states !== undefined && { keysWithState: states }) }
+}
+
+function ignoreDenial(error: unknown): undefined {
+  if (!KafkaError.is(error) || error.code !== 'TOPIC_AUTHORIZATION_FAILED') throw error
 }
 
 function settingsFields(settings: QueueSettings, isStore: boolean) {

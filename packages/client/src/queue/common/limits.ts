@@ -180,7 +180,7 @@ export const fullDiskHold = { jobs: 1_000, length: 16 * 1024 * 1024 } as const
 /** How long opening a queue waits for its declaration, which then continues in the background. */
 export const declareWaitMs = { unchanged: 1_000, changed: 10_000 } as const
 
-/** A broker's time that took longer to arrive is read again, since it would make a process older. */
+/** A broker's time that took longer to arrive is read again: it would make a process older. */
 export const maxClockReadMs = 250
 
 /** The queues for which a process remembers its own declarations. */

@@ -1,4 +1,4 @@
-// Applies the queue options `retention` and `deadLetterRetention`, which are `retention.ms` of topics.
+// Applies the options `retention` and `deadLetterRetention`, which are `retention.ms` of topics.
 
 import { controlTopicConfigs } from '@klamm/protocol'
 import { alterConfigs } from '../../admin/configs.ts'

@@ -7,14 +7,14 @@ import {
   type SchedulerProblem,
 } from '@klamm/protocol/declarations'
 import { type JobOperations, jobLimits, type SchedulerDefinition } from '@klamm/protocol/jobs'
-import { schedulerDefinitionOf } from '../adding/schedulers.ts'
 import type { DefinedSchedulers } from '../common/definitions.ts'
 import { isDenied } from '../common/errors.ts'
 import { maxListed } from '../common/limits.ts'
 import { asError } from '../common/thrown.ts'
+import { type DeclaredPart, definitionName, type Round } from '../setup/declaring.ts'
 import type { Store } from '../store/store.ts'
 import type { JobOptions } from '../types/types.ts'
-import { type DeclaredPart, definitionName, type Round } from './declaring.ts'
+import { schedulerDefinitionOf } from './schedulers.ts'
 
 type Request = JobOperations['declareSchedulers'][0]
 
