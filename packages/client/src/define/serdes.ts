@@ -1,6 +1,7 @@
 // The serdes of a definition's queue: from a value to its stored form, and from there to bytes, as
 // JSON or through the option `serializer`.
 
+import { present } from '@klamm/base'
 import type { StandardSchemaV1 } from '@standard-schema/spec'
 import { mustBe } from '../option-checks.ts'
 import { textOf } from '../queue/common/records.ts'
@@ -13,19 +14,23 @@ const jsonKey: unique symbol = Symbol.for('klamm.json')
 
 /** Passes a `storedText` through a `Queue`, so that its value is not copied again. */
 export class Encoded {
-  readonly [jsonKey]: string
+  /** Dropped when it is serialized, or it would stay in the heap until the broker has answered. */
+  [jsonKey]: string | null
 
   constructor(text: string) {
     this[jsonKey] = text
   }
 }
 
-function encodedIn(value: unknown): string | undefined {
-  return (value as Partial<Encoded> | undefined)?.[jsonKey]
+function isEncoded(value: unknown): value is Encoded {
+  return (value as Partial<Encoded> | undefined)?.[jsonKey] !== undefined
 }
 
 function jsonOf(value: unknown): string {
-  return encodedIn(value) ?? JSON.stringify(value) ?? ''
+  if (!isEncoded(value)) return JSON.stringify(value) ?? ''
+  const text = present(value[jsonKey] ?? undefined, 'a queue serializes a value once')
+  value[jsonKey] = null
+  return text
 }
 
 /** For JSON values, such as stored forms. Undefined has no bytes. */
@@ -67,7 +72,7 @@ export function serdeOf(
     serialize(value, context) {
       const result = schema()?.['~standard'].validate(fromStored(value))
       if (result !== undefined) outputOf(result)
-      const isStored = encodedIn(value) !== undefined || hasTypes(value)
+      const isStored = isEncoded(value) || hasTypes(value)
       return inner.serialize(isStored ? value : new Encoded(storedText(value)), context)
     },
     deserialize(bytes, context) {

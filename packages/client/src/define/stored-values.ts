@@ -53,9 +53,9 @@ const maxQuickDepth = 32
 
 /** Counts the parts of a value down from `room`. Negative unless it is its own stored form. */
 function roomAfter(value: unknown, room: number, depth: number): number {
-  if (typeof value === 'string' || typeof value === 'boolean' || value === null) return room - 1
-  if (typeof value !== 'object') return Number.isFinite(value) ? room - 1 : -1
-  if (depth === maxQuickDepth || 'toJSON' in value) return -1
+  if (isJsonPrimitive(value)) return room - 1
+  if (typeof value !== 'object' || depth === maxQuickDepth) return -1
+  if ((value as Partial<Date>).toJSON !== undefined) return -1
   let left = room - 1
   if (Array.isArray(value)) {
     for (let i = 0; i < value.length && left >= 0; i++) left = roomAfter(value[i], left, depth + 1)
@@ -64,10 +64,20 @@ function roomAfter(value: unknown, room: number, depth: number): number {
   if (!isPlain(value)) return -1
   for (const key in value) {
     const member = value[key]
-    if (member !== undefined) left = roomAfter(member, left, depth + 1)
+    if (isJsonPrimitive(member)) left -= 1
+    else if (member !== undefined) left = roomAfter(member, left, depth + 1)
     if (left < 0) break
   }
   return left
+}
+
+function isJsonPrimitive(value: unknown): boolean {
+  return (
+    typeof value === 'string' ||
+    typeof value === 'boolean' ||
+    value === null ||
+    Number.isFinite(value)
+  )
 }
 
 function reservedIn(value: unknown): string | undefined {
