@@ -108,6 +108,10 @@ const nodeImporters: readonly Permission[] = [
     why: 'job threads',
   },
   {
+    files: ['packages/client/src/define/{computed-defaults,replayed-values}.ts'],
+    why: 'comparing and hashing values is deterministic',
+  },
+  {
     files: ['packages/client/src/queue/common/thrown.ts'],
     why: 'formatting values is deterministic',
   },

@@ -46,6 +46,8 @@ const bannedGlobals: readonly Rule[] = [
   banned('new Date(', 'Clock.wallMs', [
     'packages/broker/src/backup/core/time-text.ts',
     'packages/broker/src/restore/core/choice.ts',
+    'test/simulation/queue-api/define-features.test.ts',
+    'test/simulation/queue-api/retry-after.test.ts',
     'packages/broker/src/cron/cron.ts',
     'packages/cli/src/bench/report.ts',
     'packages/client/src/kafkajs/logger.ts',

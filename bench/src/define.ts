@@ -15,7 +15,7 @@ import { markdownTable, ratiosOf, spreadOf, spreadText, thisMachine } from './re
 import { interleave } from './rounds.ts'
 
 const rounds = Number(
-  parseArgs({ options: { rounds: { type: 'string', default: '41' } } }).values.rounds,
+  parseArgs({ options: { rounds: { type: 'string', default: '31' } } }).values.rounds,
 )
 const perCall = 1_000
 const mail = (i: number) => ({

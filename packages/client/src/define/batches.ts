@@ -1,5 +1,5 @@
-// The batch handler of a definition. Each job takes the way of a single one, through its schemas and
-// the middleware, and those that arrive at the end of that way go to their handler together.
+// The batch handler of a definition. Each job passes its schemas and the middleware like a single
+// one, and those that have passed go to their handler together.
 
 import type { Timer } from '@klamm/base/env'
 import { invalid } from '../errors.ts'

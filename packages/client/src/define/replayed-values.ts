@@ -51,7 +51,7 @@ export function readInRun(
   })
 }
 
-/** Today's output, with the earlier one's defaults, and its parts that differ in each validation. */
+/** Today's output, with the earlier defaults, and the earlier parts that vary each time. */
 function* asBefore(given: string, earlier: unknown, current: unknown): Trials<unknown> {
   const added = addedPaths(fromText(given), earlier).filter(path => at(current, path) !== undefined)
   const text =

@@ -29,7 +29,7 @@ import type { Serde } from '../serde/serde.ts'
 /** The result of `typed`. */
 export interface TypeSchema<T> extends StandardSchemaV1<T> {}
 
-/** The schemas and default options of one job. Each schema is a Standard Schema, or `typed<T>()`. */
+/** The schemas and default options of one job. A schema is a Standard Schema, or `typed<T>()`. */
 export interface JobSchemas {
   /** Default: the job has no data. */
   readonly data?: StandardSchemaV1 | undefined
@@ -37,7 +37,7 @@ export interface JobSchemas {
   readonly result?: StandardSchemaV1 | undefined
   /** The values of the signals that the job can wait for, by name. */
   readonly signals?: Readonly<Record<string, StandardSchemaV1>> | undefined
-  /** Defaults for the options of each way of adding the job. `dedupFor` applies if it has a `jobId`. */
+  /** Defaults for each way of adding the job. `dedupFor` applies if it has a `jobId`. */
   readonly options?: WithDurations<Omit<JobOptions, 'runAt'>> | undefined
 }
 
@@ -246,7 +246,7 @@ export interface DefinedContext<Schemas = any, State = unknown> {
   }
 }
 
-/** What the job of a worker always has. In `Job` they are optional, for the sake of test doubles. */
+/** What the job of a worker always has. In `Job` they are optional, for test doubles. */
 type Running = { readonly queueName: string; readonly isLastAttempt: boolean }
 
 type Handler<Schemas, State, Output, Added, More = unknown> = (
@@ -444,7 +444,7 @@ export interface QueueDefinition<Jobs, State = undefined, Output = undefined>
     options?: Using<Use>,
   ): JobHandler
   /**
-   * As `Queue.batchWorker`, with a handler for each job or one for all. Schemas and middleware apply
+   * As `Queue.batchWorker`, with one handler for each job or for all. Schemas and middleware apply
    * to each job of a batch.
    */
   batchWorker<const Use extends readonly unknown[] = readonly WorkerMiddleware[]>(

@@ -90,7 +90,7 @@ function guardFunctions(schema: ZodPart): boolean {
   return hasTransform
 }
 
-/** Makes a function mark its promises as handled. A caller that awaits one still gets its rejection. */
+/** Makes a function mark its promises as handled. Awaiting one still throws. */
 function guard(owner: object, name: string, onResult?: (result: unknown) => void): boolean {
   const original: unknown = Reflect.get(owner, name)
   if (typeof original !== 'function') return false

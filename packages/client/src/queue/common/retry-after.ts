@@ -28,7 +28,7 @@ export class RetryAfterError extends Error {
     const ms = typeof after === 'object' ? after?.getTime?.() : msOf(subject, after)
     if (!Number.isFinite(ms))
       throw mustBe(subject, "a number of ms, a duration such as '30s', or a Date", after)
-    const when = isTime ? new Date(ms).toISOString() : `${ms} ms`
+    const when = typeof after === 'object' ? after.toISOString() : `${ms} ms`
     super(options.message ?? `retry after ${when}`, options)
     Object.assign(this, { [isTime ? timeKey : delayKey]: ms })
   }

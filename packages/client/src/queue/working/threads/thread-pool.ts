@@ -238,7 +238,7 @@ export class ThreadPool implements AsyncDisposable {
   }
 }
 
-/** Also tells the thread when the attempt has ceased to be the last, before the step that did it. */
+/** Also tells the thread when the attempt is no longer the last, before the step that did it. */
 function posterOf(
   job: JobRun<unknown, unknown>['job'],
   port: ThreadTask['port'],
