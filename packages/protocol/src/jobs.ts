@@ -713,7 +713,7 @@ export type JobOutcome = { readonly claim: Claim } & (
       /** The job is delayed for this long, and others pass it. Brokers before 0.4.0 refuse it. */
       readonly delayMs?: number | undefined
       /**
-       * Why no worker with this `build` can run the job: it has no `handler` for the job's name. The
+       * Why no worker with this `build` can run the job: it has no `handler` for its name. The
        * job waits for another build, and `delayMs` applies only if the store cannot record that.
        * Needs `klamm.version` 7.
        */

@@ -79,3 +79,15 @@ test(
     expect(ran.join('')).toBe('aabab')
   }),
 )
+
+test(
+  'a batch worker declines them too',
+  onStore(async (client, world) => {
+    const mail = defineQueue('mail', { client, jobs: { kept: {} } })
+    await (await client.queue('mail')).addBulk(['gone', 'kept'].map(name => ({ name, data: null })))
+    await mail.batchWorker({ kept: () => {} }, { size: 2 })
+    await world.clock.sleep(1_000)
+    const expected = { unhandled: { jobs: 1 }, totals: { completed: 1, failed: 0 } }
+    expect(await mail.getSummary()).toMatchObject(expected)
+  }),
+)

@@ -48,7 +48,7 @@ interface HealthOptions {
   readonly page: string
 }
 
-/** The jobs that a deploy has left behind. `klamm queue ls` judges all queues, without a time limit. */
+/** The jobs that a deploy has left behind. Queues that are not read in time are counted. */
 async function jobsWithoutWorker(kafka: Kafka): Promise<string[]> {
   await using core = kafka.core()
   const warnings: string[] = []

@@ -19,7 +19,7 @@ import { fromStored, storedText } from './stored-values.ts'
 import type { JobMiddleware, RunOutcome, WorkerMiddleware } from './types.ts'
 import { restoredFrom } from './values.ts'
 
-/** How long a job whose name the worker does not know waits for the next worker. */
+/** The delay of a job with an unknown name, if its store cannot keep it waiting. */
 const unknownJobDelayMs = 5_000
 
 /** Returns `middleware`, with the type of the context that it passes to `next`. */

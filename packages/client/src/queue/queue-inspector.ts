@@ -4,6 +4,7 @@
 import { queueTopicConfigs } from '@klamm/protocol'
 import type { ClientCore } from '../core.ts'
 import { KafkaError } from '../errors.ts'
+import { schedulersOf } from './adding/schedulers.ts'
 import {
   controlState,
   exists,
@@ -18,12 +19,12 @@ import {
 } from './common/stored-queue.ts'
 import { checkQueueName } from './common/topics.ts'
 import { summarize } from './finding/job-reader.ts'
-import { countScheduled, TopicInspector } from './older-levels.ts'
+import { countScheduled, listSchedulers, TopicInspector } from './older-levels.ts'
 import { describeSettings } from './setup/overrides.ts'
 import { isJobStore, leadersOf, summariesOf } from './setup/upkeep.ts'
 import type { QueueSummary } from './types/lookup-types.ts'
 import type { SettingInfo } from './types/setting-types.ts'
-import type { QueueSettings } from './types/types.ts'
+import type { JobScheduler, QueueSettings } from './types/types.ts'
 
 type States = Readonly<Record<TopicRole, TopicState>>
 
@@ -87,6 +88,15 @@ export class QueueInspector {
   /** The messages of a job store that have not reached other queues and partitions yet. */
   async undelivered(): Promise<number> {
     return (await summariesOf(this.#context)).reduce((sum, { outbox }) => sum + outbox, 0)
+  }
+
+  /** Includes the declared ones that an operator has removed. */
+  async schedulers(limit: number): Promise<JobScheduler[]> {
+    const list = async () =>
+      this.#context.isKlamm ? await listSchedulers(this.#context, limit) : []
+    if (!this.isStore) return await list()
+    using leaders = await leadersOf(this.#context)
+    return await schedulersOf({ leaders, oldSchedulers: { list } }, limit, true)
   }
 
   describeSettings(): Promise<SettingInfo[]> {

@@ -1,6 +1,7 @@
 // Job queues. Times are in ms since the epoch, and durations in ms. The query parameter `queue`
 // replaces `:name`, for names that cannot be part of a path. jobs.ts has the routes of job stores.
 
+import type { Throughput } from '@klamm/inspect/state/core/statistics'
 import type { OverdueJobs, StuckQueue } from '@klamm/inspect/state/core/stuck-text'
 import type { LastFailure } from '@klamm/inspect/state/types'
 import type { QueueHold } from '@klamm/protocol/job-holds'
@@ -19,10 +20,11 @@ export interface JobCounts {
 }
 
 /**
- * GET /api/v1/queues?search=&sort=&page=&pageSize= -> Page<QueueSummary>
+ * GET /api/v1/queues?activity=&search=&sort=&page=&pageSize= -> Page<QueueSummary>
  *
- * Sorts by `name` (the default), `waiting`, `active`, `delayed`, `suspended`, `blocked` or `dead`.
- * Sorting by a count reads queues for a few seconds, and the next request reads on.
+ * Sorts by `name` (the default), `waiting`, `active`, `delayed`, `suspended`, `blocked`, `dead`,
+ * the throughput of `completed` jobs or `failed` attempts, or `attention` for failing queues first.
+ * Any order but by name reads queues for a few seconds, and the next request reads on.
  */
 export interface QueueSummary {
   readonly name: string
@@ -32,6 +34,10 @@ export interface QueueSummary {
   readonly isBullmq?: boolean | undefined
   readonly stuck?: StuckQueue | undefined
   readonly overdue?: OverdueJobs | undefined
+  /** This and `throughput` only with `activity=true`. See `QueueFinding.kind`. */
+  readonly failures?: 'dying' | 'failing' | undefined
+  /** Null if it is unknown, as without a job store. */
+  readonly throughput?: Throughput | null | undefined
   /** Why a field is null, such as a missing ACL. */
   readonly error: string | null
 }
@@ -151,7 +157,7 @@ export interface JobData {
   readonly isTruncated: boolean
 }
 
-/** GET /api/v1/queues/:name/schedulers?limit= -> SchedulerList */
+/** GET /api/v1/queues/:name/schedulers?limit=&removed= -> SchedulerList */
 export interface SchedulerList {
   readonly items: readonly Scheduler[]
   readonly hasMore: boolean
@@ -165,6 +171,46 @@ export interface Scheduler {
   readonly every?: number | undefined
   readonly tz: string | null
   readonly next: number
+  /** This and the next three as in the client's `JobScheduler`. */
+  readonly declared?: boolean | undefined
+  readonly undeclared?: boolean | undefined
+  readonly paused?: boolean | undefined
+  readonly removed?: boolean | undefined
+}
+
+/** POST /api/v1/queues/:name/scheduler -> SchedulerResponse. `resume` also undoes a removal. */
+export interface SchedulerRequest {
+  readonly id: string
+  readonly action: 'pause' | 'resume' | 'remove' | 'run'
+}
+
+export interface SchedulerResponse {
+  /** For `run`. */
+  readonly jobId?: string | undefined
+}
+
+/** GET /api/v1/queues/:name/settings -> SettingList */
+export interface SettingList {
+  readonly items: readonly Setting[]
+}
+
+export type SettingValue = number | boolean | RateLimit | QueueSettings['backoff']
+
+/** As the client's `SettingInfo`. */
+export interface Setting {
+  readonly name: string
+  readonly value: SettingValue
+  readonly source: 'default' | 'code' | 'override' | 'stored'
+  readonly declared?: SettingValue | undefined
+  readonly declaredBy?: string | undefined
+  readonly undeclared: boolean
+  readonly problem?: string | undefined
+}
+
+/** POST /api/v1/queues/:name/setting. `clear` ends an override; `remove` restores the default. */
+export interface SettingRequest {
+  readonly name: string
+  readonly action: 'clear' | 'remove'
 }
 
 /** POST /api/v1/queues/:name/redrive -> RedriveResponse. At most 500 ids. */

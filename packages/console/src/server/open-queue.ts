@@ -21,6 +21,16 @@ const maxOpenQueues = 8
 export const maxJobs = 500
 export const maxDataBytes = 16 * 1024
 
+/**
+ * Maximum length of a job's name, key or error text. Klamm's client stays below it, but other
+ * producers can write longer ones.
+ */
+export const maxTextLength = 4_096
+
+export function clipped(text: string): string {
+  return text.slice(0, maxTextLength)
+}
+
 export const limitParameter = integerParameter(1, maxJobs).default(50)
 
 /** A request that reads or changes many jobs responds after this many ms, with a cursor. */

@@ -13,7 +13,7 @@ import type { CallOptions, UserContext } from './context.ts'
 import { maxSweptAgeMs, Sweep } from './sweep.ts'
 
 /** The number of queues whose job counts are requested concurrently. */
-const parallelQueues = 16
+export const parallelQueues = 16
 
 const maxErrorLength = 300
 
@@ -21,6 +21,8 @@ type Failure = NonNullable<QueueFinding['last']>
 
 export interface SweptQueue {
   readonly summary: QueueSummary
+  /** Set for a job store that could be read. */
+  readonly storeTopic?: string | undefined
   /** A number that changes when a job dies. */
   readonly deaths?: number | undefined
   /** Undefined if none is known, and an error if it could not be read. */
@@ -105,6 +107,7 @@ async function withFailures(
   const found = {
     summary,
     deaths,
+    storeTopic: queue.isStore ? queue.topic : undefined,
     lastFailure: retrying > 0 ? failure : undefined,
   }
   const isSame = before?.deaths === deaths && !KafkaError.is(before.lastDeath)

@@ -3,9 +3,6 @@
 
 import type { Clock } from '@klamm/base/env'
 
-/** A value is not read again within this many ms. */
-const freshMs = 1_000
-
 /** An older value counts as unknown. */
 export const maxSweptAgeMs = 120_000
 
@@ -17,6 +14,8 @@ export interface SweepPlan<T> {
   /** No chunk starts after this many ms. The first one always does. */
   readonly budgetMs: number
   readonly chunkSize: number
+  /** A value is not read again within this many ms. Default: 1,000. */
+  readonly freshMs?: number
   /** Resolves with one value for each name. */
   readonly read: (names: readonly string[]) => Promise<readonly T[]>
 }
@@ -35,7 +34,13 @@ export class Sweep<T> {
     for (const name of this.#entries.keys()) if (!kept.has(name)) this.#entries.delete(name)
   }
 
-  async advance({ names, budgetMs, chunkSize, read }: SweepPlan<T>): Promise<void> {
+  async advance({
+    names,
+    budgetMs,
+    chunkSize,
+    freshMs = 1_000,
+    read,
+  }: SweepPlan<T>): Promise<void> {
     const startMs = this.#clock.monotonicMs()
     const ageOf = (name: string): number =>
       startMs - (this.#entries.get(name)?.readAtMs ?? -Number.MAX_SAFE_INTEGER)

@@ -20,7 +20,7 @@ const typingPauseMs = 200
 
 export function usePage<P>(path: string, query: Query = {}, refreshMs?: number): Resource<P> {
   const { search, sort, page } = Object.fromEntries(useRoute().query)
-  return useApi<P>(apiUrl(path, { ...query, search, sort, page }), refreshMs)
+  return useApi<P>(apiUrl(path, { ...query, search, sort: sort ?? query.sort, page }), refreshMs)
 }
 
 interface ListProps<T> extends TableProps<T> {

@@ -58,7 +58,7 @@ export function QueueFindings({ queues }: Pick<Attention, 'queues'>) {
       title="Job queues"
       noun="queue"
       allWell="No queue is stuck or has dead jobs"
-      list={href(['queues'], { sort: '-dead' })}
+      list={href(['queues'])}
       findings={{ ...queues, items: queues.items.map(queueRow) }}
     />
   )

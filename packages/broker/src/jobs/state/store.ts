@@ -110,7 +110,7 @@ export interface Group {
   /** The waiting jobs with `Extras.declinedBy`. Missing if none. */
   declined?: number | undefined
   /**
-   * With such jobs it is in several sections of the rotations. These are the keys of its rows there,
+   * With such jobs it is in several sections of the rotations. These are its keys there,
    * without the turn. They replace the rows that `version` and `hasContinuingTurn` describe.
    */
   places?: readonly string[] | undefined

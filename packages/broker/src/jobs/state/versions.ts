@@ -76,7 +76,7 @@ function sectionsFor(store: Store, prefix: string, version: number, build?: numb
   return partsFor(store, build).flatMap(part => sectionsUpTo(store, prefix + part, highest))
 }
 
-/** The `versionPart` of the first row of a list, apart from declined jobs. Undefined without one. */
+/** The `versionPart` of a list's first row, apart from declined jobs. Undefined without one. */
 export function firstVersionPart({ rows }: Store, prefix: string): string | undefined {
   const rest = rows.first(prefix)?.[0].slice(prefix.length)
   if (rest === undefined || rest > marker + end) return undefined

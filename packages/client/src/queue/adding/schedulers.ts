@@ -104,7 +104,7 @@ async function partitionWith(
 
 /** Returns those that are due soonest among the first `limit` of each partition. */
 export async function schedulersOf(
-  store: Store,
+  store: Pick<Store, 'leaders'> & { readonly oldSchedulers: Pick<Store['oldSchedulers'], 'list'> },
   limit: number,
   withRemoved = false,
 ): Promise<JobScheduler[]> {

@@ -251,8 +251,8 @@ export interface QueueSummary {
    */
   readonly tooNew?: { readonly jobs: number; readonly version: number } | undefined
   /**
-   * The waiting jobs for whose names no connected worker of a definition has a handler, and up to 10
-   * of those names. Missing if there is no such job, or no worker.
+   * The waiting jobs for whose names no connected worker of a definition has a handler, and up to
+   * 10 of those names. Missing if there is no such job, or no worker.
    */
   readonly unhandled?:
     | {

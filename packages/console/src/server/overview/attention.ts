@@ -99,7 +99,7 @@ async function queueFindings(
   return tally.result((a, b) => rank(a) - rank(b) || b.dead - a.dead || b.waiting - a.waiting)
 }
 
-function findingOf(queue: SweptQueue, nowMs: number): QueueFinding | undefined {
+export function findingOf(queue: SweptQueue, nowMs: number): QueueFinding | undefined {
   const { summary, lastFailure } = queue
   const { name, counts, stuck, overdue } = summary
   if (counts === null) return undefined

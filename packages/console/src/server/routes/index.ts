@@ -18,6 +18,7 @@ import { overviewRoutes } from './overview.ts'
 import { queueStatisticsRoutes } from './queue-statistics.ts'
 import { queueRoutes } from './queues.ts'
 import { quotaRoutes } from './quotas.ts'
+import { schedulerRoutes } from './schedulers.ts'
 import { schemaRoutes } from './schemas.ts'
 import { securityRoutes } from './security.ts'
 import { startReassignmentRoutes } from './start-reassignment.ts'
@@ -36,6 +37,7 @@ export function apiRoutes(settings: Settings, log: Logger): Hono<ConsoleEnv> {
     queueRoutes,
     queueStatisticsRoutes,
     jobRoutes,
+    schedulerRoutes,
     bulkJobRoutes(log),
     operationRoutes,
     startReassignmentRoutes,

@@ -6,9 +6,11 @@ import { ApiError } from '@klamm/http/errors'
 import { readFlow } from '@klamm/inspect/state/flow'
 import { refusalText, searchJobs, timeOfState } from '@klamm/inspect/state/job-search'
 import { withShortTimeout } from '@klamm/inspect/state/short-timeout'
+import { findStoredJob } from '@klamm/inspect/state/stores'
 import { jobLimits, jobStates } from '@klamm/protocol/jobs'
 import { Hono } from 'hono'
 import { z } from 'zod'
+import type { FoundJob } from '../../api/across-queues.ts'
 import type {
   DrainResponse,
   Flow,
@@ -19,6 +21,7 @@ import type {
   ListedJob,
 } from '../../api/jobs.ts'
 import type { JobData } from '../../api/queues.ts'
+import { acrossQueues } from '../across-queues.ts'
 import type { ConsoleEnv } from '../context.ts'
 import { bodyOf } from '../input.ts'
 import { outputOf } from '../job-output.ts'
@@ -88,6 +91,17 @@ const groupBody = z.strictObject({
 })
 
 export const jobRoutes: Hono<ConsoleEnv> = new Hono<ConsoleEnv>()
+  .get('/jobs', async c => {
+    const query = queueQueryOf(c, { id })
+    const found = await acrossQueues<FoundJob>(c, async ({ core, topic, isStore }) => {
+      if (!isStore) return { items: [], problem: 'only a job store can look up a job by its id' }
+      const { job } = (await findStoredJob(core, topic, query.id, [])) ?? {}
+      return {
+        items: job ? [{ id: job.id, name: job.name, state: job.state, addedAt: job.addedAt }] : [],
+      }
+    })
+    return c.json(found)
+  })
   .get('/queues/:name/search', async c => {
     const filter = queueQueryOf(c, searchQuery)
     const hasTime = stepTimer(c)

@@ -1,8 +1,9 @@
-// The HTTP routes for job queues. They list queues and their jobs, requeue dead letters, and cancel
-// jobs.
+// The HTTP routes for job queues. They list queues, their settings and their jobs, reset settings,
+// requeue dead letters, and cancel jobs.
 
-import { KafkaError, type Queue, type StoredJob } from '@klamm/client'
+import { KafkaError, type Queue, type SettingInfo, type StoredJob } from '@klamm/client'
 import { QueueInspector } from '@klamm/client/internal'
+import { ApiError } from '@klamm/http/errors'
 import { concurrently } from '@klamm/inspect/state/concurrently'
 import { describeStuck } from '@klamm/inspect/state/core/stuck-text'
 import { readLastFailure } from '@klamm/inspect/state/last-failure'
@@ -10,40 +11,34 @@ import { orError } from '@klamm/inspect/state/or-error'
 import { type QueueState, readQueueState } from '@klamm/inspect/state/queue-state'
 import { withShortTimeout } from '@klamm/inspect/state/short-timeout'
 import { stuckWithoutHandler } from '@klamm/protocol/job-holds'
-import { type Context, Hono } from 'hono'
+import { Hono } from 'hono'
 import { z } from 'zod'
-import type { Page } from '../../api/common.ts'
 import type {
   CancelResponse,
   Job,
   JobData,
   JobState,
   QueueDetail,
-  QueueSummary,
-  Scheduler,
+  SettingList,
   StoreState,
 } from '../../api/queues.ts'
 import type { ConsoleEnv } from '../context.ts'
 import { ignoreKafkaError } from '../errors.ts'
 import { bodyOf } from '../input.ts'
-import { sortMs } from '../limits.ts'
 import {
+  clipped,
+  label,
   limitParameter as limit,
   maxDataBytes,
   maxJobs,
+  maxTextLength,
   queueNameIn,
   queueQueryOf,
   withoutQuery,
   withQueue,
 } from '../open-queue.ts'
-import { matching, pageOf, sortedColumn } from '../paging.ts'
-import { allQueues, readQueues, summaryOf, sweepQueues } from '../queue-sweep.ts'
-
-/**
- * Maximum length of a job's name, key or error text. Klamm's client stays below it, but other
- * producers can write longer ones.
- */
-const maxTextLength = 4_096
+import { queuesPage } from '../queue-list.ts'
+import { summaryOf } from '../queue-sweep.ts'
 
 const jobsQuery = {
   state: z.enum(['waiting', 'delayed', 'dead']).default('waiting'),
@@ -53,6 +48,7 @@ const ids = z.array(z.string().min(1).max(maxTextLength)).min(1).max(maxJobs)
 const redriveBody = z.union([z.strictObject({ ids }), z.strictObject({ all: z.literal(true) })], {
   error: `must have either all: true, or ids with 1 to ${maxJobs} job ids`,
 })
+const settingBody = z.strictObject({ name: label, action: z.enum(['clear', 'remove']) })
 
 export const queueRoutes = new Hono<ConsoleEnv>()
   .get('/queues', async c => c.json(await queuesPage(c)))
@@ -78,15 +74,20 @@ export const queueRoutes = new Hono<ConsoleEnv>()
     const jobs = await withQueue(c, queue => listJobs(queue, state, limit + 1))
     return c.json({ items: jobs.slice(0, limit), hasMore: jobs.length > limit })
   })
-  .get('/queues/:name/schedulers', async c => {
-    const query = queueQueryOf(c, { limit })
-    const all = await withQueue(c, queue => queue.getJobSchedulers({ limit: query.limit + 1 }))
-    const items = all
-      .slice(0, query.limit)
-      .map(({ id, name, pattern, every, tz, next }): Scheduler => {
-        return { id: clipped(id), name: clipped(name), pattern, every, tz: tz ?? null, next }
-      })
-    return c.json({ items, hasMore: all.length > query.limit })
+  .get('/queues/:name/settings', async c => {
+    const queue = await QueueInspector.open(withShortTimeout(c.var.context.core), queueNameIn(c))
+    return c.json({ items: await queue.describeSettings() } satisfies SettingList)
+  })
+  .post('/queues/:name/setting', withoutQuery, async c => {
+    const { name, action } = await bodyOf(c, settingBody)
+    // The client checks the name.
+    const names = [name as SettingInfo['name']]
+    const changed = await withQueue(c, queue =>
+      action === 'clear' ? queue.clearOverrides(names) : queue.removeSettings(names),
+    )
+    if (changed.length > 0) return c.json({})
+    const missing = action === 'clear' ? 'override' : 'stored value'
+    throw new ApiError('CONFLICT', `the setting ${name} has no ${missing}`)
   })
   .post('/queues/:name/redrive', withoutQuery, async c => {
     const selection = await bodyOf(c, redriveBody)
@@ -102,29 +103,6 @@ export const queueRoutes = new Hono<ConsoleEnv>()
     )
     return c.json({ results } satisfies CancelResponse)
   })
-
-const countColumns = ['waiting', 'active', 'delayed', 'suspended', 'blocked', 'dead'] as const
-
-/** Reads only the queues on the requested page, unless the list is sorted by a count. */
-async function queuesPage(c: Context<ConsoleEnv>): Promise<Page<QueueSummary>> {
-  const { context } = c.var
-  const names = matching(c, await allQueues(context), name => name)
-  const isByCount = countColumns.some(column => column === sortedColumn(c))
-  const sweep = isByCount ? await sweepQueues(context, names, sortMs, context.call) : undefined
-  const unread = { counts: null, workers: null, error: 'not read yet' }
-  const rows = names.map((name): QueueSummary => sweep?.get(name)?.summary ?? { name, ...unread })
-  const counts = countColumns.map(
-    column => [column, (each: QueueSummary) => each.counts?.[column] ?? null] as const,
-  )
-  const page = pageOf(c, rows, {
-    search: each => each.name,
-    sort: { name: each => each.name, ...Object.fromEntries(counts) },
-  })
-  if (isByCount) return page
-  const shown = page.items.map(({ name }) => name)
-  const read = await readQueues(context, shown, context.call)
-  return { ...page, items: read.map(({ summary }) => summary) }
-}
 
 function storeStateOf({ summary }: QueueState): StoreState | null {
   if (summary === undefined) return null
@@ -170,8 +148,4 @@ function jobOf(
     error: error === undefined ? null : clipped(error),
     stack: stack?.slice(0, maxDataBytes) ?? null,
   }
-}
-
-function clipped(text: string): string {
-  return text.slice(0, maxTextLength)
 }

@@ -1,12 +1,6 @@
 // The page of one queue: its jobs by state, its tenants, schedulers, workers and settings.
 
-import type {
-  LastFailure,
-  QueueDetail,
-  Scheduler,
-  SchedulerList,
-  StoreState,
-} from '../../../src/api/queues.ts'
+import type { LastFailure, QueueDetail, StoreState } from '../../../src/api/queues.ts'
 import { ChangeButton } from '../../components/button.tsx'
 import { openDialog } from '../../components/dialog.tsx'
 import { ExplainButton, ExplainPanel } from '../../components/explain.tsx'
@@ -15,17 +9,18 @@ import { Empty, Loaded, Notice } from '../../components/states.tsx'
 import { type Column, Table } from '../../components/table.tsx'
 import { Plain } from '../../components/text.tsx'
 import { queueUrl } from '../../lib/api.ts'
-import { age, count, dateTime, duration, firstLine } from '../../lib/format.ts'
+import { age, count, firstLine } from '../../lib/format.ts'
 import { useRoute } from '../../lib/router.ts'
 import { useApi } from '../../lib/use-api.ts'
 import { Members } from '../groups/group.tsx'
 import { PauseDialog } from './job-dialogs.tsx'
 import { JobGroups } from './job-groups.tsx'
 import { JobSearch } from './job-search.tsx'
-import { Jobs, maxListed } from './jobs.tsx'
+import { Jobs } from './jobs.tsx'
 import { KeyStates } from './key-states.tsx'
 import { QueueCharts } from './queue-charts.tsx'
 import { lacksWorkers } from './queues.tsx'
+import { Schedulers } from './schedulers.tsx'
 import { Settings } from './settings.tsx'
 import { OverdueNotice, StuckNotice, UnhandledNotice } from './stuck.tsx'
 
@@ -85,7 +80,7 @@ function StoreTabs({ queue }: { queue: QueueDetail }) {
       {tab === 'charts' && <QueueCharts queue={name} />}
       {tab === 'groups' && <JobGroups queue={name} settings={settings} />}
       {tab === 'state' && <KeyStates queue={name} />}
-      {tab === 'schedulers' && <Schedulers queue={name} isBullmq={isBullmq} />}
+      {tab === 'schedulers' && <Schedulers queue={name} kind={isBullmq ? 'bullmq' : 'store'} />}
       {tab === 'workers' && <Workers store={store} />}
       {tab === 'settings' && <Settings queue={queue} />}
     </>
@@ -100,7 +95,7 @@ function ShareTabs({ queue }: { queue: QueueDetail }) {
       <Tabs tabs={shareTabs} />
       {(tab === 'waiting' || tab === 'delayed') && <Jobs key={tab} queue={name} state={tab} />}
       {tab === 'dead' && <JobSearch queue={queue} />}
-      {tab === 'schedulers' && <Schedulers queue={name} />}
+      {tab === 'schedulers' && <Schedulers queue={name} kind="legacy" />}
       {tab === 'workers' && (
         <Members groupId={name} label="Workers">
           {noWorkersHint}
@@ -200,48 +195,5 @@ function FailureNotice({ error, time, inARow }: LastFailure) {
         </code>
       )}
     </Notice>
-  )
-}
-
-const schedulerColumns = (defaultZone: string): readonly Column<Scheduler>[] => [
-  { title: 'Id', look: 'name', cell: ({ id }) => <Plain text={id} /> },
-  { title: 'Job name', look: 'clip', cell: ({ name }) => <Plain text={name} /> },
-  {
-    title: 'Repeats',
-    look: 'mono nowrap',
-    cell: ({ pattern, every }) => (every ? `every ${duration(every)}` : <Plain text={pattern} />),
-  },
-  {
-    title: 'Time zone',
-    look: 'clip',
-    cell: ({ tz }) => <Plain text={tz ?? defaultZone} />,
-  },
-  { title: 'Next run', look: 'nowrap', cell: ({ next }) => dateTime(next) },
-]
-
-function Schedulers({ queue, isBullmq }: { queue: string; isBullmq?: boolean }) {
-  const url = queueUrl(queue, '/schedulers', { limit: maxListed })
-  return (
-    <Card>
-      <Loaded from={useApi<SchedulerList>(url)}>
-        {({ items, hasMore }) =>
-          items.length === 0 ? (
-            <Empty title="No schedulers">
-              Add a job that repeats with <code>upsertJobScheduler()</code>.
-            </Empty>
-          ) : (
-            <>
-              <Table
-                label="Schedulers"
-                columns={schedulerColumns(isBullmq ? "The workers'" : 'UTC')}
-                rows={items}
-                rowKey={s => s.id}
-              />
-              {hasMore && <p class="pager small muted">The first {maxListed} are shown.</p>}
-            </>
-          )
-        }
-      </Loaded>
-    </Card>
   )
 }

@@ -30,7 +30,9 @@ session.subscribe(() => {
 
 export function QueuesOverview(props: { health: Health; attention: Resource<Attention> }) {
   const sort = '-waiting'
-  const list = useApi<Page<QueueSummary>>(apiUrl('queues', { sort, pageSize: maxRows }))
+  const list = useApi<Page<QueueSummary>>(
+    apiUrl('queues', { sort, activity: true, pageSize: maxRows }),
+  )
   const total = list.data?.total ?? 0
   const aside = total > maxRows && (
     <a class="small" href={href(['queues'], { sort })}>

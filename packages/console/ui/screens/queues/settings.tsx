@@ -1,10 +1,24 @@
-// The settings of a queue.
+// The settings of a queue, each with its source, and the dialog that resets one.
 
-import type { Limits, QueueDetail, QueueSettings } from '../../../src/api/queues.ts'
-import { Card, Facts } from '../../components/layout.tsx'
-import { Empty } from '../../components/states.tsx'
+import type {
+  Limits,
+  QueueDetail,
+  QueueSettings,
+  Setting,
+  SettingList,
+  SettingRequest,
+  SettingValue,
+} from '../../../src/api/queues.ts'
+import { ChangeButton } from '../../components/button.tsx'
+import { Dialog, openDialog } from '../../components/dialog.tsx'
+import { Badge, Card, Facts } from '../../components/layout.tsx'
+import { Empty, Loaded } from '../../components/states.tsx'
+import { type Column, Table } from '../../components/table.tsx'
+import { Plain, RowProblem } from '../../components/text.tsx'
+import { change, queueUrl } from '../../lib/api.ts'
 import { bytes, count, duration, percent, plural } from '../../lib/format.ts'
 import { href } from '../../lib/route.ts'
+import { useApi } from '../../lib/use-api.ts'
 
 export function Settings({ queue: { name, settings, store } }: { queue: QueueDetail }) {
   if (settings === null) {
@@ -14,21 +28,9 @@ export function Settings({ queue: { name, settings, store } }: { queue: QueueDet
       </Card>
     )
   }
-  const { attempts, backoff, limiter, ordered, priorities, deadLetterRetention } = settings
-  const ofKind: readonly (readonly [string, string])[] =
-    store === undefined
-      ? [['Priorities', priorities ? 'High, normal and low' : 'None']]
-      : [
-          ['Concurrency', concurrencyText(settings.concurrency)],
-          ['Concurrency of each tenant', concurrencyText(settings.groups?.concurrency)],
-          ['Rate limit of each tenant', rateText(settings.groups?.limiter)],
-          ['History', historyText(settings.history)],
-          ['Size of the jobs', bytes(store?.bytes)],
-        ]
   const storage = [
-    ['Partitions', count(settings.partitions)],
+    ...(store === undefined ? [] : [['Size of the jobs', bytes(store?.bytes)] as const]),
     ['Replication factor', count(settings.replicationFactor)],
-    ...(settings.retention ? [['Topic retention', duration(settings.retention)] as const] : []),
   ] as const
   const ofBullmq =
     store?.bullmq &&
@@ -41,27 +43,124 @@ export function Settings({ queue: { name, settings, store } }: { queue: QueueDet
         `Kept as removeOnComplete says${settings.history ? ', within klamm.history.*' : ''}`,
       ],
       ['Dead (failed) jobs', 'Kept as removeOnFail says'],
-      ['Size of the jobs', bytes(store.bytes)],
+      ['Partitions', count(settings.partitions)],
+      ...(settings.retention ? [['Topic retention', duration(settings.retention)] as const] : []),
       ...storage,
     ] as const)
-  const facts = [
-    ['Attempts', count(attempts)],
-    ['Back-off', backoffText(backoff)],
-    ['Rate limit', rateText(limiter)],
-    ['Order', ordered ? 'One job at a time for each key' : 'None'],
-    ...ofKind,
-    ...storage,
-    ['Dead-letter retention', deadLetterRetention < 0 ? 'Forever' : duration(deadLetterRetention)],
-  ] as const
+  return (
+    <>
+      {!ofBullmq && <Sources queue={name} isStore={store !== undefined} />}
+      <Card>
+        <div class="card-body stack">
+          <Facts facts={ofBullmq ?? storage} />
+          <p>
+            <a href={href(['topics'], { queue: name })}>Topics of this queue</a>
+          </p>
+        </div>
+      </Card>
+    </>
+  )
+}
+
+/** By the name of the option. Each function takes the values of its own setting. */
+const formats: Readonly<Record<string, readonly [title: string, text: (value: never) => string]>> =
+  {
+    attempts: ['Attempts', count],
+    backoff: ['Back-off', backoffText],
+    limiter: ['Rate limit', rateText],
+    ordered: ['Order', (isOn: boolean) => (isOn ? 'One job at a time for each key' : 'None')],
+    priorities: ['Priorities', (isOn: boolean) => (isOn ? 'High, normal and low' : 'None')],
+    concurrency: ['Concurrency', concurrencyText],
+    'groups.concurrency': ['Concurrency of each tenant', concurrencyText],
+    'groups.limiter': ['Rate limit of each tenant', rateText],
+    'history.age': ['Age of the history', retentionText],
+    'history.count': ['Jobs in the history', count],
+    'history.bytes': ['Size of the history', bytes],
+    retention: ['Topic retention', retentionText],
+    deadLetterRetention: ['Dead-letter retention', retentionText],
+    partitions: ['Partitions', count],
+    schedulers: ['Schedulers', count],
+  }
+
+function valueText(name: string, value: SettingValue): string {
+  return formats[name]?.[1](value as never) ?? JSON.stringify(value)
+}
+
+function Sources({ queue, isStore }: { queue: string; isStore: boolean }) {
+  // A job store has priorities without that option.
+  const applies = ({ name, problem }: Setting) => !isStore || name !== 'priorities' || problem
+  const columns: readonly Column<Setting>[] = [
+    { title: 'Setting', cell: ({ name }) => formats[name]?.[0] ?? name },
+    { title: 'Option', look: 'mono nowrap wide-only', cell: ({ name }) => name },
+    { title: 'Value', cell: ({ name, value }) => valueText(name, value) },
+    { title: 'Source', cell: setting => <Source {...setting} /> },
+    {
+      title: 'Actions',
+      look: 'actions',
+      cell: setting => <Reset queue={queue} setting={setting} />,
+    },
+  ]
   return (
     <Card>
-      <div class="card-body stack">
-        <Facts facts={ofBullmq ?? facts} />
-        <p>
-          <a href={href(['topics'], { queue: name })}>Topics of this queue</a>
-        </p>
-      </div>
+      <Loaded from={useApi<SettingList>(queueUrl(queue, '/settings'))}>
+        {({ items }) => (
+          <Table
+            label="Settings"
+            columns={columns}
+            rows={items.filter(applies)}
+            rowKey={({ name }) => name}
+          />
+        )}
+      </Loaded>
     </Card>
+  )
+}
+
+function Source({ name, value, source, declared, declaredBy, undeclared, problem }: Setting) {
+  const inCode = declared === undefined ? undefined : valueText(name, declared)
+  return (
+    <>
+      {source === 'default' && <span class="muted">default</span>}
+      {source === 'code' && !undeclared && <Badge tone="info">code</Badge>}
+      {source === 'override' && <Badge tone="warn">operator's override</Badge>}
+      {source === 'stored' && <Badge tone="neutral">set directly</Badge>}{' '}
+      {undeclared && <Badge tone="warn">no longer declared</Badge>}{' '}
+      <span class="small muted">
+        {inCode !== undefined && inCode !== valueText(name, value) && `In the code: ${inCode}`}
+        {source === 'code' && declaredBy && <Plain text={` from ${declaredBy}`} />}
+      </span>
+      <RowProblem error={problem ?? null} />
+    </>
+  )
+}
+
+function Reset({ queue, setting }: { queue: string; setting: Setting }) {
+  const { name, value, source, declared, undeclared } = setting
+  const isOverride = source === 'override'
+  if (!isOverride && !undeclared) return null
+  const verb = isOverride ? 'Clear override' : 'Remove'
+  const submit = async (): Promise<string> => {
+    const body: SettingRequest = { name, action: isOverride ? 'clear' : 'remove' }
+    await change('POST', queueUrl(queue, '/setting'), body)
+    return isOverride ? 'Cleared the override' : 'Removed the setting'
+  }
+  const title = isOverride ? `Clear the override of ${name}` : `Remove the setting ${name}`
+  const restored = declared === undefined ? 'As before the override' : valueText(name, declared)
+  const after = isOverride ? restored : 'The default'
+  const dialog = (
+    <Dialog title={`${title}?`} action={verb} onSubmit={submit}>
+      <Facts
+        facts={[
+          ['Now', valueText(name, value)],
+          ['Afterwards', after],
+        ]}
+      />
+    </Dialog>
+  )
+  return (
+    <ChangeButton look="compact" label={title} onClick={() => openDialog(dialog)}>
+      {verb}
+    </ChangeButton>
   )
 }
 
@@ -83,7 +182,7 @@ export function backoffText(backoff: QueueSettings['backoff']): string {
   ].join('')
 }
 
-function historyText(history: QueueSettings['history']): string {
-  if (history === undefined) return 'Default'
-  return `At most ${duration(history.age)}, ${count(history.count)} jobs and ${bytes(history.bytes)}`
+function retentionText(ms: number): string {
+  if (!ms) return 'None'
+  return ms < 0 ? 'Forever' : duration(ms)
 }

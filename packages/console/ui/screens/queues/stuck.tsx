@@ -48,7 +48,7 @@ export function UnhandledNotice({ queue, stuck }: { queue: string; stuck: StuckQ
           ?.filter(({ name }) => name !== '')
           .map(({ name }) => (
             <a key={name} href={href(['queues', queue], { tab: 'waiting', name })}>
-              Show <Plain text={name} maxLength={60} />
+              Show "<Plain text={name} maxLength={60} />"
             </a>
           ))}
         <a href={href(['queues', queue], { tab: 'schedulers' })}>Show the schedulers</a>

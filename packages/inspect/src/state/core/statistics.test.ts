@@ -1,6 +1,6 @@
 import { bucketOf, durationCells, type StoreStatistics } from '@klamm/protocol/job-statistics'
 import { expect, test } from 'vitest'
-import { mergeStatistics } from './statistics.ts'
+import { mergeStatistics, throughputOf } from './statistics.ts'
 
 const minute = 60_000
 const lastMs = 1_000 * minute
@@ -39,4 +39,16 @@ test('a name that a partition may have counted among the others is not shown too
     'hour',
   )
   expect(names.map(({ name, total }) => `${name} ${total.added}`)).toEqual(['a 5', '(other) 10'])
+})
+
+test('the throughput is that of the last five minutes and the open one, as far as they are known', () => {
+  const total = { added: 0, completed: 0, failed: 0, dead: 0, waitingMs: null, runningMs: null }
+  const at = (nowMs: number, ...counts: (number | null)[]) => {
+    const points = counts.map(completed => (completed === null ? null : { ...total, completed }))
+    return throughputOf({ times: [0], intervalMs: 60_000, all: { total, points } }, nowMs)
+      ?.completed
+  }
+  expect(at(30_000, 999, 10, 10, 10, 10, 10, 5)).toBe(10)
+  expect(at(30_000, null, 10, 5)).toBe(10)
+  expect([at(1, 3), at(1e9, 4, 2), at(-1e9, 4, 2), at(0, null)]).toEqual([3, 3, 6, undefined])
 })

@@ -81,6 +81,27 @@ export function mergeStatistics(
   }
 }
 
+/** Per minute. `failed` counts attempts. */
+export type Throughput = Pick<JobFigures, 'completed' | 'failed'>
+
+/** The whole intervals that a throughput covers, beside the one that has not ended. */
+const throughputIntervals = 5
+
+/** The average of the last intervals that are known. Null if none is. */
+export function throughputOf(
+  { times, intervalMs, all }: Pick<QueueStatistics, 'times' | 'intervalMs' | 'all'>,
+  nowMs: number,
+): Throughput | null {
+  const points = all.points.slice(-1 - throughputIntervals).filter(point => point !== null)
+  if (points.length === 0) return null
+  // The caller's clock may differ from those of the brokers.
+  const openMs = Math.min(intervalMs, Math.max(0, nowMs - (times.at(-1) ?? nowMs)))
+  const minutes = Math.max(intervalMs, (points.length - 1) * intervalMs + openMs) / 60_000
+  const rateOf = (event: keyof Throughput): number =>
+    points.reduce((sum, point) => sum + point[event], 0) / minutes
+  return { completed: rateOf('completed'), failed: rateOf('failed') }
+}
+
 /** The busiest names come first, and `otherNames` last. */
 function intervalsByName(
   partitions: readonly StoreStatistics[],

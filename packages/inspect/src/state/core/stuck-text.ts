@@ -83,7 +83,7 @@ function namesText({ jobs, names = [] }: Stuck): string {
   if (names.length === 0) return jobs === 1 ? 'its name' : 'their names'
   const isAll = names.reduce((sum, each) => sum + each.jobs, 0) === jobs
   const listed = names.map(
-    each => JSON.stringify(each.name) + (each.jobs < jobs ? ` (${each.jobs})` : ''),
+    each => JSON.stringify(each.name) + (each.jobs < jobs ? ` (${counted(each.jobs, 'job')})` : ''),
   )
   return `${listed.join(', ')}${isAll ? '' : ' and other names'}`
 }
