@@ -276,14 +276,35 @@ export interface JobOperations {
   /**
    * Ends the intents of the ids, so that no job which this operation has missed is added later.
    * Returns whether each is reserved. Refused with INVALID_PARTITIONS while the partition knows of
-   * fewer than `partitions`, because it would accept jobs that were checked in too few.
+   * fewer than `partitions`, because it would accept jobs that were checked in too few. From
+   * `klamm.version` 7, null stands for an id that is free, but whose latest job is here.
    */
-  contest: [{ readonly ids: readonly string[]; readonly partitions: number }, readonly boolean[]]
-  /** For each id, the number of the latest unfinished job with it, or 0. Changes nothing. */
-  unfinished: [{ readonly ids: readonly string[] }, readonly number[]]
+  contest: [
+    { readonly ids: readonly string[]; readonly partitions: number },
+    readonly (boolean | null)[],
+  ]
+  /**
+   * For each id, the number of the latest unfinished job with it, or 0. Changes nothing. With
+   * `orLatest`, which needs `klamm.version` 7, the id's latest job counts in any state.
+   */
+  unfinished: [
+    { readonly ids: readonly string[]; readonly orLatest?: boolean | undefined },
+    readonly number[],
+  ]
+  /**
+   * When the id's latest job was added, if it is here, and this partition's latest unfinished one.
+   * Changes nothing. Needs `klamm.version` 7.
+   */
+  locate: [
+    { readonly id: string },
+    { readonly latest?: number | undefined; readonly unfinished?: number | undefined },
+  ]
+  /** A job in another partition has taken the id from this one. Needs `klamm.version` 7. */
+  yieldId: [{ readonly id: string; readonly number: number }, true]
   /**
    * Replaces the job with this id and number by one that another partition has got. `at` is the
-   * `addedHeader` of that one, and needs `klamm.version` 6.
+   * `addedHeader` of that one, and needs `klamm.version` 6. From level 7, it includes `yieldId`,
+   * and the earlier jobs with the id.
    */
   replace: [
     { readonly id: string; readonly number: number; readonly at?: number | undefined },
@@ -333,6 +354,8 @@ export interface JobOperations {
       readonly id: string
       readonly only?: JobState | undefined
       readonly addedAt?: number | undefined
+      /** Leaves all but the id's latest job in the queue. Needs `klamm.version` 7. */
+      readonly ifLatest?: boolean | undefined
     },
     boolean,
   ]
@@ -351,8 +374,8 @@ export interface JobOperations {
     },
     boolean,
   ]
-  /** Makes a delayed job due now. False if it is in another state. */
-  promote: [{ readonly id: string }, boolean]
+  /** Makes a delayed job due now. False if it is in another state. `ifLatest` is as for `update`. */
+  promote: [{ readonly id: string; readonly ifLatest?: boolean | undefined }, boolean]
   /**
    * False for an unknown id. `rules` are merged, but a version is only raised. `runAt` needs a
    * waiting or delayed job.
@@ -363,6 +386,8 @@ export interface JobOperations {
       readonly data?: Base64 | undefined
       readonly rules?: Omit<JobRules, 'group'> | undefined
       readonly runAt?: number | undefined
+      /** False unless the id's latest job is here, and unfinished. Needs `klamm.version` 7. */
+      readonly ifLatest?: boolean | undefined
     },
     boolean,
   ]
@@ -976,6 +1001,8 @@ export interface DescribedJob {
   /** Without their results, which the query `dependencies` pages through. */
   readonly dependencies?: readonly JobDependency[] | undefined
   readonly dependents?: readonly FlowLink[] | undefined
+  /** From `find`: it has finished, and a later job in another partition has taken its id. */
+  readonly isOutdated?: boolean | undefined
 }
 
 export interface DescribedGroup {
@@ -1082,9 +1109,13 @@ export interface JobQueries {
   reserved: [{ readonly ids: readonly string[] }, readonly boolean[]]
   /**
    * For each id, what has reserved it: a record of `Q.later`, or a job that came in another way.
-   * `waiting`: nothing has, but a job of `Q.later` is not due yet. Needs `klamm.version` 7.
+   * `waiting`: nothing has, but a job of `Q.later` is not due yet. `used`: neither, but the id's
+   * latest job is here. Needs `klamm.version` 7.
    */
-  holders: [{ readonly ids: readonly string[] }, readonly ('inbox' | 'other' | 'waiting' | null)[]]
+  holders: [
+    { readonly ids: readonly string[] },
+    readonly ('inbox' | 'other' | 'waiting' | 'used' | null)[],
+  ]
   /** Whether the queue's other partitions have this one's messages up to the sequence. */
   delivered: [{ readonly sequence: number }, boolean]
   /** Asked of partition 0: whether that many partitions have the kept cancellations and signals. */

@@ -19,8 +19,51 @@ function add(n: number, options: Add['options'], direct = 0): Add {
 const reminder = { jobId: 'r', dedupFor: 0, delay: hourMs }
 const debounced = { jobId: 'd', debounce: { wait: hourMs, maxWait: hourMs } }
 const key = { key: 'ada' }
+/** One id under the keys of two partitions. */
+const [here, there] = [
+  { jobId: 'r', ...key },
+  { jobId: 'r', key: 'rené' },
+]
+const change = (op: 'cancel' | 'promote' | 'remove' | 'retry'): Step => ({ op, target: 'r' })
+const twoDelayed = [add(1, { ...reminder, ...here }), add(2, { ...there, delay: hourMs })]
 
 const cases: [name: string, way: string, steps: Step[], attempts: number][] = [
+  [
+    'remove deletes one job at a time',
+    'add/8',
+    [...twoDelayed, change('remove'), change('remove')],
+    0,
+  ],
+  [
+    'promote starts one job at a time',
+    'add/8',
+    [...twoDelayed, change('promote'), change('promote')],
+    2,
+  ],
+  [
+    'a finished job does not get its id back',
+    'add/8,record/8,later-headers/8',
+    [add(1, { ...here, dedupFor: 0 }), add(2, there), change('remove'), change('retry')],
+    6,
+  ],
+  [
+    'retry and cancel go by the latest job',
+    'add/8',
+    [
+      add(1, { ...reminder, ...here }),
+      add(2, there),
+      { op: 'pause' },
+      change('retry'),
+      change('cancel'),
+    ],
+    1,
+  ],
+  [
+    'dedupFor: 0 frees the id in another partition',
+    'add/8,record/8',
+    [add(1, here), add(2, { ...there, dedupFor: 0 }), add(3, here)],
+    6,
+  ],
   [
     'a reminder that is rescheduled in a transaction runs once',
     'transaction/1',
@@ -28,7 +71,7 @@ const cases: [name: string, way: string, steps: Step[], attempts: number][] = [
     1,
   ],
   [
-    'a record of Q.later is no duplicate of a job without a window, and replaces only one job',
+    'a record of Q.later is no duplicate of a job without a window, and replaces all delayed jobs',
     'later-headers/1',
     [
       add(1, reminder),
@@ -36,7 +79,7 @@ const cases: [name: string, way: string, steps: Step[], attempts: number][] = [
       add(3, reminder),
       { op: 'pass', hours: 2 },
     ],
-    2,
+    1,
   ],
   [
     'a record keeps the time of the overdue job that it debounces',

@@ -53,6 +53,8 @@ export function predict(model: Model, operation: JobOperation): unknown {
     case 'intend':
     case 'contest':
     case 'unfinished':
+    case 'locate':
+    case 'yieldId':
     case 'replace':
     case 'placeScheduler':
     case 'declareSchedulers':

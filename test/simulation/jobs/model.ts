@@ -217,13 +217,13 @@ export class Model {
 
   /** Call before a job takes the id. */
   makeWayFor(id: string, replaces: boolean): void {
-    const [job] = this.unfinished(id)
-    if (job === undefined) return
-    const isRetry = job.state === 'waiting' && job.attemptsMade > 0
-    const isBehind = job.state === 'blocked' && job.behind !== undefined
-    if (replaces && (job.state === 'delayed' || isRetry || isBehind)) this.delete(job)
-    else Object.assign(job, { isEarlier: true, isReplaced: job.isReplaced || replaces })
-    this.touched.add(job)
+    for (const job of this.unfinished(id)) {
+      const isRetry = job.state === 'waiting' && job.attemptsMade > 0
+      const isBehind = job.state === 'blocked' && job.behind !== undefined
+      if (replaces && (job.state === 'delayed' || isRetry || isBehind)) this.delete(job)
+      else Object.assign(job, { isEarlier: true, isReplaced: job.isReplaced || replaces })
+      this.touched.add(job)
+    }
   }
 
   addDebounced(given: NewJob, { waitMs, maxWaitMs = Number.POSITIVE_INFINITY }: JobDebounce): void {

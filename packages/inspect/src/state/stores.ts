@@ -79,7 +79,9 @@ export async function findStoredJob(
   parts: readonly JobPart[],
 ): Promise<{ readonly job: DescribedJob; readonly partition: number } | undefined> {
   const all = await describeAllJobs(core, topic, { op: 'find', ids: [id], parts })
-  const found = all.flatMap(([job], partition) => (job ? { job, partition } : []))
+  const found = all.flatMap(([job], partition) =>
+    job && !job.isOutdated ? { job, partition } : [],
+  )
   return found.sort((a, b) => b.job.addedAt - a.job.addedAt)[0]
 }
 

@@ -93,7 +93,11 @@ export class InboxFeed implements StoreFeed {
       const found = await holdersOf(this.#services, this.#topic, ids, signal)
       if (found.includes(undefined)) return false
       for (const [i, each] of unique.entries()) {
-        each.item = { ...each.item, isDuplicate: found.some(holders => holders?.[i] === 'other') }
+        const holders = found.map(ofPartition => ofPartition?.[i])
+        const isIdUsed = holders.some(
+          (holder, at) => holder && at !== (each.partition ?? 0) % count,
+        )
+        each.item = { ...each.item, isDuplicate: holders.includes('other'), isIdUsed }
       }
     }
     const itemsFor = (target: number): ScheduledItem[] =>

@@ -8,6 +8,7 @@ import { intendId, isReserved } from '../state/ids.ts'
 import { delivered, type Outgoing, post, uncheckedIds } from '../state/outbox.ts'
 import type { Store } from '../state/store.ts'
 import { admit } from './admission.ts'
+import { takeIdFromOthers } from './reused-ids.ts'
 import { isAwaited } from './waiters.ts'
 
 export interface IdCheck {
@@ -29,12 +30,14 @@ export function startIdCheck(store: Store, messages: readonly Outgoing[]): IdChe
 
 /**
  * Admits the jobs in order, up to the first one whose id has been contested meanwhile. `reserved`
- * has the other partition in which an id is reserved. Returns the number of jobs that are done.
+ * has the other partition in which an id is reserved, and `used` the free ids whose latest job is in
+ * another one. Returns the number of jobs that are done.
  */
 export function endIdCheck(
   store: Store,
   { arrivals, partitions, intents }: IdCheck,
   reserved: ReadonlyMap<string, number>,
+  used: ReadonlySet<string>,
 ): number {
   if (partitions !== store.rules.partitionCount) return 0
   for (const [count, [message, arrival]] of arrivals.entries()) {
@@ -43,8 +46,10 @@ export function endIdCheck(
     const isFree = !job.dedup || takeIntent(store, job.id, intents.get(job.id) ?? '')
     if (partition === undefined && !isFree) return count
     delivered(store, uncheckedIds, message)
-    if (partition === undefined) admit(store, { ...arrival, placedBy: 'store' })
-    else if (links !== undefined && isAwaited(links)) {
+    if (partition === undefined) {
+      const isAdded = admit(store, { ...arrival, placedBy: 'store' }) !== undefined
+      if (isAdded && used.has(job.id)) takeIdFromOthers(store, job.id)
+    } else if (links !== undefined && isAwaited(links)) {
       post(store, { ...store.address, partition }, { kind: 'waiter', id: job.id, links })
     }
   }

@@ -18,7 +18,7 @@ import { failDeadlocked, probe } from './deadlocks.ts'
 import { dependencyEnded, dependencyRetried } from './dependencies.ts'
 import { cancelCopied, dropSignals, signalCopied } from './kept-changes.ts'
 import { removedElsewhere } from './kept-removals.ts'
-import { replaceEarlier } from './reused-ids.ts'
+import { idTakenElsewhere, replaceEarlier } from './reused-ids.ts'
 import { schedulerPlaced, tickArrived } from './schedulers.ts'
 import { waitForExisting } from './waiters.ts'
 
@@ -74,6 +74,7 @@ function apply(store: Store, text: string): void {
   else if (message.kind === 'keptSignal') signalCopied(store, message.id, message.signal)
   else if (message.kind === 'removed') removedElsewhere(store, message.id, message.addedAt)
   else if (message.kind === 'signalled') dropSignals(store, message.id, message.from, message.to)
+  else if (message.kind === 'idTaken') idTakenElsewhere(store, message.id, message.at)
   else if (message.kind === 'replace') replaceEarlier(store, message.id, message.at)
   else dependencyEnded(store, message.id, message.ref, message.end)
 }

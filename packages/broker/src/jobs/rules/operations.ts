@@ -18,7 +18,10 @@ import {
   holdId,
   intendId,
   isReserved,
+  latestInQueue,
+  latestUse,
   unfinishedJobs,
+  yieldId,
 } from '../state/ids.ts'
 import { groupOf, isFinal, type Job, readJob, saveJob, versionOf } from '../state/job.ts'
 import { listed } from '../state/listing.ts'
@@ -43,7 +46,7 @@ import { keepRemoval } from './kept-removals.ts'
 import { claimedJob } from './outcomes.ts'
 import { addLogLine, setProgress } from './progress.ts'
 import { retryJob, wrongState } from './redriving.ts'
-import { replaceJob } from './reused-ids.ts'
+import { replaceUpTo } from './reused-ids.ts'
 import { pauseScheduler, removeOnRequest } from './scheduler-overrides.ts'
 import { placeScheduler, runSchedulerNow, setScheduler } from './schedulers.ts'
 import { bulkLimitOf, candidates, costOf, isFound, isKept, maxRead } from './selection.ts'
@@ -108,21 +111,32 @@ const appliers: {
     }
     store.rows.charge(ids.length * readCost)
     for (const id of ids) deleteFact(store, 'intent', id)
-    return ids.map(id => isReserved(store, id, false))
+    const isUsed = (id: string) => store.rules.ownsIds && latestInQueue(store, id) !== undefined
+    return ids.map(id => isReserved(store, id, false) || (isUsed(id) ? null : false))
   },
-  unfinished(store, { ids }) {
+  unfinished(store, { ids, orLatest }) {
     store.rows.charge(ids.length * readCost)
-    return ids.map(id => unfinishedJobs(store, id, 1)[0]?.number ?? 0)
+    return ids.map(
+      id => ((orLatest && latestUse(store, id)) || unfinishedJobs(store, id, 1)[0])?.number ?? 0,
+    )
   },
-  replace: (store, { id, number, at }) => replaceJob(store, id, number, at),
+  locate: (store, { id }) => ({
+    latest: latestInQueue(store, id)?.addedAt,
+    unfinished: unfinishedJobs(store, id, 1)[0]?.addedAt,
+  }),
+  yieldId(store, { id, number }) {
+    yieldId(store, id, number)
+    return true
+  },
+  replace: (store, { id, number, at }) => replaceUpTo(store, id, number, at),
   flow(store, { id, nodes }) {
     const result = addFlow(store, id, nodes)
     const isRouted = result === true && nodes.some(({ partitions }) => partitions !== undefined)
     return isRouted ? nodes.map(({ partition }) => partition) : result
   },
   cancel: (store, given) => (given.children ? cancelWithChildren : cancelById)(store, given),
-  remove(store, { id, only, addedAt }) {
-    const job = findIn(store, id, only)
+  remove(store, { id, only, addedAt, ifLatest }) {
+    const job = ifLatest ? latestInQueue(store, id) : findIn(store, id, only)
     if (job?.state === 'active') return wrongState(job, 'removed; cancel it first')
     // A reservation outlasts a job that has left the history.
     if (job !== undefined || only === undefined) endReservation(store, id)
@@ -134,8 +148,8 @@ const appliers: {
     const job = findIn(store, id, only)
     return job !== undefined && retryJob(store, job, from, force)
   },
-  promote(store, { id }) {
-    const job = currentJob(store, id)
+  promote(store, given) {
+    const job = jobToChange(store, given)
     if (job?.state !== 'delayed') return false
     moveJob(store, job, 'waiting')
     return true
@@ -234,8 +248,14 @@ function declarationsRefusal({ rules }: Store): JobRefusal | undefined {
 }
 
 function findIn(store: Store, id: string, state: JobState | undefined): Job | undefined {
-  const job = findJob(store, id) ?? currentJob(store, id)
+  const job = (state === undefined ? latestInQueue : findJob)(store, id) ?? currentJob(store, id)
   return state === undefined || job?.state === state ? job : undefined
+}
+
+function jobToChange(store: Store, { id, ifLatest }: JobOperations['promote'][0]): Job | undefined {
+  if (!ifLatest) return currentJob(store, id)
+  const job = latestInQueue(store, id)
+  return job === undefined || isFinal(job.state) ? undefined : job
 }
 
 function removeJob(store: Store, job: Job): boolean {
@@ -248,7 +268,7 @@ function removeJob(store: Store, job: Job): boolean {
 
 function updateJob(store: Store, given: JobOperations['update'][0]): Result<'update'> {
   const { id, data, rules, runAt } = given
-  const job = currentJob(store, id)
+  const job = jobToChange(store, given)
   if (job === undefined) return false
   const isQueued = job.state === 'waiting' || job.state === 'delayed'
   if (runAt !== undefined && !isQueued) return wrongState(job, 'given a new due time')

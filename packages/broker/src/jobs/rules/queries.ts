@@ -74,7 +74,8 @@ const answerers: {
     let length = 0
     for (const id of ids) {
       const job = currentJob(store, id)
-      found.push(job === undefined ? null : describe(store, job, parts))
+      const outdated = job?.extras?.hasYieldedId && isFinal(job.state) && { isOutdated: true }
+      found.push(job === undefined ? null : { ...describe(store, job, parts), ...outdated })
       length += job === undefined ? 0 : costOf(job, parts.length > 0)
       if (length >= maxRead.length) break
     }

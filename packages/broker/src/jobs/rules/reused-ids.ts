@@ -1,13 +1,14 @@
-// What becomes of an unfinished job when a later one takes its id.
+// What becomes of a job when a later one takes its id.
 
 import type { NewJob } from '@klamm/protocol/jobs'
 import { addedAtOf, replacedUpTo, storedAddedAt } from '../state/added-at.ts'
-import { findJob, unfinishedJobs } from '../state/ids.ts'
+import { findJob, isReserved, latestUse, unfinishedJobs, yieldId } from '../state/ids.ts'
 import {
   extrasOf,
   isFinal,
   isSuccessor,
   type Job,
+  listedJob,
   readJob,
   saveJob,
   type Waiters,
@@ -19,19 +20,36 @@ import { isUndoing } from '../state/undo-rows.ts'
 import { deleteJob, endAsCancelled } from './endings.ts'
 import { deleteReplaced } from './waiters.ts'
 
-/** Call before a job takes an id that an earlier one may have. Returns its waiters. */
+/** How many of an id's latest unfinished jobs each replacement reads. */
+const recentJobs = 16
+
+/** Call before a job takes an id that earlier ones may have. Returns their waiters. */
 export function makeWayFor(store: Store, id: string, replaces: boolean): Waiters | undefined {
-  const [earlier] = unfinishedJobs(store, id, 1)
-  if (earlier === undefined) return undefined
-  if (!store.rules.hasNamesLevel) {
-    if (replaces && earlier.state === 'delayed' && !earlier.hasRecord)
-      deleteJob(store, earlier, true)
-  } else if (replaces && isReplaceable(earlier)) return deleteReplaced(store, earlier)
-  else {
-    if (replaces) extrasOf(earlier).isReplaced = true
-    listAsEarlier(store, earlier)
+  const jobs =
+    replaces && store.rules.ownsIds ? jobsToReplace(store, id) : unfinishedJobs(store, id, 1)
+  let waiters: Waiters | undefined
+  for (const [i, job] of jobs.entries()) {
+    // Deleting a job can change others of its key.
+    const earlier = i === 0 ? job : listedJob(store, job.number)
+    if (!store.rules.hasNamesLevel) {
+      if (replaces && earlier.state === 'delayed' && !earlier.hasRecord)
+        deleteJob(store, earlier, true)
+    } else if (replaces && isReplaceable(earlier)) waiters = deleteReplaced(store, earlier, waiters)
+    else {
+      if (replaces) extrasOf(earlier).isReplaced = true
+      listAsEarlier(store, earlier)
+    }
   }
-  return undefined
+  return waiters
+}
+
+/** A backlog of replaced jobs with one id must not be read and written again by each add. */
+function jobsToReplace(store: Store, id: string): Job[] {
+  const recent = unfinishedJobs(store, id, recentJobs)
+  const isEnough = recent.length < recentJobs || recent.at(-1)?.extras?.isReplaced
+  return (isEnough ? recent : unfinishedJobs(store, id)).filter(
+    job => !(job.extras?.isReplaced && job.extras.isEarlier) || isReplaceable(job),
+  )
 }
 
 /** Whether the job that was meant to replace this one has reached the store first. */
@@ -44,17 +62,43 @@ export function isOvertaken(store: Store, given: NewJob): boolean {
   return addedAtOf(store, given) <= replacedUpTo(store, later)
 }
 
-/** The successor is in another partition, so those who wait for the job here are told. */
-export function replaceJob(store: Store, id: string, number: number, at?: number): true {
+/** Applies the operation `replace`. */
+export function replaceUpTo(store: Store, id: string, number: number, at?: number): true {
   const job = readJob(store, number)
-  if (job?.id !== id || isFinal(job.state)) return true
-  if (at !== undefined && replaceOvertaken(store, id, at)) return true
+  const isUnfinished = job?.id === id && !isFinal(job.state)
+  if (isUnfinished && at !== undefined && replaceOvertaken(store, id, at)) return true
+  yieldId(store, id, number)
+  replaceJob(store, id, number)
+  for (const earlier of store.rules.ownsIds ? jobsToReplace(store, id) : []) {
+    if (earlier.number < number) replaceJob(store, id, earlier.number)
+  }
+  return true
+}
+
+/** The successor is in another partition, so those who wait for the job here are told. */
+function replaceJob(store: Store, id: string, number: number): void {
+  const job = readJob(store, number)
+  if (job?.id !== id || isFinal(job.state)) return
   if (isReplaceable(job)) deleteJob(store, job)
   else {
     extrasOf(job).isReplaced = true
     saveJob(store, job)
   }
-  return true
+}
+
+/** Call for a new deduplicated job if another partition has an earlier one with its id. */
+export function takeIdFromOthers(store: Store, id: string): void {
+  postToOtherPartitions(store, { kind: 'idTaken', id, at: store.nowMs })
+}
+
+export function idTakenElsewhere(store: Store, id: string, at: number): void {
+  // The id was free, so a reservation is that of a later job, whatever the clocks say.
+  if (!isReserved(store, id, false)) yieldIfBefore(store, id, at)
+}
+
+function yieldIfBefore(store: Store, id: string, at: number): void {
+  const use = latestUse(store, id)
+  if (use !== undefined && use.addedAt < at) yieldId(store, id, use.number)
 }
 
 /** For a job whose sender cannot replace others, for example because it might not commit. */
@@ -75,6 +119,7 @@ function replaceOvertaken(store: Store, id: string, at: number): boolean {
 /** Each job has the same time in every comparison, so no two jobs replace each other. */
 export function replaceEarlier(store: Store, id: string, at: number): void {
   if (replaceOvertaken(store, id, at)) return
+  yieldIfBefore(store, id, at)
   for (const job of unfinishedJobs(store, id)) {
     if (job.extras?.isReplaced === true) continue
     const addedAt = Math.min(storedAddedAt(store, job), job.addedAt)

@@ -6,7 +6,7 @@ import { currentJob } from '../state/ids.ts'
 import { extrasOf, isFinal, type Job, saveJob, type Waiters } from '../state/job.ts'
 import { postEnding } from '../state/outbox.ts'
 import type { Store } from '../state/store.ts'
-import { addWaiter } from '../state/waiter-rows.ts'
+import { addWaiter, deleteWaiters, waitersOf } from '../state/waiter-rows.ts'
 import { deleteJob, dependentsOf, eventOf } from './endings.ts'
 
 export function isAwaited({ parent, dependents = [] }: Links): boolean {
@@ -31,8 +31,12 @@ export function waitForExisting(store: Store, id: string, links: Links): void {
   saveJob(store, job)
 }
 
-/** Deletes a job that a new one replaces. Returns the waiters that the new one must get. */
-export function deleteReplaced(store: Store, job: Job): Waiters | undefined {
+/**
+ * Deletes a job that a new one replaces. Returns the waiters that the new one must get, including
+ * `others`, which are those of other replaced jobs.
+ */
+export function deleteReplaced(store: Store, job: Job, others?: Waiters): Waiters | undefined {
+  if (others !== undefined) mergeWaiters(store, job, others)
   const { extras } = job
   let waiters = extras?.waiters
   if (extras?.hasChosenId && store.rules.hasAdmissionLevel) {
@@ -43,4 +47,11 @@ export function deleteReplaced(store: Store, job: Job): Waiters | undefined {
   if (extras !== undefined) extras.waiters = undefined
   deleteJob(store, job, true)
   return waiters
+}
+
+function mergeWaiters(store: Store, job: Job, others: Waiters): void {
+  const [extras, own] = [extrasOf(job), waitersOf(store, job)]
+  if (extras.waiters !== undefined) deleteWaiters(store, extras.waiters)
+  extras.waiters = others
+  for (const links of own) extras.waiters = addWaiter(store, job, links)
 }

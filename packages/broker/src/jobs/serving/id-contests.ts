@@ -28,7 +28,7 @@ export async function contestIds(
   await untilAborted(leader.committed(), signal)
   const { partitions } = check
   const ids = [...check.intents.keys()]
-  const reserved = new Map<string, number>()
+  const [reserved, used] = [new Map<string, number>(), new Set<string>()]
   const contest = async (_: unknown, partition: number): Promise<ErrorName> => {
     if (ids.length === 0 || partition === leader.partition.partitionIndex) return 'NONE'
     const results = await alter(partition, { op: 'contest', ids, partitions })
@@ -36,11 +36,14 @@ export async function contestIds(
     if (typeof results === 'string') return results
     const [found] = results
     if (!Array.isArray(found)) return 'INVALID_PARTITIONS'
+    for (const [i, id] of ids.entries()) if (found[i] === null) used.add(id)
     for (const [i, id] of ids.entries()) if (found[i] === true) reserved.set(id, partition)
     return 'NONE'
   }
   const errors = await Promise.all(Array.from({ length: partitions }, contest))
   const error = errors.find(each => each !== 'NONE')
   if (error !== undefined) return error
-  return change(store => endIdCheck(store, check, reserved)) > 0 ? 'NONE' : 'INVALID_RECORD_STATE'
+  return change(store => endIdCheck(store, check, reserved, used)) > 0
+    ? 'NONE'
+    : 'INVALID_RECORD_STATE'
 }

@@ -156,6 +156,7 @@ function idsIn(operation: JobOperation): readonly string[] {
     case 'unfinished':
       return operation.ids
     case 'cancel':
+    case 'locate':
     case 'promote':
     case 'remove':
     case 'signal':

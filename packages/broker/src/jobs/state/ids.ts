@@ -3,7 +3,7 @@
 import { type JobOperations, jobLimits } from '@klamm/protocol/jobs'
 import { digits, numberAt, quoted } from '../table/core/key-parts.ts'
 import { deleteFact, readFact, writeFact } from './id-facts.ts'
-import { isFinal, type Job, jobKey, listedJob, never, readJob } from './job.ts'
+import { extrasOf, isFinal, type Job, jobKey, listedJob, never, readJob, saveJob } from './job.ts'
 import { kinds } from './keys.ts'
 import { earlierPrefix } from './states.ts'
 import type { Store } from './store.ts'
@@ -23,6 +23,30 @@ function keyOf(id: string): string {
 export function findJob(store: Store, id: string): Job | undefined {
   const row = store.rows.read<IdRow>(keyOf(id))
   return row === undefined ? undefined : readJob(store, row[0])
+}
+
+/** Like `findJob`, unless another partition has a later job with the id. */
+export function latestInQueue(store: Store, id: string): Job | undefined {
+  const job = findJob(store, id)
+  return job?.extras?.hasYieldedId ? undefined : job
+}
+
+/** Like `latestInQueue`, but also for a deleted job whose reservation is left. */
+export function latestUse(store: Store, id: string): Pick<Job, 'number' | 'addedAt'> | undefined {
+  const [number, , addedAt = 0] = store.rows.read<IdRow>(keyOf(id)) ?? []
+  if (number === undefined) return undefined
+  const job = readJob(store, number)
+  return job?.extras?.hasYieldedId ? undefined : (job ?? { number, addedAt })
+}
+
+/** Does for a later job in another partition what `nameJob` does for one in this partition. */
+export function yieldId(store: Store, id: string, number: number): void {
+  if (!store.rules.ownsIds || latestUse(store, id)?.number !== number) return
+  endReservation(store, id)
+  const job = readJob(store, number)
+  if (job === undefined) return
+  extrasOf(job).hasYieldedId = true
+  saveJob(store, job)
 }
 
 /** The unfinished jobs with the id, latest first. */
@@ -141,11 +165,12 @@ function isByInbox({ rows }: Store, id: string): boolean {
 }
 
 /** Answers the query `holders`. */
-export function holderOf(store: Store, id: string): 'inbox' | 'other' | 'waiting' | null {
+export function holderOf(store: Store, id: string): 'inbox' | 'other' | 'waiting' | 'used' | null {
   if (isReservedByJob(store, id, false)) return isByInbox(store, id) ? 'inbox' : 'other'
   if (readFact(store, 'window', id)) return 'inbox'
   const [, , , , dueMs = 0] = readFact(store, 'scheduled', id) ?? []
-  return dueMs > store.nowMs ? 'waiting' : null
+  if (dueMs > store.nowMs) return 'waiting'
+  return latestInQueue(store, id) === undefined ? null : 'used'
 }
 
 export function endReservation(store: Store, id: string): void {

@@ -135,6 +135,8 @@ export interface Extras {
   stateHash?: number | undefined
   /** A later job has taken its id. While it is unfinished, it has an `earlier` row. */
   isEarlier?: boolean | undefined
+  /** From `klamm.version` 7: a later job in another partition has taken its id. */
+  hasYieldedId?: boolean | undefined
   /** A later job replaces it, so it gets no further attempt. */
   isReplaced?: boolean | undefined
   /** While it is waiting or active: the `Builds` that have no handler for it. */

@@ -65,6 +65,8 @@ export type Message =
   | { readonly kind: 'signalled'; readonly id: string; readonly from: number; readonly to: number }
   /** A job that was added at this time replaces the earlier ones with its id. */
   | { readonly kind: 'replace'; readonly id: string; readonly at: number }
+  /** From `klamm.version` 7: a job that replaces none has taken the id at this time. */
+  | { readonly kind: 'idTaken'; readonly id: string; readonly at: number }
   /** The dependency `ref` of the job `id` has ended. */
   | { readonly kind: 'dependency'; readonly id: string; readonly ref: string; readonly end: Ending }
   /** The dependency `ref` of the job `id` has been retried, so it will end again. */

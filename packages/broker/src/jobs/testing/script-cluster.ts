@@ -145,13 +145,14 @@ export class ScriptCluster {
     const check = from.change(store => startIdCheck(store, messages))
     const ids = [...check.intents.keys()]
     const operations = [{ op: 'contest', ids, partitions: check.partitions } as const]
-    const reserved = new Map<string, number>()
+    const [reserved, used] = [new Map<string, number>(), new Set<string>()]
     for (const other of this.stores.values()) {
       if (other === from || other.address.topic !== from.address.topic) continue
-      const [found] = other.change(store => alterJobs(store, { operations })) as [boolean[]]
+      const [found] = other.change(store => alterJobs(store, { operations })) as [unknown[]]
+      for (const [i, id] of ids.entries()) if (found[i] === null) used.add(id)
       for (const [i, id] of ids.entries()) if (found[i]) reserved.set(id, other.address.partition)
     }
-    from.change(store => endIdCheck(store, check, reserved))
+    from.change(store => endIdCheck(store, check, reserved, used))
     return true
   }
 

@@ -46,6 +46,8 @@ export function mayAlter(
     case 'intend':
     case 'contest':
     case 'unfinished':
+    case 'locate':
+    case 'yieldId':
     case 'replace':
     case 'placeScheduler':
     case 'cancel':

@@ -22,6 +22,8 @@ export interface CheckedIds {
   /** The ids that must be checked again later. */
   readonly contested: ReadonlySet<string>
   readonly intents: ReadonlyMap<string, string>
+  /** The jobs in other partitions that must yield their ids to the new ones. */
+  readonly earlier: Replaced
   /** Lets other clients add the id. Call it when its job is stored or dropped. */
   release(id: string): void
 }
@@ -50,9 +52,16 @@ export async function checkIds(
   try {
     const held = await Promise.all([...given].map(announce))
     const unheld = new Set(all.filter((_, i) => !held[i]))
+    const used = new Set<string>()
     const contest = async (partition: number, ids: string[]): Promise<readonly boolean[]> => {
       try {
-        return await operations.runPastLimit(partition, { op: 'contest', ids, partitions: count })
+        const found = await operations.runPastLimit(partition, {
+          op: 'contest',
+          ids,
+          partitions: count,
+        })
+        for (const [i, id] of ids.entries()) if (found[i] === null) used.add(id)
+        return found.map(Boolean)
       } catch (error) {
         if (!hasCode(error, 'INVALID_PARTITIONS')) throw error
         for (const id of ids) unheld.add(id)
@@ -71,7 +80,10 @@ export async function checkIds(
       for (const [id] of found.flat()) reserved.set(id, partition)
     })
     const contested = new Set([...unheld].filter(id => !reserved.has(id)))
-    return { reserved, contested, intents, release }
+    const moved = [...given].filter(([id]) => used.has(id) && !reserved.has(id))
+    const targets = new Map(moved.map(([id, { target }]) => [id, target]))
+    const earlier = moved.length > 0 ? await findReplaced(store, targets, count) : new Map()
+    return { reserved, contested, intents, earlier, release }
   } catch (error) {
     all.forEach(release)
     throw error
@@ -85,15 +97,16 @@ export type Replaced = Map<string, { readonly partition: number; readonly number
  * before the new ones are added, so that no two jobs replace each other.
  */
 export async function findReplaced(
-  { operations }: Store,
+  { context, operations }: Store,
   targets: ReadonlyMap<string, number>,
   count: number,
 ): Promise<Replaced> {
   const replaced: Replaced = new Map()
+  const orLatest = context.level.has('latestJobs') || undefined
   await inEach(count, async partition => {
     const others = [...targets.keys()].filter(id => targets.get(id) !== partition)
     const found = await ask(others, ids =>
-      operations.runPastLimit(partition, { op: 'unfinished', ids }),
+      operations.runPastLimit(partition, { op: 'unfinished', ids, orLatest }),
     )
     for (const [id, number] of found) {
       replaced.set(id, [...(replaced.get(id) ?? []), { partition, number }])

@@ -297,15 +297,18 @@ export class JobRouter {
           call.refused = (call.refused ?? new Set()).add(index)
           call.outrun = job
         }
-        const replaced = isAdded === true && job.dedup === 0 && checks?.replaced?.get(job.id)
+        const earlier = job.dedup === 0 ? checks?.replaced : checks?.ids?.earlier
+        const replaced = isAdded === true && earlier?.get(job.id)
         if (!replaced) return done()
         const replacing = replaced.map(({ partition, number }) =>
-          operations.runPastLimit(partition, {
-            op: 'replace',
-            id: job.id,
-            number,
-            at: this.#addedAt(job),
-          }),
+          job.dedup !== 0
+            ? operations.runPastLimit(partition, { op: 'yieldId', id: job.id, number })
+            : operations.runPastLimit(partition, {
+                op: 'replace',
+                id: job.id,
+                number,
+                at: this.#addedAt(job),
+              }),
         )
         void Promise.all(replacing)
           .catch((thrown: unknown) => this.#failed(call, index, thrown))

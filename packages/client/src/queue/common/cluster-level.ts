@@ -30,6 +30,8 @@ export const levels = {
   inbox: 6,
   /** Stores keep a removal for a job that arrives later. */
   earlyRemoval: 7,
+  /** A partition knows when a job in another one has taken an id. */
+  latestJobs: 7,
   /** Undos of steps, and what else came with them: `children`, `force` and `around`. */
   undo: 6,
   /** Stores record which output is void, and how far a handler has got with its log. */

@@ -13,6 +13,7 @@ import { base64Of, rulesOf, runAtOf } from '../store/job-format.ts'
 import type { Store } from '../store/store.ts'
 import type { DrainOptions, JobChanges } from '../types/lookup-types.ts'
 import { isFinished, type JobReader } from './job-reader.ts'
+import { changeLatest, locate } from './latest-job.ts'
 
 type Bulk = Pick<JobOperation<'bulk'>, 'action' | 'state' | 'group'>
 
@@ -44,11 +45,14 @@ export class JobControl<Data> {
     await this.#adder.sent(id)
     // Another job with a chosen id may be on its way, whatever the store has.
     const isChosen = this.#adder.ids.kindOf(id) === undefined
-    let states = await cancel(isChosen)
+    const locating = isChosen ? locate(this.#store, id) : undefined
+    let [location, states] = await Promise.all([locating, cancel(isChosen)])
     if (!isChosen && at !== undefined && states.every(state => state === null)) {
       states = await cancel(true)
     }
     this.#adder.earlyIds.forget(id, addedAt)
+    const latest = location?.unfinished === undefined ? null : states[location.unfinished]
+    if (latest && !isFinished(latest)) states = [latest]
     if (states.includes('delayed') || states.includes('blocked')) return 'removed'
     if (states.some(state => state !== null && !isFinished(state))) return 'requested'
     return (await this.#store.scheduleTopic()?.cancel(id)) ? 'removed' : 'requested'
@@ -61,13 +65,18 @@ export class JobControl<Data> {
     let isRetried = false
     return await leaders.withCount(async count => {
       if (isRetried) return true
-      const partition = count === 1 ? 0 : (await this.#reader.find(id))?.partition
+      const partition = count === 1 ? 0 : await this.#partitionOfLatest(id)
       isRetried =
         partition !== undefined &&
         (await operations.run(partition, { op: 'retry', id, from, force }))
       if (isRetried) await this.retriesReported(partition as number)
       return isRetried
     })
+  }
+
+  async #partitionOfLatest(id: string): Promise<number | undefined> {
+    const location = await locate(this.#store, id)
+    return location ? location.latest : (await this.#reader.find(id))?.partition
   }
 
   promote(id: string): Promise<boolean> {
@@ -114,8 +123,7 @@ export class JobControl<Data> {
     const store = this.#store
     const addedAt = this.#adder.earlyIds.replacing(id)
     const early = store.context.level.has('earlyRemoval') && { addedAt }
-    const remove = async (): Promise<boolean> =>
-      (await store.operations.everywhere({ op: 'remove', id, ...early })).includes(true)
+    const remove = (): Promise<boolean> => changeLatest(store, { op: 'remove', id, ...early })
     await this.#adder.sent(id)
     const isRemoved = await (store.scheduleTopic()?.remove(id, remove) ?? remove())
     if (isRemoved) this.#adder.earlyIds.forget(id, addedAt)
@@ -176,7 +184,9 @@ export class JobControl<Data> {
 
   async #change(operation: JobOperation<'promote' | 'update' | 'signal'>): Promise<boolean> {
     const apply = async (): Promise<boolean> =>
-      (await this.#store.operations.everywhere(operation)).includes(true)
+      operation.op === 'signal'
+        ? (await this.#store.operations.everywhere(operation)).includes(true)
+        : await changeLatest(this.#store, operation)
     await this.#adder.sent(operation.id)
     const scheduled = this.#store.scheduleTopic()
     return (await apply()) || ((await scheduled?.adopt(operation.id)) === true && (await apply()))

@@ -69,7 +69,8 @@ export class JobReader<Data, Result> {
         const [job] = await leaders.query(partition, { op: 'find', ids: [id], parts })
         return job ? [{ job, partition }] : []
       })
-      const rank = ({ job }: FoundJob): number => Number(isFinished(job.state))
+      const rank = ({ job }: FoundJob): number =>
+        job.isOutdated ? 2 : Number(isFinished(job.state))
       return found.flat().sort((a, b) => rank(a) - rank(b) || b.job.addedAt - a.job.addedAt)[0]
     }
     const scheduled = this.#store.scheduleTopic()
@@ -83,7 +84,7 @@ export class JobReader<Data, Result> {
 
   async job(id: string): Promise<JobDetails<Data, Result> | undefined> {
     const { job } = (await this.find(id, jobParts)) ?? {}
-    if (job === undefined) return undefined
+    if (job === undefined || job.isOutdated) return undefined
     const { format } = this.#store
     await format.steps.prepareDecoding(job.steps)?.catch(() => {})
     await format.prepareListed([job])
@@ -111,7 +112,7 @@ export class JobReader<Data, Result> {
   async status(id: string): Promise<JobStatus<Result>> {
     const { format, context } = this.#store
     const { job } = (await this.find(id, ['progress', 'result'])) ?? {}
-    if (job === undefined) return { state: 'pending' }
+    if (job === undefined || job.isOutdated) return { state: 'pending' }
     const { state, runAt, error, attemptsMade, result } = job
     const progress = job.progress && { progress: format.progress.decode(bytesOf(job.progress), id) }
     if (state === 'delayed') return { state, ...progress, ...(runAt !== undefined && { runAt }) }

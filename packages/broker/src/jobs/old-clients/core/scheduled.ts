@@ -7,6 +7,7 @@ import { addProduced } from '../../rules/arrivals.ts'
 import { cancelJob, deleteJob, setError } from '../../rules/endings.ts'
 import { cancelledAtMs } from '../../rules/kept-changes.ts'
 import { wasRemoved, wasRemovedSince } from '../../rules/kept-removals.ts'
+import { takeIdFromOthers } from '../../rules/reused-ids.ts'
 import type { ProducedJob } from '../../state/adapters.ts'
 import { addedAtOf, storedAddedAt } from '../../state/added-at.ts'
 import { deleteFact, readFact, writeFact } from '../../state/id-facts.ts'
@@ -44,6 +45,8 @@ export interface ScheduledItem {
   readonly isDeduplicated?: boolean
   /** Another partition has such a reservation. */
   readonly isDuplicate?: boolean
+  /** From `klamm.version` 7: another partition has an earlier job with its id. */
+  readonly isIdUsed?: boolean
   /** From `klamm.version` 7: for how long its key is reserved. */
   readonly windowMs?: number | undefined
   /** A client of 0.4.0 has begun to copy the job into the store, with this token. */
@@ -85,6 +88,7 @@ export function applyScheduled(store: Store, source: string, item: ScheduledItem
     setError(store, job, { error })
     saveJob(store, job)
   }
+  if (item.isIdUsed) takeIdFromOthers(store, id)
   if (job?.state !== 'cancelled') reserveKey(store, item, job, runAt)
   if (note === undefined) return
   if (produced.error !== undefined) {
@@ -127,19 +131,14 @@ function laterJob(store: Store, { produced, earlier, key, ageMs = 0 }: Scheduled
   return storedAddedAt(store, job) > addedAtOf(store, produced.job) ? job : undefined
 }
 
-function endEarlier(store: Store, item: ScheduledItem): void {
-  const { key, earlier, produced, token } = item
+function endEarlier(store: Store, { key, earlier, produced }: ScheduledItem): void {
   if (store.rules.ownsIds) endInboxReservation(store, key)
   const [id, number] = readFact(store, 'scheduled', key) ?? []
   if (id === undefined) return
   deleteFact(store, 'scheduled', key)
   // Not a later job with the id: a client of 0.3.0 adds a copy before it sends the tombstone.
-  const jobs = unfinishedJobs(store, id)
-  const job = jobs.find(each => each.number === (number || each.number))
+  const job = unfinishedJobs(store, id).find(each => each.number === (number || each.number))
   if (job === undefined || earlier === 'kept') return
-  // `admit` replaces the latest job with the id, and would take a second one if this one were gone.
-  const replacesLatest = produced?.job.id === id && produced.job.dedup === 0 && token === undefined
-  if (replacesLatest && jobs.length > 1 && job === jobs[0] && !laterJob(store, item)) return
   if (earlier === 'cancelled') cancelJob(store, job)
   else if (job.state === 'delayed' && !job.hasRecord) deleteJob(store, job, produced?.job.id === id)
 }
