@@ -16,7 +16,7 @@ import type { Job, JobContext, JobHandler } from '../queue/types/types.ts'
 import type { JobKind } from './job-kind.ts'
 import { readInRun } from './replayed-values.ts'
 import { fromStored, storedText } from './stored-values.ts'
-import type { JobMiddleware, RunOutcome, WorkerMiddleware } from './types.ts'
+import type { DefinedContext, JobMiddleware, RunOutcome, WorkerMiddleware } from './types.ts'
 import { restoredFrom } from './values.ts'
 
 /** The delay of a job with an unknown name, if its store cannot keep it waiting. */
@@ -255,7 +255,7 @@ async function throughMiddleware(
       return await ended
     }
     let inner: Promise<RunOutcome> | undefined
-    const outcome = await middleware(job, context as never, added => {
+    const outcome = await middleware(job, context as JobContext & DefinedContext, added => {
       if (inner !== undefined) throw invalid('a middleware must call next only once')
       inner = call(i + 1, added === undefined ? context : extended(context, added))
       inner.catch(() => {})
