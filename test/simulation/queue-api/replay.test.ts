@@ -389,7 +389,7 @@ test.for([
     })(),
 )
 
-test('a stored error is told from its namesakes, with a warning if a deploy may be the cause', () => {
+test('a stored error is told from its namesakes, or a warning says that it cannot be', () => {
   using warn = vi.spyOn(process, 'emitWarning').mockReturnValue()
   onTestFinished(() => void vi.unstubAllEnvs())
   const own = class TimeoutError extends Error {}
@@ -406,11 +406,11 @@ test('a stored error is told from its namesakes, with a warning if a deploy may 
   }
   expect(matches(known)).toEqual([false, false, true])
   expect(warn).not.toHaveBeenCalled()
-  expect(matches()).toEqual([false, false, true])
+  expect(matches()).toEqual([true, false, true])
   expect(warn).toHaveBeenCalledWith(expect.stringContaining('other code'), {
     code: 'KLAMM_ERROR_CLASS',
   })
   expect(restoreThrown(text, new Map()).thrown instanceof derived).toBe(false)
-  vi.stubEnv('KLAMM_ERROR_CLASSES_BY_NAME', 'true')
-  expect(matches()).toEqual([true, false, true])
+  vi.stubEnv('KLAMM_STRICT_ERROR_CLASSES', 'true')
+  expect(matches()).toEqual([false, false, true])
 })

@@ -60,10 +60,10 @@ function hasInstance(this: ErrorClass, value: object): boolean {
   if (namesake !== undefined && (!hasCode || `${namesake}` === `${this}`))
     return `${namesake}` === `${this}`
   // It is a namesake, or a deploy has changed it. Only the user knows which.
-  if (hasCode === false && !/^(1|true)$/.test(process.env.KLAMM_ERROR_CLASSES_BY_NAME ?? '')) {
-    warnOfNamesake(this, 'has other code, so it matches only with KLAMM_ERROR_CLASSES_BY_NAME=true')
-    return false
-  }
+  const isStrict = /^(1|true)$/.test(process.env.KLAMM_STRICT_ERROR_CLASSES ?? '')
+  if (hasCode === false && isStrict) return false
+  if (hasCode === false)
+    warnOfNamesake(this, 'has other code, but matches unless KLAMM_STRICT_ERROR_CLASSES=true')
   // From now on it also has the methods of the class.
   Reflect.setPrototypeOf(value, this.prototype)
   return true
