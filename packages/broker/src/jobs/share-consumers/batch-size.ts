@@ -12,9 +12,9 @@ const pauseMs = 3_000
 const targetMs = 250
 /** This many quick jobs earn one place in a batch. */
 const jobsPerPlace = 4
-/** If all of them turn out slow, each has 4 s of the default `max.poll.interval.ms`. */
-const maxSize = 64
-/** With this many, names do not tell kinds of jobs apart. */
+/** If the batches of three brokers turn out slow, a job has 12 s of `max.poll.interval.ms`. */
+const maxSize = 8
+/** Jobs with further names are delivered singly. */
 const maxNames = 100
 
 /** For one member and one partition. Times are monotonic. */
@@ -59,7 +59,7 @@ export class BatchSize {
   }
 
   #isQuick({ name }: Job): boolean {
-    return this.#quickNames.size === maxNames || this.#quickNames.has(name)
+    return this.#quickNames.has(name)
   }
 
   #reset(): void {
