@@ -150,3 +150,24 @@ test('a branch that replaces the error of its ended run does not end the process
     await broker.close()`
   expect(await outputOf(program)).toBe('done KLAMM_ABANDONED_BRANCH\nunrelated\n')
 })
+
+test('a branch may read ctx.step late, and a run hides one rejection per rejected call', async () => {
+  const program = `const broker = await klamm.startBroker({ dataDirectory: 'data', logLevel: 'error' })
+    const queue = await broker.client().queue('orders', { attempts: 1 })
+    const [failed, warned] = [Promise.withResolvers(), Promise.withResolvers()]
+    process.on('warning', warned.resolve).on('unhandledRejection', error => {
+      console.log(error.message)
+      broker.close()
+    })
+    queue.worker(async (job, ctx) => {
+      void (async () => {
+        await failed.promise
+        try { await ctx.step.run('late', () => 1) } catch { throw new Error('wrapped') }
+      })()
+      const { step } = ctx
+      warned.promise.then(() => { throw new Error('of a pool') })
+      await step.run('broken', () => JSON.parse('{'))
+    }).on('failed', failed.resolve)
+    await queue.add('a', 1)`
+  expect(await outputOf(program)).toBe('of a pool\n')
+})

@@ -67,6 +67,7 @@ export const jobLimits = {
   /** The failures that a step remembers, the length of each, and that of `StepFailure.thrown`. */
   stepErrors: 10,
   stepErrorLength: 500,
+  namesakes: 32,
   thrownLength: 32_768,
   /** Short, because each step of a job may have one, beside `stepsLength`. */
   stepStackLength: 2_048,
@@ -640,11 +641,18 @@ export interface StepStart {
   readonly outerAfter?: number | undefined
   /** The steps around `outer`, if any, innermost first. Needs `klamm.version` 6. */
   readonly around?: readonly string[] | undefined
+  /**
+   * The classes that an earlier error did not match despite their names. An entry joins with dots:
+   * the failure's `order`, the index among the error and its causes, the index of the name among
+   * its classes, the hash of the tested class, and its index among the tested ones with that hash.
+   * The store does not read them. Needs `klamm.version` 7.
+   */
+  readonly namesakes?: readonly string[] | undefined
 }
 
 export function stepStartOf(step: StepStart): StepStart {
-  const { name, after, gapMs, code, outer, outerAfter, around } = step
-  return { name, after, gapMs, code, outer, outerAfter, around }
+  const { name, after, gapMs, code, outer, outerAfter, around, namesakes } = step
+  return { name, after, gapMs, code, outer, outerAfter, around, namesakes }
 }
 
 export interface StepFailure {

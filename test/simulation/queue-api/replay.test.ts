@@ -6,6 +6,7 @@ import { defineQueue, type JobMiddleware, typed } from '@klamm/client/queue'
 import pLimit from 'p-limit'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { restoreThrown, storeThrown } from '../../../packages/client/src/queue/steps/step-errors.ts'
+import { runOf } from '../../../packages/client/src/queue/working/job-run.ts'
 import { limiter } from '../steps/limiter.ts'
 import { checkLimiter, checkSignals, limiterCases } from '../steps/surroundings.ts'
 import { eventsOf, inWorld, onStore } from './world.ts'
@@ -414,3 +415,38 @@ test('a stored error is told from its namesakes, or a warning says that it canno
   vi.stubEnv('KLAMM_STRICT_ERROR_CLASSES', 'true')
   expect(matches()).toEqual([false, false, true])
 })
+
+const timeoutClass = () => class TimeoutError extends Error {}
+const [OwnTimeout, IdenticalTimeout] = [timeoutClass(), timeoutClass()]
+const OtherTimeout = class TimeoutError extends Error {
+  readonly code = 'OTHER'
+}
+const EditedTimeout = class TimeoutError extends Error {
+  readonly code = 'EDITED'
+}
+
+test.for([
+  ['its class', new OwnTimeout(), OtherTimeout, OwnTimeout],
+  ['its class, which a deploy edits', new OwnTimeout(), OtherTimeout, EditedTimeout],
+  ['its class, with identical code', new OwnTimeout(), IdenticalTimeout, OwnTimeout],
+  ['an ancestor', new (class Late extends OwnTimeout {})(), OtherTimeout, OwnTimeout],
+  ['its cause', new Error('a', { cause: new OwnTimeout() }), OtherTimeout, OwnTimeout],
+] as const)('after a restart, an error matches no namesake of %s', ([, thrown, Other, Deployed]) =>
+  onStore(async kafka => {
+    using _warn = vi.spyOn(process, 'emitWarning').mockReturnValue()
+    const queue = await kafka.queue('orders', { attempts: 2 })
+    const answers: string[] = []
+    queue.worker(async (job, context) => {
+      // A new process knows no classes.
+      runOf(context).errorClasses = new Map()
+      const { step } = context
+      const Own = answers.length === 0 ? OwnTimeout : Deployed
+      const error = await step.run('pay', () => Promise.reject(thrown)).catch(e => e.cause ?? e)
+      answers.push(`${error instanceof Other} ${error instanceof Own}`)
+      await step.run('ship', () => job.attemptsMade > 0 || JSON.parse('{'))
+      await step.sleep('wait', 5_000)
+    })
+    await (await queue.add('a', 1)).waitUntilFinished()
+    expect(answers).toEqual(['false true', 'false true', 'false true'])
+  })(),
+)

@@ -130,13 +130,14 @@ export function repeatSteps(
   }
   const first = Math.min(...steps.filter(isRepeated).map(({ order = 0 }) => order))
   for (const step of steps) {
-    const { name, kind, outer, around, startedAt, error, errors, after = 0 } = step
+    const { name, kind, outer, around, namesakes, startedAt, error, errors, after = 0 } = step
     if (!isRepeated(step)) {
       if (after >= first && !step.mayMove) putStep(store, job, { ...step, mayMove: true }, step)
     } else if (step.child !== undefined) putStep(store, job, { ...step, isRepeated: true }, step)
     // The step stays visible with its errors, unless its name is in use again.
     else if (kind !== 'run' || readStep(store, job, name)) deleteStep(store, job, step)
-    else putStep(store, job, { name, kind, outer, around, startedAt, error, errors }, step)
+    else
+      putStep(store, job, { name, kind, outer, around, namesakes, startedAt, error, errors }, step)
   }
 }
 

@@ -22,6 +22,8 @@ export const levels = {
   output: 5,
   versions: 5,
   erasure: 6,
+  /** A step stores the classes that an earlier error did not match. */
+  namesakes: 7,
   /** A failed attempt may state the delay of its retry. */
   retryAfter: 7,
   /** A job keeps what its worker's schemas have made of its values. */

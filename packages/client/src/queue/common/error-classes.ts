@@ -1,6 +1,7 @@
 // Makes `instanceof` work on the copy of an error, in a process that has never seen its class.
 // Only `instanceof` itself reveals the class, so this defines `Error[Symbol.hasInstance]`, which
-// subclasses inherit, once the first such copy is made. Job threads import this file.
+// subclasses inherit, once a handler gets the first such error from a step. Job threads import this
+// file.
 
 const [maxDepth, maxNameLength] = [8, 100]
 
@@ -10,6 +11,9 @@ const namesOfCopies = new WeakMap<object, readonly string[]>()
 export const unknownClasses = '?'
 /** Tells whether a class has the code of the original's own class, if that was stored. */
 const codeTests = new WeakMap<object, (prototype: object) => boolean>()
+/** Answers `instanceof` for a class with the name of the error's class at `depth`. */
+type TestWatcher = (tested: object, depth: number, matches: () => boolean) => boolean
+const watchers = new WeakMap<object, TestWatcher>()
 const warnedNames = new Set<string>()
 const maxWarnings = 100
 const isInstance = Function.prototype[Symbol.hasInstance]
@@ -30,11 +34,17 @@ export function noteClassCode(copy: Error, hasCode: (prototype: object) => boole
   codeTests.set(copy, hasCode)
 }
 
-/** Call for a copy that a handler gets. Other values are not affected. */
-export function enableInstanceOf(copy: Error): void {
+/** For an original or a copy. */
+export function watchTests(error: Error, watcher: TestWatcher): void {
+  watchers.set(error, watcher)
+  enableInstanceOf(error)
+}
+
+/** Call for an error that a handler gets. Only the answers for copies change. */
+export function enableInstanceOf(error: Error): void {
   const isBuiltIn = (name: string): boolean =>
-    name in globalThis && isInstance.call(Reflect.get(globalThis, name), copy)
-  if (namesOfCopies.get(copy)?.every(isBuiltIn) !== false) return
+    name in globalThis && isInstance.call(Reflect.get(globalThis, name), error)
+  if (classNamesOf(error)?.every(isBuiltIn) !== false) return
   if (before !== undefined) return
   // Another copy of this package may have defined it too.
   before = Error[Symbol.hasInstance]
@@ -47,6 +57,13 @@ interface ErrorClass {
 }
 
 function hasInstance(this: ErrorClass, value: object): boolean {
+  const watcher = watchers.get(value)
+  const depth = (watcher && classNamesOf(value as Error)?.indexOf(nameOf(this))) ?? -1
+  if (watcher === undefined || depth < 0) return matches.call(this, value)
+  return watcher(this, depth, () => matches.call(this, value))
+}
+
+function matches(this: ErrorClass, value: object): boolean {
   if (before?.call(this, value)) return true
   const names = namesOfCopies.get(value)
   if (names === undefined || !names.includes(nameOf(this))) return false

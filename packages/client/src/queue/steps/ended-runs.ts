@@ -26,16 +26,33 @@ let openContexts = 0
  * and then nothing else shows where that came from. Create it in the handler's context.
  */
 export class RunContext {
-  hasRejected = false
+  /**
+   * Each rejected call accounts for one unhandled rejection. A pool or a timer that the run has
+   * created keeps this context, and its errors must not be hidden for good.
+   */
+  #rejections = 0
   #isOpen = true
 
   constructor() {
     openContexts += 1
-    contexts.enterWith(this)
+    this.enter()
+  }
+
+  /** For a branch that the handler has started before it first read `step`. */
+  enter(): void {
+    if ((this.#isOpen || this.#rejections > 0) && contexts.getStore() !== this)
+      contexts.enterWith(this)
+  }
+
+  /** Whether a rejected call accounts for one more unhandled rejection. */
+  takeRejection(): boolean {
+    if (this.#rejections === 0) return false
+    this.#rejections -= 1
+    return true
   }
 
   rejected(): void {
-    this.hasRejected = true
+    this.#rejections += 1
     openContexts = Number.POSITIVE_INFINITY
     // This enables the storage again.
     contexts.run(this, () => {})
@@ -92,7 +109,7 @@ export function neverUnhandled<T>(error: T): T {
 
 /** The error of such a branch may be unrelated to the end of its run, so it is still shown. */
 function warnedOf(reason: unknown): boolean {
-  if (!contexts.getStore()?.hasRejected) return false
+  if (!contexts.getStore()?.takeRejection()) return false
   process.emitWarning(
     'a branch that a job handler no longer awaits has failed after its run ended',
     {

@@ -16,6 +16,7 @@ import { type HandlerCode, hashOfSource } from './handler-code.ts'
 import { invocationOf } from './invocations.ts'
 import { methodsAmongSteps } from './job-methods.ts'
 import { LimiterSlots } from './limiter-slots.ts'
+import { Namesakes } from './namesakes.ts'
 import { type Answer, type Call, RunCalls } from './run-calls.ts'
 import { type Invocation, RunFailures } from './run-failures.ts'
 import type { RunParts } from './run-parts.ts'
@@ -61,7 +62,9 @@ export class HandlerSteps {
       this.abort(error)
     })
     const [replay, places] = [new StepReplay<Call>(history.steps), new WritePlaces(clock)]
-    this.#run = { owner: this, host, clock, history, replay, calls, failures, places, undo }
+    const namesakes = new Namesakes(history.steps)
+    const parts = { replay, calls, failures, namesakes, places, undo }
+    this.#run = { owner: this, host, clock, history, ...parts }
     this.#calls = calls
     this.#code = code
     this.#attempts = new StepAttempts(this.#run)
@@ -230,6 +233,7 @@ export class HandlerSteps {
     const promise = answer.promise as Promise<T>
     // A replay may reject it before the handler has come to await it.
     promise.catch(() => {})
+    this.#calls.context.enter()
     this.#turns.missing.begun(given.name)
     if (!this.#isHeard()) return this.#calls.refusal(given.name)
     if (this.#calls.state === 'running') this.#noteBeginning()
@@ -327,6 +331,8 @@ export class HandlerSteps {
     outer: Running | undefined,
     turn: number | undefined,
   ): void {
+    const namesakes = hasEnded(stored) ? undefined : this.#run.namesakes.unstored
+    if (namesakes !== undefined) Object.assign(request, { namesakes })
     if (outer !== undefined) {
       // A replay skips the function of the outer step, so it must not expect the inner one.
       const given = this.#calls.byName.get(outer.name)?.request

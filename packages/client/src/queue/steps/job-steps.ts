@@ -199,6 +199,8 @@ export class JobSteps implements AttemptSteps {
     const startedAt = this.#store.context.core.env.clock.wallMs()
     if (!this.#store.context.level.has('undo'))
       Object.assign(request, { around: undefined, code: undefined })
+    if (request.namesakes && !this.#store.context.level.has('namesakes'))
+      Object.assign(request, { namesakes: undefined })
     this.#begun.set(name, { request, startedAt, failures: 0 })
   }
 

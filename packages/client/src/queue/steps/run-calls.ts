@@ -91,6 +91,7 @@ export class RunCalls {
     if (isHandOver()) this.isSilent = false
     if (this.isSilent || !this.refusals.allows(name)) return new Promise(() => {})
     const refusal = Promise.reject(this.#endError())
+    this.context.enter()
     refusal.catch(noteSettled)
     return refusal
   }
@@ -109,7 +110,7 @@ export class RunCalls {
       call.isAnswered = true
       const settle = (): unknown => {
         noteSettled()
-        if (call.result === undefined || this.aborted !== undefined) throw this.#endError()
+        if (call.result === undefined || this.aborted !== undefined) throw new Error('no result')
         return this.#hasSerializer ? call.result.value : asJson(call.result.value)
       }
       Promise.resolve(call.task)

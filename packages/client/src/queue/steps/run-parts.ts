@@ -2,6 +2,7 @@
 
 import type { Clock } from '@klamm/base/env'
 import type { WritePlaces } from '../output/write-places.ts'
+import type { Namesakes } from './namesakes.ts'
 import type { Call, RunCalls } from './run-calls.ts'
 import type { RunFailures } from './run-failures.ts'
 import type { StepHistory, StepHost } from './step-host.ts'
@@ -17,6 +18,7 @@ export interface RunParts {
   readonly replay: StepReplay<Call>
   readonly calls: RunCalls
   readonly failures: RunFailures
+  readonly namesakes: Namesakes
   readonly places: WritePlaces
   /** Set if this run undoes the job. */
   readonly undo: UndoRun | undefined

@@ -13,6 +13,7 @@ import { RunDeadline, timeoutMarginMs } from './run-deadline.ts'
 import type { RunParts } from './run-parts.ts'
 import type { StepAttempts } from './step-attempts.ts'
 import { restoreThrown } from './step-errors.ts'
+import { runningStep } from './step-function.ts'
 
 /** How long a handler stays in memory if a wait that is open may have lost a race. */
 export const lingerMs = 50
@@ -105,6 +106,7 @@ export class StepTurns {
     call.end = step
     calls.waiting.delete(call)
     failures.ended(step)
+    if (step.error === undefined && call.work) this.#run.namesakes.stored(call.request.namesakes)
     replay.ended(step, call)
     if (calls.state === 'draining') this.#handInner()
     else this.next()
@@ -202,6 +204,10 @@ export class StepTurns {
     } catch (error) {
       places.resumed()
       failures.thrown(error, step)
+      if (step.failedAt !== undefined && step.order !== undefined) {
+        const { owner, namesakes } = this.#run
+        namesakes.watch(error, step.order, () => runningStep(owner)?.name === call.outer?.name)
+      }
       // The handler may try the step again, but a child's end stays what it is.
       if (step.failedAt === undefined) replay.putBack(step)
       calls.refuse(call, error)

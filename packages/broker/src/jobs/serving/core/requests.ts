@@ -129,6 +129,7 @@ const stepStart = {
   outer: optional(name),
   outerAfter: optional(count),
   around: optional(list(name, limits.steps)),
+  namesakes: optional(list(name, limits.namesakes)),
 }
 
 const wait = tagged<StepWait, 'kind'>('kind', {
