@@ -78,7 +78,14 @@ test.each([`{ zone: 'b' }`, `{ dataDirectory: 'other' }`])(
       console.log(broker === await defaultBroker(), await broker.client().listQueues())
       server.close()
       await broker.close()`
-    const server = run(project(), program, await production())
+    const env = await production()
+    const server = run(project(), program, env)
+    await server.prints('no cluster was found')
+    await run(project(), `await mail.add('send')`, {
+      ...env,
+      KLAMM_BROKER_DATA_DIRECTORY: '',
+      KLAMM_BROKER_EXPECT: '',
+    })
     await server.prints('it is EMPTY')
     await server.prints('registered')
     server.child.stdin?.end('go')
@@ -87,6 +94,56 @@ test.each([`{ zone: 'b' }`, `{ dataDirectory: 'other' }`])(
     expect(stderr.match(/it is EMPTY/g)).toHaveLength(1)
   },
 )
+
+test.each(['join', 'voters'])(
+  'with %s, servers form a cluster only at the first use',
+  async how => {
+    const port = await freePorts(2)
+    const [a, b] = [`127.0.0.1:${port}`, `127.0.0.1:${port + 1}`]
+    const program = `listen()
+    await once(process.stdin, 'data')
+    await mail.add('send')
+    console.log('job added')`
+    const servers = [a, b].map((address, id) =>
+      run(project(), program, {
+        KLAMM_BROKER_DATA_DIRECTORY: 'data',
+        KLAMM_BROKER_PEERS_LISTEN: address,
+        ...(how === 'join'
+          ? { KLAMM_BROKER_JOIN: `${a},${b}`, KLAMM_BROKER_EXPECT: '2' }
+          : {
+              KLAMM_BROKER_VOTERS: `0@${a},1@${b}`,
+              KLAMM_BROKER_ID: `${id}`,
+              KLAMM_BROKER_CLUSTER: 'MkU3OEVBNTcwNTJENDM2Qg',
+            }),
+      }),
+    )
+    for (const server of servers) await server.prints('no cluster was found')
+    servers[1]?.child.stdin?.end('go')
+    await servers[1]?.prints('job added')
+  },
+)
+
+test.each([
+  ['that has listened', `listen(); await once(process.stdin, 'data')`, 'data'],
+  ['with another directory', `listen(); await once(process.stdin, 'data')`, 'other'],
+  ['that has not listened', '', 'data'],
+])('an unused owner yields to startBroker in a process %s', async (_name, before, directory) => {
+  const [cwd, env] = [project(), await production()]
+  const start = `const address = process.env.KLAMM_BROKER_JOIN
+    const peers = { listen: address, advertise: address.replace('127.0.0.1', 'localhost') }
+    await (await import('klamm')).startBroker({ peers, dataDirectory: '${directory}' })
+    await mail.add('send')
+    console.log('waiting:', (await mail.getJobCounts()).waiting)`
+  const owner = run(cwd, `listen(); await once(process.stdin, 'data'); ${start}`, env)
+  await owner.prints('no cluster was found')
+  const other = run(cwd, `${before}; ${start}`, env)
+  if (before !== '') await other.prints('using the broker of another process')
+  other.child.stdin?.end('go')
+  await other.prints('it is EMPTY')
+  await other.prints('waiting: 1')
+  owner.child.stdin?.end('go')
+  await owner.prints('waiting: 2')
+})
 
 test('code can forbid the development directory', async () => {
   const cwd = project()

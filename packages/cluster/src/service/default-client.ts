@@ -62,9 +62,9 @@ export async function defaultBroker(options?: DefaultBrokerOptions): Promise<Ser
   return await offerBroker(defaults.onDemand)
 }
 
-export async function startDefaultBroker(): Promise<ServiceBroker> {
+export async function startDefaultBroker({ isUnused = false } = {}): Promise<ServiceBroker> {
   const { startOnDemand } = await import('./on-demand.ts')
-  return await startOnDemand()
+  return await startOnDemand(isUnused)
 }
 
 /** A module may start a worker at its import, before the main module calls `startBroker`. */

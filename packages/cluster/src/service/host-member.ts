@@ -1,6 +1,7 @@
 // An instance with a data directory. Of the processes that use the directory, one is the owner and
 // runs the broker. The others are connected to the owner, and one of them takes over when it exits.
 
+import { backgroundClock } from '@klamm/base/clock'
 import { ConfigError, Deadline, Notifier } from '@klamm/base/env'
 import { nodeClock } from '@klamm/base/node'
 import type { LeftBehind } from '@klamm/broker'
@@ -16,6 +17,7 @@ import {
 } from './member.ts'
 import { type HostOptions, OwnBroker } from './own-broker.ts'
 import { hostRoute } from './routes.ts'
+import type { Intent } from './sharing/messages.ts'
 import type { OwnerLink } from './sharing/owner-link.ts'
 import { isEmptyDirectory, useDirectory, usedTwice } from './sharing/owner-lock.ts'
 import { OwnerServer } from './sharing/owner-server.ts'
@@ -34,6 +36,9 @@ const defaultLeaveMs = 60_000
  */
 const takeover = { youngMs: 30_000, yieldMs: 100, retryMs: 1_000 }
 
+/** How long unused processes leave the directory to one that has called `startBroker`, in ms. */
+const replacementMs = 10_000
+
 interface Ownership {
   readonly lock: Disposable
   readonly broker: OwnBroker
@@ -48,6 +53,8 @@ export class HostMember implements Member {
   readonly #changed = new Notifier(nodeClock)
   readonly #loss = Promise.withResolvers<Error>()
   readonly #stopped = new AbortController()
+  /** Aborts at the first use. */
+  readonly #used = new AbortController()
   #route: Route | undefined
   #owned: Ownership | undefined
   #link: OwnerLink | undefined
@@ -62,7 +69,8 @@ export class HostMember implements Member {
     const { settings } = options
     this.#options = options
     this.#digest = digestOf(settings)
-    this.host = { settings, wasEmpty: isEmptyDirectory(settings.dataDirectory) }
+    const wasEmpty = isEmptyDirectory(settings.dataDirectory)
+    this.host = { settings, wasEmpty, use: () => this.#onUse() }
     this.#use = useDirectory(settings.dataDirectory)
   }
 
@@ -73,6 +81,8 @@ export class HostMember implements Member {
       await member.#start()
       return member
     } catch (error) {
+      member.#stopped.abort()
+      await member.#following
       await member.#release()
       throw error
     }
@@ -153,8 +163,9 @@ export class HostMember implements Member {
   async #prepareStop(options: StopOptions): Promise<void> {
     const { leave, timeoutMs, signal } = options
     const { log } = this.#options
-    if (leave) await this.#untilSettled(options)
+    if (leave && !options.isReplaced) await this.#untilSettled(options)
     this.#stopped.abort()
+    if (options.isReplaced) await this.#vacateHost(options)
     this.#link?.close()
     await this.#following
     const owned = this.#owned
@@ -163,9 +174,10 @@ export class HostMember implements Member {
       return
     }
     using drain = new Deadline(nodeClock, timeoutMs ?? defaultDrainMs, 'draining', signal)
-    await owned.server.drain(this.#closingSinceMs ?? 0, drain.signal)
+    if (!owned.broker.status.isUnused)
+      await owned.server.drain(this.#closingSinceMs ?? 0, drain.signal)
     owned.broker.announceStop()
-    if (leave && owned.server.isNeeded)
+    if (leave && owned.server.isNeeded && !owned.broker.status.isYielding)
       log.info('the broker does not leave yet: another process of this host takes it over')
     else if (leave) {
       using limit = new Deadline(nodeClock, timeoutMs ?? defaultLeaveMs, 'leaving', signal)
@@ -174,11 +186,56 @@ export class HostMember implements Member {
     await owned.broker.letGroupsRebalance(options)
   }
 
+  get #isUnused(): boolean {
+    return this.#options.isUnused === true && !this.#used.signal.aborted
+  }
+
+  get #intent(): Intent {
+    if (!this.#options.isOnDemand) return 'replace'
+    return this.#isUnused ? 'none' : 'use'
+  }
+
+  #onUse(): void {
+    this.#used.abort()
+    this.#owned?.broker.use()
+    this.#link?.announceIntent('use')
+  }
+
+  #onIntent(intent: Intent): void {
+    const owned = this.#owned
+    if (!owned?.broker.status.isUnused) return
+    if (intent === 'use') owned.broker.use()
+    if (intent !== 'replace') return
+    const opened = owned.broker.announceYield()
+    if (this.#stopped.signal.aborted) return
+    const { log } = this.#options
+    this.#vacancy = 'another process restarts the broker with the options of startBroker'
+    log.info(this.#vacancy)
+    this.#owned = undefined
+    this.#following = opened
+      .then(() => stopOwning(owned, { timeoutMs: replacementMs }))
+      .catch((error: unknown) => log.error('the graceful shutdown failed', { error }))
+      .then(() => this.#follow())
+  }
+
+  /** The next broker needs the ports of an unused one, even if it has another directory. */
+  async #vacateHost({ timeoutMs = replacementMs }: StopOptions): Promise<void> {
+    this.#onIntent('replace')
+    using limit = new Deadline(nodeClock, timeoutMs, 'the replacement')
+    this.#link?.announceIntent('replace')
+    while (this.#link?.status.isUnused && !limit.signal.aborted)
+      await this.#changed.wait(undefined, limit.signal).catch(() => undefined)
+  }
+
   async #start(): Promise<void> {
     const { dataDirectory } = this.#options.settings
     for (;;) {
       const { lock, link, isThisProcess } = await this.#findRole()
       if (lock !== undefined) return await this.#own(lock).start()
+      if (link.status.isYielding) {
+        await link.closed
+        continue
+      }
       this.#link = link
       // Threads that start their brokers on demand share one, as processes do.
       if (isThisProcess && !this.#options.isOnDemand) throw usedTwice(dataDirectory)
@@ -204,9 +261,14 @@ export class HostMember implements Member {
         log.info('using the broker of another process', { pid })
         await this.#link?.closed
         this.#link = undefined
+        this.#changed.notify()
         this.#vacancy = `process ${pid} has stopped running the broker: another is taking over`
       }
       try {
+        if (this.#isUnused && this.#status.isYielding) {
+          const ended = AbortSignal.any([signal, this.#used.signal])
+          await backgroundClock.sleep(replacementMs, ended).catch(() => undefined)
+        }
         const isYoung = process.uptime() * 1_000 < takeover.youngMs
         if (!isYoung || this.#closingSinceMs !== undefined)
           await nodeClock.sleep(takeover.yieldMs, signal)
@@ -234,10 +296,12 @@ export class HostMember implements Member {
     const { settings, log, development } = this.#options
     const role = await findRole(settings.dataDirectory, {
       log,
+      intent: this.#intent,
       onStatus: () => this.#onStatus(),
       signal: this.#stopped.signal,
       waitsForOwner: development !== undefined,
     })
+    if (this.#used.signal.aborted) role.link?.announceIntent('use')
     if (this.#options.isOnDemand) role.link?.unref()
     return role
   }
@@ -246,12 +310,15 @@ export class HostMember implements Member {
     const { settings, log } = this.#options
     const broker: OwnBroker = new OwnBroker({
       ...this.#options,
+      isUnused: this.#isUnused,
       inherited: this.#status,
       isHostClosing: () => this.#closingSinceMs !== undefined && !server.isNeeded,
       onStatus: () => this.#onStatus(),
       onLost: this.#loss.resolve,
     })
-    const server: OwnerServer = new OwnerServer(broker, this.#digest)
+    const server: OwnerServer = new OwnerServer(broker, this.#digest, intent =>
+      this.#onIntent(intent),
+    )
     this.#link = undefined
     this.#owned = { lock, broker, server }
     server.open(settings.dataDirectory, this.#options.isOnDemand).catch((error: unknown) => {
@@ -304,18 +371,23 @@ export class HostMember implements Member {
   async #release(options?: StopOptions): Promise<LeftBehind | undefined> {
     using _use = this.#use
     this.#link?.close()
-    if (this.#owned === undefined) return undefined
-    const { lock, broker, server } = this.#owned
-    // In reverse order: the others must find the lock free when their connections close.
-    await using _server = server
-    using _lock = lock
-    try {
-      const left = await broker.stop(options)
-      // A process that takes the broker over has its data directory. Ask only now, because that
-      // process may have begun to close during the hand-over.
-      return server.isNeeded ? undefined : left
-    } finally {
-      server.withdraw()
-    }
+    return this.#owned && (await stopOwning(this.#owned, options))
+  }
+}
+
+async function stopOwning(
+  { lock, broker, server }: Ownership,
+  options?: Partial<StopOptions>,
+): Promise<LeftBehind | undefined> {
+  // In reverse order: the others must find the lock free when their connections close.
+  await using _server = server
+  using _lock = lock
+  try {
+    const left = await broker.stop(options)
+    // A process that takes the broker over has its data directory. Ask only now, because that
+    // process may have begun to close during the hand-over.
+    return server.isNeeded ? undefined : left
+  } finally {
+    server.withdraw()
   }
 }

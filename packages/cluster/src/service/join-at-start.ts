@@ -71,7 +71,7 @@ function lacksBroker(): boolean {
 function join(): void {
   if (!lacksBroker()) return
   // Not fatal, because a later `startBroker` may have the missing options.
-  keepUnusedBroker(startDefaultBroker()).catch((error: Error) =>
+  keepUnusedBroker(startDefaultBroker({ isUnused: true })).catch((error: Error) =>
     warn(`this instance could not join its cluster at its start: ${error.message}`),
   )
 }

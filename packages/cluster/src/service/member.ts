@@ -65,6 +65,8 @@ export interface MemberOptions {
   readonly log: Logger
   /** Whether a queue definition has started it. It then does not keep the process running. */
   readonly isOnDemand?: boolean | undefined
+  /** Whether it starts before any call needs it. That lasts until `host.use`. */
+  readonly isUnused?: boolean | undefined
   /** Set on the development directory. */
   readonly development?: { readonly isDeleted: () => boolean } | undefined
 }
@@ -77,7 +79,7 @@ export interface Member {
   readonly lost: Promise<Error>
   readonly route: Route
   /** With a disk: the settings, and whether the data directory was empty at the start. */
-  readonly host?: { readonly settings: BrokerSettings; readonly wasEmpty: boolean }
+  readonly host?: { readonly settings: BrokerSettings; readonly wasEmpty: boolean; use(): void }
   /** The URLs of the schema registry of the host's broker, or why there are none. */
   readonly registry: RegistryUrls | string
   /** Rejects with `signal.reason`, which the caller must abort before it calls `stop`. */
@@ -98,6 +100,10 @@ export interface BrokerStatus {
   /** `opening` lasts until the broker listens for the first time in its process. */
   readonly phase: 'opening' | 'starting' | 'ready' | 'crashed' | 'lost' | 'stopping'
   readonly hasBeenReady: boolean
+  /** No process of the host has used the broker since it joined at the start. */
+  readonly isUnused?: boolean | undefined
+  /** Such a broker stops, so that a process can run it with the options of `startBroker`. */
+  readonly isYielding?: boolean | undefined
   /** Why it crashed or is lost. */
   readonly error?: string | undefined
   /** Undefined until the broker has its ids. */

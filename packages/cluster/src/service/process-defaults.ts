@@ -88,6 +88,7 @@ async function clusterForThreads(): Promise<OfferedCluster> {
   const { brokers, unused } = processDefaults()
   const broker = await ([...brokers][0] ?? unused)
   if (broker === undefined) throw new ConfigError('the broker of its process was closed')
+  broker.host?.use()
   return { client: broker.definitionsClient(), id: broker.id, clusterId: broker.clusterId }
 }
 
@@ -109,7 +110,10 @@ export function takeUnusedBroker(): Promise<ServiceBroker> | undefined {
   const defaults = processDefaults()
   const { unused } = defaults
   defaults.unused = undefined
-  return unused
+  return unused?.then(broker => {
+    broker.host?.use()
+    return broker
+  })
 }
 
 /** Offers a broker to queue definitions, until it has stopped. */

@@ -169,7 +169,7 @@ const routineOfCluster = /"message":"(?:registered|(?:no longer the )?active con
 /** Unlike `startBroker`, this does not offer the broker to queue definitions. */
 export async function startMember(
   given: Omit<BrokerOptions, 'reuse'>,
-  { isOnDemand, development }: Omit<MemberOptions, 'log'>,
+  { isOnDemand, isUnused, development }: Omit<MemberOptions, 'log'>,
 ): Promise<ServiceBroker> {
   const { mode = 'worker', logger, env = process.env, beforeTakeOver: hook, ...options } = given
   if (hook !== undefined && typeof hook !== 'function')
@@ -231,6 +231,7 @@ export async function startMember(
     log,
     beforeTakeOver,
     isOnDemand,
+    isUnused,
     development,
   })
   return await ServiceBroker.start(starting, { log, isOnDemand })

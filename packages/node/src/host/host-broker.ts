@@ -404,6 +404,7 @@ async function membershipOf(
   return new Membership({
     join: settings.join,
     expect: settings.mayBootstrap === false ? undefined : settings.expect,
+    useFlag: settings.useFlag,
     listen: settings.peers.listen,
     advertised: settings.peers.advertised,
     sockets,

@@ -12,6 +12,7 @@ import {
   type TcpAddress,
 } from '../peers/guest.ts'
 import { readGreeting } from '../peers/handshake.ts'
+import { isUnusedYet, markUsed, type UseFlag, unusedReason } from '../settings/first-use.ts'
 import { nextStep, rankOf, surveysNeeded } from './core/formation.ts'
 import { ask, type Seen, type SurveyEnv, survey, type Target } from './survey.ts'
 
@@ -31,6 +32,8 @@ export interface NewcomerOptions extends SurveyEnv {
   readonly join: readonly TcpAddress[]
   /** Undefined if this instance must not found a cluster. */
   readonly expect: number | undefined
+  /** Set for a broker that has started before its first use. */
+  readonly useFlag?: UseFlag | undefined
   readonly advertised: TcpAddress
   readonly random: Random
 }
@@ -59,7 +62,6 @@ export class Newcomer {
   /** By address, with the time of the last call. */
   readonly #callers = new Map<string, { readonly entry: TcpAddress; readonly atMs: number }>()
   #own: NewcomerReply
-  #expect: number | undefined
   /** The id of the last cluster that answered. */
   #met: string | undefined
   /** What the instance is waiting for. */
@@ -68,9 +70,20 @@ export class Newcomer {
   constructor(options: NewcomerOptions) {
     this.#options = options
     this.#news = new Notifier(options.clock)
-    this.#expect = options.expect
     const token = uuidFrom(options.random)
-    this.#own = { kind: 'newcomer', token, state: 'empty', rank: rankOf(token, options.expect, []) }
+    this.#own = { kind: 'newcomer', token, state: 'empty', rank: rankOf(token, this.#expect, []) }
+  }
+
+  /** An instance that has seen a cluster does not found another, whatever becomes of the first. */
+  get #expect(): number | undefined {
+    return this.#met !== undefined || this.#awaitsUse ? undefined : this.#options.expect
+  }
+
+  get #awaitsUse(): boolean {
+    const { expect, join, useFlag } = this.#options
+    return (
+      this.#met === undefined && expect !== undefined && join.length > 0 && isUnusedYet(useFlag)
+    )
   }
 
   /** Answers the other instances. Keep listening until the result of `enter` is stored. */
@@ -90,8 +103,9 @@ export class Newcomer {
 
   async #attempt(signal: AbortSignal): Promise<Admission | undefined> {
     const seen = await this.#look(signal)
-    this.#own = { ...this.#own, rank: rankOf(this.#own.token, this.#expect, seen) }
-    const step = nextStep(this.#own, this.#expect, seen)
+    const expect = this.#expect
+    this.#own = { ...this.#own, rank: rankOf(this.#own.token, expect, seen) }
+    const step = nextStep(this.#own, expect, seen)
     if (step.kind === 'join') return this.#join(step.via, signal)
     if (step.kind === 'found') return this.#found(signal)
     const isBereft = this.#met !== undefined && !seen.some(({ answer }) => answer.kind === 'member')
@@ -99,14 +113,13 @@ export class Newcomer {
       ? `waiting for cluster ${this.#met}, which no longer answers; if it is gone for good, ` +
         'restart this instance'
       : step.reason
+    if (this.#awaitsUse) this.reason = unusedReason
     return undefined
   }
 
   async #look(signal: AbortSignal): Promise<Seen[]> {
     const seen = await this.lookAround(signal)
     for (const { answer } of seen) if (answer.kind === 'member') this.#met = answer.clusterId
-    // Who has seen a cluster does not found another, whatever becomes of the first.
-    if (this.#met !== undefined) this.#expect = undefined
     return seen
   }
 
@@ -170,6 +183,7 @@ export class Newcomer {
       const read = (value: unknown) => readGuestRequest(value) ?? readGreeting(value)
       const call = await receiveFirstFrame(stream, read, this.#options.clock)
       this.#remember('wants' in call ? call.from : call.address)
+      if ('wants' in call && call.wants === 'client') markUsed(this.#options.useFlag)
       if ('wants' in call) stream.write([guestFrame(this.#own)])
       stream.end()
     } catch {

@@ -20,6 +20,7 @@ import {
   type TcpAddress,
 } from './broker-schema.ts'
 import { type BrokerSources, combineSources, labelOf } from './broker-sources.ts'
+import type { UseFlag } from './first-use.ts'
 import { fixedAddresses, joinAddresses, type PeerAddresses } from './peer-addresses.ts'
 
 type PeerValues = NonNullable<BrokerValues['peers']>
@@ -47,6 +48,8 @@ export type PeerCredentials = Pick<CommonSettings['peers'], 'tls' | 'secrets'>
 interface CommonSettings extends Readonly<Tuning> {
   /** Default: true. */
   readonly mayBootstrap?: boolean
+  /** Set for a broker that has started before its first use. */
+  readonly useFlag?: UseFlag | undefined
   /** Default: a zone of its own. */
   readonly zone: string | undefined
   readonly dataDirectory: string

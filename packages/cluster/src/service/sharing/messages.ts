@@ -8,9 +8,13 @@ import { FrameReader } from '@klamm/protocol'
 import type { BrokerStatus, ServiceHealth } from '../member.ts'
 import type { SettingsDigest } from './settings-digest.ts'
 
+/** What a process wants of a broker that is still unused: to use it, to replace it, or neither. */
+export type Intent = 'use' | 'replace' | 'none'
+
 export type ToOwner =
   /** The first message. The token proves that the sender can read the data directory. */
-  | { readonly kind: 'hello'; readonly token: string }
+  | { readonly kind: 'hello'; readonly token: string; readonly intent?: Intent }
+  | { readonly kind: 'intent'; readonly intent: Intent }
   | { readonly kind: 'health' | 'metrics' }
   /** The sender is shutting down, and needs the broker only until its clients have closed. */
   | { readonly kind: 'closing' }

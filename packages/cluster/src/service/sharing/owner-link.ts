@@ -3,7 +3,7 @@
 import type { ByteStream } from '@klamm/base/env'
 import { nodeClock, SocketNetwork } from '@klamm/base/node'
 import { type BrokerStatus, type BrokerView, type ServiceHealth, unknownHealth } from '../member.ts'
-import { type FromOwner, receive, send } from './messages.ts'
+import { type FromOwner, type Intent, receive, send } from './messages.ts'
 import type { OwnerContact } from './owner-lock.ts'
 import type { SettingsDigest } from './settings-digest.ts'
 
@@ -56,6 +56,7 @@ export class OwnerLink implements BrokerView {
     { pid, path, token }: OwnerContact,
     onStatus: () => void,
     signal: AbortSignal,
+    intent: Intent = 'use',
   ): Promise<OwnerLink | undefined> {
     const link = await new SocketNetwork().connect({ kind: 'unix', path }, signal).then(
       stream => new OwnerLink(stream, pid, onStatus),
@@ -65,7 +66,7 @@ export class OwnerLink implements BrokerView {
     const onAbort = (): void => link.close()
     signal.addEventListener('abort', onAbort)
     if (signal.aborted) onAbort()
-    send(link.#stream, { kind: 'hello', token })
+    send(link.#stream, { kind: 'hello', token, intent })
     const welcome = await link.#welcome.promise
     signal.removeEventListener('abort', onAbort)
     return welcome && link
@@ -95,6 +96,10 @@ export class OwnerLink implements BrokerView {
 
   announceClosing(): void {
     send(this.#stream, { kind: 'closing' })
+  }
+
+  announceIntent(intent: Intent): void {
+    send(this.#stream, { kind: 'intent', intent })
   }
 
   unref(): void {

@@ -5,7 +5,7 @@ import { backgroundClock } from '@klamm/base/clock'
 import { type ByteStream, type Listener, Notifier } from '@klamm/base/env'
 import { nodeClock, SocketNetwork } from '@klamm/base/node'
 import type { BrokerView } from '../member.ts'
-import { receive, send, type ToOwner } from './messages.ts'
+import { type Intent, receive, send, type ToOwner } from './messages.ts'
 import { isSameToken, newContact, publishContact } from './owner-lock.ts'
 import type { SettingsDigest } from './settings-digest.ts'
 
@@ -24,13 +24,15 @@ type UserState = 'unknown' | 'running' | 'closing'
 export class OwnerServer implements AsyncDisposable {
   readonly #broker: BrokerView
   readonly #settings: SettingsDigest
+  readonly #onIntent: (intent: Intent) => void
   readonly #contact = newContact()
   readonly #users = new Map<ByteStream, UserState>()
   readonly #changed = new Notifier(nodeClock)
   #listener: Listener | undefined
   #published: Disposable | undefined
 
-  constructor(broker: BrokerView, settings: SettingsDigest) {
+  constructor(broker: BrokerView, settings: SettingsDigest, onIntent: (intent: Intent) => void) {
+    this.#onIntent = onIntent
     this.#broker = broker
     this.#settings = settings
   }
@@ -116,10 +118,13 @@ export class OwnerServer implements AsyncDisposable {
     if (state === 'unknown') {
       if (kind !== 'hello' || !isSameToken(`${message.token}`, this.#contact.token))
         return stream.destroy()
+      // Releases before 0.6.0 state none.
+      this.#onIntent(message.intent ?? 'use')
       this.#users.set(stream, 'running')
       send(stream, { kind: 'welcome', settings: this.#settings, status: this.#broker.status })
     } else if (kind === 'health') send(stream, { kind, value: await this.#broker.health() })
     else if (kind === 'metrics') send(stream, { kind, value: await this.#broker.metrics() })
+    else if (kind === 'intent') this.#onIntent(message.intent)
     else if (kind === 'closing' && state === 'running') {
       this.#users.set(stream, 'closing')
       this.#changed.notify()
