@@ -152,7 +152,8 @@ test('a branch that replaces the error of its ended run does not end the process
 })
 
 test('a branch may read ctx.step late, and a run hides one rejection per rejected call', async () => {
-  const program = `const broker = await klamm.startBroker({ dataDirectory: 'data', logLevel: 'error' })
+  const program = `
+    const broker = await klamm.startBroker({ dataDirectory: 'data', logLevel: 'error' })
     const queue = await broker.client().queue('orders', { attempts: 1 })
     const [failed, warned] = [Promise.withResolvers(), Promise.withResolvers()]
     process.on('warning', warned.resolve).on('unhandledRejection', error => {

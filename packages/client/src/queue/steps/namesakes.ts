@@ -33,6 +33,7 @@ export class Namesakes {
         if (part instanceof Error) this.#watchPart(part, `${order}.${index}`, isReplayed)
     } catch {
       // A getter of the error has thrown. The handler must still get the error itself.
+      return
     }
   }
 
