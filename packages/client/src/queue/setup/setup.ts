@@ -240,7 +240,10 @@ async function apply(
   if (options.takeover.roles.length > 0) await takeOverTopics(context, options.takeover, { signal })
   if (options.priorities === true)
     await createMissing(context, states, ['high', 'low'], options).catch(tolerate('priorities'))
-  await growPartitions(context, ordered, options).catch(tolerate('partitions'))
+  // Once it has state, no later opening could add them.
+  await growPartitions(context, ordered, options).catch(
+    state === undefined ? tolerate('partitions') : undefined,
+  )
   if (grows && state !== undefined) await change({ [queueGroupConfigs.state]: state })
   await setDeadLetterRetention(context, stored, options).catch(tolerate('deadLetterRetention'))
 }
