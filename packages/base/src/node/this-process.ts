@@ -4,15 +4,14 @@ import { hostname } from 'node:os'
 import type { ProcessInfo } from '../env/index.ts'
 import { performance } from './real-time.ts'
 
-const key: unique symbol = Symbol.for('klamm.process')
+let known: ProcessInfo | undefined
 
-/** Returns the same object in all copies of this module, as bundles and hot reloads create them. */
+/** Copies of this module in other bundles compute the same id. */
 export function thisProcess(): ProcessInfo {
-  const global = globalThis as { [key]?: ProcessInfo }
-  global[key] ??= {
+  known ??= {
     // Containers reuse host names and process ids.
     id: `${hostname().slice(0, 64)}:${process.pid}:${Math.round(performance.timeOrigin).toString(36)}`,
     ageMs: () => process.uptime() * 1_000,
   }
-  return global[key]
+  return known
 }
