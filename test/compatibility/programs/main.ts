@@ -14,7 +14,7 @@ import { exceptions } from './exceptions.ts'
 import { type PublicTest, publicTests } from './public-tests.ts'
 import { judgedReleases, type ReleaseTree, unpackRelease } from './release-tree.ts'
 import { compile, type Result, runTests } from './runners.ts'
-import { internalUse } from './stubs.ts'
+import { internalUse, otherInternalUsers } from './stubs.ts'
 
 interface Options {
   readonly from: readonly string[]
@@ -88,7 +88,7 @@ function judge(release: string, tree: ReleaseTree): string[] {
     writeFileSync(path, applyException(readFileSync(path, 'utf8'), exception, notes))
   }
   const flags = [
-    ...(options.test === undefined ? [] : ['-t', options.test]),
+    ...['-t', options.test ?? `^(?!.*(?:${otherInternalUsers.join('|')}))`],
     ...(options.workers === undefined ? [] : ['--maxWorkers', options.workers]),
   ]
   const files = options.only === 'types' ? [] : chosen

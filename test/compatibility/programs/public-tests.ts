@@ -23,7 +23,7 @@ const candidates = [
 
 /** They test the release's repository or its test tools, not what a user installs. */
 const ofRepository =
-  /^test\/integration\/(release|start|chaos.*|history|damage|provision-versions)\.test/
+  /^test\/integration\/(release|start|chaos.*|history|damage.*|provision-versions)\.test/
 
 const imports = /^(?:import|export) (?!type )[^'=]*?from '([^']+)'|\bimport\('(\.[^']+\.ts)'\)/gm
 const publicName = /^(klamm|@klamm\/(client|cluster|console|testing))(?!\/internal)(\/|$)/

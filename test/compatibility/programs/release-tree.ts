@@ -3,6 +3,7 @@
 
 import { execFileSync } from 'node:child_process'
 import {
+  appendFileSync,
   existsSync,
   globSync,
   mkdirSync,
@@ -40,6 +41,16 @@ const tools =
 /** The names under which npm has installed today's package. */
 const installedNames = ['klamm', '@klamm/client', '@klamm/cluster']
 
+/** A file that drops out on a stub may skip its clean-up, and the next file shares its process. */
+const restoreVariables = `
+import { afterAll } from 'vitest'
+const variables = { ...process.env }
+afterAll(() => {
+  for (const name of Object.keys(process.env)) if (!(name in variables)) delete process.env[name]
+  Object.assign(process.env, variables)
+})
+`
+
 /** The commits by version. Earlier releases lack the test helpers that are replaced here. */
 export function judgedReleases(): ReadonlyMap<string, string> {
   return new Map([...releaseCommits()].filter(([version]) => !/^0\.[12]\./.test(version)))
@@ -62,6 +73,7 @@ export function unpackRelease(commit: string, directory: string, today: Today): 
   for (const path of globSync('**/package.json', { cwd: directory })) {
     linkModules(directory, dirname(path), today)
   }
+  appendFileSync(join(directory, 'scripts/test-imports.ts'), restoreVariables)
   // As a user upgrades: the examples that are installed name today's tarball.
   for (const path of globSync(join(directory, 'examples/*/pnpm-workspace.yaml'))) {
     const text = readFileSync(path, 'utf8')

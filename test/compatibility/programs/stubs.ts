@@ -1,7 +1,16 @@
 // Stands in for a module of a release that users cannot import. A test file that imports one still
 // loads, and only those of its tests that use it drop out.
 
-export const internalUse = 'this test uses internals of the release'
+/** Short, because Vitest cuts off the texts that a failed assertion quotes. */
+export const internalUse = 'uses internals'
+
+/** Parts of the names of tests that use internals, but do not simply fail with `internalUse`. */
+export const otherInternalUsers: readonly string[] = [
+  // It spies on the release's simulated logger, of which the package has its own.
+  'failed jobs are logged with their stack at a bounded rate',
+  // It spies on the broker's `Recovery` while a call is open, which then rejects unhandled.
+  'klamm recover reaches a restarted survivor',
+]
 
 const declarations =
   /^export (?:async |abstract )?(?:function\*?|class|const|let|interface|type) (\w+)/gm
