@@ -375,7 +375,7 @@ export interface JobOperations {
     },
     boolean,
   ]
-  /** Makes a delayed job due now. False if it is in another state. `ifLatest` is as for `update`. */
+  /** Makes a delayed job due now. False if it is in another state. `ifLatest`: see `update`. */
   promote: [{ readonly id: string; readonly ifLatest?: boolean | undefined }, boolean]
   /**
    * False for an unknown id. `rules` are merged, but a version is only raised. `runAt` needs a

@@ -30,8 +30,8 @@ export function startIdCheck(store: Store, messages: readonly Outgoing[]): IdChe
 
 /**
  * Admits the jobs in order, up to the first one whose id has been contested meanwhile. `reserved`
- * has the other partition in which an id is reserved, and `used` the free ids whose latest job is in
- * another one. Returns the number of jobs that are done.
+ * has the other partition in which an id is reserved, and `used` the free ids whose latest job is
+ * in another one. Returns the number of jobs that are done.
  */
 export function endIdCheck(
   store: Store,
