@@ -240,7 +240,11 @@ class Deploys {
     const queue = await site.operator()
     await this.#use(survivor, true)
     for (const each of this.#running) if (each.build !== build) await this.#stop(each)
-    await site.sleep(sessionMs + heartbeatMs + 2_000)
+    // A new leader, as after the election of preferred leaders, starts the builds' sessions again.
+    for (let epoch = -1; epoch !== site.leaderEpoch; ) {
+      epoch = site.leaderEpoch
+      await site.sleep(sessionMs + heartbeatMs + 2_000)
+    }
     const sinceMs = site.cluster.node(1).wallMs
     await site.sleep(maxIntervalMs + 2_000)
     await checkSettings('JOB-71', queue, build.settings, overrides)

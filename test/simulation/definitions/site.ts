@@ -44,6 +44,14 @@ export class Site {
     if (cluster.failures.length > 0) throw cluster.failures[0]?.error
   }
 
+  /** Of the queue's partition 0. */
+  get leaderEpoch(): number {
+    const replicas = this.cluster.running
+      .flatMap(({ partitions }) => partitions.all)
+      .filter(each => each.topicName === queueName && each.partitionIndex === 0)
+    return Math.max(...replicas.map(({ leader }) => leader?.leaderEpoch ?? 0))
+  }
+
   sleep(ms: number): Promise<void> {
     return new Promise(resolve => this.world.scheduler.after(ms, resolve))
   }
