@@ -6,6 +6,7 @@ import { expect, onTestFinished, test } from 'vitest'
 import { z } from 'zod'
 import { Controller } from '../../../packages/broker/src/metadata/controller/controller.ts'
 import { supportedFeatures } from '../../../packages/broker/src/metadata/records/features.ts'
+import { DeclaredSettings } from '../../../packages/client/src/queue/setup/declared-settings.ts'
 import { method } from '../mutations/patching.ts'
 import { queueName, Site, type SiteProcess } from './site.ts'
 
@@ -298,4 +299,23 @@ test.each([
     await site.sleep(20_000)
     expect(await mail.getSettings()).toMatchObject({ attempts })
   })(),
+)
+
+test(
+  'a build that starts while an earlier process decides does not count as ended',
+  onSite(async site => {
+    await deploy(site, rate(1_000))
+    await site.sleep(70_000)
+    const undo = method(DeclaredSettings.prototype, 'apply', original => {
+      return async function (round) {
+        undo()
+        await deploy(site, rate(5))
+        await original.call(this, round)
+      }
+    })
+    onTestFinished(undo)
+    const { mail } = await deploy(site, rate(1_000))
+    await site.sleep(3_000)
+    expect(await mail.getSettings()).toMatchObject(rate(5))
+  }),
 )

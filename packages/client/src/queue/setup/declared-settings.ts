@@ -89,9 +89,11 @@ export class DeclaredSettings implements DeclaredPart {
 
   #decide(
     state: SettingsState,
-    { running, declarerOf }: Round,
+    { running: listed, declarerOf }: Round,
     isOpening: boolean,
   ): Decision<SettingValue> {
+    // A later revision may be that of a build which has started since the builds were listed.
+    const running = state.revision === listed.revision ? listed : { ...listed, isComplete: false }
     const settings = new Map<string, Declared<SettingValue>>()
     for (const [name, value] of this.values) {
       const by = declarerOf(name, value)
