@@ -215,3 +215,36 @@ test('without peers, queue() rejects if requestTimeoutMs is set', async () => {
   const env = { ...(await production()), KLAMM_BROKER_EXPECT: '' }
   await expect(run(project(), program, env)).rejects.toThrow(/Error: .*not ready yet/)
 })
+
+test('a signal before closeOnSignal lets the running job finish', async () => {
+  const program = `await mail.add('send')
+    await mail.worker({ async send() {
+      process.emit('SIGTERM', 'SIGTERM')
+      await sleep(50)
+      ;(await defaultBroker()).closeOnSignal()
+      console.log('done')
+    } })`
+  await expect(run(project(), program)).rejects.toMatchObject({ code: 143, stdout: 'done\n' })
+})
+
+test('a signal while worker() waits for peers is no error', async () => {
+  const env = { ...(await production()), KLAMM_BROKER_EXPECT: '' }
+  const waiting = run(project(), 'await mail.worker({ send() {} })', env)
+  await waiting.prints('not ready')
+  waiting.child.kill('SIGTERM')
+  const stderr = expect.not.stringContaining('ERR_CLOSED')
+  await expect(waiting).rejects.toMatchObject({ code: 143, stderr })
+})
+
+test('a signal warns of a thread that blocks the exit', async () => {
+  const cwd = project()
+  const job = `import { execSync } from 'node:child_process'
+    const command = 'kill $PPID; while [ -e job.mjs ]; do sleep 0.1; done'
+    export default mail.threadHandler({ send: () => void execSync(command) })`
+  writeFileSync(join(cwd, 'job.mjs'), head + job)
+  const program = `;(await defaultBroker()).closeOnSignal({ timeoutMs: 6_000 })
+    await mail.add('send')
+    await mail.worker(process.cwd() + '/job.mjs')`
+  const blocked = run(cwd, program)
+  await blocked.prints('KLAMM_BLOCKED_THREAD').finally(() => rmSync(join(cwd, 'job.mjs')))
+})

@@ -1,7 +1,9 @@
 // The methods of a definition that start workers.
 
+import { exiting } from '../diagnostics.ts'
 import { invalid } from '../errors.ts'
 import { type DefinedTarget, handleOnly, threadLink } from '../queue/common/definitions.ts'
+import { hasCode } from '../queue/common/errors.ts'
 import { checkNames } from '../queue/common/options.ts'
 import type { Queue } from '../queue/queue.ts'
 import type { WithDurations } from '../queue/types/duration-types.ts'
@@ -31,7 +33,7 @@ export function workersOf(
     start: (queue: Queue) => Worker,
   ): Promise<Worker> => {
     const kafka = await client()
-    const worker = start(await opener.open(kafka))
+    const worker = start(await unlessExiting(opener.open(kafka)))
     worker[handleOnly]([...kinds.keys()])
     replaceWorker(kafka, name, options.name, worker)
     return worker
@@ -63,6 +65,26 @@ export function workersOf(
       checkNames('threadHandler', options, ['use'])
       return inThread(name, handlerOfAll(name, kinds, handlers, options.use), values)
     },
+  }
+}
+
+/**
+ * Stays pending if the shutdown after a signal closes the client, until the process exits. A
+ * rejection would crash an application that awaits its worker at the top level.
+ */
+async function unlessExiting(opening: Promise<Queue>): Promise<Queue> {
+  let isExiting = false
+  const onExiting = (): void => {
+    isExiting = true
+  }
+  exiting.subscribe(onExiting)
+  try {
+    return await opening
+  } catch (error) {
+    if (isExiting && hasCode(error, 'ERR_CLOSED')) return new Promise(() => {})
+    throw error
+  } finally {
+    exiting.unsubscribe(onExiting)
   }
 }
 

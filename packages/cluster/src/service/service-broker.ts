@@ -262,8 +262,9 @@ export class ServiceBroker implements AsyncDisposable {
    * exits at once, with 130 or 143. A later call, as after a hot reload, replaces the options.
    */
   closeOnSignal(options: CloseOnSignalOptions = {}): void {
-    if (this.#closed !== undefined) throw this.#closedError('wait for a signal')
+    // The signal may have arrived while the application was starting.
     if (this.#isExiting) return
+    if (this.#closed !== undefined) throw this.#closedError('wait for a signal')
     if (!isMainThread)
       throw new ConfigError('closeOnSignal needs the main thread: other threads get no signals')
     const onSignal = (): void => {

@@ -41,6 +41,8 @@ export class ThreadPool implements AsyncDisposable {
   readonly #suspended: SuspendedJobs<Worker>
   /** Undefined unless the worker is that of a definition. */
   readonly #link: ThreadLink | undefined
+  /** The exits of terminated threads that are still running. */
+  readonly #leftovers = new Set<Promise<unknown>>()
   #isClosed = false
   #pool: Promise<Piscina> | undefined
   #wakeJob: AttemptSteps['wakeJob'] | undefined
@@ -96,9 +98,15 @@ export class ThreadPool implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     this.#isClosed = true
     const destroyed = this.#pool?.then(pool => pool.destroy()) ?? Promise.resolve()
-    await Promise.allSettled([
-      within(destroyed, this.#clock, abortGraceMs, 'ending the threads', {}),
-    ])
+    const ended = Promise.allSettled([destroyed, ...this.#leftovers])
+    await within(ended, this.#clock, abortGraceMs, 'ending the threads', {}).catch(() => {
+      process.emitWarning(
+        `a thread of ${this.#module} has not ended with its worker. In a blocking call, such as ` +
+          'execSync, it keeps the process from exiting, and its job may run elsewhere meanwhile; ' +
+          "use an asynchronous call with the handler's signal",
+        { code: 'KLAMM_BLOCKED_THREAD' },
+      )
+    })
   }
 
   async #runOnce(
@@ -164,7 +172,11 @@ export class ThreadPool implements AsyncDisposable {
     stray?.cancel()
     port.close()
     calls.close()
-    if (terminate.signal.aborted && thread !== undefined) run.leftovers.push(exitOf(thread))
+    if (terminate.signal.aborted && thread !== undefined) {
+      const exit: Promise<unknown> = exitOf(thread).then(() => this.#leftovers.delete(exit))
+      this.#leftovers.add(exit)
+      run.leftovers.push(exit)
+    }
     if (end?.type === 'suspended' && thread !== undefined) this.#watch(thread, run.steps.token)
     const isInterrupted = !hasStarted && !signal.aborted
     return (
