@@ -172,11 +172,7 @@ export class ThreadPool implements AsyncDisposable {
     stray?.cancel()
     port.close()
     calls.close()
-    if (terminate.signal.aborted && thread !== undefined) {
-      const exit: Promise<unknown> = exitOf(thread).then(() => this.#leftovers.delete(exit))
-      this.#leftovers.add(exit)
-      run.leftovers.push(exit)
-    }
+    if (terminate.signal.aborted && thread !== undefined) run.leftovers.push(this.#leftover(thread))
     if (end?.type === 'suspended' && thread !== undefined) this.#watch(thread, run.steps.token)
     const isInterrupted = !hasStarted && !signal.aborted
     return (
@@ -186,6 +182,12 @@ export class ThreadPool implements AsyncDisposable {
         isBroken: true,
       }
     )
+  }
+
+  #leftover(thread: Worker): Promise<unknown> {
+    const exit: Promise<unknown> = exitOf(thread).then(() => this.#leftovers.delete(exit))
+    this.#leftovers.add(exit)
+    return exit
   }
 
   #watch(thread: Worker, token: WakeToken): void {
