@@ -33,6 +33,7 @@ const simulations: readonly Row[] = [
   ['slow', 'simulation/slow', [11, 1, 8]],
   ['jobs', 'simulation/jobs', [9, 15, 150]],
   ['admission', 'simulation/admission', [1, 2, 30]],
+  ['definitions', 'simulation/definitions', [4, 4, 62], '--seconds', '240'],
   ['bullmq', 'simulation/bullmq', [5, 5, 60]],
   ['backup', 'simulation/backup', [6, 3, 30]],
   ['tier', 'simulation/tier', [3, 2, 15]],
