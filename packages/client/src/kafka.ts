@@ -105,7 +105,7 @@ export class Kafka {
   /**
    * Opens a job queue, and creates its topics and configs if they are missing. A setting in
    * `options` replaces the value stored in the cluster, and so applies to all processes that use
-   * the queue, unless an operator or a process that started later has set it. An omitted setting
+   * the queue, unless an operator has overridden it. An omitted setting
    * keeps its stored value. All queues of this object, with their workers, share their connections.
    */
   queue<

@@ -18,7 +18,7 @@ export const declarationLimits = {
 /** The process that has declared something. */
 export interface Declarer {
   readonly process: string
-  /** When it started, or when it changed its own declaration. */
+  /** When it started, changed its own definition, or called `kafka.queue`. */
   readonly since: number
   /** A hash of its definition. Missing for `kafka.queue`, which sends no heartbeats. */
   readonly build?: string | undefined
@@ -47,6 +47,8 @@ export interface SchedulerDeclaration {
   readonly ids: readonly string[]
   /** Why some of them could not be set. */
   readonly problems: readonly SchedulerProblem[]
+  /** Whether a process of that build has had a worker. */
+  readonly hadWorker?: boolean | undefined
   /** When a newer definition was opened that has no `schedulers`. */
   readonly omittedAt?: number | undefined
   /** The schedulers that were replaced or removed have added no job for a later tick. */

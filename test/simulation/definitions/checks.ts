@@ -52,6 +52,18 @@ export async function checkSchedulers(
   same(invariant, 'the schedulers', actual.sort(), [upsertedId, ...expected].sort())
 }
 
+/** The build with what the rule keeps of ended ones, as far as the queue reports it. */
+export async function withReported(queue: Queue, build: Build): Promise<Build> {
+  const settings = new Map(build.settings)
+  const order = (await queue.describeSettings()).find(({ name }) => name === 'ordered')
+  if (settings.get('ordered') === false && order?.problem?.includes('restart'))
+    settings.set('ordered', true)
+  const left = (await queue.getJobSchedulers({ removed: true }))
+    .filter(({ undeclared }) => undeclared)
+    .map(({ id, name, every }) => [id, { job: name, every, options: {} }])
+  return { ...build, settings, schedulers: build.schedulers ?? Object.fromEntries(left) }
+}
+
 /** `everDeclared` has the settings of all builds that have opened the queue. */
 export async function checkReports(
   queue: Queue,
@@ -75,7 +87,8 @@ export async function checkReports(
       {
         source: overrides.settings.has(name) ? 'override' : ofCode,
         undeclared: everDeclared.has(name) && !settings.has(name),
-        problem: undefined,
+        problem:
+          name === 'ordered' && value !== (settings.get(name) ?? value) ? problem : undefined,
       },
     )
   }

@@ -1,41 +1,26 @@
 // A queue's settings and declared schedulers across processes, deploys and an operator's changes.
 
-import type { SettingName } from '@klamm/client'
-import { type DefineQueueOptions, defineQueue } from '@klamm/client/queue'
-import { expect, onTestFinished, test } from 'vitest'
-import { z } from 'zod'
-import { Controller } from '../../../packages/broker/src/metadata/controller/controller.ts'
+import { defineQueue } from '@klamm/client/queue'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { kinds } from '../../../packages/broker/src/jobs/state/keys.ts'
+import { Rows } from '../../../packages/broker/src/jobs/table/core/rows.ts'
 import { supportedFeatures } from '../../../packages/broker/src/metadata/records/features.ts'
 import { DeclaredSettings } from '../../../packages/client/src/queue/setup/declared-settings.ts'
+import { Operations } from '../../../packages/client/src/queue/store/operations.ts'
 import { method } from '../mutations/patching.ts'
-import { queueName, Site, type SiteProcess } from './site.ts'
-
-const jobs = { send: {}, digest: { data: z.object({ at: z.bigint().positive() }) } }
-type Options = Omit<DefineQueueOptions<typeof jobs>, 'jobs'>
-
-const define = ({ kafka }: SiteProcess, options: Options = {}) =>
-  defineQueue(queueName, { jobs, client: kafka, ...options })
-const rate = (max: number) => ({ limiter: { max, duration: 1_000 } })
-const nightly = { job: 'send', every: '10s' } as const
-const handlers = { send() {}, digest() {} }
-
-function onSite(body: (site: Site) => Promise<void>): () => Promise<void> {
-  return () => {
-    const site = new Site()
-    return site.run(() => body(site))
-  }
-}
-
-async function deploy(site: Site, options?: Options) {
-  const process = await site.start()
-  const mail = define(process, options)
-  await mail.open()
-  return { ...process, mail }
-}
-
-async function setting(site: Site, name: SettingName) {
-  return (await (await site.operator()).describeSettings()).find(each => each.name === name)
-}
+import {
+  define,
+  deploy,
+  handlers,
+  jobs,
+  nightly,
+  onSite,
+  rate,
+  refuseConfigs,
+  setting,
+  takeOffline,
+} from './deploying.ts'
+import { queueName } from './site.ts'
 
 test(
   'an earlier process does not replace a setting, and a rollback does',
@@ -43,9 +28,9 @@ test(
     const [old, plain] = [await site.start(), await site.start()]
     const { mail } = await deploy(site, rate(5))
     await define(old, rate(1_000)).getJobCounts()
-    await plain.kafka.queue(queueName, { ...rate(1_000), attempts: 2 })
+    await plain.kafka.queue(queueName, { attempts: 2 })
     expect(await mail.getSettings()).toMatchObject({ ...rate(5), attempts: 2 })
-    expect(old.lines.join()).toContain('the process app-3:1, which started later')
+    expect(old.lines.join()).toContain('the process app-3:1 has declared that')
     const { lines } = await deploy(site, rate(1_000))
     expect(await mail.getSettings()).toMatchObject(rate(1_000))
     expect(lines.join()).toMatch(/a setting of the queue was changed.*limiter.*:5,.*:1000,/)
@@ -175,7 +160,8 @@ test(
 test(
   'without the option schedulers, only a worker removes them, after their build has ended',
   onSite(async site => {
-    const { node } = await deploy(site, { schedulers: { nightly } })
+    const { node, mail: old } = await deploy(site, { schedulers: { nightly } })
+    await old.worker(handlers)
     const { mail } = await deploy(site)
     node.crash()
     await site.sleep(100_000)
@@ -286,11 +272,7 @@ test.each([
 ] as const)('add works while the controller answers %s', (error, warning, attempts) =>
   onSite(async site => {
     await deploy(site, { attempts: 2 })
-    const undo = method(Controller.prototype, 'incrementalAlterConfigs', () => resources => ({
-      records: [],
-      reply: resources.map(({ type, name }) => ({ type, name, error, message: undefined })),
-    }))
-    onTestFinished(undo)
+    const undo = refuseConfigs('group', error)
     const { mail, lines } = await deploy(site, { attempts: 3 })
     await mail.add('send')
     expect(lines.join()).toContain(warning)
@@ -298,6 +280,147 @@ test.each([
     undo()
     await site.sleep(20_000)
     expect(await mail.getSettings()).toMatchObject({ attempts })
+  })(),
+)
+
+test.each(['online', 'offline'])(
+  'each kafka.queue call applies its settings (partition 0 is %s)',
+  state =>
+    onSite(async site => {
+      const admin = await site.start()
+      for (let i = 0; i < 2; i++) {
+        const { mail } = await deploy(site, { concurrency: 50 })
+        const undo = state === 'offline' ? takeOffline(0) : undefined
+        await (await admin.kafka.queue(queueName, { concurrency: 2 })).close()
+        undo?.()
+        await site.sleep(100_000)
+        expect(await mail.getSettings()).toMatchObject({ concurrency: 2 })
+      }
+      await (await site.operator()).overrideSettings({ concurrency: 7 })
+      await admin.kafka.queue(queueName, { concurrency: 3 })
+      expect(await setting(site, 'concurrency')).toMatchObject({ value: 7, declared: 3 })
+      expect(admin.lines.join()).toContain('an operator has overridden it')
+    })(),
+)
+
+test.each([
+  ['group', 'REQUEST_TIMED_OUT', { attempts: 3 }],
+  ['group', 'GROUP_AUTHORIZATION_FAILED', { attempts: 3 }],
+  ['topic', 'TOPIC_AUTHORIZATION_FAILED', { retention: 5_000 }],
+] as const)('kafka.queue rejects only a change if the %s answers %s', (of, error, change) =>
+  onSite(async site => {
+    const { mail } = await deploy(site, { attempts: 2 })
+    const [{ kafka, lines }, undo] = [await site.start(), refuseConfigs(of, error)]
+    const unchanged = { attempts: 2, retention: 0 }
+    await kafka.queue(queueName, unchanged)
+    await expect(kafka.queue(queueName, change)).rejects.toThrow('altering configs')
+    undo()
+    await site.sleep(40_000)
+    const { attempts, retention = 0 } = await mail.getSettings()
+    expect({ attempts, retention }).toEqual(unchanged)
+    expect(lines).toEqual([])
+  })(),
+)
+
+test(
+  'a retention that the topic refuses is not recorded, and stops no other setting',
+  onSite(async site => {
+    const { mail } = await deploy(site, { deadLetterRetention: '1h' })
+    const undo = refuseConfigs('topic', 'TOPIC_AUTHORIZATION_FAILED')
+    await expect(mail.overrideSettings({ deadLetterRetention: '1s' })).rejects.toThrow('dlq.mail')
+    const { lines } = await deploy(site, { deadLetterRetention: '2s', attempts: 7 })
+    expect(lines.join()).toContain('not authorized')
+    expect(await setting(site, 'deadLetterRetention')).toMatchObject({
+      source: 'code',
+      declared: 3_600_000,
+    })
+    undo()
+    await deploy(site, { deadLetterRetention: '1h' })
+    expect(await mail.getSettings()).toMatchObject({ deadLetterRetention: 3_600_000, attempts: 7 })
+  }),
+)
+
+test(
+  'a retention needs no permission to change the group, and opening writes only its own',
+  onSite(async site => {
+    const { mail, kafka, lines } = await deploy(site)
+    await mail.overrideSettings({ deadLetterRetention: 1_000 })
+    const undo = refuseConfigs('group', 'GROUP_AUTHORIZATION_FAILED')
+    await kafka.queue(queueName, { retention: 5_000 })
+    await kafka.queue(queueName, { deadLetterRetention: 9_000, isOverride: true })
+    expect(lines.join()).toContain('a lasting override needs')
+    undo()
+    await deploy(site, { deadLetterRetention: 9_000 })
+    expect(await mail.getSettings()).toMatchObject({ retention: 5_000, deadLetterRetention: 9_000 })
+  }),
+)
+
+test(
+  'keys are rejected while a later build has turned the order off',
+  onSite(async site => {
+    const { mail } = await deploy(site, { ordered: true })
+    const { node } = await deploy(site, { ordered: false })
+    await site.sleep(16_000)
+    await expect(mail.add('send', undefined, { key: 'k' })).rejects.toThrow('is not ordered')
+    node.crash()
+    await site.sleep(76_000)
+    await mail.add('send', undefined, { key: 'k' })
+  }),
+)
+
+test(
+  "another service's worker leaves the schedulers of an idle API, and reports them",
+  onSite(async site => {
+    const { mail, lines } = await deploy(site)
+    await mail.worker(handlers)
+    const { node } = await deploy(site, { schedulers: { nightly } })
+    node.crash()
+    await site.sleep(120_000)
+    expect(await mail.getJobSchedulers()).toMatchObject([{ id: 'nightly', undeclared: true }])
+    expect(lines.join()).toContain('remove them with schedulers: {}')
+  }),
+)
+
+test.each([1, 8])('a pause outlasts a removal without force (%i partitions)', partitions =>
+  onSite(async site => {
+    const { mail } = await deploy(site, { partitions })
+    const upsert = () => mail.upsertJobScheduler('nightly', { every: 7_000 }, { name: 'send' })
+    await upsert()
+    await mail.pauseJobScheduler('nightly')
+    for (const force of [false, true]) {
+      await mail.removeJobScheduler('nightly', { force })
+      await upsert()
+      expect((await mail.getJobSchedulers()).map(({ paused }) => !paused)).toEqual([force])
+    }
+  })(),
+)
+
+test(
+  'a lasting conflict costs few requests and no write, and its end is noticed at once',
+  onSite(async site => {
+    const old = await deploy(site, { partitions: 8 })
+    await old.mail.upsertJobScheduler('nightly', { every: '1d' }, { name: 'send' })
+    const { mail } = await deploy(site, { schedulers: { nightly } })
+    using run = vi.spyOn(Operations.prototype, 'run')
+    using write = vi.spyOn(Rows.prototype, 'write')
+    await site.sleep(150_000)
+    expect(run).toHaveBeenCalledTimes(4)
+    expect(write.mock.calls.filter(([key]) => key === kinds.declaration)).toEqual([])
+    await old.mail.removeJobScheduler('nightly')
+    await site.sleep(16_000)
+    expect(await mail.getJobSchedulers()).toMatchObject([{ declared: true }])
+  }),
+)
+
+test.each([0, 1])('a restart hardly waits for the offline partition %i', partition =>
+  onSite(async site => {
+    const options = { partitions: 2, schedulers: { nightly } }
+    await deploy(site, options)
+    takeOffline(partition)
+    const mail = define(await site.start(), options)
+    const startMs = site.world.scheduler.nowMs
+    await mail.open()
+    expect(site.world.scheduler.nowMs - startMs).toBeLessThan(2_500)
   })(),
 )
 

@@ -25,6 +25,7 @@ import {
   checkUnknownNames,
   type Overrides,
   upsertedId,
+  withReported,
 } from './checks.ts'
 import { Site, type SiteProcess } from './site.ts'
 
@@ -247,14 +248,15 @@ class Deploys {
     }
     const sinceMs = site.cluster.node(1).wallMs
     await site.sleep(maxIntervalMs + 2_000)
-    await checkSettings('JOB-71', queue, build.settings, overrides)
-    await checkSchedulers('JOB-71', queue, build, overrides)
+    const expected = await withReported(queue, build)
+    await checkSettings('JOB-71', queue, expected.settings, overrides)
+    await checkSchedulers('JOB-71', queue, expected, overrides)
     const names = this.instances.flatMap(each =>
       each.hasOpened ? [...each.build.settings.keys()] : [],
     )
     await checkReports(queue, build, new Set(names), overrides)
     const jobs = await allJobs(queue)
     await checkUnknownNames(queue, jobs, build)
-    this.ticks = checkTicks(jobs, build, overrides, sinceMs)
+    this.ticks = checkTicks(jobs, expected, overrides, sinceMs)
   }
 }

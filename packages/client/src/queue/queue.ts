@@ -690,8 +690,14 @@ export class Queue<
       warnOf(this.#context, `the declared schedulers are not running: ${problem}`)
     }
     if (declaring?.build === undefined) return
+    const { build, isRestart } = declaring
     await declaring.add(
-      this[storeFor]('').declaredSchedulers(declaring.build, schedulers, this.#workers),
+      this[storeFor]('').declaredSchedulers({
+        build,
+        isRestart,
+        schedulers,
+        workers: this.#workers,
+      }),
     )
   }
 
@@ -772,6 +778,7 @@ export class Queue<
       destroy: () => worker[destroy](),
     })
     this.#workers.add(worker)
+    if (this.#workers.size === 1) this.#opened.declaring?.onWorker()
     void worker[start]().finally(() => {
       this.#workers.delete(worker)
       closed.abort()

@@ -1,6 +1,6 @@
 // The backend of a queue that is a job store. It puts together the other parts of this directory.
 
-import { DeclaredSchedulers } from './adding/declared-schedulers.ts'
+import { DeclaredSchedulers, type SchedulersToDeclare } from './adding/declared-schedulers.ts'
 import { JobAdder, type StoreReceipt } from './adding/job-adder.ts'
 import {
   pauseScheduler,
@@ -12,7 +12,6 @@ import {
 import type { StoreHost } from './adding/store-host.ts'
 import type { JobReceipt, QueueParts, Wait } from './common/backend.ts'
 import type { DeadLetterSource } from './common/dead-letters.ts'
-import type { DefinedSchedulers } from './common/definitions.ts'
 import type { Payloads } from './common/records.ts'
 import type { JobSelector } from './common/selector.ts'
 import { Erasure } from './finding/erasure.ts'
@@ -139,12 +138,8 @@ export class StoreQueue<Data, Result> implements Backend<Data, Result> {
     return runScheduler(this.#store, id)
   }
 
-  declaredSchedulers(
-    build: string,
-    schedulers: DefinedSchedulers | undefined,
-    workers: ReadonlySet<unknown>,
-  ): DeclaredSchedulers {
-    return new DeclaredSchedulers(this.#store, { build, schedulers, workers, adder: this.adder })
+  declaredSchedulers(options: SchedulersToDeclare): DeclaredSchedulers {
+    return new DeclaredSchedulers(this.#store, { ...options, adder: this.adder })
   }
 
   schedulers(limit: number, withRemoved?: boolean): Promise<JobScheduler[]> {

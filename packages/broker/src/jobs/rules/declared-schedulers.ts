@@ -66,7 +66,8 @@ export function declareSchedulers(
   if (!mayReplace(stored?.by, by, running)) return { changes: [], problems: [] }
   if (schedulers !== undefined) return replaceAll(store, stored, request)
   // A definition without `schedulers` may be that of a service which knows a part of the queue.
-  if (stored !== undefined && hasWorker && hasEnded(stored.by, running)) {
+  // Only a worker's build succeeds a worker's: an API may be silent because it is idle.
+  if (stored?.hadWorker && hasWorker && hasEnded(stored.by, running)) {
     const earliest: Declarer = { ...by, since: 0 }
     return replaceAll(store, stored, { by: earliest })
   }
@@ -79,7 +80,7 @@ export function declareSchedulers(
 function replaceAll(
   store: Store,
   stored: SchedulerDeclaration | undefined,
-  { by, schedulers = [], invalid = [], elsewhere = [] }: Request,
+  { by, schedulers = [], invalid = [], elsewhere = [], hasWorker }: Request,
 ): JobOperations['declareSchedulers'][1] {
   const { nowMs } = store
   const ids = [...schedulers.map(({ id }) => id), ...invalid.map(([id]) => id)]
@@ -109,13 +110,25 @@ function replaceAll(
       } else problems.push([id, tickMs.message])
     }
   }
-  store.rows.write(kinds.declaration, {
-    by,
-    ids,
-    problems,
-    tickedAt,
-  } satisfies SchedulerDeclaration)
+  const hadWorker = hasWorker || (stored?.by.build === by.build && stored?.hadWorker) || undefined
+  const next: SchedulerDeclaration = { by, ids, problems, hadWorker, tickedAt }
+  if (changes.length > 0 || stored === undefined || textOf(stored) !== textOf(next)) {
+    store.rows.write(kinds.declaration, next)
+  }
   return { changes, problems }
+}
+
+function textOf({ by, ids, problems, hadWorker }: SchedulerDeclaration): string {
+  return JSON.stringify([by, ids, problems, hadWorker])
+}
+
+/** Call when an upserted scheduler is removed. The change makes the definitions try again. */
+export function endConflict(store: Store, id: string): void {
+  const stored = readDeclaration(store)
+  if (stored === undefined) return
+  const problems = stored.problems.filter(([each, text]) => each !== id || text !== upserted)
+  if (problems.length < stored.problems.length)
+    store.rows.write(kinds.declaration, { ...stored, problems })
 }
 
 export function describeSchedulers(store: Store, all: readonly Scheduler[]): DescribedScheduler[] {

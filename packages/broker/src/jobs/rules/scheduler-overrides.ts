@@ -5,6 +5,7 @@ import type { JobOperations } from '@klamm/protocol/jobs'
 import { deleteFact, writeFact } from '../state/id-facts.ts'
 import { never } from '../state/job.ts'
 import type { Store } from '../state/store.ts'
+import { endConflict } from './declared-schedulers.ts'
 import { readScheduler, removeScheduler } from './schedulers.ts'
 
 export function pauseScheduler(
@@ -26,6 +27,8 @@ export function removeOnRequest(
     return force === true
   }
   deleteFact(store, 'placed', id)
-  deleteFact(store, 'override', id)
+  // Code may remove and upsert its schedulers at each start. Partition 0 then passes the pause on.
+  if (force || store.address.partition !== 0) deleteFact(store, 'override', id)
+  endConflict(store, id)
   return removeScheduler(store, id)
 }

@@ -59,6 +59,11 @@ const table: [string, Check[], (has: Granted) => boolean][] = [
     has => adds(has) && has.read,
   ],
   [
+    'removing a scheduler by force',
+    [access => mayAlter(access, 'q', 'g', { op: 'removeScheduler', id: 'a', force: true })],
+    has => adds(has) && has.read,
+  ],
+  [
     'working',
     [...altering('progress', 'log', 'step', 'write'), access => mayWork(access, 'q', 'g')],
     works,

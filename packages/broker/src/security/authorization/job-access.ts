@@ -54,8 +54,9 @@ export function mayAlter(
     case 'signal':
     case 'setScheduler':
     case 'declareSchedulers':
-    case 'removeScheduler':
       return mayAddJobs(access, topic)
+    case 'removeScheduler':
+      return mayAddJobs(access, topic) && (!operation.force || access.may('read', 'topic', topic))
     case 'flow':
       return mayAddJobs(access, topic) && mayAddFlow(access, operation.nodes)
     case 'progress':

@@ -9,7 +9,7 @@ import {
 import { type JobOperations, jobLimits, type SchedulerDefinition } from '@klamm/protocol/jobs'
 import type { DefinedSchedulers } from '../common/definitions.ts'
 import { isDenied } from '../common/errors.ts'
-import { maxListed } from '../common/limits.ts'
+import { maxListed, maxSkippedHeartbeats } from '../common/limits.ts'
 import { asError } from '../common/thrown.ts'
 import { type DeclaredPart, definitionName, type Round } from '../setup/declaring.ts'
 import type { Store } from '../store/store.ts'
@@ -18,10 +18,15 @@ import { schedulerDefinitionOf } from './schedulers.ts'
 
 type Request = JobOperations['declareSchedulers'][0]
 
-interface Options {
+export interface SchedulersToDeclare {
   readonly build: string
+  /** Whether another process of the build has opened the queue, and so declared them. */
+  readonly isRestart: boolean
   readonly schedulers: DefinedSchedulers | undefined
   readonly workers: ReadonlySet<unknown>
+}
+
+interface Options extends SchedulersToDeclare {
   readonly adder: { checkAllowed(options: JobOptions): void }
 }
 
@@ -33,12 +38,14 @@ export class DeclaredSchedulers implements DeclaredPart {
   readonly #store: Store
   readonly #options: Options
   #isDenied = false
+  /** The stored problems as JSON, and the heartbeats that have seen them unchanged. */
+  #lasting: { readonly text: string; count: number } | undefined
 
   constructor(store: Store, options: Options) {
     const { build, schedulers } = options
     this.values = new Map(schedulers && [[this.what, build]])
     this.schedulerIds = [...(schedulers?.keys() ?? [])]
-    this.urgency = schedulers ? 'changed' : 'unchanged'
+    this.urgency = schedulers && !options.isRestart ? 'changed' : 'unchanged'
     this.#store = store
     this.#options = options
   }
@@ -47,6 +54,7 @@ export class DeclaredSchedulers implements DeclaredPart {
     try {
       if (!this.#isDenied) await this.#send(round)
     } catch (error) {
+      this.#lasting = undefined
       if (!isDenied(error)) throw error
       // A worker often shares the definition with the service that may add jobs.
       this.#isDenied = true
@@ -80,10 +88,13 @@ export class DeclaredSchedulers implements DeclaredPart {
     if (!stored?.ids.length || !by || !mayReplace(stored.by, by, running)) return undefined
     const hasWorker = workers.size > 0
     if (stored.omittedAt !== undefined)
-      return hasWorker && hasEnded(stored.by, running) ? { by, hasWorker } : undefined
+      return hasWorker && stored.hadWorker && hasEnded(stored.by, running)
+        ? { by, hasWorker }
+        : undefined
     const { core, name } = this.#store.context
-    const effect =
-      'a worker removes them once their build has ended, and schedulers: {} does so immediately'
+    const effect = stored.hadWorker
+      ? 'a worker removes them once their build has ended, and schedulers: {} does so immediately'
+      : 'unless another service declares them, remove them with schedulers: {}'
     core.env.log.warn(
       `the queue has declared schedulers, but this definition has none; ${effect}`,
       { queue: name },
@@ -107,7 +118,8 @@ export class DeclaredSchedulers implements DeclaredPart {
         invalid.push([id, asError(error).message.slice(0, jobLimits.labelLength)])
       }
     }
-    return { by, schedulers, invalid, elsewhere: await this.#elsewhere() }
+    const elsewhere = await this.#elsewhere()
+    return { by, schedulers, invalid, elsewhere, hasWorker: this.#options.workers.size > 0 }
   }
 
   /** Undefined if there is nothing to send. */
@@ -117,9 +129,22 @@ export class DeclaredSchedulers implements DeclaredPart {
     const replaces = mayReplace(stored?.by, by, running)
     if (stored === undefined || stored.by.build !== by.build) return replaces ? by : undefined
     if (replaces && stored.by.process !== by.process) return by
+    if (!stored.hadWorker && this.#options.workers.size > 0) return stored.by
     // Any process of the build sets those that are missing, as after a conflicting one was removed.
     const count = running.existing.filter(([, isDeclared]) => isDeclared).length
-    return count < this.schedulerIds.length || stored.problems.length > 0 ? stored.by : undefined
+    const isDue = this.#isRetryDue(JSON.stringify([stored.problems, running.existing]))
+    return isDue && (count < this.schedulerIds.length || stored.problems.length > 0)
+      ? stored.by
+      : undefined
+  }
+
+  /** The intervals double while nothing changes. */
+  #isRetryDue(text: string): boolean {
+    if (this.#lasting?.text !== text) this.#lasting = { text, count: 0 }
+    const count = ++this.#lasting.count
+    return count < maxSkippedHeartbeats
+      ? Number.isInteger(Math.log2(count))
+      : count % maxSkippedHeartbeats === 0
   }
 
   async #elsewhere(): Promise<string[]> {

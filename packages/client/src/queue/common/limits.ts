@@ -180,6 +180,9 @@ export const fullDiskHold = { jobs: 1_000, length: 16 * 1024 * 1024 } as const
 /** How long opening a queue waits for its declaration, which then continues in the background. */
 export const declareWaitMs = { unchanged: 1_000, changed: 10_000 } as const
 
+/** The most heartbeats between two attempts to set a declared scheduler with a lasting problem. */
+export const maxSkippedHeartbeats = 20
+
 /** A broker's time that took longer to arrive is read again: it would make a process older. */
 export const maxClockReadMs = 250
 

@@ -3,7 +3,7 @@
 import { queueGroupConfigs as klamm } from '@klamm/protocol'
 import { isDenied } from '../common/errors.ts'
 import type { QueueOrder } from '../common/settings.ts'
-import type { QueueContext } from '../common/stored-queue.ts'
+import type { QueueContext, TopicStates } from '../common/stored-queue.ts'
 import { isPlainName } from '../common/topics.ts'
 import type { SettingValue } from '../types/setting-types.ts'
 import {
@@ -16,8 +16,9 @@ import {
   wantedValue,
 } from './core/settings-rule.ts'
 import { type DeclaredPart, definitionName, type Round } from './declaring.ts'
-import { reversibleNames, valueInEffect } from './setting-values.ts'
+import { reversibleNames, topicDefaults, valueInEffect } from './setting-values.ts'
 import { type SettingsState, updateSettings } from './settings-record.ts'
+import { setRetentions } from './topic-retention.ts'
 
 interface Options {
   readonly values: ReadonlyMap<string, SettingValue>
@@ -25,6 +26,7 @@ interface Options {
   /** As opening has read it; undefined if opening has written the values itself. */
   readonly state: SettingsState | undefined
   readonly order: QueueOrder
+  readonly topics: TopicStates
 }
 
 export class DeclaredSettings implements DeclaredPart {
@@ -34,22 +36,27 @@ export class DeclaredSettings implements DeclaredPart {
   readonly #context: QueueContext
   readonly #definition: Options['definition']
   readonly #order: QueueOrder
+  readonly #topics: TopicStates
   readonly #isNew: boolean
   #known: SettingsState | undefined
   /** The inputs of the last decision; undefined until one has been applied in full. */
   #decidedOn: string | undefined
   #isDenied = false
+  /** Whether the retentions are left out, because the user may not configure the topics. */
+  #skipsTopics = false
 
-  constructor(context: QueueContext, { values, definition, state, order }: Options) {
+  constructor(context: QueueContext, { values, definition, state, order, topics }: Options) {
     const differs = (name: string): boolean =>
       !state || !isSame(values.get(name), valueInEffect(state.configs, name))
     const isChanged = [...values.keys()].some(differs)
-    const addsOrder = state !== undefined && values.get('ordered') === true && differs('ordered')
+    const addsOrder = values.get('ordered') === true && differs('ordered')
+    const isRequired = state !== undefined && (definition === undefined ? isChanged : addsOrder)
     this.values = values
-    this.urgency = addsOrder ? 'required' : isChanged ? 'changed' : 'unchanged'
+    this.urgency = isRequired ? 'required' : isChanged ? 'changed' : 'unchanged'
     this.#context = context
     this.#definition = definition
     this.#order = order
+    this.#topics = topics
     this.#isNew = state === undefined && context.level.has('declarations')
     this.#known = state
   }
@@ -60,31 +67,70 @@ export class DeclaredSettings implements DeclaredPart {
     if (inputs === this.#decidedOn || this.#isDenied) return
     // The record is gone, so the queue is being deleted.
     if (revision === 0 && this.#decidedOn !== undefined) return
-    const [known, isOpening] = [this.#known, this.#decidedOn === undefined]
-    const isCreating = this.#isNew && isOpening
-    let before: SettingsState | undefined
-    this.#known = undefined
+    const isOpening = this.#decidedOn === undefined
     this.#decidedOn = undefined
     try {
-      const decision = await updateSettings(this.#context, {
-        known: known?.revision === revision ? known : undefined,
+      await this.#update(round, isOpening)
+    } catch (error) {
+      if (!isDenied(error) || this.#definition === undefined) throw error
+      // Services that may not configure a queue often share the code that opens it.
+      round.warn('not authorized to change the configs of the queue: using its stored settings')
+    }
+    this.#decidedOn = inputs
+  }
+
+  /** Rejects with a denial only if a value that the user may not write had to change. */
+  async #update(round: Round, isOpening: boolean): Promise<void> {
+    const { revision } = round.running
+    const known = this.#known?.revision === revision ? this.#known : undefined
+    const isCreating = this.#isNew && isOpening
+    let last: readonly [SettingsState, Decision<SettingValue>] | undefined
+    this.#known = undefined
+    try {
+      await updateSettings(this.#context, {
+        known,
         minRevision: revision,
         by: isCreating ? undefined : 'code',
         decide: state => {
-          before = state
           // Other creators write their values at the same time, so what was read may be outdated.
-          return this.#decide(isCreating ? { ...state, stored: {} } : state, round, isOpening)
+          const decision = this.#decide(
+            isCreating ? { ...state, stored: {} } : state,
+            round,
+            isOpening,
+          )
+          last = [state, isCreating ? decision : this.#withOwnRetentions(decision)]
+          return last[1]
         },
       })
-      if (before !== undefined) this.#report(before, decision, round, isOpening)
-      this.#decidedOn = inputs
+      if (last !== undefined) this.#report(...last, round, isOpening)
     } catch (error) {
-      if (!isDenied(error)) throw error
-      // Services that may not configure a queue often share the code that opens it.
-      this.#isDenied = true
-      if (this.urgency === 'unchanged' || this.#isNew) return
-      round.warn('not authorized to change the configs of the queue: using its stored settings')
+      if (!isDenied(error) || last === undefined) throw error
+      const [{ configs }, { writes }] = last
+      const changes = [...writes].filter(
+        ([name, value]) => !isCreating && !isSame(value, valueInEffect(configs, name)),
+      )
+      if (error.code === 'TOPIC_AUTHORIZATION_FAILED' && !this.#skipsTopics) {
+        this.#skipsTopics = true
+        await this.#update(round, isOpening)
+      } else {
+        this.#isDenied = true
+        if (changes.some(([name]) => !(name in topicDefaults))) throw error
+        this.#report(...last, round, isOpening)
+      }
+      await setRetentions(
+        this.#context,
+        { states: this.#topics, configs },
+        Object.fromEntries(changes),
+      )
     }
+  }
+
+  /** Another value may come from a user who may write the record, but not configure the topics. */
+  #withOwnRetentions({ sources, writes }: Decision<SettingValue>): Decision<SettingValue> {
+    const own = [...writes].filter(
+      ([name, value]) => !(name in topicDefaults) || value === this.values.get(name),
+    )
+    return { sources, writes: new Map(own) }
   }
 
   #decide(
@@ -95,7 +141,11 @@ export class DeclaredSettings implements DeclaredPart {
     // A later revision may be that of a build which has started since the builds were listed.
     const running = state.revision === listed.revision ? listed : { ...listed, isComplete: false }
     const settings = new Map<string, Declared<SettingValue>>()
+    // Such a call may have resolved already, so it must not undo a later one.
+    const onlyRecords = this.#definition === undefined && this.urgency === 'unchanged'
     for (const [name, value] of this.values) {
+      if (this.#skipsTopics && name in topicDefaults) continue
+      if (onlyRecords && !isSame(value, valueInEffect(state.configs, name))) continue
       const by = declarerOf(name, value)
       if (by !== undefined) settings.set(name, { value, by })
     }
@@ -117,17 +167,18 @@ export class DeclaredSettings implements DeclaredPart {
     const { core, name: queue } = this.#context
     const alter = `klamm queue alter ${isPlainName(queue) ? queue : 'QUEUE'}`
     const stored = { ...before.stored, ...Object.fromEntries(writes) }
-    // Calls that have worked so far must not begin to reject.
     if (stored.ordered === true) this.#order.isOrdered = true
-    else if (isOpening && this.values.has('ordered')) this.#order.isOrdered = false
+    else if (!isOpening || this.values.has('ordered')) this.#order.isOrdered = false
     for (const [name, value] of this.values) {
       const wanted = wantedValue(sources, name)
       if (wanted === undefined || isSame(value, wanted) || !declarerOf(name, value)) continue
+      if (this.#skipsTopics && name in topicDefaults) continue
       // Every deploy replaces the values of the running processes.
       if (!isOpening && name !== 'ordered') continue
       const reason = sources.overrides[name]
         ? `an operator has overridden it; end that with ${alter} --clear ${name}`
-        : `the process ${sources.declared[name]?.by.process}, which started later, has declared that`
+        : (name === 'ordered' && sources.newest?.problems[name]) ||
+          `the process ${sources.declared[name]?.by.process} has declared that since this one started`
       warn(
         `${name} is ${JSON.stringify(wanted)} and not ${JSON.stringify(value)}, because ${reason}`,
       )

@@ -1,6 +1,6 @@
-// Declares the settings and schedulers of an open queue. It retries in the background, so that
-// `add` does not depend on it. A definition then sends heartbeats, and declares again when the
-// build that had replaced its values has ended.
+// Declares the settings and schedulers of an open queue. `kafka.queue` does so once. A definition
+// retries in the background, so that `add` does not depend on it. It then sends heartbeats, and
+// declares again when the build that had replaced its values has ended.
 
 import { type ProcessInfo, waitAtMost } from '@klamm/base/env'
 import { type Declarations, type Declarer, declarationLimits } from '@klamm/protocol/declarations'
@@ -39,37 +39,47 @@ export interface Round {
 /** Each of its declarations replaces the one before. */
 const unknownProcess: ProcessInfo = { id: 'unknown', ageMs: () => 0 }
 
+/** Stands in for the answer of partition 0. */
+export const noDeclarations: Declarations = {
+  now: 0,
+  builds: [],
+  isComplete: false,
+  revision: 0,
+  existing: [],
+}
+
 /** The name under which a process notes its latest definition of a queue. */
 export const definitionName = 'definition'
 
 export class Declaring {
   readonly build: string | undefined
+  /** Whether this build was already the queue's newest one. */
+  readonly isRestart: boolean
   readonly #context: QueueContext
   readonly #process: ProcessInfo
   readonly #own: OwnDeclarations
-  readonly #isReopened: boolean
   /** Those that heartbeats apply. */
   readonly #parts = new Set<DeclaredPart>()
   #isBeating = false
 
-  constructor(context: QueueContext, build: string | undefined) {
+  constructor(context: QueueContext, build: string | undefined, newestBuild: string | undefined) {
     const { core, topics } = context
     this.build = build
+    this.isRestart = build === newestBuild
     this.#context = context
     this.#process = core.env.process ?? { ...unknownProcess }
     this.#own = ownDeclarations(
       this.#process,
       core.metadata.cached(topics.normal)?.topicId ?? topics.normal,
     )
-    this.#isReopened = build === undefined && this.#own.wasOpened
-    if (build === undefined) this.#own.wasOpened = true
-    else noteDeclaration(this.#own, definitionName, build, this.#process.ageMs())
+    if (build !== undefined)
+      noteDeclaration(this.#own, definitionName, build, this.#process.ageMs())
   }
 
   async add(part: DeclaredPart, signal?: AbortSignal): Promise<void> {
     const { core, level } = this.#context
     for (const [name, value] of part.values) {
-      noteDeclaration(this.#own, name, value, this.#process.ageMs(), this.#isReopened)
+      noteDeclaration(this.#own, name, value, this.#process.ageMs())
     }
     if (!level.has('declarations')) return this.#keep(part)
     const { urgency } = part
@@ -94,7 +104,6 @@ export class Declaring {
     for (const part of parts) {
       try {
         await part.apply(await round)
-        if (this.build === undefined) this.#parts.delete(part)
       } catch (error) {
         // The calls that an outage affects report it.
         if (!isTransient(error)) this.#failed(part, error)
@@ -102,16 +111,24 @@ export class Declaring {
     }
   }
 
+  /** Partition 0 records whether the build that declares schedulers has a worker. */
+  onWorker(): void {
+    if (![...this.#parts].some(({ schedulerIds }) => schedulerIds?.length)) return
+    this.#context.core.scope.spawn('declaring the schedulers of a queue', signal =>
+      unlessAborted(this.refresh(), signal),
+    )
+  }
+
   async #first(part: DeclaredPart): Promise<void> {
     try {
-      await part.apply(await this.#round(part.schedulerIds))
-      if (this.build === undefined) return
+      const round = this.build === undefined ? this.#roundOfCall() : this.#round(part.schedulerIds)
+      await part.apply(await round)
     } catch (error) {
       const isInvalid = this.build === undefined && hasCode(error, 'INVALID_CONFIG')
       if (isInvalid || part.urgency === 'required') throw error
       if (part.urgency === 'changed') this.#failed(part, error)
     }
-    this.#keep(part)
+    if (this.build !== undefined) this.#keep(part)
   }
 
   #failed(part: DeclaredPart, error: unknown): void {
@@ -136,6 +153,15 @@ export class Declaring {
       }
       this.#isBeating = false
     })
+  }
+
+  /** `kafka.queue` counts from the call, and also works while partition 0 is offline. */
+  async #roundOfCall(): Promise<Round> {
+    const asked = this.#round(undefined).catch(() => undefined)
+    const answer = await waitAtMost(asked, this.#context.core.env.clock, declareWaitMs.unchanged)
+    const running = answer?.running ?? noDeclarations
+    const by = { process: this.#process.id, since: running.now }
+    return { running, declarerOf: () => by, warn: text => this.#warn(text) }
   }
 
   /** Hosts' clocks differ, so a process's start is its age before the time of one broker. */

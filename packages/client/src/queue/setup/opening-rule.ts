@@ -2,6 +2,7 @@
 // the rule for settings, and `setup.ts` applies the others.
 
 import { queueGroupConfigs } from '@klamm/protocol'
+import { hasCode } from '../common/errors.ts'
 import { isOrdered, type QueueOrder } from '../common/settings.ts'
 import type { QueueContext } from '../common/stored-queue.ts'
 import type { QueueOptions, SettingOptions } from '../types/types.ts'
@@ -10,8 +11,9 @@ import { DeclaredSettings } from './declared-settings.ts'
 import { Declaring, warnOf } from './declaring.ts'
 import type { Stored } from './existing-topics.ts'
 import { writeOverrides } from './overrides.ts'
-import { valuesOf } from './setting-values.ts'
+import { topicDefaults, valuesOf } from './setting-values.ts'
 import { stateOf } from './settings-record.ts'
+import { setRetentions } from './topic-retention.ts'
 
 type Options = SettingOptions &
   Pick<QueueOptions, 'build' | 'create' | 'isOverride' | 'signal' | 'state'>
@@ -37,8 +39,22 @@ export function orderOf(
 
 export function warnOfDirectOverride(context: QueueContext, options: Options): void {
   if (!options.isOverride || valuesOf(options, context.topics).size === 0) return
-  const needs = 'a lasting override needs a job store, klamm.version 7 and DescribeConfigs'
+  const needs =
+    'a lasting override needs a job store, klamm.version 7, and DescribeConfigs and AlterConfigs on its group'
   warnOf(context, `the next process that declares these settings replaces them: ${needs}`)
+}
+
+async function override(context: QueueContext, stored: Stored, options: Options): Promise<void> {
+  try {
+    await writeOverrides(context, options)
+  } catch (error) {
+    const needsGroup = [...valuesOf(options, context.topics).keys()].some(
+      name => !(name in topicDefaults),
+    )
+    if (needsGroup || !hasCode(error, 'GROUP_AUTHORIZATION_FAILED')) throw error
+    await setRetentions(context, stored, options)
+    warnOfDirectOverride(context, options)
+  }
 }
 
 interface Opening {
@@ -59,19 +75,22 @@ export async function declareSettings(
 ): Promise<Declaring | undefined> {
   const { build, signal } = options
   if (options.isOverride) {
-    if (usesRule) await writeOverrides(context, options)
+    if (usesRule) await override(context, stored, options)
     return undefined
   }
   if (build === undefined && !context.level.has('declarations')) return undefined
-  const declaring = new Declaring(context, build)
+  const state = usesRule ? stateOf(stored.configs) : undefined
+  const declaring = new Declaring(context, build, state?.sources.newest?.by.build)
   const values = valuesOf(options, context.topics)
   const irreversible = { partitions: asked.partitions, priorities: asked.priorities }
   const names = [...valuesOf(asked, context.topics).keys()]
   if (options.state !== undefined) values.delete('ordered')
   if (stored.configs.group !== undefined && (build !== undefined || values.size > 0)) {
     const definition = build === undefined ? undefined : { build, names, irreversible, problems }
-    const state = usesRule ? stateOf(stored.configs) : undefined
-    await declaring.add(new DeclaredSettings(context, { values, definition, state, order }), signal)
+    await declaring.add(
+      new DeclaredSettings(context, { values, definition, state, order, topics: stored.states }),
+      signal,
+    )
   }
   return build === undefined ? undefined : declaring
 }

@@ -11,6 +11,7 @@ import { exists, notFound, type QueueContext, topicStates } from '../common/stor
 import type { SettingInfo, SettingName, SettingOverrides } from '../types/setting-types.ts'
 import { checkConcurrency } from './conflicts.ts'
 import * as rule from './core/settings-rule.ts'
+import { noDeclarations } from './declaring.ts'
 import { reversibleNames, valueInEffect, valuesOf } from './setting-values.ts'
 import { readState, type SettingsState, updateSettings } from './settings-record.ts'
 import { leadersOf } from './upkeep.ts'
@@ -26,13 +27,6 @@ const overridable = [
   'deadLetterRetention',
 ]
 const withoutStore = ['attempts', 'backoff', 'limiter', 'ordered', 'deadLetterRetention']
-const noDeclarations: Declarations = {
-  now: 0,
-  builds: [],
-  isComplete: false,
-  revision: 0,
-  existing: [],
-}
 
 export async function overrideSettings(
   context: QueueContext,

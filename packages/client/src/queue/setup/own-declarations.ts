@@ -1,4 +1,4 @@
-// What this process has declared for a queue. A declaration counts from the start of the process.
+// What this process has declared for a queue. A definition counts from the start of the process.
 // If the process changes it, as in a hot reload, it counts from then.
 
 import type { ProcessInfo } from '@klamm/base/env'
@@ -7,8 +7,6 @@ import { maxRememberedQueues } from '../common/limits.ts'
 export interface OwnDeclarations {
   /** By name: the value as JSON, and the age of the process from which it counts. */
   readonly values: Map<string, { readonly text: string; readonly ageMs: number }>
-  /** Whether `kafka.queue` has opened the queue. A setting that it then adds is a change too. */
-  wasOpened: boolean
   /** Those that were logged, so that opening the queue for each request does not repeat them. */
   readonly warnings: Set<string>
 }
@@ -22,7 +20,7 @@ export function ownDeclarations(
 ): OwnDeclarations {
   process[key] ??= new Map()
   const all = process[key]
-  const own = all.get(topicId) ?? { values: new Map(), wasOpened: false, warnings: new Set() }
+  const own = all.get(topicId) ?? { values: new Map(), warnings: new Set() }
   all.delete(topicId)
   all.set(topicId, own)
   if (all.size > maxRememberedQueues) all.delete(all.keys().next().value ?? '')
@@ -34,10 +32,9 @@ export function noteDeclaration(
   name: string,
   value: unknown,
   ageMs: number,
-  isAddition = false,
 ): void {
   const [before, text] = [own.values.get(name), JSON.stringify(value)]
-  if (before?.text !== text) own.values.set(name, { text, ageMs: before || isAddition ? ageMs : 0 })
+  if (before?.text !== text) own.values.set(name, { text, ageMs: before ? ageMs : 0 })
 }
 
 /** Undefined if the process has declared another value since. */

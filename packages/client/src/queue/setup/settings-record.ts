@@ -62,6 +62,7 @@ export async function updateSettings(
     if (state.revision < minRevision) throw outdated(context)
     const decision = decide(state)
     const isChanged = decision.writes.size > 0 || !isSame(decision.sources, state.sources)
+    await validateTopics(context, state, decision)
     // For an operator, only the write shows that there really was nothing to change.
     if (isChanged || by === 'operator') await commit(context, state.revision, decision)
     return { state, decision }
@@ -77,6 +78,29 @@ export async function updateSettings(
     core.env.log.info('a setting of the queue was changed', fields)
   }
   return decision
+}
+
+/** The record must not get a retention that its writer may not give to the topic. */
+async function validateTopics(
+  context: QueueContext,
+  before: SettingsState,
+  { sources, writes }: Decision<SettingValue>,
+): Promise<void> {
+  for (const [name, byDefault] of Object.entries(topicDefaults)) {
+    const declared = sources.declared[name]?.value
+    if (!writes.has(name) && declared === before.sources.declared[name]?.value) continue
+    await writeTopic(context, name, Number(writes.get(name) ?? declared ?? byDefault), true)
+  }
+}
+
+function writeTopic(
+  context: QueueContext,
+  name: string,
+  ms: number,
+  validateOnly: boolean,
+): Promise<void> {
+  const write = name === 'retention' ? writeRetention : writeDeadLetterRetention
+  return write(context, ms, { isStore: true, validateOnly })
 }
 
 /**
@@ -96,8 +120,7 @@ async function writeTopics(
       const restored =
         wantedValue(committed.sources, name) === undefined ? writes.get(name) : undefined
       const ms = Number(wantedValue(sources, name) ?? restored ?? byDefault)
-      if (name === 'retention') await writeRetention(context, ms)
-      else await writeDeadLetterRetention(context, ms, { isStore: true })
+      await writeTopic(context, name, ms, false)
     }
     await commit(context, revision, { sources, writes: new Map() })
   })

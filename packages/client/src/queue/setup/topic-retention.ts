@@ -14,6 +14,7 @@ interface Wanted {
   readonly retention?: number | undefined
   readonly deadLetterRetention?: number | undefined
   readonly isStore?: boolean
+  readonly validateOnly?: boolean
   readonly signal?: AbortSignal | undefined
 }
 
@@ -31,6 +32,16 @@ export async function checkRetention(
   throw new KafkaError('ERR_UNSUPPORTED_VERSION', `${problem}; ${advice}`)
 }
 
+/** For a job store whose record of sources cannot take them: topics have their own ACLs. */
+export async function setRetentions(
+  context: QueueContext,
+  stored: Stored,
+  wanted: Wanted,
+): Promise<void> {
+  await setDeadLetterRetention(context, stored, { ...wanted, isStore: true })
+  await setRetention(context, wanted, stored.configs.normal)
+}
+
 /** `stored` is undefined if the topic is new, or the user may not describe its configs. */
 export async function setRetention(
   context: QueueContext,
@@ -39,7 +50,7 @@ export async function setRetention(
 ): Promise<void> {
   if (retention === undefined || stored?.get('retention.ms')?.value === `${retention}`) return
   try {
-    await writeRetention(context, retention, signal)
+    await writeRetention(context, retention, { signal })
   } catch (error) {
     // Services that may not configure a queue often share the code that opens it.
     if (stored !== undefined || !isDenied(error)) throw error
@@ -52,12 +63,12 @@ export async function setRetention(
 export async function writeRetention(
   { core, topics }: QueueContext,
   ms: number,
-  signal?: AbortSignal,
+  { signal, validateOnly = false }: Wanted,
 ): Promise<void> {
   const resources = [
     { type: 'topic', name: topics.normal, configs: { 'retention.ms': ms } },
   ] as const
-  await alterConfigs(core, { resources }, { signal })
+  await alterConfigs(core, { resources, validateOnly }, { signal })
 }
 
 export async function setDeadLetterRetention(
@@ -76,7 +87,7 @@ export async function setDeadLetterRetention(
 export async function writeDeadLetterRetention(
   context: QueueContext,
   ms: number,
-  { isStore, signal }: Wanted,
+  { isStore, signal, validateOnly = false }: Wanted,
 ): Promise<void> {
   const { core, topics, level } = context
   const ofControl = { 'retention.ms': controlTopicConfigs(ms)['retention.ms'] }
@@ -84,5 +95,9 @@ export async function writeDeadLetterRetention(
     !(isStore && level.has('controlOnDemand')) || exists(await controlState(context, { signal }))
   const control = { type: 'topic', name: topics.control, configs: ofControl } as const
   const dead = { type: 'topic', name: topics.dead, configs: { 'retention.ms': ms } } as const
-  await alterConfigs(core, { resources: hasControl ? [control, dead] : [dead] }, { signal })
+  await alterConfigs(
+    core,
+    { resources: hasControl ? [control, dead] : [dead], validateOnly },
+    { signal },
+  )
 }

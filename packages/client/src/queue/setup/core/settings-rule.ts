@@ -1,5 +1,5 @@
-// The rule for a queue's settings: the code declares, an operator may override, and a process does
-// not replace what a later one has declared. Specified by the scripts beside this file.
+// The rule for a queue's settings: the code declares, an operator may override, and a definition does
+// not replace what was declared after its start. Specified by the scripts beside this file.
 
 import {
   type Declarer,
@@ -56,6 +56,9 @@ export interface Declaration<Value> {
   readonly isOpening: boolean
 }
 
+const orderIsKept =
+  'jobs with keys may be waiting, so only a process that starts now turns it off; restart one'
+
 export function isSame(a: unknown, b: unknown): boolean {
   return JSON.stringify(a) === JSON.stringify(b)
 }
@@ -82,18 +85,35 @@ export function declare<Value>(
   const declared = { ...before.declared }
   const sources = { ...before, declared }
   const writes = new Map<string, Value | undefined>()
-  for (const [name, next] of settings) {
+  const problems = { ...definition?.problems }
+  const afterDeclaring = (name: string, next: Declared<Value>): Declared<Value> => {
     const old = declared[name]
-    if (replaces(old?.by, next.by, isSame(old?.value, next.value))) declared[name] = next
+    if (old === undefined) return next
+    const isUnchanged = isSame(old.value, next.value)
+    if (next.by.build === undefined) {
+      // Without an answer of partition 0, the call has no time of its own.
+      return isUnchanged
+        ? old
+        : { ...next, by: { ...next.by, since: next.by.since || old.by.since } }
+    }
+    if (old.by.build === undefined && !isOpening) return old
+    if (!replaces(old.by, next.by, isUnchanged)) return old
+    if (name !== 'ordered' || `${next.value}` === 'true' || isUnchanged) return next
+    if (isOpening && mayReplace(old.by, next.by, { ...running, isComplete: false })) return next
+    problems[name] = orderIsKept
+    return old
+  }
+  for (const [name, next] of settings) {
+    declared[name] = afterDeclaring(name, next)
     const [was, wanted] = [wantedValue(before, name), wantedValue(sources, name)]
     const isChanged = !isSame(was ?? stored[name], wanted)
     if (isChanged || (isOpening && !isSame(stored[name], wanted))) writes.set(name, wanted)
   }
   if (definition !== undefined) {
-    const { by, problems } = before.newest ?? {}
-    const isUnchanged = by?.build === definition.by.build && isSame(problems, definition.problems)
+    const { by, problems: reported } = before.newest ?? {}
+    const isUnchanged = by?.build === definition.by.build && isSame(reported, problems)
     if (replaces(by, definition.by, isUnchanged))
-      sources.newest = { ...definition, at: running.now }
+      sources.newest = { ...definition, problems, at: running.now }
   }
   return { sources, writes }
 }
