@@ -163,7 +163,7 @@ test('shows the sources of settings, and overrides, clears and unsets them', asy
 
 test('lists schedulers across queues, and pauses, runs, removes and resumes one', async () => {
   const pattern = '0 3 29 2 *'
-  const schedulers = { leap: { job: 'a', pattern } } as const
+  const schedulers = { leap: { job: 'a', pattern }, bad: { job: 'a', pattern: 'often' } } as const
   await using queue = await defineQueue('timed', {
     client: cluster.client(),
     jobs: { a: {} },
@@ -172,6 +172,10 @@ test('lists schedulers across queues, and pauses, runs, removes and resumes one'
   await using other = await cluster.client().queue('upserted')
   await other.upsertJobScheduler('own', { pattern })
   const change = (action: string) => json('queue', 'scheduler', action, 'timed', 'leap')
+  expect((await klamm('queue', 'schedulers')).err).toMatch(/timed has .* not set: bad: .*often/)
+  expect((await klamm('queue', 'alter', 'timed', '--attempts', '1')).err).toContain(
+    'their own attempts',
+  )
   await change('pause')
   expect((await klamm('queue', 'schedulers', '--format', 'table')).out).toMatch(
     /timed +leap .* paused +declared *\nupserted +own .* upsert/,

@@ -86,7 +86,8 @@ test(
 test(
   'after a rollback of ordered, jobs may have a priority or a group, and keys keep their order',
   onSite(async site => {
-    await deploy(site, { ordered: true })
+    const first = await deploy(site, { ordered: true })
+    await expect(first.mail.removeSettings(['ordered'])).rejects.toThrow(/delete it there first$/)
     const { mail } = await deploy(site)
     await mail.add('send', undefined, { priority: 1 })
     await mail.add('send', undefined, { group: 'acme' })
@@ -440,5 +441,18 @@ test(
     const { mail } = await deploy(site, rate(1_000))
     await site.sleep(3_000)
     expect(await mail.getSettings()).toMatchObject(rate(5))
+  }),
+)
+
+test(
+  'a manual run does not let the next tick overlap an unfinished one',
+  onSite(async site => {
+    const { mail } = await deploy(site, {
+      schedulers: { nightly: { ...nightly, overlap: 'skip' } },
+    })
+    await site.sleep(11_000)
+    await mail.cancel(`${await mail.runJobScheduler('nightly')}`)
+    await site.sleep(21_000)
+    expect(await mail.getJobCounts()).toMatchObject({ waiting: 1 })
   }),
 )

@@ -182,8 +182,10 @@ export function runScheduler(store: Store, key: string): void {
 export function runSchedulerNow(store: Store, id: string, jobId: string): boolean {
   const scheduler = readScheduler(store, id)
   if (scheduler === undefined) return false
+  // The next tick must still wait for an unfinished job.
+  const isBusy = overlaps(store, scheduler.job, scheduler.definition)
   const job = addJob(store, scheduler, jobId, false)
-  store.rows.write(kinds.scheduler + quoted(id), { ...scheduler, job })
+  if (!isBusy) store.rows.write(kinds.scheduler + quoted(id), { ...scheduler, job })
   return true
 }
 

@@ -56,8 +56,23 @@ async function rowsOf(kafka: Kafka, name: string, limit: number): Promise<Row[]>
   const all = await queue.getJobSchedulers({ limit, removed: true })
   if (all.length === limit)
     printStatus(`${name} may have more than ${limit} schedulers; raise --count`)
+  await printProblems(queue)
   const kind = { isBullmq: (all.length > 0 && (await isBullmq(queue))) || undefined }
   return all.map(each => ({ queue: name, ...each, ...kind }))
+}
+
+/** A declared scheduler that could not be set has no row. */
+async function printProblems(queue: RawQueue): Promise<void> {
+  try {
+    const { problem } =
+      (await queue.describeSettings()).find(({ name }) => name === 'schedulers') ?? {}
+    if (problem) printStatus(`${queue.name} has declared schedulers that were not set: ${problem}`)
+  } catch (error) {
+    if (!KafkaError.is(error)) throw error
+    printStatus(
+      `it is unknown whether all declared schedulers of ${queue.name} were set: ${error.message}`,
+    )
+  }
 }
 
 export function schedulerCommand(): Command {

@@ -105,6 +105,10 @@ export function alterCommand(): Command {
         if (given.length === 0) return
         await using _altered = await kafka.queue(name, { ...settings, isOverride: true })
         printStatus(`updated queue ${name}`)
+        if (options.attempts !== undefined)
+          printStatus(
+            "jobs keep their own attempts, including a definition's defaults for their name",
+          )
       })
     })
 }

@@ -62,7 +62,7 @@ export function removeSettings(
   return change(context, names, 'removing a setting', state => {
     const declared = names.find(name => state.sources.newest?.names.includes(name))
     if (declared === undefined) return rule.remove(state, names)
-    const advice = 'delete it there first, or override it'
+    const advice = `delete it there first${declared === 'ordered' ? '' : ', or override it'}`
     throw invalid(
       `cannot remove ${declared} of queue ${context.name}: its definition declares it; ${advice}`,
     )
