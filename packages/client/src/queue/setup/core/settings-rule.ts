@@ -1,5 +1,5 @@
-// The rule for a queue's settings: the code declares, an operator may override, and a definition does
-// not replace what was declared after its start. Specified by the scripts beside this file.
+// The rule for a queue's settings: the code declares, an operator may override, and a definition
+// does not replace what was declared after its start. Specified by the scripts beside this file.
 
 import {
   type Declarer,
