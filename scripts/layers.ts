@@ -103,6 +103,7 @@ const nodeImporters: readonly Permission[] = [
     why: 'hashing is deterministic',
   },
   { files: ['packages/client/src/diagnostics.ts'], why: 'diagnostics channels' },
+  { files: ['packages/client/src/define/call-order.ts'], why: 'ticks have a fixed order' },
   {
     files: ['packages/client/src/queue/working/threads/{thread-pool,job-thread}.ts'],
     why: 'job threads',

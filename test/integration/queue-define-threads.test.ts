@@ -28,7 +28,11 @@ test('a thread has the schemas, middleware, defaults and serializer of its defin
   )
   expect(await queue.getJob(unknown.id)).toMatchObject({ attemptsMade: 0 })
   await expect(queue.worker(module, { use: [] })).rejects.toThrow('pass use to threadHandler')
-  const plain = await queue.worker(new URL('queue-handlers/socket-output.ts', import.meta.url))
-  await expect(plain.waitUntilReady()).rejects.toThrow('threadHandler(handlers)')
+  const plain = queue.worker(new URL('queue-handlers/socket-output.ts', import.meta.url))
+  await expect(plain).rejects.toThrow('threadHandler(handlers)')
+  const missing = queue.worker(new URL('queue-handlers/missing.ts', import.meta.url))
+  await expect(missing).rejects.toMatchObject({ code: 'ERR_HANDLER' })
+  // The first worker still runs.
+  expect(await (await queue.add('keyed', {})).waitUntilFinished()).toBe('key')
   await queue.close()
 }, 120_000)

@@ -18,7 +18,7 @@ export type { JobKind } from './define/job-kind.ts'
 export { fromStored, toStored } from './define/stored-values.ts'
 export type { TopicInfo } from './metadata/topic-info.ts'
 export { pause } from './network/retry.ts'
-export { definedOf, linkOf, runLink } from './queue/common/definitions.ts'
+export { definedOf, linkOf, linkVersion, optionsFor, runLink } from './queue/common/definitions.ts'
 export { readPage, requestLeader } from './queue/common/log-reader.ts'
 export { checkNames } from './queue/common/options.ts'
 export type {

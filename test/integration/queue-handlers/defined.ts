@@ -21,6 +21,7 @@ export const pages = defineQueue('pages', {
     visit: { data: z.object({ url, pattern: z.string().transform(text => new RegExp(text)) }) },
     echo: { data: url, result: url, options: { attempts: 9 } },
     flaky: { data: z.int().refine(n => !expired.has(n)) },
+    keyed: { data: z.object({}).transform(() => ({ key: 'key' })) },
     wrong: { result: z.int() },
   },
 })
@@ -48,6 +49,7 @@ export default pages.threadHandler(
       await step.run('a', () => 1)
       return job.isLastAttempt
     },
+    keyed: job => job.data.key,
     wrong: () => 0.5,
   },
   { use: [noting] },

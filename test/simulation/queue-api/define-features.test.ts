@@ -5,6 +5,7 @@ import { bytes, json, type Serde } from '@klamm/client'
 import { addFlow, defineMiddleware, defineQueue, typed } from '@klamm/client/queue'
 import { expect, test } from 'vitest'
 import { z } from 'zod'
+import { z as z3 } from 'zod/v3'
 import { inWorld, onStore } from './world.ts'
 
 const plusOne = z.number().transform(n => n + 1)
@@ -283,5 +284,37 @@ test(
     const queue = await kafka.queue('q', { data: json(z.void()) })
     queue.worker(job => typeof job.data)
     expect(await (await queue.add('a', undefined)).waitUntilFinished()).toBe('undefined')
+  }),
+)
+
+test(
+  'a default debounce applies only to a job with an id',
+  onStore(async client => {
+    const queue = defineQueue('q', {
+      client,
+      jobs: { a: { options: { debounce: { wait: '1h' } } } },
+    })
+    await queue.addBulk([{ name: 'a' }, { name: 'a', opts: { jobId: 'id' } }])
+    expect(await queue.getJobCounts()).toMatchObject({ waiting: 1, delayed: 1 })
+  }),
+)
+
+test(
+  'concurrent adds keep their order, unless a schema waits',
+  onStore(async (client, world) => {
+    const slow = z3.any().refine(() => world.clock.sleep(1_000).then(() => true))
+    const jobs = {
+      slow: { data: slow },
+      a: { data: z3.object({ n: z3.number().default(1) }) },
+      b: { data: typed<number>() },
+    }
+    const queue = defineQueue('q', { client, partitions: 1, jobs })
+    await Promise.all([
+      queue.add('slow', 4),
+      queue.add('a', {}),
+      queue.add('a', { n: 2 }),
+      queue.add('b', 3),
+    ])
+    expect((await queue.getWaiting()).map(job => job.data)).toEqual([{ n: 1 }, { n: 2 }, 3, 4])
   }),
 )

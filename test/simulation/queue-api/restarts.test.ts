@@ -2,8 +2,10 @@
 
 import type { Clock } from '@klamm/base/env'
 import { Kafka } from '@klamm/client'
+import { defineQueue } from '@klamm/client/queue'
 import { SimWorld } from '@klamm/sim'
 import { expect, test } from 'vitest'
+import { z } from 'zod'
 import { SimCluster } from '../../../packages/testing/src/simulation/sim-cluster.ts'
 import { aborted, config, eventsOf, jobs } from './world.ts'
 
@@ -149,5 +151,21 @@ test(
     await work('second')
     await job.waitUntilFinished()
     expect(calls).toEqual(['charge on first', 'ship on first', 'ship on second'])
+  }),
+)
+
+test(
+  'a default that add has not stored survives the crash of a handler without steps',
+  withBrokers(async ({ kafka, world, start, until }) => {
+    let count = 0
+    const data = z.object({ id: z.number().default(() => ++count) }).transform(x => ({ key: x.id }))
+    const queue = defineQueue('q', { client: kafka, jobs: { a: { data } } })
+    const keys: number[] = []
+    const job = await queue.add('a', {})
+    await queue.using(start('first')).worker(({ data }) => new Promise(() => keys.push(data.key)))
+    await until(() => keys.length === 1)
+    world.node('first').crash('process')
+    await queue.worker(({ data }) => data.key)
+    expect(await job.waitUntilFinished()).toBe(keys[0])
   }),
 )

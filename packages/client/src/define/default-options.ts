@@ -45,7 +45,8 @@ export function withDefaultOptions<Given extends object | undefined>(
   const all: Record<string, unknown> = { ...own }
   for (const [name, value] of Object.entries(defaults)) {
     if (all[name] !== undefined || rivals[name]?.some(rival => own[rival] !== undefined)) continue
-    if (name !== 'dedupFor' || (own.jobId ?? defaults.jobId) !== undefined) all[name] = value
+    const needsId = name === 'dedupFor' || name === 'debounce'
+    if (!needsId || (own.jobId ?? defaults.jobId) !== undefined) all[name] = value
   }
   if (isPlain(own.headers)) Object.assign(all, { headers: { ...defaults.headers, ...own.headers } })
   return all as Given

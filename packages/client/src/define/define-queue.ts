@@ -13,7 +13,8 @@ import { checkQueueName } from '../queue/common/topics.ts'
 import type { Queue } from '../queue/queue.ts'
 import type { QueueOptions } from '../queue/types/types.ts'
 import { JobKind } from './job-kind.ts'
-import { type Client, clientFrom, Opener } from './opening.ts'
+import { needsNewerClient } from './older-clients.ts'
+import { bindTo, type Client, clientFrom, Opener } from './opening.ts'
 import { buildOf, definedSchedulers } from './schedulers.ts'
 import { serdeOver } from './serdes.ts'
 import type {
@@ -125,20 +126,19 @@ export function definitionOf(
   const client = own === undefined ? defaultClient : clientFrom(own)
   const target = {
     name,
-    defined: {
-      options: { ...options, build: buildOf(options, given) },
-      hasState: state !== undefined,
-    },
+    defined: { options, build: buildOf(options, given), hasState: state !== undefined },
   }
-  if (serializer !== undefined) registerSerde(target, serializer, serdeOver(serializer))
+  if (serializer !== undefined)
+    registerSerde(target, serializer, serdeOver(serializer), own !== undefined)
+  bindTo(own, target)
   // While one queue is open, the client keeps those of a flow open too.
   const opened = (): Promise<Client> => open().then(client)
   const kinds = new Map(
     Object.entries(jobs).map(([job, each]) => [job, new JobKind(job, each, target, opened)]),
   )
   const values = {
-    state: state && new Values('state', state),
-    output: output && new Values('output', output),
+    state: state && new Values('state', state, { canAwait: false }),
+    output: output && new Values('output', output, { canAwait: false }),
   }
   const opener = new Opener(target, {
     state: values.state?.schema,
@@ -173,6 +173,7 @@ function forward<
 >(methods: readonly Name[], find: () => Promise<Target>): Pick<Target, Name> {
   const call = async (method: Name, ...args: unknown[]): Promise<unknown> => {
     const target = await find()
+    if (target[method] === undefined) throw needsNewerClient(method)
     return await Reflect.apply(target[method], target, args)
   }
   const forwards: object = Object.fromEntries(

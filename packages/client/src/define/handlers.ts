@@ -6,6 +6,7 @@ import {
   type JobLink,
   jobLink,
   linkOf,
+  optionsFor,
   type RunLink,
   runLink,
 } from '../queue/common/definitions.ts'
@@ -185,9 +186,9 @@ function invokeIn(context: JobContext): Steps['invoke'] {
     const inRun: JobLink | undefined = link && {
       name: link.name,
       target: link.target,
-      prepare: data => link.prepare(data),
-      checkData: data => link.checkData(data),
-      optionsFor: given => link.optionsFor(given),
+      prepare: (data, version) => link.prepare(data, version),
+      checkData: (data, version) => link.checkData(data, version),
+      optionsFor: given => optionsFor(link, given),
       readResult: stored => link.readResult(stored, runOf(context), name),
     }
     const target: typeof queue = inRun ? { ...Object(queue), [jobLink]: inRun } : queue

@@ -8,6 +8,7 @@ import { markOversize } from '../queue/common/thrown.ts'
 import type { WithDurations } from '../queue/types/duration-types.ts'
 import type { AddedJob, JobOptions, JobTemplate } from '../queue/types/types.ts'
 import { checkedDefaults, schedulerDefaults, withDefaultOptions } from './default-options.ts'
+import { needsNewerClient } from './older-clients.ts'
 import type { Client } from './opening.ts'
 import { readInRun } from './replayed-values.ts'
 import type { JobSchemas } from './types.ts'
@@ -21,6 +22,8 @@ export class JobKind implements JobLink {
   /** Undefined if the job declares no result. */
   readonly result: Values | undefined
   readonly signals = new Map<string, Values>()
+  /** `enqueue` throws at once for invalid data. */
+  readonly #dataNow: Values
   readonly #defaults: JobOptions | undefined
 
   constructor(
@@ -39,16 +42,21 @@ export class JobKind implements JobLink {
     this.target = target
     this.client = client
     this.data = new Values(`the data of ${job}`, schemas.data)
+    this.#dataNow = new Values(this.data.subject, schemas.data, { canAwait: false })
     this.result = schemas.result && new Values(`the result of ${job}`, schemas.result)
     for (const [signal, schema] of Object.entries(schemas.signals ?? {})) {
       this.signals.set(signal, new Values(`the signal ${signal} of ${job}`, schema))
     }
   }
 
-  prepare(given: unknown): { readonly queue: DefinedTarget; readonly data: unknown } {
+  prepare(
+    given: unknown,
+    version?: number,
+  ): { readonly queue: DefinedTarget; readonly data: unknown } {
+    this.#checkCaller(version)
     let data: unknown
     try {
-      data = this.data.store(given)
+      data = this.#dataNow.store(given)
     } catch (error) {
       throw markOversize(error)
     }
@@ -58,7 +66,8 @@ export class JobKind implements JobLink {
     return { queue, data: this.data.copy(given) }
   }
 
-  async checkData(data: unknown): Promise<unknown> {
+  async checkData(data: unknown, version?: number): Promise<unknown> {
+    this.#checkCaller(version)
     return await this.data.store(data)
   }
 
@@ -92,6 +101,14 @@ export class JobKind implements JobLink {
       ...job,
       waitUntilFinished: async options => this.readResult(await job.waitUntilFinished(options)),
     }
+  }
+
+  /** A client of 0.5.0 would store plain text, and ignore the default options. */
+  #checkCaller(version: number | undefined): void {
+    if (version !== undefined || !(this.#defaults || this.target.defined.serializerId)) return
+    const job = `job ${this.name} of queue ${this.target.name}`
+    const feature = this.#defaults ? 'default options' : 'a serializer'
+    throw needsNewerClient(`${job} has ${feature}, so adding it in a flow or from a job`)
   }
 }
 

@@ -4,8 +4,9 @@
 import type { StandardSchemaV1 } from '@standard-schema/spec'
 import type { Kafka } from '../kafka.ts'
 import { mustBe } from '../option-checks.ts'
-import { definedSerde } from '../queue/common/defined-serdes.ts'
+import { bindSerde, definedSerde } from '../queue/common/defined-serdes.ts'
 import {
+  buildOption,
   type DefinedSchedulers,
   type DefinedTarget,
   declareSchedulers,
@@ -14,6 +15,7 @@ import {
 } from '../queue/common/definitions.ts'
 import type { Queue } from '../queue/queue.ts'
 import type { Worker } from '../queue/working/worker.ts'
+import { isOlder, needsNewerClient } from './older-clients.ts'
 import { serdeOf } from './serdes.ts'
 import type { QueueClient } from './types.ts'
 
@@ -76,8 +78,16 @@ export function clientFrom(given: QueueClient): () => Promise<Client> {
   }
 }
 
+/** Does nothing for a function, whose client is known only when the queue is opened. */
+export function bindTo(client: QueueClient | undefined, target: DefinedTarget): void {
+  const options = (client as Partial<Kafka> | undefined)?.origin?.().options
+  if (options !== undefined) bindSerde(target, options)
+}
+
 /** Opens the queue of one definition, once for each client. */
 export class Opener {
+  /** How often `close` has been called. */
+  closeCount = 0
   readonly #target: DefinedTarget
   readonly #schemas: Schemas
   #last: { readonly client: Client; readonly shared: Shared; readonly opened: Opened } | undefined
@@ -91,6 +101,7 @@ export class Opener {
     if (this.#last?.client === client && isUsable(this.#last.opened))
       return this.#last.opened.opening
     const { name, defined } = this.#target
+    bindTo(client, this.#target)
     const byName = registry().queues.get(client) ?? new Map<string, Shared>()
     const shared = byName.get(name) ?? { queues: [] }
     registry().queues.set(client, byName.set(name, shared))
@@ -104,7 +115,13 @@ export class Opener {
     return opened.opening
   }
 
+  /** A queue that no other call gets, and that the caller closes. */
+  openUnshared(client: Client): Promise<Queue> {
+    return this.#create(client, '').opening
+  }
+
   async close(options: Parameters<Queue['close']>[0]): Promise<void> {
+    this.closeCount += 1
     const all = this.#last?.shared.queues ?? []
     await Promise.all(
       all.map(({ opening }) =>
@@ -119,8 +136,9 @@ export class Opener {
   #create(client: Client, key: string): Opened {
     const { name, defined } = this.#target
     const serde = definedSerde(name, defined)?.serde
+    const options = { ...defined.options, [buildOption]: defined.build }
     const created: Promise<Queue> = client.queue(name, {
-      ...defined.options,
+      ...options,
       data: serdeOf(serde),
       result: serdeOf(serde),
       steps: serde,
@@ -128,8 +146,12 @@ export class Opener {
       state: this.#schemas.state && serdeOf(serde, () => opened.schemas.state),
     })
     const opening = created.then(async queue => {
-      // The client may be of an earlier release.
-      await queue[declareSchedulers]?.(this.#schemas.schedulers)
+      const { schedulers } = this.#schemas
+      if (!isOlder(queue)) await queue[declareSchedulers](schedulers)
+      else if (serde || schedulers?.size) {
+        await queue.close()
+        throw needsNewerClient(`the option ${serde ? 'serializer' : 'schedulers'} of queue ${name}`)
+      }
       return queue
     })
     const opened: Opened = { key, schemas: this.#schemas, opening }
@@ -145,18 +167,28 @@ function isUsable({ queue, hasFailed }: Opened): boolean {
   return hasFailed !== true && queue?.[isOpen] !== false
 }
 
-/** The earlier worker takes no more jobs, and finishes those that it runs. */
-export function replaceWorker(
+/** The order in which workers were created. Their threads may load in another. */
+const workerNumbers = new WeakMap<Worker, number>()
+let workerCount = 0
+
+/** Once `loading` has succeeded, the earlier worker takes no more jobs, and finishes its own. */
+export async function replaceWorker(
   client: Client,
   queue: string,
   name: string | undefined,
   worker: Worker,
-): void {
+  loading: Promise<boolean> | undefined,
+): Promise<void> {
+  const number = ++workerCount
+  workerNumbers.set(worker, number)
+  if (loading !== undefined && !(await loading)) return
   // Each call of `broker.client()` returns another client of the same broker.
   const owner = (client as Partial<Kafka>).origin?.().owner
   const cluster = owner?.isShared ? owner : client
   const workers = registry().workers.get(cluster) ?? new Map<string, Worker>()
   const key = JSON.stringify([queue, name])
-  workers.get(key)?.[retire]()
+  const other = workers.get(key)
+  if (other && (workerNumbers.get(other) ?? 0) > number) return worker[retire]()
+  other?.[retire]()
   registry().workers.set(cluster, workers.set(key, worker))
 }

@@ -4,16 +4,17 @@
 import { createHash } from 'node:crypto'
 import type { StandardSchemaV1 } from '@standard-schema/spec'
 import type { RunLink } from '../queue/common/definitions.ts'
-import { pathOf, validateParsed, whenValidated } from '../serde/validation.ts'
+import { pathOf, type Validation, validateParsed, whenValidated } from '../serde/validation.ts'
 import {
   addedPaths,
   at,
   changedPaths,
+  type Path,
   type Trials,
   withDefaults,
   withParts,
 } from './computed-defaults.ts'
-import { fromStored, fromText, storedText } from './stored-values.ts'
+import { fromStored, fromText, isPlain, storedText } from './stored-values.ts'
 import type { Values } from './values.ts'
 
 /** Like `values.read`. `step` is the name of the step that has got the value, if any. */
@@ -37,10 +38,15 @@ export function readInRun(
       input: input ?? hashOf(step, text),
       output: made === text ? undefined : made,
     }))
-    return output
+    // The handler may use a computed default outside any step, and then crash.
+    const isUrgent = step === '' && made !== text && addedPaths(fromText(text), output).length > 0
+    return isUrgent ? validations.save().then(() => output) : output
   }
-  return whenValidated(validateParsed(values.schema, value), result => {
-    if (keptText === undefined) return keep(values.outputOf(result))
+  if (keptText === undefined)
+    return whenValidated(validateParsed(values.schema, value), result =>
+      keep(values.outputOf(result)),
+    )
+  return whenValidated(validateAgain(values.schema, value), result => {
     if (result.issues !== undefined) {
       const hasOtherShape = result.issues.some(issue => isAboutShape(issue, value))
       return hasOtherShape && !run?.undoes ? values.outputOf(result) : fromText(keptText)
@@ -49,6 +55,17 @@ export function readInRun(
     const output = values.run(asBefore(text, fromText(keptText), result.value))
     return output instanceof Promise ? output.then(keep) : keep(output)
   })
+}
+
+/** A schema that throws, as for an expired token, counts as a check that has failed. */
+function validateAgain(schema: StandardSchemaV1, value: unknown): Validation | Promise<Validation> {
+  const failed = (): Validation => ({ issues: [] })
+  try {
+    const result = validateParsed(schema, value)
+    return 'then' in result ? result.catch(failed) : result
+  } catch {
+    return failed()
+  }
 }
 
 /** Today's output, with the earlier defaults, and the earlier parts that vary each time. */
@@ -60,11 +77,22 @@ function* asBefore(given: string, earlier: unknown, current: unknown): Trials<un
       : yield* withDefaults(given, withParts(current, earlier, added), added)
   const first = yield text
   const second = yield text
-  if (first === undefined || first.issues || second === undefined || second.issues) return current
+  // Two validations may agree on a default from the clock, so agreement proves nothing.
+  const defaults = added.flatMap(path => pathsOfSameType(earlier, current, path))
+  if (first === undefined || first.issues || second === undefined || second.issues)
+    return withParts(current, earlier, defaults)
   const varying = changedPaths(first.value, second.value).filter(
     path => at(earlier, path) !== undefined,
   )
-  return withParts(first.value, earlier, varying)
+  return withParts(first.value, earlier, [...varying, ...defaults])
+}
+
+/** Objects are compared by member, because a deploy may have added one. */
+function pathsOfSameType(earlier: unknown, current: unknown, path: Path): Path[] {
+  const [before, now] = [at(earlier, path), at(current, path)]
+  if (isPlain(before) && isPlain(now))
+    return Object.keys(before).flatMap(key => pathsOfSameType(earlier, current, [...path, key]))
+  return before?.constructor === now?.constructor && now !== undefined ? [path] : []
 }
 
 /** How Zod and ArkType label a wrong type. In Valibot, such an issue has the kind `schema`. */
@@ -83,6 +111,7 @@ const shapeCodes: readonly unknown[] = [
 interface Issue extends StandardSchemaV1.Issue {
   readonly code?: unknown
   readonly kind?: unknown
+  readonly type?: unknown
   readonly expected?: unknown
   /** In Zod, the issues of each option of a union. */
   readonly errors?: readonly (readonly Issue[])[]
@@ -97,7 +126,7 @@ function isAboutShape(issue: Issue, value: unknown): boolean {
     return issue.errors?.every(option => option.some(each => isAboutShape(each, part))) ?? true
   }
   if ((issue.code ?? issue.kind) === undefined) return part === undefined
-  return issue.kind === 'schema' || shapeCodes.includes(issue.code)
+  return (issue.kind === 'schema' && issue.type !== 'custom') || shapeCodes.includes(issue.code)
 }
 
 function hashOf(step: string, text: string): string {

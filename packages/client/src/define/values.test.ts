@@ -52,7 +52,7 @@ const down = (): Promise<never> => Promise.reject(new Error('down'))
 // The test runner fails at an unhandled rejection.
 test.each([
   ['a refinement', z.object({ a: z.string().refine(down) })],
-  ['two refinements', z.object({ a: z.string().refine(down).superRefine(down).default('') })],
+  ['two fields', z.object({ a: z.string().refine(down), b: z.any().default(1).refine(down) })],
   ['a transform', z.object({ a: z.lazy(() => z.string().transform(down)) })],
   ['a custom schema', z.object({ a: z.custom(down) })],
   ['a transform of zod/mini', mini.object({ a: mini.pipe(mini.string(), mini.transform(down)) })],
@@ -65,12 +65,28 @@ test.each([
   await setImmediate()
 })
 
+test('a caller that cannot await gets an error at once, or else the only rejection', async () => {
+  const now = (schema: z.ZodType | z3.ZodType) => new Values('a', schema, { canAwait: false })
+  for (const schema of [z.strictObject({}), z3.strictObject({})])
+    expect(() => now(schema).store({ b: 1 })).toThrow('Unrecognized key')
+  expect(now(z.void()).read(undefined)).toBeUndefined()
+  await expect(now(z.string().refine(down)).store('')).rejects.toThrow('down')
+  await setImmediate()
+})
+
+test('a generic recursive schema works, also for the application afterwards', () => {
+  const tree = (v: z.ZodType): z.ZodType => z.object({ v, kids: z.array(z.lazy(() => tree(v))) })
+  const [schema, value] = [tree(z.string()), { v: 'a', kids: [{ v: 'b', kids: [] }] }]
+  expect(new Values('a', schema).store(value)).toEqual(value)
+  expect(schema.parse(value)).toEqual(value)
+})
+
 test('a synchronous schema stays so, and an asynchronous one keeps its messages', async () => {
   const length = mini.pipe(
     mini.string(),
     mini.transform(text => text.length),
   )
-  expect(new Values('a', length).read('xy')).toBe(2)
+  expect(new Values('a', length, { canAwait: false }).read('xy')).toBe(2)
   const slow = z.object({
     a: z
       .string()

@@ -9,7 +9,7 @@ import { issuesText, type Validation, validateParsed, whenValidated } from '../s
 import { addedPaths, type Trials, withDefaults } from './computed-defaults.ts'
 import { fromStored, fromText, parseStored, storedText, toStored } from './stored-values.ts'
 import type { TypeSchema } from './types.ts'
-import { withoutStrayRejections } from './zod-rejections.ts'
+import { withAsyncParsing } from './zod-schemas.ts'
 
 /** A schema that is only a type: nothing is validated, except that the value can be stored. */
 export function typed<T>(): TypeSchema<T> {
@@ -29,12 +29,13 @@ export class Values {
   /** False for `typed`. */
   readonly validates: boolean
 
-  constructor(subject: string, schema: StandardSchemaV1 = typed()) {
+  /** Unless `canAwait`, the methods return no promise for a synchronous schema. */
+  constructor(subject: string, schema: StandardSchemaV1 = typed(), { canAwait = true } = {}) {
     if (typeof schema?.['~standard']?.validate !== 'function') {
       throw mustBe(subject, "a Standard Schema, such as one of zod's, or typed<T>()", schema)
     }
     this.subject = subject
-    this.schema = withoutStrayRejections(schema)
+    this.schema = withAsyncParsing(schema, canAwait)
     this.validates = schema['~standard'].validate !== accept
   }
 

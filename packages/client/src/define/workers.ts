@@ -2,7 +2,12 @@
 
 import { exiting } from '../diagnostics.ts'
 import { invalid } from '../errors.ts'
-import { type DefinedTarget, handleOnly, threadLink } from '../queue/common/definitions.ts'
+import {
+  type DefinedTarget,
+  handleOnly,
+  threadLink,
+  whenLoaded,
+} from '../queue/common/definitions.ts'
 import { hasCode } from '../queue/common/errors.ts'
 import { checkNames } from '../queue/common/options.ts'
 import type { Queue } from '../queue/queue.ts'
@@ -12,6 +17,7 @@ import type { Worker } from '../queue/working/worker.ts'
 import { batchHandlerOf } from './batches.ts'
 import { handlerOfAll } from './handlers.ts'
 import type { JobKind } from './job-kind.ts'
+import { forOlderWorker, isOlder, needsNewerClient } from './older-clients.ts'
 import { type Client, type Opener, replaceWorker } from './opening.ts'
 import { inThread, type QueueValues, threadLinkOf } from './threads.ts'
 import type { AnyDefinition } from './types.ts'
@@ -32,10 +38,17 @@ export function workersOf(
     options: Pick<WorkerOptions, 'name'>,
     start: (queue: Queue) => Worker,
   ): Promise<Worker> => {
+    const { closeCount } = opener
     const kafka = await client()
+    if (opener.closeCount !== closeCount) {
+      // The caller gets a closed worker, because it may not handle a rejection.
+      await using queue = await unlessExiting(opener.openUnshared(kafka))
+      return start(queue)
+    }
     const worker = start(await unlessExiting(opener.open(kafka)))
-    worker[handleOnly]([...kinds.keys()])
-    replaceWorker(kafka, name, options.name, worker)
+    // A worker of 0.5.0 has neither method.
+    worker[handleOnly]?.([...kinds.keys()])
+    await replaceWorker(kafka, name, options.name, worker, worker[whenLoaded]?.())
     return worker
   }
   return {
@@ -45,7 +58,11 @@ export function workersOf(
       const options = { ...rest, stopBetweenSteps }
       if (!isModule(handlers)) {
         const handler = handlerOfAll(name, kinds, handlers, use)
-        return await started(options, queue => queue.worker(handler, options))
+        return await started(options, queue => {
+          if (!isOlder(queue)) return queue.worker(handler, options)
+          if (all.stopBetweenSteps) throw needsNewerClient('stopBetweenSteps')
+          return queue.worker(forOlderWorker(name, handler), rest)
+        })
       }
       if (use !== undefined) {
         throw invalid(
@@ -53,13 +70,17 @@ export function workersOf(
         )
       }
       const linked = { ...options, [threadLink]: threadLinkOf(target) }
-      return await started(options, queue => queue.worker(handlers, linked))
+      return await started(options, queue =>
+        current(queue, 'a worker with threads').worker(handlers, linked),
+      )
     },
     async batchWorker(handlers: unknown, all: WithDurations<BatchWorkerOptions> & Use) {
       checkNames('a batch worker', all, ['size', 'maxWait', ...optionNames])
       const { use, ...options } = all
       const handler = batchHandlerOf(name, kinds, handlers, use)
-      return await started(options, queue => queue.batchWorker(handler, options))
+      return await started(options, queue =>
+        current(queue, 'batchWorker').batchWorker(handler, options),
+      )
     },
     threadHandler(handlers: unknown, options: Use = {}) {
       checkNames('threadHandler', options, ['use'])
@@ -86,6 +107,11 @@ async function unlessExiting(opening: Promise<Queue>): Promise<Queue> {
   } finally {
     exiting.unsubscribe(onExiting)
   }
+}
+
+function current(queue: Queue, feature: string): Queue {
+  if (isOlder(queue)) throw needsNewerClient(`${feature} of a definition`)
+  return queue
 }
 
 function isModule(handlers: unknown): handlers is URL | string {

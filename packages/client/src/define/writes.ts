@@ -6,6 +6,7 @@ import type { Queue } from '../queue/queue.ts'
 import type { WithDurations } from '../queue/types/duration-types.ts'
 import type { JobDetails } from '../queue/types/lookup-types.ts'
 import type { AddedJob, AddOptions, BulkJob, JobOptions } from '../queue/types/types.ts'
+import { inCallOrder } from './call-order.ts'
 import { type JobKind, named } from './job-kind.ts'
 import { Encoded } from './serdes.ts'
 import type { AnyDefinition } from './types.ts'
@@ -30,7 +31,7 @@ export function writesOf(queue: string, kinds: ReadonlyMap<string, JobKind>, ope
       await add(kindOf(name), open, data, options),
     async addBulk(jobs, options) {
       if (!Array.isArray(jobs)) throw mustBe('the jobs of addBulk', 'an array', jobs)
-      const stored = await encodedJobs(jobs, kindOf)
+      const stored = await inCallOrder(encodedJobs(jobs, kindOf))
       const added = await (await open()).addBulk(stored, options)
       return added.map(job => kindOf(job.name).withResult(job))
     },
@@ -52,7 +53,8 @@ export function writesOf(queue: string, kinds: ReadonlyMap<string, JobKind>, ope
       // A job in an outbox cannot be found yet, so the value must then fit every job's schema.
       const own = all.length > 1 ? await kindOfJob(id) : undefined
       let stored: unknown
-      for (const kind of own ? [own] : all) stored = await kind.signal(name).store(value)
+      for (const kind of own ? [own] : all)
+        stored = await inCallOrder(kind.signal(name).store(value))
       return await (await open()).signal(id, name, stored, options)
     },
   }
@@ -85,7 +87,7 @@ async function add(
   data: unknown,
   options?: WithDurations<JobOptions> & AddOptions,
 ): Promise<AddedJob> {
-  const stored = new Encoded(await kind.data.encode(data))
+  const stored = new Encoded(await inCallOrder(kind.data.encode(data)))
   return kind.withResult(await (await open()).add(kind.name, stored, kind.optionsFor(options)))
 }
 
@@ -102,7 +104,7 @@ export function definedJob(
     waitUntilFinished: async (id, options) =>
       kind.readResult(await (await open()).waitUntilFinished(id, options)),
     async signal(id, name, value, options) {
-      const stored = await kind.signal(name).store(value)
+      const stored = await inCallOrder(kind.signal(name).store(value))
       return await (await open()).signal(id, name, stored, options)
     },
     async getJob(id: string): Promise<JobDetails | undefined> {

@@ -9,7 +9,7 @@ import type { KafkaOptions } from '../options.ts'
 import { json } from '../serde/json.ts'
 import type { AnyStore } from './adding/store-host.ts'
 import { definedSerde } from './common/defined-serdes.ts'
-import { definedOf } from './common/definitions.ts'
+import { buildOption, definedOf } from './common/definitions.ts'
 import { inMs } from './common/durations.ts'
 import { needsStore, requireLevel } from './common/errors.ts'
 import { minFlushMs } from './common/limits.ts'
@@ -48,6 +48,9 @@ export class Queues implements QueueHost {
   readonly #open = new Map<string, Set<Reference<Queue>>>()
   /** Those that were opened for a name. They stay open while anything else uses the connections. */
   readonly #borrowed = new Map<string, Promise<Queue>>()
+  /** The option `steps` of open queues. For a definition, that is its serializer. */
+  readonly #serializers = new WeakMap<Reference<Queue>, object>()
+  readonly #options: KafkaOptions
   #borrowers = 0
 
   constructor(options: KafkaOptions, owner: ClientOwner | undefined) {
@@ -56,16 +59,19 @@ export class Queues implements QueueHost {
     this.polls = shared.polls
     this.#references = shared.references
     this.#openCore = () => openCore(options, undefined, shared.brokers)
+    this.#options = options
     this.owner = owner
   }
 
   async open<Data, Result>(
     name: string,
-    options: QueueOptions<Data, Result>,
+    given: QueueOptions<Data, Result> & { readonly [buildOption]?: string },
     held?: HeldQueues,
   ): Promise<Queue<Data, Result>> {
+    const options = given?.[buildOption] ? { ...given, build: given[buildOption] } : given
     const { queue, closed, reference } = await this.#create(name, inMs<typeof options>(options))
     if (closed.aborted) return queue
+    if (options.steps !== undefined) this.#serializers.set(reference, options.steps)
     const named = (this.#open.get(name) ?? new Set()).add(reference)
     this.#open.set(name, named)
     usedBy(queue, held)
@@ -83,6 +89,10 @@ export class Queues implements QueueHost {
     const queue = await this.open(name, { create: false, signal })
     const close = (): Promise<void> => queue.close({ timeoutMs: 0 })
     return { store: () => queue[storeFor]('the outbox'), close }
+  }
+
+  hasSerializer(name: string): boolean {
+    return definedSerde(name, undefined, this.#options) !== undefined
   }
 
   openStore(name: string): AnyStore | undefined {
@@ -111,8 +121,11 @@ export class Queues implements QueueHost {
     }
   }
 
+  /** Skips those that would bypass the serializer of a definition. */
   #oldest(name: string): Queue | undefined {
+    const serde = definedSerde(name, undefined, this.#options)?.serde
     for (const reference of this.#open.get(name) ?? []) {
+      if (serde !== undefined && this.#serializers.get(reference) !== serde) continue
       const queue = reference.deref()
       if (queue !== undefined) return queue
     }
@@ -125,26 +138,26 @@ export class Queues implements QueueHost {
     if (typeof name !== 'string') {
       throw invalid(`${feature} needs a Queue or the name of one, got ${formatValue(reference)}`)
     }
-    const open = this.#oldest(name)
     // An open queue may have other serializers, or another version, than a definition.
-    if (open !== undefined && definedOf(reference) === undefined) return open
-    const key = borrowKey(name, reference)
+    const open = definedOf(reference) ? undefined : this.#oldest(name)
+    if (open !== undefined) return open
+    const key = borrowKey(name, reference, this.#options)
     const borrowed = this.#borrowed.get(key) ?? this.#borrow(name, feature, reference)
     this.#borrowed.set(key, borrowed)
     return await borrowed
   }
 
   async #borrow(name: string, feature: string, reference: QueueReference): Promise<Queue> {
-    const { options = { create: false }, hasState } = definedOf(reference) ?? {}
-    const serde = definedSerde(name, definedOf(reference))?.serde
+    const { options = { create: false }, build, hasState } = definedOf(reference) ?? {}
+    const serde = definedSerde(name, definedOf(reference), this.#options)?.serde
     const formats = { data: serde, result: serde, state: hasState ? json() : undefined }
     let queue: Queue | undefined
     try {
-      queue = (await this.#create(name, { ...options, ...formats })).queue
+      queue = (await this.#create(name, { ...options, build, ...formats })).queue
       queue[storeFor](feature)
       return queue
     } catch (error) {
-      this.#borrowed.delete(borrowKey(name, reference))
+      this.#borrowed.delete(borrowKey(name, reference, this.#options))
       await queue?.close()
       throw error
     }
@@ -197,7 +210,7 @@ export class Queues implements QueueHost {
   }
 }
 
-function borrowKey(name: string, reference: QueueReference): string {
+function borrowKey(name: string, reference: QueueReference, client: KafkaOptions): string {
   const defined = definedOf(reference)
-  return JSON.stringify([name, defined, definedSerde(name, defined)?.id])
+  return JSON.stringify([name, defined, definedSerde(name, defined, client)?.id])
 }

@@ -22,7 +22,7 @@ export async function storedOptions(options: Options): Promise<Options> {
   for (const [name, values] of Object.entries(events)) {
     events[name] = await Promise.all(values.map(value => kind.signal(name).store(value)))
   }
-  return { ...options, name: kind.name, data: await kind.checkData(options.data), signals, events }
+  return { ...options, name: kind.name, data: await kind.data.store(options.data), signals, events }
 }
 
 export function asInWorker(handler: JobHandler, { job, use }: Options): JobHandler {

@@ -4,8 +4,7 @@ import { untilAborted } from '@klamm/base/env'
 import { type FlowNode, jobLimits, type JobDependency as Stored } from '@klamm/protocol/jobs'
 import { abortedError } from '../../errors.ts'
 import { allPrepared } from '../../serde/prepare.ts'
-import { definedSerde } from '../common/defined-serdes.ts'
-import { type JobLink, linkOf } from '../common/definitions.ts'
+import { type JobLink, linkOf, linkVersion, optionsFor } from '../common/definitions.ts'
 import { inMs } from '../common/durations.ts'
 import { deliveryMs } from '../common/limits.ts'
 import { checkNames, waitOptionsOf } from '../common/options.ts'
@@ -31,7 +30,7 @@ export async function addFlow(
   for (const [i, { job, dependsOn }] of sorted.entries()) {
     const link = links[i]
     if (link === undefined) continue
-    const data = await link.checkData(job.data)
+    const data = await link.checkData(job.data, linkVersion)
     sorted[i] = { job: { ...job, queue: link.target, name: link.name, data }, dependsOn }
   }
   const queues = sorted.map(({ job }) => job.queue)
@@ -68,7 +67,7 @@ export async function addFlow(
 
 function withDefaults(given: FlowJob): FlowJob {
   const [job, link] = [inMs<FlowJob>(given), linkOf(given?.queue)]
-  return link === undefined ? job : { ...job, opts: link.optionsFor(job.opts) }
+  return link === undefined ? job : { ...job, opts: optionsFor(link, job.opts) }
 }
 
 function addedJob(
@@ -123,7 +122,7 @@ async function resultFormatOf(
   host: StoreHost,
   queue: string,
 ): Promise<Payloads<unknown> | undefined> {
-  if (definedSerde(queue) === undefined) return host.openStore(queue)?.results
+  if (!host.hasSerializer(queue)) return host.openStore(queue)?.results
   return await host.withStores([queue], 'a flow', ([store]) => store?.results)
 }
 

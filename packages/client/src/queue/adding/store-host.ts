@@ -20,6 +20,8 @@ export interface AnyStore {
 /** What a job store needs of the `Kafka` object that opened it. */
 export interface StoreHost {
   readonly polls: Polls
+  /** Whether a definition gives the queue with this name a serializer. */
+  hasSerializer(name: string): boolean
   /** The store of the `Queue` with this name that the application has open, if any. */
   openStore(name: string): AnyStore | undefined
   /** The store of a `Queue`, or of an open one with this name. Undefined if that takes a wait. */

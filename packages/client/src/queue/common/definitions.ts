@@ -11,13 +11,21 @@ export const runLink: unique symbol = Symbol.for('klamm.runLink')
 export const retire: unique symbol = Symbol.for('klamm.retire')
 export const handleOnly: unique symbol = Symbol.for('klamm.handleOnly')
 export const declareSchedulers: unique symbol = Symbol.for('klamm.declareSchedulers')
+export const whenLoaded: unique symbol = Symbol.for('klamm.whenLoaded')
+/** The queue option `build`, in a form that a client of 0.5.0 ignores. */
+export const buildOption: unique symbol = Symbol.for('klamm.build')
 export const isOpen: unique symbol = Symbol.for('klamm.isOpen')
+
+/** Tells a `JobLink` that its caller applies default options and serializers, unlike 0.5.0. */
+export const linkVersion = 2
 
 /** A `QueueReference` to a queue that is created if it is missing. Threads can copy it. */
 export interface DefinedTarget {
   readonly name: string
   readonly defined: {
     readonly options: QueueOptions
+    /** Not in `options`, where a client of 0.5.0 would reject it. */
+    readonly build?: string | undefined
     readonly hasState: boolean
     /** Differs for each serializer; see defined-serdes.ts. */
     readonly serializerId?: number | undefined
@@ -35,11 +43,11 @@ export interface JobLink {
   readonly name: string
   readonly target: DefinedTarget
   /** Returns the data as plain JSON, or throws ERR_SERIALIZATION. */
-  prepare(data: unknown): { readonly queue: DefinedTarget; readonly data: unknown }
+  prepare(data: unknown, version: number): { readonly queue: DefinedTarget; readonly data: unknown }
   /** The data of `prepare`, once an asynchronous schema has accepted it. */
-  checkData(data: unknown): Promise<unknown>
-  /** Adds the default options of the job. */
-  optionsFor<Given extends object | undefined>(given: Given): Given
+  checkData(data: unknown, version: number): Promise<unknown>
+  /** Adds the default options of the job. A definition of 0.5.0 lacks it. */
+  optionsFor?<Given extends object | undefined>(given: Given): Given
   /** A step passes its run and its name. */
   readResult(stored: unknown, run?: RunLink, step?: string): unknown
 }
@@ -57,6 +65,8 @@ export interface Validations {
   readonly stored: readonly KeptValidation[]
   /** The function is called only if the job may run again. */
   add(validation: () => KeptValidation): void
+  /** Stores the added ones now, if possible. Rejects if the run has lost its job meanwhile. */
+  save(): Promise<void>
 }
 
 /** What the context of a handler offers to the worker of a definition. */
@@ -97,6 +107,10 @@ export interface ThreadLink {
 
 export function linkOf(reference: unknown): JobLink | undefined {
   return (reference as { readonly [jobLink]?: JobLink } | undefined)?.[jobLink]
+}
+
+export function optionsFor<Given extends object | undefined>(link: JobLink, given: Given): Given {
+  return link.optionsFor?.(given) ?? given
 }
 
 export function definedOf(reference: unknown): DefinedTarget['defined'] | undefined {

@@ -107,7 +107,12 @@ export class Attempt<Data, Result> implements Holder {
   get validations(): JobValidations | undefined {
     const { context, format } = this.#context.store
     if (!context.level.has('validations') && !this.held.job.validations) return undefined
-    this.#validations ??= new JobValidations(format.steps, this.held.job)
+    this.#validations ??= new JobValidations(format.steps, this.held.job, async () => {
+      this.saveValidations()
+      await this.#writes
+      if (this.#end === undefined && this.held.revoked === undefined) return
+      throw lockLostError(this.held.job.id, 'its claim has ended')
+    })
     return this.#validations
   }
 

@@ -8,12 +8,14 @@ import type { StepFormat } from '../store/step-format.ts'
 
 export class JobValidations implements Validations {
   readonly stored: readonly KeptValidation[]
+  readonly save: Validations['save']
   readonly #format: StepFormat
   readonly #job: ClaimedJob
   readonly #unsent: (() => KeptValidation)[] = []
   #index = 0
 
-  constructor(format: StepFormat, job: ClaimedJob) {
+  constructor(format: StepFormat, job: ClaimedJob, save: Validations['save']) {
+    this.save = save
     this.#format = format
     this.#job = job
     this.stored = mapOrSkip(

@@ -9,9 +9,15 @@ import { KafkaError } from '../../errors.ts'
 import { checkInteger, checkOneOf } from '../../option-checks.ts'
 import { minBrokerCloseMs } from '../../share/core/limits.ts'
 import { noteCloseTimeout, unlimitedCloseOf } from '../../unlimited-close.ts'
-import { handleOnly, retire, type ThreadLink, threadLink } from '../common/definitions.ts'
+import {
+  handleOnly,
+  retire,
+  type ThreadLink,
+  threadLink,
+  whenLoaded,
+} from '../common/definitions.ts'
 import { inMs } from '../common/durations.ts'
-import { needsStore } from '../common/errors.ts'
+import { hasCode, needsStore } from '../common/errors.ts'
 import { abortGraceMs, maxConcurrency, maxThreads, maxTimerMs } from '../common/limits.ts'
 import { checkLabel, checkNames } from '../common/options.ts'
 import type { QueueContext } from '../common/stored-queue.ts'
@@ -60,6 +66,7 @@ export class Worker<Data = unknown, Result = unknown> implements AsyncDisposable
   readonly #listeners = new Map<keyof WorkerEvents, Map<unknown, (args: never) => void>>()
   readonly #ready = Promise.withResolvers<void>()
   #readyCallers = 0
+  #loading: Promise<void> | undefined
   #concurrency: number
   #isPaused = false
   #onMoved: (() => void) | undefined
@@ -207,7 +214,8 @@ export class Worker<Data = unknown, Result = unknown> implements AsyncDisposable
   /** @private Runs the worker, and resolves when the worker has stopped. */
   async [start](): Promise<void> {
     try {
-      await this.#threads?.start()
+      this.#loading = this.#threads?.start()
+      await this.#loading
       for (let source: JobSource | undefined; source !== this.#source && !this.#isClosing; ) {
         source = this.#source
         this.#shareSlots()
@@ -239,6 +247,23 @@ export class Worker<Data = unknown, Result = unknown> implements AsyncDisposable
   [handleOnly](names: readonly string[]): void {
     const build = murmur2(new TextEncoder().encode(JSON.stringify(names.toSorted()))) >>> 0
     this.#parts.handled = { names: new Set(names), build }
+  }
+
+  /**
+   * @private Undefined without threads. Rejects if their module cannot be loaded, and resolves with
+   * false if the worker was closed first. Call it at once.
+   */
+  [whenLoaded](): Promise<boolean> | undefined {
+    if (this.#loading === undefined) return undefined
+    this.#readyCallers += 1
+    const { promise } = this.#ready
+    return Promise.race([this.#loading.catch(() => promise), promise]).then(
+      () => {
+        this.#readyCallers -= 1
+        return !this.#isClosing
+      },
+      (error: unknown) => (hasCode(error, 'ERR_CLOSED') ? false : Promise.reject(error)),
+    )
   }
 
   /** @private Closes a worker that another has replaced. Its running jobs finish. */

@@ -74,6 +74,7 @@ export interface ThreadMethods
   abort(error: ErrorFields): void
   postpone(error: ErrorFields, delayMs: number): void
   keepValidation(validation: KeptValidation): void
+  saveValidations(): Promise<void>
 }
 
 export interface ThreadCall {
@@ -255,6 +256,7 @@ function linkOver(
     validations: validations && {
       stored: validations,
       add: validation => void ask('keepValidation', validation()),
+      save: () => ask('saveValidations'),
     },
     onEnded: undefined,
     abort: (_type, error) => void ask('abort', errorFields(error)),

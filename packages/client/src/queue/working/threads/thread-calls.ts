@@ -32,6 +32,7 @@ export class ThreadCalls {
       abort: error => run.abort('failed', errorWith(error)),
       postpone: (error, delayMs) => run.release(errorWith(error), delayMs),
       keepValidation: validation => run.validations?.add(() => validation),
+      saveValidations: async () => await run.validations?.save(),
       begin: request => run.steps.begin(request),
       prepare: name => run.steps.prepare(name),
       save: (name, saved) =>
