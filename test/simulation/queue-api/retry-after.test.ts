@@ -1,6 +1,6 @@
 // `RetryAfterError` and `job.isLastAttempt`.
 
-import { RetryAfterError } from '@klamm/client'
+import { RetryAfterError, UnrecoverableError } from '@klamm/client'
 import { expect, test, vi } from 'vitest'
 import { SimLogger } from '../../../packages/sim/src/logger.ts'
 import { onLegacy, onStore } from './world.ts'
@@ -68,5 +68,57 @@ test(
     )
     await expect((await queue.add('a', 1)).waitUntilFinished()).rejects.toThrow('needs a job store')
     expect(warn.mock.calls.map(([text]) => text).join()).toContain('its ordinary back-off')
+  }),
+)
+
+test(
+  'a step keeps its delay if a parallel one has failed first',
+  onStore(async (kafka, { clock }) => {
+    const queue = await kafka.queue('q', { backoff: false })
+    const times: number[] = []
+    queue.worker((job, { step }) =>
+      Promise.all([
+        step.run('a', () => job.attemptsMade > 0 || Promise.reject(new Error('first'))),
+        step.run('b', () => {
+          if (times.push(clock.wallMs()) === 1) throw new RetryAfterError('5s')
+        }),
+      ]),
+    )
+    await (await queue.add('a', 1)).waitUntilFinished()
+    expect(Math.max(...times) - Math.min(...times)).toBeGreaterThanOrEqual(5_000)
+  }),
+)
+
+test(
+  'a batch that asks for a delay in its last attempt does not run again at once',
+  onStore(async kafka => {
+    const queue = await kafka.queue('q', { attempts: 1, partitions: 1 })
+    const added = await queue.addBulk([1, 2].map(data => ({ name: 'a', data })))
+    const sizes: number[] = []
+    queue.batchWorker(
+      batch => {
+        sizes.push(batch.length)
+        throw new RetryAfterError('5s')
+      },
+      { size: 2 },
+    )
+    await Promise.allSettled(added.map(job => job.waitUntilFinished()))
+    expect(sizes).toEqual([2])
+  }),
+)
+
+test(
+  'an UnrecoverableError with another name gets no retry, also in a step',
+  onStore(async kafka => {
+    const queue = await kafka.queue('q', { attempts: 3, backoff: false })
+    let calls = 0
+    const fail = (): never => {
+      calls += 1
+      throw Object.assign(new UnrecoverableError('no'), { name: 'Declined' })
+    }
+    queue.worker((job, { step }) => (job.data ? step.run('a', fail, { attempts: 3 }) : fail()))
+    for (const inStep of [false, true])
+      await expect((await queue.add('a', inStep)).waitUntilFinished()).rejects.toThrow('Declined')
+    expect(calls).toBe(2)
   }),
 )

@@ -3,7 +3,7 @@
 
 import { KafkaError } from '../../errors.ts'
 import { type ClusterLevel, levels } from './cluster-level.ts'
-import { asError } from './thrown.ts'
+import { asError, markUnrecoverable } from './thrown.ts'
 
 /**
  * A job handler throws this error to move the job to the dead letter topic without further
@@ -11,6 +11,10 @@ import { asError } from './thrown.ts'
  */
 export class UnrecoverableError extends Error {
   override readonly name = 'UnrecoverableError'
+
+  static {
+    markUnrecoverable(UnrecoverableError.prototype)
+  }
 }
 
 export function needsKlamm(feature: string): KafkaError {

@@ -23,6 +23,8 @@ export interface ErrorFields {
   readonly classes?: readonly string[] | undefined
   /** See `markOversize`. */
   readonly isOversize?: true | undefined
+  /** See `markUnrecoverable`. */
+  readonly isUnrecoverable?: true | undefined
 }
 
 /** Lengths are in characters. `errors` counts an error with all its causes and inner errors. */
@@ -44,6 +46,13 @@ export function markOversize(thrown: unknown): unknown {
   return thrown
 }
 
+const unrecoverableKey = Symbol.for('klamm.unrecoverable')
+
+/** Marks an `UnrecoverableError`, because a subclass may have another name. */
+export function markUnrecoverable(error: Error): void {
+  Object.defineProperty(error, unrecoverableKey, { value: true })
+}
+
 /**
  * Whether no retry can help. Compares the error's name instead of its class, because the error may
  * come from a thread or from another copy of this package.
@@ -51,7 +60,7 @@ export function markOversize(thrown: unknown): unknown {
 export function isUnrecoverable(fields: ErrorFields): boolean {
   const isOversize = (each: ErrorFields['cause']): boolean =>
     typeof each === 'object' && (each.isOversize ?? isOversize(each.cause))
-  return fields.name === 'UnrecoverableError' || isOversize(fields)
+  return fields.name === 'UnrecoverableError' || fields.isUnrecoverable || isOversize(fields)
 }
 
 /** A job handler may throw any value, but event listeners always receive an Error. */
@@ -88,6 +97,7 @@ export function errorFields(thrown: unknown): ErrorFields {
       errors: errors?.map(inner),
       classes: attempt(() => classNamesOf(error)),
       isOversize: oversize.has(error) || undefined,
+      isUnrecoverable: attempt(() => unrecoverableKey in error) || undefined,
     }
   }
   return fieldsOf(asError(thrown))
@@ -102,6 +112,7 @@ export function errorWith({
   errors,
   classes,
   isOversize,
+  isUnrecoverable,
 }: ErrorFields): Error {
   const inner = (each: ErrorFields | string) => (typeof each === 'string' ? each : errorWith(each))
   const options = cause === undefined ? {} : { cause: inner(cause) }
@@ -114,6 +125,7 @@ export function errorWith({
   }
   const stack = [`${name}: ${message}`, ...frames].join('\n')
   if (classes !== undefined) noteClassNames(error, classes)
+  if (isUnrecoverable) markUnrecoverable(error)
   if (isOversize) oversize.add(error)
   return Object.assign(error, properties, { name, stack })
 }

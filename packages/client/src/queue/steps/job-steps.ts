@@ -137,6 +137,8 @@ export class JobSteps implements AttemptSteps {
   #poll: Timer | undefined
   #isClosed = false
   #ended: AbortController | undefined
+  /** The delay of each step that has ended with a `RetryAfterError`, by its `order`. */
+  #askedDelays: Map<number, number> | undefined
 
   constructor(store: Store, host: StoreHost, held: HeldJob, wakeJob: AttemptSteps['wakeJob']) {
     const { steps = [], stepEnds } = held.job
@@ -273,7 +275,17 @@ export class JobSteps implements AttemptSteps {
       ? await this.#send({ op: 'endStep', claim, ...step, failure }).catch(this.#failed)
       : { order: this.#lastEnd + 1, retryInMs: undefined }
     if (backoff === undefined) this.#add({ ...step, ...ending, order, failedAt: step.startedAt })
+    if (backoff === undefined && delay !== undefined && order !== undefined) {
+      this.#askedDelays ??= new Map()
+      this.#askedDelays.set(order, delay)
+    }
     return retryInMs
+  }
+
+  /** The longest of `ownMs` and the delays asked for by the steps that a retry repeats. */
+  retryDelayMs(ownMs: number | undefined): number | undefined {
+    const asked = this.verdict?.repeats.flatMap(order => this.#askedDelays?.get(order) ?? []) ?? []
+    return asked.length === 0 ? ownMs : Math.max(ownMs ?? 0, ...asked)
   }
 
   async read(name: string, queue: QueueReference | undefined): Promise<unknown> {

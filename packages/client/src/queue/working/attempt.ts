@@ -348,12 +348,15 @@ export class Attempt<Data, Result> implements Holder {
     const { claim } = this.held.job
     const verdict = this.#steps?.verdict
     const { level, core } = this.#context.store.context
+    const delayMs = askedDelayMs(fields, core.env.clock)
     const outcome = {
       thrown: undefined as string | undefined,
       error,
       stack,
       isFinal: isFinal || isUnrecoverable(fields) || verdict?.isFinal || undefined,
-      retryAfterMs: level.has('retryAfter') ? askedDelayMs(fields, core.env.clock) : undefined,
+      retryAfterMs: level.has('retryAfter')
+        ? (this.#steps?.retryDelayMs(delayMs) ?? delayMs)
+        : undefined,
       repeats: verdict?.repeats.length ? verdict.repeats : undefined,
     }
     const mayDie = outcome.isFinal || this.held.job.isLastAttempt

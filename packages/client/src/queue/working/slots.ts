@@ -14,6 +14,7 @@ import { workerClosedError } from '../common/errors.ts'
 import { prepareJob, preparesJobs } from '../common/preparing.ts'
 import { errorFields, isUnrecoverable } from '../common/thrown.ts'
 import { wakerOf } from '../steps/job-steps.ts'
+import { askedDelayMs } from '../steps/step-requests.ts'
 import type { HeldJob } from '../store/claim-session.ts'
 import { bytesOf } from '../store/job-format.ts'
 import type { Store } from '../store/store.ts'
@@ -235,7 +236,10 @@ export class Slots<Data, Result> {
   }
 
   readonly #spare = (held: HeldJob, error: Error): boolean => {
-    const isFinal = this.#mayBeLast(held.job) || isUnrecoverable(errorFields(error))
+    const fields = errorFields(error)
+    // Running each job at once would defy the delay.
+    if (askedDelayMs(fields, this.#clock) !== undefined && !isUnrecoverable(fields)) return false
+    const isFinal = this.#mayBeLast(held.job) || isUnrecoverable(fields)
     if (!isFinal || held.revoked !== undefined) return false
     held.holder = undefined
     this.#spared.push(held)
