@@ -49,6 +49,11 @@ test(
     await expect((await early).waitUntilReady()).rejects.toMatchObject({ code: 'ERR_CLOSED' })
     await later
     expect(await (await queue.add('a', 1)).waitUntilFinished()).toBe('later')
+    await queue.close()
+    const opening = queue.worker(() => {})
+    await clock.sleep(0)
+    await queue.close()
+    await expect((await opening).waitUntilReady()).rejects.toMatchObject({ code: 'ERR_CLOSED' })
   }),
 )
 

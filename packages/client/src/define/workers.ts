@@ -40,12 +40,13 @@ export function workersOf(
   ): Promise<Worker> => {
     const { closeCount } = opener
     const kafka = await client()
-    if (opener.closeCount !== closeCount) {
+    const shared = opener.closeCount === closeCount && (await unlessExiting(opener.open(kafka)))
+    if (!shared || opener.closeCount !== closeCount) {
       // The caller gets a closed worker, because it may not handle a rejection.
       await using queue = await unlessExiting(opener.openUnshared(kafka))
       return start(queue)
     }
-    const worker = start(await unlessExiting(opener.open(kafka)))
+    const worker = start(shared)
     // A worker of 0.5.0 has neither method.
     worker[handleOnly]?.([...kinds.keys()])
     await replaceWorker(kafka, name, options.name, worker, worker[whenLoaded]?.())
