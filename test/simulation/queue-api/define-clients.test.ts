@@ -35,7 +35,10 @@ test(
     expect(await flow.jobs.b.waitUntilFinished()).toBe(1)
     await world.clock.sleep(1_000)
     expect((await raw.getJobs()).jobs.map(job => `${job.data}`).sort()).toEqual(['A1', 'A2', 'A3'])
-    await expect(world.client().addFlow([first])).rejects.toThrow('different serializers')
+    const third = world.client()
+    await expect(third.addFlow([first])).rejects.toThrow('different serializers')
+    await third.addFlow([{ ref: 'a', queue: people.jobs.a, data: 1 }])
+    expect(await (await third.addFlow([first])).jobs.a.waitUntilFinished()).toBe(1)
   }),
 )
 

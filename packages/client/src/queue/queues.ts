@@ -8,7 +8,7 @@ import { formatValue } from '../option-checks.ts'
 import type { KafkaOptions } from '../options.ts'
 import { json } from '../serde/json.ts'
 import type { AnyStore } from './adding/store-host.ts'
-import { definedSerde } from './common/defined-serdes.ts'
+import { bindSerdeIfFirst, definedSerde } from './common/defined-serdes.ts'
 import { buildOption, definedOf } from './common/definitions.ts'
 import { inMs } from './common/durations.ts'
 import { needsStore, requireLevel } from './common/errors.ts'
@@ -138,8 +138,10 @@ export class Queues implements QueueHost {
     if (typeof name !== 'string') {
       throw invalid(`${feature} needs a Queue or the name of one, got ${formatValue(reference)}`)
     }
+    const defined = definedOf(reference)
+    if (defined !== undefined) bindSerdeIfFirst({ name, defined }, this.#options)
     // An open queue may have other serializers, or another version, than a definition.
-    const open = definedOf(reference) ? undefined : this.#oldest(name)
+    const open = defined ? undefined : this.#oldest(name)
     if (open !== undefined) return open
     const key = borrowKey(name, reference, this.#options)
     const borrowed = this.#borrowed.get(key) ?? this.#borrow(name, feature, reference)

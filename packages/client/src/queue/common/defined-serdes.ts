@@ -60,6 +60,12 @@ export function bindSerde({ name, defined }: DefinedTarget, client: object): voi
   byClient.set(client, (byClient.get(client) ?? new Map()).set(name, byOwner.get(defined) ?? null))
 }
 
+/** For a definition that a flow or a job uses: binds it, unless the client has one of that name. */
+export function bindSerdeIfFirst(target: DefinedTarget, client: object): void {
+  if (!global[key]?.byOwner.has(target.defined)) return
+  if (!registry().byClient.get(client)?.has(target.name)) bindSerde(target, client)
+}
+
 /** Throws rather than let a value be stored without the serializer of its definition. */
 export function definedSerde(
   name: string,
