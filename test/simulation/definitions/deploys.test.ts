@@ -456,3 +456,16 @@ test(
     expect(await mail.getJobCounts()).toMatchObject({ waiting: 1 })
   }),
 )
+
+test(
+  'a queue with keyed jobs grows only if ordered: false applies',
+  onSite(async site => {
+    const [old, options] = [await site.start(), { ordered: false, partitions: 3 }]
+    const { mail } = await deploy(site, { ordered: true })
+    await mail.add('send', undefined, { key: 'k' })
+    await define(old, options).add('send')
+    expect(await mail.getSettings()).toMatchObject({ ordered: true, partitions: 1 })
+    expect(old.lines.join()).toContain('partitions could not be applied')
+    expect(await (await deploy(site, options)).mail.getSettings()).toMatchObject(options)
+  }),
+)

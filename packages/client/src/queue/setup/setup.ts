@@ -148,21 +148,19 @@ export async function setUp(
   const direct = usesRule ? irreversiblePart(options) : options
   const given = givenGroupConfigs(topics, direct, isKlamm)
   if (addsState) given[queueGroupConfigs.state] = true
+  const order = orderOf(stored, asked, direct)
+  const growsLater = create && options.ordered === false && order.isOrdered === true
   if (create) {
     if (!isLenient) checkConflicts(context, stored, options)
-    const changes = {
-      ...options,
-      deadLetterRetention: direct.deadLetterRetention,
-      isStore,
-      takeover,
-    }
+    const { deadLetterRetention } = direct
+    const partitions = growsLater ? undefined : options.partitions
+    const changes = { ...options, deadLetterRetention, partitions, isStore, takeover }
     await apply(context, stored, given, changes, asked.build === undefined ? undefined : problems)
   }
   for (const [setting, problem] of Object.entries(problems)) {
     warnOf(context, `${setting} could not be applied: ${problem}`)
   }
   if (!usesRule) warnOfDirectOverride(context, options)
-  const order = orderOf(stored, asked, direct)
   if (createsStore && isFirstTry && (isNew || states.later === 'missing')) {
     // A producer may have created a topic in the meantime.
     const roles = foreignRoles(context, await readStored(context, true, signal))
@@ -179,6 +177,7 @@ export async function setUp(
   const opening = { stored, usesRule, asked, problems, order }
   const declares = isStore && create && options.isBullmq !== true
   const declaring = declares ? await declareSettings(context, options, opening) : undefined
+  if (growsLater) await growAfterRule(context, order, { ...options, isStore, takeover }, problems)
   // Workers subscribe to the priority topics even if those topics do not exist yet, in case
   // priorities are turned on later.
   const roles = (['high', 'normal', 'low'] as const).filter(role => states[role] !== 'denied')
@@ -207,8 +206,7 @@ async function apply(
   const { signal } = options
   const ordered = options.ordered ?? (configs.group !== undefined && isOrdered(configs.group))
   const tolerate = (setting: string) => (error: unknown) => {
-    if (!problems || !KafkaError.is(error) || ['ERR_CLOSED', 'ERR_ABORTED'].includes(error.code))
-      throw error
+    if (!problems || !isTolerable(error)) throw error
     problems[setting] = error.message
   }
   await checkRetention(context, options)
@@ -328,6 +326,26 @@ async function createMissing(
   }
   const request = { topics: await Promise.all(missing.map(newTopic)), ifNotExists: true }
   await createTopics(core, request, { signal })
+}
+
+/** Only the rule's decision shows whether `ordered: false` applies, and allows more partitions. */
+async function growAfterRule(
+  context: QueueContext,
+  order: QueueOrder,
+  options: Changes,
+  problems: Problems,
+): Promise<void> {
+  try {
+    await growPartitions(context, order.isOrdered !== false, options)
+  } catch (error) {
+    if (options.build === undefined || !isTolerable(error)) throw error
+    problems.partitions = error.message
+    warnOf(context, `partitions could not be applied: ${error.message}`)
+  }
+}
+
+function isTolerable(error: unknown): error is KafkaError {
+  return KafkaError.is(error) && !['ERR_CLOSED', 'ERR_ABORTED'].includes(error.code)
 }
 
 async function growPartitions(
