@@ -359,6 +359,29 @@ export const exceptions: readonly Exception[] = [
       },
     ],
   ),
+  {
+    releases: ['0.3.0', '0.4.0'],
+    file: 'test/integration/live-configs.test.ts',
+    corrected: 'The test takes its list for complete, but configs were added.',
+    was: 'expect(others)',
+    now: "expect(others).toEqual([...new Set([...shownElsewhere, 'klamm.autopilot.deploy.window.ms', 'klamm.demotion.enable', 'klamm.interrupted.job.hold.ms', 'klamm.queue.purge.interval.ms', 'klamm.upgrade.after.ms'])].sort())",
+  },
+  {
+    releases: ['0.3.0', '0.4.0'],
+    file: 'test/integration/cli-test.test.ts',
+    corrected: 'The test takes its copy for complete, but faults were added to the control API.',
+    was: "expect(requireBundled('klamm/control-api.json'))",
+    now: "expect(Object.keys(requireBundled('klamm/control-api.json').paths)).toEqual(expect.arrayContaining(Object.keys(documented.paths)))",
+  },
+  {
+    releases: ['0.3.0', '0.4.0'],
+    file: 'test/integration/start-broker.test.ts',
+    corrected:
+      "Any foreign message crashed the broker's thread. Only a malformed one of Klamm's own does.",
+    after: 'thread.postMessage(null)',
+    was: 'expect((await broker.health()).reasons.join())',
+    now: "expect((thread.postMessage({ klamm: null }), await broker.health()).reasons.join()).toContain('it crashed')",
+  },
   ...following(
     {
       releases: ['0.5.0'],
