@@ -145,6 +145,59 @@ test.each([
   await owner.prints('waiting: 2')
 })
 
+test('an owner that has yielded to a short script takes the broker back', async () => {
+  const [cwd, env] = [project(), await production()]
+  const owner = run(cwd, 'listen()', env)
+  await owner.prints('no cluster was found')
+  const script = `const broker = await (await import('klamm')).startBroker()
+    await mail.add('send')
+    await broker.close({ leave: true })`
+  expect((await run(cwd, script, env)).stderr).toContain('this host takes it over')
+  await owner.prints('taking over the broker')
+})
+
+test('a closing process does not replace the broker that an unused one has taken over', async () => {
+  const [cwd, env] = [project(), await production()]
+  const start = `const broker = await (await import('klamm')).startBroker()`
+  const owner = run(cwd, start, env)
+  await owner.prints('registered')
+  const unused = run(cwd, 'listen()', env)
+  const program = `${start}
+    const queue = await broker.client().queue('slow')
+    await queue.add('job', 1)
+    await new Promise(started => queue.worker(() => new Promise(() => started())))
+    broker.close()
+    console.log('close called')`
+  const closing = run(cwd, program, env)
+  await unused.prints('using the broker of another process')
+  await closing.prints('close called')
+  closing.child.kill('SIGSTOP')
+  owner.child.kill('SIGKILL')
+  await unused.prints('registered').finally(() => closing.child.kill('SIGCONT'))
+  await closing.prints(`"pid":${unused.child.pid},`)
+  closing.child.kill('SIGKILL')
+  unused.child.kill('SIGKILL')
+  expect((await unused.catch(error => error)).stderr).not.toContain('restarts the broker')
+})
+
+test('an unused member leaves when another process of its host names another directory', async () => {
+  const [cwd, cluster] = [project(), await production()]
+  await run(project(), 'listen(); await defaultBroker()', cluster).prints('registered')
+  const env = { ...cluster, KLAMM_BROKER_PEERS_LISTEN: `127.0.0.1:${await freePorts(1)}` }
+  const owner = run(cwd, 'listen()', env)
+  await owner.prints('registered')
+  const program = `listen(); await once(process.stdin, 'data')
+    const broker = await (await import('klamm')).startBroker({ dataDirectory: 'other' })
+    await broker.ready()
+    const { brokers } = await broker.client().admin().describeCluster({ includeFenced: true })
+    console.log('members:', brokers.length)
+    process.exit()`
+  const other = run(cwd, program, env)
+  await other.prints('using the broker of another process')
+  other.child.stdin?.end('go')
+  expect((await other).stdout).toBe('members: 2\n')
+})
+
 test('code can forbid the development directory', async () => {
   const cwd = project()
   const program = `defaultBroker({ allowDevelopmentDirectory: false }).catch(() => {})

@@ -10,6 +10,7 @@ import {
   type BrokerStatus,
   type Member,
   type RegistryUrls,
+  type Replacement,
   type Route,
   type ServiceHealth,
   type StopOptions,
@@ -19,7 +20,7 @@ import { type HostOptions, OwnBroker } from './own-broker.ts'
 import { hostRoute } from './routes.ts'
 import type { Intent } from './sharing/messages.ts'
 import type { OwnerLink } from './sharing/owner-link.ts'
-import { isEmptyDirectory, useDirectory, usedTwice } from './sharing/owner-lock.ts'
+import { isEmptyDirectory, readContact, useDirectory, usedTwice } from './sharing/owner-lock.ts'
 import { OwnerServer } from './sharing/owner-server.ts'
 import { findRole, type Role } from './sharing/ownership.ts'
 import { differenceOf, digestOf, type SettingsDigest } from './sharing/settings-digest.ts'
@@ -38,6 +39,9 @@ const takeover = { youngMs: 30_000, yieldMs: 100, retryMs: 1_000 }
 
 /** How long unused processes leave the directory to one that has called `startBroker`, in ms. */
 const replacementMs = 10_000
+
+/** How often they look for its contact file meanwhile, in ms. */
+const contactPollMs = 50
 
 interface Ownership {
   readonly lock: Disposable
@@ -161,16 +165,17 @@ export class HostMember implements Member {
   }
 
   async #prepareStop(options: StopOptions): Promise<void> {
-    const { leave, timeoutMs, signal } = options
+    const { leave, replacement, timeoutMs, signal } = options
     const { log } = this.#options
-    if (leave && !options.isReplaced) await this.#untilSettled(options)
+    if (leave && !replacement) await this.#untilSettled(options)
     this.#stopped.abort()
-    if (options.isReplaced) await this.#vacateHost(options)
+    if (replacement) await this.#vacateHost(replacement)
     this.#link?.close()
     await this.#following
     const owned = this.#owned
     if (owned === undefined) {
-      if (leave) log.info('the broker does not leave yet: another process of this host runs it')
+      if (leave && !this.#status.isAbandoned)
+        log.info('the broker does not leave yet: another process of this host runs it')
       return
     }
     using drain = new Deadline(nodeClock, timeoutMs ?? defaultDrainMs, 'draining', signal)
@@ -191,7 +196,7 @@ export class HostMember implements Member {
   }
 
   get #intent(): Intent {
-    if (!this.#options.isOnDemand) return 'replace'
+    if (!this.#options.isOnDemand && this.#closingSinceMs === undefined) return 'replace'
     return this.#isUnused ? 'none' : 'use'
   }
 
@@ -205,24 +210,29 @@ export class HostMember implements Member {
     const owned = this.#owned
     if (!owned?.broker.status.isUnused) return
     if (intent === 'use') owned.broker.use()
-    if (intent !== 'replace') return
-    const opened = owned.broker.announceYield()
+    if (intent !== 'replace' && intent !== 'move' && intent !== 'leave') return
+    const opened = owned.broker.announceYield(intent !== 'replace')
     if (this.#stopped.signal.aborted) return
     const { log } = this.#options
     this.#vacancy = 'another process restarts the broker with the options of startBroker'
     log.info(this.#vacancy)
     this.#owned = undefined
     this.#following = opened
-      .then(() => stopOwning(owned, { timeoutMs: replacementMs }))
+      .then(async () => {
+        using limit = new Deadline(nodeClock, replacementMs, 'leaving')
+        if (intent === 'leave') await owned.broker.leave(limit.signal)
+        await stopOwning(owned, { timeoutMs: replacementMs })
+      })
       .catch((error: unknown) => log.error('the graceful shutdown failed', { error }))
       .then(() => this.#follow())
   }
 
   /** The next broker needs the ports of an unused one, even if it has another directory. */
-  async #vacateHost({ timeoutMs = replacementMs }: StopOptions): Promise<void> {
-    this.#onIntent('replace')
-    using limit = new Deadline(nodeClock, timeoutMs, 'the replacement')
-    this.#link?.announceIntent('replace')
+  async #vacateHost(replacement: Replacement): Promise<void> {
+    this.#onIntent(replacement)
+    // The owner has `replacementMs` to leave and again to hand over, and then closes its files.
+    using limit = new Deadline(nodeClock, 3 * replacementMs, 'the replacement')
+    this.#link?.announceIntent(replacement)
     while (this.#link?.status.isUnused && !limit.signal.aborted)
       await this.#changed.wait(undefined, limit.signal).catch(() => undefined)
   }
@@ -265,10 +275,7 @@ export class HostMember implements Member {
         this.#vacancy = `process ${pid} has stopped running the broker: another is taking over`
       }
       try {
-        if (this.#isUnused && this.#status.isYielding) {
-          const ended = AbortSignal.any([signal, this.#used.signal])
-          await backgroundClock.sleep(replacementMs, ended).catch(() => undefined)
-        }
+        if (this.#isUnused && this.#status.isYielding) await this.#untilReplaced()
         const isYoung = process.uptime() * 1_000 < takeover.youngMs
         if (!isYoung || this.#closingSinceMs !== undefined)
           await nodeClock.sleep(takeover.yieldMs, signal)
@@ -289,6 +296,17 @@ export class HostMember implements Member {
         this.#vacancy = vacancy
         await nodeClock.sleep(takeover.retryMs, signal).catch(() => undefined)
       }
+    }
+  }
+
+  /** Waits for the next owner. A broker in an abandoned directory would find its ports taken. */
+  async #untilReplaced(): Promise<void> {
+    const ended = AbortSignal.any([this.#stopped.signal, this.#used.signal])
+    const { isAbandoned } = this.#status
+    const pauseMs = isAbandoned ? takeover.retryMs : contactPollMs
+    for (let waitedMs = 0; isAbandoned || waitedMs < replacementMs; waitedMs += pauseMs) {
+      if (ended.aborted || readContact(this.#options.settings.dataDirectory)) return
+      await backgroundClock.sleep(pauseMs, ended).catch(() => undefined)
     }
   }
 
@@ -364,7 +382,7 @@ export class HostMember implements Member {
     using limit = new Deadline(nodeClock, timeoutMs, 'the takeover', signal)
     const isMoving = (): boolean =>
       this.#owned === undefined && (this.#link?.status.phase ?? 'stopping') === 'stopping'
-    while (isMoving() && !limit.signal.aborted)
+    while (isMoving() && !this.#status.isAbandoned && !limit.signal.aborted)
       await this.#changed.wait(undefined, limit.signal).catch(() => undefined)
   }
 

@@ -29,6 +29,12 @@ export function unknownHealth(reason: string): ServiceHealth {
   return { isLive: true, isReady: false, reasons: [reason], cluster }
 }
 
+/**
+ * How an unused broker makes way. With `replace`, the next one has its directory. Otherwise its
+ * data moves to another one, or it leaves its cluster.
+ */
+export type Replacement = 'replace' | 'move' | 'leave'
+
 export interface CloseLimits {
   readonly leave: boolean
   /** The limit of each wait, in ms, in place of its default. */
@@ -39,8 +45,8 @@ export interface CloseLimits {
   readonly signal?: AbortSignal
   /** When the stopping broker gives up its hand-over, on the monotonic clock. */
   readonly handOverUntilMs?: number
-  /** Whether the process goes on with another broker, so that its exit code must not change. */
-  readonly isReplaced?: boolean
+  /** Set if the process goes on with another broker, so that its exit code must not change. */
+  readonly replacement?: Replacement
 }
 
 export interface StopOptions extends CloseLimits {
@@ -104,6 +110,8 @@ export interface BrokerStatus {
   readonly isUnused?: boolean | undefined
   /** Such a broker stops, so that a process can run it with the options of `startBroker`. */
   readonly isYielding?: boolean | undefined
+  /** Whether it yields to a broker that has another data directory, or none. */
+  readonly isAbandoned?: boolean | undefined
   /** Why it crashed or is lost. */
   readonly error?: string | undefined
   /** Undefined until the broker has its ids. */

@@ -152,8 +152,8 @@ export class OwnBroker implements BrokerView {
   }
 
   /** Resolves when the broker can be stopped. */
-  async announceYield(): Promise<void> {
-    this.#update({ phase: 'stopping', isYielding: true })
+  async announceYield(isAbandoned: boolean): Promise<void> {
+    this.#update({ phase: 'stopping', isYielding: true, isAbandoned })
     await this.#opened
   }
 

@@ -19,7 +19,8 @@ export async function replaceUnusedBroker(next: BrokerSettings | undefined): Pro
   // formed would then wait for it.
   const isSameCluster = JSON.stringify(settings.join) === JSON.stringify(next?.join)
   const moves = to !== undefined && to !== from && wasEmpty && isSameCluster && isEmptyDirectory(to)
-  await broker.closeToReplace({ leave: to !== from && !moves })
+  if (to === from) return await broker.closeToReplace('replace')
+  await broker.closeToReplace(moves ? 'move' : 'leave')
   if (moves) moveData(from, to)
 }
 

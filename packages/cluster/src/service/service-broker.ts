@@ -13,6 +13,7 @@ import {
   type CloseLimits,
   type Member,
   type MemberOptions,
+  type Replacement,
   type ServiceHealth,
   unknownHealth,
 } from './member.ts'
@@ -158,9 +159,9 @@ export class ServiceBroker implements AsyncDisposable {
   }
 
   /** @private Like `close`, in a process that goes on with another broker. */
-  async closeToReplace({ leave }: { readonly leave: boolean }): Promise<void> {
+  async closeToReplace(replacement: Replacement): Promise<void> {
     this.#log.info('restarting the broker with the options of startBroker')
-    await this.#close({ timeoutMs: replaceMs, leave, isReplaced: true })
+    await this.#close({ timeoutMs: replaceMs, leave: replacement === 'leave', replacement })
   }
 
   /** Resolves with the last error if the broker has crashed and cannot be restarted. */
@@ -306,7 +307,7 @@ export class ServiceBroker implements AsyncDisposable {
     for (const wait of this.#waits ?? []) wait.abort()
     this.#waits = undefined
     const left = await this.#member.stop({ ...limits, consumerClosedMs: this.#consumerClosedMs })
-    if (limits.isReplaced) return
+    if (limits.replacement) return
     // Not a rejection, which would skip the rest of the caller's shutdown. A program that goes on
     // after closing the last broker of its cluster, such as a test, has not failed.
     if (left !== undefined && (left.hasSurvivors || this.#isExiting)) process.exitCode ||= 1
