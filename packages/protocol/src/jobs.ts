@@ -293,12 +293,12 @@ export interface JobOperations {
     readonly number[],
   ]
   /**
-   * When the id's latest job was added, if it is here, and this partition's latest unfinished one.
+   * The id's latest job, if it is here, and this partition's latest unfinished one.
    * Changes nothing. Needs `klamm.version` 7.
    */
   locate: [
     { readonly id: string },
-    { readonly latest?: number | undefined; readonly unfinished?: number | undefined },
+    { readonly latest?: LocatedJob | undefined; readonly unfinished?: LocatedJob | undefined },
   ]
   /** A job in another partition has taken the id from this one. Needs `klamm.version` 7. */
   yieldId: [{ readonly id: string; readonly number: number }, true]
@@ -355,6 +355,8 @@ export interface JobOperations {
       readonly id: string
       readonly only?: JobState | undefined
       readonly addedAt?: number | undefined
+      /** As for `update`. */
+      readonly number?: number | undefined
       /** Leaves all but the id's latest job in the queue. Needs `klamm.version` 7. */
       readonly ifLatest?: boolean | undefined
     },
@@ -375,8 +377,15 @@ export interface JobOperations {
     },
     boolean,
   ]
-  /** Makes a delayed job due now. False if it is in another state. `ifLatest`: see `update`. */
-  promote: [{ readonly id: string; readonly ifLatest?: boolean | undefined }, boolean]
+  /** Makes a delayed job due now. False if it is in another state. The fields: see `update`. */
+  promote: [
+    {
+      readonly id: string
+      readonly number?: number | undefined
+      readonly ifLatest?: boolean | undefined
+    },
+    boolean,
+  ]
   /**
    * False for an unknown id. `rules` are merged, but a version is only raised. `runAt` needs a
    * waiting or delayed job.
@@ -387,6 +396,8 @@ export interface JobOperations {
       readonly data?: Base64 | undefined
       readonly rules?: Omit<JobRules, 'group'> | undefined
       readonly runAt?: number | undefined
+      /** The job that `locate` has found. False if it is gone. Needs `klamm.version` 7. */
+      readonly number?: number | undefined
       /** False unless the id's latest job is here, and unfinished. Needs `klamm.version` 7. */
       readonly ifLatest?: boolean | undefined
     },
@@ -1011,6 +1022,11 @@ export interface DescribedJob {
   readonly dependents?: readonly FlowLink[] | undefined
   /** From `find`: it has finished, and a later job in another partition has taken its id. */
   readonly isOutdated?: boolean | undefined
+}
+
+export interface LocatedJob {
+  readonly number: number
+  readonly addedAt: number
 }
 
 export interface DescribedGroup {

@@ -159,3 +159,24 @@ test.each([1, 2])('a queue with %i partitions refuses calls while too much is un
     await world.until(() => operations.pendingLength === used)
   })(),
 )
+
+test.each(['promote', 'remove', 'update'] as const)(
+  '%s does not reach the job of a later add',
+  op =>
+    onStore(async kafka => {
+      const queue = await kafka.queue('mail', { partitions: 4 })
+      for (const jobId of groups) {
+        const reminder = { jobId, dedupFor: 0, delay: 3_600_000 }
+        // Without its successor, the first job takes a second request to reach.
+        await queue.add('job', 1, { ...reminder, delay: 0 })
+        await queue.add('job', 2, reminder)
+        await queue.remove(jobId)
+        await Promise.all([
+          op === 'update' ? queue.update(jobId, { delay: 0 }) : queue[op](jobId),
+          queue.add('job', 3, reminder),
+        ])
+      }
+      const waiting = op === 'remove' ? 0 : groups.length
+      expect(await queue.getJobCounts()).toMatchObject({ delayed: groups.length, waiting })
+    }, 3)(),
+)

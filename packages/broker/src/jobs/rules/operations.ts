@@ -120,10 +120,12 @@ const appliers: {
       id => ((orLatest && latestUse(store, id)) || unfinishedJobs(store, id, 1)[0])?.number ?? 0,
     )
   },
-  locate: (store, { id }) => ({
-    latest: latestInQueue(store, id)?.addedAt,
-    unfinished: unfinishedJobs(store, id, 1)[0]?.addedAt,
-  }),
+  locate(store, { id }) {
+    const [latest, unfinished] = [latestInQueue(store, id), ...unfinishedJobs(store, id, 1)].map(
+      job => job && { number: job.number, addedAt: job.addedAt },
+    )
+    return { latest, unfinished }
+  },
   yieldId(store, { id, number }) {
     yieldId(store, id, number)
     return true
@@ -135,11 +137,13 @@ const appliers: {
     return isRouted ? nodes.map(({ partition }) => partition) : result
   },
   cancel: (store, given) => (given.children ? cancelWithChildren : cancelById)(store, given),
-  remove(store, { id, only, addedAt, ifLatest }) {
-    const job = ifLatest ? latestInQueue(store, id) : findIn(store, id, only)
+  remove(store, { id, only, addedAt, ifLatest, number }) {
+    const named = ifLatest ? latestInQueue(store, id) : findIn(store, id, only)
+    const job = number === undefined ? named : jobToChange(store, { id, number })
     if (job?.state === 'active') return wrongState(job, 'removed; cancel it first')
-    // A reservation outlasts a job that has left the history.
-    if (job !== undefined || only === undefined) endReservation(store, id)
+    // A reservation outlasts a job that has left the history. With `number`, the request with
+    // `ifLatest` has ended it, so any that is left belongs to a later job.
+    if (number === undefined && (job !== undefined || only === undefined)) endReservation(store, id)
     if (job === undefined) return false
     keepRemoval(store, job, addedAt)
     return removeJob(store, job)
@@ -252,7 +256,14 @@ function findIn(store: Store, id: string, state: JobState | undefined): Job | un
   return state === undefined || job?.state === state ? job : undefined
 }
 
-function jobToChange(store: Store, { id, ifLatest }: JobOperations['promote'][0]): Job | undefined {
+function jobToChange(
+  store: Store,
+  { id, ifLatest, number }: JobOperations['promote'][0],
+): Job | undefined {
+  if (number !== undefined) {
+    const job = readJob(store, number)
+    return job?.id === id ? job : undefined
+  }
   if (!ifLatest) return currentJob(store, id)
   const job = latestInQueue(store, id)
   return job === undefined || isFinal(job.state) ? undefined : job

@@ -51,7 +51,7 @@ export class JobControl<Data> {
       states = await cancel(true)
     }
     this.#adder.earlyIds.forget(id, addedAt)
-    const latest = location?.unfinished === undefined ? null : states[location.unfinished]
+    const latest = location?.unfinished && states[location.unfinished.partition]
     if (latest && !isFinished(latest)) states = [latest]
     if (states.includes('delayed') || states.includes('blocked')) return 'removed'
     if (states.some(state => state !== null && !isFinished(state))) return 'requested'
@@ -76,7 +76,7 @@ export class JobControl<Data> {
 
   async #partitionOfLatest(id: string): Promise<number | undefined> {
     const location = await locate(this.#store, id)
-    return location ? location.latest : (await this.#reader.find(id))?.partition
+    return location ? location.latest?.partition : (await this.#reader.find(id))?.partition
   }
 
   promote(id: string): Promise<boolean> {

@@ -1,10 +1,15 @@
 // Chooses among the jobs that have one id in several partitions, as a single partition would.
 
-import type { JobOperation } from '@klamm/protocol/jobs'
+import type { JobOperation, LocatedJob } from '@klamm/protocol/jobs'
 import type { Store } from '../store/store.ts'
 
-/** The partitions of an id's latest job, and of its latest unfinished one. */
-type Location = Record<'latest' | 'unfinished', number | undefined>
+interface Place {
+  readonly partition: number
+  readonly number: number
+}
+
+/** An id's latest job, and its latest unfinished one. */
+type Location = Record<'latest' | 'unfinished', Place | undefined>
 
 /** Undefined if there is no choice, or if the brokers are too old for it. */
 export function locate(
@@ -13,8 +18,8 @@ export function locate(
 ): Promise<Location> | undefined {
   if (leaders.count === 1 || !context.level.has('latestJobs')) return undefined
   return operations.everywhere({ op: 'locate', id }).then(all => ({
-    latest: indexOfLatest(all.map(each => each.latest)),
-    unfinished: indexOfLatest(all.map(each => each.unfinished)),
+    latest: placeOfLatest(all.map(each => each.latest)),
+    unfinished: placeOfLatest(all.map(each => each.unfinished)),
   }))
 }
 
@@ -32,11 +37,15 @@ export async function changeLatest(
     store.operations.everywhere(locating ? { ...operation, ifLatest: true } : operation),
   ])
   if (results.includes(true)) return true
-  const partition = location?.unfinished ?? location?.latest
-  return partition !== undefined && (await store.operations.run(partition, operation))
+  const place = location?.unfinished ?? location?.latest
+  if (place === undefined) return false
+  // By number, because a later call may have added a job with the id by now.
+  return await store.operations.run(place.partition, { ...operation, number: place.number })
 }
 
-function indexOfLatest(times: readonly (number | undefined)[]): number | undefined {
-  const index = times.indexOf(Math.max(...times.filter(time => time !== undefined)))
-  return index < 0 ? undefined : index
+function placeOfLatest(jobs: readonly (LocatedJob | undefined)[]): Place | undefined {
+  const times = jobs.map(job => job?.addedAt)
+  const partition = times.indexOf(Math.max(...times.filter(time => time !== undefined)))
+  const job = jobs[partition]
+  return job && { partition, number: job.number }
 }
