@@ -22,8 +22,8 @@ test('each kind of row has the key that it was released with', () => {
       vd=importedPosition vf=forwardedPosition w=waiting x=dead y=early z=transaction`),
   )
   expect(listed(details)).toEqual(
-    words(`a=attempt c=child d=dependency e=error f=failure g=signal l=log p=progress s=step
-      t=dependents u=undo v=deferredEnd w=formerChild`),
+    words(`a=attempt c=child d=dependency e=error f=failure g=signal k=validation l=log
+      p=progress s=step t=dependents u=undo v=deferredEnd w=formerChild`),
   )
   expect(listed(facts)).toEqual(
     words(
