@@ -91,6 +91,7 @@ export type FurtherSteps = {
   /**
    * Calls `work` through a limiter or a lock that jobs share, such as one of `p-limit`. Unlike
    * `limit(work)`, it returns the slot when the job is suspended, so `work` may contain waits.
+   * Other jobs get the slot meanwhile. To exclude them across a wait, give them the same `key`.
    */
   withLimit<T>(
     limit: (task: () => Promise<void>) => unknown,
