@@ -15,7 +15,7 @@ export interface ErrorFields {
   /**
    * Own properties with simple values, such as `code`. Objects are left out: they can hold secrets.
    */
-  readonly properties: Readonly<Record<string, string | number | boolean>>
+  readonly properties: Readonly<Record<string, string | number | boolean | null>>
   readonly cause: ErrorFields | string | undefined
   /** The inner errors of an AggregateError. */
   readonly errors: readonly (ErrorFields | string)[] | undefined
@@ -34,6 +34,10 @@ const limits = { errors: 10, message: 16_384, frames: 20, line: 300, properties:
 const maxStackLength = 8_000
 
 const describedKeys = new Set(['name', 'message', 'stack', 'cause', 'errors'])
+
+const maxDetails = 64
+/** The texts that classify an error, as those of PostgreSQL do. Any other may be a credential. */
+const detailKey = /^(?:code|type|kind|status|constraint|schema|table|column|routine)(?:_name)?$/
 
 const oversize = new WeakSet<Error>()
 
@@ -73,6 +77,15 @@ export function asError(thrown: unknown): Error {
 }
 
 export function errorFields(thrown: unknown): ErrorFields {
+  return fieldsWith(thrown, propertiesOf)
+}
+
+/** With more properties than a dead letter shows, for a handler that may branch on any of them. */
+export function detailedErrorFields(thrown: unknown): ErrorFields {
+  return fieldsWith(thrown, error => ({ ...propertiesOf(error), ...detailsOf(error) }))
+}
+
+function fieldsWith(thrown: unknown, select: typeof propertiesOf): ErrorFields {
   const seen = new Set<unknown>()
   const inner = (value: unknown): ErrorFields | string => {
     if (!isError(value))
@@ -92,7 +105,7 @@ export function errorFields(thrown: unknown): ErrorFields {
       name: textAt(error, 'name', limits.line),
       message: textAt(error, 'message', limits.message),
       frames: framesOf(error),
-      properties: attempt(() => propertiesOf(error)) ?? {},
+      properties: attempt(() => select(error)) ?? {},
       cause: cause === undefined ? undefined : inner(cause),
       errors: errors?.map(inner),
       classes: attempt(() => classNamesOf(error)),
@@ -191,6 +204,18 @@ function propertiesOf(error: Error): ErrorFields['properties'] {
     return typeof value === 'number' || typeof value === 'boolean' ? [[name, value]] : []
   })
   return Object.fromEntries(entries)
+}
+
+function detailsOf(error: Error): ErrorFields['properties'] {
+  const details: Record<string, ErrorFields['properties'][string]> = {}
+  for (const key of Object.keys(error).slice(0, maxDetails)) {
+    if (describedKeys.has(key) || key in Object.prototype || key.length > limits.line) continue
+    const value: unknown = attempt(() => Reflect.get(error, key))
+    if (typeof value === 'string' && detailKey.test(key)) details[key] = clipped(value, limits.line)
+    else if (value === null || typeof value === 'number' || typeof value === 'boolean')
+      details[key] = value
+  }
+  return details
 }
 
 function inspected(value: unknown): string {

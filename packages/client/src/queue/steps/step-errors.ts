@@ -1,14 +1,18 @@
 // Stores what a step has thrown as text, and builds it again for a replay. Job threads import this
 // file, so it imports nothing else from the client.
 
+import { Buffer } from 'node:buffer'
 import { isDeepStrictEqual, types } from 'node:util'
 import { enableInstanceOf, noteClassCode, unknownClasses } from '../common/error-classes.ts'
-import { type ErrorFields, errorFields, errorWith } from '../common/thrown.ts'
+import { detailedErrorFields, type ErrorFields, errorFields, errorWith } from '../common/thrown.ts'
 import { hashOfSource } from './handler-code.ts'
+import { lostProperties } from './lost-properties.ts'
 
 type Stored = {
   /** Something was left out, such as a property that is an object. */
   readonly isPartial: boolean
+  /** The first properties that were omitted or shortened. Missing before 0.6.0. */
+  readonly lost?: readonly string[] | undefined
   /** Tells classes with one name apart. Missing for a built-in class, and before 0.6.0. */
   readonly classHash?: number | undefined
 } & ({ readonly error: ErrorFields; readonly className: string } | { readonly value?: unknown })
@@ -20,6 +24,8 @@ const maxClasses = 512
 
 /** Below `jobLimits.thrownLength`, whatever a message needs to be escaped. */
 const [maxLength, shortMessageLength] = [32_000, 4_096]
+/** Details must leave room for a serializer, whose result is stored in base64. */
+const maxDetailedBytes = 16_000
 const [maxChildLength, childMessageLength] = [2_000, 500]
 
 const builtIn = [AggregateError, Error, EvalError, RangeError, ReferenceError, SyntaxError]
@@ -30,7 +36,9 @@ const builtInClasses = new Map<string, object>(
 export function storeThrown(thrown: unknown, classes: ErrorClasses): string {
   const plain = isError(thrown) ? undefined : plainText(thrown)
   if (plain !== undefined) return plain
-  const error = errorFields(thrown)
+  const detailed = detailedErrorFields(thrown)
+  const fits = Buffer.byteLength(JSON.stringify(detailed)) <= maxDetailedBytes
+  const error = fits ? detailed : errorFields(thrown)
   const className = isError(thrown) ? `${thrown.constructor?.name}`.slice(0, 100) : 'Error'
   const isCustom = isError(thrown) && !builtInClasses.has(className)
   const classHash = isCustom ? hashOfClass(thrown) : undefined
@@ -39,7 +47,8 @@ export function storeThrown(thrown: unknown, classes: ErrorClasses): string {
     classes.set(className, prototype).set(keyOf(className, classHash), prototype)
   }
   const isPartial = !isError(thrown) || isLeftOut(thrown, error)
-  const text = JSON.stringify({ error, className, classHash, isPartial } satisfies Stored)
+  const lost = lostProperties(thrown, error)
+  const text = JSON.stringify({ error, className, classHash, isPartial, lost } satisfies Stored)
   if (text.length <= maxLength) return text
   const { name, message } = error
   const short = {
@@ -48,8 +57,16 @@ export function storeThrown(thrown: unknown, classes: ErrorClasses): string {
     frames: [],
     properties: codeOf(error),
     classes: error.classes,
+    cause: undefined,
+    errors: undefined,
   }
-  return JSON.stringify({ error: short, className, classHash, isPartial: true })
+  return JSON.stringify({
+    error: short,
+    className,
+    classHash,
+    isPartial: true,
+    lost: lostProperties(thrown, short),
+  })
 }
 
 function hashOfClass(instance: object): number | undefined {
@@ -84,7 +101,7 @@ function codeOf({ properties: { code } }: ErrorFields): ErrorFields['properties'
 export function restoreThrown(
   text: string,
   classes: ErrorClasses,
-): { readonly thrown: unknown; readonly isExact: boolean } {
+): { readonly thrown: unknown; readonly isExact: boolean } & Pick<Stored, 'lost'> {
   const stored = JSON.parse(text) as Stored
   if (!('error' in stored)) return { thrown: stored.value, isExact: true }
   const { className, classHash } = stored
@@ -99,7 +116,7 @@ export function restoreThrown(
   for (const part of partsOf(error)) if (isError(part)) enableInstanceOf(part)
   // As in most errors, so that the two are equal in a comparison and as JSON.
   if (nameOf(prototype) === error.name) Reflect.deleteProperty(error, 'name')
-  return { thrown: error, isExact: prototype !== undefined && !stored.isPartial }
+  return { thrown: error, isExact: prototype !== undefined && !stored.isPartial, lost: stored.lost }
 }
 
 /** The error, its causes and its inner errors. */

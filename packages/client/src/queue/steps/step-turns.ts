@@ -7,6 +7,7 @@ import type { JobStep } from '@klamm/protocol/jobs'
 import { noteSettled } from './ended-runs.ts'
 import type { HandlerCode } from './handler-code.ts'
 import { resultOf } from './invocations.ts'
+import { warnOfLostProperties } from './lost-properties.ts'
 import { MissingSteps } from './missing-steps.ts'
 import type { Call } from './run-calls.ts'
 import { RunDeadline, timeoutMarginMs } from './run-deadline.ts'
@@ -217,6 +218,7 @@ export class StepTurns {
   #thrownBy({ name, thrown = '{}' }: JobStep, { failure }: Call): unknown {
     if (failure !== undefined) return failure.thrown
     const restored = restoreThrown(thrown, this.#run.failures.classes)
+    if (restored.lost !== undefined) warnOfLostProperties(name, restored.lost)
     if (!restored.isExact) this.#doubt = { name, starts: this.#doubt?.starts ?? [] }
     return restored.thrown
   }
