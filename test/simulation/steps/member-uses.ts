@@ -17,7 +17,8 @@ export type Member =
   | Exclude<keyof JobContext, 'step' | 'state'>
   | `state.${keyof NonNullable<JobContext['state']>}`
   | `step.${keyof Steps}`
-  | `run.${keyof StepOptions | keyof StepContext}`
+  // `undoOnError` is a variant of `run.undo`, with tests in queue-api/undo-on-error.test.ts.
+  | `run.${Exclude<keyof StepOptions, 'undoOnError'> | keyof StepContext}`
   | `wait.${keyof WaitOptions}`
   | 'limiter'
   | 'errorClass'

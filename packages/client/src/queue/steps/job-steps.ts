@@ -254,8 +254,8 @@ export class JobSteps implements AttemptSteps {
       : undefined
     const ending = { ...given, error: given.error.slice(0, jobLimits.errorLength) }
     const stack = backoff && stackText(fields, jobLimits.stepStackLength)
-    const needsNoUndo =
-      (this.#undoable.delete(name) && !mayHaveEffect.includes(fields.properties.code)) || undefined
+    const keepsUndo = options?.undoOnError || mayHaveEffect.includes(fields.properties.code)
+    const needsNoUndo = (this.#undoable.delete(name) && !keepsUndo) || undefined
     const failure = {
       ...(backoff === undefined ? ending : { error: ending.error, stack, backoff }),
       needsNoUndo,

@@ -5,7 +5,7 @@ import { maxScheduleTimeMs } from '@klamm/protocol'
 import type { StepWait } from '@klamm/protocol/jobs'
 import { fromFakeDate } from '../../default-env.ts'
 import { invalid } from '../../errors.ts'
-import { formatValue } from '../../option-checks.ts'
+import { checkOneOf, formatValue } from '../../option-checks.ts'
 import {
   checkDuration,
   checkJobOptions,
@@ -22,10 +22,21 @@ export function checkStep(request: StepRequest): void {
   checkLabel('the name of a step', request.name)
   if (request.kind === 'run') {
     if (request.options === undefined) return
-    checkNames('step.run', request.options, ['attempts', 'backoff', 'timeout', 'undo'])
+    checkNames('step.run', request.options, [
+      'attempts',
+      'backoff',
+      'timeout',
+      'undo',
+      'undoOnError',
+    ])
     checkJobOptions(request.options)
-    const { undo } = request.options
+    const { undo, undoOnError } = request.options
     if (undo !== undefined) throw invalid(`undo must be a function, got ${formatValue(undo)}`)
+    checkOneOf('undoOnError', undoOnError, [true, false])
+    // `withoutUndo` has left only the key.
+    if (undoOnError && !('undo' in request.options)) {
+      throw invalid('the option undoOnError of step.run requires undo')
+    }
     if (request.options.backoff !== undefined && request.options.attempts === undefined) {
       throw invalid('the backoff of step.run requires attempts')
     }

@@ -71,9 +71,14 @@ export interface StepOptions<T = unknown> {
   /**
    * Compensates the step if the job is cancelled or fails for good. Undos run in reverse order, at
    * least once, and are retried. `result` is undefined if the step was interrupted, so that it may
-   * or may not have taken effect. A step whose function has thrown is not undone.
+   * or may not have taken effect. By default, a step whose function has thrown is not undone.
    */
   readonly undo?: ((result: T | undefined, context: StepContext) => unknown) | undefined
+  /**
+   * Undoes the step also if its function has thrown, as for a charge whose client has timed out.
+   * `undo` then gets undefined. A job that catches the error and completes undoes nothing.
+   */
+  readonly undoOnError?: boolean | undefined
 }
 
 /** The argument of a step's function, if the step has options. */
