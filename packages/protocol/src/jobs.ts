@@ -64,6 +64,8 @@ export const jobLimits = {
   stepsLength: 4 * 1024 * 1024,
   /** The unread signals of one name. Far below `steps`, so that the job has room to handle them. */
   unreadSignals: 250,
+  /** The `events` of one wait. */
+  waitEvents: 32,
   /** The failures that a step remembers, the length of each, and that of `StepFailure.thrown`. */
   stepErrors: 10,
   stepErrorLength: 500,
@@ -694,6 +696,8 @@ export type StepWait = StepStart &
         readonly ms?: number | undefined
         /** From level 6: it takes the next signal of this name, in place of its own name. */
         readonly event?: string | undefined
+        /** From level 7, in place of `event`: it takes the next signal with any of these names. */
+        readonly events?: readonly string[] | undefined
       }
     | {
         readonly kind: 'invoke'
@@ -828,8 +832,9 @@ export interface JobStep extends StepStart {
   readonly order?: number | undefined
   /** It began after a failure that a retry repeats, so a replay may begin it later, or never. */
   readonly mayMove?: boolean | undefined
-  /** See `StepWait`. */
+  /** See `StepWait`. With `events`, `event` is the one that has ended the wait. */
   readonly event?: string | undefined
+  readonly events?: readonly string[] | undefined
   readonly until?: number | undefined
   /** Missing for a sleep, a wait that timed out, and a child without a result. */
   readonly value?: Base64 | undefined

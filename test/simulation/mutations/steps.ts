@@ -15,7 +15,7 @@ import { LimiterSlots } from '../../../packages/client/src/queue/steps/limiter-s
 import { StepReplay } from '../../../packages/client/src/queue/steps/step-replay.ts'
 import { checkHeldSlots } from '../steps/held-slots.ts'
 import { type Interruption, simulateSteps } from '../steps/simulation.ts'
-import { checkLimiter, checkSignals } from '../steps/surroundings.ts'
+import { checkAnySignals, checkLimiter, checkSignals } from '../steps/surroundings.ts'
 import { getter, type Mutation, method, type Undo, violationOf } from './mutation.ts'
 
 function bug(name: string, what: string, apply: () => Undo, kinds: Interruption[] = []): Mutation {
@@ -55,6 +55,17 @@ export const stepMutations: readonly Mutation[] = [
         }
       }),
     hunt: huntWith(checkSignals),
+  },
+  {
+    name: 'step-misses-early-event',
+    what: 'a wait for several events ignores the unread signals of one',
+    apply: () =>
+      method(Rows.prototype, 'first', original => {
+        return function (prefix, from) {
+          return prefix.endsWith('"edit"') ? undefined : original.call(this, prefix, from)
+        }
+      }),
+    hunt: huntWith(checkAnySignals),
   },
   {
     name: 'step-of-ended-run-hangs',

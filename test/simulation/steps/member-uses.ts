@@ -16,7 +16,8 @@ export type Member =
   | `job.${keyof Job}`
   | Exclude<keyof JobContext, 'step' | 'state'>
   | `state.${keyof NonNullable<JobContext['state']>}`
-  | `step.${keyof Steps}`
+  // `waitForAnyEvent` has its own simulation, `checkAnySignals`.
+  | `step.${Exclude<keyof Steps, 'waitForAnyEvent'>}`
   // `undoOnError` is a variant of `run.undo`, with tests in queue-api/undo-on-error.test.ts.
   | `run.${Exclude<keyof StepOptions, 'undoOnError'> | keyof StepContext}`
   | `wait.${keyof WaitOptions}`

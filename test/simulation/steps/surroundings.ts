@@ -1,6 +1,7 @@
 // Checks of what surrounds the steps of a handler: the order of signals (STEP-6), and limiters that
 // jobs share (STEP-7).
 
+import { seededRandom } from '@klamm/base'
 import { simulate } from '@klamm/cluster/simulation'
 import { demand } from '../violation.ts'
 import { limiter } from './limiter.ts'
@@ -29,6 +30,40 @@ export async function checkSignals(seed: number): Promise<void> {
     }
     const read = await job.waitUntilFinished({ timeoutMs: 100_000 })
     demand('STEP-6', `${read}` === `withdraw,${sent}`, () => `the handler has read ${read}`)
+  })
+}
+
+/** The same for one wait with several events, with signals before, during and between the waits. */
+export async function checkAnySignals(seed: number): Promise<void> {
+  await simulate({ seed, brokers: 1, faults: [] }, async world => {
+    const random = seededRandom(seed)
+    const queue = await world.client().queue('chats')
+    const job = await queue.add('a', 1)
+    const events = ['message', 'edit', 'stop']
+    const sent = [
+      'edit',
+      ...Array.from({ length: 12 }, () => random.pick(['message', 'edit'])),
+      'stop',
+    ]
+    const start = () =>
+      queue.worker(async (_, { step }) => {
+        const read: string[] = []
+        for (let n = 0; ; n++) {
+          const next = await step.waitForAnyEvent(`turn-${n}`, events, { timeout: 5_000 })
+          if (next === undefined) return read
+          read.push(`${next.event} ${next.value}`)
+          void step.run(`answer-${n}`, () => world.clock.sleep(60))
+        }
+      })
+    await queue.signal(job.id, 'other')
+    for (const [i, event] of sent.entries()) {
+      if (i === 6) start()
+      await world.clock.sleep(random.below(200))
+      await queue.signal(job.id, event, i, { repeat: event !== 'stop' })
+    }
+    const read = await job.waitUntilFinished({ timeoutMs: 100_000 })
+    const expected = sent.map((event, i) => `${event} ${i}`)
+    demand('STEP-6', `${read}` === `${expected}`, () => `the handler has read ${read}`)
   })
 }
 

@@ -162,6 +162,7 @@ function contextOf(signal: AbortSignal, run: RunLink): JobContext & { [runLink]:
     sleep: refuse,
     sleepUntil: refuse,
     waitForEvent: refuse,
+    waitForAnyEvent: refuse,
     invoke: refuse,
     withLimit: refuse,
   }

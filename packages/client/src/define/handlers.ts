@@ -18,7 +18,7 @@ import type { JobKind } from './job-kind.ts'
 import { readInRun } from './replayed-values.ts'
 import { fromStored, storedText } from './stored-values.ts'
 import type { DefinedContext, JobMiddleware, RunOutcome, WorkerMiddleware } from './types.ts'
-import { restoredFrom } from './values.ts'
+import { restoredFrom, type Values } from './values.ts'
 
 /** The delay of a job with an unknown name, if its store cannot keep it waiting. */
 const unknownJobDelayMs = 5_000
@@ -173,7 +173,12 @@ function contextOf(kind: JobKind, base: JobContext): JobContext {
       return base.enqueue
     },
     get step() {
-      step ??= { ...base.step, waitForEvent: waitForSignal(kind, base), invoke: invokeIn(base) }
+      step ??= {
+        ...base.step,
+        waitForEvent: waitForSignal(kind, base),
+        waitForAnyEvent: waitForAnySignal(kind, base),
+        invoke: invokeIn(base),
+      }
       return step
     },
   }
@@ -197,25 +202,52 @@ function invokeIn(context: JobContext): Steps['invoke'] {
 }
 
 function waitForSignal(kind: JobKind, context: JobContext): Steps['waitForEvent'] {
-  const wait = async (...[name, options]: Parameters<Steps['waitForEvent']>): Promise<unknown> => {
+  return handled(async (...[name, options]: Parameters<Steps['waitForEvent']>) => {
     const values = kind.signal(options?.event ?? name)
     const stored = await context.step.waitForEvent(name, options)
-    if (stored === undefined) return undefined
-    try {
-      const value = await readInRun(values, stored, runOf(context), name)
-      return value === undefined ? true : value
-    } catch (error) {
-      if (!hasCode(error, 'ERR_SERIALIZATION')) throw error
-      const advice = 'make the schema accept the stored signal and retry the job, or add a new job'
-      const failure = new UnrecoverableError(`${error.message}; ${advice}`)
-      if (stored !== true) throw failure
-      const withoutValue = async (): Promise<unknown> => (await values.read(undefined)) ?? true
-      return await withoutValue().catch(() => Promise.reject(failure))
+    return stored === undefined ? undefined : await readSignal(values, stored, context, name)
+  })
+}
+
+function waitForAnySignal(kind: JobKind, context: JobContext): Steps['waitForAnyEvent'] {
+  return handled(async (name: string, events: readonly string[], options?: object) => {
+    const { waitForAnyEvent } = context.step
+    if (waitForAnyEvent === undefined) {
+      throw invalid('step.waitForAnyEvent needs a client of klamm 0.6.0 or later')
     }
+    if (Array.isArray(events)) for (const event of events) kind.signal(event)
+    const stored = await waitForAnyEvent(name, events, options)
+    if (stored === undefined) return undefined
+    const { event, value } = stored
+    return { event, value: await readSignal(kind.signal(event), value, context, name) }
+  })
+}
+
+async function readSignal(
+  values: Values,
+  stored: unknown,
+  context: JobContext,
+  name: string,
+): Promise<unknown> {
+  try {
+    const value = await readInRun(values, stored, runOf(context), name)
+    return value === undefined ? true : value
+  } catch (error) {
+    if (!hasCode(error, 'ERR_SERIALIZATION')) throw error
+    const advice = 'make the schema accept the stored signal and retry the job, or add a new job'
+    const failure = new UnrecoverableError(`${error.message}; ${advice}`)
+    if (stored !== true) throw failure
+    const withoutValue = async (): Promise<unknown> => (await values.read(undefined)) ?? true
+    return await withoutValue().catch(() => Promise.reject(failure))
   }
-  return (...args: Parameters<typeof wait>) => {
+}
+
+/** A replay may reject a wait before the handler has come to await it. */
+function handled<Args extends unknown[]>(
+  wait: (...args: Args) => Promise<unknown>,
+): (...args: Args) => Promise<never> {
+  return (...args) => {
     const promise = wait(...args)
-    // A replay may reject it before the handler has come to await it.
     promise.catch(() => {})
     return promise as Promise<never>
   }

@@ -6,7 +6,7 @@ import type { DeadLetters } from '../queue/common/dead-letters.ts'
 import type { Queue } from '../queue/queue.ts'
 import type { Duration, WithDurations } from '../queue/types/duration-types.ts'
 import type { FurtherSteps, Steps } from '../queue/types/flow-types.ts'
-import type { DataOf, ResultOf } from '../queue/types/inferred-types.ts'
+import type { DataOf, Provided, ResultOf } from '../queue/types/inferred-types.ts'
 import type { JobDetails } from '../queue/types/lookup-types.ts'
 import type {
   AddedJob,
@@ -192,9 +192,24 @@ export type SignalsOf<J extends AnyDefinedJob> = {
   [Name in SignalName<TypesOf<J>['schemas']>]: In<Signal<TypesOf<J>['schemas'], Name>, never>
 }
 
+type DefinedAnyEventStep<Schemas> = {
+  /** Takes the next signal that has one of these names. Resolves with undefined after `timeout`. */
+  waitForAnyEvent<Name extends SignalName<Schemas>>(
+    name: string,
+    events: readonly Name[],
+    options?: { readonly timeout?: Duration | undefined },
+  ): Promise<
+    | {
+        [N in Name]: { readonly event: N; readonly value: Received<Out<Signal<Schemas, N>, never>> }
+      }[Name]
+    | undefined
+  >
+}
+
 /** `Steps` with the signals of one job. */
 export interface DefinedSteps<Schemas = unknown>
   extends FurtherSteps,
+    Provided<DefinedAnyEventStep<Schemas>>,
     Pick<Steps, 'run' | 'sleep'> {
   /** Waits for the signal with this name. */
   waitForEvent<Name extends SignalName<Schemas>>(

@@ -113,8 +113,10 @@ export interface Step {
   readonly stack?: string | undefined
   readonly errors?: readonly { readonly at: number; readonly error: string }[] | undefined
   readonly retryAt?: number | undefined
-  /** The option `event` of a `waitForEvent`. */
+  /** The option `event` of a `waitForEvent`, or the event that has ended a `waitForAnyEvent`. */
   readonly event?: string | undefined
+  /** The events of a `waitForAnyEvent`. */
+  readonly events?: readonly string[] | undefined
   readonly child?: JobLink | undefined
 }
 

@@ -243,3 +243,18 @@ test("the handler of a definition's job gets its values and its middleware", asy
     'RegExp',
   )
 })
+
+test('a wait for several events gets their values in the order of its list', async () => {
+  const { result } = await checkHandler(
+    async (_, { step }) => {
+      const read: string[] = []
+      for (const name of 'abcd') {
+        const next = await step.waitForAnyEvent(name, ['message', 'stop'], { timeout: '1h' })
+        read.push(next ? `${next.event} ${next.value}` : 'late')
+      }
+      return read
+    },
+    { events: { message: [1, 2] }, signals: { stop: 3 } },
+  )
+  expect(result).toEqual(['message 1', 'message 2', 'stop 3', 'late'])
+})

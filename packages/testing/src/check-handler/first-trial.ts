@@ -34,7 +34,10 @@ export class FirstTrial extends Trial {
       return [step]
     }
     const { request } = step
-    const event = request.kind === 'event' ? request.options?.event : undefined
+    const event =
+      request.kind === 'event'
+        ? (request.events?.join("' or '") ?? request.options?.event)
+        : undefined
     const problem = `the handler waits for the signal '${event ?? request.name}' without a timeout`
     this.stop(`${problem}; give it in ${event === undefined ? 'signals' : 'events'}`)
     return undefined

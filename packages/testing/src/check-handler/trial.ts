@@ -271,12 +271,15 @@ export abstract class Trial implements Pace {
         : () => this.stop(`give the result of the step '${name}' in invoked`)
       return { queue: others, options: { name: jobName } }
     }
-    const event = request.kind === 'event' ? request.options?.event : undefined
+    const given = request.kind === 'event' ? request.options?.event : undefined
+    const kept = given === undefined ? {} : { event: given }
+    const events = 'events' in request && Array.isArray(request.events) ? request.events : []
+    const event = events.find(each => this.#signalOf(name, each)) ?? events[0] ?? given
     const signal = request.kind === 'event' ? this.#signalOf(name, event) : undefined
     if (signal !== undefined) {
       const options = { repeat: event !== undefined }
       step.end = () => jobs.signal(this.#id, event ?? name, signal.value, options)
-      return { options: { event } }
+      return { options: kept }
     }
     const ms = this.durationOf(request)
     const time = broker.wallMs + ms
@@ -286,7 +289,7 @@ export abstract class Trial implements Pace {
       broker.skipTo(time)
       run.steps.watch()
     }
-    if (request.kind === 'event') return { options: { event, timeout: ms } }
+    if (request.kind === 'event') return { options: { ...kept, timeout: ms } }
     return 'ms' in request ? { ms } : { time }
   }
 

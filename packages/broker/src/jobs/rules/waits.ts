@@ -13,6 +13,7 @@ import { extrasOf, isFinal, type Job, never, readJob, saveJob } from '../state/j
 import { post } from '../state/outbox.ts'
 import {
   countSignals,
+  firstSignalled,
   isResendable,
   keepSignal,
   takeSignal,
@@ -26,6 +27,7 @@ import {
   endWait,
   isNumbered,
   isOpen,
+  lengthOfEvents,
   limitRefusal,
   maxNamedWaits,
   nextOrder,
@@ -59,12 +61,14 @@ export function waitsRefusal(
   waits: readonly StepWait[],
 ): JobRefusal | undefined {
   const added = waits.filter(({ name }) => readStep(store, job, name) === undefined)
+  let length = 0
   for (const wait of added) {
+    if (wait.kind === 'event') length += lengthOfEvents(wait.events)
     const tooLarge = wait.kind === 'invoke' ? sizeRefusal(store, wait.job) : undefined
     const refusal = tooLarge ?? deadlockRefusal(store, job, wait)
     if (refusal !== undefined) return refusal
   }
-  return limitRefusal(job, added.length, 0)
+  return limitRefusal(job, added.length, length)
 }
 
 /** Whether one of these waits would add a job. */
@@ -153,7 +157,7 @@ export function wakeJob(store: Store, given: JobOperations['wake'][0]): boolean 
 
 /**
  * Ends the oldest open wait for the signal, or keeps the signal for a later one. A name is accepted
- * once, unless the sender `repeats` it or a wait has had it as its `event`.
+ * once, unless the sender `repeats` it or a wait has had it as its `event` or among its `events`.
  */
 export function signalJob(
   store: Store,
@@ -170,7 +174,8 @@ export function signalJob(
   const isOnlyOne = unread === 1 && steps.length === 0 && !repeats && !job.extras?.eventWaits
   const replaces = isOnlyOne && isResendable(store, job, name)
   const isUsed = !replaces && step === undefined && unread + steps.length > 0
-  if (isUsed && !repeats && !steps.some(({ event }) => event === name)) return false
+  if (isUsed && !repeats && !steps.some(({ event, events }) => events || event === name))
+    return false
   if (unread >= jobLimits.unreadSignals) {
     const problem = `has reached the limit of ${unread} unread signals named ${quoted(name)}`
     const message = `job ${job.id} ${problem}; send this one again when the job has read some`
@@ -178,7 +183,7 @@ export function signalJob(
   }
   const refusal = limitRefusal(job, step === undefined ? 1 : 0, value.length)
   if (refusal !== undefined) return refusal
-  if (step !== undefined) deliver(store, job, step, { value })
+  if (step !== undefined) deliver(store, job, step, signalEnd(step, name, value))
   else {
     if (replaces) charge(job, -1, -(takeSignal(store, job, name)?.value.length ?? 0))
     keepSignal(store, job, name, value)
@@ -187,12 +192,31 @@ export function signalJob(
   return true
 }
 
+function signalEnd(
+  { events }: StepRow,
+  event: string,
+  value: string,
+): Pick<StepRow, 'value' | 'event'> {
+  return events === undefined ? { value } : { value, event }
+}
+
+/** Removes the unread signal that ends this new wait, if there is one. */
+function takeSignalFor(
+  store: Store,
+  job: Job,
+  wait: StepWait & { kind: 'event' },
+): UnreadSignal | undefined {
+  const name = wait.events ? firstSignalled(store, job, wait.events) : (wait.event ?? wait.name)
+  return name === undefined ? undefined : takeSignal(store, job, name)
+}
+
 /** The steps that have this event or, without an event, this name. Oldest first. */
 function stepsOfSignal(store: Store, job: Job, name: string): StepRow[] {
   if (!job.extras?.eventWaits) return [readStep(store, job, name) ?? []].flat()
   store.rows.charge(job.length)
   return stepRowsOf(store, job)
-    .filter(step => (step.event ?? step.name) === name && step.failedAt === undefined)
+    .filter(step => step.events?.includes(name) ?? (step.event ?? step.name) === name)
+    .filter(step => step.failedAt === undefined)
     .sort((a, b) => (a.turn ?? 0) - (b.turn ?? 0))
 }
 
@@ -201,7 +225,7 @@ export function deliver(
   store: Store,
   job: Job,
   step: StepRow,
-  end: Pick<StepRow, 'value' | 'error' | 'thrown' | 'isUncounted'>,
+  end: Pick<StepRow, 'value' | 'error' | 'thrown' | 'event' | 'isUncounted'>,
 ): void {
   if (isNumbered(job)) {
     endDueWaits(store, job)
@@ -231,7 +255,7 @@ function startAll(
   for (const wait of waits) {
     const stored = readStep(store, job, wait.name)
     const isNewEvent = stored === undefined && wait.kind === 'event'
-    const signal = isNewEvent ? takeSignal(store, job, wait.event ?? wait.name) : undefined
+    const signal = isNewEvent ? takeSignalFor(store, job, wait) : undefined
     const started = isNewEvent && signal !== undefined ? { ...wait, ms: undefined } : wait
     const step = stored ?? startWait(store, job, started, worker?.version)
     if (step === undefined || !isOpen(step)) deadline = 0
@@ -240,9 +264,9 @@ function startAll(
   }
   // The earlier signal wins a race, as it would have if the job had been waiting already.
   signalled.sort((a, b) => a.number - b.number)
-  for (const { step, value } of signalled) {
+  for (const { step, name, value } of signalled) {
     charge(job, -1, -value.length)
-    endWait(store, job, step, { value })
+    endWait(store, job, step, signalEnd(step, name, value))
   }
   return signalled.length > 0 ? 0 : deadline
 }
@@ -256,10 +280,10 @@ function startWait(store: Store, job: Job, wait: StepWait, version = 0): StepRow
   noteProgress(store, job)
   raiseVersion(store, job, version)
   if (wait.kind === 'invoke') return putStep(store, job, { ...step, ...invoke(store, job, wait) })
-  if (wait.kind === 'event' && wait.event !== undefined) {
+  if (wait.kind === 'event' && (wait.event ?? wait.events) !== undefined) {
     const extras = extrasOf(job)
     extras.eventWaits = (extras.eventWaits ?? 0) + 1
-    Object.assign(step, { event: wait.event, turn: extras.eventWaits })
+    Object.assign(step, { event: wait.event, events: wait.events, turn: extras.eventWaits })
   }
   if (wait.ms === undefined) return putStep(store, job, step)
   const dueMs = (wait.kind === 'sleep' && wait.until) || stepDueMs(store, job, name, wait.ms)

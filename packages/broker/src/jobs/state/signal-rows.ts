@@ -7,6 +7,7 @@ import { charge } from './step-rows.ts'
 import type { Store } from './store.ts'
 
 export interface UnreadSignal {
+  readonly name: string
   /** 0 for a signal that was stored below `replayLevel`, and so before all numbered ones. */
   readonly number: number
   readonly value: string
@@ -40,7 +41,22 @@ export function takeSignal({ rows }: Store, job: Job, name: string): UnreadSigna
   if (row === undefined) return undefined
   const [key, value] = [row[0], JSON.parse(row[1]) as string]
   deleteDetail(rows, job, key)
-  return { number: key === prefix ? 0 : numberAt(key), value }
+  return { name, number: key === prefix ? 0 : numberAt(key), value }
+}
+
+/** The one of these names that has the oldest unread signal. */
+export function firstSignalled(
+  { rows }: Store,
+  job: Job,
+  names: readonly string[],
+): string | undefined {
+  const unread = names.flatMap(name => {
+    const prefix = prefixOf(job, name)
+    const [key, text = ''] = rows.first(prefix) ?? []
+    rows.charge(text.length)
+    return key === undefined ? [] : { name, number: key === prefix ? 0 : numberAt(key) }
+  })
+  return unread.sort((a, b) => a.number - b.number)[0]?.name
 }
 
 /** Whether the oldest signal with this name has come before a retry from a step. */

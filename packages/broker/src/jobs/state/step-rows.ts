@@ -11,7 +11,7 @@ import type { Store } from './store.ts'
 export interface StepRow extends Omit<JobStep, 'retryInMs'> {
   /** Keeps the order of steps that start in the same ms. */
   readonly index?: number | undefined
-  /** With `event`: its number among such waits. The lowest open one gets the next signal. */
+  /** Its number among the waits with `event` or `events`. The lowest open one gets a signal. */
   readonly turn?: number | undefined
   /** Set if this failed child has made the job a dead letter, so that a retry repeats it. */
   readonly isRepeated?: boolean | undefined
@@ -106,7 +106,7 @@ export function endWait(
   store: Store,
   job: Job,
   step: StepRow,
-  end: Pick<JobStep, 'value' | 'error' | 'thrown'>,
+  end: Pick<JobStep, 'value' | 'error' | 'thrown' | 'event'>,
 ): StepRow {
   assert(isOpen(step), 'a step that has ended must not change')
   const extras = extrasOf(job)
@@ -152,9 +152,20 @@ export function endDueWaits(store: Store, job: Job): StepRow[] {
 }
 
 /** What a step counts towards `jobLimits.stepsLength`. */
-export function lengthOf({ value = '', thrown = '', errors = [], isUncounted }: StepRow): number {
+export function lengthOf({
+  value = '',
+  thrown = '',
+  errors = [],
+  events,
+  isUncounted,
+}: StepRow): number {
   if (isUncounted) return 0
-  return errors.reduce((sum, { error }) => sum + error.length, value.length + thrown.length)
+  const length = value.length + thrown.length + lengthOfEvents(events)
+  return errors.reduce((sum, { error }) => sum + error.length, length)
+}
+
+export function lengthOfEvents(events: StepRow['events']): number {
+  return events === undefined ? 0 : JSON.stringify(events).length
 }
 
 /** Counts steps and signals towards the job's limits. */

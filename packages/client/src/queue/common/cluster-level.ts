@@ -24,6 +24,8 @@ export const levels = {
   erasure: 6,
   /** A step stores the classes that an earlier error did not match. */
   namesakes: 7,
+  /** One wait takes a signal of any of several names. */
+  anyEvent: 7,
   /** A failed attempt may state the delay of its retry. */
   retryAfter: 7,
   /** A job keeps what its worker's schemas have made of its values. */

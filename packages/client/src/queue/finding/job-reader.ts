@@ -96,6 +96,7 @@ export class JobReader<Data, Result> {
       steps: steps.map(({ name, kind, startedAt, until, error, errors, retryAt, ...step }) => ({
         ...{ name, kind, startedAt, until, error, errors, retryAt },
         ...(step.event !== undefined && { event: step.event }),
+        ...(step.events !== undefined && { events: step.events }),
         stack: step.stack,
         endedAt: step.endedAt ?? step.failedAt,
         value: tryDecode(format.steps, step.value, id).value,

@@ -91,6 +91,11 @@ export class HandlerSteps {
     sleep: (name, ms) => this.#call({ kind: 'sleep', name, ms }),
     sleepUntil: (name, time) => this.#call({ kind: 'sleep', name, time }),
     waitForEvent: (name, options) => this.#call({ kind: 'event', name, options }),
+    waitForAnyEvent: (name: string, given: readonly string[], options?: object) => {
+      // The handler may change its array before the wait is sent.
+      const events = Array.isArray(given) ? [...given] : given
+      return this.#call<never>({ kind: 'event', name, events, options })
+    },
     invoke: (name, queue, data, options) =>
       this.#call(invocationOf({ kind: 'invoke', name, queue, data, options })),
     withLimit: (limit, work) => {

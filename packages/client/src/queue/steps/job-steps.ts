@@ -23,11 +23,13 @@ import { pause } from '../../network/retry.ts'
 import { within } from '../../network/with-timeout.ts'
 import { withHeaders } from '../adding/job-adder.ts'
 import type { StoreHost } from '../adding/store-host.ts'
+import { levels } from '../common/cluster-level.ts'
 import { checkedDataOf } from '../common/definitions.ts'
 import {
   hasCode,
   isDenied,
   lockLostError,
+  needsLevel,
   requireReplayLevel,
   requireUndoLevel,
   UnrecoverableError,
@@ -532,6 +534,9 @@ export class JobSteps implements AttemptSteps {
     const { level } = this.#store.context
     if (request.kind === 'event' && request.options?.event !== undefined && !level.has('replay')) {
       await requireReplayLevel(level, 'the option event of step.waitForEvent')
+    }
+    if ('events' in request && !level.has('anyEvent') && !(await level.reaches(levels.anyEvent))) {
+      throw needsLevel('anyEvent', 'step.waitForAnyEvent')
     }
     if (!this.#steps.has(name) || !this.#isNumbered) {
       const wait =

@@ -15,7 +15,12 @@ export type StepRequest = StepStart & {
     | { readonly kind: 'run'; readonly options: StepOptions | undefined }
     | { readonly kind: 'sleep'; readonly ms: number }
     | { readonly kind: 'sleep'; readonly time: Date | number }
-    | { readonly kind: 'event'; readonly options: Parameters<Steps['waitForEvent']>[1] }
+    | {
+        readonly kind: 'event'
+        /** Only `step.waitForAnyEvent` has this key. */
+        readonly events?: readonly string[]
+        readonly options: Parameters<Steps['waitForEvent']>[1]
+      }
     | {
         readonly kind: 'invoke'
         readonly queue: QueueReference

@@ -2,7 +2,7 @@
 
 import type { Clock } from '@klamm/base/env'
 import { maxScheduleTimeMs } from '@klamm/protocol'
-import type { StepWait } from '@klamm/protocol/jobs'
+import { jobLimits, type StepWait } from '@klamm/protocol/jobs'
 import { fromFakeDate } from '../../default-env.ts'
 import { invalid } from '../../errors.ts'
 import { checkOneOf, formatValue } from '../../option-checks.ts'
@@ -41,7 +41,8 @@ export function checkStep(request: StepRequest): void {
       throw invalid('the backoff of step.run requires attempts')
     }
   } else if (request.kind === 'event') {
-    checkNames('step.waitForEvent', request.options ?? {}, ['timeout', 'event'])
+    if ('events' in request) checkEvents(request.events, request.options ?? {})
+    else checkNames('step.waitForEvent', request.options ?? {}, ['timeout', 'event'])
     if (request.options?.event !== undefined) checkLabel('event', request.options.event)
     if (request.options?.timeout !== undefined) checkWait('timeout', request.options.timeout)
   } else if (request.kind === 'invoke') {
@@ -59,6 +60,15 @@ export function checkStep(request: StepRequest): void {
   }
 }
 
+function checkEvents(events: unknown, options: object): void {
+  if (!Array.isArray(events) || events.length === 0 || events.length > jobLimits.waitEvents) {
+    const rule = `an array of 1 to ${jobLimits.waitEvents} names`
+    throw invalid(`the events of step.waitForAnyEvent must be ${rule}, got ${formatValue(events)}`)
+  }
+  for (const event of events) checkLabel('an event', event)
+  checkNames('step.waitForAnyEvent', options, ['timeout'])
+}
+
 /** A negative duration is the time left until a date that has passed. */
 function checkWait(name: string, ms: unknown): void {
   if (!(typeof ms === 'number' && ms < 0 && Number.isFinite(ms))) checkDuration(name, ms)
@@ -73,8 +83,8 @@ export function timedWaitOf(
   const { name } = request
   const whole = (ms: number): number => Math.max(0, Math.ceil(ms))
   if (request.kind === 'event') {
-    const ms = request.options?.timeout
-    return { kind: 'event', name, ms: ms && whole(ms), event: request.options?.event }
+    const { timeout: ms, event } = request.options ?? {}
+    return { kind: 'event', name, ms: ms && whole(ms), event, events: request.events }
   }
   if ('ms' in request) return { kind: 'sleep', name, ms: whole(request.ms) }
   const until = whole(fromFakeDate(Number(request.time), nowMs))

@@ -201,7 +201,8 @@ export class StepTurns {
       call.task = call.result = undefined
       noteSettled()
       places.resumed()
-      call.resolve(value)
+      const namesEvent = 'events' in request && value !== undefined
+      call.resolve(namesEvent ? { event: step.event ?? step.name, value } : value)
     } catch (error) {
       places.resumed()
       failures.thrown(error, step)

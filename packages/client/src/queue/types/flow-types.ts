@@ -89,6 +89,18 @@ export interface StepContext {
   readonly attempt: number
 }
 
+type AnyEventStep = {
+  /**
+   * Takes the next signal that has one of these names, and leaves the others for later waits.
+   * Resolves with its name and value, or with undefined after `timeout`.
+   */
+  waitForAnyEvent<Name extends string, Form extends string = 'text'>(
+    name: string,
+    events: readonly Name[],
+    options?: { readonly timeout?: DurationIn<Form> | undefined },
+  ): Promise<{ readonly event: Name; readonly value: unknown } | undefined>
+}
+
 /** The members of `Steps` that a test double may omit. */
 export type FurtherSteps = {
   /** Waits until a time, which may have passed. The first call with this name fixes it. */
@@ -108,7 +120,7 @@ export type FurtherSteps = {
  * The durable steps of a job. A step is known by its name, which must be unique in the job. While a
  * job waits for a step it holds no slot and uses no attempt; then its handler starts from the top.
  */
-export interface Steps extends Provided<FurtherSteps> {
+export interface Steps extends Provided<FurtherSteps>, Provided<AnyEventStep> {
   /**
    * Calls `work` and stores its result as JSON, or its error. Later runs of the handler get that
    * without a call. A retry of the job repeats a failed step, unless the handler has caught the

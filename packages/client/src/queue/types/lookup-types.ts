@@ -106,8 +106,10 @@ export interface StepInfo {
   readonly errors?: readonly { readonly at: number; readonly error: string }[] | undefined
   /** When its next attempt is due. */
   readonly retryAt?: number | undefined
-  /** The option `event` of a `waitForEvent`. */
+  /** The option `event` of a `waitForEvent`, or the event that has ended a `waitForAnyEvent`. */
   readonly event?: string | undefined
+  /** The events of a `waitForAnyEvent`. */
+  readonly events?: readonly string[] | undefined
   readonly child?: JobReference | undefined
 }
 

@@ -203,7 +203,7 @@ export function SignalDialog({ queue, job }: JobProps<JobDetail>) {
         name="name"
         hint="As in step.waitForEvent(name)."
         required
-        defaultValue={awaited?.event ?? awaited?.name ?? ''}
+        defaultValue={awaited?.event ?? awaited?.events?.[0] ?? awaited?.name ?? ''}
       />
       <TextArea label="Value" name="value" rows={4} hint="JSON, or nothing." />
     </Dialog>

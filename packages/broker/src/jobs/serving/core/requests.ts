@@ -134,7 +134,12 @@ const stepStart = {
 
 const wait = tagged<StepWait, 'kind'>('kind', {
   sleep: { ...stepStart, ms: duration, until: optional(time) },
-  event: { ...stepStart, ms: optional(duration), event: optional(name) },
+  event: {
+    ...stepStart,
+    ms: optional(duration),
+    event: optional(name),
+    events: optional(list(name, limits.waitEvents, 1)),
+  },
   invoke: { ...stepStart, ...target, job },
   stored: stepStart,
 })
