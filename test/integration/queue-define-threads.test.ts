@@ -1,6 +1,7 @@
 // The handlers of a definition in worker threads.
 
-import { expect, test } from 'vitest'
+import { BroadcastChannel } from 'node:worker_threads'
+import { expect, onTestFinished, test } from 'vitest'
 import { pages } from './queue-handlers/defined.ts'
 import { testCluster } from './test-cluster.ts'
 
@@ -12,14 +13,15 @@ test('a thread has the schemas, middleware, defaults and serializer of its defin
   const worker = await queue.worker(module)
   worker.on('error', () => {})
   const [url, echo] = [new URL('https://example.com/'), new URL('https://example.com/9')]
+  const statuses = new Set<unknown>()
+  const channel = new BroadcastChannel('outcomes of visit')
+  onTestFinished(() => channel.close())
+  channel.onmessage = message => statuses.add((message as MessageEvent).data)
   for (const before of [undefined, 'a+']) {
     const job = await queue.add('visit', { url, pattern: 'a+' }, { key: 'k' })
-    expect(await job.waitUntilFinished()).toEqual({
-      echo,
-      where: 'pages false',
-      before,
-      first: 'suspended',
-    })
+    expect(await job.waitUntilFinished()).toEqual({ echo, where: 'pages false', before })
+    await expect.poll(() => statuses).toEqual(new Set(['suspended', 'completed']))
+    statuses.clear()
     expect((await queue.output(job.id).next()).value.value).toEqual(echo)
   }
   expect(await (await queue.add('flaky', 1)).waitUntilFinished()).toBe(false)

@@ -1,7 +1,7 @@
 // A definition, and its handlers for a worker with threads.
 
 import { Buffer } from 'node:buffer'
-import { isMainThread } from 'node:worker_threads'
+import { BroadcastChannel, isMainThread } from 'node:worker_threads'
 import { defineMiddleware, defineQueue, RetryAfterError } from '@klamm/client/queue'
 import { z } from 'zod'
 
@@ -26,10 +26,12 @@ export const pages = defineQueue('pages', {
   },
 })
 
-const statuses: string[] = []
 const noting = defineMiddleware(async (job, _context, next) => {
   const outcome = await next({ where: `${job.queueName} ${isMainThread}` })
-  statuses.push(outcome.status)
+  // The runs of one job may be in different threads.
+  const channel = new BroadcastChannel(`outcomes of ${job.name}`)
+  channel.postMessage(outcome.status)
+  channel.close()
   return outcome
 })
 
@@ -40,7 +42,7 @@ export default pages.threadHandler(
       const before = state.value?.source
       await job.write(echo)
       state.set(job.data.pattern.source)
-      return { echo, where, before, first: statuses[0] }
+      return { echo, where, before }
     },
     echo: job => new URL(`${job.opts?.attempts}`, job.data.href),
     async flaky(job, { step }) {
