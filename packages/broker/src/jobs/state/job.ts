@@ -277,6 +277,18 @@ export function readJob({ rows, kind }: JobTable, number: number): Job | undefin
   }
 }
 
+/** Reads only `Job.at`, which is much cheaper for a job with extras. */
+export function readJobAt({ rows }: JobTable, number: number): number | undefined {
+  const text = rows.get(jobKey(number))
+  if (text === undefined) return undefined
+  const row = new FieldReader(text)
+  const addedAt = row.integer()
+  // The state and the timestamp.
+  row.integer()
+  row.integer()
+  return addedAt + row.integer()
+}
+
 /** Reads a job whose number was found in the list of a state. */
 export function listedJob(table: JobTable, number: number): Job {
   return present(readJob(table, number), 'a listed job must have a row')

@@ -13,7 +13,7 @@ import {
   type Job,
   jobKey,
   never,
-  readJob,
+  readJobAt,
   saveJob,
   versionOf,
 } from './job.ts'
@@ -316,7 +316,7 @@ function backdate({ rules }: Store, job: Job, at: number): void {
 function waitingSince(store: Store, sequence: number): number {
   const times = [plainPrefix, kinds.arrival].map(prefix => {
     const [, value] = store.rows.first(prefix, prefix + digits(sequence)) ?? []
-    return (value === undefined ? undefined : readJob(store, numberAt(value))?.at) ?? never
+    return (value === undefined ? undefined : readJobAt(store, numberAt(value))) ?? never
   })
   return Math.min(...times)
 }

@@ -41,10 +41,16 @@ export function stepsOf(store: Store, job: Job): JobStep[] | undefined {
   if (!job.extras?.steps) return undefined
   return stepRowsOf(store, job)
     .sort((a, b) => a.startedAt - b.startedAt || (a.index ?? 0) - (b.index ?? 0))
-    .map(
-      ({ index: _, turn: _turn, isRepeated: _isRepeated, isUncounted: _isUncounted, ...step }) =>
-        step.retryAt === undefined ? step : { ...step, retryInMs: msUntil(store, step.retryAt) },
-    )
+    .map(row => shownStep(store, row))
+}
+
+/** Changes a row that was just read, because each claim would otherwise copy all of a job's. */
+function shownStep(store: Store, row: { -readonly [K in keyof StepRow]: StepRow[K] }): JobStep {
+  row.index = undefined
+  if (row.turn !== undefined) row.turn = undefined
+  if (row.isRepeated !== undefined) row.isRepeated = undefined
+  if (row.isUncounted !== undefined) row.isUncounted = undefined
+  return row.retryAt === undefined ? row : { ...row, retryInMs: msUntil(store, row.retryAt) }
 }
 
 /** A back-off that has begun while a jump of the clock is pending includes that jump. */
@@ -64,10 +70,12 @@ export function openWaits(store: Store, job: Job): JobWait[] {
 
 /** Writes `step` in the place of `earlier`. The caller saves the job. */
 export function putStep(store: Store, job: Job, step: StepRow, earlier?: StepRow): StepRow {
-  if (earlier !== undefined) deleteStep(store, job, earlier)
+  const key = keyOf(job, step)
+  if (earlier !== undefined && keyOf(job, earlier) === key) charge(job, -1, -lengthOf(earlier))
+  else if (earlier !== undefined) deleteStep(store, job, earlier)
   charge(job, 1, lengthOf(step))
   const row = Object.assign({}, step, { index: earlier?.index ?? job.extras?.steps })
-  writeDetail(store.rows, job, keyOf(job, step), row)
+  writeDetail(store.rows, job, key, row)
   return row
 }
 
