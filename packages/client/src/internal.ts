@@ -21,6 +21,12 @@ export { pause } from './network/retry.ts'
 export { definedOf, linkOf, linkVersion, optionsFor, runLink } from './queue/common/definitions.ts'
 export { readPage, requestLeader } from './queue/common/log-reader.ts'
 export { checkNames } from './queue/common/options.ts'
+export {
+  checkReplayOptions,
+  replayLink,
+  replayOptionNames,
+  withErrors,
+} from './queue/common/replay-options.ts'
 export type {
   ChangeStep,
   JobTally,

@@ -1,7 +1,7 @@
 // `klamm/queue`: definitions of queues. The broker is loaded only when a definition needs one.
 
 import { definitionOf } from '@klamm/client/internal/define'
-import type { DefineQueueOptions, JobSchemas, QueueDefinition } from '@klamm/client/queue'
+import type { DefineQueueOptions, JobSchemas, JobsIn, QueueDefinition } from '@klamm/client/queue'
 import { defaultClient } from '@klamm/cluster/internal/service/default-client'
 import { joinAtStart } from '@klamm/cluster/internal/service/join-at-start'
 
@@ -20,10 +20,11 @@ export function defineQueue<
   Jobs extends Readonly<Record<string, JobSchemas>>,
   State extends JobSchemas['data'] = undefined,
   Output extends JobSchemas['data'] = undefined,
+  Replay extends 'exact' | undefined = undefined,
 >(
   name: string,
-  options: DefineQueueOptions<Jobs, State, Output>,
-): QueueDefinition<Jobs, State, Output> {
+  options: DefineQueueOptions<Jobs, State, Output, Replay>,
+): QueueDefinition<JobsIn<Jobs, Replay>, State, Output> {
   const definition = definitionOf(name, options, defaultClient)
   if (options.client === undefined) joinAtStart()
   return definition

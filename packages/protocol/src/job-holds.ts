@@ -17,6 +17,7 @@ export type QueueHold = 'pause' | 'concurrency' | 'rate' | 'groups' | 'version' 
  *   overdue, the first job of a key fails again and again, or a tenant or key is paused.
  * - `no_handler`: no worker has a handler for the jobs' names. Brokers send `unhandled` in its
  *   place, because the tools of 0.5.0 fail on a reason that they do not know.
+ * - `replay`: the workers cannot replay the jobs. Brokers send `held` in its place.
  */
 export const stuckReasons = [
   'paused',
@@ -32,6 +33,7 @@ export const stuckReasons = [
   'group_failing',
   'group_paused',
   'no_handler',
+  'replay',
 ] as const
 
 export type StuckReason = (typeof stuckReasons)[number]
@@ -49,6 +51,68 @@ export interface Stuck {
   readonly jobId?: string | undefined
   /** For `no_handler`. */
   readonly names?: UnhandledJobs['names'] | undefined
+  /** For `replay`. */
+  readonly steps?: HeldJobs['steps'] | undefined
+}
+
+/**
+ * - `missing`: the job has stored the step, but its handler has not begun it again.
+ * - `added`: the job has not stored the step, and its handler does not reach an undo without it.
+ */
+export const holdReasons = ['missing', 'added'] as const
+export type HoldReason = (typeof holdReasons)[number]
+
+export interface StepHold {
+  readonly step: string
+  readonly reason: HoldReason
+}
+
+/** `old_workers`: the job is exact, and no connected worker has that mode. */
+export type JobHold = StepHold | { readonly step?: undefined; readonly reason: 'old_workers' }
+
+/** `cause` is a clause, and `remedy` a sentence. */
+export function holdText({ step, reason }: JobHold): { cause: string; remedy: string } {
+  if (reason === 'old_workers') {
+    return {
+      cause: "no connected worker supports replay: 'exact'",
+      remedy: 'Start a worker of Klamm 0.6.0 or later.',
+    }
+  }
+  const name = JSON.stringify(step)
+  if (reason === 'added') {
+    return {
+      cause: `the new step ${name} keeps the handler from reaching an undo`,
+      remedy: 'Deploy a handler that skips the new step for older jobs.',
+    }
+  }
+  return {
+    cause: `the handler has not called the stored step ${name} again`,
+    remedy: 'Deploy a handler that calls the step, or list it in removedSteps.',
+  }
+}
+
+/** The waiting jobs that workers cannot replay. */
+export interface HeldJobs {
+  readonly jobs: number
+  /** Up to 10, the most frequent first. Empty for a user who may not read the queue. */
+  readonly steps: readonly (JobHold & { readonly name: string; readonly jobs: number })[]
+}
+
+/** Undefined if there is no such job. */
+export function mergedHeld(all: readonly (HeldJobs | undefined)[]): HeldJobs | undefined {
+  const jobs = all.reduce((sum, each) => sum + (each?.jobs ?? 0), 0)
+  if (jobs === 0) return undefined
+  const steps = new Map<string, HeldJobs['steps'][number]>()
+  for (const each of all.flatMap(part => part?.steps ?? [])) {
+    const key = JSON.stringify([each.name, each.step, each.reason])
+    steps.set(key, { ...each, jobs: each.jobs + (steps.get(key)?.jobs ?? 0) })
+  }
+  return { jobs, steps: [...steps.values()].sort((a, b) => b.jobs - a.jobs).slice(0, maxListed) }
+}
+
+export function stuckInReplay(summaries: readonly Pick<Judged, 'held'>[]): Stuck | undefined {
+  const held = mergedHeld(summaries.map(each => each.held))
+  return held && { reason: 'replay', ...held }
 }
 
 /** The waiting jobs for whose names no connected worker has a handler. */
@@ -58,7 +122,7 @@ export interface UnhandledJobs {
   readonly names: readonly { readonly name: string; readonly jobs: number }[]
 }
 
-const maxUnhandledNames = 10
+const maxListed = 10
 
 /** Undefined if there is no such job. */
 export function mergedUnhandled(
@@ -70,7 +134,7 @@ export function mergedUnhandled(
   for (const each of all.flatMap(part => part?.names ?? [])) {
     counts.set(each.name, (counts.get(each.name) ?? 0) + each.jobs)
   }
-  const most = [...counts].sort((a, b) => b[1] - a[1]).slice(0, maxUnhandledNames)
+  const most = [...counts].sort((a, b) => b[1] - a[1]).slice(0, maxListed)
   return { jobs, names: most.map(([name, count]) => ({ name, jobs: count })) }
 }
 
@@ -122,7 +186,7 @@ export function stuckAcross(partitions: readonly Judged[], nowMs: number): Stuck
       return hasActive ? { ...stuck, reason: 'hanging' } : stuck
     }),
   )
-  return first ?? stuckWithoutHandler(partitions)
+  return first ?? stuckWithoutHandler(partitions) ?? stuckInReplay(partitions)
 }
 
 interface Judged extends Evidence {
@@ -130,5 +194,6 @@ interface Judged extends Evidence {
   readonly oldestWaitingAt?: number | undefined
   readonly stuck?: Stuck | undefined
   readonly unhandled?: UnhandledJobs | undefined
+  readonly held?: HeldJobs | undefined
   readonly overdue?: number | undefined
 }

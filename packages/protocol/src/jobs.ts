@@ -6,7 +6,7 @@ import type { BullmqCommand, BullmqQuery, BullmqWait } from './bullmq.ts'
 import type { Declarations, Declarer, SchedulerChange, SchedulerProblem } from './declarations.ts'
 import type { EraseProgress, EraseRequest, PurgeProgress, PurgeRequest } from './job-erasure.ts'
 import type { ErrorGroup } from './job-errors.ts'
-import type { QueueHold, Stuck, UnhandledJobs } from './job-holds.ts'
+import type { HeldJobs, JobHold, QueueHold, StepHold, Stuck, UnhandledJobs } from './job-holds.ts'
 import type { OutputAnswer, OutputRead, OutputWrite, WrittenOutput } from './job-output.ts'
 import type { StatisticsSpan, StoreStatistics } from './job-statistics.ts'
 
@@ -555,7 +555,7 @@ export interface JobOperations {
    * Precedes each call of the function of a step that has an undo. This one and the next need
    * `klamm.version` 6, and are false if the claim is not valid for them.
    */
-  registerUndo: [{ readonly claim: Claim; readonly name: string }, boolean]
+  registerUndo: [{ readonly claim: Claim } & Pick<StepStart, 'name' | 'replay'>, boolean]
   /** The undo of the step has succeeded. */
   endUndo: [{ readonly claim: Claim; readonly name: string }, boolean]
   /**
@@ -576,7 +576,7 @@ export interface JobOperations {
       | false
     ),
   ]
-  /** The handler went on after this claim had suspended its job, so the job must run again. */
+  /** The handler went on after this claim had suspended or held its job, so the job must run again. */
   wake: [{ readonly claim: Claim; readonly patienceMs: number }, boolean]
   /**
    * Adds a dead letter from before the queue was a store as a dead job. False if one with this or a
@@ -661,6 +661,8 @@ export interface StepStart {
    * The store does not read them. Needs `klamm.version` 7.
    */
   readonly namesakes?: readonly string[] | undefined
+  /** Sets `ClaimedJob.replay`, and is not stored with the step. Needs `klamm.version` 7. */
+  readonly replay?: 'exact' | undefined
 }
 
 export function stepStartOf(step: StepStart): StepStart {
@@ -766,6 +768,8 @@ export type JobOutcome = { readonly claim: Claim } & (
        * Needs `klamm.version` 7.
        */
       readonly lacks?: 'handler' | undefined
+      /** Like `lacks`, but the job waits for another worker of any build. Needs `since`. */
+      readonly held?: StepHold | undefined
     }
   /** The job is waiting again as soon as one of `waits` has ended. */
   | { readonly is: 'suspended'; readonly waits: readonly StepWait[] }
@@ -790,6 +794,11 @@ export interface ClaimJobsBody {
    * worker with the same hash has declined. Needs `klamm.version` 7.
    */
   readonly build?: number | undefined
+  /**
+   * When the worker started, in µs, which also tells it from the others. Only a worker that sends
+   * it gets exact jobs. Needs `klamm.version` 7.
+   */
+  readonly since?: number | undefined
   /** Repeating an outcome is safe. */
   readonly outcomes?: readonly JobOutcome[] | undefined
   /** The leader adds claims until the worker has this many in the partition. */
@@ -895,6 +904,8 @@ export interface ClaimedJob extends JobPayload<JobData> {
   readonly steps?: readonly JobStep[] | undefined
   /** The `order` of its last end. Missing if its ends are not numbered. */
   readonly stepEnds?: number | undefined
+  /** Set if its first step was stored in this mode. */
+  readonly replay?: 'exact' | undefined
   /** If set, no step may start. The worker undoes these in order, and then reports `completed`. */
   readonly undo?: readonly StepUndo[] | undefined
   /** From the `wake` that has led to this claim. */
@@ -1000,6 +1011,7 @@ export interface DescribedJob {
   readonly heldBy?: 'version' | 'quorum' | undefined
   /** It is waiting, and no connected worker has a handler for its name. */
   readonly unhandled?: boolean | undefined
+  readonly held?: JobHold | undefined
   /** The lowest version of a worker that may take it, if that is above `rules.version`. */
   readonly minWorkerVersion?: number | undefined
   readonly undo?: DescribedUndo | undefined
@@ -1075,6 +1087,7 @@ export interface StoreSummary {
   readonly tooNew?: { readonly jobs: number; readonly version: number } | undefined
   /** With workers: the waiting jobs that none of them has a handler for. */
   readonly unhandled?: UnhandledJobs | undefined
+  readonly held?: HeldJobs | undefined
   readonly schedulers: number
   /** The number of keys with state. Missing unless the queue has `klamm.state`. */
   readonly states?: number | undefined

@@ -1,7 +1,7 @@
 // The part of a broker's monitoring report that is about one replica of a job store.
 
 import { KafkaError } from '@klamm/protocol'
-import { stuckWithoutHandler } from '@klamm/protocol/job-holds'
+import { stuckInReplay, stuckWithoutHandler } from '@klamm/protocol/job-holds'
 import { cellsOf } from '@klamm/protocol/job-statistics'
 import type { JobStoreReport } from '../metrics/report.ts'
 import { judgedSummaryOf } from './rules/queries.ts'
@@ -23,7 +23,7 @@ function jobsOf(store: Store): NonNullable<JobStoreReport['jobs']> {
   const { nowMs } = store
   const { oldestWaitingAt = nowMs, nextDueAt = nowMs, ...summary } = judgedSummaryOf(store)
   const { counts, retrying, isPaused, heldBy, outbox, totals, bytes } = summary
-  const stuck = summary.stuck ?? stuckWithoutHandler([summary])
+  const stuck = summary.stuck ?? stuckWithoutHandler([summary]) ?? stuckInReplay([summary])
   return {
     ...{ counts, retrying, isPaused, outbox, totals, bytes },
     heldBy: counts.waiting > 0 ? heldBy : undefined,

@@ -8,6 +8,7 @@ import { registerSerde } from '../queue/common/defined-serdes.ts'
 import { jobLink, linkOf } from '../queue/common/definitions.ts'
 import { inMs } from '../queue/common/durations.ts'
 import { checkNames, checkQueueOptions } from '../queue/common/options.ts'
+import { checkReplayOptions, replayOptionNames } from '../queue/common/replay-options.ts'
 import { settingNames } from '../queue/common/settings.ts'
 import { checkQueueName } from '../queue/common/topics.ts'
 import type { Queue } from '../queue/queue.ts'
@@ -22,6 +23,7 @@ import type {
   AnyOptions,
   DefineQueueOptions,
   JobSchemas,
+  JobsIn,
   QueueDefinition,
 } from './types.ts'
 import { Values } from './values.ts'
@@ -40,6 +42,7 @@ const optionNames = [
   'version',
   'outboxTable',
   'create',
+  ...replayOptionNames,
 ]
 const forwarded = [
   'cancel',
@@ -80,10 +83,11 @@ export function defineQueue<
   Jobs extends Readonly<Record<string, JobSchemas>>,
   State extends StandardSchemaV1 | undefined = undefined,
   Output extends StandardSchemaV1 | undefined = undefined,
+  Replay extends 'exact' | undefined = undefined,
 >(
   name: string,
-  options: DefineQueueOptions<Jobs, State, Output>,
-): QueueDefinition<Jobs, State, Output> {
+  options: DefineQueueOptions<Jobs, State, Output, Replay>,
+): QueueDefinition<JobsIn<Jobs, Replay>, State, Output> {
   return definitionOf(name, options, async () => {
     throw invalid(`queue ${name} has no client; set the option client, or import from klamm/queue`)
   })
@@ -105,11 +109,12 @@ export function definitionOf<
   Jobs extends Readonly<Record<string, JobSchemas>>,
   State extends Schema,
   Output extends Schema,
+  Replay extends 'exact' | undefined,
 >(
   name: string,
-  given: DefineQueueOptions<Jobs, State, Output>,
+  given: DefineQueueOptions<Jobs, State, Output, Replay>,
   defaultClient: () => Promise<Client>,
-): QueueDefinition<Jobs, State, Output>
+): QueueDefinition<JobsIn<Jobs, Replay>, State, Output>
 export function definitionOf(
   name: string,
   given: AnyOptions,
@@ -117,7 +122,10 @@ export function definitionOf(
 ): AnyDefinition & { readonly [jobLink]: never } {
   checkQueueName(name)
   checkNames('defineQueue', given, [...optionNames, ...settingNames])
-  const { jobs, schedulers: _, state, output, serializer, client: own, ...settings } = given
+  const { jobs, schedulers: _, state, output, serializer, client: own, ...rest } = given
+  const { replay: mode, removedSteps, errors, ...settings } = rest
+  const replay = { replay: mode, removedSteps, errors }
+  checkReplayOptions(replay)
   const options = inMs<QueueOptions>(settings)
   checkQueueOptions(options)
   if (typeof jobs !== 'object' || Array.isArray(jobs) || Object.keys(jobs ?? {}).length === 0) {
@@ -134,7 +142,10 @@ export function definitionOf(
   // While one queue is open, the client keeps those of a flow open too.
   const opened = (): Promise<Client> => open().then(client)
   const kinds = new Map(
-    Object.entries(jobs).map(([job, each]) => [job, new JobKind(job, each, target, opened)]),
+    Object.entries(jobs).map(([job, each]) => [
+      job,
+      new JobKind(job, each, target, opened, replay),
+    ]),
   )
   const values = {
     state: state && new Values('state', state, { canAwait: false }),
@@ -155,7 +166,7 @@ export function definitionOf(
     async *output(...args) {
       yield* (await open()).output(...args)
     },
-    ...workersOf(target, kinds, values, client, opener),
+    ...workersOf(target, kinds, values, client, opener, replay),
     open,
     close: opener.close.bind(opener),
     using: other => definitionOf(name, { ...given, client: other }, defaultClient),

@@ -17,6 +17,7 @@ export type {
   QueueSummary,
 } from '../queue/types/lookup-types.ts'
 export type { OutputEntry } from '../queue/types/output-types.ts'
+export type { ErrorList, JobHold, ReplayOptions } from '../queue/types/replay-types.ts'
 export type {
   SettingInfo,
   SettingName,
@@ -54,11 +55,13 @@ export type {
   DefinedScheduler,
   DefinedSteps,
   DefineQueueOptions,
+  ExactSteps,
   HandlerOf,
   InputOf,
   JobMiddleware,
   JobOf,
   JobSchemas,
+  JobsIn,
   QueueClient,
   QueueDefinition,
   RunOutcome,

@@ -4,12 +4,15 @@ import { invalid } from '../errors.ts'
 import { formatValue } from '../option-checks.ts'
 import type { DefinedTarget, JobLink, RunLink } from '../queue/common/definitions.ts'
 import { checkLabel, checkNames } from '../queue/common/options.ts'
+import { checkReplayOptions, type ReplaySettings } from '../queue/common/replay-options.ts'
 import { markOversize } from '../queue/common/thrown.ts'
 import type { WithDurations } from '../queue/types/duration-types.ts'
+import type { ReplayOptions } from '../queue/types/replay-types.ts'
 import type { AddedJob, JobOptions, JobTemplate } from '../queue/types/types.ts'
 import { checkedDefaults, schedulerDefaults, withDefaultOptions } from './default-options.ts'
 import { needsNewerClient } from './older-clients.ts'
 import type { Client } from './opening.ts'
+import { stepValues } from './replay.ts'
 import { readInRun } from './replayed-values.ts'
 import type { JobSchemas } from './types.ts'
 import { Values } from './values.ts'
@@ -22,6 +25,8 @@ export class JobKind implements JobLink {
   /** Undefined if the job declares no result. */
   readonly result: Values | undefined
   readonly signals = new Map<string, Values>()
+  /** Those of the queue, with the job's own `removedSteps`. */
+  readonly replay: ReplaySettings
   /** `enqueue` throws at once for invalid data. */
   readonly #dataNow: Values
   readonly #defaults: JobOptions | undefined
@@ -31,12 +36,22 @@ export class JobKind implements JobLink {
     schemas: JobSchemas,
     target: DefinedTarget,
     client: () => Promise<Client>,
+    replay: ReplayOptions = {},
   ) {
     const job = `job ${name} in queue ${target.name}`
     checkLabel('the name of a job', name)
     if ('~standard' in Object(schemas))
       throw invalid(`${job} must be { data: schema }, got a schema`)
-    checkNames(`the definition of ${job}`, schemas, ['data', 'result', 'signals', 'options'])
+    checkNames(`the definition of ${job}`, schemas, [
+      'data',
+      'result',
+      'signals',
+      'options',
+      'removedSteps',
+    ])
+    checkReplayOptions(schemas)
+    const removedSteps = [...(replay.removedSteps ?? []), ...(schemas.removedSteps ?? [])]
+    this.replay = { ...replay, removedSteps, values: stepValues }
     this.#defaults = checkedDefaults(job, schemas.options)
     this.name = name
     this.target = target

@@ -5,9 +5,10 @@ import type { Kafka } from '../kafka.ts'
 import type { DeadLetters } from '../queue/common/dead-letters.ts'
 import type { Queue } from '../queue/queue.ts'
 import type { Duration, WithDurations } from '../queue/types/duration-types.ts'
-import type { FurtherSteps, Steps } from '../queue/types/flow-types.ts'
+import type { FurtherSteps, StepContext, StepOptions, Steps } from '../queue/types/flow-types.ts'
 import type { DataOf, Provided, ResultOf } from '../queue/types/inferred-types.ts'
 import type { JobDetails } from '../queue/types/lookup-types.ts'
+import type { ReplayOptions } from '../queue/types/replay-types.ts'
 import type {
   AddedJob,
   AddOptions,
@@ -39,17 +40,22 @@ export interface JobSchemas {
   readonly signals?: Readonly<Record<string, StandardSchemaV1>> | undefined
   /** Defaults for each way of adding the job. `dedupFor` applies if it has a `jobId`. */
   readonly options?: WithDurations<Omit<JobOptions, 'runAt'>> | undefined
+  /** Adds to the `removedSteps` of the queue, for this job only. */
+  readonly removedSteps?: ReplayOptions['removedSteps']
 }
 
 /** A client, or a function that is called once, when the client is first needed. */
 export type QueueClient = Pick<Kafka, 'queue' | 'addFlow'> | (() => Kafka | PromiseLike<Kafka>)
 
 /** Options of `defineQueue`. */
-export interface DefineQueueOptions<Jobs, State = undefined, Output = undefined>
+export interface DefineQueueOptions<Jobs, State = undefined, Output = undefined, Replay = undefined>
   extends WithDurations<SettingOptions>,
+    Omit<ReplayOptions, 'replay'>,
     Pick<QueueOptions, 'version' | 'outboxTable' | 'create'> {
   /** The queue's jobs, by name. */
   readonly jobs: Jobs
+  /** As `ReplayOptions.replay`. With `exact`, the values of steps also keep types such as Date. */
+  readonly replay?: Replay
   /** The queue's schedulers, by id. One that is deleted here is removed from the cluster. */
   readonly schedulers?:
     | Readonly<Record<string, DefinedScheduler<NoInfer<Jobs>> | undefined>>
@@ -240,6 +246,30 @@ export interface DefinedSteps<Schemas = unknown>
   ): Promise<ResultOut<TypesOf<J>['schemas']>>
 }
 
+/** The jobs of a definition, marked with its option `replay`. */
+export type JobsIn<Jobs, Replay> = [Replay] extends ['exact']
+  ? { readonly [Name in keyof Jobs]: Jobs[Name] & { readonly '~replay': 'exact' } }
+  : Jobs
+
+/** What `step` has before `DefinedSteps` in a definition with `replay: 'exact'`. */
+export interface ExactSteps {
+  /**
+   * As `Steps.run`, but the value keeps the types Date, Set, Map, BigInt, URL and Uint8Array. An
+   * instance of any other class fails the step with ERR_SERIALIZATION.
+   */
+  run<T>(name: string, work: () => T | PromiseLike<T>): Promise<T>
+  /** Gives the step an undo, or attempts or a timeout of its own. */
+  run<T>(
+    name: string,
+    work: (context: StepContext) => T | PromiseLike<T>,
+    options: WithDurations<StepOptions<NoInfer<T>>>,
+  ): Promise<T>
+}
+
+type IfExact<Schemas> = Schemas extends { readonly '~replay': 'exact' }
+  ? { readonly step: ExactSteps }
+  : unknown
+
 /** `JobContext` with the types of a definition. */
 // biome-ignore lint/suspicious/noExplicitAny: with `unknown`, the context of a job would not be one
 export interface DefinedContext<Schemas = any, State = unknown> {
@@ -266,7 +296,7 @@ type Running = { readonly queueName: string; readonly isLastAttempt: boolean }
 
 type Handler<Schemas, State, Output, Added, More = unknown> = (
   job: Job<DataOut<Schemas>, In<Output, unknown>> & More,
-  context: DefinedContext<Schemas, State> & Added,
+  context: IfExact<Schemas> & DefinedContext<Schemas, State> & Added,
 ) => In<Member<Schemas, 'result'>, unknown> | PromiseLike<In<Member<Schemas, 'result'>, unknown>>
 
 /** The handler of a job, as in `HandlerOf<typeof mail.jobs.welcome>`. Middleware gives `Added`. */
@@ -301,10 +331,11 @@ type SignalOfAny<J, Name> = J extends unknown
 
 type HandlerOfAll<Jobs, State, Output, Added> = (
   job: JobOfAny<Jobs, Output>,
-  context: DefinedContext<
-    { signals: { [Name in SignalName<Jobs[keyof Jobs]>]: SignalOfAny<Jobs[keyof Jobs], Name> } },
-    State
-  > &
+  context: IfExact<Jobs[keyof Jobs]> &
+    DefinedContext<
+      { signals: { [Name in SignalName<Jobs[keyof Jobs]>]: SignalOfAny<Jobs[keyof Jobs], Name> } },
+      State
+    > &
     Added,
 ) => ResultOfAny<Jobs> | PromiseLike<ResultOfAny<Jobs>>
 
@@ -361,6 +392,9 @@ export type AddedBy<Use> = Use extends readonly [
 type InOrder<Use, Before = unknown> = Use extends readonly [infer First, ...infer Rest]
   ? readonly [WorkerMiddleware<unknown, Before>, ...InOrder<Rest, Before & AddedBy<[First]>>]
   : readonly WorkerMiddleware<unknown, Before>[]
+
+/** For the classes that the definition cannot import. */
+type MoreErrors = Pick<ReplayOptions, 'errors'>
 
 type Using<Use> = { readonly use?: (Use & InOrder<Use>) | undefined }
 
@@ -441,7 +475,7 @@ export interface QueueDefinition<Jobs, State = undefined, Output = undefined>
    */
   worker<const Use extends readonly unknown[] = readonly WorkerMiddleware[]>(
     handler: HandlerOfAll<Jobs, State, Output, NoInfer<AddedBy<Use>>> | URL | string,
-    options?: WithDurations<WorkerOptions> & Using<Use>,
+    options?: WithDurations<WorkerOptions> & Using<Use> & MoreErrors,
   ): Promise<Worker>
   /**
    * Starts a worker with a handler for each job. It replaces this client's earlier worker of this
@@ -449,14 +483,14 @@ export interface QueueDefinition<Jobs, State = undefined, Output = undefined>
    */
   worker<const Use extends readonly unknown[] = readonly WorkerMiddleware[]>(
     handlers: Handlers<Jobs, State, Output, NoInfer<AddedBy<Use>>>,
-    options?: WithDurations<WorkerOptions> & Using<Use>,
+    options?: WithDurations<WorkerOptions> & Using<Use> & MoreErrors,
   ): Promise<Worker>
   /** Returns the default export for the module of a worker with threads. */
   threadHandler<const Use extends readonly unknown[] = readonly WorkerMiddleware[]>(
     handlers:
       | Handlers<Jobs, State, Output, NoInfer<AddedBy<Use>>>
       | HandlerOfAll<Jobs, State, Output, NoInfer<AddedBy<Use>>>,
-    options?: Using<Use>,
+    options?: Using<Use> & MoreErrors,
   ): JobHandler
   /**
    * As `Queue.batchWorker`, with one handler for each job or for all. Schemas and middleware apply
@@ -482,4 +516,4 @@ type AnyJobs = Record<string, { data: AnySchema; signals: Record<string, AnySche
  * `unknown`. At run time, the schemas narrow both.
  */
 export type AnyDefinition = QueueDefinition<AnyJobs, AnySchema, AnySchema>
-export type AnyOptions = DefineQueueOptions<AnyJobs, AnySchema, AnySchema>
+export type AnyOptions = DefineQueueOptions<AnyJobs, AnySchema, AnySchema, 'exact' | undefined>

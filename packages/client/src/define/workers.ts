@@ -10,8 +10,10 @@ import {
 } from '../queue/common/definitions.ts'
 import { hasCode } from '../queue/common/errors.ts'
 import { checkNames } from '../queue/common/options.ts'
+import { replayLink, withErrors } from '../queue/common/replay-options.ts'
 import type { Queue } from '../queue/queue.ts'
 import type { WithDurations } from '../queue/types/duration-types.ts'
+import type { ReplayOptions } from '../queue/types/replay-types.ts'
 import type { BatchWorkerOptions, WorkerOptions } from '../queue/types/types.ts'
 import type { Worker } from '../queue/working/worker.ts'
 import { batchHandlerOf } from './batches.ts'
@@ -19,10 +21,12 @@ import { handlerOfAll } from './handlers.ts'
 import type { JobKind } from './job-kind.ts'
 import { forOlderWorker, isOlder, needsNewerClient } from './older-clients.ts'
 import { type Client, type Opener, replaceWorker } from './opening.ts'
+import { stepValues } from './replay.ts'
 import { inThread, type QueueValues, threadLinkOf } from './threads.ts'
 import type { AnyDefinition } from './types.ts'
 
 type Use = { readonly use?: unknown }
+type Errors = Pick<ReplayOptions, 'errors'>
 
 const optionNames = ['concurrency', 'timeout', 'name', 'stopBetweenSteps', 'use']
 
@@ -32,8 +36,10 @@ export function workersOf(
   values: QueueValues,
   client: () => Promise<Client>,
   opener: Opener,
+  { replay, errors: definedErrors }: ReplayOptions,
 ): Pick<AnyDefinition, 'worker' | 'batchWorker' | 'threadHandler'> {
   const { name } = target
+  const removedStepsOf = (job: string) => kinds.get(job)?.replay.removedSteps
   const started = async (
     options: Pick<WorkerOptions, 'name'>,
     start: (queue: Queue) => Worker,
@@ -53,14 +59,22 @@ export function workersOf(
     return worker
   }
   return {
-    async worker(handlers: unknown, all: WithDurations<WorkerOptions> & Use = {}) {
-      checkNames('a worker', all, optionNames)
-      const { use, stopBetweenSteps = true, ...rest } = all
-      const options = { ...rest, stopBetweenSteps }
+    async worker(handlers: unknown, all: WithDurations<WorkerOptions> & Use & Errors = {}) {
+      for (const option of ['replay', 'removedSteps'].filter(each => each in Object(all)))
+        throw invalid(`${option} is an option of defineQueue, and not of its worker`)
+      checkNames('a worker', all, [...optionNames, 'errors'])
+      const { use, errors, stopBetweenSteps = true, ...rest } = all
+      const options = { ...rest, stopBetweenSteps, replay }
       if (!isModule(handlers)) {
         const handler = handlerOfAll(name, kinds, handlers, use)
+        const linked = {
+          ...options,
+          errors: withErrors(definedErrors, errors),
+          [replayLink]: { removedStepsOf, values: stepValues },
+        }
         return await started(options, queue => {
-          if (!isOlder(queue)) return queue.worker(handler, options)
+          if (!isOlder(queue)) return queue.worker(handler, linked)
+          if (replay) throw needsNewerClient("replay: 'exact'")
           if (all.stopBetweenSteps) throw needsNewerClient('stopBetweenSteps')
           return queue.worker(forOlderWorker(name, handler), rest)
         })
@@ -70,7 +84,12 @@ export function workersOf(
           'middleware cannot be sent to a thread; pass use to threadHandler in the module',
         )
       }
-      const linked = { ...options, [threadLink]: threadLinkOf(target) }
+      const linked = {
+        ...options,
+        errors,
+        [replayLink]: { removedStepsOf },
+        [threadLink]: threadLinkOf(target),
+      }
       return await started(options, queue =>
         current(queue, 'a worker with threads').worker(handlers, linked),
       )
@@ -83,9 +102,11 @@ export function workersOf(
         current(queue, 'batchWorker').batchWorker(handler, options),
       )
     },
-    threadHandler(handlers: unknown, options: Use = {}) {
-      checkNames('threadHandler', options, ['use'])
-      return inThread(name, handlerOfAll(name, kinds, handlers, options.use), values)
+    threadHandler(handlers: unknown, options: Use & Errors = {}) {
+      checkNames('threadHandler', options, ['use', 'errors'])
+      const handler = inThread(name, handlerOfAll(name, kinds, handlers, options.use), values)
+      const errors = withErrors(definedErrors, options.errors)
+      return Object.assign(handler, { [replayLink]: { errors, values: stepValues } })
     },
   }
 }

@@ -28,6 +28,7 @@ import {
   waitOptionsOf,
 } from './common/options.ts'
 import { Payloads, schedulerPrefix } from './common/records.ts'
+import { replayOptionNames } from './common/replay-options.ts'
 import type { JobSelector } from './common/selector.ts'
 import { type QueueContext, readSettings } from './common/stored-queue.ts'
 import {
@@ -68,6 +69,7 @@ import type {
   QueueSummary,
 } from './types/lookup-types.ts'
 import type { OutputEntry, OutputOptions, OutputRequest } from './types/output-types.ts'
+import type { ReplayOptions } from './types/replay-types.ts'
 import type { SettingInfo, SettingName, SettingOverrides } from './types/setting-types.ts'
 import type { StateFilter, StatePage } from './types/state-types.ts'
 import type {
@@ -250,11 +252,11 @@ export class Queue<
    */
   worker<Form extends string = 'text'>(
     handler: WorkerHandler<ReadData, Result, Output, State, ReadState> | URL | string,
-    given: WithDurations<WorkerOptions, Form> = {},
+    given: WithDurations<WorkerOptions & ReplayOptions, Form> = {},
   ): Worker<ReadData, Result> {
     const options = inMs<WorkerOptions>(given)
     this.#requireOpen()
-    checkNames('a worker', options, workerOptionNames)
+    checkNames('a worker', options, [...workerOptionNames, ...replayOptionNames])
     if (this.#parts.state !== undefined) this[storeFor]('state').states.checkLevel('state')
     return this.#start(new Worker(this.#context, this.#backend, written(handler), options))
   }

@@ -1,8 +1,8 @@
 // `checkHandler`: runs a job's handler in a worker, once undisturbed and then with interruptions.
 
 import { ConfigError } from '@klamm/base/env'
-import type { Job, JobHandler } from '@klamm/client'
-import { checkNames } from '@klamm/client/internal'
+import type { Job, JobHandler, ReplayOptions } from '@klamm/client'
+import { checkNames, checkReplayOptions, replayOptionNames } from '@klamm/client/internal'
 import type {
   AddedBy,
   AnyDefinedJob,
@@ -15,7 +15,7 @@ import { compareTrials } from './compare-trials.ts'
 import { storedOptions } from './defined-jobs.ts'
 
 /** Options of `checkHandler`. */
-export interface CheckHandlerOptions<Data = unknown, State = unknown> {
+export interface CheckHandlerOptions<Data = unknown, State = unknown> extends ReplayOptions {
   /** The job's data. */
   readonly data?: Data | undefined
   /** The job's name. Default: `job`. */
@@ -62,6 +62,7 @@ const optionNames = [
   'cancelAfter',
   'invoked',
   'dependencies',
+  ...replayOptionNames,
 ]
 
 /** Checks the handler of a definition's job, with its schemas and with the middleware in `use`. */
@@ -73,7 +74,10 @@ export function checkHandler<
 >(
   handler: HandlerOf<Given['job'], AddedBy<Given['use']>>,
   options: Given &
-    Omit<CheckHandlerOptions<InputOf<Given['job']>>, 'name' | 'signals'> & {
+    Omit<
+      CheckHandlerOptions<InputOf<Given['job']>>,
+      'name' | 'signals' | 'replay' | 'removedSteps'
+    > & {
       readonly signals?: Partial<SignalsOf<Given['job']>> | undefined
     },
 ): Promise<CheckedHandler<Awaited<ReturnType<HandlerOf<Given['job']>>>>>
@@ -95,6 +99,7 @@ export async function checkHandler(
   }
   checkNames('checkHandler', options, optionNames)
   checkEvents(options.events)
+  checkReplayOptions(options)
   return (await compareTrials(
     handler as JobHandler,
     await storedOptions(options),

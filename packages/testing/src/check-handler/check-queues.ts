@@ -1,6 +1,6 @@
 // The queues and workers of one call of `checkHandler`.
 
-import { type JobHandler, json, type Queue } from '@klamm/client'
+import { type JobHandler, json, type Queue, type ReplayOptions } from '@klamm/client'
 import { PacedBroker } from './paced-broker.ts'
 
 export interface CheckQueues {
@@ -28,7 +28,7 @@ const output = {
   },
 }
 
-export async function openQueues(): Promise<CheckQueues> {
+export async function openQueues(replay: ReplayOptions): Promise<CheckQueues> {
   const broker = new PacedBroker()
   const kafka = await broker.start()
   const jobs = await broker.settle(kafka.queue('checked', { ...settings, state: json(), output }))
@@ -36,7 +36,7 @@ export async function openQueues(): Promise<CheckQueues> {
   const handlers = new Map<string, JobHandler>()
   for (const queue of [jobs, others]) {
     queue
-      .worker((job, context) => handlers.get(job.name)?.(job, context), { concurrency })
+      .worker((job, context) => handlers.get(job.name)?.(job, context), { ...replay, concurrency })
       .on('error', () => {})
   }
   return { broker, jobs, others, handlers }

@@ -5,6 +5,7 @@ import type { JobHandler } from '@klamm/client'
 import { variableFinder } from './captured-variables.ts'
 import type { CheckedHandler, CheckHandlerOptions } from './check-handler.ts'
 import { openQueues } from './check-queues.ts'
+import { replayOptionsOf } from './defined-jobs.ts'
 import { FirstTrial } from './first-trial.ts'
 import { LaterTrial, type Variation } from './later-trial.ts'
 import { shiftingGlobals } from './shifted-globals.ts'
@@ -14,7 +15,7 @@ export async function compareTrials(
   handler: JobHandler,
   options: CheckHandlerOptions,
 ): Promise<CheckedHandler> {
-  const check = { ...(await openQueues()), handler, options }
+  const check = { ...(await openQueues(replayOptionsOf(options))), handler, options }
   const first = new FirstTrial(check)
   const end = await first.run()
   const steps = first.names

@@ -1,8 +1,8 @@
 // Checks the handler of a definition's job as the worker of that definition would call it.
 
 import { ConfigError } from '@klamm/base/env'
-import type { JobHandler } from '@klamm/client'
-import { handlerOf, type JobKind, linkOf } from '@klamm/client/internal'
+import type { JobHandler, ReplayOptions } from '@klamm/client'
+import { handlerOf, type JobKind, linkOf, replayLink, withErrors } from '@klamm/client/internal'
 import type { CheckHandlerOptions } from './check-handler.ts'
 
 type Options = CheckHandlerOptions & { readonly job?: unknown; readonly use?: unknown }
@@ -23,6 +23,15 @@ export async function storedOptions(options: Options): Promise<Options> {
     events[name] = await Promise.all(values.map(value => kind.signal(name).store(value)))
   }
   return { ...options, name: kind.name, data: await kind.data.store(options.data), signals, events }
+}
+
+export function replayOptionsOf({ job, replay, removedSteps, errors }: Options): ReplayOptions {
+  if (job === undefined) return { replay, removedSteps, errors }
+  if ((replay ?? removedSteps) !== undefined)
+    throw new ConfigError('checkHandler: replay and removedSteps come from the definition of job')
+  const { values, ...defined } = (linkOf(job) as JobKind).replay
+  const linked = { ...defined, [replayLink]: { values } }
+  return { ...linked, errors: withErrors(defined.errors, errors) }
 }
 
 export function asInWorker(handler: JobHandler, { job, use }: Options): JobHandler {

@@ -4,6 +4,7 @@
 import { assert } from '@klamm/base'
 import { type ClaimedJob, jobLimits, type StoreSummary } from '@klamm/protocol/jobs'
 import { suspicions } from '@klamm/protocol/suspicion'
+import type { Reader } from '../state/declined.ts'
 import {
   endTurn,
   groupHeldBy,
@@ -30,7 +31,7 @@ import { rowsUpTo, rowUpTo } from '../state/versions.ts'
 import type { Worker } from '../state/workers.ts'
 import { digitCount, end, numberAt } from '../table/core/key-parts.ts'
 import { holdMsOf, releaseHeld } from './crash-holds.ts'
-import { declineJob, wouldDecline } from './declining.ts'
+import { passesOver } from './declining.ts'
 import { leftToOthers } from './demoted-workers.ts'
 import { allowedFollowers } from './key-runs.ts'
 import { attemptsOf } from './retries.ts'
@@ -73,18 +74,18 @@ export function queueHeldBy(store: Store): StoreSummary['heldBy'] {
   return allowedStarts(meta.starts, rules.rate, store.nowMs) === 0 ? 'rate' : undefined
 }
 
-/** Whether a worker with the version and the build could get a job now. */
+/** Whether such a worker could get a job now. */
 export function hasClaimable(
   store: Store,
   version: number = jobLimits.version,
-  build?: number,
+  reader?: Reader,
 ): boolean {
   if (store.meta.counts.waiting === 0) return false
   const heldBy = queueHeldBy(store)
   if (heldBy === 'rate') dueAt(store, nextFreeMs(store.meta.starts, store.rules.rate) ?? 0)
   else if (heldBy !== undefined) return false
   return (
-    rowUpTo(store, heldBy === 'rate' ? kinds.continuingTurn : kinds.turn, version, '', build) !==
+    rowUpTo(store, heldBy === 'rate' ? kinds.continuingTurn : kinds.turn, version, '', reader) !==
     undefined
   )
 }
@@ -120,7 +121,7 @@ export function claimJobs(
   while (claiming.room > 0 && claiming.skipped < maxSkipped) {
     // Groups take turns with one job each. A group that is alone takes all at once.
     const rotation = claiming.starts > 0 ? kinds.turn : kinds.continuingTurn
-    const [first, second] = rowsUpTo(store, rotation, worker.version, 2, worker.build)
+    const [first, second] = rowsUpTo(store, rotation, worker.version, 2, worker)
     if (first === undefined) break
     const group = openGroup(store, JSON.parse(first[1]) as string)
     const before = meta.counts.waiting
@@ -189,7 +190,7 @@ function takeTurn(store: Store, claiming: Claiming, group: Group, count: number)
   const sharesTurns = rules.preventsStarvation && !isOrdered
   const untilLowTurn = lowPriorityTurn - 1 - (meta.claims % lowPriorityTurn)
   const version = isOrdered ? jobLimits.version : claiming.worker.version
-  const build = isOrdered ? undefined : claiming.worker.build
+  const reader = isOrdered ? undefined : claiming.worker
   const isLowTurn = sharesTurns && untilLowTurn === 0
   const low = isLowTurn ? oldestOfLowerPriority(store, prefix, claiming.worker) : undefined
   if (low !== undefined && (startJob(store, claiming, group, low) || claiming.room === 0)) return
@@ -198,7 +199,7 @@ function takeTurn(store: Store, claiming: Claiming, group: Group, count: number)
   const maySkip = suspects > 0 || maxSuspicion < suspicions.alone || claiming.skipped > 0
   // In an ordered queue, no job may overtake the first one with its key.
   const lookahead = isOrdered ? 1 : left + (maySkip ? maxSkipped : 0)
-  for (const [, value] of rowsUpTo(store, prefix, version, lookahead, build)) {
+  for (const [, value] of rowsUpTo(store, prefix, version, lookahead, reader)) {
     if (startJob(store, claiming, group, numberAt(value))) left -= 1
     else claiming.skipped += 1
     if (left === 0 || claiming.room === 0 || group.turn === 0) return
@@ -211,16 +212,13 @@ function isRateUsedUp(store: Store, { starts }: Claiming, group: Group): boolean
 }
 
 /** The job that has waited longest among the first of the second and the third priority. */
-function oldestOfLowerPriority(
-  store: Store,
-  prefix: string,
-  { version, build }: Worker,
-): number | undefined {
+function oldestOfLowerPriority(store: Store, prefix: string, worker: Worker): number | undefined {
+  const { version } = worker
   const next = (key: string | undefined) =>
     key === undefined
       ? undefined
-      : rowUpTo(store, prefix, version, key.slice(prefix.length, -digitCount) + end, build)
-  const second = next(rowUpTo(store, prefix, version, '', build)?.[0])
+      : rowUpTo(store, prefix, version, key.slice(prefix.length, -digitCount) + end, worker)
+  const second = next(rowUpTo(store, prefix, version, '', worker)?.[0])
   const third = next(second?.[0])
   if (second === undefined) return undefined
   const isThirdOlder = third !== undefined && numberAt(third[0]) < numberAt(second[0])
@@ -240,8 +238,7 @@ function startJob(
   assert(claiming.room > 0, 'a job must start only within the limits')
   const job = listedJob(store, number)
   if (versionOf(job) > worker.version) return false
-  if (wouldDecline(worker, job) && (follows !== undefined || declineJob(store, worker, job)))
-    return false
+  if (passesOver(store, worker, job, follows !== undefined)) return false
   if (isUndoing(job) && (!worker.canUndo || follows !== undefined)) {
     if (follows === undefined) leaveToUndoers(store, job)
     return false
@@ -311,6 +308,7 @@ function claimedJobOf(store: Store, job: Job, groups?: number): Writable<Claimed
     suspicion: job.suspicion || undefined,
     steps: stepsOf(store, job),
     stepEnds: job.extras?.stepEnds,
+    replay: job.extras?.replay,
     patienceMs: job.extras?.wake?.[0] === job.start - 1 ? job.extras.wake[1] : undefined,
     output: writtenOutputOf(store, job),
     logLines: job.extras?.logLines,

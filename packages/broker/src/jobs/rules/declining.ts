@@ -1,6 +1,16 @@
-// A job that a worker has no handler for waits for a worker of another build (invariant JOB-55).
+// A job that a worker has no handler for, or cannot replay, waits for another worker (invariants
+// JOB-55 and JOB-56).
 
-import { buildsOf, hasBuild } from '../state/declined.ts'
+import type { StepHold } from '@klamm/protocol/job-holds'
+import {
+  declinersOf,
+  entriesOf,
+  excludes,
+  hasBuild,
+  isConnected,
+  isHolder,
+  oldWorkers,
+} from '../state/declined.ts'
 import type { Job } from '../state/job.ts'
 import { listAsDeclined } from '../state/states.ts'
 import type { Store } from '../state/store.ts'
@@ -10,6 +20,8 @@ import { checkSuccessorOf } from './debouncing.ts'
 /** Each claim reads, and each commit lists, up to this many sections of this many builds. */
 const maxSections = 32
 const maxBuilds = 16
+/** From this many sections on, a first hold is treated like a second one, so that they merge. */
+const manySections = 8
 /** A worker gets the jobs of further names, and declines each by itself. */
 const maxUnknownNames = 100
 
@@ -19,23 +31,63 @@ export function noteUnknownName(worker: Worker, { name }: Job): void {
   if (worker.unknownNames.size < maxUnknownNames) worker.unknownNames.add(name)
 }
 
-export function wouldDecline({ build, unknownNames }: Worker, job: Job): boolean {
-  return unknownNames?.has(job.name) === true || hasBuild(job.extras?.declinedBy, build)
+export function isTooOldFor({ since }: Worker, job: Job): boolean {
+  return since === undefined && job.extras?.replay !== undefined
+}
+
+/** Whether the worker must not get this waiting job. Unless it `stays`, it leaves the worker's way. */
+export function passesOver(store: Store, worker: Worker, job: Job, stays: boolean): boolean {
+  const declinedBy = job.extras?.declinedBy
+  if (declinedBy !== undefined && excludes(store, declinedBy, worker)) return true
+  if (!isTooOldFor(worker, job))
+    return worker.unknownNames?.has(job.name) === true && (stays || declineJob(store, worker, job))
+  if (stays || !store.rules.declinesJobs) return true
+  // This cannot be refused, and at most doubles the sections.
+  listAsDeclined(
+    store,
+    job,
+    declinersOf([...entriesOf(declinedBy), oldWorkers]),
+    job.extras?.stepHold,
+  )
+  worker.declined += 1
+  return true
 }
 
 /** Makes a waiting or active job wait for other builds. Returns false if that cannot be stored. */
 export function declineJob(store: Store, worker: Worker, job: Job): boolean {
-  if (worker.build === undefined || !store.rules.declinesJobs) return false
+  if (worker.build === undefined) return false
+  const { declinedBy, stepHold } = job.extras ?? {}
   // Builds without a worker are forgotten, so that the set does not grow with each deploy.
-  const builds = new Set([worker.build])
-  for (const { build } of job.extras?.declinedBy ? store.workers.byId.values() : []) {
-    if (build !== undefined && hasBuild(job.extras?.declinedBy, build)) builds.add(build)
+  const builds = new Set([`${worker.build}`])
+  for (const { build } of declinedBy ? store.workers.byId.values() : []) {
+    if (hasBuild(declinedBy, build)) builds.add(`${build}`)
   }
-  const by = buildsOf(builds)
-  const sections = new Set(Object.keys(store.meta.declined ?? {})).add(by)
-  if (builds.size > maxBuilds || sections.size > maxSections) return false
-  listAsDeclined(store, job, by)
+  const others = entriesOf(declinedBy).filter(each => each === oldWorkers || isHolder(each))
+  if (builds.size > maxBuilds || !moveTo(store, job, [...builds, ...others], stepHold)) return false
   worker.declined += 1
   checkSuccessorOf(store, job)
+  return true
+}
+
+/**
+ * Makes an active job wait for any other worker, or after a second hold for one that has started
+ * later. So it comes to rest however many there are. Returns false if that cannot be stored.
+ */
+export function holdAtStep(store: Store, { since }: Worker, job: Job, hold: StepHold): boolean {
+  if (since === undefined) return false
+  const entries = entriesOf(job.extras?.declinedBy)
+  const holder = Number(entries.find(isHolder)?.slice(1))
+  const isCrowded = Object.keys(store.meta.declined ?? {}).length >= manySections
+  const entry = isConnected(store, holder)
+    ? `<${Math.max(since, holder)}`
+    : `${isCrowded ? '<' : '='}${since}`
+  return moveTo(store, job, [...entries.filter(each => !isHolder(each)), entry], hold)
+}
+
+function moveTo(store: Store, job: Job, entries: string[], hold: StepHold | undefined): boolean {
+  const [by = '', sections] = [declinersOf(entries), Object.keys(store.meta.declined ?? {})]
+  const hasRoom = sections.length < maxSections || sections.includes(by)
+  if (!hasRoom || !store.rules.declinesJobs) return false
+  listAsDeclined(store, job, by, hold)
   return true
 }

@@ -23,7 +23,7 @@ import { detailKey } from '../state/keys.ts'
 import { type DeadLetter, deadLetters, post, postEnding } from '../state/outbox.ts'
 import { deleteOutput } from '../state/output.ts'
 import { deletePayloadAndResult, resultOf, writeResult } from '../state/payloads.ts'
-import { listAsSkipped, moveJob, unlistJob } from '../state/states.ts'
+import { endStepHold, listAsSkipped, moveJob, unlistJob } from '../state/states.ts'
 import { countEvent } from '../state/statistics.ts'
 import type { Store } from '../state/store.ts'
 import { type Death, type DeferredEnd, isUndoing, pendingUndos } from '../state/undo-rows.ts'
@@ -99,6 +99,8 @@ function deferEnd(store: Store, job: Job, death?: Death): boolean {
   const { extras, number, attemptsMade } = job
   if (extras?.undo === undefined || extras.undo.state !== undefined) return false
   if (pendingUndos(store, job).length === 0) return false
+  // Its undos may not need the step.
+  endStepHold(store, job)
   extras.undo.state = 'running'
   extras.undo.cause = death === undefined ? 'cancelled' : 'failed'
   extras.watch = undefined

@@ -223,9 +223,9 @@ const appliers: {
     const job = claimedJob(store, claim)
     return job !== undefined && !isUndoing(job) && startWaits(store, job, waits, noSpace)
   },
-  registerUndo(store, { claim, name }) {
-    const job = claimedJob(store, claim)
-    return job !== undefined && registerUndo(store, job, name)
+  registerUndo(store, given) {
+    const job = claimedJob(store, given.claim)
+    return job !== undefined && registerUndo(store, job, given)
   },
   endUndo(store, { claim, name }) {
     const job = claimedJob(store, claim)

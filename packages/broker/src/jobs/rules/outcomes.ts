@@ -13,7 +13,7 @@ import { suspicions } from '@klamm/protocol/suspicion'
 import { deleteDetail, extrasOf, isFinal, type Job, readJob, writeDetail } from '../state/job.ts'
 import { detailKey, kinds } from '../state/keys.ts'
 import { suspendOutput } from '../state/output.ts'
-import { moveJob } from '../state/states.ts'
+import { endStepHold, moveJob } from '../state/states.ts'
 import { countEvent, countRun } from '../state/statistics.ts'
 import { hasRoom, type Store } from '../state/store.ts'
 import { isStopping, isUndoing, pendingUndos } from '../state/undo-rows.ts'
@@ -21,7 +21,7 @@ import type { Worker } from '../state/workers.ts'
 import { digits, numberAt } from '../table/core/key-parts.ts'
 import { undoStart } from './claiming.ts'
 import { noteInstance } from './crash-holds.ts'
-import { declineJob, noteUnknownName } from './declining.ts'
+import { declineJob, holdAtStep, noteUnknownName } from './declining.ts'
 import { applyEffects, effectsRefusal } from './effects.ts'
 import { completeJob, type JobError, killJob, setError } from './endings.ts'
 import { hasTurn, loseRun, passTurn } from './key-runs.ts'
@@ -72,17 +72,10 @@ export function applyOutcome(
   if (refusal !== undefined) return refusal
   job.settled = start
   if (outcome.is === 'released') {
-    if (outcome.isUnstarted === true) undoStart(store, job)
-    const keepsTurn = outcome.isUnstarted === true && outcome.delayMs === undefined
-    if (!keepsTurn && endIfReplaced(store, job)) return job.state
-    if (outcome.lacks !== undefined) {
-      noteUnknownName(worker, job)
-      if (declineJob(store, worker, job)) return job.state
-    }
-    if (outcome.delayMs === undefined) moveJob(store, job, 'waiting')
-    else postpone(store, job, outcome.delayMs)
+    release(store, worker, job, outcome)
     return job.state
   }
+  endStepHold(store, job)
   if (outcome.is === 'failed') {
     store.tally[outcome.isFinal === true ? 'rejected' : 'released'] += 1
     recordFailure(store, job, outcome)
@@ -106,6 +99,33 @@ export function applyOutcome(
   else if (job.attemptsMade >= attemptsOf(store, job)) killJob(store, job, 'released', outcome)
   else if (!endIfReplaced(store, job)) backOff(store, job, outcome.retryAfterMs)
   return job.state
+}
+
+function release(
+  store: Store,
+  worker: Worker,
+  job: Job,
+  outcome: JobOutcome & { is: 'released' },
+): void {
+  const { isUnstarted, delayMs, lacks, held } = outcome
+  if (isUnstarted === true) undoStart(store, job)
+  else if (held === undefined) endStepHold(store, job)
+  const keepsTurn = isUnstarted === true && delayMs === undefined
+  if (!keepsTurn && endIfReplaced(store, job)) return
+  if (lacks !== undefined) {
+    noteUnknownName(worker, job)
+    if (declineJob(store, worker, job)) return
+  }
+  // A `wake` may overtake the outcome.
+  const isWoken = held !== undefined && job.extras?.wake?.[0] === job.start
+  if (held !== undefined) {
+    // As after a suspension, the attempt goes on.
+    setSuspicion(store, job, suspicions.none)
+    extrasOf(job).hasSuspended = true
+    if (!isWoken && holdAtStep(store, worker, job, held)) return
+  }
+  if (delayMs === undefined || isWoken) moveJob(store, job, 'waiting')
+  else postpone(store, job, delayMs)
 }
 
 function outcomeRefusal(store: Store, job: Job, outcome: JobOutcome): JobRefusal | undefined {
@@ -229,6 +249,7 @@ export function recordFailure(store: Store, job: Job, { error, stack }: JobError
   const worker = store.workers.of(number)?.label ?? ''
   const attempt: JobAttempt = { startedAt, endedAt: nowMs, worker, error, stack }
   job.attemptsMade += 1
+  endStepHold(store, job)
   setError(store, job, attempt)
   noteInstance(store, job)
   extrasOf(job).hasSuspended = undefined

@@ -52,9 +52,7 @@ function underWay(store: Store): string[] {
   }
   const free = connected.filter(({ capacity, claims }) => claims.size < capacity)
   if (
-    free.some(
-      worker => agreesOnState(store, worker) && hasClaimable(store, worker.version, worker.build),
-    )
+    free.some(worker => agreesOnState(store, worker) && hasClaimable(store, worker.version, worker))
   ) {
     phrases.push(`a free worker has not taken any of ${meta.counts.waiting} waiting job(s)`)
   }

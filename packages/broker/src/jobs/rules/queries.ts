@@ -15,7 +15,7 @@ import {
   type PageQuery,
   type StoreSummary,
 } from '@klamm/protocol/jobs'
-import { isUnhandled, unhandledJobs } from '../state/declined.ts'
+import { heldJobs, holdOf, isUnhandled, unhandledJobs } from '../state/declined.ts'
 import { groupHeldBy } from '../state/groups.ts'
 import { readFact } from '../state/id-facts.ts'
 import { currentJob, findDependent, findJob, holderOf, isReserved } from '../state/ids.ts'
@@ -123,21 +123,27 @@ const noItems = { items: [] }
 
 export function judgedSummaryOf(store: Store): StoreSummary {
   const summary = summaryOf(store)
-  return { ...summary, ...judge(store, summary), unhandled: unhandledJobs(store) }
+  return {
+    ...summary,
+    ...judge(store, summary),
+    unhandled: unhandledJobs(store),
+    held: heldJobs(store),
+  }
 }
 
 /** For a user who may not read the queue: without the texts of its jobs. */
 export function briefSummaryOf(store: Store): StoreSummary {
-  const { stuck, unhandled, ...summary } = judgedSummaryOf(store)
+  const { stuck, unhandled, held, ...summary } = judgedSummaryOf(store)
   return {
     ...summary,
     lastError: undefined,
     unhandled: unhandled && { ...unhandled, names: [] },
+    held: held && { ...held, steps: [] },
     stuck: stuck && { ...stuck, group: undefined, jobId: undefined },
   }
 }
 
-/** Without `stuck`, `overdue` and `unhandled`, which may take thousands of rows. */
+/** Without `stuck`, `overdue`, `unhandled` and `held`, which may take thousands of rows. */
 export function summaryOf(store: Store): StoreSummary {
   const { meta, rows } = store
   const [oldest] = listed(store, { state: 'waiting' }, 1)
@@ -243,6 +249,7 @@ function describe(store: Store, job: Job, parts: readonly JobPart[]): DescribedJ
     finishedAt: isFinal(state) ? job.at : undefined,
     heldBy: jobHeldBy(store, job),
     unhandled: isUnhandled(store, job) || undefined,
+    held: holdOf(store, job),
     minWorkerVersion: extras?.ownVersion === undefined ? undefined : versionOf(job),
     undo: describeUndo(store, job, has('steps')),
     worker: store.workers.of(number)?.label,

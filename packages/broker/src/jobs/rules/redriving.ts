@@ -5,7 +5,7 @@ import type { JobRefusal } from '@klamm/protocol/jobs'
 import { findJob } from '../state/ids.ts'
 import { isFinal, type Job } from '../state/job.ts'
 import { deleteResult } from '../state/payloads.ts'
-import { listAsEarlier, listJob, unlistJob } from '../state/states.ts'
+import { endStepHold, listAsEarlier, listJob, unlistJob } from '../state/states.ts'
 import type { Store } from '../state/store.ts'
 import { quoted } from '../table/core/key-parts.ts'
 import { compensationOf } from './compensations.ts'
@@ -20,6 +20,11 @@ export function retryJob(
   from?: string,
   force = false,
 ): boolean | JobRefusal {
+  if (job.state === 'waiting' && job.extras?.stepHold !== undefined) {
+    if (from !== undefined) return wrongState(job, 'retried from a step; cancel it first')
+    endStepHold(store, job)
+    return true
+  }
   if (!isFinal(job.state)) return false
   if (job.extras?.undo?.state === 'failed') {
     if (from !== undefined) {

@@ -16,6 +16,7 @@ import {
   deleteStep,
   endDueWaits,
   isNumbered,
+  keepMode,
   lengthOf,
   limitRefusal,
   nextOrder,
@@ -70,6 +71,7 @@ function storeEnd(store: Store, job: Job, given: Given, numbers: boolean): Store
   const refusal = limitRefusal(job, earlier === undefined ? 1 : 0, length)
   if (refusal !== undefined) return refusal
   if (numbers) numberEnds(job)
+  keepMode(job, given)
   if (isNumbered(job) && endDueWaits(store, job).length > 0) store.workers.notifyOfStep(job.number)
   const order = step.retryAt === undefined ? nextOrder(job) : undefined
   putStep(store, job, Object.assign(step, { order }), earlier)
@@ -161,6 +163,7 @@ export function reopenSteps(store: Store, job: Job): void {
     }
   }
   if (job.state !== 'completed') return
+  job.extras.replay = undefined
   for (const { name } of formerChildrenOf(store, job)) deleteFormerChild(store, job, name)
   for (const { name } of undosOf(store, job)) deleteUndo(store, job, name)
 }

@@ -78,12 +78,11 @@ function isOverdue(store: Store, head: StatisticsHead, { number, name, startedAt
   return nowMs - startedAt >= overdueFactor * longestRunMs(head, name, nowMs)
 }
 
-/** Whether the workers have declined all jobs that could start, which `unhandled` reports. */
+/** Whether the workers have declined all jobs that could start; see `unhandled` and `held`. */
 function isAllDeclined(store: Store, { heldBy }: StoreSummary): boolean {
   if (store.meta.declined === undefined || heldBy !== undefined) return false
   return [...store.workers.byId.values()].every(
-    ({ hasCalled, isDisconnected, version, build }) =>
-      !hasCalled || isDisconnected || !hasClaimable(store, version, build),
+    each => !each.hasCalled || each.isDisconnected || !hasClaimable(store, each.version, each),
   )
 }
 

@@ -1,13 +1,18 @@
 // Undoes the steps of a job that was cancelled or has failed for good. Until that is done the job
 // is unfinished, and is claimed and retried like any other (invariant STEP-20).
 
-import { type ClaimedJob, type JobRefusal, jobLimits } from '@klamm/protocol/jobs'
+import {
+  type ClaimedJob,
+  type JobOperations,
+  type JobRefusal,
+  jobLimits,
+} from '@klamm/protocol/jobs'
 import { findJob } from '../state/ids.ts'
 import { deleteDetail, extrasOf, type Job, saveJob, versionOf } from '../state/job.ts'
 import { detailKey } from '../state/keys.ts'
 import { endUndoOutput } from '../state/output.ts'
 import { moveJob, raiseVersion } from '../state/states.ts'
-import { limitRefusal, readStep } from '../state/step-rows.ts'
+import { keepMode, limitRefusal, readStep } from '../state/step-rows.ts'
 import type { Store } from '../state/store.ts'
 import {
   type DeferredEnd,
@@ -27,7 +32,12 @@ const busyMs = 1_000
 /** The same, if none of them is connected. */
 const absentMs = 10_000
 
-export function registerUndo(store: Store, job: Job, name: string): boolean | JobRefusal {
+export function registerUndo(
+  store: Store,
+  job: Job,
+  given: JobOperations['registerUndo'][0],
+): boolean | JobRefusal {
+  const { name } = given
   if (!store.rules.hasUndoLevel) {
     return { refused: 'INVALID_REQUEST', message: 'the undo of a step needs klamm.version 6' }
   }
@@ -45,6 +55,7 @@ export function registerUndo(store: Store, job: Job, name: string): boolean | Jo
   extras.undo = { start: job.start, attemptsMade: extras.attemptsBefore ?? job.attemptsMade }
   const rank = (extras.stepEnds ?? 0) + 0.5
   putUndo(store, job, { name, rank, calls: calls + 1, state: 'pending' })
+  keepMode(job, given)
   // Older code may not have the undo.
   raiseVersion(store, job, store.workers.of(job.number)?.version)
   saveJob(store, job)

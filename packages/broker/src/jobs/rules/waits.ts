@@ -19,7 +19,7 @@ import {
   takeSignal,
   type UnreadSignal,
 } from '../state/signal-rows.ts'
-import { moveJob, raiseVersion } from '../state/states.ts'
+import { endStepHold, moveJob, raiseVersion } from '../state/states.ts'
 import {
   addDeadline,
   charge,
@@ -27,6 +27,7 @@ import {
   endWait,
   isNumbered,
   isOpen,
+  keepMode,
   lengthOfEvents,
   limitRefusal,
   maxNamedWaits,
@@ -144,12 +145,15 @@ export function runStepTimer(store: Store, key: string, value: string): void {
   else if (job !== undefined) saveJob(store, job)
 }
 
-/** The request may overtake the outcome that suspends the job. */
+/** The request may overtake the outcome that suspends or holds the job. */
 export function wakeJob(store: Store, given: JobOperations['wake'][0]): boolean {
   const [number, start] = given.claim
   const job = readJob(store, number)
-  if (job?.start !== start || isFinal(job.state)) return false
-  extrasOf(job).wake = [start, given.patienceMs]
+  if (job === undefined || isFinal(job.state)) return false
+  // Other workers may have tried a held job since.
+  if (job.start !== start && job.extras?.stepHold === undefined) return false
+  extrasOf(job).wake = [job.start, given.patienceMs]
+  endStepHold(store, job)
   if (job.state === 'suspended') resumeJob(store, job)
   else saveJob(store, job)
   return true
@@ -279,6 +283,7 @@ function startWait(store: Store, job: Job, wait: StepWait, version = 0): StepRow
   renewAttempts(store, job)
   noteProgress(store, job)
   raiseVersion(store, job, version)
+  keepMode(job, wait)
   if (wait.kind === 'invoke') return putStep(store, job, { ...step, ...invoke(store, job, wait) })
   if (wait.kind === 'event' && (wait.event ?? wait.events) !== undefined) {
     const extras = extrasOf(job)

@@ -263,6 +263,7 @@ export class ClaimRequests implements LeaderPart {
     worker.wantsSkipped = request.wantsSkipped === true
     worker.canUndo = request.canUndo === true
     worker.build = request.build
+    worker.since = request.since
     worker.followers = request.followers
     this.#answer(worker)
     this.#extend(worker)

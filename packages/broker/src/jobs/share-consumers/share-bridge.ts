@@ -227,7 +227,8 @@ export class ShareBridge implements LeaderPart, StoreShare {
   }
 
   beforeCommit(): void {
-    if (this.parked.size === 0 || !hasClaimable(this.#leader.store, this.#highestVersion)) return
+    if (this.parked.size === 0 || !hasClaimable(this.#leader.store, this.#highestVersion, {}))
+      return
     if (!this.#isAcquiring) this.#wakeParked()
   }
 
@@ -377,7 +378,7 @@ export class ShareBridge implements LeaderPart, StoreShare {
     this.#isWaking = true
     void Promise.resolve().then(() => {
       const leader = this.#leader
-      const hasJobs = (store: Store): boolean => hasClaimable(store, this.#highestVersion)
+      const hasJobs = (store: Store): boolean => hasClaimable(store, this.#highestVersion, {})
       this.#isWaking = false
       for (const retry of [...this.parked]) {
         if (this.#ifLeading(() => leader.view(hasJobs)) === false) break

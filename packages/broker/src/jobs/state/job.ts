@@ -2,6 +2,7 @@
 // large or rare has a row of its own.
 
 import { assert, present } from '@klamm/base'
+import type { StepHold } from '@klamm/protocol/job-holds'
 import type { OutputSpan } from '@klamm/protocol/job-output'
 import type { DescribedUndo, JobAddress, JobRules, JobState } from '@klamm/protocol/jobs'
 import { FieldReader, type Fields, jsonOf } from '../table/core/fields.ts'
@@ -139,8 +140,12 @@ export interface Extras {
   hasYieldedId?: boolean | undefined
   /** A later job replaces it, so it gets no further attempt. */
   isReplaced?: boolean | undefined
-  /** While it is waiting or active: the `Builds` that have no handler for it. */
+  /** While it is waiting or active: the `Decliners` that do not get it. */
   declinedBy?: string | undefined
+  /** Why the worker in `declinedBy` could not replay it. */
+  stepHold?: StepHold | undefined
+  /** See `ClaimedJob.replay`. */
+  replay?: 'exact' | undefined
   /** Set while it waits under an order key, where it is in no section of its list. */
   isInOrder?: boolean | undefined
   /** For a debounced job: when the first of those that it has replaced was added, or it itself. */

@@ -65,7 +65,7 @@ export const kinds = {
   version: 'N',
 
   // Owner: state/declined.ts
-  /** `declinedPart`, version, job name. The number of such jobs that wait. */
+  /** `declinedPart`, version, job name; or `h`, job name, `StepHold`. How many such jobs wait. */
   declined: 'D',
 
   // Owner: state/ids.ts

@@ -2,9 +2,17 @@
 // counts, so the two agree (invariant JOB-2).
 
 import { assert, present } from '@klamm/base'
+import type { StepHold } from '@klamm/protocol/job-holds'
 import type { JobData, JobPayload, JobState } from '@klamm/protocol/jobs'
 import { digits, numberAt, quoted } from '../table/core/key-parts.ts'
-import { type Builds, countDeclined, declinedPart } from './declined.ts'
+import {
+  countDeclined,
+  type Decliners,
+  declinedPart,
+  declinersOf,
+  entriesOf,
+  isHolder,
+} from './declined.ts'
 import { isOrderKey, openGroup, settleGroup } from './groups.ts'
 import {
   extrasOf,
@@ -86,13 +94,26 @@ export function raiseVersion(store: Store, job: Job, version = 0): void {
   if (isWaiting) listJob(store, job)
 }
 
-/** Makes the job wait in the section of these builds. It keeps its place in the order. */
-export function listAsDeclined(store: Store, job: Job, by: Builds): void {
+/** Makes the job wait in the section of these workers. It keeps its place in the order. */
+export function listAsDeclined(
+  store: Store,
+  job: Job,
+  by: Decliners | undefined,
+  stepHold: StepHold | undefined,
+): void {
   unlist(store, job)
   if (job.state !== 'waiting') job.at = store.nowMs
   job.state = 'waiting'
-  extrasOf(job).declinedBy = by
+  Object.assign(extrasOf(job), { declinedBy: by, stepHold })
   listJob(store, job)
+}
+
+/** Lets the workers that have held the job get it again. The caller saves an active job. */
+export function endStepHold(store: Store, job: Job): void {
+  if (job.extras?.stepHold === undefined) return
+  const declinedBy = declinersOf(entriesOf(job.extras.declinedBy).filter(each => !isHolder(each)))
+  if (job.state === 'waiting') listAsDeclined(store, job, declinedBy, undefined)
+  else Object.assign(job.extras, { declinedBy, stepHold: undefined })
 }
 
 function setMinVersion(job: Job, version: number): void {
@@ -203,7 +224,7 @@ function list(store: Store, job: Job): boolean {
   if (state !== 'delayed' && job.extras !== undefined) job.extras.backoffMs = undefined
   if (state !== 'waiting' && job.extras?.dueAt !== undefined) job.extras.dueAt = undefined
   if (job.extras?.declinedBy && state !== 'waiting' && state !== 'active')
-    job.extras.declinedBy = undefined
+    job.extras.declinedBy = job.extras.stepHold = undefined
   saveJob(store, job)
   meta.counts[state] += 1
   return count(store, job, 1)

@@ -92,6 +92,11 @@ export function numberEnds(job: Job): void {
   if (extras.steps) extras.stepsDueAt = 0
 }
 
+/** Call for each new step. A worker asks for a mode only if the job has no steps of another. */
+export function keepMode(job: Job, { replay }: Pick<JobStep, 'replay'>): void {
+  if (replay !== undefined) extrasOf(job).replay = replay
+}
+
 export function isNumbered(job: Job): boolean {
   return job.extras?.stepEnds !== undefined
 }

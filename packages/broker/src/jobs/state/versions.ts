@@ -6,7 +6,7 @@
 import { jobLimits, type NewJob, type StoreSummary } from '@klamm/protocol/jobs'
 import { digitCount, digits, end, numberAt } from '../table/core/key-parts.ts'
 import type { Row } from '../table/core/rows.ts'
-import { isUnhandled, partsFor } from './declined.ts'
+import { isUnhandled, partsFor, type Reader } from './declined.ts'
 import { type Job, versionOf } from './job.ts'
 import { kinds, stateKey } from './keys.ts'
 import type { Store } from './store.ts'
@@ -27,10 +27,10 @@ export function rowsUpTo(
   prefix: string,
   version: number,
   limit: number,
-  build?: number,
+  reader?: Reader,
 ): Row[] {
   if (!hasSections(store)) return store.rows.under(prefix, limit)
-  const found = sectionsFor(store, prefix, version, build).flatMap(section =>
+  const found = sectionsFor(store, prefix, version, reader).flatMap(section =>
     rowsOf(store, section, limit).map(
       ([key, value]): Row => [prefix + key.slice(section.length), value],
     ),
@@ -53,11 +53,11 @@ export function rowUpTo(
   prefix: string,
   version: number,
   from = '',
-  build?: number,
+  reader?: Reader,
 ): Row | undefined {
   if (!hasSections(store)) return store.rows.first(prefix, prefix + from)
   let first: Row | undefined
-  for (const section of sectionsFor(store, prefix, version, build)) {
+  for (const section of sectionsFor(store, prefix, version, reader)) {
     const [key, value = ''] = store.rows.first(section, section + from) ?? []
     if (key === undefined || key >= section + marker) continue
     const merged = prefix + key.slice(section.length)
@@ -70,10 +70,10 @@ function hasSections({ meta }: Store): boolean {
   return meta.hasVersions === true || meta.declined !== undefined
 }
 
-function sectionsFor(store: Store, prefix: string, version: number, build?: number): string[] {
+function sectionsFor(store: Store, prefix: string, version: number, reader?: Reader): string[] {
   if (store.meta.declined === undefined) return sectionsUpTo(store, prefix, version)
   const highest = store.meta.hasVersions ? version : 0
-  return partsFor(store, build).flatMap(part => sectionsUpTo(store, prefix + part, highest))
+  return partsFor(store, reader).flatMap(part => sectionsUpTo(store, prefix + part, highest))
 }
 
 /** The `versionPart` of a list's first row, apart from declined jobs. Undefined without one. */

@@ -18,6 +18,8 @@ export interface Worker {
   readonly version: number
   /** See `ClaimJobsBody.build`. */
   build: number | undefined
+  /** See `ClaimJobsBody.since`. */
+  since: number | undefined
   /** Some of the job names that it has no handler for. */
   unknownNames: Set<string> | undefined
   /** How many jobs were declined by it or for it. */
@@ -92,6 +94,7 @@ export class Workers {
         instance: brokerOfWorker(id),
         version,
         build: undefined,
+        since: undefined,
         unknownNames: undefined,
         declined: 0,
         row: JSON.stringify(version === 0 ? [id, label] : [id, label, version]),

@@ -127,7 +127,7 @@ export const demotionLevel = 6
 
 // Level 7 is that of release 0.6.0.
 
-/** The minimum `klammVersion` level at which jobs without a handler wait for another build. */
+/** The minimum `klammVersion` level at which a job that one worker cannot run waits for others. */
 export const declinedJobsLevel = 7
 
 /** The minimum `klammVersion` level at which a job keeps its worker's validations. */

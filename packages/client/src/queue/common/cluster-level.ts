@@ -42,6 +42,8 @@ export const levels = {
   voidOutput: 6,
   /** A job that a worker has no handler for waits for another build. */
   declining: 7,
+  /** A job keeps the mode of its first step, and can be held at a step. */
+  exactReplay: 7,
   /** Every way into a queue has all options of `add`. */
   admission: 6,
   /** Signals may be repeated, and a parent gets the error of its child. */

@@ -1,6 +1,7 @@
 // `UnrecoverableError`, which a job handler throws to prevent further retries, and helpers for the
 // queue's own errors.
 
+import { holdText, type StepHold } from '@klamm/protocol/job-holds'
 import { KafkaError } from '../../errors.ts'
 import { type ClusterLevel, levels } from './cluster-level.ts'
 import { asError, markUnrecoverable } from './thrown.ts'
@@ -77,6 +78,11 @@ export function cancelledError(id: string): KafkaError {
 export function lockLostError(id: string, cause: unknown): KafkaError {
   const message = `job ${id} lost its lock and may run again: ${asError(cause).message}`
   return new KafkaError('ERR_LOCK_LOST', message, { cause })
+}
+
+export function heldError(id: string, hold: StepHold): KafkaError {
+  const { cause, remedy } = holdText(hold)
+  return new KafkaError('ERR_HANDLER', `job ${id} is held: ${cause}. ${remedy}`)
 }
 
 export function workerClosedError(): KafkaError {

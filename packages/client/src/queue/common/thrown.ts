@@ -4,6 +4,7 @@
 // imports almost nothing from the client.
 
 import { inspect, types } from 'node:util'
+import type { ErrorList } from '../types/replay-types.ts'
 import { classNamesOf, noteClassNames } from './error-classes.ts'
 
 /** An error as plain data. A cause or inner error that is not an Error becomes a string. */
@@ -21,6 +22,8 @@ export interface ErrorFields {
   readonly errors: readonly (ErrorFields | string)[] | undefined
   /** The names of its classes below `Error`. */
   readonly classes?: readonly string[] | undefined
+  /** The keys of its classes in the option `errors`, its own class first. */
+  readonly keys?: readonly string[] | undefined
   /** See `markOversize`. */
   readonly isOversize?: true | undefined
   /** See `markUnrecoverable`. */
@@ -40,6 +43,9 @@ const maxDetails = 64
 const detailKey = /^(?:code|type|kind|status|constraint|schema|table|column|routine)(?:_name)?$/
 
 const oversize = new WeakSet<Error>()
+/** For the errors from a thread, whose classes only that thread has. */
+const keysOfCopies = new WeakMap<Error, readonly string[]>()
+const [maxKeys, maxPrototypes] = [8, 32]
 
 /**
  * Call with what a member of `job` or of the context throws. If it has refused a value as too
@@ -76,8 +82,8 @@ export function asError(thrown: unknown): Error {
   return error
 }
 
-export function errorFields(thrown: unknown): ErrorFields {
-  return fieldsWith(thrown, propertiesOf)
+export function errorFields(thrown: unknown, list?: ErrorList): ErrorFields {
+  return fieldsWith(thrown, propertiesOf, list)
 }
 
 /** With more properties than a dead letter shows, for a handler that may branch on any of them. */
@@ -85,7 +91,7 @@ export function detailedErrorFields(thrown: unknown): ErrorFields {
   return fieldsWith(thrown, error => ({ ...propertiesOf(error), ...detailsOf(error) }))
 }
 
-function fieldsWith(thrown: unknown, select: typeof propertiesOf): ErrorFields {
+function fieldsWith(thrown: unknown, select: typeof propertiesOf, list?: ErrorList): ErrorFields {
   const seen = new Set<unknown>()
   const inner = (value: unknown): ErrorFields | string => {
     if (!isError(value))
@@ -109,6 +115,7 @@ function fieldsWith(thrown: unknown, select: typeof propertiesOf): ErrorFields {
       cause: cause === undefined ? undefined : inner(cause),
       errors: errors?.map(inner),
       classes: attempt(() => classNamesOf(error)),
+      keys: keysOfCopies.get(error) ?? (list && attempt(() => listedKeysOf(error, list))),
       isOversize: oversize.has(error) || undefined,
       isUnrecoverable: attempt(() => unrecoverableKey in error) || undefined,
     }
@@ -124,6 +131,7 @@ export function errorWith({
   cause,
   errors,
   classes,
+  keys,
   isOversize,
   isUnrecoverable,
 }: ErrorFields): Error {
@@ -138,6 +146,7 @@ export function errorWith({
   }
   const stack = [`${name}: ${message}`, ...frames].join('\n')
   if (classes !== undefined) noteClassNames(error, classes)
+  if (keys !== undefined) keysOfCopies.set(error, keys)
   if (isUnrecoverable) markUnrecoverable(error)
   if (isOversize) oversize.add(error)
   return Object.assign(error, properties, { name, stack })
@@ -170,7 +179,24 @@ export function stackText(fields: ErrorFields, maxLength: number = maxStackLengt
   return parts.map(shown).join('\n')
 }
 
-function isError(value: unknown): value is Error {
+/** See `ErrorFields.keys`. Undefined if none of its classes is listed. */
+export function listedKeysOf(error: object, list: ErrorList): string[] | undefined {
+  const keys = prototypesOf(error).flatMap(prototype =>
+    Object.keys(list).filter(key => list[key]?.prototype === prototype),
+  )
+  return keys.length === 0 ? undefined : keys.slice(0, maxKeys)
+}
+
+/** The nearest first, and without the `Object.prototype` of any realm. */
+export function prototypesOf(value: object): object[] {
+  const all: object[] = []
+  let next: object | null = Object.getPrototypeOf(value)
+  for (; next !== null && all.length < maxPrototypes; next = Object.getPrototypeOf(next))
+    all.push(next)
+  return all.slice(0, -1)
+}
+
+export function isError(value: unknown): value is Error {
   return attempt(() => value instanceof Error || types.isNativeError(value)) === true
 }
 
@@ -228,11 +254,11 @@ function inspected(value: unknown): string {
   return clipped(attempt(() => inspect(value, options)) ?? 'an object', limits.value)
 }
 
-function clipped(text: string, maxLength: number): string {
+export function clipped(text: string, maxLength: number): string {
   return text.length <= maxLength ? text : `${text.slice(0, maxLength - 1)}…`
 }
 
-function attempt<T>(read: () => T): T | undefined {
+export function attempt<T>(read: () => T): T | undefined {
   try {
     return read()
   } catch {

@@ -1,6 +1,6 @@
 // Looks up, lists and counts the jobs of a job store, across its partitions.
 
-import { mergedUnhandled, stuckAcross } from '@klamm/protocol/job-holds'
+import { mergedHeld, mergedUnhandled, stuckAcross } from '@klamm/protocol/job-holds'
 import {
   type DescribedJob,
   type JobCriteria,
@@ -236,6 +236,7 @@ export async function summarize(
   const limits = all[0]?.limits
   const stuck = stuckAcross(all, context.core.env.clock.wallMs())
   const unhandled = mergedUnhandled(all.map(each => each.unhandled))
+  const held = mergedHeld(all.map(each => each.held))
   const withWaiting = all.filter(each => each.counts.waiting > 0)
   return {
     counts: { ...counts, delayed: counts.delayed + (scheduled?.jobs ?? 0) },
@@ -248,6 +249,7 @@ export async function summarize(
       : undefined,
     ...tooNewIn(all),
     ...(unhandled && { unhandled }),
+    ...(held && { held }),
     ...(stuck && { stuck }),
     ...(all.some(each => each.overdue) && sums(all.map(({ overdue = 0 }) => ({ overdue })))),
     totals: sums(all.map(({ totals }) => totals)),

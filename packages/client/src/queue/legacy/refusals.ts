@@ -21,6 +21,7 @@ export function refusedSteps(error: () => Error): AttemptSteps {
     ...{ watch: ignore, suspend: ignore, wake: ignore, halt: ignore, judge: ignore },
     rerun: refuse,
     release: ignore,
+    hold: ignore,
     extendTimeout: ignore,
     open: () => ({ steps: [], patienceMs: 0 }),
     token: [0, 0, 0],

@@ -6,6 +6,7 @@
 
 import { backoffMs, present } from '@klamm/base'
 import type { Timer } from '@klamm/base/env'
+import type { HoldReason, StepHold } from '@klamm/protocol/job-holds'
 import {
   type JobBackoff,
   type JobOperation,
@@ -36,6 +37,7 @@ import {
 } from '../common/errors.ts'
 import { fullDiskBackoff, lateInvokeMs, maxTimerMs, stepPollMs } from '../common/limits.ts'
 import { whenPrepared } from '../common/preparing.ts'
+import type { ReplaySettings } from '../common/replay-options.ts'
 import { asError, markOversize, stackText } from '../common/thrown.ts'
 import { queueNameOf } from '../common/topics.ts'
 import type { JobReports } from '../output/job-reports.ts'
@@ -67,6 +69,7 @@ export interface StepRun {
   /** Aborts the handler, because the job is to be undone. */
   stop(): void
   release(): void
+  hold(held: StepHold): void
   extendTimeout(ms: number): void
   /** Aborts the handler, and fails the attempt. */
   fail(error: Error): void
@@ -102,6 +105,7 @@ export class JobSteps implements AttemptSteps {
   /** For the outcome of the attempt. */
   waits: readonly StepWait[] = []
   verdict: Verdict | undefined
+  heldAt: StepHold | undefined
   /** Undefined until the handler has reported output, a log line or progress. */
   output: JobReports | undefined
   methods: JobMethods | undefined
@@ -112,6 +116,8 @@ export class JobSteps implements AttemptSteps {
   readonly #host: StoreHost
   readonly #held: HeldJob
   readonly #isNumbered: boolean
+  readonly #settings: ReplaySettings
+  readonly #replay: StepHistory['replay']
   /** The current step of each name, and the failures that have left their names free. */
   readonly #steps = new Map<string, JobStep>()
   readonly #failures: JobStep[] = []
@@ -142,17 +148,29 @@ export class JobSteps implements AttemptSteps {
   /** The delay of each step that has ended with a `RetryAfterError`, by its `order`. */
   #askedDelays: Map<number, number> | undefined
 
-  constructor(store: Store, host: StoreHost, held: HeldJob, wakeJob: AttemptSteps['wakeJob']) {
+  constructor(
+    store: Store,
+    host: StoreHost,
+    held: HeldJob,
+    wakeJob: AttemptSteps['wakeJob'],
+    settings: ReplaySettings,
+  ) {
     const { steps = [], stepEnds } = held.job
     this.#store = store
     this.#host = host
     this.#held = held
+    this.#settings = settings
+    this.#replay = held.job.replay ?? (steps.length === 0 ? settings.replay : undefined)
     this.wakeJob = held.session.numbersSteps || stepEnds !== undefined ? wakeJob : ignore
     this.#isNumbered = this.wakeJob !== ignore
     if (this.#isNumbered) store.context.level.raise(5)
     this.#count = steps.length
     this.#lastEnd = stepEnds ?? 0
     for (const step of steps) this.#keep(step)
+  }
+
+  get errors(): ReplaySettings['errors'] {
+    return this.#settings.errors
   }
 
   get token(): WakeToken {
@@ -183,6 +201,9 @@ export class JobSteps implements AttemptSteps {
     const steps = this.#orFail(() => stored.map(step => format.withThrown(step, this.#held.job.id)))
     return {
       steps,
+      replay: this.#replay,
+      removedSteps:
+        this.#settings.removedStepsOf?.(this.#held.job.name) ?? this.#settings.removedSteps,
       hasSerializer: format.serde !== undefined,
       patienceMs,
       undo,
@@ -218,7 +239,12 @@ export class JobSteps implements AttemptSteps {
 
   async registerUndo(name: string): Promise<void> {
     await requireUndoLevel(this.#store.context, 'the undo of a step').catch(this.#failed)
-    await this.#send({ op: 'registerUndo', claim: this.#held.job.claim, name }).catch(this.#failed)
+    await this.#send({
+      op: 'registerUndo',
+      claim: this.#held.job.claim,
+      name,
+      replay: this.#replay,
+    }).catch(this.#failed)
     this.#undoable.add(name)
   }
 
@@ -381,6 +407,11 @@ export class JobSteps implements AttemptSteps {
     this.run?.release()
   }
 
+  hold(step: string, reason: HoldReason): void {
+    this.heldAt = { step, reason }
+    this.run?.hold(this.heldAt)
+  }
+
   extendTimeout(ms: number): void {
     this.run?.extendTimeout(ms)
   }
@@ -411,7 +442,7 @@ export class JobSteps implements AttemptSteps {
 
   #stepOf(name: string): StepStart & Pick<JobStep, 'kind' | 'startedAt'> {
     const { request, startedAt } = present(this.#begun.get(name), 'a step begins before it ends')
-    return { ...stepStartOf(request), kind: request.kind, startedAt }
+    return { ...stepStartOf(request), kind: request.kind, startedAt, replay: this.#replay }
   }
 
   /** A refusal has stored nothing, and is the step's error. Any other failure ends the attempt. */
@@ -543,7 +574,11 @@ export class JobSteps implements AttemptSteps {
         request.kind === 'invoke'
           ? await this.#invocationOf(request)
           : timedWaitOf(request, startedAt, this.#isNumbered)
-      this.#await(this.#isNumbered ? Object.assign(wait, stepStartOf(request)) : wait)
+      this.#await(
+        this.#isNumbered
+          ? Object.assign(wait, stepStartOf(request), { replay: this.#replay })
+          : wait,
+      )
     }
     if (this.#steps.get(name)?.endedAt === undefined) this.#openWaits.add(name)
   }

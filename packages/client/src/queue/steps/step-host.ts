@@ -1,10 +1,12 @@
 // The interface between the `step` object of a handler, which is in the handler's thread, and the
 // attempt that stores its steps. All arguments and results can be copied between threads.
 
+import type { HoldReason } from '@klamm/protocol/job-holds'
 import type { JobStep, StepStart, StepUndo } from '@klamm/protocol/jobs'
 import type { ErrorFields } from '../common/thrown.ts'
 import type { WritePlace } from '../output/write-places.ts'
 import type { QueueReference, StepOptions, Steps } from '../types/flow-types.ts'
+import type { ErrorList, ReplayOptions } from '../types/replay-types.ts'
 import type { Job } from '../types/types.ts'
 
 /** The arguments are the user's, and not validated yet. */
@@ -33,6 +35,9 @@ export type StepRequest = StepStart & {
 
 /** What a handler starts with. */
 export interface StepHistory {
+  /** The mode of the job's first step, or else that of its worker. */
+  readonly replay?: ReplayOptions['replay']
+  readonly removedSteps?: ReplayOptions['removedSteps']
   /** Without their values. */
   readonly steps: readonly JobStep[]
   /** How long a handler that seems to wait may be busy with something else. */
@@ -71,6 +76,8 @@ export interface JobMethods extends Pick<Job, 'dependencies'> {
 }
 
 export interface StepHost {
+  /** The option `errors`, with the classes of the handler's thread. */
+  readonly errors?: ErrorList | undefined
   /**
    * Call first in each run of the handler. `onEnd` then gets each new end once it is stored, in the
    * order of their numbers.
@@ -96,9 +103,11 @@ export interface StepHost {
   suspend(names: readonly string[]): void
   /** Ends the run, and returns the job to the queue without using an attempt. */
   release(): void
+  /** Like `release`, but the job waits for another worker, or for `wake`. */
+  hold(step: string, reason: HoldReason): void
   /** Moves the job's timeout, also back. */
   extendTimeout(ms: number): void
-  /** The handler has gone on after `suspend`. */
+  /** The handler has gone on after `suspend` or `hold`. */
   wake(patienceMs: number): void
   /** Call before `suspend`, so that the job runs again at once. */
   rerun(patienceMs: number): Promise<void>

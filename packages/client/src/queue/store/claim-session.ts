@@ -58,6 +58,7 @@ export interface ClaimOwner {
   readonly label: string
   readonly version: number | undefined
   build(): number | undefined
+  since(): number | undefined
   maxSuspicion(): number
   canUndo(): boolean
   wantsSkipped(): boolean
@@ -241,6 +242,7 @@ export class ClaimSession implements Disposable {
       label: this.#owner.label,
       version: this.#owner.version,
       build: this.#owner.build(),
+      since: this.#owner.since(),
       outcomes: reported.length === 0 ? undefined : reported.map(({ outcome }) => outcome),
       capacity: ask === 0 ? 0 : Math.min(kept + ask, jobLimits.capacity),
       held: this.#claimsToList(reported, isWaiting && reported.length === 0),

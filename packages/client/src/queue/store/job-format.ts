@@ -164,6 +164,7 @@ export class JobFormat<Data, Result> {
       ...this.stored(job),
       ...{ state, addedAt, timestamp, runAt, startedAt, finishedAt, worker, stack, flow },
       ...(job.heldBy && { heldBy: job.heldBy }),
+      ...(job.held && { held: job.held }),
       ...(job.unhandled && { unhandled: true }),
       ...(job.minWorkerVersion && { minWorkerVersion: job.minWorkerVersion }),
       ...(job.undo && { undo: job.undo }),

@@ -3,6 +3,7 @@
 
 import type { QueueHold, Stuck } from '@klamm/protocol/job-holds'
 import type { JobDependency, JobReference } from './flow-types.ts'
+import type { JobHold } from './replay-types.ts'
 import type {
   JobOptions,
   JobRunOptions,
@@ -45,6 +46,8 @@ export interface JobInfo<Data = unknown, Result = unknown> extends StoredJob<Dat
   readonly heldBy?: 'version' | 'quorum' | undefined
   /** True if it is waiting, and no connected worker has a handler for its name. */
   readonly unhandled?: boolean | undefined
+  /** Set if it is waiting for a worker that can replay it. */
+  readonly held?: JobHold | undefined
   /** The lowest version of a worker that may take it, if steps or state have raised that. */
   readonly minWorkerVersion?: number | undefined
   /** Set once the job has been cancelled or has failed for good with steps that have an `undo`. */
@@ -260,6 +263,13 @@ export interface QueueSummary {
     | {
         readonly jobs: number
         readonly names: readonly { readonly name: string; readonly jobs: number }[]
+      }
+    | undefined
+  /** The jobs that wait for a worker that can replay them, and up to 10 causes, by job name. */
+  readonly held?:
+    | {
+        readonly jobs: number
+        readonly steps: readonly (JobHold & { readonly name: string; readonly jobs: number })[]
       }
     | undefined
   /** Since the queue was created or upgraded. `failed` counts attempts. */

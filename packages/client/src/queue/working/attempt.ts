@@ -87,8 +87,8 @@ export class Attempt<Data, Result> implements Holder {
   }
 
   get steps(): JobSteps {
-    const { store, host, wakeJob } = this.#context
-    this.#steps ??= new JobSteps(store, host, this.held, wakeJob)
+    const { store, host, wakeJob, worker } = this.#context
+    this.#steps ??= new JobSteps(store, host, this.held, wakeJob, worker.replay)
     this.#steps.output = this.#output
     this.#steps.methods ??= this.#methods
     return this.#steps
@@ -319,7 +319,9 @@ export class Attempt<Data, Result> implements Holder {
       worker.warnings.postponed(end.error)
       const isUnknown = worker.handled?.names.has(this.held.job.name) === false
       const lacks = isUnknown && store.context.level.has('declining') ? 'handler' : undefined
-      this.#send({ claim, is: 'released', isUnstarted: true, delayMs: end.delayMs, lacks }, 0)
+      const held = store.context.level.has('exactReplay') ? this.#steps?.heldAt : undefined
+      const why = held === undefined ? ({ isUnstarted: true, lacks } as const) : { held }
+      this.#send({ claim, is: 'released', delayMs: end.delayMs, ...why }, held?.step.length ?? 0)
     } else if (end.type === 'closing') this.#send({ claim, is: 'released' }, 0)
     else if (end.type === 'suspended') {
       const { waits } = this.steps
@@ -342,7 +344,7 @@ export class Attempt<Data, Result> implements Holder {
   }
 
   #fail(thrown: unknown, isFinal: boolean): void {
-    const fields = errorFields(thrown)
+    const fields = errorFields(thrown, this.#context.worker.replay.errors)
     const error = errorText(fields).slice(0, jobLimits.errorLength)
     const stack = stackText(fields)
     const { claim } = this.held.job
@@ -359,6 +361,7 @@ export class Attempt<Data, Result> implements Holder {
         : undefined,
       repeats: verdict?.repeats.length ? verdict.repeats : undefined,
     }
+    if (verdict?.isFinal) Reflect.set(this.job ?? {}, 'isLastAttempt', true)
     const mayDie = outcome.isFinal || this.held.job.isLastAttempt
     if (mayDie && level.has('replay')) {
       outcome.thrown = storeForParent(

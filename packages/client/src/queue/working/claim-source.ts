@@ -1,5 +1,6 @@
 // The jobs of one worker, from a job store: shares the worker's free slots among the partitions.
 
+import { murmur2 } from '@klamm/base'
 import { once, type Timer } from '@klamm/base/env'
 import { jobLimits } from '@klamm/protocol/jobs'
 import { workerIdOn } from '@klamm/protocol/suspicion'
@@ -35,6 +36,10 @@ export class ClaimSource<Data, Result> implements JobSource {
   constructor(store: Store<Data, Result>, host: StoreHost, worker: WorkerParts<Data, Result>) {
     const { env, clientId } = store.context.core
     const id = randomId(env.random, 16)
+    // Several workers may start in one ms.
+    const since =
+      Math.floor(env.clock.wallMs()) * 1_000 +
+      ((murmur2(new TextEncoder().encode(id)) >>> 0) % 1_000)
     this.#store = store
     this.#worker = worker
     this.#slots = new Slots(store, host, worker, this.#pumpSoon)
@@ -43,6 +48,7 @@ export class ClaimSource<Data, Result> implements JobSource {
       label: `${(worker.name ?? clientId).slice(0, 240)}-${id.slice(0, 6)}`,
       version: store.context.version,
       build: () => (store.context.level.has('declining') ? worker.handled?.build : undefined),
+      since: () => (!worker.batching && store.context.level.has('exactReplay') ? since : undefined),
       maxSuspicion: () => this.#slots.suspects.maxSuspicion,
       onJobs: jobs => {
         worker.onReady()

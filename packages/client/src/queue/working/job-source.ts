@@ -2,6 +2,7 @@
 
 import type { EventHub } from '../../consumer/events.ts'
 import type { QueueBackend } from '../common/backend.ts'
+import type { ReplaySettings } from '../common/replay-options.ts'
 import type { BatchHandler, Job } from '../types/types.ts'
 import type { Runner } from './job-run.ts'
 import type { JobScope } from './job-scope.ts'
@@ -35,6 +36,7 @@ export interface WorkerParts<Data, Result> {
   readonly batching: Batching<Data, Result> | undefined
   readonly timeoutMs: number | undefined
   readonly stopsBetweenSteps: boolean
+  readonly replay: ReplaySettings
   readonly events: EventHub<WorkerEvents<Data, Result>>
   readonly warnings: JobWarnings
   readonly onError: (error: unknown) => void

@@ -4,7 +4,7 @@ import { present } from '@klamm/base'
 import type { ProcessEvent } from '../../diagnostics.ts'
 import { Headers } from '../../headers.ts'
 import { type BatchLink, runLink } from '../common/definitions.ts'
-import { cancelledError, lockLostError, workerClosedError } from '../common/errors.ts'
+import { cancelledError, heldError, lockLostError, workerClosedError } from '../common/errors.ts'
 import { asError } from '../common/thrown.ts'
 import type { JobSteps } from '../steps/job-steps.ts'
 import type { HeldJob } from '../store/claim-session.ts'
@@ -14,6 +14,9 @@ import type { Attempt, AttemptContext } from './attempt.ts'
 import { MissingResult } from './job-result.ts'
 import { JobRun, type RunEnd, type Runner } from './job-run.ts'
 import type { Batching } from './job-source.ts'
+
+/** The delay of a held job, if its store cannot keep it waiting. */
+const heldDelayMs = 60_000
 
 export interface PreparedRun<Data, Result> {
   readonly run: JobRun<Data, Result>
@@ -41,6 +44,11 @@ export function singleRun<Data, Result>(
       suspend: () => run.suspend(),
       stop: () => abortFor(run, job.id, 'cancelled'),
       release: () => run.release(workerClosedError()),
+      hold: held =>
+        run.release(
+          heldError(job.id, held),
+          store.context.level.has('enqueue') ? heldDelayMs : undefined,
+        ),
       extendTimeout: ms => run.extendTimeout(ms),
       fail: error => run.abort('failed', error),
     }

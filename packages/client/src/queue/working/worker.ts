@@ -5,7 +5,7 @@ import { murmur2 } from '@klamm/base'
 import { once, type Timer } from '@klamm/base/env'
 import { EventHub } from '../../consumer/events.ts'
 import type { ClientCore } from '../../core.ts'
-import { KafkaError } from '../../errors.ts'
+import { invalid, KafkaError } from '../../errors.ts'
 import { checkInteger, checkOneOf } from '../../option-checks.ts'
 import { minBrokerCloseMs } from '../../share/core/limits.ts'
 import { noteCloseTimeout, unlimitedCloseOf } from '../../unlimited-close.ts'
@@ -20,9 +20,11 @@ import { inMs } from '../common/durations.ts'
 import { hasCode, needsStore } from '../common/errors.ts'
 import { abortGraceMs, maxConcurrency, maxThreads, maxTimerMs } from '../common/limits.ts'
 import { checkLabel, checkNames } from '../common/options.ts'
+import { checkReplayOptions, type ReplayLink, replayLink } from '../common/replay-options.ts'
 import type { QueueContext } from '../common/stored-queue.ts'
 import { asError } from '../common/thrown.ts'
 import type { DurationIn } from '../types/duration-types.ts'
+import type { ReplayOptions } from '../types/replay-types.ts'
 import type { JobHandler, WorkerOptions } from '../types/types.ts'
 import type { JobRun, Runner } from './job-run.ts'
 import { jobScope } from './job-scope.ts'
@@ -79,7 +81,8 @@ export class Worker<Data = unknown, Result = unknown> implements AsyncDisposable
     context: QueueContext,
     backend: Backend<Data, Result>,
     handler: JobHandler<Data, Result> | URL | string,
-    options: WorkerOptions & { readonly [threadLink]?: ThreadLink },
+    options: WorkerOptions &
+      ReplayOptions & { readonly [threadLink]?: ThreadLink; readonly [replayLink]?: ReplayLink },
     batching?: Batching<Data, Result>,
   ) {
     const { core, name: queueName } = context
@@ -87,6 +90,12 @@ export class Worker<Data = unknown, Result = unknown> implements AsyncDisposable
     checkOneOf('stopBetweenSteps', stopBetweenSteps, [true, false])
     if (timeoutMs !== undefined) checkInteger('timeout', timeoutMs, 1, maxTimerMs)
     if (name !== undefined) checkLabel('the name of a worker', name)
+    checkReplayOptions(options)
+    const { replay, removedSteps, errors } = options
+    if (errors !== undefined && typeof handler !== 'function') {
+      const advice = options[threadLink] ? 'pass errors to threadHandler in' : 'export errors from'
+      throw invalid(`classes cannot be sent to a thread; ${advice} the handler's module`)
+    }
     const onError = (error: unknown): void => this.#report(asError(error))
     const threads =
       typeof handler === 'function'
@@ -115,6 +124,7 @@ export class Worker<Data = unknown, Result = unknown> implements AsyncDisposable
       batching,
       timeoutMs,
       stopsBetweenSteps: stopBetweenSteps,
+      replay: { replay, removedSteps, errors, ...options[replayLink] },
       events,
       warnings: new JobWarnings(core, queueName, () => !!this.#listeners.get('failed')?.size),
       onError,
@@ -214,7 +224,7 @@ export class Worker<Data = unknown, Result = unknown> implements AsyncDisposable
   /** @private Runs the worker, and resolves when the worker has stopped. */
   async [start](): Promise<void> {
     try {
-      this.#loading = this.#threads?.start()
+      this.#loading = this.#threads?.start(this.#parts.replay.replay)
       await this.#loading
       for (let source: JobSource | undefined; source !== this.#source && !this.#isClosing; ) {
         source = this.#source

@@ -1,6 +1,6 @@
 // Puts the verdict that a queue is stuck into words, which the console and the CLI share.
 
-import { type Stuck, type StuckReason, stuckAfterMs } from '@klamm/protocol/job-holds'
+import { holdText, type Stuck, type StuckReason, stuckAfterMs } from '@klamm/protocol/job-holds'
 import { counted } from './counts.ts'
 
 /** The verdict that jobs of a queue wait until somebody acts. */
@@ -72,6 +72,13 @@ const texts: Readonly<
     'Fix the cause of its error, or cancel that job.',
   ],
   group_paused: group => ['tenant or key paused', `${group} is paused`, 'Resume it.'],
+  replay: (_, { steps = [] }) => [
+    'held in replay',
+    steps.map(each => `in ${JSON.stringify(each.name)}, ${holdText(each).cause}`).join('; ') ||
+      'the workers cannot replay the stored steps',
+    [...new Set(steps.map(each => holdText(each).remedy))].join(' ') ||
+      'A user who may read the queue sees the steps.',
+  ],
   no_handler: (_, stuck) => [
     'no handler',
     `no worker has a handler for ${namesText(stuck)}`,

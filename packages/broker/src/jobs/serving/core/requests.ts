@@ -3,6 +3,7 @@
 
 import type { BullmqCommand, BullmqQuery, BullmqWait } from '@klamm/protocol/bullmq'
 import { type Declarer, declarationLimits } from '@klamm/protocol/declarations'
+import { holdReasons, type StepHold } from '@klamm/protocol/job-holds'
 import { type OutputRead, outputLimits } from '@klamm/protocol/job-output'
 import {
   type AlterJobsBody,
@@ -130,6 +131,7 @@ const stepStart = {
   outerAfter: optional(count),
   around: optional(list(name, limits.steps)),
   namesakes: optional(list(name, limits.namesakes)),
+  replay: optional(oneOf(['exact'])),
 }
 
 const wait = tagged<StepWait, 'kind'>('kind', {
@@ -248,7 +250,7 @@ export const operationShapeWith = (command: Shape<BullmqCommand>): Shape<JobOper
       value: optional(payload),
       failure: optional(stepFailure),
     },
-    registerUndo: { claim, name },
+    registerUndo: { claim, name, replay: stepStart.replay },
     endUndo: { claim, name },
     startWaits: { claim, waits: list(wait, limits.steps) },
     wake: { claim, patienceMs: duration },
@@ -300,6 +302,7 @@ export const outcomeShape = tagged<JobOutcome, 'is'>('is', {
     isUnstarted: optional(boolean),
     delayMs: optional(integer(1, 86_400_000)),
     lacks: optional(oneOf(['handler'])),
+    held: optional(object<StepHold>({ step: name, reason: oneOf(holdReasons) })),
   },
   suspended: { claim, waits: list(wait, limits.steps, 1) },
 })
@@ -312,6 +315,7 @@ export const claimShape = object<ClaimJobsBody>({
   sequence: counter,
   label: optional(label),
   build: optional(integer(0, 2 ** 32 - 1)),
+  since: optional(integer(0, Number.MAX_SAFE_INTEGER)),
   version: changeableRules.version,
   outcomes: optional(list(checkedLater<JobOutcome>(), limits.items)),
   capacity: integer(0, limits.capacity),

@@ -9,6 +9,7 @@ import { type MessagePort, parentPort, threadId } from 'node:worker_threads'
 import { nodeClock } from '@klamm/base/clock'
 import type { JobStep } from '@klamm/protocol/jobs'
 import { type KeptValidation, type RunLink, runLink, threadLink } from '../../common/definitions.ts'
+import { checkReplayOptions, type ReplaySettings, replayLink } from '../../common/replay-options.ts'
 import { asError, type ErrorFields, errorFields, errorWith } from '../../common/thrown.ts'
 import { awaitJobHandler } from '../../output/handler-chain.ts'
 import { HandlerSteps } from '../../steps/handler-steps.ts'
@@ -63,6 +64,7 @@ export interface ThreadMethods
       | 'registerUndo'
       | 'endUndo'
       | 'release'
+      | 'hold'
       | 'extendTimeout'
     > {
   /** Gets the value as JSON, because a copy between threads would ignore `toJSON`. */
@@ -127,21 +129,36 @@ type SavedValue = string | undefined | WithBuffers
 
 type Ask = <T>(method: keyof ThreadMethods, ...args: unknown[]) => Promise<T>
 
-async function handlerIn(module: string): Promise<JobHandler> {
+interface Loaded extends Pick<ReplaySettings, 'errors' | 'values'> {
+  readonly handler: JobHandler
+}
+
+async function handlerIn(module: string): Promise<Loaded> {
   // The bundler would turn a plain `import()` into `require`, which cannot load every ES module.
   const importModule = new Function('url', 'return import(url)') as (url: string) => Promise<{
-    default?: { default?: unknown }
+    default?: { default?: unknown; errors?: Loaded['errors'] }
+    errors?: Loaded['errors']
   }>
-  const exported = (await origins.run('module', importModule, module)).default
+  const { default: exported, errors = exported?.errors } = await origins.run(
+    'module',
+    importModule,
+    module,
+  )
   // `exported.default` is the handler of an ES module that was compiled to CommonJS.
   const handler = [exported, exported?.default].find(each => typeof each === 'function')
   if (handler === undefined) throw new TypeError("the module's default export must be a function")
-  return handler as JobHandler
+  return { handler, errors, ...Reflect.get(handler, replayLink) }
 }
 
 /** `queue` is set for the worker of a definition, whose schemas another handler would skip. */
-export async function load([module, queue]: readonly [string, string?]): Promise<void> {
-  const handler = await handlerIn(module)
+export async function load([module, queue, replay]: readonly [
+  string,
+  string?,
+  'exact'?,
+]): Promise<void> {
+  const { handler, errors } = await handlerIn(module)
+  // An older module may export something else under this name.
+  if (replay !== undefined) checkReplayOptions({ errors })
   if (queue === undefined || Reflect.get(handler, threadLink) === queue) return
   const expected = `threadHandler(handlers) of the definition of queue ${queue}`
   throw new TypeError(`the module's default export must be the result of ${expected}`)
@@ -168,24 +185,25 @@ export async function run(task: ThreadTask): Promise<void> {
   }
   process.on('uncaughtException', onUncaught).on('exit', onExit)
   let type: 'threw' | 'uncopyable' = 'threw'
+  let loaded: Loaded | undefined
   try {
-    const handler = await handlerIn(task.module)
+    loaded = await handlerIn(task.module)
     post({ type: 'started' })
     const effects = new RecordedEffects(task.state)
-    const end = await origins.run(task, call, handler, task, effects)
+    const end = await origins.run(task, call, loaded, task, effects)
     const { calls } = effects
     if (end.type === 'returned' && calls.length > 0) post({ type: 'effects', calls })
     type = 'uncopyable'
     post({ ...end, isBroken: uncaught > 0 })
   } catch (error) {
-    post({ type, error: errorFields(error), isBroken: uncaught > 0 })
+    post({ type, error: errorFields(error, loaded?.errors), isBroken: uncaught > 0 })
   }
   if (uncaught > 0) await new Promise(() => {})
   process.off('uncaughtException', onUncaught).off('exit', onExit)
 }
 
 function call(
-  handler: JobHandler,
+  { handler, errors, values }: Loaded,
   task: ThreadTask,
   effects: RecordedEffects,
 ): Promise<HandlerEnd> {
@@ -195,7 +213,8 @@ function call(
   let onEnd: (step: JobStep) => void
   const { promise, resolve, reject } = Promise.withResolvers<HandlerEnd>()
   const host: StepHost = {
-    ...hostOver(ask, task),
+    ...hostOver(ask, task, task.history.replay && values),
+    errors,
     open(listener) {
       onEnd = listener
       return task.history
@@ -203,6 +222,10 @@ function call(
     release() {
       void ask('release')
       // That ends the attempt, and this only frees the thread.
+      host.suspend([])
+    },
+    hold(step, reason) {
+      void ask('hold', step, reason)
       host.suspend([])
     },
     suspend(names) {
@@ -303,15 +326,23 @@ function callsOver(port: MessagePort): { ask: Ask; answered(answer: Answer): voi
 function hostOver(
   ask: Ask,
   { job, token, history }: ThreadTask,
-): Omit<StepHost, 'open' | 'suspend' | 'release'> {
+  values: Loaded['values'],
+): Omit<StepHost, 'open' | 'suspend' | 'release' | 'hold'> {
   return {
     begin: async request =>
       ask('begin', 'data' in request ? { ...request, data: copyable(request.data) } : request),
     prepare: name => ask('prepare', name),
     save: async (name, value) =>
-      ask('save', name, savedOf(value, `${job.id} (step ${name})`, history)),
+      ask(
+        'save',
+        name,
+        savedOf(values ? values.store(value, name) : value, `${job.id} (step ${name})`, history),
+      ),
     fail: (name, failure) => ask('fail', name, failure),
-    read: (name, queue) => ask<WithBuffers>('read', name, queue).then(restoreBuffers),
+    read: (name, queue) =>
+      ask<WithBuffers>('read', name, queue).then(read =>
+        values && !queue ? values.restore(restoreBuffers(read)) : restoreBuffers(read),
+      ),
     async trace(name, work) {
       let failure: ErrorFields | undefined
       void ask('enter', name)

@@ -61,12 +61,15 @@ export class ThreadPool implements AsyncDisposable {
   /**
    * Imports the module up front, so that a broken module stops the worker instead of failing jobs.
    */
-  async start(): Promise<void> {
+  async start(replay?: 'exact'): Promise<void> {
     this.#pool = this.#open()
     const pool = await this.#pool
     using deadline = new Deadline(this.#clock, threadStartMs, 'importing it')
     try {
-      await pool.run([this.#module, this.#link?.queue], { name: 'load', signal: deadline.signal })
+      await pool.run([this.#module, this.#link?.queue, replay], {
+        name: 'load',
+        signal: deadline.signal,
+      })
     } catch (error) {
       const cause = asError(deadline.signal.reason ?? error)
       const message = `cannot load the job handler ${this.#module}: ${cause.message}`

@@ -1,0 +1,11 @@
+// What the workers of a definition get for exact jobs.
+
+import type { ReplaySettings } from '../queue/common/replay-options.ts'
+import { fromStored } from './stored-values.ts'
+import { Values } from './values.ts'
+
+/** Steps have no schema, but keep the same types as the other values of a definition. */
+export const stepValues: ReplaySettings['values'] = {
+  store: (value, step) => new Values(`the value of the step ${step}`).copy(value),
+  restore: fromStored,
+}

@@ -1,0 +1,32 @@
+// The public options that say how a handler with steps is replayed.
+
+/** Error classes by the keys under which they are stored, as in `{ Declined }`. */
+export type ErrorList = Readonly<Record<string, { readonly prototype: object }>>
+
+/** Options of `defineQueue`, `Queue.worker` and `checkHandler` for handlers with steps. */
+export interface ReplayOptions {
+  /**
+   * With `exact`, time never decides the path of a replay, and the first run gets what a replay
+   * gets. A job keeps the mode of its first step. Needs `klamm.version` 7.
+   */
+  readonly replay?: 'exact' | undefined
+  /**
+   * The steps that unfinished exact jobs have stored, but that the handler no longer calls. A job
+   * with any other missing step is held. A RegExp matches names that were made in a loop.
+   */
+  readonly removedSteps?: readonly (string | RegExp)[] | undefined
+  /** The classes that the error of a step keeps in an exact job, for `instanceof`. */
+  readonly errors?: ErrorList | undefined
+}
+
+/** Why a waiting job cannot be replayed. It uses no slot and no attempt until a deploy frees it. */
+export interface JobHold {
+  /**
+   * - `missing`: the handler has not called this stored step. Call it, or list it in `removedSteps`.
+   * - `added`: this new step keeps the handler from reaching an undo. Skip it for older jobs.
+   * - `old_workers`: the job is exact, and needs a worker of 0.6.0 or later.
+   */
+  readonly reason: 'missing' | 'added' | 'old_workers'
+  /** Missing for `old_workers`. */
+  readonly step?: string | undefined
+}
