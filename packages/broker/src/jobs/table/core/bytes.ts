@@ -19,6 +19,7 @@ export const lineFeed = 10
 
 /** Up to these lengths, a loop is faster than a call into the runtime. */
 const short = { text: 48, copy: 160 }
+const notPrintable = /[^ -~]/
 
 export function bytesOf(array: Uint8Array): Bytes {
   return { array, view: new DataView(array.buffer, array.byteOffset, array.length) }
@@ -85,6 +86,11 @@ export class ByteWriter {
     const count = text.length
     const array = this.reserve(count)
     const at = this.length
+    if (count > short.text) {
+      if (notPrintable.test(text)) return false
+      this.length += this.#utf8.write(text, array, at)
+      return true
+    }
     for (let i = 0; i < count; i++) {
       const code = text.charCodeAt(i)
       if (code < 32 || code > 126) return false

@@ -57,7 +57,7 @@ export class PageTree implements PageOwner {
   /** Null for a removed page. */
   #changed = new Map<number, Page | null>()
   /** One for each first letter of a key, since each kind of row is mostly used in key order. */
-  readonly #fingers = new Array<Finger | undefined>(32).fill(undefined)
+  readonly #fingers = new Array<Finger | undefined>(64).fill(undefined)
   /** The key of the current search. */
   readonly #key: ByteWriter
   #root: number
@@ -267,7 +267,7 @@ export class PageTree implements PageOwner {
   }
 
   #fingerOf(key: DataView, at: number, length: number): Finger {
-    const slot = length === 0 ? 0 : key.getUint8(at) & 31
+    const slot = length === 0 ? 0 : key.getUint8(at) & 63
     const last = this.#fingers[slot]
     if (last !== undefined && moves(last, key, at, length)) return last
     const finger = this.#descend(key, at, length)
