@@ -68,7 +68,10 @@ export interface StepHold {
 }
 
 /** `old_workers`: the job is exact, and no connected worker has that mode. */
-export type JobHold = StepHold | { readonly step?: undefined; readonly reason: 'old_workers' }
+export interface JobHold {
+  readonly step?: string | undefined
+  readonly reason: HoldReason | 'old_workers'
+}
 
 /** `cause` is a clause, and `remedy` a sentence. */
 export function holdText({ step, reason }: JobHold): { cause: string; remedy: string } {
@@ -82,12 +85,14 @@ export function holdText({ step, reason }: JobHold): { cause: string; remedy: st
   if (reason === 'added') {
     return {
       cause: `the new step ${name} keeps the handler from reaching an undo`,
-      remedy: 'Deploy a handler that skips the new step for older jobs.',
+      remedy:
+        'Deploy a handler that skips the new step for older jobs by job.version, or roll back.',
     }
   }
   return {
     cause: `the handler has not called the stored step ${name} again`,
-    remedy: 'Deploy a handler that calls the step, or list it in removedSteps.',
+    remedy:
+      'If the step was removed, list it in removedSteps. If one was added before it, skip that for older jobs by job.version. Then deploy, or roll back.',
   }
 }
 

@@ -16,7 +16,7 @@ import { concurrently } from '@klamm/inspect/state/concurrently'
 import { counted } from '@klamm/inspect/state/core/counts'
 import { orError } from '@klamm/inspect/state/or-error'
 import { noControllerRemedy } from '@klamm/protocol/cluster-health'
-import { stuckWithoutHandler } from '@klamm/protocol/job-holds'
+import { stuckInReplay, stuckWithoutHandler } from '@klamm/protocol/job-holds'
 import { replicaConfigs } from '@klamm/protocol/replica-health'
 import { Command, InvalidArgumentError } from 'commander'
 import { Exit } from '../exit-codes.ts'
@@ -56,12 +56,13 @@ async function jobsWithoutWorker(kafka: Kafka): Promise<string[]> {
   const look = async (name: string): Promise<void> => {
     const queue = await QueueInspector.open(core, name)
     if (!queue.isStore) return
-    const { stuck, unhandled } = await queue.summary()
+    const { stuck, unhandled, held } = await queue.summary()
     if (stuck?.reason === 'version') warnings.push(`queue ${name}: ${describeStuck(stuck).text}`)
-    const unknown = stuckWithoutHandler([{ unhandled }])
-    if (unknown === undefined) return
-    const { text, remedy } = describeStuck(unknown)
-    warnings.push(`queue ${name}: ${text} ${remedy}`)
+    for (const each of [stuckWithoutHandler([{ unhandled }]), stuckInReplay([{ held }])]) {
+      if (each === undefined) continue
+      const { text, remedy } = describeStuck(each)
+      warnings.push(`queue ${name}: ${text} ${remedy}`)
+    }
   }
   const all = listQueues(core).then(names => {
     unread = names.length

@@ -54,6 +54,8 @@ export interface JobDetail extends ListedJob {
   readonly heldBy?: 'version' | 'quorum' | undefined
   /** No connected worker has a handler for its name. */
   readonly unhandled?: boolean | undefined
+  /** Why workers cannot replay it. */
+  readonly held?: { readonly cause: string; readonly remedy: string } | undefined
   readonly minWorkerVersion?: number | undefined
   /** As `getJob` has it. */
   readonly undo?:

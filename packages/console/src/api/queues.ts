@@ -60,6 +60,8 @@ export interface StoreState {
   readonly tooNew?: { readonly jobs: number; readonly version: number } | undefined
   /** The waiting jobs that no worker has a handler for, also if `stuck` has another reason. */
   readonly unhandled?: StuckQueue | undefined
+  /** The same for those that workers cannot replay. */
+  readonly held?: StuckQueue | undefined
   readonly bytes: number
   /** The number of keys with state. Missing if the queue keeps none. */
   readonly states?: number | undefined

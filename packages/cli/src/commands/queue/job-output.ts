@@ -4,6 +4,7 @@
 import type { Buffer } from 'node:buffer'
 import type { GroupInfo, JobDetails, JobInfo, JobPage, StepInfo } from '@klamm/client'
 import { type FlowJob, timeOfState } from '@klamm/inspect'
+import { holdText } from '@klamm/protocol/job-holds'
 import { encoded } from '../../consume/record-format.ts'
 import type { GlobalOptions } from '../../options.ts'
 import {
@@ -62,7 +63,14 @@ export function printJobPage(
     { title: 'TENANT', cell: job => job.group && shortened(job.group) },
     { title: 'KEY', cell: job => job.key && shortened(job.key) },
     { title: 'VERSION', cell: job => job.version },
-    { title: 'HELD BY', cell: job => job.heldBy ?? (job.unhandled ? 'no handler' : undefined) },
+    {
+      title: 'HELD BY',
+      cell: job =>
+        job.heldBy ??
+        (job.unhandled
+          ? 'no handler'
+          : job.held && shortened(`replay ${job.held.step ?? ''}`.trim())),
+    },
     { title: 'UNDO', cell: job => job.undo?.state },
     { title: 'WORKER', cell: job => job.worker },
     { title: 'WAITS FOR', cell: waitsText },
@@ -101,6 +109,7 @@ export function printJob(globals: GlobalOptions, job: JobDetails<Buffer, Buffer>
     ...{ id, name, state, waitsFor: waitsText(job), tenant: group, key, worker, attemptsMade },
     ...{ version: job.version, minWorkerVersion: job.minWorkerVersion, heldBy: job.heldBy },
     ...(job.unhandled && { unhandled: true }),
+    ...(job.held && { held: holdText(job.held).cause, remedy: holdText(job.held).remedy }),
     undo: job.undo && `${job.undo.state} (job ${job.undo.cause})`,
     ...{ priority: opts.priority, attempts: opts.attempts },
     backoff: opts.backoff === undefined ? undefined : backoffText(opts.backoff),

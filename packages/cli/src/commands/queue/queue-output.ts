@@ -123,6 +123,7 @@ export async function printQueue(
       stuck,
       overdue: summary?.overdue,
       unhandled: summary?.unhandled,
+      held: summary?.held,
       lastFailure,
       ...(ofBullmq ?? settings),
       ...(notes.length > 0 && { notes }),

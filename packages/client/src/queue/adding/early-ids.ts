@@ -18,13 +18,19 @@ export class EarlyIds {
     this.#clock = clock
   }
 
-  /** Returns the time for the job's header. It is after that of every change so far. */
-  adding(id: string): number {
+  /** Returns a time for a job's header. It is after that of every change so far. */
+  next(): number {
+    this.#addedAt = Math.max(Math.floor(this.#clock.wallMs()), this.#addedAt, this.#changedAt + 1)
+    return this.#addedAt
+  }
+
+  /** Returns the time for the job's header. */
+  adding(id: string, at: number = this.next()): number {
     this.#ids.delete(id)
     if (this.#ids.size >= maxRemembered) this.#ids.delete(this.#ids.keys().next().value as string)
-    this.#addedAt = Math.max(Math.floor(this.#clock.wallMs()), this.#addedAt, this.#changedAt + 1)
-    this.#ids.set(id, this.#addedAt)
-    return this.#addedAt
+    this.#addedAt = Math.max(this.#addedAt, at)
+    this.#ids.set(id, at)
+    return at
   }
 
   /** Returns the time of the last job with the id, if any. Later jobs get a higher one. */

@@ -80,7 +80,11 @@ export class JobAdder<Data> {
   }
 
   /** Builds a job from validated options. Throws if the queue cannot take it. */
-  prepare({ name, data, opts = noOptions }: BulkJob<Data>, kind: IdKind = 'early'): NewJob {
+  prepare(
+    { name, data, opts = noOptions }: BulkJob<Data>,
+    kind: IdKind = 'early',
+    addedAt?: number,
+  ): NewJob {
     const { context } = this.#store
     const nowMs = context.core.env.clock.wallMs()
     const { jobId, key, debounce, dedupFor = debounce ? 0 : defaultDedupMs } = opts
@@ -104,7 +108,10 @@ export class JobAdder<Data> {
     // Only these can overtake an earlier job that they replace.
     const mayOvertake = dedupFor === 0 && (kind === 'stored' || isDue(job))
     const replaces = mayOvertake ? this.earlyIds.replacing(id)?.toString() : undefined
-    const added = kind === 'early' ? `${this.earlyIds.adding(id)}` : undefined
+    const added =
+      kind === 'early'
+        ? `${this.earlyIds.adding(id, addedAt && Math.max(addedAt, Number(replaces ?? 0) + 1))}`
+        : undefined
     if ((replaces ?? added) === undefined) return job
     return withHeaders(job, encodedHeaders({ [addedHeader]: added, [replacesHeader]: replaces }))
   }

@@ -13,10 +13,13 @@ export function serializedFailure(
   job: string,
   fields: ErrorFields,
   plain: string | undefined,
+  replay?: 'exact',
 ): { readonly error: string; readonly stack: undefined; readonly thrown: string | undefined } {
   const error = `${fields.name}: (hidden by the queue option steps)`
   if (plain === undefined) return { error, stack: undefined, thrown: undefined }
-  const thrown = format.encodeThrown(plain, job) ?? format.encodeThrown(shortened(fields), job)
+  let thrown = format.encodeThrown(plain, job)
+  // In an exact job, a replay must get the same error as this run.
+  if (replay === undefined) thrown ??= format.encodeThrown(shortened(fields), job)
   if (thrown !== undefined) return { error, stack: undefined, thrown }
   throw new KafkaError('MESSAGE_TOO_LARGE', `the serialized error of job ${job} is too large`)
 }

@@ -20,7 +20,8 @@ type Stored =
 
 /** Leaves room below `jobLimits.thrownLength` for a serializer, whose result is in base64. */
 const maxBytes = 16_000
-const [maxLost, maxLostLength] = [8, 60]
+const [maxLost, maxLostLength, maxWarnings] = [8, 60, 100]
+const warned = new Set<string>()
 
 /** The first that fits is used. */
 const limits: readonly CopyLimits[] = [
@@ -49,8 +50,15 @@ export function restoreError(text: string, errors: ErrorList = {}): unknown {
   return fromCopy('copy' in stored ? stored.copy : copyOfFields(stored.error), errors)
 }
 
-/** The first few parts of the original that the text lacks. */
-export function lostParts(text: string): readonly string[] {
+/** Once per thread for each list of omissions. */
+export function warnOfLostParts(step: string, text: string): void {
   const stored = JSON.parse(text) as Stored
-  return 'copy' in stored ? stored.lost : []
+  const list = 'copy' in stored ? stored.lost.join(', ') : ''
+  if (list === '' || warned.has(list) || warned.size === maxWarnings) return
+  warned.add(list)
+  process.emitWarning(
+    `the handler gets the error of the step ${step} without: ${list}. List a class in the option ` +
+      'errors; to test anything else, catch the error inside the step and return that value',
+    { code: 'KLAMM_ERROR_PROPERTY' },
+  )
 }

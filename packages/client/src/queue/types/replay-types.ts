@@ -22,7 +22,8 @@ export interface ReplayOptions {
 /** Why a waiting job cannot be replayed. It uses no slot and no attempt until a deploy frees it. */
 export interface JobHold {
   /**
-   * - `missing`: the handler has not called this stored step. Call it, or list it in `removedSteps`.
+   * - `missing`: the handler has not called this stored step. List it in `removedSteps`, or let
+   *   older jobs skip a step that was added before it.
    * - `added`: this new step keeps the handler from reaching an undo. Skip it for older jobs.
    * - `old_workers`: the job is exact, and needs a worker of 0.6.0 or later.
    */

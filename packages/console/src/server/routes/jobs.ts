@@ -7,6 +7,7 @@ import { readFlow } from '@klamm/inspect/state/flow'
 import { refusalText, searchJobs, timeOfState } from '@klamm/inspect/state/job-search'
 import { withShortTimeout } from '@klamm/inspect/state/short-timeout'
 import { findStoredJob } from '@klamm/inspect/state/stores'
+import { holdText } from '@klamm/protocol/job-holds'
 import { jobLimits, jobStates } from '@klamm/protocol/jobs'
 import { Hono } from 'hono'
 import { z } from 'zod'
@@ -205,6 +206,7 @@ function detailOf(job: JobDetails<JobData, JobData>): Omit<JobDetail, 'output'> 
       version: job.version,
       heldBy: job.heldBy,
       unhandled: job.unhandled,
+      held: job.held && holdText(job.held),
       minWorkerVersion: job.minWorkerVersion,
       undo: job.undo,
     },

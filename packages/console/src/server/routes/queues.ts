@@ -10,7 +10,7 @@ import { readLastFailure } from '@klamm/inspect/state/last-failure'
 import { orError } from '@klamm/inspect/state/or-error'
 import { type QueueState, readQueueState } from '@klamm/inspect/state/queue-state'
 import { withShortTimeout } from '@klamm/inspect/state/short-timeout'
-import { stuckWithoutHandler } from '@klamm/protocol/job-holds'
+import { stuckInReplay, stuckWithoutHandler } from '@klamm/protocol/job-holds'
 import { Hono } from 'hono'
 import { z } from 'zod'
 import type {
@@ -107,9 +107,10 @@ export const queueRoutes = new Hono<ConsoleEnv>()
 function storeStateOf({ summary }: QueueState): StoreState | null {
   if (summary === undefined) return null
   const { counts, heldBy, tooNew, bytes, states, workers, bullmq } = summary
-  const stuck = stuckWithoutHandler([summary])
-  const unhandled = stuck && describeStuck(stuck)
-  return { counts, heldBy, tooNew, unhandled, bytes, states, workers, bullmq }
+  const [unhandled, held] = [stuckWithoutHandler([summary]), stuckInReplay([summary])].map(
+    stuck => stuck && describeStuck(stuck),
+  )
+  return { counts, heldBy, tooNew, unhandled, held, bytes, states, workers, bullmq }
 }
 
 async function listJobs(

@@ -123,6 +123,9 @@ function factsOf(queue: string, job: JobDetail): (readonly [string, ComponentChi
       ? 'no worker has a handler for its name. Deploy one that has, or remove the job.'
       : job.heldBy === 'quorum' &&
         'it may have killed an instance. It waits for one that the cluster can lose.',
+    'Held in replay': job.held !== undefined && (
+      <Plain text={`${job.held.cause}. ${job.held.remedy}`} maxLength={600} />
+    ),
     Name: <Plain text={job.name} />,
     'Tenant or key': group !== null && (
       <a href={href(['queues', queue], { group })}>

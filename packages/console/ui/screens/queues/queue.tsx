@@ -126,8 +126,11 @@ function Summary({ queue }: { queue: QueueDetail }) {
           <Plain text={error} maxLength={1_000} />
         </Notice>
       )}
-      {queue.stuck && queue.stuck.reason !== 'no_handler' && <StuckNotice stuck={queue.stuck} />}
+      {queue.stuck && !['no_handler', 'replay'].includes(queue.stuck.reason) && (
+        <StuckNotice stuck={queue.stuck} />
+      )}
       {store?.unhandled && <UnhandledNotice queue={queue.name} stuck={store.unhandled} />}
+      {store?.held && <StuckNotice stuck={store.held} />}
       <OverdueNotice queue={queue} />
       {isPaused && !queue.stuck && (
         <Notice tone="warn" icon="pause">

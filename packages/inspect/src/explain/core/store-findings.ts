@@ -10,6 +10,7 @@ import {
   fullOutbox,
   hangingJobs,
   heldGroups,
+  heldInReplay,
   longestRunningText,
   pausedQueue,
   queueLimit,
@@ -47,6 +48,7 @@ export function storeFindings(
   const unattended =
     noWorkers(observed, store) ?? statelessWorkers(observed, store) ?? tooNewJobs(observed, store)
   const unhandled = unhandledJobs(observed, store)
+  const held = heldInReplay(observed, store)
   const stuck = stuckJobs(observed, store)
   const limit = fullOutbox(observed, store) ?? queueLimit(observed, store)
   const groups = heldGroups(observed, store)
@@ -54,7 +56,7 @@ export function storeFindings(
   // A paused group explains the backlog only if no other job may start.
   const isOpen = last(store.samples).some(({ counts, heldBy }) => counts.waiting > 0 && !heldBy)
   const isExplained =
-    (paused ?? unattended ?? unhandled ?? stuck ?? limit) !== undefined ||
+    (paused ?? unattended ?? unhandled ?? held ?? stuck ?? limit) !== undefined ||
     groups.some(({ code }) => code !== 'paused' || !isOpen)
   return [
     stuck,
@@ -65,6 +67,7 @@ export function storeFindings(
     paused,
     unattended,
     unhandled,
+    held,
     limit,
     ...groups,
     failing,

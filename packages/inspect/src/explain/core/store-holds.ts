@@ -1,7 +1,12 @@
 // Finds the settings of a job store that keep its jobs from starting: a pause, a limit of the queue
 // or of a group, the order of a key, and the dependencies of a flow.
 
-import { type StuckReason, stuckAcross, stuckWithoutHandler } from '@klamm/protocol/job-holds'
+import {
+  type StuckReason,
+  stuckAcross,
+  stuckInReplay,
+  stuckWithoutHandler,
+} from '@klamm/protocol/job-holds'
 import { describeOverdue, describeStuck } from '../../state/core/stuck-text.ts'
 import type { Finding } from './explanation.ts'
 import { first, last, sum } from './measures.ts'
@@ -74,6 +79,20 @@ export function unhandledJobs(observed: Observations, store: ObservedStore): Fin
     summary: `${counted(jobs, 'job')} of ${subjectText(observed)} ${jobs === 1 ? 'waits' : 'wait'} for a worker with a handler.`,
     evidence: [text, throughputText(observed, store)],
     nextStep: `${remedy} \`klamm queue remove ${shellWord(observed.name)} --state waiting --name ${name} --yes\` removes the jobs of one name.`,
+  }
+}
+
+/** After a deploy that has changed the steps of a handler. */
+export function heldInReplay(observed: Observations, store: ObservedStore): Finding | undefined {
+  const stuck = stuckInReplay(last(store.samples))
+  if (stuck === undefined) return undefined
+  const { text, remedy, jobs } = describeStuck(stuck)
+  return {
+    code: 'no_members',
+    severity: 'problem',
+    summary: `Workers cannot replay ${counted(jobs, 'job')} of ${subjectText(observed)}.`,
+    evidence: [text, throughputText(observed, store)],
+    nextStep: remedy,
   }
 }
 
