@@ -117,12 +117,12 @@ const nodeImporters: readonly Permission[] = [
     why: 'formatting values is deterministic',
   },
   {
-    files: ['packages/client/src/queue/steps/step-{errors,function}.ts'],
+    files: ['packages/client/src/queue/steps/{legacy/step-errors,step-function}.ts'],
     why: 'comparing values, and telling whether code runs inside a step',
   },
   {
     files: [
-      'packages/client/src/queue/steps/{ended-runs,handler-steps,limiter-slots,step-attempts}.ts',
+      'packages/client/src/queue/steps/{legacy/ended-runs,limiter-slots,step-call}.ts',
       'packages/client/src/queue/working/{job-effects,job-scope,threads/thread-calls}.ts',
     ],
     why: 'carrying the asynchronous context of a job does no I/O',

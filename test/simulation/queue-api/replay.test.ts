@@ -5,7 +5,10 @@ import type { Steps } from '@klamm/client'
 import { defineQueue, type JobMiddleware, typed } from '@klamm/client/queue'
 import pLimit from 'p-limit'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { restoreThrown, storeThrown } from '../../../packages/client/src/queue/steps/step-errors.ts'
+import {
+  restoreThrown,
+  storeThrown,
+} from '../../../packages/client/src/queue/steps/legacy/step-errors.ts'
 import { runOf } from '../../../packages/client/src/queue/working/job-run.ts'
 import { limiter } from '../steps/limiter.ts'
 import { checkLimiter, checkSignals, limiterCases } from '../steps/surroundings.ts'

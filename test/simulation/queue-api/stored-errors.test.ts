@@ -1,7 +1,10 @@
 // The properties of a step's error that a replay gets.
 
 import { expect, test, vi } from 'vitest'
-import { restoreThrown, storeThrown } from '../../../packages/client/src/queue/steps/step-errors.ts'
+import {
+  restoreThrown,
+  storeThrown,
+} from '../../../packages/client/src/queue/steps/legacy/step-errors.ts'
 import { onStore } from './world.ts'
 
 function filler(count: number, value: unknown): object {

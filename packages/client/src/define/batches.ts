@@ -165,6 +165,7 @@ function contextOf(signal: AbortSignal, run: RunLink): JobContext & { [runLink]:
     waitForAnyEvent: refuse,
     invoke: refuse,
     withLimit: refuse,
+    onRunEnd: refuse,
   }
   const state = { value: undefined, set: refuse, delete: refuse }
   return { signal, step, state, enqueue: refuse, [runLink]: run }

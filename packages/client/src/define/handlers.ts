@@ -160,7 +160,7 @@ export function runOf(context: JobContext): RunLink | undefined {
 }
 
 /** The members of a context are created on first use, so they are not copied. */
-function contextOf(kind: JobKind, base: JobContext): JobContext {
+function contextOf(kind: JobKind, base: JobContext): JobContext & Pick<Steps, 'onRunEnd'> {
   let step: Steps | undefined
   return {
     get signal() {
@@ -171,6 +171,11 @@ function contextOf(kind: JobKind, base: JobContext): JobContext {
     },
     get enqueue() {
       return base.enqueue
+    },
+    onRunEnd(cleanup) {
+      if (base.step.onRunEnd === undefined)
+        throw invalid('onRunEnd needs a client of klamm 0.6.0 or later')
+      base.step.onRunEnd(cleanup)
     },
     get step() {
       step ??= {

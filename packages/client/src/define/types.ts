@@ -5,7 +5,7 @@ import type { Kafka } from '../kafka.ts'
 import type { DeadLetters } from '../queue/common/dead-letters.ts'
 import type { Queue } from '../queue/queue.ts'
 import type { Duration, WithDurations } from '../queue/types/duration-types.ts'
-import type { FurtherSteps, StepContext, StepOptions, Steps } from '../queue/types/flow-types.ts'
+import type { FurtherSteps, StepContext, StepOptions, RunEndHook, Steps } from '../queue/types/flow-types.ts'
 import type { DataOf, Provided, ResultOf } from '../queue/types/inferred-types.ts'
 import type { JobDetails } from '../queue/types/lookup-types.ts'
 import type { ReplayOptions } from '../queue/types/replay-types.ts'
@@ -216,6 +216,7 @@ type DefinedAnyEventStep<Schemas> = {
 export interface DefinedSteps<Schemas = unknown>
   extends FurtherSteps,
     Provided<DefinedAnyEventStep<Schemas>>,
+    Provided<RunEndHook>,
     Pick<Steps, 'run' | 'sleep'> {
   /** Waits for the signal with this name. */
   waitForEvent<Name extends SignalName<Schemas>>(
@@ -272,7 +273,7 @@ type IfExact<Schemas> = Schemas extends { readonly '~replay': 'exact' }
 
 /** `JobContext` with the types of a definition. */
 // biome-ignore lint/suspicious/noExplicitAny: with `unknown`, the context of a job would not be one
-export interface DefinedContext<Schemas = any, State = unknown> {
+export interface DefinedContext<Schemas = any, State = unknown> extends Provided<RunEndHook> {
   readonly signal: AbortSignal
   readonly step: DefinedSteps<Schemas>
   readonly state: {

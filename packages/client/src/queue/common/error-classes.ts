@@ -1,24 +1,15 @@
-// Makes `instanceof` work on the copy of an error, in a process that has never seen its class.
-// Only `instanceof` itself reveals the class, so this defines `Error[Symbol.hasInstance]`, which
-// subclasses inherit, once a handler gets the first such error from a step. Job threads import this
-// file.
+// The names of an error's classes, which its copies keep. Job threads import this file.
 
-const [maxDepth, maxNameLength] = [8, 100]
+export const maxDepth = 8
+const maxNameLength = 100
 
 /** The names of the original's classes below `Error`, its own first. */
 const namesOfCopies = new WeakMap<object, readonly string[]>()
-/** Ends such a list if the further classes were not stored. */
-export const unknownClasses = '?'
-/** Tells whether a class has the code of the original's own class, if that was stored. */
-const codeTests = new WeakMap<object, (prototype: object) => boolean>()
-/** Answers `instanceof` for a class with the name of the error's class at `depth`. */
-type TestWatcher = (tested: object, depth: number, matches: () => boolean) => boolean
-const watchers = new WeakMap<object, TestWatcher>()
-const warnedNames = new Set<string>()
-const maxWarnings = 100
-const isInstance = Function.prototype[Symbol.hasInstance]
-/** What `hasInstance` has replaced. */
-let before: typeof isInstance | undefined
+
+export interface ErrorClass {
+  readonly name: string
+  readonly prototype: object
+}
 
 /** Undefined for a plain `Error`. */
 export function classNamesOf(error: Error): readonly string[] | undefined {
@@ -30,80 +21,12 @@ export function noteClassNames(copy: Error, names: readonly string[]): void {
   namesOfCopies.set(copy, names)
 }
 
-export function noteClassCode(copy: Error, hasCode: (prototype: object) => boolean): void {
-  codeTests.set(copy, hasCode)
+/** Undefined unless it is a copy. */
+export function notedClassNames(error: object): readonly string[] | undefined {
+  return namesOfCopies.get(error)
 }
 
-/** For an original or a copy. */
-export function watchTests(error: Error, watcher: TestWatcher): void {
-  watchers.set(error, watcher)
-  enableInstanceOf(error)
-}
-
-/** Call for an error that a handler gets. Only the answers for copies change. */
-export function enableInstanceOf(error: Error): void {
-  const isBuiltIn = (name: string): boolean =>
-    name in globalThis && isInstance.call(Reflect.get(globalThis, name), error)
-  if (classNamesOf(error)?.every(isBuiltIn) !== false) return
-  if (before !== undefined) return
-  // Another copy of this package may have defined it too.
-  before = Error[Symbol.hasInstance]
-  Reflect.defineProperty(Error, Symbol.hasInstance, { value: hasInstance, configurable: true })
-}
-
-interface ErrorClass {
-  readonly name: string
-  readonly prototype: object
-}
-
-function hasInstance(this: ErrorClass, value: object): boolean {
-  const watcher = watchers.get(value)
-  const depth = (watcher && classNamesOf(value as Error)?.indexOf(nameOf(this))) ?? -1
-  if (watcher === undefined || depth < 0) return matches.call(this, value)
-  return watcher(this, depth, () => matches.call(this, value))
-}
-
-function matches(this: ErrorClass, value: object): boolean {
-  if (before?.call(this, value)) return true
-  const names = namesOfCopies.get(value)
-  if (names === undefined || !names.includes(nameOf(this))) return false
-  const namesake = classesOf(value).find(each => nameOf(each) === nameOf(this))
-  const hasCode = names[0] === nameOf(this) ? codeTests.get(value)?.(this.prototype) : undefined
-  if (!hasSameAncestors(this, names)) {
-    if (namesake === undefined) warnOfNamesake(this, 'extends other classes, so it does not match')
-    return false
-  }
-  // A class that is declared inside a handler is a new one in each run, with the same source.
-  if (namesake !== undefined && (!hasCode || `${namesake}` === `${this}`))
-    return `${namesake}` === `${this}`
-  // It is a namesake, or a deploy has changed it. Only the user knows which.
-  const isStrict = /^(1|true)$/.test(process.env.KLAMM_STRICT_ERROR_CLASSES ?? '')
-  if (hasCode === false && isStrict) return false
-  if (hasCode === false)
-    warnOfNamesake(this, 'has other code, but matches unless KLAMM_STRICT_ERROR_CLASSES=true')
-  // From now on it also has the methods of the class.
-  Reflect.setPrototypeOf(value, this.prototype)
-  return true
-}
-
-function hasSameAncestors(tested: ErrorClass, names: readonly string[]): boolean {
-  if (names.at(-1) === unknownClasses || names.length === maxDepth) return true
-  const own = classesOf(Object.create(tested.prototype)).map(nameOf)
-  return `${names.slice(-own.length)}` === `${own}`
-}
-
-function warnOfNamesake(tested: ErrorClass, difference: string): void {
-  const name = nameOf(tested)
-  if (warnedNames.has(name) || warnedNames.size === maxWarnings) return
-  warnedNames.add(name)
-  process.emitWarning(
-    `a job handler tests a stored ${name} with instanceof, and the class that it names ` +
-      `${difference}; test error.code instead, or catch the error inside its step`,
-    { code: 'KLAMM_ERROR_CLASS' },
-  )
-}
-
-function classesOf(error: object): ErrorClass[] {
+export function classesOf(error: object): ErrorClass[] {
   const classes: ErrorClass[] = []
   let prototype = Object.getPrototypeOf(error) as object | null
   while (prototype?.constructor && classes.length < maxDepth) {
@@ -114,6 +37,6 @@ function classesOf(error: object): ErrorClass[] {
   return classes
 }
 
-function nameOf({ name }: ErrorClass): string {
+export function nameOf({ name }: ErrorClass): string {
   return `${name}`.slice(0, maxNameLength)
 }

@@ -152,6 +152,17 @@ export function errorWith({
   return Object.assign(error, properties, { name, stack })
 }
 
+/** The error, its causes and its inner errors. */
+export function partsOf(thrown: unknown): Set<unknown> {
+  const parts = new Set([thrown])
+  for (const part of parts) {
+    if (!isError(part) || parts.size > 1_000) continue
+    if (part.cause !== undefined) parts.add(part.cause)
+    if (part instanceof AggregateError) for (const each of part.errors) parts.add(each)
+  }
+  return parts
+}
+
 /** The `error` of a dead letter. */
 export function errorText({ name, message }: ErrorFields): string {
   return name === 'Error' || name === 'KafkaError' ? message : `${name}: ${message}`

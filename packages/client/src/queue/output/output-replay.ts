@@ -5,7 +5,7 @@
 
 import { murmur2 } from '@klamm/base'
 import { outputLimits } from '@klamm/protocol/job-output'
-import type { WritePlace } from './write-places.ts'
+import type { WritePlace } from './write-place.ts'
 
 const { hashLength } = outputLimits
 

@@ -11,7 +11,7 @@ import { outputBufferLength, outputLingerMs } from '../common/limits.ts'
 import { asError } from '../common/thrown.ts'
 import type { HeldJob } from '../store/claim-session.ts'
 import type { Store } from '../store/store.ts'
-import type { WritePlace } from './write-places.ts'
+import type { WritePlace } from './write-place.ts'
 
 interface Size {
   count: number

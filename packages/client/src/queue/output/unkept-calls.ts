@@ -1,7 +1,7 @@
 // The values or log lines outside steps that no stored step or wait has followed yet.
 
 import type { KeptCalls } from './output-replay.ts'
-import type { WritePlace } from './write-places.ts'
+import type { WritePlace } from './write-place.ts'
 
 /** What is about to be sent to the store. */
 export interface Checkpoint {

@@ -58,21 +58,19 @@ export function stepError(message: string, code = 'ERR_INVALID_ARGUMENT'): Error
   return Object.assign(new Error(message), { code })
 }
 
-/** `aborts` has the controller of the function's signal while it runs. */
+/** `controller` is for the signal of a step with options. */
 export async function callStep(
   work: (context: StepContext) => unknown,
   { owner, name, attempt, isRetry, options, clock }: StepSettings,
-  aborts: Set<AbortController>,
+  controller: AbortController | undefined,
 ): Promise<unknown> {
   const step: Running = { name, isRetry, owner }
-  const controller = options && new AbortController()
   const timeoutMs = options?.timeout
   let timer: ReturnType<Clock['setTimer']> | undefined
   runningCount += 1
   try {
     // A function that is passed without options may have optional parameters of its own.
     if (controller === undefined) return await running.run(step, work as () => unknown)
-    aborts.add(controller)
     return await new Promise((resolve, reject) => {
       if (timeoutMs !== undefined) {
         timer = clock.setTimer(timeoutMs, () => {
@@ -95,7 +93,6 @@ export async function callStep(
   } finally {
     step.owner = undefined
     timer?.cancel()
-    if (controller !== undefined) aborts.delete(controller)
     // Before Node.js 24, an AsyncLocalStorage that is enabled slows every promise of the process.
     if (--runningCount === 0) running.disable()
   }

@@ -1,140 +1,119 @@
-// Hands the ends of steps to a handler one per turn of the event loop, in a replay as in the first
-// run, and decides when the handler only waits, so that its job can be suspended. Job threads
-// import this file, so it imports almost nothing from the client.
+// Gives the state machine one turn per turn of the event loop, in a replay as in the first run, and
+// carries out its effects. It owns the timers that decide how long a run stays in memory. Job
+// threads import this file, so it imports almost nothing from the client.
 
 import type { Timer } from '@klamm/base/env'
 import type { JobStep } from '@klamm/protocol/jobs'
-import { noteSettled } from './ended-runs.ts'
-import type { HandlerCode } from './handler-code.ts'
-import { resultOf } from './invocations.ts'
-import { warnOfLostProperties } from './lost-properties.ts'
-import { MissingSteps } from './missing-steps.ts'
-import type { Call } from './run-calls.ts'
+import type { Effect } from './core/run-machine.ts'
 import { RunDeadline, timeoutMarginMs } from './run-deadline.ts'
-import type { RunParts } from './run-parts.ts'
-import type { StepAttempts } from './step-attempts.ts'
-import { restoreThrown } from './step-errors.ts'
-import { runningStep } from './step-function.ts'
+import type { Run } from './run-parts.ts'
+import type { StepCall } from './step-call.ts'
 
 /** How long a handler stays in memory if a wait that is open may have lost a race. */
-export const lingerMs = 50
+const lingerMs = 50
 /** Roughly what a replay takes for each step. A shorter sleep than the replay stays in memory. */
 const replayMsPerStep = 0.1
-
-/** What the turns lead to. */
-export interface TurnEvents {
-  /** Nothing is left but waits. */
-  suspend(): void
-  /** The worker is closing, and nothing is left but steps that have not started. */
-  release(): void
-  /** Nothing runs, and an end is held back until the handler begins this step. */
-  blocked(missing: JobStep): void
-}
+/** How long the running steps of a handler that has thrown get to end and be stored. */
+const drainMs = 30_000
 
 export class StepTurns {
-  readonly missing: MissingSteps
   readonly deadline: RunDeadline
-  /** When the handler last got an end, or started, and the name of that step. */
-  handedAtMs: number
-  handed: string | undefined
-  /** From an end until the next turn. */
-  isReacting = false
-  /** The name of the last step that was missing for too long. */
-  skipped = ''
-  readonly #run: RunParts
-  readonly #attempts: StepAttempts
-  readonly #events: TurnEvents
-  /** Whether the handler has begun a step after a pause, which its patience was for. */
-  #hasGoneOn = false
-  /** Since when the handler has been silent although a step is missing. */
-  #missedAtMs: number | undefined
-  #isHanding = false
+  readonly #run: Run
+  /** When the handler last got an end, or started. */
+  #deliveredAtMs: number
+  #isDelivering = false
+  #isReacting = false
+  /** Whether the handler has begun a step after a pause, which `patienceMs` was for. */
+  #hasContinued = false
+  #blockedAtMs: number | undefined
+  /** A wait has begun that the host does not watch yet. */
+  #isWatchDue = false
   #turn: Timer | undefined
   #pause: Timer | undefined
-  /** A failure that was not restored exactly, and the new steps that are held back meanwhile. */
-  #doubt: { readonly name: string; readonly starts: (() => void)[] } | undefined
+  #onDrained: (() => void) | undefined
+  #onComplete: (() => void) | undefined
 
-  constructor(
-    run: RunParts,
-    attempts: StepAttempts,
-    startedAtMs: number,
-    code: HandlerCode,
-    events: TurnEvents,
-  ) {
-    const { host, clock, history } = run
+  constructor(run: Run, startedAtMs: number) {
     this.#run = run
-    this.#attempts = attempts
-    this.#events = events
-    this.handedAtMs = startedAtMs
-    const timeoutAtMs = startedAtMs + (history.timeoutMs ?? Number.POSITIVE_INFINITY)
-    this.deadline = new RunDeadline(host, clock, timeoutAtMs)
-    this.missing = new MissingSteps(history.patienceMs, () => this.deadline.endMs, code)
+    this.#deliveredAtMs = startedAtMs
+    const timeoutAtMs = startedAtMs + (run.history.timeoutMs ?? Number.POSITIVE_INFINITY)
+    this.deadline = new RunDeadline(run.host, run.clock, timeoutAtMs)
   }
 
   /** The time since the handler last got an end, or started. */
-  get silentMs(): number {
-    return this.#run.clock.monotonicMs() - this.handedAtMs
+  get gapMs(): number {
+    return this.#run.clock.monotonicMs() - this.#deliveredAtMs
   }
 
-  /** While a replay may be on another path than the first run: where its new steps wait. */
-  get heldStarts(): (() => void)[] | undefined {
-    return this.#doubt?.starts
+  /** How long the next run must stay in memory to get further than this one. */
+  get nextPatienceMs(): number {
+    return Math.ceil(2 * this.gapMs + lingerMs)
+  }
+
+  /** True from an end until the next turn. */
+  get isReacting(): boolean {
+    return this.#isReacting
   }
 
   /** The handler begins a step. */
   begun(): void {
-    if (this.#pause !== undefined) this.#hasGoneOn = true
+    if (this.#pause !== undefined) this.#hasContinued = true
     this.#endPause()
     this.next()
   }
 
-  /** The handler reports progress or a log line. */
-  reported(): void {
-    if (this.isReacting) this.missing.heard(0, 0)
+  /** The replay has made progress, so the wait for a missing step starts again. */
+  unblocked(): void {
+    if (this.#blockedAtMs === undefined) return
+    this.#endPause()
+    this.next()
   }
 
-  /** The handler has returned or thrown. */
-  finished(): void {
-    if (this.#doubt !== undefined && this.#run.replay.missing !== undefined) this.#halt()
+  watchSoon(): void {
+    this.#isWatchDue = true
   }
 
-  /** A step has ended, in this run or before. */
-  ended(step: JobStep): void {
-    const { replay, calls, failures } = this.#run
-    const call = calls.byName.get(step.name)
-    if (call === undefined) replay.endedEarly(step)
-    if (call === undefined || call.end !== undefined) return
-    call.end = step
-    calls.waiting.delete(call)
-    failures.ended(step)
-    if (step.error === undefined && call.work) this.#run.namesakes.stored(call.request.namesakes)
-    replay.ended(step, call)
-    if (calls.state === 'draining') this.#handInner()
-    else this.next()
+  /** The job is not suspended until `work` has settled. */
+  track<T>(work: Promise<T>): Promise<T> {
+    this.#run.machine.workStarted()
+    this.next()
+    work.then(this.#workEnded, this.#workEnded)
+    return work
   }
 
+  /** Call after each input of the machine. */
   next(): void {
-    // A turn that is set while an end is handed over might come before the handler has reacted.
-    if (this.#run.calls.state !== 'running' || this.#isHanding) return
-    this.#turn ??= this.#run.clock.setTimer(0, () => {
-      this.#turn = undefined
-      this.#onTurn()
+    const { machine, clock } = this.#run
+    if (machine.phase === 'draining') {
+      for (const [step, call] of machine.replay.takeAll()) if (call.isInner) void call.deliver(step)
+    }
+    // A turn that is set while an end is delivered might come before the handler has reacted.
+    if (machine.phase !== 'running' || this.#isDelivering) return
+    this.#turn ??= clock.setTimer(0, this.#onTurn)
+  }
+
+  /** Resolves with the effect `complete`, and never if the run is dropped instead. */
+  completion(): Promise<void> {
+    this.next()
+    return new Promise(resolve => {
+      this.#onComplete = resolve
     })
   }
 
-  /** Serves only the steps inside running ones, until those have ended or `maxMs` have passed. */
-  drain(maxMs: number): Promise<unknown> {
-    const { host, clock, calls } = this.#run
-    calls.state = 'draining'
+  /** Answers only the steps inside running ones, until those have ended or time is up. */
+  drain(): Promise<void> {
+    const { host, clock, machine, mode } = this.#run
+    machine.drain()
     this.#turn?.cancel()
     this.#endPause()
-    for (const [call, timer] of calls.waiting) if (!calls.serves(call)) timer?.cancel()
-    if ([...calls.waiting.keys()].some(({ outer, work }) => outer && !work)) host.watch()
-    this.#handInner()
-    calls.settleUnserved()
+    for (const call of machine.waiting) if (!call.isInner) call.cancelBackOff()
+    if ([...machine.waiting].some(({ isInner, kind }) => isInner && kind !== 'run')) host.watch()
+    this.next()
+    mode.observe({ type: 'draining' })
     return new Promise(resolve => {
-      this.#pause = clock.setTimer(this.deadline.within(maxMs), () => resolve(0))
-      void Promise.allSettled(calls.busy).then(resolve)
+      this.#pause = clock.setTimer(this.deadline.within(drainMs), resolve)
+      this.#onDrained = resolve
+      if (!machine.isBusy) resolve()
     })
   }
 
@@ -143,143 +122,95 @@ export class StepTurns {
     this.#pause?.cancel()
   }
 
-  /** The handler has done all that it can do at once with the ends that it has got. */
-  #onTurn(): void {
-    const { host, replay, calls, places, undo } = this.#run
-    if (undo?.isReplayed) return
-    this.isReacting = false
-    places.leave()
-    if (this.#doubt !== undefined && replay.missing?.after !== replay.position) {
-      const { starts } = this.#doubt
-      this.#doubt = undefined
-      for (const start of starts) start()
-    }
-    const next = replay.take()
-    if (next !== undefined) return void this.#hand(...next)
-    const isAnswerDue = calls.waiting.size > 0 || replay.hasReady || !!this.#doubt?.starts.length
-    if (calls.aborted !== undefined) {
-      const isStuck = isAnswerDue || calls.refusals.isExhausted
-      if (isStuck && calls.busy.size === 0) this.#events.suspend()
-    } else if (this.#attempts.hasParked) {
-      if (calls.busy.size === 0) this.#events.release()
-    } else if (replay.missing !== undefined && isAnswerDue) this.#awaitMissing(replay.missing)
-    else if (calls.busy.size > 0) this.#endPause()
-    else if (isAnswerDue) this.#onIdle()
-    if (this.#attempts.isWatchDue && calls.state === 'running') {
-      this.#attempts.isWatchDue = false
-      host.watch()
-    }
+  /** For a blocked run: takes a turn at `dueMs`. Returns false if that time has come. */
+  waitsUntil(dueMs: number, stopsTimeout: boolean): boolean {
+    const nowMs = this.#run.clock.monotonicMs()
+    if (dueMs <= nowMs) return false
+    if (stopsTimeout) this.deadline.stop(nowMs, dueMs - nowMs)
+    this.#pauseFor(Math.ceil(dueMs - nowMs), () => this.next())
+    return true
   }
 
-  async #hand(step: JobStep, call: Call): Promise<void> {
-    this.#endPause()
-    this.#turn?.cancel()
-    this.#turn = undefined
-    this.#isHanding = this.isReacting = true
-    this.handed = step.name
-    await this.#answer(step, call)
-    this.handedAtMs = this.#run.clock.monotonicMs()
-    this.#isHanding = false
-    this.next()
-  }
-
-  #handInner(): void {
-    for (const [step, call] of this.#run.replay.takeAll()) {
-      if (this.#run.calls.serves(call)) void this.#answer(step, call)
-    }
-  }
-
-  async #answer(step: JobStep, call: Call): Promise<void> {
-    const { host, replay, calls, failures, places } = this.#run
-    const { request } = call
-    try {
-      if (step.failedAt !== undefined) throw this.#thrownBy(step, call)
-      const queue = request.kind === 'invoke' ? request.queue : undefined
-      const value = await resultOf(request, host.read(step.name, queue))
-      if (!calls.serves(call)) return
-      call.isAnswered = true
-      call.task = call.result = undefined
-      noteSettled()
-      places.resumed()
-      const namesEvent = 'events' in request && value !== undefined
-      call.resolve(namesEvent ? { event: step.event ?? step.name, value } : value)
-    } catch (error) {
-      places.resumed()
-      failures.thrown(error, step)
-      if (step.failedAt !== undefined && step.order !== undefined) {
-        const { owner, namesakes } = this.#run
-        namesakes.watch(error, step.order, () => runningStep(owner)?.name === call.outer?.name)
-      }
-      // The handler may try the step again, but a child's end stays what it is.
-      if (step.failedAt === undefined) replay.putBack(step)
-      calls.refuse(call, error)
-    }
-  }
-
-  #thrownBy({ name, thrown = '{}' }: JobStep, { failure }: Call): unknown {
-    if (failure !== undefined) return failure.thrown
-    const restored = restoreThrown(thrown, this.#run.failures.classes)
-    if (restored.lost !== undefined) warnOfLostProperties(name, restored.lost)
-    if (!restored.isExact) this.#doubt = { name, starts: this.#doubt?.starts ?? [] }
-    return restored.thrown
-  }
-
-  /** The handler may be busy with an ordinary await, or its code may have changed. */
-  #awaitMissing(missing: JobStep): void {
-    const { clock, replay, calls } = this.#run
-    const { name, gapMs = 0 } = missing
-    const nowMs = clock.monotonicMs()
-    const sinceMs = this.#missedAtMs ?? nowMs
-    this.#endPause()
-    const dueMs = this.#doubt
-      ? this.missing.dueAtMs(sinceMs, gapMs, this.#doubt.starts.length === 0)
-      : this.missing.skipAtMs(missing, sinceMs, replay)
-    this.#missedAtMs = sinceMs
-    if (dueMs > nowMs && dueMs > this.missing.dueAtMs(sinceMs, gapMs, true)) {
-      this.deadline.stop(nowMs, dueMs - nowMs)
-    }
-    if (dueMs > nowMs) this.#pauseFor(Math.ceil(dueMs - nowMs), () => this.next())
-    else if (this.#doubt !== undefined) {
-      this.#halt()
-      this.next()
-    } else if (replay.hasReady) {
-      this.skipped = name
-      this.#missedAtMs = undefined
-      this.missing.skipped(name, sinceMs, nowMs)
-      replay.skipMissing()
-      this.next()
-    } else if (calls.busy.size === 0) this.#onIdle()
-    if (replay.hasReady && calls.busy.size === 0) this.#events.blocked(missing)
-  }
-
-  #halt(): void {
-    const [failed, missing] = [this.#doubt?.name, this.#run.replay.missing?.name]
-    this.#doubt = undefined
-    this.#run.host.halt(
-      `after the stored error of the step ${failed}, the handler did not begin the step ${missing} ` +
-        'as it did at first; test the name, code or message of such an error, because its class ' +
-        'and its properties that are objects are not stored',
-    )
+  /**
+   * For a run that has been blocked for too long. Returns true if work is queued in a limiter:
+   * that may begin the step, which therefore does not count as missing.
+   */
+  waitsForSlot(missing: string): boolean {
+    const { slots, machine } = this.#run
+    if (!slots?.hasQueued) return false
+    // The end of that work causes a turn.
+    if (machine.isBusy) return true
+    // Its own slots are not returned before the step begins, so mere waiting could be a deadlock.
+    if (!slots.hasSlot) this.unblocked()
+    else if (slots.isBehindOthers) this.#run.rerun('suspended', missing, this.nextPatienceMs)
+    else slots.replayQueued()
+    return true
   }
 
   /** Nothing is left but waits. They do not prove that the handler is awaiting one of them. */
-  #onIdle(): void {
-    const { position } = this.#run.replay
-    const waits = [...this.#run.calls.waiting.keys()].map(({ request }) => request)
-    const { patienceMs } = this.#run.history
-    const isOvertaken = waits.some(({ after }) => after !== position)
-    const isShort = waits.some(each => 'ms' in each && each.ms < position * replayMsPerStep)
-    const ms = Math.max(
-      patienceMs && patienceMs - this.silentMs,
-      isShort ? lingerMs + position * replayMsPerStep : isOvertaken ? lingerMs : 0,
-    )
+  suspendSoon(): void {
+    const { machine, history } = this.#run
+    const [{ position }, { patienceMs }] = [machine.replay, history]
+    const replayMs = position * replayMsPerStep
+    let ms = Math.max(0, patienceMs && patienceMs - this.gapMs)
+    for (const { request } of machine.waiting) {
+      if ('ms' in request && request.ms < replayMs) ms = Math.max(ms, lingerMs + replayMs)
+      else if (request.after !== position) ms = Math.max(ms, lingerMs)
+    }
     // A handler that needs longer than its timeout must get to time out.
-    const neededUntilMs = this.handedAtMs + (patienceMs - lingerMs) / 2
+    const neededUntilMs = this.#deliveredAtMs + (patienceMs - lingerMs) / 2
     const mayTimeOut =
-      patienceMs > 0 && !this.#hasGoneOn && neededUntilMs > this.deadline.endMs - timeoutMarginMs
-    const pauseMs = mayTimeOut ? ms : this.deadline.within(ms)
-    if (pauseMs === 0) this.#events.suspend()
-    else this.#pauseFor(pauseMs, () => this.#events.suspend())
+      patienceMs > 0 && !this.#hasContinued && neededUntilMs > this.deadline.endMs - timeoutMarginMs
+    const pauseMs = mayTimeOut || ms === 0 ? ms : this.deadline.within(ms)
+    if (pauseMs === 0) this.#run.suspend()
+    else this.#pauseFor(pauseMs, () => machine.isBusy || this.#run.suspend())
+  }
+
+  readonly #onTurn = (): void => {
+    const { host, machine, mode } = this.#run
+    this.#turn = undefined
+    this.#isReacting = false
+    mode.observe({ type: 'turn' })
+    const effect = machine.turn()
+    this.#apply(effect)
+    if (!this.#isWatchDue || effect.type === 'deliver' || machine.phase !== 'running') return
+    this.#isWatchDue = false
+    host.watch()
+  }
+
+  #apply(effect: Effect<StepCall>): void {
+    if (effect.type === 'deliver') this.#deliver(effect.step, effect.call)
+    else if (effect.type === 'start') {
+      for (const call of effect.calls) call.start()
+      this.next()
+    } else if (effect.type === 'blocked') {
+      const sinceMs = this.#blockedAtMs ?? this.#run.clock.monotonicMs()
+      this.#endPause()
+      this.#blockedAtMs = sinceMs
+      this.#run.mode.blocked(effect.missing, sinceMs)
+    } else if (effect.type === 'busy') this.#endPause()
+    else if (effect.type === 'idle') this.suspendSoon()
+    else if (effect.type === 'abandon') this.#run.suspend()
+    else if (effect.type === 'release') this.#run.release()
+    else if (effect.type === 'complete') this.#onComplete?.()
+  }
+
+  #deliver(step: JobStep, call: StepCall): void {
+    this.#endPause()
+    this.#isDelivering = this.#isReacting = true
+    void Promise.resolve(call.deliver(step)).then(this.#delivered)
+  }
+
+  readonly #delivered = (): void => {
+    this.#deliveredAtMs = this.#run.clock.monotonicMs()
+    this.#isDelivering = false
+    this.next()
+  }
+
+  readonly #workEnded = (): void => {
+    this.#run.machine.workEnded()
+    if (!this.#run.machine.isBusy) this.#onDrained?.()
+    this.next()
   }
 
   /** The pause ends early if the handler begins a step or gets an end. */
@@ -287,14 +218,13 @@ export class StepTurns {
     this.#pause ??= this.#run.clock.setTimer(ms, () => {
       this.#pause = undefined
       // An end or a running function may have come since the last turn.
-      if (this.#turn === undefined && !this.#isHanding) then()
+      if (this.#turn === undefined && !this.#isDelivering) then()
     })
   }
 
   #endPause(): void {
     this.#pause?.cancel()
-    this.#pause = undefined
-    this.#missedAtMs = undefined
+    this.#pause = this.#blockedAtMs = undefined
     this.deadline.resume()
   }
 }

@@ -101,6 +101,15 @@ type AnyEventStep = {
   ): Promise<{ readonly event: Name; readonly value: unknown } | undefined>
 }
 
+export type RunEndHook = {
+  /**
+   * Calls `cleanup` when this run of the handler ends in any way, also by a suspension, after which
+   * no `finally` block runs. Use it to return a lock or a connection. The last function is called
+   * first, and none is awaited. If the run has already ended, `cleanup` is called at once.
+   */
+  onRunEnd(cleanup: () => unknown): void
+}
+
 /** The members of `Steps` that a test double may omit. */
 export type FurtherSteps = {
   /** Waits until a time, which may have passed. The first call with this name fixes it. */
@@ -120,7 +129,10 @@ export type FurtherSteps = {
  * The durable steps of a job. A step is known by its name, which must be unique in the job. While a
  * job waits for a step it holds no slot and uses no attempt; then its handler starts from the top.
  */
-export interface Steps extends Provided<FurtherSteps>, Provided<AnyEventStep> {
+export interface Steps
+  extends Provided<FurtherSteps>,
+    Provided<AnyEventStep>,
+    Provided<RunEndHook> {
   /**
    * Calls `work` and stores its result as JSON, or its error. Later runs of the handler get that
    * without a call. A retry of the job repeats a failed step, unless the handler has caught the

@@ -23,10 +23,10 @@ import {
   stackText,
 } from '../common/thrown.ts'
 import { JobReports } from '../output/job-reports.ts'
-import type { WritePlace } from '../output/write-places.ts'
+import type { WritePlace } from '../output/write-place.ts'
+import { storeForParent } from '../steps/child-errors.ts'
 import { JobSteps } from '../steps/job-steps.ts'
 import { withCodeOnly } from '../steps/serialized-failures.ts'
-import { storeForParent } from '../steps/step-errors.ts'
 import type { JobMethods } from '../steps/step-host.ts'
 import { askedDelayMs } from '../steps/step-requests.ts'
 import type { Answer, HeldJob, Holder } from '../store/claim-session.ts'

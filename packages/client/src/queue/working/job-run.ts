@@ -6,9 +6,9 @@ import { KafkaError } from '../../errors.ts'
 import { type RunLink, runLink } from '../common/definitions.ts'
 import { abortGraceMs, undoableGraceMs } from '../common/limits.ts'
 import { asError } from '../common/thrown.ts'
-import { awaitJobHandler } from '../output/handler-chain.ts'
+import { awaitJobHandler } from '../steps/await-handler.ts'
 import { HandlerSteps } from '../steps/handler-steps.ts'
-import type { ErrorClasses } from '../steps/step-errors.ts'
+import type { ErrorClasses } from '../steps/legacy/legacy-mode.ts'
 import type { AttemptSteps, JobMethods } from '../steps/step-host.ts'
 import type { Steps } from '../types/flow-types.ts'
 import type { Job, JobContext, JobHandler } from '../types/types.ts'
@@ -276,7 +276,7 @@ export class JobRun<Data, Result> implements RunLink {
     if (this.#handlerSteps !== undefined) return this.#handlerSteps
     const { clock } = this.#settings
     const startedAtMs = this.#startedAtMs ?? clock.monotonicMs()
-    const code = { handler: this.#runner ?? this, jobName: this.job.name }
+    const code = { handler: this.#runner ?? this, jobName: this.job.name, jobId: this.job.id }
     const steps = new HandlerSteps(this.steps, clock, startedAtMs, code, this.errorClasses)
     this.#handlerSteps = steps
     if (this.isStopping) steps.stop()

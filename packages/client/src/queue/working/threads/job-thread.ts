@@ -11,7 +11,7 @@ import type { JobStep } from '@klamm/protocol/jobs'
 import { type KeptValidation, type RunLink, runLink, threadLink } from '../../common/definitions.ts'
 import { checkReplayOptions, type ReplaySettings, replayLink } from '../../common/replay-options.ts'
 import { asError, type ErrorFields, errorFields, errorWith } from '../../common/thrown.ts'
-import { awaitJobHandler } from '../../output/handler-chain.ts'
+import { awaitJobHandler } from '../../steps/await-handler.ts'
 import { HandlerSteps } from '../../steps/handler-steps.ts'
 import { stepError } from '../../steps/step-function.ts'
 import type { JobMethods, StepHistory, StepHost, WakeToken } from '../../steps/step-host.ts'
@@ -233,7 +233,7 @@ function call(
       resolve({ type: 'suspended', names })
     },
   }
-  const code = { handler, jobName: job.name }
+  const code = { handler, jobName: job.name, jobId: job.id }
   const steps = new HandlerSteps(host, nodeClock, nodeClock.monotonicMs(), code)
   port.on('message', (message: ToThread) => {
     if (message.type === 'step') onEnd(message.step)

@@ -2,23 +2,10 @@
 // asynchronous context does not tell the handler's own code from a callback. Job threads import
 // this file.
 
+import { awaitJobHandler } from '../await-handler.ts'
+
 const maxFrames = 64
 const limiterFile = /node_modules[/\\](?:p-limit|p-queue|async-mutex)[/\\]/
-
-/** Like `then`, for the promise of a handler. */
-export async function awaitJobHandler<T>(
-  handled: T | PromiseLike<T>,
-  onReturn: (result: T) => unknown,
-  onThrow: (error: unknown) => unknown,
-): Promise<void> {
-  let result: T
-  try {
-    result = await handled
-  } catch (error) {
-    return void onThrow(error)
-  }
-  onReturn(result)
-}
 
 /** False is no proof: V8 follows `await` and `Promise.all`, but not every use of a promise. */
 export function isAwaitedByHandler(): boolean {
@@ -46,7 +33,7 @@ export function callPath(): CallPath {
       .flatMap(site => site.getFileName() ?? [])
       .filter(file => !file.startsWith('node:'))
     // The first frame is in this file. The built package has all its code in one folder.
-    const folder = files[0]?.replace(/(queue\/output\/)?[^/\\]*$/, '') ?? ''
+    const folder = files[0]?.replace(/(queue\/steps\/legacy\/)?[^/\\]*$/, '') ?? ''
     const isOwn = (file: string): boolean => file.startsWith(folder)
     const first = files.findIndex(file => !isOwn(file))
     if (first < 0) return unknownPath

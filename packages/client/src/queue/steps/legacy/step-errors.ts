@@ -3,8 +3,15 @@
 
 import { Buffer } from 'node:buffer'
 import { isDeepStrictEqual, types } from 'node:util'
-import { enableInstanceOf, noteClassCode, unknownClasses } from '../common/error-classes.ts'
-import { detailedErrorFields, type ErrorFields, errorFields, errorWith } from '../common/thrown.ts'
+import {
+  detailedErrorFields,
+  type ErrorFields,
+  errorFields,
+  errorWith,
+  partsOf,
+} from '../../common/thrown.ts'
+import { codeOf } from '../child-errors.ts'
+import { enableInstanceOf, noteClassCode, unknownClasses } from './error-classes.ts'
 import { hashOfSource } from './handler-code.ts'
 import { lostProperties } from './lost-properties.ts'
 
@@ -26,7 +33,6 @@ const maxClasses = 512
 const [maxLength, shortMessageLength] = [32_000, 4_096]
 /** Details must leave room for a serializer, whose result is stored in base64. */
 const maxDetailedBytes = 16_000
-const [maxChildLength, childMessageLength] = [2_000, 500]
 
 const builtIn = [AggregateError, Error, EvalError, RangeError, ReferenceError, SyntaxError]
 const builtInClasses = new Map<string, object>(
@@ -77,26 +83,6 @@ function keyOf(className: string, classHash: number | undefined): string {
   return classHash === undefined ? className : `${className} ${classHash}`
 }
 
-/** The error of a dead job, for its parent. It is short, because a parent may have 1,000. */
-export function storeForParent(fields: ErrorFields): string {
-  const short = (each: ErrorFields): ErrorFields => ({
-    ...each,
-    message: each.message.slice(0, childMessageLength),
-    frames: [],
-    cause: typeof each.cause === 'object' ? short(each.cause) : each.cause,
-    errors: undefined,
-  })
-  const textOf = (error: ErrorFields): string =>
-    JSON.stringify({ error, className: 'Error', isPartial: true } satisfies Stored)
-  const text = textOf(short(fields))
-  if (text.length <= maxChildLength) return text
-  return textOf(short({ ...fields, properties: codeOf(fields), cause: undefined }))
-}
-
-function codeOf({ properties: { code } }: ErrorFields): ErrorFields['properties'] {
-  return code === undefined ? {} : { code }
-}
-
 /** `isExact` is false if a handler could tell it from what was thrown. */
 export function restoreThrown(
   text: string,
@@ -117,17 +103,6 @@ export function restoreThrown(
   // As in most errors, so that the two are equal in a comparison and as JSON.
   if (nameOf(prototype) === error.name) Reflect.deleteProperty(error, 'name')
   return { thrown: error, isExact: prototype !== undefined && !stored.isPartial, lost: stored.lost }
-}
-
-/** The error, its causes and its inner errors. */
-export function partsOf(thrown: unknown): Set<unknown> {
-  const parts = new Set([thrown])
-  for (const part of parts) {
-    if (!isError(part) || parts.size > 1_000) continue
-    if (part.cause !== undefined) parts.add(part.cause)
-    if (part instanceof AggregateError) for (const each of part.errors) parts.add(each)
-  }
-  return parts
 }
 
 /** A getter that reads a private field throws on anything that its class has not constructed. */

@@ -4,6 +4,7 @@ export interface HandlerCode {
   /** The same object for all runs of a handler in this thread. As a string, it is the source. */
   readonly handler: object
   readonly jobName: string
+  readonly jobId: string
 }
 
 const hashes = new WeakMap<object, number>()

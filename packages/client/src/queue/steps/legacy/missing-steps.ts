@@ -4,10 +4,10 @@
 
 import type { StepStart } from '@klamm/protocol/jobs'
 import { type HandlerCode, hashOfSource } from './handler-code.ts'
-import type { StepReplay } from './step-replay.ts'
+import type { Races } from './races.ts'
 
 /** How long a replay waits for a step to begin, beyond twice the time that took before. */
-const missingStepMs = 1_000
+export const missingStepMs = 1_000
 /** The same, if going on without the step could change the path of a handler that is only slow. */
 const slowHandlerMs = 60_000
 /** A step that began later than this after the last end has followed an ordinary await. */
@@ -66,12 +66,12 @@ export class MissingSteps {
   skipAtMs(
     { name, gapMs = 0, code }: StepStart,
     sinceMs: number,
-    { mayChangeRace, hasSibling }: Pick<StepReplay<unknown>, 'mayChangeRace' | 'hasSibling'>,
+    { mayChangeRace, hasSibling }: Races,
   ): number {
     const neededMs = Math.max(gapMs, this.#neededMs)
     const isRemoved = this.#known.removed.has(this.#prefix + name)
     const patientMs = sinceMs + slowHandlerMs + 2 * neededMs
-    if (mayChangeRace && this.#isInCode(name)) return patientMs
+    if (mayChangeRace && this.isInCode(name)) return patientMs
     const dueMs = this.dueAtMs(sinceMs, neededMs, false)
     // An await that took no time at first, as for a warm cache, may be slow now.
     const mayBeSlow = gapMs > awaitMs || (code === hashOfSource(this.#handler) && !hasSibling)
@@ -80,7 +80,7 @@ export class MissingSteps {
     return isRemoved ? Math.min(dueMs, sinceMs + 2 * neededMs) : dueMs
   }
 
-  #isInCode(name: string): boolean {
+  isInCode(name: string): boolean {
     if (this.#known.begun.has(this.#prefix + name)) return true
     const source = `${this.#handler}`
     return ["'", '"', '`'].some(quote => source.includes(quote + name + quote))

@@ -4,83 +4,81 @@
 
 import type { JobStep } from '@klamm/protocol/jobs'
 
-/** Steps that began within this time of each other have no ordinary await between them. */
-const togetherMs = 2
-
 export function hasEnded(step: JobStep | undefined): step is JobStep {
   return step !== undefined && (step.endedAt ?? step.failedAt) !== undefined
 }
 
 /** Ends without a number are older than all that have one. */
-function rankOf({ order, endedAt = 0, until = endedAt }: JobStep): number {
+export function rankOf({ order, endedAt = 0, until = endedAt }: JobStep): number {
   return order ?? Math.min(endedAt, until) - 2 ** 48
 }
 
+/** The failures under a name come before its current step. */
+function byLastCall(a: JobStep, b: JobStep): number {
+  const placeOf = ({ failedAt, order = 0 }: JobStep) => (failedAt === undefined ? 2 ** 31 : order)
+  return placeOf(b) - placeOf(a)
+}
+
 export class StepReplay<Call> {
-  /** The `order` of the last end that the handler has got. */
-  position = 0
-  /** The handler has begun a step, in this attempt or before, after it got the ends up to this. */
-  passed = 0
+  #position = 0
+  #passed = 0
   /** The stored steps that the handler has not begun, by name. The next one is last. */
   readonly #stored = new Map<string, JobStep[]>()
   /** Those of them whose beginning has a place in the sequence. The first one is last. */
-  #expected: JobStep[]
+  readonly #expected: JobStep[] = []
+  /** The steps that have begun while another was last in `#expected`. */
   readonly #begun = new Set<JobStep>()
   /** The ends that the handler is waiting for. The next one is last. */
   readonly #ready: (readonly [JobStep, Call])[] = []
   #isSorted = true
   /** The stored steps that the handler may or may not begin, and has not. */
-  readonly #movable: Set<JobStep | undefined>
+  readonly #movable: Set<JobStep | undefined> | undefined
 
-  constructor(steps: readonly JobStep[]) {
-    // The failures under a name come before its current step.
-    const placeOf = ({ failedAt, order = 0 }: JobStep) => (failedAt === undefined ? 2 ** 31 : order)
-    for (const step of [...steps].sort((a, b) => placeOf(b) - placeOf(a))) this.putBack(step)
-    this.#expected = steps.filter(({ after, mayMove }) => after !== undefined && !mayMove)
+  constructor(steps: readonly JobStep[], isRemoved?: (name: string) => boolean) {
+    for (const step of steps) {
+      this.putBack(step)
+      this.#passed = Math.max(this.#passed, step.after ?? 0)
+      if (isRemoved?.(step.name)) continue
+      if (step.mayMove) this.#movable = (this.#movable ?? new Set()).add(step)
+      else if (step.after !== undefined) this.#expected.push(step)
+    }
+    if (this.#stored.size < steps.length)
+      for (const calls of this.#stored.values()) calls.sort(byLastCall)
     this.#expected.sort((a, b) => (b.after ?? 0) - (a.after ?? 0))
-    this.#movable = new Set(steps.filter(({ mayMove }) => mayMove))
-    this.passed = Math.max(0, ...steps.map(({ after = 0 }) => after))
+  }
+
+  /** The `order` of the last end that the handler has got. */
+  get position(): number {
+    return this.#position
+  }
+
+  /** The handler has begun a step, in this attempt or before, after it got the ends up to this. */
+  get passed(): number {
+    return this.#passed
   }
 
   /** The first step that the handler has begun in an earlier run, but not in this one. */
   get missing(): JobStep | undefined {
     const expected = this.#expected
-    while (this.#begun.delete(expected.at(-1) as JobStep)) expected.pop()
+    while (this.#begun.size > 0 && this.#begun.delete(expected.at(-1) as JobStep)) expected.pop()
     return expected.at(-1)
   }
 
   /** Whether the handler has yet to begin a step that has followed a failure in an earlier run. */
   get mayBeBehind(): boolean {
-    return this.#movable.size > 0
+    return !!this.#movable?.size
   }
 
   get hasReady(): boolean {
     return this.#ready.length > 0
   }
 
-  /**
-   * Whether an end is held back that could win a race which it has lost: its step was open when the
-   * missing one began. A new step in the very place of the missing one has replaced it. If one that
-   * began together with it has begun again, the handler is past any await before them.
-   */
-  get mayChangeRace(): boolean {
-    const place = this.missing?.after ?? -1
-    const open = this.#ready.flatMap(([step]) => ((step.after ?? place + 1) <= place ? step : []))
-    // If the missing step ended first, it may have won a race of two branches with equal awaits.
-    const isOver = (step: JobStep): boolean => rankOf(step) < rankOf(this.missing as JobStep)
-    if (open.some(step => this.#isBeside(step) && isOver(step))) return false
-    if (open.some(({ after }) => after !== place)) return true
-    return open.length > 0 && open.every(({ name }) => this.#stored.has(name))
+  get ready(): JobStep[] {
+    return this.#ready.map(([step]) => step)
   }
 
-  /** Whether a step of the missing one's kind began together with it, and has begun again. */
-  get hasSibling(): boolean {
-    return this.#ready.some(([step]) => step.kind === this.missing?.kind && this.#isBeside(step))
-  }
-
-  #isBeside({ after, gapMs = 0 }: JobStep): boolean {
-    const { after: place = -1, gapMs: missingGapMs = 0 } = this.missing ?? {}
-    return after === place && Math.abs(gapMs - missingGapMs) <= togetherMs
+  isStored(name: string): boolean {
+    return this.#stored.has(name)
   }
 
   /** What is stored for the step that the handler begins. */
@@ -88,9 +86,10 @@ export class StepReplay<Call> {
     const steps = this.#stored.get(name)
     while (skipsFailures && steps?.at(-1)?.failedAt !== undefined) steps.pop()
     const step = steps?.pop()
-    this.#movable.delete(step)
-    if (step?.after !== undefined) this.#begun.add(step)
-    this.passed = Math.max(this.passed, this.position)
+    this.#movable?.delete(step)
+    if (step === this.#expected.at(-1)) this.#expected.pop()
+    else if (step?.after !== undefined) this.#begun.add(step)
+    this.#passed = Math.max(this.#passed, this.#position)
     return step
   }
 
@@ -121,7 +120,7 @@ export class StepReplay<Call> {
     this.#isSorted = true
     const { order = 0 } = this.#ready.at(-1)?.[0] ?? {}
     if (order > (this.missing?.after ?? order)) return undefined
-    this.position = Math.max(this.position, order)
+    this.#position = Math.max(this.#position, order)
     return this.#ready.pop()
   }
 

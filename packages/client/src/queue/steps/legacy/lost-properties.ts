@@ -1,7 +1,7 @@
 // Names the properties of a step's error that are not stored, because a replay that tests one takes
 // another branch. Job threads import this file.
 
-import type { ErrorFields } from '../common/thrown.ts'
+import type { ErrorFields } from '../../common/thrown.ts'
 
 const [maxPaths, maxPathLength, maxWarnings] = [8, 60, 100]
 const warned = new Set<string>()

@@ -6,9 +6,10 @@
 // import this file.
 
 import type { Clock, Timer } from '@klamm/base/env'
-import { type CallPath, callPath } from '../output/handler-chain.ts'
+import { warnOfGuess } from './guess-warning.ts'
+import { type CallPath, callPath } from './handler-chain.ts'
 import { type HandlerCode, hashOfSource } from './handler-code.ts'
-import type { Answer } from './run-calls.ts'
+import type { Answer } from './open-calls.ts'
 
 const checkMs = 1_000
 /** How long jobs must be stuck where the dropped run has awaited nothing. */
@@ -17,6 +18,11 @@ const stuckMs = { released: 1_000, other: 5_000 }
 const slowMs = 60_000
 /** Only the latest runs of a thread are kept in memory. A limiter has fewer slots. */
 const maxRuns = 256
+/**
+ * The same for the runs of one kind of job whose jobs have ended. Nothing shows whether a limiter
+ * was the job's own, and a shared one must get enough slots back for later jobs.
+ */
+const maxEndedRuns = 16
 /** The call depth in any limiter: the handler, the limiter and its callback. */
 const wrappedDepth = 3
 const [maxKnown, maxNameLength] = [1_000, 1_024]
@@ -72,6 +78,7 @@ export class DroppedRuns {
   /** It has called a well-known limiter, or has run steps in parallel as those in a limiter do. */
   #mayBeLimited = false
   #isReleased = false
+  #hasJobEnded = false
   #timer: Timer | undefined
 
   constructor(clock: Clock, code: HandlerCode, run: WatchedRun) {
@@ -133,15 +140,34 @@ export class DroppedRuns {
   }
 
   /** The run is over. If it has `ended`, its calls of `step.run` settle in any case. */
-  close(how: 'ended' | 'suspended' | 'released'): void {
+  close(how: 'ended' | 'suspended' | 'released' | 'undone'): void {
     if (!this.#thread.live.delete(this)) return
     this.#timer?.cancel()
-    this.#isReleased = how === 'released'
+    this.#isReleased = how === 'released' || how === 'undone'
     const hasRuns = how !== 'ended' && (this.#mayBeLimited || this.#known.sharesLock)
     this.#kinds = [...new Set(this.#open.values())].filter(kind => kind === 'wait' || hasRuns)
     if (this.#kinds.some(kind => this.#known.holders.has(this.#keyOf(kind)))) this.#free()
     // Code that takes a lock and returns it in a `finally` shows no sign of it.
     else if (this.#kinds.length > 0 || this.#isReleased) this.#keep()
+    if (how === 'ended' || how === 'undone') this.#forgetEnded()
+  }
+
+  /** A branch of a run that has undone its job has come to a step that stays open. */
+  keepUndone(): void {
+    if (this.#thread.live.has(this) || this.#thread.dropped.includes(this)) return
+    this.#isReleased = true
+    this.#keep()
+    this.#forgetEnded()
+  }
+
+  #forgetEnded(): void {
+    const thread = this.#thread
+    const own = thread.dropped.filter(run => run.#code.jobId === this.#code.jobId)
+    if (own.length === 0) return
+    for (const run of own) run.#hasJobEnded ||= run.#isLike(this)
+    const ended = thread.dropped.filter(run => run.#hasJobEnded && run.#isLike(this))
+    const forgotten = new Set(ended.slice(0, -maxEndedRuns))
+    thread.dropped = thread.dropped.filter(run => !forgotten.has(run))
   }
 
   get #place(): string {
@@ -173,6 +199,7 @@ export class DroppedRuns {
         run.#passed.size > 0 && run.#run.idleMs() < checkMs && run.#isLike(this)
       if ([...thread.live].some(isWorking)) return
       thread.dropped = thread.dropped.filter(run => !due.has(run))
+      warnOfGuess(`a job named ${this.#code.jobName} waits for a lock that a dropped run holds`)
       for (const run of due) run.#free()
     })
   }

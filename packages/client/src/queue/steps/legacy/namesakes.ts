@@ -2,9 +2,10 @@
 // so that a replay, which has only the names, gives the same answers. Job threads import this file.
 
 import type { JobStep } from '@klamm/protocol/jobs'
-import { watchTests } from '../common/error-classes.ts'
+import { partsOf } from '../../common/thrown.ts'
+import { watchTests } from './error-classes.ts'
+import { warnOfGuess } from './guess-warning.ts'
 import { hashOfSource } from './handler-code.ts'
-import { partsOf } from './step-errors.ts'
 
 /** `jobLimits.namesakes`. It also bounds the classes with identical code that are told apart. */
 const maxNamesakes = 32
@@ -56,7 +57,12 @@ export class Namesakes {
       }
       const entry = `${place}.${code}.${identical.indexOf(tested)}`
       if (this.#known?.has(entry)) return false
-      if (matches()) return true
+      const prototype: unknown = Object.getPrototypeOf(error)
+      if (matches()) {
+        if (prototype !== Object.getPrototypeOf(error))
+          warnOfGuess(`a stored ${error.name} is an instance of a class with the same name`)
+        return true
+      }
       this.#add(entry)
       return false
     })

@@ -2,9 +2,9 @@
 // limiter that other jobs need (invariant STEP-7). Job threads import this file.
 
 import { AsyncLocalStorage } from 'node:async_hooks'
-import { errorFields, stackText } from '../common/thrown.ts'
-import { partsOf } from './step-errors.ts'
-import { stepError } from './step-function.ts'
+import { errorFields, partsOf, stackText } from '../../common/thrown.ts'
+import { stepError } from '../step-function.ts'
+import { exactAdvice } from './guess-warning.ts'
 
 /** A handler that keeps catching the error gets no further answer, which ends its loop. */
 const [maxRefusalsOfName, maxRefusals] = [10, 2_000]
@@ -68,8 +68,6 @@ export class RunContext {
 
 /** Counts the calls that a run makes after its abort or its end. */
 export class Refusals {
-  /** Whether a call has got no answer. */
-  isExhausted = false
   #counts: Map<unknown, number> | undefined
   #total = 0
 
@@ -80,7 +78,6 @@ export class Refusals {
     const max = isHandOver() ? maxQueuedRefusals : maxRefusals
     const isAllowed = ++this.#total <= max && count <= maxRefusalsOfName
     if (isAllowed) this.#counts.set(name, count)
-    else this.isExhausted = true
     return isAllowed
   }
 }
@@ -111,7 +108,7 @@ export function neverUnhandled<T>(error: T): T {
 function warnedOf(reason: unknown): boolean {
   if (!contexts.getStore()?.takeRejection()) return false
   process.emitWarning(
-    'a branch that a job handler no longer awaits has failed after its run ended',
+    `a branch that a job handler no longer awaits has failed after its run ended; ${exactAdvice}`,
     {
       code: 'KLAMM_ABANDONED_BRANCH',
       detail: stackText(errorFields(reason), 1_000),

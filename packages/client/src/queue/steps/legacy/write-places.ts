@@ -2,30 +2,9 @@
 // threads import this file, so it imports almost nothing from the client.
 
 import type { Clock } from '@klamm/base/env'
+import type { WritePlace } from '../../output/write-place.ts'
+import { warnOfGuess } from './guess-warning.ts'
 import { isAwaitedByHandler } from './handler-chain.ts'
-
-export interface WritePlace {
-  /** The step whose function has made the call. */
-  readonly step?: string | undefined
-  /** The `order` of the last end that the handler has got. */
-  readonly position: number
-  /** The handler has yet to begin a step that an earlier run has begun. */
-  readonly isBehind: boolean
-  /** The same for a step that has followed a failure, which this run may not have. */
-  readonly mayBeBehind?: boolean
-  /** The handler has awaited nothing since its start or since that end. */
-  readonly isPrompt: boolean
-  /** A step is open, so a replay may make this call after later ends. */
-  readonly isConcurrent?: boolean
-  /**
-   * For a call from a callback, such as a socket's, while the function of this step runs; null if
-   * several run, or if the handler awaits the calling code.
-   * A replay that skips the function may not make the call.
-   */
-  readonly during?: string | null | undefined
-  /** The same number for calls with no await between them but that of each other. */
-  readonly turn?: number
-}
 
 interface Turn {
   readonly id: number
@@ -35,7 +14,7 @@ interface Turn {
 
 export class WritePlaces {
   /** The outer step of each step whose function is running. */
-  readonly running = new Map<string, string | undefined>()
+  readonly #running = new Map<string, string | undefined>()
   #turn: Turn | undefined
   #turns = 0
   #isPrompt = false
@@ -48,6 +27,18 @@ export class WritePlaces {
   /** See `WritePlace.isPrompt`. */
   get isPrompt(): boolean {
     return this.#isPrompt
+  }
+
+  get hasRunning(): boolean {
+    return this.#running.size > 0
+  }
+
+  entered(step: string, outer: string | undefined): void {
+    this.#running.set(step, outer)
+  }
+
+  left(step: string): void {
+    this.#running.delete(step)
   }
 
   /** Call right before the handler starts, or gets an end. */
@@ -71,6 +62,8 @@ export class WritePlaces {
     const step = turn.isHandler ? undefined : this.#innermost()
     // The handler would not write it again if the step were retried.
     const during = step && isAwaitedByHandler() ? null : step
+    if (during)
+      warnOfGuess(`the output, log line or progress of a callback is of the step ${during}`)
     const sent = send({ isPrompt: this.#isPrompt, during, turn: turn.id })
     const resume = (): void => this.#enter(turn)
     sent.then(resume, resume)
@@ -78,9 +71,9 @@ export class WritePlaces {
   }
 
   #innermost(): string | null | undefined {
-    if (this.running.size < 2) return this.running.keys().next().value
-    const outers = new Set(this.running.values())
-    const names = [...this.running.keys()].filter(name => !outers.has(name))
+    if (this.#running.size < 2) return this.#running.keys().next().value
+    const outers = new Set(this.#running.values())
+    const names = [...this.#running.keys()].filter(name => !outers.has(name))
     return names.length === 1 ? names[0] : null
   }
 

@@ -1,0 +1,347 @@
+// One run of a handler, from its top, as a state machine. The inputs are the handler's calls, the
+// ends of steps and the worker's orders; `turn` returns what the driver does next. Time has one
+// input, `timedOut`, which can only hold the job (docs/internals/design/steps.md#the-engine).
+
+import { assert } from '@klamm/base/assert'
+import type { JobStep, StepUndo } from '@klamm/protocol/jobs'
+import { hasEnded, StepReplay } from './step-replay.ts'
+
+export interface Call {
+  readonly name: string
+  readonly kind: JobStep['kind']
+  /** The function of another step has made the call. */
+  readonly isInner: boolean
+}
+
+export interface RunSettings {
+  readonly steps: readonly JobStep[]
+  readonly isExact: boolean
+  readonly isRemoved?: ((name: string) => boolean) | undefined
+  /** Set if this run undoes the job. */
+  readonly undo?: readonly StepUndo[] | undefined
+}
+
+/**
+ * - `draining`: the handler has thrown, and only the steps inside running ones get answers.
+ * - `dropped`: the job is suspended or held. If the handler continues, the job must be woken.
+ */
+export type Phase = 'running' | 'draining' | 'dropped' | 'closed'
+
+/** A stored step, or one with an undo, that the handler has yet to call. */
+export type Missing = Pick<JobStep, 'name' | 'gapMs'>
+
+export type Effect<C> =
+  | { readonly type: 'deliver'; readonly step: JobStep; readonly call: C }
+  /** Start these calls, and take another turn. */
+  | { readonly type: 'start'; readonly calls: readonly C[] }
+  | { readonly type: 'blocked'; readonly missing: Missing }
+  /**
+   * - `idle`: only waits are open, so the job may be suspended.
+   * - `abandon`: the run is aborted, and its handler awaits an answer that will not come.
+   * - `release`: the worker is closing, and the remaining steps are left to the next one.
+   * - `complete`: the handler has returned, and no step is missing any more.
+   */
+  | { readonly type: 'none' | 'busy' | 'idle' | 'abandon' | 'release' | 'complete' }
+
+/**
+ * What becomes of a call: it gets its stored end in a later turn, starts now, starts with a later
+ * effect, or never gets an answer.
+ */
+export type Admission = 'replay' | 'start' | 'defer' | 'ignore'
+
+export interface Hold {
+  readonly step: string
+  readonly reason: 'missing' | 'added'
+}
+
+export class RunMachine<C extends Call> {
+  readonly replay: StepReplay<C>
+  readonly #isExact: boolean
+  #phase: Phase = 'running'
+  #abort: { readonly reason: unknown } | undefined
+  #hasReturned = false
+  /** A call that has failed is removed, because its name may be used again. */
+  readonly #calls = new Map<string, C>()
+  /** The calls without an end, and those of them that are started waits or in a back-off. */
+  readonly #open = new Set<C>()
+  readonly #waiting = new Set<C>()
+  #deferred: C[] = []
+  #areStartsPaused = false
+  /** Set once the worker is closing: the calls whose functions are left to the next worker. */
+  #parked: C[] | undefined
+  /** The running functions, and the other work that a suspension would cut short. */
+  #busy = 0
+  #hasIgnored = false
+  /** In a run that undoes the job: the rank of each undo that the handler has yet to pass. */
+  readonly #undos: Map<string, number> | undefined
+  readonly #isRemoved: RunSettings['isRemoved']
+  #isUndoing = false
+  #addedStep: string | undefined
+
+  constructor({ steps, isExact, isRemoved, undo }: RunSettings) {
+    this.replay = new StepReplay(steps, isRemoved)
+    this.#isExact = isExact
+    this.#isRemoved = isRemoved
+    this.#undos = undo && new Map(undo.map(({ name, rank }) => [name, rank]))
+    this.#isUndoing = undo !== undefined && this.missingUndo === undefined
+  }
+
+  get phase(): Phase {
+    return this.#phase
+  }
+
+  get aborted(): { readonly reason: unknown } | undefined {
+    return this.#abort
+  }
+
+  get isBusy(): boolean {
+    return this.#busy > 0
+  }
+
+  get isStopping(): boolean {
+    return this.#parked !== undefined
+  }
+
+  /** The replay for the undos is over, and the handler gets no further end. */
+  get isUndoing(): boolean {
+    return this.#isUndoing
+  }
+
+  get hasOpenCalls(): boolean {
+    return this.#open.size > 0 || this.replay.hasReady
+  }
+
+  get hasDeferred(): boolean {
+    return this.#deferred.length > 0
+  }
+
+  get calls(): ReadonlyMap<string, C> {
+    return this.#calls
+  }
+
+  get waiting(): ReadonlySet<C> {
+    return this.#waiting
+  }
+
+  get missingUndo(): string | undefined {
+    for (const name of this.#undos?.keys() ?? []) if (!this.#isRemoved?.(name)) return name
+    return undefined
+  }
+
+  /** The first call in a replay for the undos of which the store knows nothing. */
+  get addedStep(): string | undefined {
+    return this.#addedStep
+  }
+
+  /** Whether the promise of such a call may settle now. */
+  answers(isInner: boolean): boolean {
+    if (this.#phase !== 'running') return this.#phase === 'draining' && isInner
+    return isInner || !this.#isExact || this.#abort === undefined
+  }
+
+  /** Whether this call has an undo that is due. The handler may have repeated a failed call. */
+  hasDueUndo({ name, kind }: C, stored: JobStep | undefined): boolean {
+    const rank = kind === 'run' ? this.#undos?.get(name) : undefined
+    return rank !== undefined && !(stored?.failedAt !== undefined && (stored.order ?? 0) < rank)
+  }
+
+  /** The handler calls a step, for which `replay.begin` has returned `stored`. */
+  begin(call: C, stored: JobStep | undefined): Admission {
+    assert(this.answers(call.isInner), 'no step begins in a run that is over')
+    assert(this.#abort === undefined, 'no step begins after an abort')
+    assert(!this.#calls.has(call.name), 'a name has one call at a time')
+    if (this.#undos !== undefined && !this.#replaysForUndo(call, stored)) return 'ignore'
+    this.#calls.set(call.name, call)
+    if (hasEnded(stored)) {
+      this.replay.ended(stored, call)
+      return 'replay'
+    }
+    assert(this.#undos === undefined, 'no step starts in a job that is being undone')
+    this.#open.add(call)
+    const mustWait = this.#isExact
+      ? this.replay.missing !== undefined || this.hasDeferred
+      : this.#areStartsPaused && stored === undefined
+    if (call.isInner || !mustWait) return 'start'
+    this.#deferred.push(call)
+    return 'defer'
+  }
+
+  /** The store has a new end. Returns the call that will get it, if the handler has made that. */
+  ended(step: JobStep): C | undefined {
+    const call = this.#calls.get(step.name)
+    if (call === undefined) this.replay.endedEarly(step)
+    if (call === undefined || !this.#open.delete(call)) return undefined
+    this.#waiting.delete(call)
+    this.replay.ended(step, call)
+    return call
+  }
+
+  /** The call has failed. Returns whether its promise rejects. */
+  failed(call: C): boolean {
+    this.#calls.delete(call.name)
+    this.#open.delete(call)
+    this.#waiting.delete(call)
+    if (!this.answers(call.isInner)) this.ignored()
+    return this.answers(call.isInner)
+  }
+
+  /** The handler has a promise that will never settle. */
+  ignored(): void {
+    this.#hasIgnored = true
+  }
+
+  waitStarted(call: C): void {
+    if (this.#open.has(call)) this.#waiting.add(call)
+  }
+
+  backOffEnded(call: C): void {
+    this.#waiting.delete(call)
+  }
+
+  workStarted(): void {
+    this.#busy += 1
+  }
+
+  workEnded(): void {
+    assert(this.#busy > 0, 'work ends once')
+    this.#busy -= 1
+  }
+
+  /** The function of the call is due. Returns true if it is left to the next worker. */
+  parks(call: C): boolean {
+    if (this.#parked === undefined || call.isInner || this.#phase !== 'running') return false
+    this.#parked.push(call)
+    return true
+  }
+
+  /** The worker is closing. */
+  stop(): void {
+    this.#parked ??= []
+  }
+
+  /** Returns the parked calls, which fail. */
+  abort(reason: unknown): readonly C[] {
+    this.#abort ??= { reason }
+    return this.#parked?.splice(0) ?? []
+  }
+
+  /** While starts are paused, the calls of steps that are not stored are deferred. */
+  pauseStarts(isPaused: boolean): void {
+    assert(!this.#isExact, 'only the stored steps decide when a step of an exact run starts')
+    this.#areStartsPaused = isPaused
+  }
+
+  /** Counts the steps as removed that hold the next end back. */
+  skipMissing(): void {
+    assert(!this.#isExact, 'an exact run skips only the steps that are declared as removed')
+    this.replay.skipMissing()
+  }
+
+  /** Ends the replay for the undos, even if some are missing. */
+  startUndoing(): void {
+    assert(this.#undos !== undefined, 'only a run that undoes its job has undos')
+    this.#isUndoing = true
+  }
+
+  /** The handler has returned. If this returns false, wait for the effect `complete`. */
+  returned(): boolean {
+    this.#hasReturned = true
+    return !this.#isExact || this.#abort !== undefined || this.#missing === undefined
+  }
+
+  /** The job completes. Returns the calls to start all the same, as no other worker would. */
+  complete(): readonly C[] {
+    assert(this.#hasReturned, 'a job completes after its handler has returned')
+    const calls = [...this.#takeDeferred(), ...(this.#parked ?? [])]
+    this.#parked = undefined
+    return calls
+  }
+
+  drain(): void {
+    assert(this.#phase === 'running', 'a run drains once, before it is over')
+    this.#phase = 'draining'
+  }
+
+  drop(): void {
+    assert(this.#phase === 'running', 'a run is dropped once, before it is over')
+    assert(this.#busy === 0, 'a run is not dropped while a function runs')
+    this.#phase = 'dropped'
+  }
+
+  close(): void {
+    if (this.#phase !== 'dropped') this.#phase = 'closed'
+  }
+
+  /** The handler has done something. Returns true, once, if its job must be woken for that. */
+  continued(): boolean {
+    if (this.#phase !== 'dropped') return false
+    this.#phase = 'closed'
+    return this.#abort === undefined
+  }
+
+  /** Call when the handler has done all that it can do at once with the ends that it has got. */
+  turn(): Effect<C> {
+    if (this.#phase !== 'running' || this.#isUndoing) return { type: 'none' }
+    const missing = this.#missing
+    if (this.#hasReturned && missing === undefined) return { type: 'complete' }
+    const calls = this.hasDeferred ? this.#takeDeferred() : undefined
+    if (calls?.length) return { type: 'start', calls }
+    for (let next = this.replay.take(); next !== undefined; next = this.replay.take()) {
+      if (this.answers(next[1].isInner)) return { type: 'deliver', step: next[0], call: next[1] }
+      this.ignored()
+    }
+    const isAnswerDue = this.#isAnswerDue
+    if (this.#abort !== undefined) {
+      return { type: (isAnswerDue || this.#hasIgnored) && !this.isBusy ? 'abandon' : 'none' }
+    }
+    const isBlocked = missing !== undefined && isAnswerDue
+    if (this.#parked?.length || (isBlocked && this.#isExact && this.isStopping)) {
+      return { type: this.isBusy ? 'none' : 'release' }
+    }
+    if (isBlocked) return { type: 'blocked', missing }
+    if (this.isBusy) return { type: 'busy' }
+    assert(!this.replay.hasReady, 'only a missing step holds an end back')
+    return { type: isAnswerDue ? 'idle' : 'none' }
+  }
+
+  /** The run has been `blocked` for too long. Returns why to hold the job, unless work runs. */
+  timedOut(): Hold | undefined {
+    const missing = this.#missing
+    assert(missing !== undefined, 'only a blocked run times out')
+    assert(this.#open.size === this.#deferred.length, 'a run that is held has started no step')
+    if (this.isBusy) return undefined
+    if (this.#addedStep !== undefined) return { step: this.#addedStep, reason: 'added' }
+    return { step: missing.name, reason: 'missing' }
+  }
+
+  get #missing(): Missing | undefined {
+    const stored = this.replay.missing
+    if (stored !== undefined || !this.#isExact || this.#undos === undefined) return stored
+    const name = this.missingUndo
+    return name === undefined ? undefined : { name }
+  }
+
+  get #isAnswerDue(): boolean {
+    if (this.#waiting.size > 0 || this.replay.hasReady || this.hasDeferred) return true
+    return this.#isExact && (this.#hasReturned || this.#hasIgnored)
+  }
+
+  #takeDeferred(): readonly C[] {
+    const isEarly = this.#isExact && (this.#abort ?? this.replay.missing) !== undefined
+    if (isEarly || this.#areStartsPaused) return []
+    const calls = this.#deferred
+    this.#deferred = []
+    return calls.filter(call => this.#open.has(call))
+  }
+
+  /** The replay stops at the last undo, because the code after it may be what has crashed. */
+  #replaysForUndo(call: C, stored: JobStep | undefined): boolean {
+    if (this.hasDueUndo(call, stored)) {
+      this.#undos?.delete(call.name)
+      this.#isUndoing ||= this.missingUndo === undefined
+    } else if (stored === undefined) this.#addedStep ??= call.name
+    if (!this.#isUndoing && hasEnded(stored)) return true
+    this.ignored()
+    return false
+  }
+}

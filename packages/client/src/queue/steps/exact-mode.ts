@@ -1,0 +1,91 @@
+// The driver's part of `replay: 'exact'`: holds a job whose replay lacks a step, and gives the first
+// run the same errors as a replay. Job threads import this file.
+
+import type { JobStep } from '@klamm/protocol/jobs'
+import type { WritePlace } from '../output/write-place.ts'
+import type { Missing } from './core/run-machine.ts'
+import type { ReplayMode, Run, RunEvent } from './run-parts.ts'
+import type { StepCall } from './step-call.ts'
+import { runningStep } from './step-function.ts'
+import { restoreError, storeError } from './stored-errors.ts'
+
+/** How long a blocked replay keeps its slot, beyond the time that earlier runs have needed. */
+const holdAfterMs = 1_000
+/** Bounds what the first run's `gapMs` adds to that. A slower handler wakes its job. */
+const maxGapMs = 60_000
+/** A function that keeps catching the abort gets no further answer, which ends its loop. */
+const maxRefusals = 1_000
+
+export class ExactMode implements ReplayMode {
+  readonly #run: Run
+  /** No ordinary await lies between the current code and the start, a call or an end. */
+  #isAtStep = true
+  #runningFunctions = 0
+  #refusals = 0
+
+  constructor(run: Run) {
+    this.#run = run
+  }
+
+  blocked({ name, gapMs = 0 }: Missing, sinceMs: number): void {
+    const { machine, turns, history, undo } = this.#run
+    const waitMs = holdAfterMs + Math.min(2 * gapMs, maxGapMs) + history.patienceMs
+    if (turns.waitsUntil(sinceMs + waitMs, true) || turns.waitsForSlot(name)) return
+    const hold = machine.timedOut()
+    if (hold === undefined) return
+    // The next attempt may get past that error, so no deploy is needed.
+    if (undo?.hasThrownOutsideSteps) undo.endReplay()
+    else this.#run.hold(hold)
+  }
+
+  refusal(): Promise<never> {
+    const { machine, turns } = this.#run
+    const isInFunction = runningStep(this.#run) !== undefined && machine.answers(true)
+    if (isInFunction && ++this.#refusals <= maxRefusals) {
+      const refusal = Promise.reject(machine.aborted?.reason)
+      refusal.catch(() => {})
+      return refusal
+    }
+    machine.ignored()
+    turns.next()
+    return new Promise(() => {})
+  }
+
+  storeError(thrown: unknown): string {
+    return storeError(thrown, this.#run.host.errors)
+  }
+
+  restoreError(text: string): unknown {
+    return restoreError(text, this.#run.host.errors)
+  }
+
+  errorOf(_call: StepCall, { thrown = '{}' }: JobStep): unknown {
+    return this.restoreError(thrown)
+  }
+
+  ignoredInvocations(): StepCall[] {
+    const calls = [...this.#run.machine.calls.values()]
+    return calls.filter(({ kind, isSettled }) => kind === 'invoke' && !isSettled)
+  }
+
+  report(place: WritePlace, send: (place: WritePlace) => Promise<void>): Promise<void> {
+    const { machine, turns } = this.#run
+    const isConcurrent = machine.hasOpenCalls
+    const isAmbiguous = isConcurrent && !this.#isAtStep
+    const during = isAmbiguous && this.#runningFunctions > 0 ? null : undefined
+    const isPrompt = turns.isReacting && this.#isAtStep
+    const sent = send({ ...place, isPrompt, isConcurrent, isAmbiguous, during })
+    const resume = (): void => {
+      this.#isAtStep = true
+    }
+    if (!isAmbiguous) sent.then(resume, resume)
+    return sent
+  }
+
+  observe(event: RunEvent): void {
+    if (event.type === 'turn') this.#isAtStep = false
+    else if (event.type === 'entered') this.#runningFunctions += 1
+    else if (event.type === 'left') this.#runningFunctions -= 1
+    else if ('call' in event && !event.call.isInner) this.#isAtStep = true
+  }
+}

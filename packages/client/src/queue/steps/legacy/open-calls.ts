@@ -1,0 +1,112 @@
+// Decides which promises of a run settle after its end, so that they free the locks and limiters
+// around them. Job threads import this file.
+
+import type { Run } from '../run-parts.ts'
+import type { StepCall } from '../step-call.ts'
+import { stepError } from '../step-function.ts'
+import {
+  asJson,
+  isHandOver,
+  neverUnhandled,
+  noteSettled,
+  Refusals,
+  RunContext,
+  runEndedError,
+} from './ended-runs.ts'
+
+export type Answer = PromiseWithResolvers<unknown>
+
+export class OpenCalls {
+  readonly context = new RunContext()
+  readonly #run: Run
+  readonly #refusals = new Refusals()
+  /** The job was suspended or released, which the handler must not see: no promise settles. */
+  #isSilent = false
+  readonly #settled = new Set<StepCall>()
+  /** The calls of `step.run` that a replay for the undos has not answered. */
+  readonly #ignored: StepCall[] = []
+  /** In such a replay: the steps that have succeeded. Their calls stay open until `unwind`. */
+  #succeeded: Set<unknown> | undefined
+  readonly #kept: Answer[] = []
+
+  constructor(run: Run) {
+    this.#run = run
+    if (run.undo === undefined) return
+    const succeeded = run.history.steps.filter(step => step.endedAt !== undefined && !step.error)
+    this.#succeeded = new Set(succeeded.map(({ name }) => name))
+  }
+
+  get isSilent(): boolean {
+    return this.#isSilent
+  }
+
+  /** Whether the call of a step that has succeeded is left open. */
+  get hasKept(): boolean {
+    return this.#kept.length > 0
+  }
+
+  silence(): void {
+    this.#isSilent = true
+  }
+
+  ignore(call: StepCall): void {
+    if (call.kind === 'run') this.#ignored.push(call)
+  }
+
+  /** The answer to a new call after the run was aborted or has ended. */
+  refusal(name: unknown = Symbol()): Promise<never> {
+    if (isHandOver()) this.#isSilent = false
+    const answer: Answer = Promise.withResolvers()
+    const refusal = answer.promise as Promise<never>
+    if (this.#isSilent) return refusal
+    refusal.catch(noteSettled)
+    if (!this.#refusals.allows(name)) this.#run.machine.ignored()
+    else if (this.#succeeded?.has(name)) this.#kept.push(answer)
+    else answer.reject(this.#endError())
+    this.context.enter()
+    return refusal
+  }
+
+  /** A wait is left alone unless a function awaits it: it may well have lost a race. */
+  settle(): void {
+    const { machine, history } = this.#run
+    for (const { name, answer } of this.#ignored.splice(0)) {
+      if (this.#succeeded?.has(name)) this.#kept.push(answer)
+      else {
+        const error = stepError('the job is being undone, so no step starts', 'ERR_JOB_CANCELLED')
+        this.context.rejected()
+        answer.reject(neverUnhandled(error))
+      }
+    }
+    for (const call of machine.calls.values()) {
+      if (call.isSettled || this.#settled.has(call) || machine.answers(call.isInner)) continue
+      if (call.kind !== 'run' && call.outer?.owner === undefined) continue
+      this.#settled.add(call)
+      if (this.#succeeded?.has(call.name)) {
+        this.#kept.push(call.answer)
+        continue
+      }
+      const value = call.afterTry(result => {
+        noteSettled()
+        if (result === undefined || machine.aborted !== undefined) throw new Error('no result')
+        return history.hasSerializer ? result.value : asJson(result.value)
+      })
+      value.then(call.answer.resolve, () => call.answer.reject(this.#endError()))
+    }
+  }
+
+  /** Lets a run that is over leave its limiters: also by these waits. */
+  unwind(waits: readonly Answer[]): void {
+    this.#isSilent = false
+    this.#succeeded = undefined
+    this.settle()
+    noteSettled()
+    for (const { reject } of [...waits, ...this.#kept.splice(0)]) reject(this.#endError())
+  }
+
+  #endError(): unknown {
+    const { aborted } = this.#run.machine
+    this.context.rejected()
+    return aborted === undefined ? runEndedError() : neverUnhandled(aborted.reason)
+  }
+}

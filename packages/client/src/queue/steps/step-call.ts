@@ -1,0 +1,298 @@
+// One call of a step: its promise and, unless it has a stored end, its execution. That starts a
+// wait, or calls and retries a function and has its outcome stored. Job threads import this file.
+
+import { AsyncResource } from 'node:async_hooks'
+import type { Timer } from '@klamm/base/env'
+import type { JobStep } from '@klamm/protocol/jobs'
+import { errorFields, errorText, isUnrecoverable } from '../common/thrown.ts'
+import type { StepContext } from '../types/flow-types.ts'
+import type { Call } from './core/run-machine.ts'
+import { hasEnded } from './core/step-replay.ts'
+import { resultOf } from './invocations.ts'
+import type { Run } from './run-parts.ts'
+import { callStep, type Running, stepError } from './step-function.ts'
+import type { StepRequest } from './step-host.ts'
+
+export type Work = (context: StepContext) => unknown
+
+const maxTimerMs = 2 ** 31 - 1
+
+export class StepCall implements Call {
+  readonly name: string
+  readonly kind: Call['kind']
+  readonly isInner: boolean
+  readonly request: StepRequest
+  readonly answer: PromiseWithResolvers<unknown> = Promise.withResolvers()
+  readonly #run: Run
+  readonly #work: Work | undefined
+  #outer: Running | undefined
+  #stored: JobStep | undefined
+  /** The step has failed before, or one whose function has called it. */
+  #isRetry = false
+  /** 0 until it has started. */
+  #attempt = 0
+  #isSettled = false
+  /** The asynchronous context of the call, if it starts later. */
+  #scope: AsyncResource | undefined
+  /** The slot of a limiter that it must not start without. */
+  #slot: Promise<unknown> | undefined
+  #backOffTimer: Timer | undefined
+  #controller: AbortController | undefined
+  /** Its latest try, and what its function has returned. Both are dropped with its answer. */
+  #task: Promise<void> | undefined
+  #result: { readonly value: unknown } | undefined
+  #failure: { readonly thrown: unknown } | undefined
+  #checked: Promise<unknown> | undefined
+
+  constructor(run: Run, request: StepRequest, work: Work | undefined, outer: Running | undefined) {
+    this.name = request.name
+    this.kind = request.kind
+    this.isInner = outer !== undefined
+    this.request = request
+    this.#run = run
+    this.#work = work
+    this.#outer = outer
+    // A replay may reject it before the handler has come to await it.
+    this.answer.promise.catch(ignore)
+  }
+
+  /** The function that has made the call, unless that is the handler itself. */
+  get outer(): Running | undefined {
+    return this.#outer
+  }
+
+  /** Its row at the start of the run, and later its end. */
+  get stored(): JobStep | undefined {
+    return this.#stored
+  }
+
+  get isSettled(): boolean {
+    return this.#isSettled
+  }
+
+  /** What it has thrown in this run. */
+  get failure(): { readonly thrown: unknown } | undefined {
+    return this.#failure
+  }
+
+  /** Resolves once the host has checked its arguments or, after that, has stored its failure. */
+  get checked(): Promise<unknown> | undefined {
+    return this.#checked
+  }
+
+  /** Whether its function is running, and has a signal. */
+  get isAbortable(): boolean {
+    return this.#controller !== undefined
+  }
+
+  /** Calls `use` with what its function has returned, if anything, once that has ended. */
+  afterTry<T>(use: (result: { readonly value: unknown } | undefined) => T): Promise<T> {
+    return Promise.resolve(this.#task).then(() => use(this.#result))
+  }
+
+  /** Call with its row when it begins, and with its end. */
+  matched(stored: JobStep | undefined): void {
+    const { failures } = this.#run
+    this.#stored = stored
+    if (hasEnded(stored)) failures.ended(stored)
+    this.#isRetry = this.#outer?.isRetry || stored !== undefined || failures.hasFailed(this.name)
+  }
+
+  /** The outer step is being tried again, and has repeated this call. */
+  repeatedBy(call: StepCall): void {
+    this.#outer = call.outer
+    call.answer.resolve(this.answer.promise)
+  }
+
+  /** Call within the handler's call, unless it starts at once. */
+  defer(slot: Promise<unknown> | undefined): void {
+    this.#scope = new AsyncResource('KlammStep')
+    // A wait that is stored has started already.
+    if (this.kind === 'run' || this.#stored === undefined) this.#slot = slot
+  }
+
+  /** Also continues a call that was parked. */
+  start(): void {
+    const [scope, slot] = [this.#scope, this.#slot]
+    const { machine, turns } = this.#run
+    if (slot !== undefined) {
+      this.#slot = undefined
+      void slot.then(() => machine.answers(this.isInner) && this.start())
+    } else if (scope !== undefined) {
+      this.#scope = undefined
+      scope.runInAsyncScope(this.start, this)
+    } else this.#task = turns.track(this.#attempt === 0 ? this.#begin() : this.#try())
+  }
+
+  /** Gives the handler the stored end. Returns a promise if that takes time. */
+  deliver(step: JobStep): Promise<void> | undefined {
+    if (step.failedAt !== undefined || this.kind !== 'sleep') return this.#read(step)
+    return void this.#resolve(undefined)
+  }
+
+  /** For a call that the machine has not admitted. */
+  refuse(thrown: unknown): void {
+    this.#failure = { thrown }
+    this.answer.reject(thrown)
+  }
+
+  reject(error: unknown): void {
+    if (!this.#run.machine.failed(this)) return
+    this.#isSettled = true
+    this.#run.mode.observe({ type: 'rejecting', call: this, error })
+    this.answer.reject(error)
+  }
+
+  abort(reason: unknown): void {
+    this.#controller?.abort(reason)
+    // A function that awaits this wait would keep the run from ending.
+    const isInnerWait = this.kind !== 'run' && this.#outer?.owner !== undefined
+    if (isInnerWait && this.#run.machine.waiting.has(this)) this.reject(reason)
+  }
+
+  cancelBackOff(): void {
+    this.#backOffTimer?.cancel()
+  }
+
+  #resolve(value: unknown): void {
+    const { machine, mode } = this.#run
+    if (!machine.answers(this.isInner)) return void machine.ignored()
+    this.#isSettled = true
+    this.#task = this.#result = undefined
+    mode.observe({ type: 'resolving', call: this })
+    this.answer.resolve(value)
+  }
+
+  async #read(step: JobStep): Promise<void> {
+    const { host, machine, mode } = this.#run
+    const { request } = this
+    try {
+      if (step.failedAt !== undefined) throw mode.errorOf(this, step)
+      const queue = request.kind === 'invoke' ? request.queue : undefined
+      const value = await resultOf(request, host.read(step.name, queue))
+      const namesEvent = 'events' in request && value !== undefined
+      this.#resolve(namesEvent ? { event: step.event ?? step.name, value } : value)
+    } catch (error) {
+      this.#run.failures.thrown(error, step)
+      // The handler may try the step again, but a child's end stays what it is.
+      if (step.failedAt === undefined) machine.replay.putBack(step)
+      this.reject(error)
+    }
+  }
+
+  async #begin(): Promise<void> {
+    const { host, machine, turns, failures } = this.#run
+    const stored = this.#stored
+    this.#attempt = (stored?.attemptsMade ?? 0) + 1
+    const begun = host.begin(withoutUndo(this.request))
+    // Both calls are made at once, so that the host has them if the handler returns without a wait.
+    const prepared = this.kind === 'run' ? undefined : host.prepare(this.name)
+    const preparing = prepared?.then(undefined, (thrown: unknown) => ({ thrown }))
+    if (this.kind === 'invoke') this.#checked = begun.catch(ignore)
+    try {
+      await begun
+    } catch (error) {
+      const isMisuse = (error as { code?: string })?.code !== 'ERR_UNSUPPORTED_VERSION'
+      this.#failure = { thrown: error }
+      return this.reject(isMisuse ? failures.misuse(error) : error)
+    }
+    const refusal = preparing && (await preparing)
+    if (refusal !== undefined) {
+      // A handler that has ended cannot catch the failure, so a retry must not get it.
+      if (machine.phase !== 'running') return
+      this.#checked = this.#fail(refusal.thrown)
+      await this.#checked
+    } else if (this.kind !== 'run') {
+      machine.waitStarted(this)
+      turns.watchSoon()
+      if (machine.aborted !== undefined) this.abort(machine.aborted.reason)
+      else if (machine.phase === 'draining' && this.isInner) host.watch()
+    } else if (stored?.retryInMs) this.#backOff(stored.retryInMs)
+    else await this.#try()
+  }
+
+  async #try(): Promise<void> {
+    const { host, clock, machine, mode } = this.#run
+    const [request, work, attempt] = [this.request, this.#work, this.#attempt]
+    if (machine.aborted !== undefined) return this.reject(machine.aborted.reason)
+    if (request.kind !== 'run' || work === undefined || machine.parks(this)) return
+    const { name, options } = request
+    const isRetry = this.#isRetry || attempt > 1
+    const settings = { owner: this.#run, name, attempt, isRetry, options, clock }
+    try {
+      if (options?.undo !== undefined) await this.#registerUndo()
+      await host.trace(name, async () => {
+        mode.observe({ type: 'entered', call: this })
+        this.#controller = options && new AbortController()
+        try {
+          this.#result = { value: await callStep(work, settings, this.#controller) }
+        } finally {
+          this.#controller = undefined
+          mode.observe({ type: 'left', call: this })
+        }
+        try {
+          await host.save(name, this.#result.value)
+        } catch (error) {
+          // If a value cannot be stored, a retry would only repeat the effects of the step.
+          const { code } = Object(error)
+          const isLasting = code === 'ERR_SERIALIZATION' || code === 'MESSAGE_TOO_LARGE'
+          throw isLasting ? this.#run.failures.misuse(error) : error
+        }
+      })
+    } catch (error) {
+      await this.#fail(error)
+    }
+  }
+
+  async #registerUndo(): Promise<void> {
+    const { host, machine } = this.#run
+    await host.registerUndo(this.name)
+    if (machine.aborted !== undefined) throw machine.aborted.reason
+    if (machine.phase === 'closed')
+      throw stepError(`the step ${this.name} has not started before the end of its handler`)
+  }
+
+  async #fail(thrown: unknown): Promise<void> {
+    const { host, machine, mode, failures } = this.#run
+    // The abort may be why it has failed, and another run of the handler will not have that.
+    if (machine.aborted !== undefined) return this.reject(thrown)
+    const attempts = this.request.kind === 'run' ? this.request.options?.attempts : undefined
+    const fields = errorFields(thrown)
+    const isLasting = isUnrecoverable(fields) || failures.isMisuse(thrown)
+    const isRetried = !isLasting && this.#attempt < (attempts ?? 1)
+    this.#failure = { thrown }
+    try {
+      const delayMs = await host.fail(this.name, {
+        error: errorText(fields),
+        thrown: mode.storeError(thrown),
+        fields,
+        isFinal: isLasting || attempts !== undefined,
+        isRetried,
+      })
+      this.#attempt += 1
+      if (isRetried) this.#backOff(delayMs ?? 0)
+    } catch (error) {
+      this.reject(error)
+    }
+  }
+
+  #backOff(delayMs: number): void {
+    const { clock, machine } = this.#run
+    if (!machine.answers(this.isInner)) return void machine.ignored()
+    if (delayMs === 0) return void this.start()
+    const retry = AsyncResource.bind(() => {
+      machine.backOffEnded(this)
+      this.#backOff(Math.max(0, delayMs - maxTimerMs))
+    })
+    machine.waitStarted(this)
+    this.#backOffTimer = clock.setTimer(delayMs, retry)
+  }
+}
+
+/** A function cannot be copied between threads. Anything else is left for the host to refuse. */
+function withoutUndo(request: StepRequest): StepRequest {
+  if (request.kind !== 'run' || typeof request.options?.undo !== 'function') return request
+  return { ...request, options: { ...request.options, undo: undefined } }
+}
+
+function ignore(): void {}
