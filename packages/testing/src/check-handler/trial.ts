@@ -187,7 +187,7 @@ export abstract class Trial implements Pace {
         }
         return call(name, ...rest)
       }
-      return [method, method === 'withLimit' ? call : noteAndCall]
+      return [method, method === 'withLimit' || method === 'onRunEnd' ? call : noteAndCall]
     })
     return Object.fromEntries(noted)
   }

@@ -20,6 +20,8 @@ export class ExactMode implements ReplayMode {
   readonly #run: Run
   /** No ordinary await lies between the current code and the start, a call or an end. */
   #isAtStep = true
+  /** A report has followed an ordinary await, during which this run may have got further ends. */
+  #hasReportedLate = false
   #runningFunctions = 0
   #refusals = 0
 
@@ -71,10 +73,12 @@ export class ExactMode implements ReplayMode {
   report(place: WritePlace, send: (place: WritePlace) => Promise<void>): Promise<void> {
     const { machine, turns } = this.#run
     const isConcurrent = machine.hasOpenCalls
-    const isAmbiguous = isConcurrent && !this.#isAtStep
+    const isAmbiguous = isConcurrent && !this.#isAtStep && !place.isBehind
+    this.#hasReportedLate ||= !this.#isAtStep
+    const mayBeBehind = place.mayBeBehind || this.#hasReportedLate
     const during = isAmbiguous && this.#runningFunctions > 0 ? null : undefined
     const isPrompt = turns.isReacting && this.#isAtStep
-    const sent = send({ ...place, isPrompt, isConcurrent, isAmbiguous, during })
+    const sent = send({ ...place, isPrompt, isConcurrent, isAmbiguous, mayBeBehind, during })
     const resume = (): void => {
       this.#isAtStep = true
     }
