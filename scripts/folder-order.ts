@@ -16,8 +16,8 @@ export const folderOrder: Readonly<Record<string, string>> = {
     network request quorum log partition backup produce fetch retention tier compaction replication
     coordinator schema-registry retry cron log-index schedule share jobs inspect disaster restore
     lease demotion apis server`,
-  'broker/src/jobs': `table state rules serving bullmq old-clients share-consumers store-replica.ts
-    report.ts job-stores.ts erasure`,
+  'broker/src/jobs': `table state rules serving bullmq old-clients share-consumers subscriptions
+    store-replica.ts report.ts job-stores.ts erasure`,
   'client/src': `network metadata options.ts default-env.ts core.ts client-owner.ts serde admin
     consumer producer pipeline share queue kafka.ts define kafkajs bullmq opentelemetry
     schema-registry internal.ts`,

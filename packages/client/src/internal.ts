@@ -46,6 +46,14 @@ export { describeOnLeader as describeSharePartition } from './queue/older-levels
 export { selector } from './queue/queue.ts'
 export { QueueInspector } from './queue/queue-inspector.ts'
 export { listQueues, locate as locateQueue } from './queue/setup/setup.ts'
+export {
+  deleteSubscription,
+  describeSubscription,
+  listSubscriptions,
+  replaySubscription,
+  type SubscriptionInfo,
+  type SubscriptionStart,
+} from './queue/setup/subscriptions.ts'
 export { runEndedError } from './queue/steps/legacy/ended-runs.ts'
 export type { FailedTry, StepRequest } from './queue/steps/step-host.ts'
 export { runOf } from './queue/working/job-run.ts'

@@ -9,6 +9,7 @@ import type { ErrorGroup } from './job-errors.ts'
 import type { HeldJobs, JobHold, QueueHold, StepHold, Stuck, UnhandledJobs } from './job-holds.ts'
 import type { OutputAnswer, OutputRead, OutputWrite, WrittenOutput } from './job-output.ts'
 import type { StatisticsSpan, StoreStatistics } from './job-statistics.ts'
+import type { EventHandlers, SubscriptionSummary, TopicPosition } from './subscriptions.ts'
 
 /** Bytes as base64 text. */
 export type Base64 = string
@@ -452,6 +453,17 @@ export interface JobOperations {
   erase: [EraseRequest, EraseProgress]
   /** Has the log deleted below the offset. Returns the queue's dead letter topic. */
   reclaim: [{ readonly offset: number }, { readonly deadLetterTopic?: string | undefined }]
+  /**
+   * Declares a build's handlers to partition 0 of a subscription's queue. False if the subscription
+   * is new and `from` is missing. This one and the next need `klamm.version` 7, and are refused
+   * with INVALID_PARTITIONS if the leader knows the topic with another id or partition count.
+   */
+  subscribe: [
+    { readonly handlers: EventHandlers; readonly from?: TopicPosition | undefined },
+    boolean,
+  ]
+  /** Moves a subscription in its topic. False if the queue is none. */
+  replay: [{ readonly from: TopicPosition }, boolean]
   pause: [{ readonly isPaused: boolean }, true]
   /** Replaces the group's rules, apart from those in `keeps`. */
   setGroup: [
@@ -1088,6 +1100,8 @@ export interface StoreSummary {
   /** With workers: the waiting jobs that none of them has a handler for. */
   readonly unhandled?: UnhandledJobs | undefined
   readonly held?: HeldJobs | undefined
+  /** Set in partition 0 of a queue that a topic feeds. */
+  readonly subscription?: SubscriptionSummary | undefined
   readonly schedulers: number
   /** The number of keys with state. Missing unless the queue has `klamm.state`. */
   readonly states?: number | undefined

@@ -59,6 +59,8 @@ export function predict(model: Model, operation: JobOperation): unknown {
     case 'placeScheduler':
     case 'declareSchedulers':
     case 'pauseScheduler':
+    case 'subscribe':
+    case 'replay':
     case 'runScheduler':
     case 'bullmq':
     case 'deliver':

@@ -26,6 +26,8 @@ import {
   jobLimits,
   type StepWait,
 } from '@klamm/protocol/jobs'
+import { queueNameOf } from '@klamm/protocol/queue-name'
+import { sourceTopicOf } from '@klamm/protocol/subscriptions'
 import { topicValue } from '../config/effective.ts'
 import { isTrue, numberOf } from '../config/topic-config.ts'
 import { bullmqQueryShape, bullmqWaitShape, commandShape } from '../jobs/bullmq/core/requests.ts'
@@ -150,6 +152,12 @@ export const alterJobs = handler({
       audit('TOPIC_AUTHORIZATION_FAILED')
       throw denied(request)
     }
+    const subscribes = valid.some(({ op }) => op === 'subscribe' || op === 'replay')
+    const denial = subscribes && (sourceDenial(access, request) ?? groupDenial(access, request))
+    if (denial) {
+      audit(denial.errorName)
+      throw denial
+    }
     for (const each of valid) {
       if (each.op === 'flow') for (const node of each.nodes) checkTarget(needs, node)
       if ((each.op === 'deliver' || each.op === 'feed') && listener !== 'peer')
@@ -226,10 +234,12 @@ export const claimJobs = handler({
       throw new KafkaError('INVALID_REQUEST', message)
     }
     if (body.followers !== undefined) checkHasState(needs, request.topic)
-    const { claims } = readyIn(replica) ?? (await replica.whenLeading())
+    const { claims, leader } = readyIn(replica) ?? (await replica.whenLeading())
+    checkSource(access, request, leader.store)
     const result = await claims.handle({ ...body, outcomes }, signal)
     if (needs.backups?.claims !== undefined) await needs.backups.claims.save(result, signal)
     checkAccess()
+    checkSource(access, request, leader.store)
     return apiVersion === 0 ? result : detached(result, data)
   }),
 })
@@ -251,6 +261,7 @@ export const describeJobs = handler({
       const problem = `the queue ${request.topic} exists, but was not created for BullMQ`
       throw new KafkaError('INVALID_REQUEST', `${problem}; choose another name or prefix`)
     }
+    const showsJobs = !['summary', 'statistics', 'declarations'].includes(query.op)
     const moved = inbox.beforeQuery(query)
     if (moved !== undefined) await moved
     const arriving = replica.leading?.arrivals.whenAdmitted('here')
@@ -262,13 +273,14 @@ export const describeJobs = handler({
     if (query.op === 'watch') result = await watches.handle(query)
     else if (query.op === 'bullmqWait') result = await bullmq?.handle(query.wait, signal)
     else {
-      const isBrief = !access.may('read', 'topic', request.topic) && query.op === 'summary'
+      const isBrief = query.op === 'summary' && !mayReadJobs(access, request, leader.store)
       if (query.op === 'list') result = await listInTurns(needs, leader, query, signal)
       else result = leader.view(store => (isBrief ? briefSummaryOf(store) : answer(store, query)))
       needs.jobStores.trimCache()
       await leader.settled(mark)
     }
     if (!mayQuery(access, request.topic, query)) throw denied(request)
+    if (showsJobs) checkSource(access, request, leader.store)
     return result
   }),
 })
@@ -424,6 +436,33 @@ function checkHasState(needs: Needs, topic: string): void {
   if (isTrue(configs.get('klamm.state'))) return
   const advice = 'open it once with the option state, as a user who may change its configs'
   throw new KafkaError('INVALID_TOPIC_EXCEPTION', `the queue ${topic} has no state; ${advice}`)
+}
+
+type Access = RequestContext['access']
+
+function sourceDenial(access: Access, { topic }: JobsRequest): KafkaError | undefined {
+  const source = access.isEnforced ? sourceTopicOf(topic) : undefined
+  if (source === undefined || access.may('read', 'topic', source)) return undefined
+  const message = `not authorized: a subscription needs Read on the topic ${source}`
+  return new KafkaError('TOPIC_AUTHORIZATION_FAILED', message)
+}
+
+/** The leader commits a subscription's offsets to this group. */
+function groupDenial(access: Access, { topic }: JobsRequest): KafkaError | undefined {
+  if (access.may('read', 'group', queueNameOf(topic))) return undefined
+  const message = `not authorized: the subscription needs Read on the group ${queueNameOf(topic)}`
+  return new KafkaError('GROUP_AUTHORIZATION_FAILED', message)
+}
+
+/** The jobs of a subscription are the records of its topic. */
+function checkSource(access: Access, request: JobsRequest, { meta }: Store): void {
+  const denial = meta.subscription && sourceDenial(access, request)
+  if (denial) throw denial
+}
+
+function mayReadJobs(access: Access, request: JobsRequest, { meta }: Store): boolean {
+  if (meta.subscription && sourceDenial(access, request)) return false
+  return access.may('read', 'topic', request.topic)
 }
 
 function notAStore(topic: string): KafkaError {

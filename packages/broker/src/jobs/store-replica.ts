@@ -3,6 +3,7 @@
 
 import { Notifier, type Timer } from '@klamm/base/env'
 import { KafkaError } from '@klamm/protocol'
+import { sourceTopicOf } from '@klamm/protocol/subscriptions'
 import type { Partition } from '../partition/partition.ts'
 import { bullmqQueueOf } from './bullmq/core/bullmq-queue.ts'
 import { isBullmq } from './bullmq/core/fields.ts'
@@ -22,6 +23,7 @@ import { GroupMembers } from './share-consumers/group-members.ts'
 import { ShareBridge } from './share-consumers/share-bridge.ts'
 import { type Meta, readMeta } from './state/meta.ts'
 import type { StoreRules } from './state/store.ts'
+import { TopicFeed } from './subscriptions/topic-feed.ts'
 import { Rows } from './table/core/rows.ts'
 import type { TableReplica } from './table/table-replica.ts'
 
@@ -190,6 +192,8 @@ export class StoreReplica {
     const shares = new ShareBridge(leader, forwarding, members)
     const sender = new OutboxSender(leader, this.#options, sendEvents)
     const arrivals = new ArrivalWaits(leader)
+    // It comes before the claims, which then get the jobs whose keys it has freed.
+    if (sourceTopicOf(partition.topicName)) leader.parts.push(new TopicFeed(leader, this.#options))
     leader.parts.push(arrivals, claims, watches, shares, forwarding, sender)
     const bullmq = isBullmq(leader.store) ? new BullmqWaits(leader) : undefined
     if (bullmq !== undefined) leader.parts.push(bullmq)

@@ -28,7 +28,7 @@ import { dueAt } from '../state/timers.ts'
 import { isUndoing } from '../state/undo-rows.ts'
 import { validationsOf } from '../state/validation-rows.ts'
 import { rowsUpTo, rowUpTo } from '../state/versions.ts'
-import type { Worker } from '../state/workers.ts'
+import { isShareMember, type Worker } from '../state/workers.ts'
 import { digitCount, end, numberAt } from '../table/core/key-parts.ts'
 import { holdMsOf, releaseHeld } from './crash-holds.ts'
 import { passesOver } from './declining.ts'
@@ -105,6 +105,8 @@ export function claimJobs(
   const { meta, rules } = store
   if (store.kind.hasOwnWorkers) return []
   if (!agreesOnState(store, worker)) return []
+  // ShareFetch does not check the right to read the topic of a subscription.
+  if (meta.subscription !== undefined && isShareMember(worker)) return []
   if (worker.claims.size >= worker.capacity) return []
   const left = leftToOthers(store, worker)
   if (meta.held !== undefined) releaseHeld(store, worker)

@@ -51,6 +51,7 @@ import { pauseScheduler, removeOnRequest } from './scheduler-overrides.ts'
 import { placeScheduler, runSchedulerNow, setScheduler } from './schedulers.ts'
 import { bulkLimitOf, candidates, costOf, isFound, isKept, maxRead } from './selection.ts'
 import { endStep, saveStep } from './steps.ts'
+import { replay, subscribe } from './subscribing.ts'
 import { endUndo, registerUndo } from './undoing.ts'
 import { startWaits, wakeJob } from './waits.ts'
 
@@ -172,6 +173,8 @@ const appliers: {
     return true
   },
   setGroup: setGroupRules,
+  subscribe,
+  replay,
   setScheduler(store, { scheduler }) {
     if (scheduler.pattern !== undefined) store.rows.charge(patternCost)
     return setScheduler(store, scheduler)

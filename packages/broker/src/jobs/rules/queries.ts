@@ -52,6 +52,7 @@ import {
   maxRead,
 } from './selection.ts'
 import { judge } from './stuck.ts'
+import { subscriptionSummary } from './subscribing.ts'
 import { undoersOf } from './undoing.ts'
 
 export type ImmediateQuery = Exclude<keyof JobQueries, 'list' | 'watch' | 'bullmqWait' | 'purge'>
@@ -166,6 +167,7 @@ export function summaryOf(store: Store): StoreSummary {
     isPaused: meta.isPaused,
     heldBy: heldBy ?? (isHeldByGroups ? 'groups' : isHeldByVersion ? 'version' : undefined),
     tooNew,
+    ...(meta.subscription && { subscription: subscriptionSummary(store, meta.subscription) }),
     schedulers: meta.schedulers,
     states: store.rules.hasState ? (meta.states ?? 0) : undefined,
     outbox: meta.outbox,

@@ -15,6 +15,7 @@ import { isWhole, recountPayload } from '../state/payloads.ts'
 import { listJob } from '../state/states.ts'
 import { restartStatistics } from '../state/statistics.ts'
 import { commitLength, type Group, type Store } from '../state/store.ts'
+import { noEvents } from '../state/subscription.ts'
 import { setTimer } from '../state/timers.ts'
 import { after, end, numberAt } from '../table/core/key-parts.ts'
 import type { Row } from '../table/core/rows.ts'
@@ -56,6 +57,8 @@ export function startRepair(store: Store, builtFrom: number): void {
   Object.assign(meta, { historyLength: 0, keptLength: 0, relog: undefined, repair: passes.clear })
   meta.referencedBytes = undefined
   Object.assign(meta, { states: undefined, held: undefined, declined: undefined })
+  const { subscription } = meta
+  if (subscription) Object.assign(subscription, noEvents(subscription.unfinished.length))
   store.kind.resetCounts(store)
   meta.completeFrom = builtFrom
   meta.repairedFrom = builtFrom

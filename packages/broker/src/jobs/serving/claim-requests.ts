@@ -17,6 +17,7 @@ import { claimJobs, hasClaimable, takeSkipped } from '../rules/claiming.ts'
 import { heldCheckMs, noteClosed } from '../rules/crash-holds.ts'
 import { demotedLast, leftToOthers, nextRequestMs } from '../rules/demoted-workers.ts'
 import { applyOutcome, dropWorker, reconcile } from '../rules/outcomes.ts'
+import { subscriberClosed } from '../rules/subscribers.ts'
 import { kinds } from '../state/keys.ts'
 import { isShareMember, type Worker } from '../state/workers.ts'
 import { isUnawaited, OutcomeDelay } from './core/outcome-delay.ts'
@@ -249,6 +250,7 @@ export class ClaimRequests implements LeaderPart {
     worker.capacity = 0
     noteClosed(store, worker)
     worker.isDisconnected = true
+    subscriberClosed(store, worker)
     this.#disconnect(worker)
     return { outcomes, jobs: [] }
   }

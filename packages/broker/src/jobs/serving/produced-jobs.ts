@@ -57,7 +57,7 @@ export function unreadableBatch(value: Uint8Array, offset: number, error: Error)
 }
 
 export function producedJobOf(
-  { topicName, partitionIndex }: Partition,
+  { topicName, partitionIndex }: Pick<Partition, 'topicName' | 'partitionIndex'>,
   record: ProducedRecord,
   queue: KeyRules,
 ): ProducedJob {
@@ -70,8 +70,7 @@ export function producedJobOf(
     : olderOptionsIn(headers, partitions !== undefined)
   const key = options.key === undefined ? record.key : Buffer.from(options.key)
   const rules = rulesOf(record, options, queue)
-  let bytes = (key?.length ?? 0) + (value?.length ?? 0)
-  for (const header of headers) bytes += header.key.length + (header.value?.length ?? 0) + 8
+  const bytes = sizeOf({ key, value, headers })
   const fits = bytes <= maxRecordBytes
   const tooLarge = `the record has ${bytes} bytes, but a job may have ${maxRecordBytes}`
   const invalid = typeof rules === 'string' ? rules : options.error
@@ -109,6 +108,12 @@ export function producedJobOf(
     warning,
     isFromOldClient: isIdValid && !hasOptions,
   }
+}
+
+export function sizeOf(record: Pick<ProducedRecord, 'key' | 'value' | 'headers'>): number {
+  let bytes = (record.key?.length ?? 0) + (record.value?.length ?? 0)
+  for (const { key, value } of record.headers) bytes += key.length + (value?.length ?? 0) + 8
+  return bytes
 }
 
 function rulesOf(

@@ -3,6 +3,7 @@
 import { declaredConfig, parseSettingsHead } from '@klamm/protocol/declarations'
 import type { JobRate, SchedulerDefinition } from '@klamm/protocol/jobs'
 import { defaultDeadLetterRetentionMs } from '@klamm/protocol/jobs'
+import { sourceTopicOf } from '@klamm/protocol/subscriptions'
 import { type BrokerLayers, topicValue } from '../../config/effective.ts'
 import { groupConfigs } from '../../config/group-configs.ts'
 import { shareGroupConfig } from '../../config/share-group-config.ts'
@@ -25,17 +26,18 @@ import {
   payloadReferencesLevel,
   replayLevel,
   storeOwnsIdsLevel,
+  subscriptionsLevel,
   undoLevel,
   validationsLevel,
   voidOutputLevel,
 } from '../../metadata/records/features.ts'
 import type { Partition } from '../../partition/partition.ts'
 import { never } from '../state/job.ts'
-import type { StoreRules } from '../state/store.ts'
+import type { SourceTopic, StoreRules } from '../state/store.ts'
 
 /** `hasSkippedTime` turns off the retentions that have their defaults; see `Clock.skippedMs`. */
 export function storeRules(
-  { config, topicId, partitionIndex }: Partition,
+  { config, topicId, topicName, partitionIndex }: Partition,
   image: MetadataImage,
   layers: BrokerLayers,
   hasSkippedTime: boolean,
@@ -99,9 +101,18 @@ export function storeRules(
     tracksVoidOutput: image.featureLevel(klammVersion) >= voidOutputLevel,
     referencesPayloads: image.featureLevel(klammVersion) >= payloadReferencesLevel,
     declinesJobs: image.featureLevel(klammVersion) >= declinedJobsLevel,
+    hasSubscriptionsLevel: image.featureLevel(klammVersion) >= subscriptionsLevel,
+    source: partitionIndex === 0 ? sourceOf(image, topicName) : undefined,
     notesMoves: image.featureLevel(klammVersion) >= jobMovesLevel,
     keepsStatistics: image.featureLevel(klammVersion) >= jobStatisticsLevel,
   }
+}
+
+function sourceOf(image: MetadataImage, queueTopic: string): SourceTopic | undefined {
+  const topic = image.topics.byName(sourceTopicOf(queueTopic) ?? '')
+  if (topic === undefined) return undefined
+  const leaders = topic.partitions.map(each => ({ brokerId: each.leader, epoch: each.leaderEpoch }))
+  return { topic: topic.name, topicId: topic.id, leaders }
 }
 
 /** The topics and the group that `storeRules` reads. */
@@ -112,7 +123,7 @@ export function ruleSources(
 ): string[] {
   const group = config.queueGroup ?? ''
   const { deadLetterTopic = '' } = shareGroupConfig(image.configs.of('group', group), layers)
-  return [topicName, group, deadLetterTopic]
+  return [topicName, group, deadLetterTopic].concat(sourceTopicOf(topicName) ?? [])
 }
 
 export function schedulerTicks(scheduler: SchedulerDefinition): TickAfter | string {

@@ -79,6 +79,8 @@ export interface Extras {
   waiters?: Waiters | undefined
   /** Its producer's record is in the topic already, so it gets none when it is first due. */
   isProduced?: boolean | undefined
+  /** In a subscription: the partition of its event, and what it counts towards the size limit. */
+  event?: readonly [partition: number, length: number] | undefined
   /** The dependencies that the job still waits for; undefined if it has none. */
   pending?: number | undefined
   /** Whether it runs although a dependency is dead or cancelled. */

@@ -130,6 +130,10 @@ export const kinds = {
   /** Nothing. `SchedulerDeclaration`. */
   declaration: 'C',
 
+  // Owner: state/subscription.ts
+  /** Nothing. The list of `SubscribedBuild`. */
+  subscribed: 'F',
+
   // Owner: rules/sessions.ts
   /** Session name. The sequence and the results of its last request. */
   session: 's',

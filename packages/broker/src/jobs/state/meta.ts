@@ -53,6 +53,10 @@ export interface Meta {
   /** The number of waiting jobs for each `Extras.declinedBy`. Missing if there is none. */
   declined?: Record<string, number> | undefined
 
+  // Owner: state/subscription.ts
+  /** Set if a topic feeds the queue. */
+  subscription?: Subscription | undefined
+
   // Owner: state/id-facts.ts
   /** Set with the first fact. Most stores never have one, and save the look-ups. */
   hasNotes?: boolean | undefined
@@ -132,6 +136,21 @@ export interface Meta {
   // Owner: old-clients/core/events.ts
   /** Until when events are written for older clients, and the earlier ones that are still to be. */
   events?: { readonly untilMs: number; missed?: MissedEvents | undefined } | undefined
+}
+
+export interface Subscription {
+  topicId: string
+  /** Rises whenever offsets may be read again: after a replay, a new topic or a truncation. */
+  generation: number
+  /** By partition: the next offset, and the leader epoch of the record before it or -1. */
+  offsets: number[]
+  epochs: number[]
+  /** The unfinished jobs by partition, their total, and the length of their payloads. */
+  readonly unfinished: number[]
+  jobs: number
+  length: number
+  /** See `SubscriptionSummary.missed`. */
+  missed?: { readonly count: number; readonly at: number } | undefined
 }
 
 interface KeptCopies {

@@ -30,6 +30,7 @@ import { kinds, priorityPart, waitingPrefix } from './keys.ts'
 import type { Meta } from './meta.ts'
 import { rawPayloadOf } from './payloads.ts'
 import type { Store } from './store.ts'
+import { countUnfinished } from './subscription.ts'
 import { clearTimer, dueAt, setTimer } from './timers.ts'
 import { countVersion, stateVersion, useVersions, versionPart } from './versions.ts'
 
@@ -263,6 +264,7 @@ function count(store: Store, job: Job, step: 1 | -1): boolean {
   const { state } = job
   if (isInHistory(state)) meta.historyLength += step * lengthInHistory(job)
   if (state === 'delayed' && job.attemptsMade > 0) meta.retrying += step
+  if (!isFinal(state)) countUnfinished(store, job, step)
   if (isHeld(job)) countHeld(store, job, step)
   if (state === 'waiting' && job.extras?.hasSuspended === true) countContinuing(store, job, step)
   if (state === 'waiting' && job.priority !== 0) store.kind.countPriority(store, job.priority, step)

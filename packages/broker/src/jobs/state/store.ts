@@ -86,6 +86,17 @@ export interface StoreRules {
   readonly declinesJobs: boolean
   /** Whether jobs get `Extras.leftAt`. */
   readonly notesMoves: boolean
+  /** Whether the cluster has reached `subscriptionsLevel`. */
+  readonly hasSubscriptionsLevel?: boolean
+  /** The topic that may feed this partition, while it exists. */
+  readonly source?: SourceTopic | undefined
+}
+
+export interface SourceTopic {
+  readonly topic: string
+  readonly topicId: string
+  /** By partition. */
+  readonly leaders: readonly { readonly brokerId: number; readonly epoch: number }[]
 }
 
 /** A group of jobs. It is stored as JSON, while it has jobs, recent starts or rules. */

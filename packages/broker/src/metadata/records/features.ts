@@ -130,6 +130,9 @@ export const demotionLevel = 6
 /** The minimum `klammVersion` level at which a job that one worker cannot run waits for others. */
 export const declinedJobsLevel = 7
 
+/** The minimum `klammVersion` level at which a topic can feed a queue. */
+export const subscriptionsLevel = 7
+
 /** The minimum `klammVersion` level at which a job keeps its worker's validations. */
 export const validationsLevel = 7
 

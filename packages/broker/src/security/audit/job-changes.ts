@@ -51,6 +51,10 @@ function textOf(operation: JobOperation): string | undefined {
       return `delete the records before offset ${operation.offset}`
     case 'pause':
       return operation.isPaused ? 'pause' : 'resume'
+    case 'subscribe':
+      return operation.from && 'subscribe'
+    case 'replay':
+      return 'replay'
     case 'pauseScheduler':
       return `${operation.isPaused ? 'pause' : 'resume'} scheduler ${operation.id}`
     case 'runScheduler':

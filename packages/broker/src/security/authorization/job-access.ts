@@ -68,6 +68,7 @@ export function mayAlter(
     case 'registerUndo':
     case 'endUndo':
     case 'wake':
+    case 'subscribe':
       return mayWork(access, topic, group)
     case 'startWaits':
       return (

@@ -52,6 +52,8 @@ export const levels = {
   retention: 6,
   /** The sources of settings are recorded; schedulers can be declared, paused and run. */
   declarations: 7,
+  /** A topic can feed a queue. */
+  subscriptions: 7,
 } as const
 
 /** The highest level that changes what a client does. At that level nothing is polled. */

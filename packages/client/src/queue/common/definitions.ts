@@ -1,6 +1,7 @@
 // What the queue's code and `defineQueue` know of each other. Bundlers and hot reloads duplicate
 // modules, so the symbols are global. Job threads import this file, which imports only types.
 
+import { murmur2 } from '@klamm/base'
 import type { Clock } from '@klamm/base/env'
 import type { Serde } from '../../serde/serde.ts'
 import type { JobTemplate, QueueOptions, RepeatOptions } from '../types/types.ts'
@@ -123,4 +124,9 @@ export function definedOf(reference: unknown): DefinedTarget['defined'] | undefi
  */
 export function checkedDataOf(reference: unknown): Promise<unknown> | undefined {
   return (reference as { readonly checkedData?: Promise<unknown> } | undefined)?.checkedData
+}
+
+/** The `ClaimJobsBody.build` of a worker with handlers for these names. */
+export function buildOf(names: readonly string[]): number {
+  return murmur2(new TextEncoder().encode(JSON.stringify(names.toSorted()))) >>> 0
 }

@@ -487,4 +487,6 @@ export async function deleteQueue(context: QueueContext, isStore: boolean): Prom
     await setEach(({ value }) => value ?? null)
   }
   throwUnless(deleted, 'UNKNOWN_TOPIC_OR_PARTITION')
+  // The group that shows the lag. If it cannot be deleted, its offsets expire.
+  if (summaries[0]?.subscription) await deleteGroups(core, [context.name], { failures: 'return' })
 }

@@ -205,7 +205,8 @@ export class ClaimSession implements Disposable {
   async leave(): Promise<void> {
     assert(this.#isClosed, 'a session that leaves must claim nothing more')
     if (this.#sequence === 0) return
-    const body = { worker: this.#owner.id, sequence: ++this.#sequence, capacity: 0, leaves: true }
+    const [worker, build] = [this.#owner.id, this.#owner.build()]
+    const body = { worker, build, sequence: ++this.#sequence, capacity: 0, leaves: true }
     const options = { lane: this.#slot.lane }
     await this.#leaders.send(ClaimJobs, this.partition, () => JSON.stringify(body), options)
   }

@@ -1,7 +1,6 @@
 // The public `Worker` class: its events, its concurrency and its shutdown. A `JobSource` of the
 // queue's backend gets and runs the jobs.
 
-import { murmur2 } from '@klamm/base'
 import { once, type Timer } from '@klamm/base/env'
 import { EventHub } from '../../consumer/events.ts'
 import type { ClientCore } from '../../core.ts'
@@ -10,6 +9,7 @@ import { checkInteger, checkOneOf } from '../../option-checks.ts'
 import { minBrokerCloseMs } from '../../share/core/limits.ts'
 import { noteCloseTimeout, unlimitedCloseOf } from '../../unlimited-close.ts'
 import {
+  buildOf,
   handleOnly,
   retire,
   type ThreadLink,
@@ -255,7 +255,7 @@ export class Worker<Data = unknown, Result = unknown> implements AsyncDisposable
 
   /** @private Declares the names of the jobs that its handler does not release. Call it at once. */
   [handleOnly](names: readonly string[]): void {
-    const build = murmur2(new TextEncoder().encode(JSON.stringify(names.toSorted()))) >>> 0
+    const build = buildOf(names)
     this.#parts.handled = { names: new Set(names), build }
   }
 

@@ -29,6 +29,7 @@ const unsupported: readonly JobOperation['op'][] = [
   'pauseScheduler',
   'runScheduler',
   'importDead',
+  'subscribe',
   'signal',
   'replace',
 ]

@@ -30,6 +30,7 @@ import {
   type StepFailure,
   type StepWait,
 } from '@klamm/protocol/jobs'
+import type { EventHandlers, TopicPosition } from '@klamm/protocol/subscriptions'
 import {
   base64,
   boolean,
@@ -59,6 +60,12 @@ const name = text(limits.labelLength, 1)
 const id = text(4 * limits.labelLength, 1)
 const ids = list(id, limits.items)
 const payload = base64(limits.payloadBytes)
+const position = object<TopicPosition>({ topicId: name, offsets: list(counter, 100_000, 1) })
+const handlers = object<EventHandlers>({
+  build: optional(counter),
+  events: optional(list(name, limits.items)),
+  unnamed: optional(name),
+})
 const claim = pair(counter, count)
 const state = oneOf(jobStates)
 const cursor = optional(text(4_096))
@@ -224,6 +231,8 @@ export const operationShapeWith = (command: Shape<BullmqCommand>): Shape<JobOper
       elsewhere: schedulerIds,
       hasWorker: optional(boolean),
     },
+    subscribe: { handlers, from: optional(position) },
+    replay: { from: position },
     pauseScheduler: { id: name, isPaused: boolean },
     runScheduler: { id: name, jobId: id },
     signal: { id, name, value: payload, at: optional(time), repeat: optional(name) },

@@ -1,0 +1,154 @@
+// Makes jobs of a topic's events. The offsets change in the commit that adds the jobs, so each
+// event becomes one job (invariant SUB-1), and they stop while the queue has enough (SUB-4).
+
+import { assert } from '@klamm/base'
+import type { JobOperations, JobRefusal } from '@klamm/protocol/jobs'
+import {
+  eventHeader,
+  type SubscriptionSummary,
+  type TopicPosition,
+} from '@klamm/protocol/subscriptions'
+import type { ProducedJob } from '../state/adapters.ts'
+import { type Subscription, saveMeta } from '../state/meta.ts'
+import { listJob } from '../state/states.ts'
+import type { Store } from '../state/store.ts'
+import { seek } from '../state/subscription.ts'
+import { newJob } from './adding.ts'
+import { hasClaimable, queueHeldBy } from './claiming.ts'
+import { killJob } from './endings.ts'
+import {
+  addBuild,
+  connectedWorkers,
+  noHandlerError,
+  type Subscribers,
+  subscribersOf,
+  verdictOn,
+} from './subscribers.ts'
+
+/** The unfinished jobs of a subscription, and the length of their payloads. */
+export const subscriptionLimits = {
+  /** Enough to keep the workers busy. */
+  readAhead: { jobs: 2_000, length: 8 * 1024 * 1024 },
+  /** While a worker is idle, because the jobs sleep or wait for their keys. */
+  most: { jobs: 50_000, length: 128 * 1024 * 1024 },
+}
+
+/** A step forward in a partition of the topic. */
+export interface TopicEntry {
+  readonly partition: number
+  readonly nextOffset: number
+  readonly leaderEpoch: number
+  /** Missing for markers, and aborted or compacted records. The job's name may be empty. */
+  readonly event?: Pick<ProducedJob, 'job' | 'timestamp' | 'error'> | undefined
+}
+
+export function subscribe(
+  store: Store,
+  { handlers, from }: JobOperations['subscribe'][0],
+): boolean | JobRefusal {
+  const { meta, rules } = store
+  if (meta.subscription === undefined) {
+    if (!rules.hasSubscriptionsLevel) return invalid('a subscription needs klamm.version 7')
+    if (meta.totals.added > 0)
+      return invalid('it is in use as an ordinary queue; give the subscription another name')
+    if (from === undefined) return false
+    const refusal = positionRefusal(store, from)
+    if (refusal !== undefined) return refusal
+    seek(store, from)
+  }
+  addBuild(store, handlers)
+  return true
+}
+
+export function replay(store: Store, { from }: JobOperations['replay'][0]): boolean | JobRefusal {
+  if (store.meta.subscription === undefined) return false
+  const refusal = positionRefusal(store, from)
+  if (refusal === undefined) seek(store, from).missed = undefined
+  return refusal ?? true
+}
+
+function positionRefusal({ rules }: Store, from: TopicPosition): JobRefusal | undefined {
+  const { source } = rules
+  if (source?.topicId === from.topicId && source.leaders.length === from.offsets.length)
+    return undefined
+  const message = "the offsets must be for all partitions of the topic in the queue's name"
+  return { refused: 'INVALID_PARTITIONS', message }
+}
+
+function invalid(message: string): JobRefusal {
+  return { refused: 'INVALID_REQUEST', message }
+}
+
+function reaches(own: Subscription, limit: keyof typeof subscriptionLimits): boolean {
+  const { jobs, length } = subscriptionLimits[limit]
+  return own.jobs >= jobs || own.length >= length
+}
+
+/** Whether to call `addEvents` with entries that begin with this one. */
+export function wantsEntry(store: Store, own: Subscription, { event }: TopicEntry): boolean {
+  // Malformed events end at once, but their copies wait in the outbox.
+  if (reaches(own, 'most') || store.meta.outbox >= subscriptionLimits.readAhead.jobs) return false
+  if (reaches(own, 'readAhead') && !hasIdleWorker(store)) return false
+  return event === undefined || judge(event, subscribersOf(store)) !== 'wait'
+}
+
+function hasIdleWorker(store: Store): boolean {
+  if (queueHeldBy(store) !== undefined) return false
+  return connectedWorkers(store).some(
+    worker => worker.claims.size < worker.capacity && !hasClaimable(store, worker.version, worker),
+  )
+}
+
+/** Returns the number of entries that it has taken. */
+export function addEvents(store: Store, own: Subscription, entries: readonly TopicEntry[]): number {
+  const subscribers = subscribersOf(store)
+  let count = 0
+  for (const { partition, nextOffset, leaderEpoch, event } of entries) {
+    const verdict = event && judge(event, subscribers)
+    if (verdict === 'wait' || reaches(own, 'most')) break
+    assert(nextOffset > (own.offsets[partition] ?? nextOffset), 'an event must be read once')
+    own.offsets[partition] = nextOffset
+    own.epochs[partition] = leaderEpoch
+    count += 1
+    if (event === undefined || typeof verdict !== 'object') continue
+    // An event has none of the options that `admit` is for, and its id is new.
+    const job = newJob(store, { ...event.job, name: verdict.name })
+    // A record in the queue's topic would show the event to those who may not read its own.
+    job.hasRecord = true
+    if (event.timestamp >= 0) job.timestamp = Math.min(event.timestamp, store.nowMs)
+    job.extras = { event: [partition, job.length] }
+    listJob(store, job)
+    if (verdict.error !== undefined) killJob(store, job, 'rejected', { error: verdict.error })
+  }
+  saveMeta(store)
+  return count
+}
+
+/** The name of the event's job, and why that is a dead letter. */
+function judge(
+  { job, error }: NonNullable<TopicEntry['event']>,
+  subscribers: Subscribers,
+): 'wait' | 'skip' | { readonly name: string; readonly error: string | undefined } {
+  const name = job.name || (subscribers.current.findLast(each => each.unnamed)?.unnamed ?? '')
+  const verdict = verdictOn(name, subscribers)
+  if (verdict === 'job') return { name, error }
+  if (name === '')
+    return {
+      name,
+      error: error ?? `the record must have the event's name in the header ${eventHeader}`,
+    }
+  return verdict === 'dead' ? { name, error: noHandlerError(name) } : verdict
+}
+
+export function subscriptionSummary(store: Store, own: Subscription): SubscriptionSummary {
+  const { current } = subscribersOf(store)
+  const names = new Set(current.flatMap(({ events }) => events ?? []))
+  return {
+    topicId: own.topicId,
+    offsets: [...own.offsets],
+    unfinished: [...own.unfinished],
+    events: current.every(({ events }) => events) ? [...names].sort() : undefined,
+    missed: own.missed,
+    isFull: reaches(own, 'most'),
+  }
+}

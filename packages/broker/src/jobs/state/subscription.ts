@@ -1,0 +1,69 @@
+// What the queue of a subscription stores: its position in the topic, and the builds that have
+// subscribed. Both are JSON, so the names of the fields are a stored format.
+
+import type { EventHandlers, TopicPosition } from '@klamm/protocol/subscriptions'
+import type { Job } from './job.ts'
+import { kinds } from './keys.ts'
+import { type Subscription, saveMeta } from './meta.ts'
+import type { Store } from './store.ts'
+
+export interface SubscribedBuild extends EventHandlers {
+  /** Counts the operations `subscribe`. */
+  readonly sequence: number
+  /** Its last worker has closed properly. */
+  hasClosed?: true | undefined
+  /** It has had no worker for a while, in which another build had one. */
+  hasEnded?: true | undefined
+}
+
+/** The one that has subscribed last comes last. */
+export function subscribedBuilds({ rows }: Store): SubscribedBuild[] {
+  return rows.read<SubscribedBuild[]>(kinds.subscribed) ?? []
+}
+
+export function saveBuilds({ rows }: Store, builds: readonly SubscribedBuild[]): void {
+  const text = JSON.stringify(builds)
+  if (text !== rows.get(kinds.subscribed)) rows.set(kinds.subscribed, text)
+}
+
+/** Creates the subscription, or starts its next generation. */
+export function seek(store: Store, { topicId, offsets }: TopicPosition): Subscription {
+  const { meta } = store
+  meta.subscription ??= { topicId, generation: -1, offsets: [], epochs: [], ...noEvents() }
+  const own = meta.subscription
+  Object.assign(own, { topicId, generation: own.generation + 1, offsets: [], epochs: [] })
+  addPartitions(store, own, offsets)
+  return own
+}
+
+export function addPartitions(store: Store, own: Subscription, offsets: readonly number[]): void {
+  own.offsets = own.offsets.concat(offsets)
+  own.epochs = own.epochs.concat(offsets.map(() => -1))
+  while (own.unfinished.length < own.offsets.length) own.unfinished.push(0)
+  saveMeta(store)
+}
+
+/** For a partition whose log no longer has the position: it starts later, or was truncated. */
+export function resetOffset(store: Store, own: Subscription, partition: number, to: number): void {
+  const count = to - (own.offsets[partition] ?? 0)
+  if (count > 0) own.missed = { count: (own.missed?.count ?? 0) + count, at: store.nowMs }
+  else own.generation += 1
+  own.offsets[partition] = to
+  own.epochs[partition] = -1
+  saveMeta(store)
+}
+
+/** Call when an unfinished job enters or leaves the list of its state. */
+export function countUnfinished({ meta }: Store, { extras }: Job, step: 1 | -1): void {
+  const own = meta.subscription
+  if (own === undefined || extras?.event === undefined) return
+  const [partition, length] = extras.event
+  own.unfinished[partition] = (own.unfinished[partition] ?? 0) + step
+  own.jobs += step
+  own.length += step * length
+}
+
+/** The counts before any job is listed. */
+export function noEvents(partitions = 0): Pick<Subscription, 'unfinished' | 'jobs' | 'length'> {
+  return { unfinished: Array.from({ length: partitions }, () => 0), jobs: 0, length: 0 }
+}

@@ -1,0 +1,68 @@
+// The part of a store's leader that runs a subscription: it keeps a reader on the topic, and ends
+// the builds that are gone. See docs/internals/design/subscriptions.md.
+
+import { type Absences, endAbsentBuilds, sweepUnhandled } from '../rules/subscribers.ts'
+import type { LeaderPart, StoreLeader } from '../serving/store-leader.ts'
+import type { Subscription } from '../state/meta.ts'
+import { seek } from '../state/subscription.ts'
+import { type ReaderServices, TopicReader } from './topic-reader.ts'
+
+const reviewIntervalMs = 1_000
+
+export class TopicFeed implements LeaderPart {
+  readonly #leader: StoreLeader
+  readonly #services: ReaderServices
+  #reader: TopicReader | undefined
+  /** What the reader was started for. */
+  #inputs: readonly unknown[] = []
+  #absences: Absences = new Map()
+  #sweepCursor: string | undefined
+  #nextReviewMs = 0
+
+  constructor(leader: StoreLeader, services: ReaderServices) {
+    this.#leader = leader
+    this.#services = services
+  }
+
+  beforeCommit(): void {
+    const own = this.#leader.store.meta.subscription
+    if (own === undefined) return
+    this.#follow(own)
+    this.#review()
+    this.#reader?.storeChanged()
+  }
+
+  step(): undefined {}
+
+  close(): void {
+    if (this.#reader !== undefined) this.#services.release(this.#reader)
+    this.#reader = undefined
+  }
+
+  #follow(own: Subscription): void {
+    const { store } = this.#leader
+    const { source } = store.rules
+    // A leader's metadata is never older than that of the one before, so the topic is a new one.
+    if (source !== undefined && source.topicId !== own.topicId)
+      seek(store, { topicId: source.topicId, offsets: source.leaders.map(() => 0) })
+    const inputs = [source, own.generation, own.offsets.length]
+    if (inputs.every((each, i) => each === this.#inputs[i])) return
+    this.#inputs = inputs
+    this.close()
+    this.#reader = source && new TopicReader(this.#leader, this.#services, own, source).start()
+  }
+
+  #review(): void {
+    const { store } = this.#leader
+    const isDue = store.monotonicMs >= this.#nextReviewMs
+    if (isDue) {
+      this.#absences = endAbsentBuilds(store, this.#absences)
+      this.#sweepCursor = sweepUnhandled(store, this.#sweepCursor)
+      this.#nextReviewMs = store.monotonicMs + (this.#sweepCursor ? 1 : reviewIntervalMs)
+    }
+    // The claims of this commit come later, and may decline a waiting job.
+    const mayDecline = store.rows.changedLength > 0 || store.meta.declined !== undefined
+    if (!isDue || mayDecline || this.#sweepCursor || this.#absences.size > 0)
+      this.#leader.callAt(this.#nextReviewMs)
+  }
+}

@@ -1,0 +1,74 @@
+// A subscription is a queue that a topic feeds. These are its names, and its parts of the job
+// store's messages. See docs/internals/design/subscriptions.md.
+
+import { queueNameOf } from './queue-name.ts'
+
+/** The header with the name of an event. */
+export const eventHeader = 'klamm.event'
+
+/** The metadata of the offsets in the consumer group that shows a subscription's lag. */
+export const subscriptionOffsetMetadata = 'klamm.subscription'
+
+/** The name of the subscription's queue, and of that group. No topic's name has a colon. */
+export function subscriptionQueueOf(topic: string, name: string): string {
+  return `${topic}:${name}`
+}
+
+/** An ordinary queue may have such a name too; `StoreSummary.subscription` tells them apart. */
+export function parseSubscriptionQueue(
+  queue: string,
+): { readonly topic: string; readonly name: string } | undefined {
+  const [, topic, name] = /^([\w.-]+):(.+)$/s.exec(queue) ?? []
+  return topic === undefined || name === undefined ? undefined : { topic, name }
+}
+
+/** The only topic that can feed the queue with this main topic. */
+export function sourceTopicOf(queueTopic: string): string | undefined {
+  return parseSubscriptionQueue(queueNameOf(queueTopic))?.topic
+}
+
+export interface EventPosition {
+  readonly topic: string
+  readonly partition: number
+  readonly offset: number
+}
+
+/** The generation keeps the ids unique when offsets are read again. */
+export function eventJobId(
+  { topic, partition, offset }: EventPosition,
+  generation: number,
+): string {
+  return `${topic}-${partition}-${offset}${generation === 0 ? '' : `.${generation}`}`
+}
+
+export function eventPositionOf(jobId: string): EventPosition | undefined {
+  const [, topic, partition, offset] = /^(.+)-(\d+)-(\d+)(?:\.\d+)?$/.exec(jobId) ?? []
+  if (topic === undefined) return undefined
+  return { topic, partition: Number(partition), offset: Number(offset) }
+}
+
+/** The next offset to read in each partition of a topic. */
+export interface TopicPosition {
+  readonly topicId: string
+  readonly offsets: readonly number[]
+}
+
+/** The events that one build of a service handles. */
+export interface EventHandlers {
+  /** The `ClaimJobsBody.build` of its workers. This and `events` are missing if it handles all. */
+  readonly build?: number | undefined
+  readonly events?: readonly string[] | undefined
+  /** The name of a record without `eventHeader`. */
+  readonly unnamed?: string | undefined
+}
+
+export interface SubscriptionSummary extends TopicPosition {
+  /** The number of unfinished jobs from each partition. */
+  readonly unfinished: readonly number[]
+  /** The events that become jobs. Missing if all do. */
+  readonly events?: readonly string[] | undefined
+  /** The offsets that were deleted before they were read, and when that was last noticed. */
+  readonly missed?: { readonly count: number; readonly at: number } | undefined
+  /** It has as many unfinished jobs as it may have, so it reads no further event. */
+  readonly isFull: boolean
+}
