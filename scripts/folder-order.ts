@@ -21,8 +21,8 @@ export const folderOrder: Readonly<Record<string, string>> = {
   'client/src': `network metadata options.ts default-env.ts core.ts client-owner.ts serde admin
     consumer producer pipeline share queue kafka.ts define kafkajs bullmq opentelemetry
     schema-registry internal.ts`,
-  'client/src/queue': `types common store setup adding finding output steps working outbox legacy
-    older-levels.ts store-queue.ts queue-references.ts queue.ts queues.ts queue-inspector.ts`,
+  'client/src/queue': `types common store setup adding finding output steps working outbox topics
+    legacy older-levels.ts store-queue.ts queue-references.ts queue.ts queues.ts queue-inspector.ts`,
   'inspect/src': 'state health explain',
   'node/src':
     'config directory security objects metrics registry-listener run settings peers join host',

@@ -14,11 +14,13 @@ import { Producer } from './producer/producer.ts'
 import type { ProducerOptions } from './producer/producer-options.ts'
 import { addFlow } from './queue/adding/flows.ts'
 import { inMs } from './queue/common/durations.ts'
+import { topicsOfClient } from './queue/common/events.ts'
 import { type Outbox, openOutbox } from './queue/outbox/outbox.ts'
 import type { Queue } from './queue/queue.ts'
 import type { HeldQueues } from './queue/queue-references.ts'
 import { Queues } from './queue/queues.ts'
 import { listQueues } from './queue/setup/setup.ts'
+import type { OpenTopics } from './queue/topics/open-topics.ts'
 import type { WithDurations } from './queue/types/duration-types.ts'
 import type { AddedFlow, FlowJob } from './queue/types/flow-types.ts'
 import type { CheckedFlow, FlowResults } from './queue/types/inferred-types.ts'
@@ -179,6 +181,11 @@ export class Kafka {
   /** @private For the clients of other entry points, which open their own cores. */
   origin(): { readonly options: KafkaOptions; readonly owner: ClientOwner | undefined } {
     return { options: this.#options, owner: this.#owner }
+  }
+
+  /** @private For `defineTopic`. */
+  [topicsOfClient](): OpenTopics {
+    return this.#queues.topics
   }
 
   get #queues(): Queues {

@@ -1,7 +1,15 @@
-// `klamm/queue`: definitions of queues. The broker is loaded only when a definition needs one.
+// `klamm/queue`: definitions of queues and topics. The broker is loaded only when one needs it.
 
 import { definitionOf } from '@klamm/client/internal/define'
-import type { DefineQueueOptions, JobSchemas, JobsIn, QueueDefinition } from '@klamm/client/queue'
+import { topicDefinitionOf } from '@klamm/client/internal/define-topic'
+import type {
+  DefineQueueOptions,
+  DefineTopicOptions,
+  JobSchemas,
+  JobsIn,
+  QueueDefinition,
+  TopicDefinition,
+} from '@klamm/client/queue'
 import { defaultClient } from '@klamm/cluster/internal/service/default-client'
 import { joinAtStart } from '@klamm/cluster/internal/service/join-at-start'
 
@@ -26,6 +34,18 @@ export function defineQueue<
   options: DefineQueueOptions<Jobs, State, Output, Replay>,
 ): QueueDefinition<JobsIn<Jobs, Replay>, State, Output> {
   const definition = definitionOf(name, options, defaultClient)
+  if (options.client === undefined) joinAtStart()
+  return definition
+}
+
+/**
+ * Defines a topic and its events, without any I/O. The topic is created when it is first used, on
+ * the cluster that `defineQueue` uses.
+ */
+export function defineTopic<
+  Events extends Readonly<Record<string, NonNullable<JobSchemas['data']>>>,
+>(name: string, options: DefineTopicOptions<Events>): TopicDefinition<Events> {
+  const definition = topicDefinitionOf(name, options, defaultClient)
   if (options.client === undefined) joinAtStart()
   return definition
 }

@@ -69,6 +69,8 @@ export interface ConfigDefinition {
    * topic. An empty value means no topic.
    */
   readonly isWrittenTopic?: true
+  /** Described as read-only, so that MirrorMaker does not copy it to a cluster that rejects it. */
+  readonly isMark?: true
   /** The config is accepted and DescribeConfigs reports it, but it has no effect. */
   readonly ignored?: true
   /** DescribeConfigs omits the config unless it is set. */

@@ -138,7 +138,13 @@ export function topicEntries(
       add(name, scheduleDefault(name, values), 'default', synonyms)
       for (const synonym of definition.synonyms ?? [])
         addLayers(synonym, layersForTopics(synonym, layers), synonyms)
-      return entry(name, definition, topicValue(name, values, layers), synonyms, false)
+      return entry(
+        name,
+        definition,
+        topicValue(name, values, layers),
+        synonyms,
+        definition.isMark === true,
+      )
     })
 }
 

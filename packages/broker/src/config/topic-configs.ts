@@ -119,6 +119,15 @@ export const topicConfigs = {
       'If true, the autopilot moves replicas only off brokers that go away. The controller sets it ' +
       'when a user assigns replicas to brokers.',
   },
+  'klamm.declared.retention': {
+    type: 'string',
+    default: '',
+    internal: true,
+    isMark: true,
+    doc:
+      'Set by defineTopic: the retention.ms that a definition has set, or default. A definition ' +
+      'extends the retention only while the two agree.',
+  },
   'klamm.expected.replicas': {
     type: 'int',
     default: '1',

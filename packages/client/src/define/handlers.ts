@@ -97,6 +97,7 @@ export function handlerOf(
   }
   const run: JobHandler = async (job, base) => {
     try {
+      if (kind.beforeRun !== undefined) await kind.beforeRun(job)
       Object.assign(job, { data: await readInRun(kind.data, job.data, runOf(base)) })
     } catch (error) {
       // A schema that has thrown, as for a failed query, may pass in the next attempt.

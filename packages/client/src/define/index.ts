@@ -1,9 +1,10 @@
-// `@klamm/client/queue`: definitions of queues. It loads neither the client nor native code.
+// `@klamm/client/queue`: definitions of queues and topics, without the client or native code.
 // It repeats the queue's types, which the declaration files of its users must be able to name.
 
 export { UnrecoverableError } from '../queue/common/errors.ts'
 export { RetryAfterError } from '../queue/common/retry-after.ts'
 export type { Queue } from '../queue/queue.ts'
+export type { SubscriptionInfo } from '../queue/setup/subscriptions.ts'
 export type { Duration, DurationIn, WithDurations } from '../queue/types/duration-types.ts'
 export type { AddedFlow } from '../queue/types/flow-types.ts'
 export type { DataOf, ResultOf } from '../queue/types/inferred-types.ts'
@@ -47,6 +48,19 @@ export type {
 export type { Worker } from '../queue/working/worker.ts'
 export { addFlow, defineQueue } from './define-queue.ts'
 export { defineMiddleware } from './handlers.ts'
+export { defineTopic } from './topics/define-topic.ts'
+export type {
+  DeadEvent,
+  DefineTopicOptions,
+  EventHandlerOf,
+  EventOptions,
+  PublishedEvent,
+  SubscribeOptions,
+  TopicDefinition,
+  TopicEvent,
+  TopicPosition,
+  TopicSubscription,
+} from './topics/types.ts'
 export type {
   AddedBy,
   AnyDefinedJob,

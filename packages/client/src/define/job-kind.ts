@@ -8,7 +8,7 @@ import { checkReplayOptions, type ReplaySettings } from '../queue/common/replay-
 import { markOversize } from '../queue/common/thrown.ts'
 import type { WithDurations } from '../queue/types/duration-types.ts'
 import type { ReplayOptions } from '../queue/types/replay-types.ts'
-import type { AddedJob, JobOptions, JobTemplate } from '../queue/types/types.ts'
+import type { AddedJob, Job, JobOptions, JobTemplate } from '../queue/types/types.ts'
 import { checkedDefaults, schedulerDefaults, withDefaultOptions } from './default-options.ts'
 import { needsNewerClient } from './older-clients.ts'
 import type { Client } from './opening.ts'
@@ -17,10 +17,15 @@ import { readInRun } from './replayed-values.ts'
 import type { JobSchemas } from './types.ts'
 import { Values } from './values.ts'
 
+/** In the definition of a subscription's job: makes an event of it, before its data is validated. */
+export const beforeRun = Symbol('beforeRun')
+type BeforeRun = (job: Job) => Promise<void> | undefined
+
 export class JobKind implements JobLink {
   readonly name: string
   readonly target: DefinedTarget
   readonly client: () => Promise<Client>
+  readonly beforeRun: BeforeRun | undefined
   readonly data: Values
   /** Undefined if the job declares no result. */
   readonly result: Values | undefined
@@ -33,7 +38,7 @@ export class JobKind implements JobLink {
 
   constructor(
     name: string,
-    schemas: JobSchemas,
+    schemas: JobSchemas & { readonly [beforeRun]?: BeforeRun },
     target: DefinedTarget,
     client: () => Promise<Client>,
     replay: ReplayOptions = {},
@@ -56,6 +61,7 @@ export class JobKind implements JobLink {
     this.name = name
     this.target = target
     this.client = client
+    this.beforeRun = schemas[beforeRun]
     this.data = new Values(`the data of ${job}`, schemas.data)
     this.#dataNow = new Values(this.data.subject, schemas.data, { canAwait: false })
     this.result = schemas.result && new Values(`the result of ${job}`, schemas.result)

@@ -84,12 +84,12 @@ export type DefinedScheduler<Jobs> = WithDurations<RepeatOptions> &
       : { readonly data: DataIn<Jobs[Name]> })
   }[keyof Jobs & string]
 
-type In<S, Else> = S extends {
+export type In<S, Else> = S extends {
   readonly '~standard': { readonly types?: { readonly input: infer T } | undefined }
 }
   ? T
   : Else
-type Out<S, Else> = S extends {
+export type Out<S, Else> = S extends {
   readonly '~standard': { readonly types?: { readonly output: infer T } | undefined }
 }
   ? T
@@ -112,12 +112,12 @@ type SignalArguments<J> = J extends unknown
 type Received<T> = unknown extends T ? T : T extends void ? true : T
 
 /** A value, which may be omitted if it may be undefined, and options. */
-type Given<Value, Options> = undefined extends Value
+export type Given<Value, Options> = undefined extends Value
   ? [value?: Value, options?: Options]
   : [value: Value, options?: Options]
 
 /** A value that fits each of the names, if the name is a union. */
-type DataOfEach<Jobs, Name extends keyof Jobs> = (
+export type DataOfEach<Jobs, Name extends keyof Jobs> = (
   Name extends unknown
     ? (data: DataIn<Jobs[Name]>) => void
     : never
@@ -154,7 +154,9 @@ type Named<Jobs, Options> = {
   >
 }[keyof Jobs]
 
-type WithData<Data> = undefined extends Data ? { readonly data?: Data } : { readonly data: Data }
+export type WithData<Data> = undefined extends Data
+  ? { readonly data?: Data }
+  : { readonly data: Data }
 
 /** One job of a definition, such as `mail.jobs.welcome`. */
 export interface DefinedJob<Schemas = JobSchemas, State = unknown, Output = unknown> {
@@ -293,7 +295,7 @@ export interface DefinedContext<Schemas = any, State = unknown> extends Provided
 }
 
 /** What the job of a worker always has. In `Job` they are optional, for test doubles. */
-type Running = { readonly queueName: string; readonly isLastAttempt: boolean }
+export type Running = { readonly queueName: string; readonly isLastAttempt: boolean }
 
 type Handler<Schemas, State, Output, Added, More = unknown> = (
   job: Job<DataOut<Schemas>, In<Output, unknown>> & More,
@@ -397,7 +399,7 @@ type InOrder<Use, Before = unknown> = Use extends readonly [infer First, ...infe
 /** For the classes that the definition cannot import. */
 type MoreErrors = Pick<ReplayOptions, 'errors'>
 
-type Using<Use> = { readonly use?: (Use & InOrder<Use>) | undefined }
+export type Using<Use> = { readonly use?: (Use & InOrder<Use>) | undefined }
 
 /** The methods that a definition passes on to its `Queue`. */
 export type ForwardedMethod =

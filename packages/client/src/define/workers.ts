@@ -28,7 +28,7 @@ import type { AnyDefinition } from './types.ts'
 type Use = { readonly use?: unknown }
 type Errors = Pick<ReplayOptions, 'errors'>
 
-const optionNames = ['concurrency', 'timeout', 'name', 'stopBetweenSteps', 'use']
+export const optionNames = ['concurrency', 'timeout', 'name', 'stopBetweenSteps', 'use']
 
 export function workersOf(
   target: DefinedTarget,
@@ -115,7 +115,7 @@ export function workersOf(
  * Stays pending if the shutdown after a signal closes the client, until the process exits. A
  * rejection would crash an application that awaits its worker at the top level.
  */
-async function unlessExiting(opening: Promise<Queue>): Promise<Queue> {
+export async function unlessExiting<T>(opening: Promise<T>): Promise<T> {
   let isExiting = false
   const onExiting = (): void => {
     isExiting = true
@@ -136,6 +136,6 @@ function current(queue: Queue, feature: string): Queue {
   return queue
 }
 
-function isModule(handlers: unknown): handlers is URL | string {
+export function isModule(handlers: unknown): handlers is URL | string {
   return typeof handlers === 'string' || typeof (handlers as URL | undefined)?.href === 'string'
 }

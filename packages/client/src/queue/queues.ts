@@ -27,6 +27,7 @@ import {
 } from './queue-references.ts'
 import { locate, setUp } from './setup/setup.ts'
 import { Polls } from './store/polls.ts'
+import { OpenTopics } from './topics/open-topics.ts'
 import type { QueueReference } from './types/flow-types.ts'
 import type { QueueOptions } from './types/types.ts'
 import { closeOverrunMs } from './working/worker.ts'
@@ -52,6 +53,7 @@ export class Queues implements QueueHost {
   readonly #serializers = new WeakMap<Reference<Queue>, object>()
   readonly #options: KafkaOptions
   #borrowers = 0
+  #topics: OpenTopics | undefined
 
   constructor(options: KafkaOptions, owner: ClientOwner | undefined) {
     const shared = (owner && sharedByOwner.get(owner)) ?? new Shared()
@@ -61,6 +63,12 @@ export class Queues implements QueueHost {
     this.#openCore = () => openCore(options, undefined, shared.brokers)
     this.#options = options
     this.owner = owner
+  }
+
+  /** They share the connections of the queues. */
+  get topics(): OpenTopics {
+    this.#topics ??= new OpenTopics(this.#openCore, this.owner)
+    return this.#topics
   }
 
   async open<Data, Result>(

@@ -27,6 +27,7 @@ const maxPriorityTopics = 10
 const laterLevels = new Map([
   ['klamm.state', keyStateLevel],
   ['klamm.declared', declarationsLevel],
+  ['klamm.declared.retention', declarationsLevel],
   ['klamm.queue.origin', queueOriginLevel],
 ])
 

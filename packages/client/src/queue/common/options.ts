@@ -84,13 +84,18 @@ const advice: ReadonlyMap<string, string> = new Map([
 ])
 
 /** Throws unless `options` is an object whose defined properties are all in `known`. */
-export function checkNames(where: string, options: unknown, known: readonly string[]): void {
+export function checkNames(
+  where: string,
+  options: unknown,
+  known: readonly string[],
+  advises = true,
+): void {
   if (typeof options !== 'object' || options === null) {
     throw invalid(`the options of ${where} must be an object, got ${formatValue(options)}`)
   }
   for (const [name, value] of Object.entries(options)) {
     if (value === undefined || known.includes(name)) continue
-    const isAdviceUseful = !known.includes(`${name}Ms`) && advice.has(name)
+    const isAdviceUseful = advises && !known.includes(`${name}Ms`) && advice.has(name)
     const hint = isAdviceUseful ? advice.get(name) : `the options are ${known.join(', ')}`
     throw invalid(`${name} is not an option of ${where}; ${hint}`)
   }

@@ -14,16 +14,16 @@ import { type NewRow, OutboxTable, type Row } from './table.ts'
 /** The advice that this process has given: one entry per SQL library. */
 const warnedOf = new Set<string>()
 
-export async function insertJobs<Data>(
-  adder: JobAdder<Data>,
-  to: { readonly queue: string; readonly table: string | undefined },
-  given: readonly BulkJob<Data>[],
+/** Checks the options of a call with `db`. `effect` is what a rollback should prevent. */
+export function tableOfCall(
+  name: string | undefined,
   { db, autocommit, transaction, signal }: AddOptions,
-): Promise<StoreReceipt[]> {
+  effect: string,
+): OutboxTable {
   const { run, poolAdvice } = databaseOf('db', db)
   checkOneOf('autocommit', autocommit, [true, false])
   if (poolAdvice !== undefined && autocommit !== true) {
-    const problem = 'db is a pool, so the job would run even if your transaction rolls back'
+    const problem = `db is a pool, so ${effect} even if your transaction rolls back`
     const message = `${problem}; pass ${poolAdvice}, or set autocommit: true if there is none`
     if (autocommit === false) throw invalid(message)
     if (!warnedOf.has(poolAdvice)) process.emitWarning(message, { code: 'KLAMM_OUTBOX_POOL' })
@@ -31,10 +31,19 @@ export async function insertJobs<Data>(
   }
   if (transaction !== undefined) throw invalid('db and transaction must not both be set')
   if (signal?.aborted) throw abortedError(signal)
+  return new OutboxTable(run, name)
+}
+
+export async function insertJobs<Data>(
+  adder: JobAdder<Data>,
+  to: { readonly queue: string; readonly table: string | undefined },
+  given: readonly BulkJob<Data>[],
+  options: AddOptions,
+): Promise<StoreReceipt[]> {
+  const table = tableOfCall(to.table, options, 'the job would run')
   const jobs = given.map(job => adder.prepare(job))
   if (jobs.length === 0) return []
   const receipts = jobs.map(job => adder.receiptOf(job))
-  const table = new OutboxTable(run, to.table)
   const inserted = adder.traced(jobs.length, async headers => {
     await table.insert(
       to.queue,
@@ -42,7 +51,7 @@ export async function insertJobs<Data>(
     )
     return receipts
   })
-  return await untilAborted(inserted, signal, abortedAdd)
+  return await untilAborted(inserted, options.signal, abortedAdd)
 }
 
 function rowOf({ data, ...job }: NewJob): NewRow {

@@ -6,10 +6,11 @@ import { once, waitAtMost } from '@klamm/base/env'
 import { ownedClient } from '../../client-owner.ts'
 import { EventHub } from '../../consumer/events.ts'
 import type { ClientCore } from '../../core.ts'
-import { KafkaError } from '../../errors.ts'
+import { invalid, KafkaError } from '../../errors.ts'
 import { pause } from '../../network/retry.ts'
 import { within } from '../../network/with-timeout.ts'
 import { checkInteger, checkOneOf } from '../../option-checks.ts'
+import { Producer } from '../../producer/producer.ts'
 import { noteCloseTimeout, unlimitedCloseOf } from '../../unlimited-close.ts'
 import { defaultDedupMs, maxTimerMs } from '../common/limits.ts'
 import { checkNames, limitOf } from '../common/options.ts'
@@ -21,9 +22,10 @@ import type {
   RejectedJob,
 } from '../types/outbox-types.ts'
 import type { ListOptions } from '../types/types.ts'
+import { sendEvents } from './events.ts'
 import { jobOf } from './jobs.ts'
 import { type Database, databaseOf } from './libraries.ts'
-import { maxPolledQueues, OutboxTable, type Row } from './table.ts'
+import { destinationOf, maxPolledQueues, OutboxTable, type Row, topicOfQueue } from './table.ts'
 import type { TargetQueues } from './targets.ts'
 import { Targets } from './targets.ts'
 
@@ -104,6 +106,9 @@ export async function openOutbox(
 
 const start = Symbol('start')
 
+/** For each row, the error with which it was refused. */
+type Refusals = (Error | undefined)[]
+
 /**
  * Relays the jobs that were added with the option `db` from PostgreSQL to their queues. Any number
  * of relays, in any processes, can share one table.
@@ -120,6 +125,8 @@ export class Outbox implements AsyncDisposable {
   /** The queues that wait for their turn, in order. */
   readonly #due = new Set<string>()
   readonly #sending = new Map<string, Promise<void>>()
+  /** Created for the first event. It closes with the core. */
+  #producer: Producer | undefined
 
   /** @private */
   constructor(
@@ -239,17 +246,12 @@ export class Outbox implements AsyncDisposable {
     const { lease = 5_000, dedupFor = defaultDedupMs } = this.#options
     const rows = await this.#table.lease(queue, lease)
     if (rows.length === 0) return
-    const parsed = rows.map(row => ({ row, job: jobOf(row, dedupFor) }))
-    const valid = parsed.flatMap(({ row, job }) => (job === undefined ? [] : { row, job }))
-    const refusals = await this.#targets.add(
-      queue,
-      valid.map(({ job }) => job),
-    )
-    for (const { row, job } of parsed) {
-      if (job === undefined) await this.#setAside(queue, row, 'the column job is not a job in JSON')
-    }
+    const topic = topicOfQueue(queue)
+    const refusals = await (topic === undefined
+      ? this.#addJobs(queue, rows, dedupFor)
+      : this.#publish(topic, rows, dedupFor))
     const added: string[] = []
-    for (const [i, { row }] of valid.entries()) {
+    for (const [i, row] of rows.entries()) {
       const refusal = refusals[i]
       if (refusal === undefined) added.push(row.rowId)
       else await this.#setAside(queue, row, refusal.message)
@@ -258,9 +260,25 @@ export class Outbox implements AsyncDisposable {
     this.#due.add(queue)
   }
 
+  async #addJobs(queue: string, rows: readonly Row[], dedupMs: number): Promise<Refusals> {
+    const jobs = rows.map(row => jobOf(row, dedupMs))
+    const refusals = await this.#targets.add(
+      queue,
+      jobs.filter(job => job !== undefined),
+    )
+    return jobs.map(job =>
+      job ? refusals.shift() : invalid('the column job is not a job in JSON'),
+    )
+  }
+
+  #publish(topic: string, rows: readonly Row[], dedupMs: number): Promise<Refusals> {
+    this.#producer ??= new Producer(this.#core, { allowAutoTopicCreation: false })
+    return sendEvents({ core: this.#core, producer: this.#producer }, topic, rows, dedupMs)
+  }
+
   async #setAside(queue: string, row: Row, error: string): Promise<void> {
     if (!(await this.#table.setAside(queue, row.rowId, error))) return
-    const rejected = { queue, id: row.jobId, error, addedAt: Number(row.addedAt) }
+    const rejected = { ...destinationOf(queue), id: row.jobId, error, addedAt: Number(row.addedAt) }
     if (this.#events.has('rejected')) this.#events.emit('rejected', rejected)
     else this.#core.env.log.error('a job of the outbox was rejected and set aside', rejected)
   }
@@ -268,7 +286,9 @@ export class Outbox implements AsyncDisposable {
   #report(thrown: unknown, queue?: string): void {
     if (this.#isClosed) return
     const cause = asError(thrown)
-    const message = `the outbox keeps the jobs of queue ${queue} for now: ${cause.message}`
+    const topic = topicOfQueue(queue ?? '')
+    const rows = topic === undefined ? `jobs of queue ${queue}` : `events of topic ${topic}`
+    const message = `the outbox keeps the ${rows} for now: ${cause.message}`
     const isOfQueue = queue !== undefined && KafkaError.is(cause)
     const error = isOfQueue ? new KafkaError(cause.code, message, { cause }) : cause
     if (this.#events.has('error')) this.#events.emit('error', error)

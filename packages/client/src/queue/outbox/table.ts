@@ -56,6 +56,35 @@ export function outboxTableSql(table: string = defaultOutboxTable): string {
 const epochMs = (time: string): string => `floor(extract(epoch FROM ${time}) * 1000)::bigint::text`
 const pendingOfQueue = 'NOT rejected AND queue = $1'
 
+/** No queue's name starts with a space. */
+const topicPrefix = ' topic '
+
+/** The column `queue` of a topic's events. */
+export function queueOfTopic(topic: string): string {
+  return `${topicPrefix}${topic}`
+}
+
+/** Undefined for the name of a queue. */
+export function topicOfQueue(queue: string): string | undefined {
+  return queue.startsWith(topicPrefix) ? queue.slice(topicPrefix.length) : undefined
+}
+
+/** The fields of a `RejectedJob` that name its queue or topic. */
+export function destinationOf(queue: string): Pick<RejectedJob, 'queue' | 'isEvent'> {
+  const topic = topicOfQueue(queue)
+  return topic === undefined ? { queue } : { queue: topic, isEvent: true }
+}
+
+/**
+ * The present time for `leased_until`, and its value without a lease. For events, both are a
+ * century ahead: a relay before 0.6.0 cannot send them, and skips them as leased.
+ */
+function leaseTimes(queue: string): { readonly now: string; readonly free: string } {
+  if (topicOfQueue(queue) === undefined) return { now: 'clock_timestamp()', free: 'NULL' }
+  const now = "clock_timestamp() + interval '1000000 hours'"
+  return { now, free: `${now} - interval '24 hours'` }
+}
+
 /** Runs one statement, and resolves with the driver's result. */
 type Run = (text: string, values: string[]) => unknown
 
@@ -85,8 +114,12 @@ export class OutboxTable {
   }
 
   async insert(queue: string, rows: readonly NewRow[]): Promise<void> {
-    const sql = `INSERT INTO ${this.#table} (queue, job_id, job, data)
-      SELECT $1, r->>0, r->>1, decode(r->>2, 'base64')
+    const [column, lease] =
+      topicOfQueue(queue) === undefined
+        ? ['', '']
+        : [', leased_until', `, ${leaseTimes(queue).free}`]
+    const sql = `INSERT INTO ${this.#table} (queue, job_id, job, data${column})
+      SELECT $1, r->>0, r->>1, decode(r->>2, 'base64')${lease}
       FROM json_array_elements($2::text::json) WITH ORDINALITY AS given(r, n) ORDER BY n`
     for (const batch of batchesOf(rows)) {
       const values = batch.map(({ jobId, job, data }) => [storable(jobId), job, data])
@@ -109,11 +142,12 @@ export class OutboxTable {
    * nothing if it is leased already. The lease only saves work: two relays may send the same rows.
    */
   lease(queue: string, leaseMs: number): Promise<Row[]> {
+    const { now } = leaseTimes(queue)
     const sql = `WITH leased AS (
-        UPDATE ${this.#table} SET leased_until = clock_timestamp() + $2::text::interval
+        UPDATE ${this.#table} SET leased_until = ${now} + $2::text::interval
         WHERE ${pendingOfQueue}
           AND id = (SELECT min(id) FROM ${this.#table} WHERE ${pendingOfQueue})
-          AND (leased_until IS NULL OR leased_until <= clock_timestamp())
+          AND (leased_until IS NULL OR leased_until <= ${now})
         RETURNING id
       ), batch AS (
         SELECT *, sum(octet_length(job) + coalesce(octet_length(data), 0))
@@ -137,7 +171,8 @@ export class OutboxTable {
 
   /** False if another relay has done so. */
   async setAside(queue: string, rowId: string, error: string): Promise<boolean> {
-    const sql = `UPDATE ${this.#table} SET rejected = true, error = $3, leased_until = NULL
+    const { free } = leaseTimes(queue)
+    const sql = `UPDATE ${this.#table} SET rejected = true, error = $3, leased_until = ${free}
       WHERE ${pendingOfQueue} AND id = $2::text::bigint RETURNING 1`
     return (await this.#query(sql, queue, rowId, storable(error))).length > 0
   }
@@ -150,7 +185,12 @@ export class OutboxTable {
       sql,
       `${limit}`,
     )
-    return rows.map(({ queue, job: id, error, at }) => ({ queue, id, error, addedAt: +at }))
+    return rows.map(({ queue, job: id, error, at }) => ({
+      ...destinationOf(queue),
+      id,
+      error,
+      addedAt: +at,
+    }))
   }
 
   async retryRejected(): Promise<number> {

@@ -2,6 +2,7 @@
 // them. Brokers create such a topic for a producer that starts before the queue's first opening.
 
 import {
+  declaredRetentionConfig,
   headerBytes,
   jobHeaders,
   maxJobIdBytes,
@@ -81,6 +82,7 @@ export async function planTakeover(
     if (role === 'normal') hasWorked = groups.includes(topic)
     if (takeOver) continue
     const advice = 'choose another name, or set takeOver: true to give it to the queue'
+    if (value(declaredRetentionConfig)) throw refusal(`. defineTopic has created it; ${advice}`)
     const other = groups.find(group => group !== topics.normal)
     if (other !== undefined) throw refusal(`. The group ${other} consumes it; ${advice}`)
     const own = [...configs.values()].find(

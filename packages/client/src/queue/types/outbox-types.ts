@@ -46,6 +46,8 @@ export interface OutboxOptions {
 /** A job that the brokers refused. Its row stays in the table. */
 export interface RejectedJob {
   readonly queue: string
+  /** Set for an event. `queue` is then its topic, and `id` has its name and key. */
+  readonly isEvent?: true
   readonly id: string
   readonly error: string
   /** When the row was inserted. */

@@ -1,0 +1,109 @@
+// The checked options of a topic's definition, and its way to the client.
+
+import { invalid } from '../../errors.ts'
+import type { Kafka } from '../../kafka.ts'
+import { checkOneOf, mustBe } from '../../option-checks.ts'
+import { msOf } from '../../queue/common/durations.ts'
+import { type TopicSettings, topicsOfClient } from '../../queue/common/events.ts'
+import { checkLabel, checkNames, quotedTable } from '../../queue/common/options.ts'
+import { checkSettings } from '../../queue/common/settings.ts'
+import type { OpenTopic, OpenTopics } from '../../queue/topics/open-topics.ts'
+import { named } from '../job-kind.ts'
+import { needsNewerClient } from '../older-clients.ts'
+import { type Client, clientFrom } from '../opening.ts'
+import { Values } from '../values.ts'
+import type { AnyEvents, DefineTopicOptions } from './types.ts'
+
+type Options = DefineTopicOptions<AnyEvents>
+
+const settingNames = ['retention', 'partitions', 'replicationFactor'] as const
+const optionNames = ['events', 'defaultEvent', ...settingNames, 'create', 'outboxTable', 'client']
+
+export class DefinedTopic {
+  readonly name: string
+  readonly options: Options
+  readonly client: () => Promise<Client>
+  readonly #starting = new Set<Promise<unknown>>()
+  readonly #events = new Map<string, Values>()
+  readonly #settings: TopicSettings
+  /** Those of the client that was used last. */
+  #topics: OpenTopics | undefined
+
+  constructor(name: string, options: Options, defaultClient: () => Promise<Client>) {
+    if (typeof name !== 'string' || !/^(?!__|\.\.?$)[\w.-]{1,200}$/.test(name)) {
+      const rule = "1 to 200 letters, digits, '.', '_' or '-' that do not start with '__'"
+      throw mustBe('the name of a topic', rule, name)
+    }
+    checkOptionNames('defineTopic', options, optionNames)
+    const { events, defaultEvent, outboxTable, client } = options
+    const isObject = typeof events === 'object' && events !== null && !Array.isArray(events)
+    if (!isObject || '~standard' in events || Object.keys(events).length === 0)
+      throw mustBe('events', 'an object such as { placed: schema }', events)
+    for (const [event, schema] of Object.entries(events)) {
+      checkLabel('the name of an event', event)
+      const subject = `event ${event} of topic ${name}`
+      if (schema === undefined) throw mustBe(subject, 'a schema', schema)
+      this.#events.set(event, new Values(subject, schema))
+    }
+    checkOneOf('defaultEvent', defaultEvent, Object.keys(events))
+    if (outboxTable !== undefined) quotedTable('outboxTable', outboxTable)
+    this.name = name
+    this.options = options
+    this.client = client === undefined ? defaultClient : clientFrom(client)
+    this.#settings = settingsOf(options)
+  }
+
+  event(name: string): Values {
+    return named(this.#events, name, `topic ${this.name}`, 'event')
+  }
+
+  /** Like `open`, but it creates and changes nothing. */
+  async find(): Promise<OpenTopic> {
+    this.#topics = ((await this.client()) as Partial<Kafka>)[topicsOfClient]?.()
+    if (this.#topics === undefined) throw needsNewerClient('defineTopic')
+    return this.#topics.get(this.name)
+  }
+
+  async open(): Promise<OpenTopic> {
+    const topic = await this.find()
+    await topic.setUp(this.#settings)
+    return topic
+  }
+
+  /** Makes `close` wait for a call that has yet to reach the producer, or to start its worker. */
+  async whileOpen<T>(call: Promise<T>): Promise<T> {
+    this.#starting.add(call)
+    try {
+      return await call
+    } finally {
+      this.#starting.delete(call)
+    }
+  }
+
+  async close(timeoutMs: number | undefined): Promise<void> {
+    await Promise.allSettled(this.#starting)
+    await this.#topics?.close(this.name, { timeoutMs })
+  }
+}
+
+/** As `checkNames`, without its advice, which is about queues. */
+export function checkOptionNames(where: string, options: unknown, known: readonly string[]): void {
+  checkNames(where, options, known, false)
+}
+
+function settingsOf(options: Options): TopicSettings {
+  const { retention, partitions, replicationFactor, create } = options
+  checkOneOf('create', create, [true, false])
+  const given = settingNames.find(name => options[name] !== undefined)
+  if (create === false && given !== undefined)
+    throw invalid(`${given} must not be set with create: false, because the topic keeps its own`)
+  checkSettings({ partitions, replicationFactor }, checkNames)
+  const retentionMs = retention === 'forever' ? -1 : msOf('retention', retention)
+  if (
+    retention !== undefined &&
+    retention !== 'forever' &&
+    !(Number.isSafeInteger(retentionMs) && retentionMs > 0)
+  )
+    throw mustBe('retention', "a duration such as '30d', a number of ms, or 'forever'", retention)
+  return { retentionMs, partitions, replicationFactor, create }
+}

@@ -1,0 +1,91 @@
+// The methods of a topic's definition that validate events and publish them.
+
+import { Buffer } from 'node:buffer'
+import { untilAborted } from '@klamm/base/env'
+import { eventHeader } from '@klamm/protocol/subscriptions'
+import { abortedError, KafkaError } from '../../errors.ts'
+import { mustBe } from '../../option-checks.ts'
+import type { EventRecord } from '../../queue/common/events.ts'
+import { checkHeaders } from '../../queue/common/job-headers.ts'
+import { maxPayloadBytes } from '../../queue/common/limits.ts'
+import { checkLabel } from '../../queue/common/options.ts'
+import type { OpenTopic } from '../../queue/topics/open-topics.ts'
+import type { AddOptions } from '../../queue/types/types.ts'
+import { inCallOrder } from '../call-order.ts'
+import { checkOptionNames, type DefinedTopic } from './defined-topic.ts'
+import type { AnyTopic, EventOptions, PublishedEvent } from './types.ts'
+
+type NewEvent = EventOptions & { readonly name: string; readonly data?: unknown }
+
+const callOptionNames = ['transaction', 'db', 'autocommit', 'signal']
+const singleOptionNames = ['key', 'headers', ...callOptionNames]
+const eventMembers = ['name', 'data', 'key', 'headers']
+
+export function publishingOf(topic: DefinedTopic): Pick<AnyTopic, 'publish' | 'publishBulk'> {
+  return {
+    async publish(name: string, data?: unknown, options: EventOptions & AddOptions = {}) {
+      checkOptionNames('publish', options, singleOptionNames)
+      const { key, headers } = options
+      const [published] = await publish(topic, [{ name, data, key, headers }], options)
+      return published as PublishedEvent
+    },
+    async publishBulk(events, options = {}) {
+      if (!Array.isArray(events)) throw mustBe('the events of publishBulk', 'an array', events)
+      checkOptionNames('publishBulk', options, callOptionNames)
+      for (const event of events) checkOptionNames('an event in publishBulk', event, eventMembers)
+      return await publish(topic, events, options)
+    },
+  }
+}
+
+async function publish(
+  topic: DefinedTopic,
+  events: readonly NewEvent[],
+  options: AddOptions,
+): Promise<PublishedEvent[]> {
+  const { transaction, signal } = options
+  if (transaction !== undefined && typeof transaction?.send !== 'function')
+    throw mustBe(
+      'transaction',
+      'the tx object from producer.transaction(async tx => …)',
+      transaction,
+    )
+  if (signal?.aborted) throw abortedError(signal)
+  const all = events.map(event => recordOf(topic, event))
+  const isAsync = all.some(each => each instanceof Promise)
+  const prepare = async (): Promise<[EventRecord[], OpenTopic]> => [
+    await inCallOrder(isAsync ? Promise.all(all) : (all as EventRecord[])),
+    await topic.open(),
+  ]
+  const send = async (): Promise<PublishedEvent[]> => {
+    const [records, open] = await topic.whileOpen(prepare())
+    const stored = await open.publish(records, options, topic.options.outboxTable)
+    return records.map((_, i) => ({ partition: stored[i]?.partition, offset: stored[i]?.offset }))
+  }
+  // Around the whole call: a further promise on the way would let calls without a signal overtake.
+  return await untilAborted(send(), signal, ({ reason: cause }) => {
+    const message = `publishing to ${topic.name} was aborted`
+    return new KafkaError('ERR_ABORTED', message, { cause, mayBeStored: true })
+  })
+}
+
+function recordOf(topic: DefinedTopic, event: NewEvent): EventRecord | Promise<EventRecord> {
+  const { name, key } = event
+  const values = topic.event(name)
+  if (key !== undefined) checkLabel('key', key)
+  if (event.headers !== undefined) checkHeaders(event.headers)
+  const headers = { [eventHeader]: name, ...event.headers }
+  const withValue = (text: string): EventRecord => {
+    const bytes = Buffer.byteLength(text)
+    // Undefined has no JSON, which the readers in other languages expect.
+    if (bytes <= maxPayloadBytes) return { key, value: text || 'null', headers }
+    const problem = `${values.subject} is ${bytes} bytes, but the limit is ${maxPayloadBytes}`
+    throw new KafkaError('MESSAGE_TOO_LARGE', `${problem}; store it elsewhere and pass a reference`)
+  }
+  const text = values.encode(event.data)
+  if (typeof text === 'string') return withValue(text)
+  const record = text.then(withValue)
+  // A later event may throw before this is awaited.
+  record.catch(() => {})
+  return record
+}

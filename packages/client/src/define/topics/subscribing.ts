@@ -1,0 +1,102 @@
+// Starts a subscription's worker. That is the worker of a queue definition whose jobs are the events
+// that have a handler.
+
+import { invalid } from '../../errors.ts'
+import { mustBe } from '../../option-checks.ts'
+import { UnrecoverableError } from '../../queue/common/errors.ts'
+import type { Job } from '../../queue/types/types.ts'
+import type { Worker } from '../../queue/working/worker.ts'
+import { definitionOf } from '../define-queue.ts'
+import { beforeRun } from '../job-kind.ts'
+import { isPlain } from '../stored-values.ts'
+import type { Values } from '../values.ts'
+import { isModule, unlessExiting, optionNames as workerOptionNames } from '../workers.ts'
+import { checkOptionNames, type DefinedTopic } from './defined-topic.ts'
+import { positionOf, queueOf, startOf } from './subscription.ts'
+import type { AnyTopic, SubscribeOptions } from './types.ts'
+
+const settingNames = ['attempts', 'backoff', 'limiter', 'history', 'deadLetterRetention']
+const optionNames = ['from', 'events', ...settingNames, ...workerOptionNames]
+
+export function subscribingOf(topic: DefinedTopic): Pick<AnyTopic, 'subscribe' | 'threadHandler'> {
+  return {
+    subscribe(name, handlers, options = {}) {
+      return unlessExiting(topic.whileOpen(subscribe(topic, name, handlers, options)))
+    },
+    threadHandler(name, handlers, options) {
+      const queue = queueFor(topic, queueOf(topic, name), handledEvents(topic, handlers), {})
+      return queue.threadHandler(handlers as never, options)
+    },
+  }
+}
+
+async function subscribe(
+  topic: DefinedTopic,
+  name: string,
+  handlers: unknown,
+  options: SubscribeOptions,
+): Promise<Worker> {
+  const queueName = queueOf(topic, name)
+  checkOptionNames('subscribe', options, optionNames)
+  const part = (names: readonly string[]): object =>
+    Object.fromEntries(Object.entries(options).filter(([option]) => names.includes(option)))
+  const from = startOf(options.from ?? 'end')
+  const events = handledEvents(topic, handlers, options.events)
+  const queue = queueFor(topic, queueName, events, part(settingNames))
+  const { subscriptions } = await topic.open()
+  await subscriptions.start(queue, { name, from, events, unnamed: topic.options.defaultEvent })
+  return await queue.worker(handlers as never, part(workerOptionNames))
+}
+
+function queueFor(topic: DefinedTopic, name: string, events: readonly string[], settings: object) {
+  const jobOf = (event: string) => ({
+    data: topic.options.events[event],
+    [beforeRun]: (job: Job): Promise<void> | undefined => {
+      Object.assign(job, positionOf(topic, job.id))
+      return (job.data ?? null) === null ? setEmptyData(job, topic.event(event)) : undefined
+    },
+  })
+  const jobs = Object.fromEntries(events.map(event => [event, jobOf(event)]))
+  return definitionOf(name, { ...settings, jobs, ordered: true }, topic.client)
+}
+
+/** A tombstone and the JSON `null` are null, or undefined for a schema that accepts only that. */
+async function setEmptyData(job: Job, { schema, subject }: Values): Promise<void> {
+  for (const data of [null, undefined]) {
+    const { issues } = await schema['~standard'].validate(data)
+    if (issues === undefined) return void Object.assign(job, { data })
+  }
+  const advice = 'make its schema nullable to handle tombstones'
+  throw new UnrecoverableError(`${subject} has no value; ${advice}`)
+}
+
+function handledEvents(
+  topic: DefinedTopic,
+  handlers: unknown,
+  listed?: readonly string[],
+): string[] {
+  const all = Object.keys(topic.options.events)
+  if (typeof handlers === 'function' || isModule(handlers)) {
+    if (listed === undefined) return all
+    if (!Array.isArray(listed) || listed.length === 0)
+      throw mustBe('events', 'an array of at least one name', listed)
+    for (const event of listed) topic.event(event)
+    return all.filter(event => listed.includes(event))
+  }
+  if (listed !== undefined)
+    throw invalid('the option events is only for a module or a single function; remove it')
+  // An instance of a class may have other members.
+  const own = isPlain(handlers) ? Object.keys(handlers) : undefined
+  for (const event of own ?? []) topic.event(event)
+  const handled = all.filter(event => own?.includes(event) ?? event in Object(handlers))
+  if (handled.length === 0) {
+    const rule = `an object with a function for any of ${all.join(', ')}, or one function`
+    throw mustBe(`the handlers of topic ${topic.name}`, rule, handlers)
+  }
+  for (const event of handled) {
+    const handler: unknown = Reflect.get(Object(handlers), event)
+    if (typeof handler !== 'function')
+      throw mustBe(`the handler of ${topic.event(event).subject}`, 'a function', handler)
+  }
+  return handled
+}

@@ -1,0 +1,192 @@
+// The public types of `defineTopic`.
+
+import type { CloseOptions } from '../../producer/producer.ts'
+import type { DeadLetters } from '../../queue/common/dead-letters.ts'
+import type { Queue } from '../../queue/queue.ts'
+import type { SubscriptionInfo } from '../../queue/setup/subscriptions.ts'
+import type { Duration, WithDurations } from '../../queue/types/duration-types.ts'
+import type {
+  AddOptions,
+  DeadLetter,
+  Job,
+  JobHandler,
+  JobOptions,
+  ListOptions,
+  SettingOptions,
+  WorkerOptions,
+} from '../../queue/types/types.ts'
+import type { Worker } from '../../queue/working/worker.ts'
+import type {
+  AddedBy,
+  DataOfEach,
+  DefinedContext,
+  Given,
+  In,
+  Out,
+  QueueClient,
+  Running,
+  TypeSchema,
+  Using,
+  WithData,
+  WorkerMiddleware,
+} from '../types.ts'
+
+/** Options of `defineTopic`. */
+export interface DefineTopicOptions<Events> {
+  /** The schema of each event, by name: a Standard Schema, or `typed<T>()`. */
+  readonly events: Events
+  /** The event of a record without the header `klamm.event`. Default: it is a dead letter. */
+  readonly defaultEvent?: (keyof NoInfer<Events> & string) | undefined
+  /** How long events are kept. A definition never shortens it. Default: the cluster's, 7 days. */
+  readonly retention?: Duration | 'forever' | undefined
+  /** Applies when the topic is created. Default: the cluster's `num.partitions`. */
+  readonly partitions?: number | undefined
+  /** Applies when the topic is created. Default: the cluster's `default.replication.factor`. */
+  readonly replicationFactor?: number | undefined
+  /** With false, the topic must exist, and no setting may be given. Default: true. */
+  readonly create?: boolean | undefined
+  /** The table for events that are published with `db`. Default: `klamm_outbox`. */
+  readonly outboxTable?: string | undefined
+  /** Default: the test cluster or the broker of this process, which is started if necessary. */
+  readonly client?: QueueClient | undefined
+}
+
+/** Options of one event. */
+export interface EventOptions {
+  /** Each subscription handles the events of a key one at a time, in order. Default: no order. */
+  readonly key?: string | undefined
+  /** The record's further headers. A name must not start with `klamm.`. */
+  readonly headers?: JobOptions['headers']
+}
+
+/** Where an event is stored. Both are undefined with `db`, because a relay stores it later. */
+export interface PublishedEvent {
+  readonly partition: number | undefined
+  readonly offset: number | undefined
+}
+
+/** An event as its handler receives it: a job whose `key`, `headers` and `timestamp` are the record's. */
+export interface TopicEvent<Data = unknown, Name = string>
+  extends Omit<Job<Data>, 'name' | 'headers' | keyof Running>,
+    Running {
+  readonly name: Name
+  readonly headers: Readonly<Record<string, string>>
+  readonly topic: string
+  /** Like `offset`, it is -1 for a job that was added to the subscription's queue directly. */
+  readonly partition: number
+  readonly offset: number
+}
+
+type EventIn<Events, Name extends keyof Events> = {
+  [Each in Name]: TopicEvent<Out<Events[Each], never>, Each>
+}[Name]
+
+type EventHandler<Events, Name extends keyof Events, Added> = (
+  event: EventIn<Events, Name>,
+  context: Omit<DefinedContext<unknown>, 'state'> & Added,
+) => unknown
+
+type EventHandlers<Events, Added> =
+  | { readonly [Name in keyof Events]?: EventHandler<Events, Name, Added> }
+  | EventHandler<Events, keyof Events, Added>
+
+/** The handler of an event, as in `EventHandlerOf<typeof orders, 'placed'>`. Middleware gives `Added`. */
+export type EventHandlerOf<
+  Topic extends { readonly events: object },
+  Name extends keyof Topic['events'] = keyof Topic['events'],
+  Added = unknown,
+> = EventHandler<Topic['events'], Name, Added>
+
+/** A place in a topic: its oldest event, its end, or a time. A number is in ms since the epoch. */
+export type TopicPosition = 'start' | 'end' | Date | number
+
+/** Options of `TopicDefinition.subscribe`: settings of its queue, and options of its worker. */
+export interface SubscribeOptions<Name = string>
+  extends WithDurations<Omit<WorkerOptions, 'replay'>>,
+    WithDurations<
+      Pick<SettingOptions, 'attempts' | 'backoff' | 'limiter' | 'history' | 'deadLetterRetention'>
+    > {
+  /** Where a new subscription starts. An existing one continues. Default: `end`. */
+  readonly from?: TopicPosition | undefined
+  /** The events that a module or a single function handles. Default: all of the definition. */
+  readonly events?: readonly Name[] | undefined
+}
+
+/** An event that has failed for good in one subscription. */
+export interface DeadEvent extends DeadLetter, Pick<TopicEvent, 'topic' | 'partition' | 'offset'> {
+  /** The record's value. Empty for a tombstone. */
+  readonly bytes: Uint8Array
+}
+
+/** Operates a subscription, without a worker. Its methods reject if there is no such subscription. */
+export interface TopicSubscription {
+  readonly name: string
+  /** The name of its queue, and of the consumer group that shows its lag. */
+  readonly queueName: string
+  readonly deadLetters: Pick<DeadLetters, 'redrive' | 'remove'> & {
+    list(options?: ListOptions): Promise<DeadEvent[]>
+  }
+  /** Returns its lag, and its numbers of workers, dead letters and missed events. */
+  describe(): Promise<SubscriptionInfo>
+  /** No handler starts, in any process, until `resume`. */
+  pause(): Promise<void>
+  /** Ends a `pause`. */
+  resume(): Promise<void>
+  /** Continues from an earlier or later place, after the events that are jobs already. */
+  replay(options: { readonly from: TopicPosition }): Promise<void>
+  /** Deletes it with its dead letters. Rejects with NON_EMPTY_GROUP while it has workers. */
+  delete(): Promise<void>
+  /** Opens its queue, for `getJobs`, `cancel` and the like. Close it afterwards. */
+  open(): Promise<Queue>
+}
+
+/** The result of `defineTopic`. It creates its topic when it is first used. */
+export interface TopicDefinition<Events> {
+  readonly name: string
+  readonly events: Events
+  /** Resolves when the event is stored. Rejects with ERR_SERIALIZATION for invalid data. */
+  publish<Name extends keyof Events & string>(
+    name: Name,
+    ...data: Given<
+      DataOfEach<{ [Each in keyof Events]: { data: Events[Each] } }, Name>,
+      EventOptions & AddOptions
+    >
+  ): Promise<PublishedEvent>
+  /** If any event is invalid, none is sent. If sending fails, some may have been stored. */
+  publishBulk(
+    events: readonly {
+      [Name in keyof Events]: { readonly name: Name } & WithData<In<Events[Name], never>> &
+        EventOptions
+    }[keyof Events][],
+    options?: AddOptions,
+  ): Promise<PublishedEvent[]>
+  /**
+   * Creates the subscription if it is missing, and starts a worker. All workers of a subscription
+   * share its events. Given a module's URL or absolute path, it runs that `threadHandler` in threads.
+   */
+  subscribe<const Use extends readonly unknown[] = readonly WorkerMiddleware[]>(
+    name: string,
+    handlers: EventHandlers<Events, NoInfer<AddedBy<Use>>> | URL | string,
+    options?: SubscribeOptions<keyof Events & string> & Using<Use>,
+  ): Promise<Worker>
+  /** Returns the default export for the module of the subscription with this name. */
+  threadHandler<const Use extends readonly unknown[] = readonly WorkerMiddleware[]>(
+    name: string,
+    handlers: EventHandlers<Events, NoInfer<AddedBy<Use>>>,
+    options?: Using<Use>,
+  ): JobHandler
+  /** Returns a handle on a subscription, without any I/O. */
+  subscription(name: string): TopicSubscription
+  /** Describes the topic's subscriptions, of all services. */
+  listSubscriptions(): Promise<SubscriptionInfo[]>
+  /** Creates the topic now, so that a later `publish` with `db` needs no broker. */
+  open(): Promise<void>
+  /** Closes its workers, and sends pending events. The subscriptions stay in the cluster. */
+  close(options?: WithDurations<CloseOptions>): Promise<void>
+  /** Returns the same definition on another client. */
+  using(client: QueueClient): TopicDefinition<Events>
+}
+
+/** What the implementation is checked against, as `AnyDefinition` is. */
+export type AnyEvents = Readonly<Record<string, TypeSchema<unknown>>>
+export type AnyTopic = TopicDefinition<AnyEvents>

@@ -1,0 +1,100 @@
+// The topics that definitions use on one client. Each has one producer, which also serves the
+// copies of its definition after a hot reload.
+
+import { type ClientOwner, ownedClient, requireOpenOwner } from '../../client-owner.ts'
+import type { ClientCore } from '../../core.ts'
+import { isSerialized, type RecordMetadata } from '../../producer/messages.ts'
+import { type CloseOptions, Producer } from '../../producer/producer.ts'
+import { hasCode } from '../common/errors.ts'
+import type { EventRecord, TopicSettings } from '../common/events.ts'
+import { insertEvents } from '../outbox/events.ts'
+import type { AddOptions } from '../types/types.ts'
+import { setUpTopic } from './topic-setup.ts'
+import { TopicSubscriptions } from './topic-subscriptions.ts'
+
+export class OpenTopics {
+  readonly #openCore: () => ClientCore
+  readonly #owner: ClientOwner | undefined
+  readonly #topics = new Map<string, OpenTopic>()
+
+  constructor(openCore: () => ClientCore, owner: ClientOwner | undefined) {
+    this.#openCore = openCore
+    this.#owner = owner
+  }
+
+  /** Does no I/O. */
+  get(name: string): OpenTopic {
+    const known = this.#topics.get(name)
+    if (known?.isOpen) return known
+    requireOpenOwner(this.#owner)
+    const core = this.#openCore()
+    const topic = new OpenTopic(core, name)
+    this.#owner?.adopt(ownedClient(core, { close: timeoutMs => topic.close({ timeoutMs }) }))
+    this.#topics.set(name, topic)
+    return topic
+  }
+
+  async close(name: string, options: CloseOptions): Promise<void> {
+    const topic = this.#topics.get(name)
+    // Running handlers may still publish.
+    await topic?.subscriptions.close(options)
+    if (this.#topics.get(name) === topic) this.#topics.delete(name)
+    await topic?.close(options)
+  }
+}
+
+export class OpenTopic {
+  readonly subscriptions: TopicSubscriptions
+  readonly #core: ClientCore
+  readonly #name: string
+  readonly #producer: Producer
+  #setUps = new WeakMap<TopicSettings, Promise<void>>()
+
+  constructor(core: ClientCore, name: string) {
+    this.#core = core
+    this.#name = name
+    this.subscriptions = new TopicSubscriptions(core, name)
+    this.#producer = new Producer(core, { allowAutoTopicCreation: false })
+  }
+
+  get isOpen(): boolean {
+    return !this.#core.scope.signal.aborted
+  }
+
+  /** Runs once for each definition, unless it fails. */
+  setUp(settings: TopicSettings): Promise<void> {
+    const known = this.#setUps.get(settings)
+    if (known !== undefined) return known
+    const core = this.#core
+    const done = core.problem.throughStart(() => setUpTopic(core, this.#name, settings), undefined)
+    done.catch(() => this.#setUps.delete(settings))
+    this.#setUps.set(settings, done)
+    return done
+  }
+
+  /** With `db`, the result is empty. */
+  async publish(
+    messages: readonly EventRecord[],
+    options: AddOptions,
+    outboxTable: string | undefined,
+  ): Promise<RecordMetadata[]> {
+    const { db, transaction, signal } = options
+    const topic = this.#name
+    if (db !== undefined) {
+      await insertEvents(this.#core, { topic, table: outboxTable }, messages, options)
+      return []
+    }
+    const record = { topic, messages, [isSerialized]: true }
+    try {
+      return await (transaction?.send(record as never) ?? this.#producer.send(record, { signal }))
+    } catch (error) {
+      // The next call creates a deleted topic again.
+      if (hasCode(error, 'UNKNOWN_TOPIC_OR_PARTITION')) this.#setUps = new WeakMap()
+      throw error
+    }
+  }
+
+  close(options: CloseOptions): Promise<void> {
+    return this.#producer.close(options)
+  }
+}

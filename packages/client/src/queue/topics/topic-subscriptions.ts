@@ -1,0 +1,77 @@
+// The subscriptions of one open topic, and the queues that this client has opened for their workers.
+
+import type { ClientCore } from '../../core.ts'
+import type { CloseOptions } from '../../producer/producer.ts'
+import { hasCode } from '../common/errors.ts'
+import {
+  checkMaySubscribe,
+  deleteSubscription,
+  describeSubscription,
+  listSubscriptions,
+  replaySubscription,
+  type SubscriptionInfo,
+  type SubscriptionStart,
+  subscribe,
+} from '../setup/subscriptions.ts'
+
+/** The definition of a subscription's queue. It also closes those of earlier hot reloads. */
+interface Definition {
+  open(): Promise<unknown>
+  close(options?: CloseOptions): Promise<void>
+}
+
+type Request = Omit<Parameters<typeof subscribe>[1], 'topic'>
+
+export class TopicSubscriptions {
+  readonly #core: ClientCore
+  readonly #topic: string
+  readonly #queues = new Map<string, Definition>()
+
+  constructor(core: ClientCore, topic: string) {
+    this.#core = core
+    this.#topic = topic
+  }
+
+  /** Call before each worker starts. */
+  async start(queue: Definition, request: Request): Promise<void> {
+    const wasOpen = this.#queues.has(request.name)
+    await checkMaySubscribe(this.#core, this.#topic)
+    await queue.open()
+    this.#queues.set(request.name, queue)
+    try {
+      await subscribe(this.#core, { ...request, topic: this.#topic })
+    } catch (error) {
+      if (!wasOpen || !hasCode(error, 'UNKNOWN_TOPIC_OR_PARTITION')) throw error
+      // Another process has deleted the subscription since its queue was opened.
+      await this.#closeQueue(request.name)
+      await this.start(queue, request)
+    }
+  }
+
+  list(): Promise<SubscriptionInfo[]> {
+    return listSubscriptions(this.#core, this.#topic)
+  }
+
+  describe(name: string): Promise<SubscriptionInfo> {
+    return describeSubscription(this.#core, this.#topic, name)
+  }
+
+  replay(name: string, from: SubscriptionStart): Promise<void> {
+    return replaySubscription(this.#core, this.#topic, name, from)
+  }
+
+  async delete(name: string): Promise<void> {
+    await deleteSubscription(this.#core, this.#topic, name)
+    await this.#closeQueue(name)
+  }
+
+  async close(options: CloseOptions): Promise<void> {
+    await Promise.all([...this.#queues.keys()].map(name => this.#closeQueue(name, options)))
+  }
+
+  async #closeQueue(name: string, options?: CloseOptions): Promise<void> {
+    const queue = this.#queues.get(name)
+    await queue?.close(options)
+    if (this.#queues.get(name) === queue) this.#queues.delete(name)
+  }
+}
