@@ -22,7 +22,8 @@ export const folderOrder: Readonly<Record<string, string>> = {
     consumer producer pipeline share queue kafka.ts define kafkajs bullmq opentelemetry
     schema-registry internal.ts`,
   'client/src/queue': `types common store setup adding finding output steps working outbox topics
-    legacy older-levels.ts store-queue.ts queue-references.ts queue.ts queues.ts queue-inspector.ts`,
+    legacy older-levels.ts store-queue.ts queue-references.ts queue.ts queues.ts
+    queue-inspector.ts`,
   'inspect/src': 'state health explain',
   'node/src':
     'config directory security objects metrics registry-listener run settings peers join host',

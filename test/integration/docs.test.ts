@@ -110,6 +110,15 @@ test('in docs/start/first-job.md, a worker runs the job of a script that has exi
   await worker.printed(/ada@example.com signed up in \d{4}/)
 })
 
+test('in docs/start/first-topic.md, a service gets the event of a script that has exited', async () => {
+  const files = readFile('docs/start/first-topic.md').matchAll(/```js\n\/\/ (\S+)\n(.*?)```/gs)
+  for (const [, name, code] of files) writeFileSync(join(folder, name!), code!)
+  const cwd = emptyWorkspace()
+  await new Process(cwd, [oldNode, join(folder, 'shop.mjs')]).finish()
+  await using billing = new Process(cwd, [oldNode, join(folder, 'billing.mjs')])
+  await billing.printed(/invoice for order 1, placed in \d{4}/)
+})
+
 function emptyWorkspace(): string {
   const directory = temporaryDirectory()
   writeFileSync(join(directory, 'pnpm-workspace.yaml'), '')

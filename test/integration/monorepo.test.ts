@@ -40,7 +40,7 @@ describe('the monorepo example', () => {
 
   test('compiles, and passes its own tests without a development folder', async () => {
     await start([pnpm, 'check']).finish()
-    expect(await start([pnpm, 'test']).finish()).toMatch(/Tests +3 passed/)
+    expect(await start([pnpm, 'test']).finish()).toMatch(/Tests +4 passed/)
     expect(developmentFolders()).toEqual([])
   })
 
@@ -95,6 +95,9 @@ async function inDevelopment(): Promise<void> {
     await dev.printed(line)
   expect(await signUp(port + 1)).toMatch(/^Welcome, ada/)
   await placeOrder(port, 'early')
+  await request(port, '/reviews', { product: 'kettle', email: 'ada@example.com', stars: 5 })
+  await dev.printed(/analytics.*kettle got 5 stars/)
+  await dev.printed(/worker.*Thank you for reviewing the kettle/)
 
   const file = join(workspace, 'apps/worker/handlers.ts')
   const code = readFileSync(file, 'utf8')

@@ -12,6 +12,7 @@ import {
   type Queue,
   type QueueOptions,
 } from '@klamm/client'
+import { defineTopic, typed } from '@klamm/client/queue'
 import type { Cluster } from '@klamm/cluster'
 import pg from 'pg'
 import { afterAll, beforeAll, beforeEach, expect, test, vi } from 'vitest'
@@ -382,4 +383,55 @@ test('a relay emits the loss of an idle connection of its pool, until it is clos
   await expect.poll(() => dataIn(queue), patiently).toEqual(['after'])
   await outbox.close()
   expect(own.listenerCount('error')).toBe(0)
+})
+
+async function topicWithTable(name: string) {
+  await pool.query(outboxTableSql(name))
+  const events = { noted: typed<string>() }
+  return defineTopic(name, { client: kafka, events, partitions: 3, outboxTable: name })
+}
+
+test('a committed event is handled once and in order, although its row is sent twice', async () => {
+  const topic = await topicWithTable('events')
+  const seen: string[] = []
+  await using _worker = await topic.subscribe('all', ({ data }) => void seen.push(data))
+  await transaction('ROLLBACK', db => topic.publish('noted', 'never', { db }))
+  await transaction('COMMIT', async db => {
+    for (const data of ['1', '2', '3']) await topic.publish('noted', data, { key: 'a\0', db })
+    await topic.publish('noted', 'keyless', { db })
+  })
+  await pool.query('CREATE TABLE events_copy AS SELECT * FROM events')
+  await relayAll('events')
+  await expect.poll(() => seen.length, patiently).toBe(4)
+  // As if the relay had died before it deleted the rows.
+  await pool.query('INSERT INTO events OVERRIDING SYSTEM VALUE SELECT * FROM events_copy')
+  await relayAll('events')
+  const all = topic.subscription('all')
+  const expectEachOnce = async (): Promise<void> => {
+    await expect.poll(() => all.describe(), patiently).toMatchObject({ lag: 0 })
+    expect(seen).toHaveLength(4)
+    expect(seen.splice(0).filter(data => data !== 'keyless')).toEqual(['1', '2', '3'])
+  }
+  await expectEachOnce()
+  await all.replay({ from: 'start' })
+  await expectEachOnce()
+})
+
+test('a refused event is set aside, and no event is free for a relay of 0.5.0', async () => {
+  const topic = await topicWithTable('refusing')
+  const call = { key: 'a', db: pool, autocommit: true }
+  for (const data of ['first', 'x'.repeat(5_000), 'last']) await topic.publish('noted', data, call)
+  await using admin = kafka.admin()
+  const configs = { 'max.message.bytes': 2_000 }
+  await admin.alterConfigs({ resources: [{ type: 'topic', name: topic.name, configs }] })
+  const free =
+    'SELECT FROM refusing WHERE leased_until IS NULL OR leased_until <= clock_timestamp()'
+  expect((await pool.query(free)).rowCount).toBe(0)
+  await using outbox = await relay('refusing')
+  await expect.poll(() => outbox.getCounts(), patiently).toMatchObject({ pending: 0 })
+  expect(await outbox.getRejected()).toMatchObject([
+    { queue: 'refusing', isEvent: true, id: 'noted a' },
+  ])
+  expect((await pool.query(free)).rowCount).toBe(0)
+  expect(await topic.publish('noted', 'next', { key: 'a' })).toMatchObject({ offset: 2 })
 })

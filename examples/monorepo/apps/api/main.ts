@@ -1,6 +1,6 @@
-// The API: takes orders and their payments. It runs no job.
+// The API: takes orders, their payments, and reviews. It runs no job.
 
-import { Order, orders, Payment } from '@shop/jobs'
+import { Order, orders, Payment, Review, reviews } from '@shop/jobs'
 import Fastify from 'fastify'
 import { defaultBroker } from 'klamm'
 
@@ -26,6 +26,13 @@ app.get<ById>('/orders/:id', async (request, reply) => {
   const job = await orders.jobs.checkout.getJob(request.params.id)
   if (job === undefined) return reply.code(404).send({ error: 'no such order' })
   return { state: job.state, result: job.result }
+})
+
+app.post('/reviews', async (request, reply) => {
+  const { data: review, error } = Review.safeParse(request.body)
+  if (error) return reply.code(400).send(error.issues)
+  // The API does not know which services subscribe.
+  return reply.code(202).send(await reviews.publish('posted', review, { key: review.product }))
 })
 
 const broker = await defaultBroker()

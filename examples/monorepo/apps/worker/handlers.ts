@@ -1,6 +1,6 @@
-// The handlers of all jobs. They log each mail in place of sending it.
+// The handlers of all jobs, and a subscription. They log each mail in place of sending it.
 
-import { mail, orders } from '@shop/jobs'
+import { mail, orders, reviews } from '@shop/jobs'
 import type { HandlerOf } from 'klamm/queue'
 import { type Logging, withLogger } from './logging.ts'
 
@@ -16,6 +16,10 @@ const receipt: HandlerOf<typeof mail.jobs.receipt, Logging> = ({ data }, { log }
   return text
 }
 
+const thanks: HandlerOf<typeof mail.jobs.thanks, Logging> = ({ data }, { log }) => {
+  log.info({ to: data.email }, `Thank you for reviewing the ${data.product}.`)
+}
+
 const checkout: HandlerOf<typeof orders.jobs.checkout> = async (job, { step }) => {
   // The wait is stored, so it outlasts restarts and deploys.
   const payment = await step.waitForEvent('paid', { timeout: '3d' })
@@ -24,6 +28,12 @@ const checkout: HandlerOf<typeof orders.jobs.checkout> = async (job, { step }) =
 }
 
 export async function startWorkers(): Promise<void> {
-  await mail.worker({ welcome, receipt }, { concurrency: 20, timeout: '30s', use: [withLogger] })
+  await mail.worker(
+    { welcome, receipt, thanks },
+    { concurrency: 20, timeout: '30s', use: [withLogger] },
+  )
   await orders.worker({ checkout }, { concurrency: 20, use: [withLogger] })
+  await reviews.subscribe('thanks', {
+    posted: ({ data }, { enqueue }) => enqueue(mail.jobs.thanks, data),
+  })
 }

@@ -17,7 +17,7 @@ import { readInRun } from './replayed-values.ts'
 import type { JobSchemas } from './types.ts'
 import { Values } from './values.ts'
 
-/** In the definition of a subscription's job: makes an event of it, before its data is validated. */
+/** For a subscription's job: makes an event of it, before its data is validated. */
 export const beforeRun = Symbol('beforeRun')
 type BeforeRun = (job: Job) => Promise<void> | undefined
 

@@ -4,7 +4,7 @@
 import { ConfigError, untilAborted } from '@klamm/base/env'
 import { nodeClock } from '@klamm/base/node'
 import type { JobDetails, JobInfo, JobState, Kafka, Queue, QueueSummary } from '@klamm/client'
-import { QueueInspector } from '@klamm/client/internal'
+import { listSubscriptions, parseSubscriptionQueue, QueueInspector } from '@klamm/client/internal'
 import { checkText } from '@klamm/cluster/internal/faults/checks'
 import { unknownName } from '@klamm/node/config/config-names'
 import { checkOptionNames } from './option-names.ts'
@@ -32,11 +32,14 @@ export async function waitForIdle(
   const seen = { text: 'the queue could not be read' }
   const describe = (): string => `for queue '${name}' to be idle: ${seen.text}`
   await withClient(tools, options, describe, async (kafka, sleep) => {
-    const opened = await open(kafka, name, seen, sleep)
-    const inspector = await QueueInspector.open(kafka.core(), name)
+    const isMeant = (each: string): boolean =>
+      each === name || parseSubscriptionQueue(each)?.topic === name
+    const names = await queuesWith(kafka, isMeant, seen, sleep)
+    const readers = await Promise.all(names.map(each => readerOf(kafka, each, tools.now)))
     // Partitions are read one by one. Two equal readings show that no job has slipped between them.
     for (let before: string | undefined; ; ) {
-      const reading = await read(opened, inspector, tools.now)
+      const all = await Promise.all(readers.map(read => read()))
+      const reading = all.find(each => !each.isIdle) ?? { isIdle: true, text: JSON.stringify(all) }
       if (reading.isIdle && reading.text === before) return
       before = reading.isIdle ? reading.text : undefined
       if (reading.isIdle) continue
@@ -63,9 +66,10 @@ export async function waitForJob<In, ResultIn, Data, Result>(
   const describe = (): string =>
     `for job '${jobId}' of queue '${name}' to be ${state}: ${seen.text}`
   return await withClient(tools, options, describe, async (kafka, sleep) => {
+    if (typeof queue === 'string') await queuesWith(kafka, each => each === name, seen, sleep)
     // The caller's object has the serializers.
     const opened =
-      typeof queue === 'string' ? await open<Data, Result>(kafka, name, seen, sleep) : queue
+      typeof queue === 'string' ? await kafka.queue<Data, Result>(name, { create: false }) : queue
     for (; ; await sleep()) {
       const job = await opened.getJob(jobId)
       if (job?.state === state) return job
@@ -78,8 +82,8 @@ export async function waitForJob<In, ResultIn, Data, Result>(
   })
 }
 
-function nameOf(queue: string | Pick<Queue, 'name'>): string {
-  const name = typeof queue === 'string' ? queue : queue?.name
+function nameOf(queue: string | { readonly name: string; readonly queueName?: string }): string {
+  const name = typeof queue === 'string' ? queue : (queue?.queueName ?? queue?.name)
   if (typeof name === 'string') return name
   throw new ConfigError(`queue must be a Queue or the name of one, got ${queue}`)
 }
@@ -103,22 +107,50 @@ async function withClient<T>(
 }
 
 /** The program under test may be about to create the queue. */
-async function open<Data, Result>(
+async function queuesWith(
   kafka: Kafka,
-  name: string,
+  isMeant: (name: string) => boolean,
   seen: { text: string },
   sleep: () => Promise<void>,
-): Promise<Queue<Data, Result>> {
+): Promise<string[]> {
   for (; ; await sleep()) {
     const names = await kafka.listQueues()
-    if (names.includes(name)) return await kafka.queue<Data, Result>(name, { create: false })
+    if (names.some(isMeant)) return names.filter(isMeant)
     const shown =
       names.slice(0, maxShownJobs).join(', ') + (names.length > maxShownJobs ? ', …' : '')
     seen.text = `there is no such queue; the cluster has ${shown || 'none'}`
   }
 }
 
-async function read(queue: Queue, inspector: QueueInspector, now: () => number) {
+interface Reading {
+  readonly isIdle: boolean
+  readonly text: string
+}
+
+/** A subscription is not idle while its topic has events that are not jobs yet. */
+async function readerOf(
+  kafka: Kafka,
+  name: string,
+  now: () => number,
+): Promise<() => Promise<Reading>> {
+  const [queue, core] = [await kafka.queue(name, { create: false }), kafka.core()]
+  const inspector = await QueueInspector.open(core, name)
+  const of = queue.isStore ? parseSubscriptionQueue(name) : undefined
+  if (of === undefined) return () => read(queue, inspector, now)
+  return async () => {
+    // An ordinary queue may have such a name too.
+    const info = (await listSubscriptions(core, of.topic)).find(each => each.queue === name)
+    const { isIdle, text } = await read(queue, inspector, now)
+    if (info === undefined) return { isIdle, text }
+    const workers = isIdle && info.workers === 0 ? 'no worker is connected' : undefined
+    const unread = `${info.unread} event(s) of subscription '${of.name}' are not jobs yet`
+    const isUnread = info.unread > 0
+    const lines = isIdle && isUnread ? [unread, workers] : [unread, text]
+    return { isIdle: isIdle && !isUnread, text: lines.filter(Boolean).join('; ') }
+  }
+}
+
+async function read(queue: Queue, inspector: QueueInspector, now: () => number): Promise<Reading> {
   if (!queue.isStore) {
     const { waiting, active } = await queue.getJobCounts()
     return { isIdle: waiting + active === 0, text: `${waiting} waiting, ${active} active` }

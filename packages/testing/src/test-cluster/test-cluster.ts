@@ -58,7 +58,8 @@ export interface TestHelpers {
   ): Promise<void>
   /**
    * Resolves when no job of the queue is waiting, running or due. Jobs that wait for a later time,
-   * an event or other jobs do not count.
+   * an event or other jobs do not count. Given a topic, it waits until all its subscriptions have
+   * handled the published events; given a subscription, until that one has.
    */
   waitForIdle(queue: string | Pick<Queue, 'name'>, options?: WaitOptions): Promise<void>
   /** Resolves with the job once it has this state. Rejects at once if it has ended in another. */

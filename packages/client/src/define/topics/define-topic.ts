@@ -12,7 +12,7 @@ import { subscribingOf } from './subscribing.ts'
 import { subscriptionOf } from './subscription.ts'
 import type { AnyEvents, AnyTopic, DefineTopicOptions, TopicDefinition } from './types.ts'
 
-/** Defines a topic and its events, without any I/O. In this package it needs the option `client`. */
+/** Defines a topic and its events, without I/O. In this package it needs the option `client`. */
 export function defineTopic<Events extends Readonly<Record<string, StandardSchemaV1>>>(
   name: string,
   options: DefineTopicOptions<Events>,

@@ -1,10 +1,12 @@
-// Starts a subscription's worker. That is the worker of a queue definition whose jobs are the events
-// that have a handler.
+// Starts a subscription's worker. That is the worker of a queue definition whose jobs are the
+// events that have a handler.
 
 import { invalid } from '../../errors.ts'
-import { mustBe } from '../../option-checks.ts'
+import { checkInteger, mustBe } from '../../option-checks.ts'
+import { inMs } from '../../queue/common/durations.ts'
 import { UnrecoverableError } from '../../queue/common/errors.ts'
-import type { Job } from '../../queue/types/types.ts'
+import { maxConcurrency, maxTimerMs } from '../../queue/common/limits.ts'
+import type { Job, WorkerOptions } from '../../queue/types/types.ts'
 import type { Worker } from '../../queue/working/worker.ts'
 import { definitionOf } from '../define-queue.ts'
 import { beforeRun } from '../job-kind.ts'
@@ -41,6 +43,10 @@ async function subscribe(
   const part = (names: readonly string[]): object =>
     Object.fromEntries(Object.entries(options).filter(([option]) => names.includes(option)))
   const from = startOf(options.from ?? 'end')
+  // The worker checks its options too late: a subscription without one would stay behind.
+  const { concurrency = 1, timeout = 1 } = inMs<WorkerOptions>(options)
+  checkInteger('concurrency', concurrency, 1, maxConcurrency)
+  checkInteger('timeout', timeout, 1, maxTimerMs)
   const events = handledEvents(topic, handlers, options.events)
   const queue = queueFor(topic, queueName, events, part(settingNames))
   const { subscriptions } = await topic.open()

@@ -65,7 +65,7 @@ export interface PublishedEvent {
   readonly offset: number | undefined
 }
 
-/** An event as its handler receives it: a job whose `key`, `headers` and `timestamp` are the record's. */
+/** An event as its handler receives it: a job with its record's key, headers and timestamp. */
 export interface TopicEvent<Data = unknown, Name = string>
   extends Omit<Job<Data>, 'name' | 'headers' | keyof Running>,
     Running {
@@ -90,7 +90,7 @@ type EventHandlers<Events, Added> =
   | { readonly [Name in keyof Events]?: EventHandler<Events, Name, Added> }
   | EventHandler<Events, keyof Events, Added>
 
-/** The handler of an event, as in `EventHandlerOf<typeof orders, 'placed'>`. Middleware gives `Added`. */
+/** The handler of an event, as in `EventHandlerOf<typeof orders, 'placed'>`. */
 export type EventHandlerOf<
   Topic extends { readonly events: object },
   Name extends keyof Topic['events'] = keyof Topic['events'],
@@ -118,7 +118,7 @@ export interface DeadEvent extends DeadLetter, Pick<TopicEvent, 'topic' | 'parti
   readonly bytes: Uint8Array
 }
 
-/** Operates a subscription, without a worker. Its methods reject if there is no such subscription. */
+/** Operates a subscription, without a worker. Its methods reject if it does not exist. */
 export interface TopicSubscription {
   readonly name: string
   /** The name of its queue, and of the consumer group that shows its lag. */
@@ -162,7 +162,7 @@ export interface TopicDefinition<Events> {
   ): Promise<PublishedEvent[]>
   /**
    * Creates the subscription if it is missing, and starts a worker. All workers of a subscription
-   * share its events. Given a module's URL or absolute path, it runs that `threadHandler` in threads.
+   * share its events. Given a module's URL or absolute path, it runs the module in threads.
    */
   subscribe<const Use extends readonly unknown[] = readonly WorkerMiddleware[]>(
     name: string,

@@ -1,4 +1,4 @@
-// The subscriptions of one open topic, and the queues that this client has opened for their workers.
+// The subscriptions of one open topic, and the queues that this client has opened for them.
 
 import type { ClientCore } from '../../core.ts'
 import type { CloseOptions } from '../../producer/producer.ts'
