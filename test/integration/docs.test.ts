@@ -110,7 +110,7 @@ test('in docs/start/first-job.md, a worker runs the job of a script that has exi
   await worker.printed(/ada@example.com signed up in \d{4}/)
 })
 
-test('in docs/start/first-topic.md, a service gets the event of a script that has exited', async () => {
+test('in docs/start/first-topic.md, a service gets an earlier script’s event', async () => {
   const files = readFile('docs/start/first-topic.md').matchAll(/```js\n\/\/ (\S+)\n(.*?)```/gs)
   for (const [, name, code] of files) writeFileSync(join(folder, name!), code!)
   const cwd = emptyWorkspace()
