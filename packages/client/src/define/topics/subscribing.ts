@@ -12,12 +12,20 @@ import { definitionOf } from '../define-queue.ts'
 import { beforeRun } from '../job-kind.ts'
 import { isPlain } from '../stored-values.ts'
 import type { Values } from '../values.ts'
-import { isModule, unlessExiting, optionNames as workerOptionNames } from '../workers.ts'
+import { isModule, optionNames as ofWorkers, unlessExiting } from '../workers.ts'
 import { checkOptionNames, type DefinedTopic } from './defined-topic.ts'
 import { positionOf, queueOf, startOf } from './subscription.ts'
 import type { AnyTopic, SubscribeOptions } from './types.ts'
 
-const settingNames = ['attempts', 'backoff', 'limiter', 'history', 'deadLetterRetention']
+const settingNames = [
+  'attempts',
+  'backoff',
+  'limiter',
+  'history',
+  'deadLetterRetention',
+  'removedSteps',
+]
+const workerOptionNames = [...ofWorkers, 'errors']
 const optionNames = ['from', 'events', ...settingNames, ...workerOptionNames]
 
 export function subscribingOf(topic: DefinedTopic): Pick<AnyTopic, 'subscribe' | 'threadHandler'> {
@@ -43,12 +51,13 @@ async function subscribe(
   const part = (names: readonly string[]): object =>
     Object.fromEntries(Object.entries(options).filter(([option]) => names.includes(option)))
   const from = startOf(options.from ?? 'end')
-  // The worker checks its options too late: a subscription without one would stay behind.
+  const events = handledEvents(topic, handlers, options.events)
+  const queue = queueFor(topic, queueName, events, part(settingNames))
+  // The worker would reject these too late, and leave a subscription behind.
   const { concurrency = 1, timeout = 1 } = inMs<WorkerOptions>(options)
   checkInteger('concurrency', concurrency, 1, maxConcurrency)
   checkInteger('timeout', timeout, 1, maxTimerMs)
-  const events = handledEvents(topic, handlers, options.events)
-  const queue = queueFor(topic, queueName, events, part(settingNames))
+  if (!isModule(handlers)) queue.threadHandler(handlers as never, part(['use', 'errors']))
   const { subscriptions } = await topic.open()
   await subscriptions.start(queue, { name, from, events, unnamed: topic.options.defaultEvent })
   return await queue.worker(handlers as never, part(workerOptionNames))
@@ -63,7 +72,7 @@ function queueFor(topic: DefinedTopic, name: string, events: readonly string[], 
     },
   })
   const jobs = Object.fromEntries(events.map(event => [event, jobOf(event)]))
-  return definitionOf(name, { ...settings, jobs, ordered: true }, topic.client)
+  return definitionOf(name, { ...settings, jobs, ordered: true, replay: 'exact' }, topic.client)
 }
 
 /** A tombstone and the JSON `null` are null, or undefined for a schema that accepts only that. */

@@ -47,6 +47,7 @@ compiles('a handler gets the output of its schema, and what middleware has added
     },
     { use: [withUser], timeout: '1s', backoff: { type: 'fixed', delay: '1s' } },
   ),
+  orders.subscribe('a', async (_, { step }) => (await step.run('a', () => new Date(0))).getTime()),
   orders.subscribe('a', event => event.name === 'cancelled' && event.data.id),
   // @ts-expect-error: no such event
   orders.subscribe('a', { cancelled, plcaed: () => {} }),

@@ -5,6 +5,7 @@ import type { DeadLetters } from '../../queue/common/dead-letters.ts'
 import type { Queue } from '../../queue/queue.ts'
 import type { SubscriptionInfo } from '../../queue/setup/subscriptions.ts'
 import type { Duration, WithDurations } from '../../queue/types/duration-types.ts'
+import type { ReplayOptions } from '../../queue/types/replay-types.ts'
 import type {
   AddOptions,
   DeadLetter,
@@ -20,6 +21,7 @@ import type {
   AddedBy,
   DataOfEach,
   DefinedContext,
+  ExactSteps,
   Given,
   In,
   Out,
@@ -83,7 +85,7 @@ type EventIn<Events, Name extends keyof Events> = {
 
 type EventHandler<Events, Name extends keyof Events, Added> = (
   event: EventIn<Events, Name>,
-  context: Omit<DefinedContext<unknown>, 'state'> & Added,
+  context: { readonly step: ExactSteps } & Omit<DefinedContext<unknown>, 'state'> & Added,
 ) => unknown
 
 type EventHandlers<Events, Added> =
@@ -102,7 +104,8 @@ export type TopicPosition = 'start' | 'end' | Date | number
 
 /** Options of `TopicDefinition.subscribe`: settings of its queue, and options of its worker. */
 export interface SubscribeOptions<Name = string>
-  extends WithDurations<Omit<WorkerOptions, 'replay'>>,
+  extends WithDurations<WorkerOptions>,
+    Omit<ReplayOptions, 'replay'>,
     WithDurations<
       Pick<SettingOptions, 'attempts' | 'backoff' | 'limiter' | 'history' | 'deadLetterRetention'>
     > {
@@ -173,7 +176,7 @@ export interface TopicDefinition<Events> {
   threadHandler<const Use extends readonly unknown[] = readonly WorkerMiddleware[]>(
     name: string,
     handlers: EventHandlers<Events, NoInfer<AddedBy<Use>>>,
-    options?: Using<Use>,
+    options?: Using<Use> & Pick<ReplayOptions, 'errors'>,
   ): JobHandler
   /** Returns a handle on a subscription, without any I/O. */
   subscription(name: string): TopicSubscription
