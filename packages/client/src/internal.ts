@@ -1,6 +1,7 @@
 // @klamm/client/internal: parts of the client that other packages of this repository build on.
 // It is not an entry point of the built packages.
 
+export { parseSubscriptionQueue } from '@klamm/protocol/subscriptions'
 export { Admin } from './admin/admin.ts'
 export { requestLeaders } from './admin/leaders.ts'
 export { errorOf } from './admin/results.ts'

@@ -56,9 +56,6 @@ export const storeCopyHeader = '__dlq.errors.store'
 /** On such a copy: the job's group or order key, or empty. Brokers before 0.5.0 do not write it. */
 export const copyGroupHeader = '__dlq.errors.job.group'
 
-/** On an event from an outbox: its row's token, a space, and how many ms to remember that. */
-export const onceHeader = 'klamm.once'
-
 /** On a topic of `defineTopic`: the `retention.ms` that a definition has set, or `default`. */
 export const declaredRetentionConfig = 'klamm.declared.retention'
 

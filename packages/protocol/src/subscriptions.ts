@@ -6,6 +6,12 @@ import { queueNameOf } from './queue-name.ts'
 /** The header with the name of an event. */
 export const eventHeader = 'klamm.event'
 
+/**
+ * On an event from an outbox: its row's token, how many ms to remember that, and its topic, with
+ * spaces between. It has no effect in another topic, where several events may derive from one.
+ */
+export const onceHeader = 'klamm.once'
+
 /** The metadata of the offsets in the consumer group that shows a subscription's lag. */
 export const subscriptionOffsetMetadata = 'klamm.subscription'
 

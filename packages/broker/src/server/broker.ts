@@ -261,6 +261,11 @@ export class Broker implements AsyncDisposable {
     return replicaWork(this.#components)
   }
 
+  /** For a test cluster's clock: the end of the committed records of a replica, or else 0. */
+  stableOffset(topicId: string, partition: number): number {
+    return this.#components.partitions.get(topicId, partition)?.lastStableOffset ?? 0
+  }
+
   /** For a test cluster's clock; see `timeSkipped`. */
   timeSkipped(ms: number, renewedSinceMs: number): void {
     timeSkipped(this.#components, ms, renewedSinceMs)

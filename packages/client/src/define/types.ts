@@ -5,7 +5,13 @@ import type { Kafka } from '../kafka.ts'
 import type { DeadLetters } from '../queue/common/dead-letters.ts'
 import type { Queue } from '../queue/queue.ts'
 import type { Duration, WithDurations } from '../queue/types/duration-types.ts'
-import type { FurtherSteps, StepContext, StepOptions, RunEndHook, Steps } from '../queue/types/flow-types.ts'
+import type {
+  FurtherSteps,
+  RunEndHook,
+  StepContext,
+  StepOptions,
+  Steps,
+} from '../queue/types/flow-types.ts'
 import type { DataOf, Provided, ResultOf } from '../queue/types/inferred-types.ts'
 import type { JobDetails } from '../queue/types/lookup-types.ts'
 import type { ReplayOptions } from '../queue/types/replay-types.ts'

@@ -53,7 +53,7 @@ export interface NodeHandle {
 export interface InlineTime {
   readonly expiryClock: ExpiryClock
   /** The running brokers. */
-  readonly brokers: ReadonlySet<Pick<Broker, 'replicaWork' | 'timeSkipped'>>
+  readonly brokers: ReadonlySet<Pick<Broker, 'replicaWork' | 'stableOffset' | 'timeSkipped'>>
 }
 
 export interface Launcher extends AsyncDisposable {

@@ -10,7 +10,10 @@ interface Messages {
   wallMs(): number
 }
 
-type Brokers = Iterable<{ replicaWork(): readonly ReplicaWork[] }>
+type Brokers = Iterable<{
+  replicaWork(): readonly ReplicaWork[]
+  stableOffset(topicId: string, partition: number): number
+}>
 
 interface Snapshot {
   /** Each thing that is under way, with its topic. */
@@ -92,6 +95,13 @@ export class WorkWatch {
     }
   }
 
+  #unreadEvents({ work }: ReplicaWork): string[] {
+    const { topicId = '', offsets = [] } = work?.awaited ?? {}
+    const isBehind = (offset: number, partition: number): boolean =>
+      [...this.#brokers].some(broker => broker.stableOffset(topicId, partition) > offset)
+    return offsets.some(isBehind) ? [`the events from the offsets ${offsets} on are not jobs`] : []
+  }
+
   #snapshot(): Snapshot {
     const nowMs = this.#messages.wallMs()
     const replicas = [...this.#brokers].flatMap(broker => broker.replicaWork())
@@ -103,7 +113,7 @@ export class WorkWatch {
     for (const replica of replicas) {
       const note = (what: string) => underWay.set(`in ${nameOf(replica)}, ${what}`, replica.topic)
       const { underWay: phrases = [], dueMs = nextMs } = replica.work ?? {}
-      for (const what of phrases) note(what)
+      for (const what of [...phrases, ...this.#unreadEvents(replica)]) note(what)
       if (!led.has(nameOf(replica))) note('no leader is ready')
       if (dueMs <= nowMs) note(`the broker has not handled what was due at ${dueMs}`)
       else if (dueMs < nextMs) [nextMs, dueIn] = [dueMs, replica.topic]

@@ -1,18 +1,22 @@
 // What a store is doing now, and when its jobs next need it. A test cluster's clock asks this, to
 // skip only the time in which nothing happens.
 
+import type { TopicPosition } from '@klamm/protocol/subscriptions'
 import { never, readJob } from '../state/job.ts'
 import { kinds } from '../state/keys.ts'
 import { nextFreeMs } from '../state/rate-window.ts'
 import type { Store } from '../state/store.ts'
 import { digitCount, numberAt } from '../table/core/key-parts.ts'
 import { agreesOnState, hasClaimable, queueHeldBy } from './claiming.ts'
+import { awaitedPosition } from './subscribing.ts'
 
 export interface PendingWork {
   /** One phrase for each thing that is under way. It changes only when that makes progress. */
   readonly underWay: readonly string[]
   /** The next wall time at which a job can start or be added. It may have passed. */
   readonly dueMs: number | undefined
+  /** For a subscription: events from here on are under way too. Other brokers may have them. */
+  readonly awaited?: TopicPosition | undefined
 }
 
 /** The timers of the other kinds only delete rows. */
@@ -30,7 +34,11 @@ export function pendingWork(store: Store): PendingWork {
     nextTimerMs(store),
     (isLimited ? nextFreeMs(meta.starts, rules.rate) : undefined) ?? never,
   )
-  return { underWay: underWay(store), dueMs: dueMs < never ? dueMs : undefined }
+  return {
+    underWay: underWay(store),
+    dueMs: dueMs < never ? dueMs : undefined,
+    awaited: awaitedPosition(store),
+  }
 }
 
 /** May be too early, but never too late. */

@@ -2,13 +2,14 @@
 // event becomes one job (invariant SUB-1), and they stop while the queue has enough (SUB-4).
 
 import { assert } from '@klamm/base'
-import type { JobOperations, JobRefusal } from '@klamm/protocol/jobs'
+import type { JobOperations, JobRefusal, NewJob } from '@klamm/protocol/jobs'
 import {
   eventHeader,
   type SubscriptionSummary,
   type TopicPosition,
 } from '@klamm/protocol/subscriptions'
 import type { ProducedJob } from '../state/adapters.ts'
+import { takeToken } from '../state/ids.ts'
 import { type Subscription, saveMeta } from '../state/meta.ts'
 import { listJob } from '../state/states.ts'
 import type { Store } from '../state/store.ts'
@@ -39,7 +40,9 @@ export interface TopicEntry {
   readonly nextOffset: number
   readonly leaderEpoch: number
   /** Missing for markers, and aborted or compacted records. The job's name may be empty. */
-  readonly event?: Pick<ProducedJob, 'job' | 'timestamp' | 'error'> | undefined
+  readonly event?:
+    | (Pick<ProducedJob, 'job' | 'timestamp' | 'error'> & Pick<NewJob, 'once'>)
+    | undefined
 }
 
 export function subscribe(
@@ -92,6 +95,12 @@ export function wantsEntry(store: Store, own: Subscription, { event }: TopicEntr
   return event === undefined || judge(event, subscribersOf(store)) !== 'wait'
 }
 
+/** Where it reads on, if a further event would run now. */
+export function awaitedPosition(store: Store): TopicPosition | undefined {
+  const own = store.meta.subscription
+  return own && !reaches(own, 'most') && hasIdleWorker(store) ? own : undefined
+}
+
 function hasIdleWorker(store: Store): boolean {
   if (queueHeldBy(store) !== undefined) return false
   return connectedWorkers(store).some(
@@ -111,6 +120,9 @@ export function addEvents(store: Store, own: Subscription, entries: readonly Top
     own.epochs[partition] = leaderEpoch
     count += 1
     if (event === undefined || typeof verdict !== 'object') continue
+    // The relay of an outbox may write a row again. A replay runs it once more.
+    if (event.once && !takeToken(store, `${own.generation} ${event.once[0]}`, event.once[1]))
+      continue
     // An event has none of the options that `admit` is for, and its id is new.
     const job = newJob(store, { ...event.job, name: verdict.name })
     // A record in the queue's topic would show the event to those who may not read its own.

@@ -13,7 +13,7 @@ import {
   splitBatches,
 } from '@klamm/protocol'
 import { jobLimits } from '@klamm/protocol/jobs'
-import { eventHeader, eventJobId } from '@klamm/protocol/subscriptions'
+import { eventHeader, eventJobId, onceHeader } from '@klamm/protocol/subscriptions'
 import type { TopicEntry } from '../rules/subscribing.ts'
 import {
   type ProducedRecord,
@@ -114,5 +114,11 @@ function eventOf(
   const { job, timestamp, error } = producedJobOf(place, plain, orderedQueue)
   const id = eventJobId({ topic, partition, offset: record.offset }, generation)
   const name = headerText(record.headers, eventHeader)?.slice(0, jobLimits.labelLength) ?? ''
-  return { job: { ...job, id, name }, timestamp, error }
+  return { job: { ...job, id, name }, timestamp, error, once: onceOf(topic, record) }
+}
+
+function onceOf(topic: string, { headers }: ProducedRecord): [string, number] | undefined {
+  const text = headerText(headers, onceHeader)
+  const [, token, ms, own] = (text && /^(\S{1,64}) (\d{1,10}) (\S+)$/.exec(text)) || []
+  return token !== undefined && own === topic ? [token, Number(ms)] : undefined
 }

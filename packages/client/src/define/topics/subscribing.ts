@@ -30,7 +30,7 @@ const optionNames = ['from', 'events', ...settingNames, ...workerOptionNames]
 
 export function subscribingOf(topic: DefinedTopic): Pick<AnyTopic, 'subscribe' | 'threadHandler'> {
   return {
-    subscribe(name, handlers, options = {}) {
+    subscribe(name: string, handlers: unknown, options: SubscribeOptions = {}) {
       return unlessExiting(topic.whileOpen(subscribe(topic, name, handlers, options)))
     },
     threadHandler(name, handlers, options) {

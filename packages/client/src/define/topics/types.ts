@@ -163,13 +163,19 @@ export interface TopicDefinition<Events> {
     }[keyof Events][],
     options?: AddOptions,
   ): Promise<PublishedEvent[]>
+  /** Subscribes with one function for all events, or with a module that runs in threads. */
+  subscribe<const Use extends readonly unknown[] = readonly WorkerMiddleware[]>(
+    name: string,
+    handler: EventHandler<Events, keyof Events, NoInfer<AddedBy<Use>>> | URL | string,
+    options?: SubscribeOptions<keyof Events & string> & Using<Use>,
+  ): Promise<Worker>
   /**
    * Creates the subscription if it is missing, and starts a worker. All workers of a subscription
-   * share its events. Given a module's URL or absolute path, it runs the module in threads.
+   * share its events. It skips the events that have no handler.
    */
   subscribe<const Use extends readonly unknown[] = readonly WorkerMiddleware[]>(
     name: string,
-    handlers: EventHandlers<Events, NoInfer<AddedBy<Use>>> | URL | string,
+    handlers: EventHandlers<Events, NoInfer<AddedBy<Use>>>,
     options?: SubscribeOptions<keyof Events & string> & Using<Use>,
   ): Promise<Worker>
   /** Returns the default export for the module of the subscription with this name. */

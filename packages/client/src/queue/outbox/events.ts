@@ -2,8 +2,7 @@
 // topic cannot drop a row that is sent again, so its record has a token by which subscriptions do.
 
 import { Buffer } from 'node:buffer'
-import { onceHeader } from '@klamm/protocol'
-import { eventHeader } from '@klamm/protocol/subscriptions'
+import { eventHeader, onceHeader } from '@klamm/protocol/subscriptions'
 import type { ClientCore } from '../../core.ts'
 import type { SendEvent } from '../../diagnostics.ts'
 import { invalid } from '../../errors.ts'
@@ -50,7 +49,10 @@ export async function sendEvents(
   const { partitions } = await core.metadata.topic(topic, {})
   const send = async (row: Row): Promise<Error | undefined> => {
     try {
-      await producer.send({ topic, messages: [messageOf(row, partitions.length, dedupMs)] })
+      await producer.send({
+        topic,
+        messages: [messageOf(row, partitions.length, `${row.token} ${dedupMs} ${topic}`)],
+      })
       return undefined
     } catch (error) {
       if (hasCode(error, ...refusals)) return error
@@ -62,17 +64,13 @@ export async function sendEvents(
   return await Promise.all(sent)
 }
 
-function messageOf(
-  { job, data, token }: Row,
-  partitions: number,
-  dedupMs: number,
-): ProducerMessage {
+function messageOf({ job, data, token }: Row, partitions: number, once: string): ProducerMessage {
   try {
     const { key, headers }: Omit<EventRecord, 'value'> = JSON.parse(job)
     return {
       key,
       value: Buffer.from(data ?? '', 'base64'),
-      headers: { ...headers, [onceHeader]: `${token} ${dedupMs}` },
+      headers: { ...headers, [onceHeader]: once },
       // A row that is sent again must reach the same partition.
       partition: key === undefined ? Number.parseInt(token, 16) % partitions : undefined,
     }
