@@ -128,7 +128,7 @@ export class HandlerSteps implements Run {
     if (!this.#isRunning()) return await this.#replaced
     if (!machine.returned()) await turns.completion()
     // An undo must not overtake its step.
-    if (machine.aborted && machine.calls.values().some(call => call.isAbortable))
+    if (machine.aborted && [...machine.calls.values()].some(call => call.isAbortable))
       await turns.drain()
     mode.observe({ type: 'finished' })
     for (const call of machine.complete()) call.start()
@@ -289,6 +289,7 @@ export class HandlerSteps implements Run {
     const slot = this.#slots?.awaitedSlot
     if (admission === 'defer' || slot !== undefined) call.defer(slot)
     if (admission === 'start') call.start()
+    else if (stored === undefined && this.history.replay === 'exact') call.validate()
   }
 
   /** Adds to the request where the handler is; see `StepStart`. */

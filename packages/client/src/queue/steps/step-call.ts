@@ -43,6 +43,7 @@ export class StepCall implements Call {
   #result: { readonly value: unknown } | undefined
   #failure: { readonly thrown: unknown } | undefined
   #checked: Promise<unknown> | undefined
+  #begun: Promise<void> | undefined
 
   constructor(run: Run, request: StepRequest, work: Work | undefined, outer: Running | undefined) {
     this.name = request.name
@@ -109,6 +110,13 @@ export class StepCall implements Call {
     this.#scope = new AsyncResource('KlammStep')
     // A wait that is stored has started already.
     if (this.kind === 'run' || this.#stored === undefined) this.#slot = slot
+  }
+
+  /** For a deferred call. An invalid one has no row, but stored steps may follow its error. */
+  validate(): void {
+    const { host, turns } = this.#run
+    this.#begun = host.begin(withoutUndo(this.request))
+    void turns.track(this.#begun.catch((error: unknown) => this.#rejectAsInvalid(error)))
   }
 
   /** Also continues a call that was parked. */
@@ -181,10 +189,10 @@ export class StepCall implements Call {
   }
 
   async #begin(): Promise<void> {
-    const { host, machine, turns, failures } = this.#run
+    const { host, machine, turns } = this.#run
     const stored = this.#stored
     this.#attempt = (stored?.attemptsMade ?? 0) + 1
-    const begun = host.begin(withoutUndo(this.request))
+    const begun = this.#begun ?? host.begin(withoutUndo(this.request))
     // Both calls are made at once, so that the host has them if the handler returns without a wait.
     const prepared = this.kind === 'run' ? undefined : host.prepare(this.name)
     const preparing = prepared?.then(undefined, (thrown: unknown) => ({ thrown }))
@@ -192,9 +200,7 @@ export class StepCall implements Call {
     try {
       await begun
     } catch (error) {
-      const isMisuse = (error as { code?: string })?.code !== 'ERR_UNSUPPORTED_VERSION'
-      this.#failure = { thrown: error }
-      return this.reject(isMisuse ? failures.misuse(error) : error)
+      return this.#rejectAsInvalid(error)
     }
     const refusal = preparing && (await preparing)
     if (refusal !== undefined) {
@@ -209,6 +215,13 @@ export class StepCall implements Call {
       else if (machine.phase === 'draining' && this.isInner) host.watch()
     } else if (stored?.retryInMs) this.#backOff(stored.retryInMs)
     else await this.#try()
+  }
+
+  #rejectAsInvalid(error: unknown): void {
+    if (this.#failure !== undefined) return
+    const isMisuse = (error as { code?: string })?.code !== 'ERR_UNSUPPORTED_VERSION'
+    this.#failure = { thrown: error }
+    this.reject(isMisuse ? this.#run.failures.misuse(error) : error)
   }
 
   async #try(): Promise<void> {

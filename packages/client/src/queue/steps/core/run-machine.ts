@@ -179,7 +179,7 @@ export class RunMachine<C extends Call> {
   /** The call has failed. Returns whether its promise rejects. */
   failed(call: C): boolean {
     this.#calls.delete(call.name)
-    this.#open.delete(call)
+    if (this.#open.delete(call)) this.#deferred = this.#deferred.filter(each => each !== call)
     this.#waiting.delete(call)
     if (!this.answers(call.isInner)) this.ignored()
     return this.answers(call.isInner)
@@ -308,7 +308,7 @@ export class RunMachine<C extends Call> {
   timedOut(): Hold | undefined {
     const missing = this.#missing
     assert(missing !== undefined, 'only a blocked run times out')
-    assert(this.#open.size === this.#deferred.length, 'a run that is held has started no step')
+    assert(this.#open.size <= this.#deferred.length, 'a run that is held has started no step')
     if (this.isBusy) return undefined
     if (this.#addedStep !== undefined) return { step: this.#addedStep, reason: 'added' }
     return { step: missing.name, reason: 'missing' }

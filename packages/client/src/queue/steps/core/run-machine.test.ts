@@ -1,0 +1,77 @@
+import { InvariantError, present } from '@klamm/base'
+import { runScript, type ScriptCommand } from '@klamm/base/testing'
+import type { JobStep } from '@klamm/protocol/jobs'
+import { test } from 'vitest'
+import { type Call, RunMachine } from './run-machine.ts'
+
+test.for(['order', 'endings', 'undo'])('a run follows the script %s', script => {
+  let machine: RunMachine<Call>
+  runScript(new URL(`./scripts/${script}.txt`, import.meta.url), command => {
+    try {
+      if (command.name === 'run') machine = machineOf(command)
+      const answer = command.name === 'run' ? undefined : input(machine, command)
+      return [answer ?? [], turns(machine)].flat().join('\n')
+    } catch (error) {
+      if (error instanceof InvariantError) return `violation: ${error.message}`
+      throw error
+    }
+  })
+})
+
+/** `name:after:order`, without the order if it is open, and with `:failed` or `:movable`. */
+function stepOf(text: string): JobStep {
+  const [name = '', after, order, flag] = text.split(':')
+  const end = order ? { order: +order, [flag === 'failed' ? 'failedAt' : 'endedAt']: 1 } : {}
+  const mayMove = flag === 'movable'
+  return { name, kind: 'run', startedAt: 0, after: Number(after), mayMove, ...end }
+}
+
+function machineOf(command: ScriptCommand): RunMachine<Call> {
+  const removed = command.list('removed', [])
+  const undo = command.list('undo', []).map(text => {
+    const [name = '', rank] = text.split(':')
+    return { name, rank: Number(rank), attempt: 1 }
+  })
+  return new RunMachine({
+    steps: command.list('steps', []).map(stepOf),
+    isExact: !command.boolean('legacy'),
+    isRemoved: name => removed.includes(name),
+    undo: undo.length > 0 ? undo : undefined,
+  })
+}
+
+function input(machine: RunMachine<Call>, command: ScriptCommand): string | undefined {
+  const call = (): Call => present(machine.calls.get(command.string('step')), 'it has been called')
+  const inputs: Record<string, () => unknown> = {
+    call() {
+      const [name, isInner] = [command.string('step'), command.boolean('inner')]
+      return machine.begin({ name, kind: 'run', isInner }, machine.replay.begin(name, false))
+    },
+    end: () => void machine.ended(stepOf(command.string('step'))),
+    wait: () => machine.waitStarted(call()),
+    park: () => machine.parks(call()),
+    fail: () => (machine.failed(call()) ? 'rejects' : 'stays pending'),
+    work: () => machine.workStarted(),
+    done: () => machine.workEnded(),
+    stop: () => machine.stop(),
+    abort: () => void machine.abort('cancelled'),
+    skip: () => machine.skipMissing(),
+    return: () => machine.returned(),
+    drain: () => machine.drain(),
+    drop: () => machine.drop(),
+    continue: () => (machine.continued() ? 'wake' : 'no wake'),
+    timeout: () => Object.values(machine.timedOut() ?? ['not yet']).join(' is '),
+  }
+  const answer = (inputs[command.name] ?? (() => command.unknown()))()
+  return answer === undefined ? undefined : `${command.name}: ${answer}`
+}
+
+/** The effects until the machine needs another input. */
+function turns(machine: RunMachine<Call>): string[] {
+  const effect = machine.turn()
+  if (effect.type === 'deliver') return [`deliver ${effect.call.name}`, ...turns(machine)]
+  if (effect.type === 'start')
+    return [`start ${effect.calls.map(({ name }) => name)}`, ...turns(machine)]
+  if (effect.type === 'blocked') return [`blocked by ${effect.missing.name}`]
+  return [machine.isUndoing ? 'undoing' : effect.type]
+}
