@@ -28,6 +28,7 @@ async function* model(messages: readonly string[]): AsyncGenerator<string> {
 await using cluster = await startCluster({ zones: 1 })
 await cluster.ready()
 await using chats = await cluster.client().queue('chats', { output: json<string>() })
+const exact = { replay: 'exact' } as const
 
 chats.worker(async (job, { step }) => {
   const messages: string[] = []
@@ -43,7 +44,7 @@ chats.worker(async (job, { step }) => {
     }
     await step.run(`answer-${n}`, answer, { attempts: 3 })
   }
-})
+}, exact)
 
 await using server = createServer(async (request, response) => {
   const id = request.url?.slice(1) ?? ''

@@ -19,12 +19,13 @@ await using cluster = await startCluster({ zones: 1, durability: 'memory' })
 const kafka = cluster.client()
 await using trips = await kafka.queue<{ card: string }>('trips')
 await using hotels = await kafka.queue('hotels')
+const exact = { replay: 'exact' } as const
 
 hotels.worker(async ({ id }, { step }) => {
   await step.run('room', () => book(`${id}/room`), { undo: () => release(`${id}/room`) })
   const isConfirmed = await step.waitForEvent('confirmed', { timeout: 86_400_000 })
   if (!isConfirmed) throw new UnrecoverableError('the hotel did not confirm')
-})
+}, exact)
 
 trips.worker(async ({ id, data }, { step }) => {
   const pay = (): void => {
@@ -34,7 +35,7 @@ trips.worker(async ({ id, data }, { step }) => {
   await step.run('flight', () => book(`${id}/flight`), { undo: () => release(`${id}/flight`) })
   await step.run('payment', pay, { undo: () => release(`${id}/payment`) })
   await step.invoke('hotel', hotels, {}, { jobId: id })
-})
+}, exact)
 
 const cards = { rome: 'valid', oslo: 'expired', lima: 'valid' }
 for (const [jobId, card] of Object.entries(cards)) await trips.add('trip', { card }, { jobId })

@@ -6,6 +6,7 @@ import { isBuggy } from './variant.ts'
 export async function startRenewals(kafka: Kafka, charge: () => void): Promise<Queue<string>> {
   const producer = kafka.producer()
   const renewals = await kafka.queue<string>('renewals', { backoff: false })
+  const exact = { replay: 'exact' } as const
   renewals.worker(async ({ data: customer }, { step }) => {
     if (isBuggy)
       charge() // the bug: each attempt repeats this
@@ -13,6 +14,6 @@ export async function startRenewals(kafka: Kafka, charge: () => void): Promise<Q
     await step.run('receipt', async () => {
       await producer.send({ topic: 'receipts', messages: [{ value: customer }] })
     })
-  })
+  }, exact)
   return renewals
 }

@@ -3,6 +3,7 @@
 import { ClaimRequests } from '../../../packages/broker/src/jobs/serving/claim-requests.ts'
 import { Workers } from '../../../packages/broker/src/jobs/state/workers.ts'
 import { Rows } from '../../../packages/broker/src/jobs/table/core/rows.ts'
+import { simulateHeldJobs } from '../jobs/held-jobs.ts'
 import { simulateUnknownNames } from '../jobs/unknown-names.ts'
 import { bug } from './job-stores.ts'
 import { type Mutation, method, violationOf } from './mutation.ts'
@@ -25,6 +26,17 @@ function buildBug(name: string, what: string, build: number | undefined): Mutati
 export const jobVersionMutations: readonly Mutation[] = [
   buildBug('job-unknown-name-polls', 'a job without a handler is claimed every 5 s', undefined),
   buildBug('job-unknown-name-stays', 'no build gets a job that one has declined', 1),
+  {
+    name: 'job-held-stays',
+    what: 'a new worker does not get a held job',
+    hunt: seed => simulateHeldJobs(seed).then(() => undefined, violationOf),
+    apply: () =>
+      method(ClaimRequests.prototype, 'handle', original => {
+        return function (request, signal) {
+          return original.call(this, { ...request, since: 1 }, signal)
+        }
+      }),
+  },
   bug('JOB-20', 'version-ignored', 'a worker without a version gets the jobs of version 1', () =>
     method(Workers.prototype, 'open', original => {
       return function (id, label, expiresMs, version) {

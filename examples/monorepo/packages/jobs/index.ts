@@ -26,6 +26,7 @@ export const mail = defineQueue('mail', {
 })
 
 export const orders = defineQueue('orders', {
+  replay: 'exact',
   jobs: { checkout: { data: Order, signals: { paid: Payment }, result: z.string() } },
 })
 

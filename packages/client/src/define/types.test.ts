@@ -216,3 +216,20 @@ compiles('a declared scheduler has a job of its definition, with its data', () =
     },
   })
 })
+
+test('the value of a step keeps its types only in an exact definition', () => {
+  const exact = defineQueue('exact', { replay: 'exact', jobs: { a: { removedSteps: [/x/] } } })
+  const handler: HandlerOf<typeof exact.jobs.a> = async (_, context) => {
+    expectTypeOf(context).toExtend<DefinedContext>()
+    const at = await context.step.run('at', () => new Date(), { undo: at => at?.getTime() })
+    expectTypeOf(at).toEqualTypeOf<Date>()
+  }
+  void (() => [
+    exact.worker({ a: handler }, { errors: { TypeError } }),
+    exact.worker(async (_, { step }) => (await step.run('at', () => new Date())).getTime()),
+    async ({ step }: Parameters<HandlerOf<typeof mail.jobs.sweep>>[1]) =>
+      expectTypeOf(await step.run('at', () => new Date())).toEqualTypeOf<string>(),
+    // @ts-expect-error: there is no such mode
+    defineQueue('exact', { replay: 'strict', jobs: { a: {} } }),
+  ])
+})

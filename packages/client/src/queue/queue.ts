@@ -451,6 +451,7 @@ export class Queue<
    * Runs a completed, dead or cancelled job again, with all its attempts. Resolves with false if
    * the job is unknown or has not finished. Without `from`, a completed job repeats all its steps,
    * and another one those that have not ended. If its undo has failed, that continues instead.
+   * A job that is `held` at a step is offered to all workers again.
    */
   async retry(id: string, options: JobRetryOptions = {}): Promise<boolean> {
     checkJobId(id)

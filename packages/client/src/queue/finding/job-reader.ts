@@ -119,7 +119,8 @@ export class JobReader<Data, Result> {
     if (state === 'delayed') return { state, ...progress, ...(runAt !== undefined && { runAt }) }
     if (state === 'cancelled') return { state, ...progress }
     if (state === 'dead') return { state, ...progress, error: `${error}`, attemptsMade }
-    if (state !== 'completed') return { state: 'pending', ...progress }
+    if (state !== 'completed')
+      return { state: 'pending', ...progress, ...(job.held && { held: job.held }) }
     const failure = endError(`job ${id} in queue ${context.name}`, state, error)
     if (failure !== undefined) throw failure
     if (result === undefined) return { state, ...progress }

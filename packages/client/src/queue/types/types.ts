@@ -7,6 +7,7 @@ import type { WithDurations } from './duration-types.ts'
 import type { FurtherSteps, JobDependency, Steps } from './flow-types.ts'
 import type { DataOf, Provided } from './inferred-types.ts'
 import type { Queryable, SqlClient } from './outbox-types.ts'
+import type { JobHold } from './replay-types.ts'
 import type { Enqueue, KeyState } from './state-types.ts'
 
 /** The names of the priorities -1, 0 and 1. */
@@ -448,6 +449,8 @@ export interface JobStatus<Result = unknown> {
   readonly attemptsMade?: number
   /** For a delayed job, when it is due. */
   readonly runAt?: number
+  /** For a pending job, why workers cannot replay it. */
+  readonly held?: JobHold
 }
 
 /** When a recurring schedule adds its jobs. */
