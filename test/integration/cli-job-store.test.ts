@@ -5,6 +5,7 @@ import { defineQueue } from '@klamm/client/queue'
 import type { Cluster } from '@klamm/cluster'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { klamm as klammCommand } from './klamm-command.ts'
+import { options as exactOptions } from './queue-handlers/exact.ts'
 import { testCluster } from './test-cluster.ts'
 
 let cluster: Cluster
@@ -162,4 +163,27 @@ test('health names the jobs without a handler, until they are removed', async ()
   expect(await table('jobs', 'renamed')).toContain('no handler')
   await run('remove', 'renamed', '--state', 'waiting', '--name', 'gone', '--yes')
   expect(await health()).not.toContain('renamed')
+})
+
+test('health names the step at which a thread has held a job, until a deploy lists it', async () => {
+  const options = { ...exactOptions, client: cluster.client() }
+  const orders = defineQueue('exact-orders', options)
+  const first = await orders.worker(async (_, { step }) => {
+    await step.run('gone', () => 1)
+    await step.waitForEvent('go')
+  })
+  const { id } = await orders.add('order')
+  await expect.poll(() => orders.getJob(id), patiently).toMatchObject({ state: 'suspended' })
+  await first.close()
+  const module = new URL('queue-handlers/exact.ts', import.meta.url)
+  await expect(orders.worker(module, { errors: {} })).rejects.toThrow('to threadHandler')
+  await using _wrong = await orders.worker(module)
+  await orders.signal(id, 'go', new URL('https://a.example'))
+  const health = async () =>
+    (await klammCommand('cluster', 'health', '-b', cluster.bootstrapServers.join())).out
+  await expect.poll(health, patiently).toMatch(/exact-orders: 1 job .*gone.*removedSteps/)
+  expect(await table('job', 'exact-orders', id)).toMatch(/stored step "gone".*removedSteps/s)
+  const corrected = defineQueue('exact-orders', { ...options, removedSteps: [/^go.e/] })
+  await using _right = await corrected.worker(module)
+  expect(await orders.waitUntilFinished(id)).toEqual(['a.example', 'a.example', true, true])
 })

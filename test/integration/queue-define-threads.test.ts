@@ -38,3 +38,10 @@ test('a thread has the schemas, middleware, defaults and serializer of its defin
   expect(await (await queue.add('keyed', {})).waitUntilFinished()).toBe('key')
   await queue.close()
 }, 120_000)
+
+test('without a definition, a module exports its error classes', async () => {
+  await using cluster = await testCluster({ durability: 'memory' })
+  await using queue = await cluster.client().queue('payments')
+  queue.worker(new URL('queue-handlers/listed-errors.ts', import.meta.url), { replay: 'exact' })
+  expect(await (await queue.add('pay', 1)).waitUntilFinished()).toBe(true)
+})

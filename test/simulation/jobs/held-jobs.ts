@@ -45,7 +45,8 @@ export async function simulateHeldJobs(seed: number): Promise<void> {
     cluster.start(leader)
     await site.until(() => cluster.isReady() && cluster.isRedundant())
   }
-  await site.runFor(30_000)
+  // Each worker may try each job once, for a second.
+  await site.runFor(40_000 + 1_500 * wrong.length)
   runs = 0
   await site.runFor(20_000)
   demand('JOB-56', runs === 0, () => `held jobs have run ${runs} more times`)

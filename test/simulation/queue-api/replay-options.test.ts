@@ -129,3 +129,23 @@ test.for([replay, undefined])(
       expect(seen).toEqual([false, false, true, true])
     })(),
 )
+
+test(
+  'a share consumer and a batch worker leave an exact job to a worker that can replay it',
+  onStore(async (kafka, world) => {
+    const queue = await kafka.queue('q')
+    const start = () => queue.worker((_, { step }) => step.sleep('nap', 3_000), { replay })
+    const [first, job] = [start(), await queue.add('exact', 1)]
+    await world.clock.sleep(1_000)
+    await first.close()
+    const other = vi.fn()
+    void kafka.shareConsumer({ groupId: 'q', topics: ['q'] }).run({ eachMessage: other })
+    await world.clock.sleep(20_000)
+    queue.batchWorker(other, { size: 5 })
+    await (await queue.add('plain', 2)).waitUntilFinished()
+    expect(other).toHaveBeenCalledOnce()
+    expect((await queue.getJob(job.id))?.held).toEqual({ reason: 'old_workers' })
+    start()
+    await job.waitUntilFinished()
+  }),
+)

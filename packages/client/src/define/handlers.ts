@@ -280,10 +280,14 @@ async function throughMiddleware(
   }
   ended.then(noteEnd, noteEnd)
   const replayed = Promise.withResolvers<RunOutcome>()
-  const handle = async (context: JobContext): Promise<RunOutcome> => ({
-    status: 'completed',
-    result: await handler(job, context),
-  })
+  const handle = async (context: JobContext): Promise<RunOutcome> => {
+    try {
+      return { status: 'completed', result: await handler(job, context) }
+    } catch (error) {
+      if (run?.isFinal?.(error)) Reflect.set(job, 'isLastAttempt', true)
+      throw error
+    }
+  }
   const call = async (i: number, context: JobContext): Promise<RunOutcome> => {
     const middleware = use[i]
     if (middleware === undefined) {

@@ -258,3 +258,19 @@ test('a wait for several events gets their values in the order of its list', asy
   )
   expect(result).toEqual(['message 1', 'message 2', 'stop 3', 'late'])
 })
+
+test('an exact handler gets its listed classes, and the values of its definition', async () => {
+  class Declined extends Error {}
+  const { jobs } = defineQueue('exact', { replay: 'exact', jobs: { order: {} } })
+  const order: HandlerOf<typeof jobs.order> = async (_, { step }) => {
+    const at = await step.run('at', () => new Date(5), { undo: at => at?.getTime() })
+    const own = await step.run('pay', () => Promise.reject(new Declined())).catch(error => error)
+    const cause = await step.invoke('child', 'other').catch(error => error.cause)
+    return [at.getTime(), own instanceof Declined, cause instanceof Declined]
+  }
+  const options = { job: jobs.order, invoked: { child: new Declined() } }
+  expect((await checkHandler(order, options)).result).toEqual([5, false, false])
+  const listed = { ...options, errors: { Declined } }
+  expect((await checkHandler(order, listed)).result).toEqual([5, true, true])
+  expect((await checkHandler(order, { ...options, cancelAfter: 'pay' })).undone).toEqual(['at'])
+})

@@ -29,9 +29,16 @@ export function replayOptionsOf({ job, replay, removedSteps, errors }: Options):
   if (job === undefined) return { replay, removedSteps, errors }
   if ((replay ?? removedSteps) !== undefined)
     throw new ConfigError('checkHandler: replay and removedSteps come from the definition of job')
-  const { values, ...defined } = (linkOf(job) as JobKind).replay
+  const { values, ...defined } = (linkOf(job) as JobKind).replay ?? {}
   const linked = { ...defined, [replayLink]: { values } }
   return { ...linked, errors: withErrors(defined.errors, errors) }
+}
+
+/** The value of a step, as a replay gets it. */
+export function copyOfValue(value: unknown, step: string, { job }: Options): unknown {
+  const { replay, values } = (linkOf(job) as JobKind | undefined)?.replay ?? {}
+  if (replay && values) return values.restore(values.store(value, step))
+  return JSON.parse(JSON.stringify({ value })).value
 }
 
 export function asInWorker(handler: JobHandler, { job, use }: Options): JobHandler {

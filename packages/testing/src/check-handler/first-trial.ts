@@ -2,6 +2,7 @@
 // with, and skips the time in which the handler only waits.
 
 import { nodeClock } from '@klamm/base/node'
+import { copyOfValue } from './defined-jobs.ts'
 import { type OpenStep, type TimedWait, Trial, type Work } from './trial.ts'
 
 /** How long a handler is silent before its next sleep is skipped, and before it counts as stuck. */
@@ -64,11 +65,8 @@ export class FirstTrial extends Trial {
     const { request, outcome } = step
     this.names.push(request.name)
     // The application may change the object later.
-    if (outcome && 'value' in outcome) step.outcome = { value: undefined, ...copyOf(outcome) }
+    if (outcome && 'value' in outcome)
+      step.outcome = { value: copyOfValue(outcome.value, request.name, this.check.options) }
     if (request.outer === undefined) this.ends.push(step)
   }
-}
-
-function copyOf(value: object): object {
-  return JSON.parse(JSON.stringify(value))
 }

@@ -54,7 +54,8 @@ export function excludes(store: Store, decliners: Decliners, { build, since }: R
 }
 
 export function isConnected({ workers }: Store, since: number): boolean {
-  return workers.byId.values().some(each => each.since === since && !each.isDisconnected)
+  for (const each of workers.byId.values()) if (each.since === since) return !each.isDisconnected
+  return false
 }
 
 export function hasBuild(by: Decliners | undefined, build: number | undefined): boolean {

@@ -80,6 +80,8 @@ export interface RunLink {
   onEnded: ((error: Error | undefined) => void) | undefined
   /** Returns the job to the queue without using an attempt. */
   release(error: Error, delayMs: number): void
+  /** Whether the error is that of a step which no retry repeats. A client of 0.5.0 lacks it. */
+  isFinal?(error: unknown): boolean
   /** What a handler returns in place of a result that cannot be stored. */
   withoutResult(error: Error): unknown
 }

@@ -4,7 +4,6 @@
 import { types } from 'node:util'
 import { KafkaError } from '../../errors.ts'
 import type { ErrorList } from '../types/replay-types.ts'
-import { UnrecoverableError } from './errors.ts'
 import { RetryAfterError, retryAfterMs } from './retry-after.ts'
 import {
   attempt,
@@ -17,6 +16,7 @@ import {
   markUnrecoverable,
   prototypesOf,
 } from './thrown.ts'
+import { UnrecoverableError } from './unrecoverable.ts'
 
 /** A stored format. */
 export type Copy =

@@ -1,22 +1,11 @@
-// `UnrecoverableError`, which a job handler throws to prevent further retries, and helpers for the
-// queue's own errors.
+// The queue's own errors.
 
 import { holdText, type StepHold } from '@klamm/protocol/job-holds'
 import { KafkaError } from '../../errors.ts'
 import { type ClusterLevel, levels } from './cluster-level.ts'
-import { asError, markUnrecoverable } from './thrown.ts'
+import { asError } from './thrown.ts'
 
-/**
- * A job handler throws this error to move the job to the dead letter topic without further
- * attempts.
- */
-export class UnrecoverableError extends Error {
-  override readonly name = 'UnrecoverableError'
-
-  static {
-    markUnrecoverable(UnrecoverableError.prototype)
-  }
-}
+export { UnrecoverableError } from './unrecoverable.ts'
 
 export function needsKlamm(feature: string): KafkaError {
   const message = `${feature} needs a Klamm cluster, but the brokers are Apache Kafka`

@@ -151,6 +151,11 @@ export class HandlerSteps implements Run {
     this.host.judge(this.failures.verdictOn(error, passed))
   }
 
+  /** Whether no retry can help if the handler throws this. */
+  isFinal(error: unknown): boolean {
+    return this.failures.verdictOn(error, 0).isFinal
+  }
+
   /** The attempt is over. */
   close(how: RunEnding = 'ended'): void {
     this.machine.close()

@@ -2,7 +2,6 @@
 // built from that text, the first one too. Job threads import this file.
 
 import { Buffer } from 'node:buffer'
-import { present } from '@klamm/base'
 import {
   type Copy,
   type CopyLimits,
@@ -23,7 +22,7 @@ const maxBytes = 16_000
 const [maxLost, maxLostLength, maxWarnings] = [8, 60, 100]
 const warned = new Set<string>()
 
-/** The first that fits is used. */
+/** The first that fits is used. Every error fits the last. */
 const limits: readonly CopyLimits[] = [
   { depth: 5, textLength: 8_000, members: 100, objects: 100, errors: 50, frames: 20 },
   { depth: 5, textLength: 1_000, members: 100, objects: 100, errors: 50, frames: 1 },
@@ -33,16 +32,15 @@ const limits: readonly CopyLimits[] = [
 ]
 
 export function storeError(thrown: unknown, errors: ErrorList = {}): string {
-  const texts = limits.values().map(each => {
+  let text = ''
+  for (const each of limits) {
     const copier = new ErrorCopier(errors, each)
     const copy = copier.copy(thrown)
     const lost = [...copier.lost].slice(0, maxLost).map(path => clipped(path, maxLostLength))
-    return JSON.stringify({ copy, lost } satisfies Stored)
-  })
-  return present(
-    texts.find(text => Buffer.byteLength(text) <= maxBytes),
-    'every error fits the lowest limits',
-  )
+    text = JSON.stringify({ copy, lost } satisfies Stored)
+    if (Buffer.byteLength(text) <= maxBytes) break
+  }
+  return text
 }
 
 export function restoreError(text: string, errors: ErrorList = {}): unknown {

@@ -259,6 +259,10 @@ export class JobRun<Data, Result> implements RunLink {
     this.#end({ type: 'closing', error, delayMs })
   }
 
+  isFinal(error: unknown): boolean {
+    return this.#handlerSteps?.isFinal(error) === true
+  }
+
   withoutResult(error: Error): unknown {
     return new MissingResult(error)
   }

@@ -253,6 +253,7 @@ function call(
     dependencies: () => ask('dependencies'),
   })
   const [given, link] = [{ ...job, ...methods }, linkOver(ask, task, promise)]
+  link.isFinal = error => steps.isFinal(error)
   const context = { signal: abort.signal, step: steps.steps, ...effectsOver(effects, () => steps) }
   const run = async () => handler(given, Object.defineProperty(context, runLink, { value: link }))
   void awaitJobHandler(
