@@ -46,9 +46,9 @@ export async function simulateHeldJobs(seed: number): Promise<void> {
     await site.until(() => cluster.isReady() && cluster.isRedundant())
   }
   // Each worker may try each job once, for a second.
-  await site.runFor(40_000 + 1_500 * wrong.length)
+  await site.runFor(40_000 + 500 * wrong.length)
   runs = 0
-  await site.runFor(20_000)
+  await site.runFor(65_000)
   demand('JOB-56', runs === 0, () => `held jobs have run ${runs} more times`)
   const { held } = await site.settle(queue.getSummary())
   const isReported = held?.jobs === keys && held.steps[0]?.step === 'old'

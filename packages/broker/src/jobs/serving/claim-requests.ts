@@ -301,7 +301,13 @@ export class ClaimRequests implements LeaderPart {
     assert(!this.#waiting.has(worker), 'a request must end the wait of the one before it')
     if (worker.isDisconnected) return Promise.resolve([])
     return new Promise(resolve => {
-      const timer = this.#leader.clock.setTimer(Math.ceil(waitMs), () => this.#answer(worker))
+      const { clock, store } = this.#leader
+      const timer = clock.setTimer(Math.ceil(waitMs), () => {
+        // If an idle worker were forgotten between two requests, that would release its held jobs.
+        if (worker.claims.size === 0 && store.meta.declined !== undefined)
+          worker.expiresMs = clock.monotonicMs() + store.rules.lockMs
+        this.#answer(worker)
+      })
       this.#waiting.set(worker, { resolve, timer })
     })
   }
