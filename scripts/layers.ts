@@ -113,8 +113,8 @@ const nodeImporters: readonly Permission[] = [
     why: 'comparing and hashing values is deterministic',
   },
   {
-    files: ['packages/client/src/queue/common/thrown.ts'],
-    why: 'formatting values is deterministic',
+    files: ['packages/client/src/queue/common/{thrown,error-copies,replay-options}.ts'],
+    why: 'formatting values and testing their types is deterministic',
   },
   {
     files: ['packages/client/src/queue/steps/{legacy/step-errors,step-function}.ts'],

@@ -588,7 +588,7 @@ export interface JobOperations {
       | false
     ),
   ]
-  /** The handler went on after this claim had suspended or held its job, so the job must run again. */
+  /** The handler went on after this claim had suspended or held its job, which must run again. */
   wake: [{ readonly claim: Claim; readonly patienceMs: number }, boolean]
   /**
    * Adds a dead letter from before the queue was a store as a dead job. False if one with this or a

@@ -1,7 +1,7 @@
 // What a run leaves behind when it ends, and what a slow or changed replay does, in both modes.
 
 import { collectGarbage } from '@klamm/base/collect-garbage'
-import type { JobHandler, WorkerOptions } from '@klamm/client'
+import type { JobHandler, ReplayOptions } from '@klamm/client'
 import pLimit from 'p-limit'
 import { describe, expect, test, vi } from 'vitest'
 import { limiter } from '../steps/limiter.ts'
@@ -142,7 +142,7 @@ test(
   }),
 )
 
-const exact: WorkerOptions = { replay: 'exact' }
+const exact: ReplayOptions = { replay: 'exact' }
 
 test(
   'a renamed step holds its job, and starts when the old one is removed',

@@ -60,9 +60,7 @@ export function workersOf(
   }
   return {
     async worker(handlers: unknown, all: WithDurations<WorkerOptions> & Use & Errors = {}) {
-      for (const option of ['replay', 'removedSteps'].filter(each => each in Object(all)))
-        throw invalid(`${option} is an option of defineQueue, and not of its worker`)
-      checkNames('a worker', all, [...optionNames, 'errors'])
+      checkWorkerOptions(all)
       const { use, errors, stopBetweenSteps = true, ...rest } = all
       const options = { ...rest, stopBetweenSteps, replay }
       if (!isModule(handlers)) {
@@ -84,12 +82,8 @@ export function workersOf(
           'middleware cannot be sent to a thread; pass use to threadHandler in the module',
         )
       }
-      const linked = {
-        ...options,
-        errors,
-        [replayLink]: { removedStepsOf },
-        [threadLink]: threadLinkOf(target),
-      }
+      const links = { [replayLink]: { removedStepsOf }, [threadLink]: threadLinkOf(target) }
+      const linked = { ...options, errors, ...links }
       return await started(options, queue =>
         current(queue, 'a worker with threads').worker(handlers, linked),
       )
@@ -109,6 +103,12 @@ export function workersOf(
       return Object.assign(handler, { [replayLink]: { errors, values: stepValues } })
     },
   }
+}
+
+function checkWorkerOptions(all: object): void {
+  for (const option of ['replay', 'removedSteps'].filter(each => each in Object(all)))
+    throw invalid(`${option} is an option of defineQueue, and not of its worker`)
+  checkNames('a worker', all, [...optionNames, 'errors'])
 }
 
 /**

@@ -35,7 +35,7 @@ export function isTooOldFor({ since }: Worker, job: Job): boolean {
   return since === undefined && job.extras?.replay !== undefined
 }
 
-/** Whether the worker must not get this waiting job. Unless it `stays`, it leaves the worker's way. */
+/** Whether the worker must skip this waiting job. Unless it `stays`, it changes its section. */
 export function passesOver(store: Store, worker: Worker, job: Job, stays: boolean): boolean {
   const declinedBy = job.extras?.declinedBy
   if (declinedBy !== undefined && excludes(store, declinedBy, worker)) return true

@@ -176,8 +176,8 @@ export class StepWaits {
     const { name, options: opts = {}, data, dataError } = request
     if (dataError !== undefined) throw new KafkaError('ERR_SERIALIZATION', dataError)
     const { host } = this.#claim
-    // A later step may cancel or signal the child while its queue is being opened. That reaches only
-    // the jobs that were added before it, so the child counts as added when its step began.
+    // A later step may cancel or signal the child while its queue is being opened. That reaches
+    // only the jobs that were added before it, so the child counts as added when its step began.
     const queueName = typeof request.queue === 'string' ? request.queue : request.queue?.name
     const open =
       opts.jobId === undefined
