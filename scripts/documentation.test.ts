@@ -62,6 +62,11 @@ interface OptionTable {
   readonly resolve: (options: never) => object
 }
 
+const handlerOptions = membersOf(
+  'packages/client/src/consumer/handler-options.ts',
+  'ConsumerHandlerOptions',
+)
+
 const optionTables: readonly OptionTable[] = [
   {
     page: 'reference/options',
@@ -80,14 +85,20 @@ const optionTables: readonly OptionTable[] = [
   {
     page: 'reference/options',
     heading: 'Consumer',
-    names: membersOf('packages/client/src/consumer/consumer-options.ts', 'ConsumerOptions'),
+    names: [
+      ...membersOf('packages/client/src/consumer/consumer-options.ts', 'ConsumerOptions'),
+      ...handlerOptions,
+    ],
     given: { groupId: 'g' },
     resolve: resolveConsumerOptions,
   },
   {
     page: 'queues/share-consumer',
     heading: 'Options',
-    names: membersOf('packages/client/src/share/share-options.ts', 'ShareConsumerOptions'),
+    names: [
+      ...membersOf('packages/client/src/share/share-options.ts', 'ShareConsumerOptions'),
+      ...handlerOptions,
+    ],
     given: { groupId: 'g', topics: ['t'] },
     resolve: resolveShareOptions,
   },

@@ -23,7 +23,7 @@ const subjects: Readonly<Record<string, Readonly<Record<string, RegExp | undefin
     Kafka: /^(?:KafkaOptions|ClientEnv|SaslOptions)$/,
     Producer: /^ProducerOptions$/,
     Transaction: undefined,
-    Consumer: /^ConsumerOptions$/,
+    Consumer: /^Consumer(?:Handler)?Options$/,
     Pipeline: /^Pipeline(?:Options|Handlers)$/,
     ShareConsumer: /^ShareConsumerOptions$/,
     Admin: /^AdminCallOptions$/,

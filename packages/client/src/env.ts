@@ -25,3 +25,8 @@ export interface ClientEnv {
   /** @private For `startBroker`: what its instance waits for, until it has been ready once. */
   readonly startProblem?: (() => Promise<string | undefined>) | undefined
 }
+
+/** For a problem that no call reports: it reaches standard error even if no logger was chosen. */
+export function urgentLog(env: ClientEnv): Logger {
+  return env.lastResortLog?.() ?? env.log
+}

@@ -141,6 +141,7 @@ export type {
 export type { Partitions, TopicPartition } from './consumer/group/assignors/partitions.ts'
 export type { AssignorName } from './consumer/group/assignors/registry.ts'
 export type { PatientAssignor } from './consumer/group/classic/leader.ts'
+export type { ConsumerHandlerOptions } from './consumer/handler-options.ts'
 export type { ConsumerHealth, ConsumerState, PartitionLag } from './consumer/health.ts'
 export type { Batch, Message } from './consumer/message.ts'
 export type { SeekTarget, TopicPartitions } from './consumer/partition-overrides.ts'

@@ -26,6 +26,7 @@ import type { AddedFlow, FlowJob } from './queue/types/flow-types.ts'
 import type { CheckedFlow, FlowResults } from './queue/types/inferred-types.ts'
 import type { OutboxOptions } from './queue/types/outbox-types.ts'
 import type { QueueOptions, SettingOptions } from './queue/types/types.ts'
+import { watchPlainTopics } from './queue-topic-warning.ts'
 import { minBrokerCloseMs } from './share/core/limits.ts'
 import { ShareConsumer } from './share/share-consumer.ts'
 import type { ShareConsumerOptions } from './share/share-options.ts'
@@ -101,6 +102,7 @@ export class Kafka {
       input,
       this.#producerOn(core, producer),
       producer.transactionTimeoutMs,
+      consumer.handlerTimeoutMs,
     )
   }
 
@@ -195,6 +197,10 @@ export class Kafka {
 
   #producerOn<K, V>(core: ClientCore, options: ProducerOptions<K, V>): Producer<K, V> {
     const producer = new Producer(core, options)
+    // A transactional producer also writes the jobs of `add(…, { transaction })`.
+    if (options.transactionalId === undefined && options.allowQueueTopics !== true) {
+      core.metadata.onTopicLoaded = watchPlainTopics(core, 'producer')
+    }
     this.#owner?.adopt(ownedClient(core, { close: timeoutMs => producer.close({ timeoutMs }) }))
     return producer
   }

@@ -15,6 +15,7 @@ import { definitionMutations } from './definitions.ts'
 import { diskMutations } from './disks.ts'
 import { erasureMutations } from './erasure.ts'
 import { groupMutations } from './groups.ts'
+import { handlerFailureMutations } from './handler-failures.ts'
 import { iamMutations } from './iam.ts'
 import { inSyncMutations } from './in-sync.ts'
 import { injectionMutations } from './injection.ts'
@@ -90,6 +91,7 @@ export const mutations: readonly Mutation[] = [
   ...snapshotMutations,
   ...registryMutations,
   ...clientMutations,
+  ...handlerFailureMutations,
   ...accessMutations,
   ...iamMutations,
   ...injectionMutations,

@@ -45,6 +45,9 @@ export async function openConsumer(kafka: Kafka, admin: Admin, source: Source): 
     // If the topic does not exist yet, all of its records will be new: read from the start.
     fromBeginning: start !== 'latest' || count === undefined,
     isolationLevel,
+    // The output may go to a pager.
+    slowHandlerMs: Infinity,
+    allowQueueTopics: true,
   })
   for (const seek of seeks) consumer.seek(seek)
   const isWatched = process.stdout.isTTY || process.stderr.isTTY

@@ -3,7 +3,7 @@
 import type { Buffer } from 'node:buffer'
 import { invalid } from '../errors.ts'
 import { isReadCommitted } from '../isolation-level.ts'
-import { checkNonEmpty, checkOneOf, positiveInt32 } from '../option-checks.ts'
+import { checkNonEmpty, checkOneOf, mustBe, positiveInt32 } from '../option-checks.ts'
 import type { Deserializer } from '../serde/serde.ts'
 import {
   isRecordErrorAction,
@@ -14,6 +14,7 @@ import type { ResetPolicy } from './fetch/core/effects.ts'
 import type { TopicPartition } from './group/assignors/partitions.ts'
 import { type AssignorName, assignorNamed } from './group/assignors/registry.ts'
 import type { PatientAssignor } from './group/classic/leader.ts'
+import { type ConsumerHandlerOptions, type Handling, resolveHandling } from './handler-options.ts'
 
 type Decide = (failure: RecordFailure) => RecordErrorAction | Promise<RecordErrorAction>
 
@@ -22,7 +23,7 @@ type GroupProtocol = 'classic' | 'consumer'
 type FromBeginning = boolean | 'none'
 
 /** Options of `Kafka.consumer`. */
-export interface ConsumerOptions<K = Buffer, V = Buffer> {
+export interface ConsumerOptions<K = Buffer, V = Buffer> extends ConsumerHandlerOptions {
   /** The consumer group to join. Required unless `partitions` is set. */
   readonly groupId?: string | undefined
   /** The topics to subscribe to, as names or patterns. Patterns also match topics created later. */
@@ -99,21 +100,26 @@ export interface ConsumerOptions<K = Buffer, V = Buffer> {
   /** Deserializers for keys and values. Default: none, so both are Buffers. */
   readonly key?: Deserializer<K> | undefined
   readonly value?: Deserializer<V> | undefined
-  /** How to handle a corrupt batch or a record that cannot be deserialized. Default: `fail`. */
+  /**
+   * How to handle a corrupt batch or a record that cannot be deserialized. Default: `deadLetter` if
+   * both `attempts` and `deadLetterTopic` are set, otherwise `fail`.
+   */
   readonly onRecordError?: RecordErrorAction | Decide | undefined
   /**
-   * The topic that the `deadLetter` action sends records to. Headers on each record say where it
-   * came from and which error occurred.
+   * The topic for messages that have used up their `attempts`, and for the `deadLetter` action. It
+   * is created for its first record. Headers on each record give its origin and the error.
    */
   readonly deadLetterTopic?: string | undefined
   /**
    * Retry limit for handlers that throw. The message is redelivered after a backoff; `run` rejects
    * after more than `maxRestarts` failures within `windowMs`, or immediately on a KafkaError that
-   * is `fatal`. Default: 5 within 60 s.
+   * is `fatal`. Default: 5 within 60 s. With `attempts`, a message's failures do not count.
    */
   readonly restart?: { readonly maxRestarts?: number; readonly windowMs?: number } | undefined
   /** Whether the broker may auto-create topics that are subscribed to by name. Default: `false`. */
   readonly allowAutoTopicCreation?: boolean | undefined
+  /** Turns off the warning that a topic belongs to a queue which this process has opened. */
+  readonly allowQueueTopics?: boolean | undefined
 }
 
 /** Validated options with the defaults applied. */
@@ -141,6 +147,8 @@ export interface ResolvedConsumerOptions<K, V> {
   readonly value: Deserializer<V> | undefined
   readonly onRecordError: RecordErrorAction | Decide
   readonly deadLetterTopic: string | undefined
+  readonly handling: Handling
+  readonly allowQueueTopics: boolean
   readonly maxRestarts: number
   readonly restartWindowMs: number
   readonly allowAutoTopicCreation: boolean
@@ -168,14 +176,6 @@ export function resolveConsumerOptions<K, V>(
     const rule = `must be less than sessionTimeoutMs (${sessionTimeoutMs}), typically a third of it`
     throw invalid(`heartbeatIntervalMs ${rule}, got ${heartbeatIntervalMs}`)
   }
-  const { onRecordError = 'fail', deadLetterTopic } = options
-  if (typeof onRecordError !== 'function' && !isRecordErrorAction(onRecordError)) {
-    const allowed = "'fail', 'skip', 'deadLetter' or a function"
-    throw invalid(`onRecordError must be ${allowed}, got '${onRecordError}'`)
-  }
-  if (onRecordError === 'deadLetter' && deadLetterTopic === undefined) {
-    throw invalid("deadLetterTopic must be set when onRecordError is 'deadLetter'")
-  }
   return {
     groupId,
     topics,
@@ -200,11 +200,46 @@ export function resolveConsumerOptions<K, V>(
     rackId: options.rackId,
     key: options.key,
     value: options.value,
-    onRecordError,
-    deadLetterTopic,
+    ...resolveFailures(options),
+    allowQueueTopics: options.allowQueueTopics === true,
     maxRestarts: options.restart?.maxRestarts ?? 5,
     restartWindowMs: options.restart?.windowMs ?? 60_000,
     allowAutoTopicCreation: options.allowAutoTopicCreation ?? false,
+  }
+}
+
+type FailureOptions = Pick<
+  ResolvedConsumerOptions<unknown, unknown>,
+  'handling' | 'onRecordError' | 'deadLetterTopic'
+>
+
+function resolveFailures<K, V>(options: ConsumerOptions<K, V>): FailureOptions {
+  const { attempts, deadLetterTopic, topics = [], partitions = 'all' } = options
+  const continues = attempts !== undefined && deadLetterTopic !== undefined
+  const { onRecordError = continues ? 'deadLetter' : 'fail' } = options
+  if (typeof onRecordError !== 'function' && !isRecordErrorAction(onRecordError)) {
+    const allowed = "'fail', 'skip', 'deadLetter' or a function"
+    throw invalid(`onRecordError must be ${allowed}, got '${onRecordError}'`)
+  }
+  if (onRecordError === 'deadLetter' && deadLetterTopic === undefined) {
+    throw invalid("deadLetterTopic must be set when onRecordError is 'deadLetter'")
+  }
+  const resolved = { handling: resolveHandling(options), onRecordError, deadLetterTopic }
+  checkDeadLetterTopic(resolved, partitions === 'all' ? topics : partitions.map(p => p.topic))
+  return resolved
+}
+
+/** A consumer that read its own dead letters would copy them without end. */
+export function checkDeadLetterTopic(
+  { handling, deadLetterTopic: name }: FailureOptions,
+  topics: readonly (string | RegExp)[],
+): void {
+  if (handling.retry === undefined || name === undefined) return
+  if (typeof name !== 'string' || !/^[\w.-]{1,249}$/.test(name)) {
+    throw mustBe('deadLetterTopic', "1 to 249 letters, digits, '.', '_' or '-'", name)
+  }
+  if (topics.some(each => (typeof each === 'string' ? each === name : name.search(each) >= 0))) {
+    throw mustBe('deadLetterTopic', 'a topic that the consumer does not read', name)
   }
 }
 

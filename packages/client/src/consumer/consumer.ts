@@ -11,6 +11,7 @@ import type { OffsetToCommit } from './commit/commit-request.ts'
 import { type Committer, type ConsumerGroupMetadata, committerFor } from './commit/group-member.ts'
 import {
   type ConsumerOptions,
+  checkDeadLetterTopic,
   type ResolvedConsumerOptions,
   resolveConsumerOptions,
 } from './consumer-options.ts'
@@ -28,6 +29,7 @@ import { Engine, noGroupError, notAssignedError } from './engine.ts'
 import { type ConsumerEventName, type ConsumerEvents, EventHub } from './events.ts'
 import { checkTarget } from './fetch/start-offsets.ts'
 import type { TopicPartition } from './group/assignors/partitions.ts'
+import { checkIterable } from './handler-options.ts'
 import { type ConsumerHealth, healthOf, type PartitionLag, partitionLag } from './health.ts'
 import { type Batch, type Message, ownerOf } from './message.ts'
 import type { OwnedPartition } from './owned-partition.ts'
@@ -66,7 +68,7 @@ export const closeWithoutCaller = Symbol('closeWithoutCaller')
  * A handler that never returns blocks its partition and one of the `concurrency` slots of `run`. A
  * rebalance that revokes the partition waits almost `rebalanceTimeoutMs` for the handler, then
  * continues. Later commits from that handler are rejected, and the partition's next owner receives
- * the message again.
+ * the message again. `handlerTimeoutMs` ends the wait for such a handler.
  */
 export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
   readonly #core: ClientCore
@@ -89,8 +91,7 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
     this.#options = resolveConsumerOptions(options)
     this.#topics = this.#options.topics
     this.#events = new EventHub(core.env.log)
-    const { onRecordError, deadLetterTopic } = this.#options
-    this.#recordErrors = new RecordErrors(core, { onRecordError, deadLetterTopic }, this.#events)
+    this.#recordErrors = new RecordErrors(core, this.#options, this.#events)
     if (core.scope.signal.aborted) this.#isClosed = true
     else core.scope.signal.addEventListener('abort', this.#onCoreClosed, { once: true })
   }
@@ -114,6 +115,7 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
     this.#checkOpen()
     const { partitions = 'all' } = this.#options
     if (partitions !== 'all') throw invalid('cannot subscribe: partitions are assigned manually')
+    checkDeadLetterTopic(this.#options, subscription.topics)
     this.#topics = subscription.topics
     await this.#engine?.subscribe(subscription.topics)
   }
@@ -136,6 +138,7 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
         core: engine.core,
         options: this.#options,
         delivery,
+        attempts: engine.attempts,
         handlers: engine.handlers,
         events: this.#events,
         recordErrors: this.#recordErrors,
@@ -439,6 +442,8 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
       void this.stop()
     }
     engine.start()
+    const { deadLetters } = this.#recordErrors
+    if (deadLetters) engine.core.scope.spawn('dead-letter topic', each => deadLetters.check(each))
     return engine
   }
 
@@ -455,6 +460,7 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
     sourceOf: (engine: Engine<K, V>) => StreamSource<T>,
     { signal }: SignalOptions,
   ): RecordStream<T> {
+    checkIterable(this.#options.handling)
     const engine = this.#begin()
     return new RecordStream<T>(sourceOf(engine), {
       clock: this.#core.env.clock,

@@ -8,12 +8,15 @@ import { KafkaError } from '../errors.ts'
 import type { MetadataChange } from '../metadata/watch.ts'
 import { retrying } from '../network/retry.ts'
 import { unlessAborted } from '../network/with-timeout.ts'
+import { watchPlainTopics } from '../queue-topic-warning.ts'
 import { type Preparing, untilPrepared } from '../serde/prepare.ts'
 import { Assignment } from './assignment.ts'
 import { OffsetCommitter } from './commit/offset-committer.ts'
 import type { ResolvedConsumerOptions } from './consumer-options.ts'
 import { Delivery } from './delivery/delivery.ts'
+import { MessageAttempts } from './delivery/message-attempts.ts'
 import { RunningHandlers } from './delivery/running-handlers.ts'
+import { SlowHandlers } from './delivery/slow-handlers.ts'
 import type { EventHub } from './events.ts'
 import type { FetchPartition } from './fetch/core/fetch-partition.ts'
 import { FetchDriver } from './fetch/fetch-driver.ts'
@@ -45,6 +48,9 @@ export class Engine<K, V> implements PartitionCallbacks<K, V> {
   /** Aborts when consumption ends, for whatever reason. */
   readonly stopping = new AbortController()
   readonly handlers = new RunningHandlers()
+  readonly slowHandlers: SlowHandlers
+  /** Undefined without the option `attempts`. */
+  readonly attempts: MessageAttempts | undefined
   readonly waiters = new Waiters()
   /** Called on a fatal error. */
   onFailed: (() => void) | undefined
@@ -52,6 +58,7 @@ export class Engine<K, V> implements PartitionCallbacks<K, V> {
   lastProgressAtMs: number | undefined
   readonly #events: EventHub
   readonly #overrides: PartitionOverrides
+  readonly #noteTopic: ((topic: string) => void) | undefined
   readonly #startOffsets: StartOffsets
   readonly #subscription: TopicSubscription
   readonly #stopped = Promise.withResolvers<void>()
@@ -78,6 +85,9 @@ export class Engine<K, V> implements PartitionCallbacks<K, V> {
     this.#overrides = overrides
     this.#stopped.promise.catch(() => {})
     const { groupId, partitions } = options
+    this.slowHandlers = new SlowHandlers(options.handling.slowMs, () => this.handlers.calls())
+    this.attempts = options.handling.retry && new MessageAttempts()
+    this.#noteTopic = options.allowQueueTopics ? undefined : watchPlainTopics(core, 'consumer')
     this.delivery = new Delivery(core.env.clock)
     this.driver = new FetchDriver({
       core,
@@ -109,6 +119,7 @@ export class Engine<K, V> implements PartitionCallbacks<K, V> {
   start(): void {
     this.core.scope.spawn('start', signal => this.#start(signal))
     this.committer?.autoCommit.start()
+    this.slowHandlers.start(this.core, this.options.groupId)
   }
 
   /** The currently assigned partitions, by `topic-partition`. */
@@ -167,6 +178,7 @@ export class Engine<K, V> implements PartitionCallbacks<K, V> {
   async subscribe(topics: readonly (string | RegExp)[]): Promise<void> {
     const { signal } = this.core.scope
     await this.#subscription.update(topics, this.options.allowAutoTopicCreation, signal)
+    this.#noteTopics()
     this.group?.subscribe(this.#subscription.topics)
     this.#updateManualAssignment()
   }
@@ -186,6 +198,8 @@ export class Engine<K, V> implements PartitionCallbacks<K, V> {
     if (isOffset && owned.fetch.isRecreated && owned.isBusy) return
     owned.fetch.isRecreated = false
     applySeek(owned.fetch, target)
+    // The back-off belongs to a message, and may be long.
+    if (this.attempts !== undefined) owned.unblock()
     this.driver.poll()
     this.#onProgress(owned.fetch)
   }
@@ -319,6 +333,7 @@ export class Engine<K, V> implements PartitionCallbacks<K, V> {
       return
     }
     if (this.stopping.signal.aborted) return
+    this.#noteTopics()
     if (this.group !== undefined) {
       this.group.start(subscription.topics)
       return
@@ -334,6 +349,10 @@ export class Engine<K, V> implements PartitionCallbacks<K, V> {
     this.waiters.check()
   }
 
+  #noteTopics(): void {
+    for (const topic of this.#subscription.topics) this.#noteTopic?.(topic)
+  }
+
   /** Adds new partitions and removes deleted ones. */
   #updateManualAssignment(): void {
     if (!this.#isManuallyAssigned) return
@@ -347,6 +366,7 @@ export class Engine<K, V> implements PartitionCallbacks<K, V> {
   }
 
   #onMetadataChange(change: MetadataChange): void {
+    this.#noteTopics()
     const isRecreated = this.assignment.isAnyRecreated(change.changed)
     for (const topic of change.changed) this.driver.updateTopic(topic.name, topic)
     for (const name of change.gone) this.driver.updateTopic(name, undefined)

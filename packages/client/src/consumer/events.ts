@@ -55,10 +55,11 @@ export interface ConsumerEvents {
     readonly error: unknown
     readonly topic: string
     readonly partition: number
+    /** The recent failures. With `attempts`, those of the message: 0 for a batch of several. */
     readonly restarts: number
     readonly isFatal: boolean
   }
-  /** A record or batch could not be read. */
+  /** A record or batch could not be read, or a message is a dead letter after its `attempts`. */
   recordError: RecordFailure & { readonly action: RecordErrorAction }
   /** A deserializer could not be prepared, as in an outage of a schema registry. It is retried. */
   prepareError: TopicPartition & { readonly offset: number; readonly error: KafkaError }

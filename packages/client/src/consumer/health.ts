@@ -37,6 +37,14 @@ export interface ConsumerHealth {
   readonly paused: number
   /** The number of assignments received so far. */
   readonly rebalances: number
+  /**
+   * The partitions whose next message is between its `attempts`, or has been in a handler for longer
+   * than `slowHandlerMs`. Absent if there are none.
+   */
+  readonly blocked?: readonly (TopicPartition & {
+    readonly offset: number
+    readonly reason: 'retrying' | 'slow'
+  })[]
 }
 
 /** The consumer's lag in one partition, in messages. */
@@ -47,7 +55,14 @@ export interface PartitionLag extends TopicPartition {
 
 type AnyEngine = Pick<
   Engine<unknown, unknown>,
-  'owned' | 'group' | 'delivery' | 'driver' | 'lastProgressAtMs' | 'hasMembershipFailed'
+  | 'owned'
+  | 'group'
+  | 'delivery'
+  | 'driver'
+  | 'lastProgressAtMs'
+  | 'hasMembershipFailed'
+  | 'attempts'
+  | 'slowHandlers'
 > & {
   readonly listener: Pick<Engine<unknown, unknown>['listener'], 'rebalances' | 'lastHeartbeatAtMs'>
 }
@@ -64,6 +79,7 @@ export function healthOf(
   }
   let paused = 0
   for (const { fetch } of engine?.owned.values() ?? []) if (fetch.isPaused) paused += 1
+  const blocked = engine === undefined ? [] : blockedOf(engine)
   return {
     state: state ?? stateOf(engine),
     lastHeartbeatAt: engine?.listener.lastHeartbeatAtMs,
@@ -72,7 +88,19 @@ export function healthOf(
     lag: engine === undefined ? undefined : lag,
     paused,
     rebalances: engine?.listener.rebalances ?? 0,
+    ...(blocked.length > 0 && { blocked }),
   }
+}
+
+function blockedOf(engine: AnyEngine): NonNullable<ConsumerHealth['blocked']> {
+  const slow = engine.slowHandlers.list().map(({ topic, partition, offset }) => {
+    return { topic, partition, offset, reason: 'slow' as const }
+  })
+  const retrying = [...engine.owned.values()].flatMap(({ key, topic, partition, fetch }) => {
+    if (engine.attempts?.retryAtMs(key, fetch.position) === undefined) return []
+    return { topic, partition, offset: fetch.position, reason: 'retrying' as const }
+  })
+  return [...slow, ...retrying]
 }
 
 function stateOf(engine: AnyEngine | undefined): ConsumerState {

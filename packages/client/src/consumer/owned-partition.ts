@@ -1,6 +1,7 @@
 // The state of one assigned partition: its position and committed offset, whether a handler is
 // running on it, and whether it is being revoked.
 
+import type { Timer } from '@klamm/base/env'
 import type { KafkaError } from '../errors.ts'
 import type { Deserializers, Preparing } from '../serde/prepare.ts'
 import type { CommitOwner } from './commit/commits.ts'
@@ -43,8 +44,10 @@ export class OwnedPartition<K, V> implements ReaderOwner, CommitOwner {
   earlierPosition = -1
   /** Whether the partition is in the `Delivery` queue. */
   isQueued = false
-  /** After a handler throws, delivery is blocked until this monotonic time, in ms. */
-  blockedUntilMs = 0
+  /** After a handler throws, delivery is blocked until this timer fires. */
+  backoff: Timer | undefined
+  /** How often the partition has been given to a handler or an iterator. */
+  claims = 0
   /** Aborts when the partition is revoked or lost, or the consumer stops. */
   readonly abort = new AbortController()
   /**
@@ -89,6 +92,7 @@ export class OwnedPartition<K, V> implements ReaderOwner, CommitOwner {
 
   begin(): void {
     this.#isBusy = true
+    this.claims += 1
   }
 
   end(): void {
@@ -107,7 +111,13 @@ export class OwnedPartition<K, V> implements ReaderOwner, CommitOwner {
   /** Stops delivery and aborts the running handler's signal. */
   stop(reason: KafkaError): void {
     if (this.state === 'active') this.state = 'revoking'
+    this.unblock()
     this.abort.abort(reason)
+  }
+
+  unblock(): void {
+    this.backoff?.cancel()
+    this.backoff = undefined
   }
 
   /** Redelivers the records that were delivered but not processed. */

@@ -48,6 +48,8 @@ export interface MetadataDependencies {
 type Found = ReadonlyMap<string, TopicInfo | KafkaError>
 
 export class Metadata implements Disposable {
+  /** @private Called whenever `topic` has fetched a topic's metadata. */
+  onTopicLoaded: ((name: string) => void) | undefined
   readonly #deps: MetadataDependencies
   readonly #cache = new TopicCache()
   readonly #watches = new Set<WatchedTopics>()
@@ -124,6 +126,7 @@ export class Metadata implements Disposable {
       const found = (await (mayCreate ? this.#requestAndCreate : this.#ask).ask([name])).get(name)
       if (found === undefined) throw topicError(name, 'UNKNOWN_TOPIC_OR_PARTITION')
       if (KafkaError.is(found)) throw found
+      this.onTopicLoaded?.(name)
       return found
     })
   }

@@ -2,6 +2,7 @@
 // and commits the input offsets with the output.
 
 import type { Consumer } from '../consumer/consumer.ts'
+import { withCauses } from '../consumer/delivery/retry-policy.ts'
 import type { BatchContext } from '../consumer/delivery/run-loop.ts'
 import { Batch, type Message, ownerOf } from '../consumer/message.ts'
 import type { ClientEnv } from '../env.ts'
@@ -26,6 +27,17 @@ const errorsAfterTimeout: ReadonlySet<string> = new Set([
   'TRANSACTION_ABORTABLE',
 ])
 
+/** A handler's output was refused, which aborts the transaction but is the message's failure. */
+const errorsOfOutput: ReadonlySet<string> = new Set([
+  'ERR_INVALID_ARGUMENT',
+  'ERR_SERIALIZATION',
+  'INVALID_RECORD',
+  'INVALID_TIMESTAMP',
+  'INVALID_TOPIC_EXCEPTION',
+  'MESSAGE_TOO_LARGE',
+  'RECORD_LIST_TOO_LARGE',
+])
+
 export interface BatchProcessorOptions<K, V, OutK, OutV> {
   readonly env: ClientEnv
   readonly consumer: Consumer<K, V>
@@ -42,9 +54,13 @@ interface Attempt {
   startMs: number
   handlerMs: number
   signal: AbortSignal | undefined
+  /** Whether the handler threw while the transaction could still commit. */
+  hasThrown?: boolean
 }
 
 export class BatchProcessor<K, V, OutK, OutV> {
+  /** Whether the cluster caused the last error of `process`, so that it costs no attempt. */
+  isTransactionFailure = false
   readonly #options: BatchProcessorOptions<K, V, OutK, OutV>
   readonly #pace: Pace
 
@@ -65,6 +81,9 @@ export class BatchProcessor<K, V, OutK, OutV> {
       } catch (error) {
         if (await this.#outlastsOutage(error, attempt, context)) continue
         if (this.#adaptsTo(error, attempt, batch)) continue
+        const causes = [...withCauses(error), ...withCauses(attempt.signal?.reason)]
+        const isRefused = causes.some(each => KafkaError.is(each) && errorsOfOutput.has(each.code))
+        this.isTransactionFailure = !attempt.hasThrown && !isRefused
         throw error
       }
       if (attempt.count > 0) {
@@ -91,6 +110,9 @@ export class BatchProcessor<K, V, OutK, OutV> {
       attempt.signal = transaction.signal
       try {
         if (batch.length > 0) await this.#handle(batch, from, attempt, transaction, mustStop)
+      } catch (error) {
+        attempt.hasThrown = !transaction.signal.aborted
+        throw error
       } finally {
         attempt.handlerMs = env.clock.monotonicMs() - attempt.startMs
       }

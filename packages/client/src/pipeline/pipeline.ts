@@ -4,7 +4,12 @@
 import { Buffer } from 'node:buffer'
 import type { Consumer } from '../consumer/consumer.ts'
 import type { ConsumerOptions } from '../consumer/consumer-options.ts'
-import { type InternalRunOptions, reportsGaps } from '../consumer/delivery/run-loop.ts'
+import { withHandlerTimeout } from '../consumer/delivery/handler-timeout.ts'
+import {
+  type InternalRunOptions,
+  isTransactionFailure,
+  reportsGaps,
+} from '../consumer/delivery/run-loop.ts'
 import type { ClientCore } from '../core.ts'
 import { invalid, KafkaError } from '../errors.ts'
 import { retrying } from '../network/retry.ts'
@@ -84,6 +89,7 @@ export class Pipeline<K = Buffer, V = Buffer, OutK = RawData, OutV = RawData>
   readonly #consumer: Consumer<K, V>
   readonly #producer: Producer<OutK, OutV>
   readonly #timeoutMs: number
+  readonly #handlerTimeoutMs: number | undefined
   readonly #closing = new AbortController()
   #hasRun = false
 
@@ -93,7 +99,9 @@ export class Pipeline<K = Buffer, V = Buffer, OutK = RawData, OutV = RawData>
     consumer: Consumer<K, V>,
     producer: Producer<OutK, OutV>,
     transactionTimeoutMs = defaultTimeoutMs,
+    handlerTimeoutMs?: number,
   ) {
+    this.#handlerTimeoutMs = handlerTimeoutMs
     this.#timeoutMs = transactionTimeoutMs
     this.#core = core
     this.#consumer = consumer
@@ -107,8 +115,8 @@ export class Pipeline<K = Buffer, V = Buffer, OutK = RawData, OutV = RawData>
 
   /**
    * Processes messages until the pipeline is closed. If a transaction fails, its messages are
-   * redelivered, as often as the consumer's `restart` option allows. Rejects on a fatal error,
-   * which closes the pipeline; a new pipeline resumes exactly at the committed offsets.
+   * redelivered, as often as the consumer's `restart` or `attempts` allows. Rejects on a fatal
+   * error, which closes the pipeline; a new pipeline resumes exactly at the committed offsets.
    */
   async run(handlers: PipelineHandlers<K, V, OutK, OutV>): Promise<void> {
     const { eachMessage, eachBatch, signal } = handlers
@@ -127,7 +135,7 @@ export class Pipeline<K = Buffer, V = Buffer, OutK = RawData, OutV = RawData>
         env: this.#core.env,
         consumer: this.#consumer,
         producer: this.#producer,
-        handlers,
+        handlers: this.#withTimeouts(handlers),
         timeoutMs: this.#timeoutMs,
         closing: this.#closing.signal,
       })
@@ -136,6 +144,7 @@ export class Pipeline<K = Buffer, V = Buffer, OutK = RawData, OutV = RawData>
         eachBatchAutoResolve: false,
         signal: this.#closing.signal,
         [reportsGaps]: true,
+        [isTransactionFailure]: () => processor.isTransactionFailure,
       }
       await this.#consumer.run(options)
     } finally {
@@ -159,6 +168,16 @@ export class Pipeline<K = Buffer, V = Buffer, OutK = RawData, OutV = RawData>
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.close()
+  }
+
+  /** The timeout's error aborts the transaction, and with it `output.signal`. */
+  #withTimeouts(handlers: PipelineHandlers<K, V, OutK, OutV>): PipelineHandlers<K, V, OutK, OutV> {
+    const timeoutMs = this.#handlerTimeoutMs
+    if (timeoutMs === undefined) return handlers
+    const limit = { clock: this.#core.env.clock, timeoutMs, closed: this.#core.scope.signal }
+    const limited = <Args extends unknown[]>(handler: ((...args: Args) => unknown) | undefined) =>
+      handler && ((...args: Args) => withHandlerTimeout(limit, () => handler(...args)))
+    return { eachMessage: limited(handlers.eachMessage), eachBatch: limited(handlers.eachBatch) }
   }
 
   /**

@@ -56,6 +56,8 @@ export interface ProducerOptions<K, V> {
   readonly partitioner?: PartitionerName | Partitioner | PartitionFunction | undefined
   /** Whether the broker may create a topic that does not exist. Default: true. */
   readonly allowAutoTopicCreation?: boolean | undefined
+  /** Turns off the warning that a topic belongs to a queue which this process has opened. */
+  readonly allowQueueTopics?: boolean | undefined
   /**
    * Makes the producer transactional: it then sends only inside `transaction`. A new producer with
    * the same id fences this one and aborts its open transaction.

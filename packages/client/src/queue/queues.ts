@@ -6,6 +6,7 @@ import { invalid } from '../errors.ts'
 import { SharedBrokers } from '../network/shared-brokers.ts'
 import { formatValue } from '../option-checks.ts'
 import type { KafkaOptions } from '../options.ts'
+import { noteOpenQueue } from '../queue-topic-warning.ts'
 import { json } from '../serde/json.ts'
 import type { AnyStore } from './adding/store-host.ts'
 import { bindSerdeIfFirst, definedSerde } from './common/defined-serdes.ts'
@@ -211,6 +212,7 @@ export class Queues implements QueueHost {
       const opened = await patiently(() => setUp(context, options))
       if (version !== undefined && !opened.isStore) throw needsStore(context, 'the option version')
       const queue = new Queue<Data, Result>(context, this, opened, options)
+      noteOpenQueue(core, found.topics.normal)
       reference = this.#references.to(queue as Queue, core)
       return { queue, reference, closed: core.scope.signal }
     } catch (error) {

@@ -3,6 +3,7 @@
 
 import { Buffer } from 'node:buffer'
 import type { StandardSchemaV1 } from '@standard-schema/spec'
+import { plainJson, validatePlainJson } from './plain-json.ts'
 import type { Serde, SerdeContext } from './serde.ts'
 import { outputOf, validateParsed } from './validation.ts'
 
@@ -11,8 +12,9 @@ export function json<T>(): Serde<T>
 /**
  * A JSON serde that validates values against `schema` when producing and when consuming. Producers
  * send the value unchanged. Consumers receive the value with the schema's defaults and transforms
- * applied. Asynchronous schemas are not supported. In a queue, a Date arrives as a Date where the
- * schema requires one, and another change by JSON causes an error or a warning.
+ * applied. Asynchronous schemas are not supported. A Date arrives as a Date where the schema
+ * requires one, and so do a bigint, Set, Map, URL or bytes in a topic. Another change by JSON causes
+ * an error or a warning.
  */
 export function json<S extends StandardSchemaV1>(
   schema: S,
@@ -23,24 +25,50 @@ export function json(schema?: StandardSchemaV1): Serde<unknown> {
   return {
     serialize(value, context) {
       const output = outputOf(schema['~standard'].validate(value))
-      const text = stringify(value, context)
-      if (!isOfQueue(context) || value === undefined || isJson(value)) return text
-      const change = changeOf(schema, text, output, isEmptied(value))
+      if (value === undefined || isJson(value)) return stringify(value, context)
+      const write = isOfQueue(context) ? forQueue : forTopic
+      const { text, change } = write(schema, value, output, context)
       if (change !== undefined && !hasWarned) {
         hasWarned = true
-        process.emitWarning(`a value for ${context.topic}: ${change}`, {
+        process.emitWarning(`a ${context?.field} for ${context?.topic}: ${change}`, {
           code: 'KLAMM_JSON_CHANGE',
         })
       }
       return text
     },
     deserialize(bytes, context) {
-      const value = parse(bytes, context)
-      return outputOf(
-        isOfQueue(context) ? validateParsed(schema, value) : schema['~standard'].validate(value),
-      )
+      const validate = isOfQueue(context) ? validateParsed : validatePlainJson
+      return outputOf(validate(schema, parse(bytes, context)))
     },
   }
+}
+
+/** `output` is what the schema makes of `value`. `change` describes what a reader gets instead. */
+type Write = (
+  schema: StandardSchemaV1,
+  value: unknown,
+  output: unknown,
+  context: SerdeContext,
+) => { readonly text: string; readonly change?: string | undefined }
+
+const forQueue: Write = (schema, value, output, context) => {
+  const text = stringify(value, context)
+  return { text, change: changeOf(schema, text, output, isEmptied(value)) }
+}
+
+/** Departs from `JSON.stringify` only if a reader with this schema then gets the same types. */
+const forTopic: Write = (schema, value, output, context) => {
+  let change: string
+  try {
+    const text = plainJson(value)
+    const path = changedPath(output, outputOf(validatePlainJson(schema, JSON.parse(text))))
+    if (path === undefined) return { text }
+    change = `JSON changes the type of ${path.join('.') || 'the value'}`
+  } catch (cause) {
+    change = `after JSON, the schema rejects it (${(cause as Error).message})`
+  }
+  const advice = 'use a JSON value there, or require a Date, bigint, Set, Map or URL in the schema'
+  return { text: stringify(value, context), change: `${change}; ${advice}` }
 }
 
 /** Global, because the serde may come from another copy of this package than the queue. */
@@ -56,11 +84,13 @@ function isOfQueue(context: SerdeContext | undefined): boolean {
 }
 
 /** Whether JSON certainly leaves the value unchanged. */
-function isJson(value: unknown): boolean {
+function isJson(value: unknown, depth = 0): boolean {
   if (typeof value === 'string' || typeof value === 'boolean' || value === null) return true
   if (typeof value !== 'object') return Number.isFinite(value)
   const isPlain = Array.isArray(value) || Object.getPrototypeOf(value) === Object.prototype
-  return isPlain && !('toJSON' in value) && Object.values(value).every(isJson)
+  // The limit leaves a cycle to JSON.stringify, whose error names it.
+  if (!isPlain || 'toJSON' in value || depth > 100) return false
+  return Object.values(value).every(member => isJson(member, depth + 1))
 }
 
 /** Describes how a reader's value differs from `output`. Throws if no reader could use it. */
@@ -97,8 +127,12 @@ function isEmptied(value: unknown): boolean {
 }
 
 function changedPath(written: unknown, read: unknown): string[] | undefined {
+  if (typeof written === 'bigint' && typeof read !== 'bigint') return []
   if (typeof written !== 'object' || written === null) return undefined
   if (tagOf(written) !== tagOf(read)) return []
+  if (written instanceof Set || written instanceof Map) {
+    return changedPath([...written], [...(read as Iterable<unknown>)])
+  }
   // The instance that a transform has made may have cycles.
   if (!Array.isArray(read) && Object.getPrototypeOf(read) !== Object.prototype) return undefined
   for (const [key, member] of Object.entries(written)) {

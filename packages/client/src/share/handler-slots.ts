@@ -1,27 +1,36 @@
 // Runs the application's handler for at most `concurrency` messages at a time, and acknowledges
 // each message when its handler returns or throws.
 
-import type { Clock, Timer } from '@klamm/base/env'
+import { type Clock, LogThrottle, type Timer } from '@klamm/base/env'
 import { suspicions } from '@klamm/protocol/suspicion'
+import { withHandlerTimeout } from '../consumer/delivery/handler-timeout.ts'
+import { deadLetterWarningIntervalMs } from '../consumer/delivery/record-errors.ts'
+import { type RunningCall, SlowHandlers } from '../consumer/delivery/slow-handlers.ts'
 import type { EventHub } from '../consumer/events.ts'
+import type { Handling } from '../consumer/handler-options.ts'
 import type { ClientCore } from '../core.ts'
 import type { ProcessEvent } from '../diagnostics.ts'
+import { urgentLog } from '../env.ts'
 import { type Acknowledgement, notAttempted } from './core/acquisition.ts'
 import { aloneDelayMs, aloneHoldMs } from './core/limits.ts'
 import { Quarantine } from './core/quarantine.ts'
 import type { ShareConsumerEvents } from './share-events.ts'
 import {
+  abortAttempt,
   accepted,
   acquisitionOf,
+  beginRetry,
   failureAcknowledgement,
   type MessageLock,
   type ShareMessage,
 } from './share-message.ts'
 import type { ResolvedRunOptions } from './share-options.ts'
+import { WaitingRetries } from './waiting-retries.ts'
 
 export interface HandlerSlotsOptions<K, V> {
   readonly core: ClientCore
   readonly groupId: string
+  readonly handling: Handling
   readonly events: EventHub<ShareConsumerEvents<K, V>>
   /** Called when a handler slot has become free or an acknowledgement was queued. */
   readonly onChange: () => void
@@ -43,6 +52,11 @@ export class HandlerSlots<K, V> {
   #concurrency = 0
   #onReturn: Acknowledgement | undefined
   #running = 0
+  /** The handlers that have returned a promise. Undefined if slow ones are not reported. */
+  #calls: Map<ShareMessage<K, V>, RunningCall> | undefined
+  #callCount = 0
+  readonly #retries: WaitingRetries | undefined
+  readonly #warnings: LogThrottle
   /**
    * Fetched messages that are waiting for a handler. Entries before index `#next` have already been
    * dequeued.
@@ -63,7 +77,10 @@ export class HandlerSlots<K, V> {
 
   constructor(options: HandlerSlotsOptions<K, V>) {
     this.#options = options
-    this.#quarantine = quarantineOf(options.core.env.clock)
+    const { core, handling, onChange } = options
+    this.#quarantine = quarantineOf(core.env.clock)
+    this.#retries = handling.retry && new WaitingRetries(core.env, handling.retry, onChange)
+    this.#warnings = new LogThrottle(core.env.clock, deadLetterWarningIntervalMs)
   }
 
   /** The highest suspicion of a message that could start now. */
@@ -89,7 +106,20 @@ export class HandlerSlots<K, V> {
   }
 
   open({ eachMessage, concurrency, autoAccept }: ResolvedRunOptions<K, V>): void {
+    const { core, groupId, handling } = this.#options
+    const { timeoutMs, slowMs } = handling
     this.#handler = eachMessage
+    if (timeoutMs !== undefined) {
+      const limit = { clock: core.env.clock, timeoutMs, closed: core.scope.signal }
+      this.#handler = message =>
+        withHandlerTimeout(
+          limit,
+          () => eachMessage(message),
+          error => message[abortAttempt](error),
+        )
+    }
+    if (slowMs !== Infinity) this.#calls = new Map()
+    new SlowHandlers(slowMs, () => this.#calls?.values() ?? []).start(core, groupId)
     this.#onReturn = autoAccept ? accepted : undefined
     this.#concurrency = concurrency
   }
@@ -106,6 +136,7 @@ export class HandlerSlots<K, V> {
 
   /** Call when the broker has confirmed a lock's acknowledgement, or the lock was lost. */
   onLockEnded(lock: MessageLock): void {
+    this.#retries?.remove(lock)
     if (lock.suspicion !== suspicions.none) this.#clear(lock)
   }
 
@@ -120,6 +151,7 @@ export class HandlerSlots<K, V> {
     if (this.#isStarting) return
     this.#isStarting = true
     while (this.#running < this.#concurrency && !this.#isHeld) {
+      if (this.#runRetry()) continue
       const message = this.#waiting[this.#next]
       if (message === undefined) break
       this.#next += 1
@@ -142,6 +174,22 @@ export class HandlerSlots<K, V> {
    */
   releaseWaiting(): void {
     for (const message of this.#waiting.splice(this.#next)) giveBack(message[acquisitionOf]())
+  }
+
+  /** Releases the messages that are between two attempts. */
+  releaseRetries(): void {
+    for (const lock of this.#retries?.takeAll() ?? []) giveBack(lock)
+  }
+
+  /** Returns false if no retry is due. */
+  #runRetry(): boolean {
+    const lock = this.#retries?.takeDue()
+    if (lock !== undefined && isUndecided(lock)) {
+      const message = lock.message as ShareMessage<K, V>
+      message[beginRetry]()
+      this.#run(message)
+    }
+    return lock !== undefined
   }
 
   #runSuspect(message: ShareMessage<K, V>): void {
@@ -186,6 +234,8 @@ export class HandlerSlots<K, V> {
       const result = this.#call(message)
       if (result === undefined) this.#finish(message, this.#onReturn)
       else {
+        const { topic, partition, offset } = message
+        this.#calls?.set(message, { topic, partition, offset, sequence: this.#callCount++ })
         Promise.resolve(result).then(
           () => this.#finish(message, this.#onReturn),
           (error: unknown) => this.#threw(message, error),
@@ -218,16 +268,37 @@ export class HandlerSlots<K, V> {
       error,
     })
     events.emit('handlerError', { message, error })
-    this.#finish(message, failureAcknowledgement('release', error))
+    this.#finish(message, this.#acknowledgementAfter(message, error))
+  }
+
+  /** Undefined if this consumer will retry the message. */
+  #acknowledgementAfter(message: ShareMessage<K, V>, error: unknown): Acknowledgement | undefined {
+    const lock = message[acquisitionOf]()
+    if (!this.#retries || !isUndecided(lock)) return failureAcknowledgement('release', error)
+    if (this.#retries.failed(lock, error)) return undefined
+    this.#warnings.log(suppressed => {
+      const { core, groupId } = this.#options
+      const { topic, partition, offset } = message
+      urgentLog(core.env).warn(
+        "a message has failed and is rejected: it goes to the group's dead letter topic, if any",
+        { groupId, topic, partition, offset, suppressed, error },
+      )
+    })
+    return failureAcknowledgement('reject', error)
   }
 
   #finish(message: ShareMessage<K, V>, acknowledgement: Acknowledgement | undefined): void {
     const lock = message[acquisitionOf]()
     if (acknowledgement !== undefined) lock.owner.acknowledge(lock, acknowledgement)
     this.#running -= 1
+    this.#calls?.delete(message)
     if (this.waiting > 0) this.start()
     this.#options.onChange()
   }
+}
+
+function isUndecided(lock: MessageLock): boolean {
+  return !lock.isFinished && lock.acknowledgement === undefined
 }
 
 /** Releases a message that the handler has not seen. */

@@ -4,6 +4,7 @@ import type { Buffer } from 'node:buffer'
 import { once } from '@klamm/base/env'
 import type { SignalOptions } from '../consumer/consumer.ts'
 import { EventHub } from '../consumer/events.ts'
+import { checkIterable, type Handling } from '../consumer/handler-options.ts'
 import type { ClientCore } from '../core.ts'
 import { abortedError, invalid, KafkaError } from '../errors.ts'
 import { positiveInt32 } from '../option-checks.ts'
@@ -33,6 +34,7 @@ export class ShareConsumer<K = Buffer, V = Buffer> implements AsyncDisposable {
   readonly #core: ClientCore
   readonly #events: EventHub<ShareConsumerEvents<K, V>>
   readonly #engine: ShareEngine<K, V>
+  readonly #handling: Handling
   readonly #closed = Promise.withResolvers<void>()
   #failure: KafkaError | undefined
   #isStarted = false
@@ -45,6 +47,7 @@ export class ShareConsumer<K = Buffer, V = Buffer> implements AsyncDisposable {
     const resolved = resolveShareOptions(options)
     this.groupId = resolved.groupId
     this.#core = core
+    this.#handling = resolved.handling
     this.#events = new EventHub(core.env.log)
     this.#engine = new ShareEngine(core, resolved, this.#events, error => {
       if (this.#isClosing) return
@@ -81,6 +84,7 @@ export class ShareConsumer<K = Buffer, V = Buffer> implements AsyncDisposable {
    * Exiting the loop also closes the consumer.
    */
   async *messages({ signal }: SignalOptions = {}): AsyncGenerator<ShareMessage<K, V>, void> {
+    checkIterable(this.#handling)
     let next = Promise.withResolvers<[ShareMessage<K, V>, () => void] | undefined>()
     const eachMessage = (message: ShareMessage<K, V>): Promise<void> =>
       new Promise(resolve => next.resolve([message, resolve]))

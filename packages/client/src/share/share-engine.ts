@@ -6,6 +6,7 @@ import { NextTurn, Notifier, type Timer } from '@klamm/base/env'
 import type { EventHub } from '../consumer/events.ts'
 import type { ClientCore } from '../core.ts'
 import { KafkaError } from '../errors.ts'
+import { watchPlainTopics } from '../queue-topic-warning.ts'
 import { needsPreparing, prepareRecord } from '../serde/prepare.ts'
 import { WaitingReads } from '../serde/waiting-reads.ts'
 import type { SharePartitionId } from './core/acquisition.ts'
@@ -70,7 +71,8 @@ export class ShareEngine<K, V> {
     // Polling in the next event loop iteration lets one request carry the acknowledgements of many
     // handlers.
     this.#nextTurn = new NextTurn(core.env.clock, () => this.#poll())
-    this.slots = new HandlerSlots({ core, groupId: options.groupId, events, onChange: this.wake })
+    const { groupId, handling } = options
+    this.slots = new HandlerSlots({ core, groupId, handling, events, onChange: this.wake })
     this.#unprepared = needsPreparing(options) ? this.#waitingReads() : undefined
   }
 
@@ -83,7 +85,7 @@ export class ShareEngine<K, V> {
 
   start(): void {
     const { scope, metadata } = this.#core
-    const { topics } = this.#options
+    const { topics, groupId, allowQueueTopics } = this.#options
     const { signal } = this.#left
     this.#core.env.clock.beforeSkip?.(() => {
       this.#fetching?.fetcher.renewLocks()
@@ -92,6 +94,9 @@ export class ShareEngine<K, V> {
     scope.spawn('share group membership', async () => {
       try {
         await metadata.topics(topics, { signal })
+        const note = watchPlainTopics(this.#core, 'consumer')
+        // The group with the name of a queue is that of its workers.
+        for (const topic of topics) if (topic !== groupId && !allowQueueTopics) note(topic)
         // No need to poll for missing topics: a topic that is created later appears in the
         // assignment.
         using watch = metadata.watch(topics, { looksForMissing: false })
@@ -292,6 +297,7 @@ export class ShareEngine<K, V> {
    */
   #releaseSurplus({ isKlamm }: Member, nowMs: number): void {
     if (this.#stopAtMs !== undefined) this.#releaseUnprepared()
+    if (this.#stopAtMs !== undefined) this.slots.releaseRetries()
     if (this.#stopAtMs !== undefined || nowMs >= this.#surplusAtMs) this.slots.releaseWaiting()
     if (this.slots.waiting === 0) this.#surplusAtMs = Number.POSITIVE_INFINITY
     else if (isKlamm) this.#surplusAtMs = Math.min(this.#surplusAtMs, nowMs + maxSurplusWaitMs)

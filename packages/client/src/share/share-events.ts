@@ -18,7 +18,7 @@ export interface ShareConsumerEvents<K = Buffer, V = Buffer> {
   acknowledgeError: { readonly message: ShareMessage<K, V>; readonly error: KafkaError }
   /**
    * A handler threw an error. The message that it was handling is released, unless that message was
-   * already acknowledged.
+   * already acknowledged, or the consumer has the option `attempts`.
    */
   handlerError: { readonly message: ShareMessage<K, V>; readonly error: unknown }
   /** A deserializer could not be prepared, as in an outage of a schema registry. It is retried. */

@@ -31,6 +31,8 @@ export interface ReleaseOptions extends RejectOptions {
 
 /** These `ShareMessage` methods are keyed by symbols to keep them out of the public API. */
 export const acquisitionOf = Symbol('acquisitionOf')
+export const abortAttempt = Symbol('abortAttempt')
+export const beginRetry = Symbol('beginRetry')
 export const settle = Symbol('settle')
 
 export type MessageLock = Acquisition<ShareMessage<unknown, unknown>>
@@ -86,7 +88,8 @@ export class ShareMessage<K = Buffer, V = Buffer> {
 
   /**
    * Aborts when the lock is lost before the message is acknowledged, or when `close` stops waiting
-   * for its handler. Another consumer may then be processing the message.
+   * for its handler. Another consumer may then be processing the message. It also aborts at
+   * `handlerTimeoutMs`.
    */
   get signal(): AbortSignal {
     if (this.#abort === undefined) {
@@ -131,6 +134,17 @@ export class ShareMessage<K = Buffer, V = Buffer> {
     this.#confirmation?.reject(error)
     if (this.#isLostUndecided) this.#abort?.abort(error)
     return error
+  }
+
+  /** @private Aborts the signal of a handler that has timed out. */
+  [abortAttempt](reason: KafkaError): void {
+    this.#abort ??= new AbortController()
+    this.#abort.abort(reason)
+  }
+
+  /** @private Replaces a signal that has aborted. */
+  [beginRetry](): void {
+    if (this.#abort?.signal.aborted) this.#abort = undefined
   }
 
   get #isLostUndecided(): boolean {

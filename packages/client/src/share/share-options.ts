@@ -1,13 +1,18 @@
 // The share consumer's options, with their defaults and validation.
 
 import type { Buffer } from 'node:buffer'
+import {
+  type ConsumerHandlerOptions,
+  type Handling,
+  resolveHandling,
+} from '../consumer/handler-options.ts'
 import { invalid } from '../errors.ts'
 import { checkNonEmpty, checkOneOf, formatValue, mustBe, positiveInt32 } from '../option-checks.ts'
 import type { Deserializer } from '../serde/serde.ts'
 import type { ShareMessage } from './share-message.ts'
 
 /** Options of `Kafka.shareConsumer`. */
-export interface ShareConsumerOptions<K = Buffer, V = Buffer> {
+export interface ShareConsumerOptions<K = Buffer, V = Buffer> extends ConsumerHandlerOptions {
   /** The share group to join. No consumer group may have the same id. */
   readonly groupId: string
   /** The names of the topics to subscribe to. Share groups do not support pattern subscriptions. */
@@ -28,6 +33,8 @@ export interface ShareConsumerOptions<K = Buffer, V = Buffer> {
   readonly maxBytes?: number | undefined
   /** The consumer's rack, which is reported to the group coordinator. */
   readonly rackId?: string | undefined
+  /** Turns off the warning that a topic belongs to a queue which this process has opened. */
+  readonly allowQueueTopics?: boolean | undefined
 }
 
 /** The handler and the options of `ShareConsumer.run`. */
@@ -53,6 +60,7 @@ export interface ShareRunOptions<K = Buffer, V = Buffer> {
 export interface ResolvedShareOptions<K, V> extends ShareConsumerOptions<K, V> {
   readonly onRecordError: 'release' | 'reject'
   readonly renewLocks: boolean
+  readonly handling: Handling
   readonly maxWaitMs: number
   readonly maxBytes: number
 }
@@ -96,8 +104,17 @@ export function resolveShareOptions<K, V>(
     if (Reflect.get(options, name) === undefined) continue
     throw invalid(`${name} must not be set on a share consumer: set the group config ${config}`)
   }
+  if (options.attempts !== undefined && !renewLocks) {
+    throw invalid('renewLocks must not be false with attempts: a message stays locked between them')
+  }
+  if (options.attempts !== undefined && Reflect.get(options, 'deadLetterTopic') !== undefined) {
+    const advice = 'set the group config errors.deadletterqueue.topic.name'
+    throw invalid(`deadLetterTopic must not be set on a share consumer: ${advice}`)
+  }
   return {
     groupId,
+    handling: resolveHandling(options),
+    allowQueueTopics: options.allowQueueTopics,
     key: options.key,
     value: options.value,
     rackId,

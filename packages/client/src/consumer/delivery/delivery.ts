@@ -78,10 +78,19 @@ export class Delivery<K, V> {
       }
       partition.isQueued = false
       if (!partition.isReady) continue
-      if (partition.blockedUntilMs > this.#clock.monotonicMs()) continue
+      if (partition.backoff !== undefined) continue
       partition.begin()
       return partition
     }
+  }
+
+  /** Holds the partition back for `waitMs`. Others continue, and a revocation does not wait. */
+  block(partition: OwnedPartition<K, V>, waitMs: number): void {
+    if (partition.state !== 'active') return
+    partition.backoff = this.#clock.setTimer(waitMs, () => {
+      partition.unblock()
+      this.ready(partition)
+    })
   }
 
   release(partition: OwnedPartition<K, V>): void {

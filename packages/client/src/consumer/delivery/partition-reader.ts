@@ -15,7 +15,7 @@ import {
 import type { SerdeContext } from '../../serde/serde.ts'
 import type { FetchPartition } from '../fetch/core/fetch-partition.ts'
 import { headersOf, Message, type MessageOwner } from '../message.ts'
-import { RecordFailed } from './record-failure.ts'
+import { RecordFailed, type RecordFailure } from './record-failure.ts'
 
 export interface ReaderOwner extends MessageOwner {
   /** Like `untilPrepared`, but also ends with the assignment. */
@@ -55,6 +55,8 @@ export class PartitionReader<K, V> {
   #nextOffset = -1
   /** The error for an unreadable record. It is thrown once all earlier messages are delivered. */
   #pendingFailure: RecordFailed | undefined
+  /** The bytes of the first message that `nextBatch` has returned, until that is processed. */
+  #first: Pick<RecordCursor, 'keyBuffer' | 'valueBuffer'> | undefined
 
   constructor(owner: ReaderOwner, fetch: FetchPartition, deserializers: Deserializers<K, V>) {
     this.#owner = owner
@@ -114,7 +116,11 @@ export class PartitionReader<K, V> {
    * method returns the earlier messages first and throws on the next call. Call `batchDone` to mark
    * the returned messages as processed.
    */
-  nextBatch(maxBytes: number, reportsGaps = false): Message<K, V>[] | undefined {
+  nextBatch(
+    maxBytes: number,
+    reportsGaps = false,
+    maxMessages = Infinity,
+  ): Message<K, V>[] | undefined {
     this.#catchUp()
     const messages: Message<K, V>[] = []
     let takenBytes = 0
@@ -128,7 +134,9 @@ export class PartitionReader<K, V> {
         const message = this.#read()
         if (this.#isWaiting) break
         if (message === undefined) continue
+        if (messages.length === 0) this.#keepFirst()
         messages.push(message)
+        if (messages.length >= maxMessages) break
         headerCount += message.headers.size
         // Stop early if there are many headers: a small compressed batch can contain more headers
         // than would fit in memory once decoded.
@@ -149,7 +157,37 @@ export class PartitionReader<K, V> {
     if (this.#fetch.version === this.#version) this.#batchDone()
   }
 
+  /**
+   * For the message that `next` has just returned, or the first of `nextBatch`. Undefined if the
+   * position has been moved since.
+   */
+  failureOf(message: Message<K, V>, error: KafkaError): RecordFailure | undefined {
+    const bytes = this.#first ?? this.#cursor
+    if (bytes === undefined || this.#fetch.version !== this.#version) return undefined
+    const { topic, partition, offset, timestamp } = message
+    const { keyBuffer: key, valueBuffer: value } = bytes
+    const kept = message.headers.size > maxDecodedHeaders ? [] : [...message.headers]
+    const headers = kept.map(([key, value]) => ({ key, value }))
+    return {
+      topic,
+      partition,
+      offset,
+      nextOffset: offset + 1,
+      error,
+      key,
+      value,
+      headers,
+      timestamp,
+    }
+  }
+
+  #keepFirst(): void {
+    const cursor = this.#cursor
+    this.#first = cursor && { keyBuffer: cursor.keyBuffer, valueBuffer: cursor.valueBuffer }
+  }
+
   #batchDone(): void {
+    this.#first = undefined
     const { readOffset } = this
     if (readOffset > this.#fetch.position) this.#fetch.done(readOffset, this.#leaderEpoch)
     if (this.#cursor !== undefined) return
@@ -162,6 +200,7 @@ export class PartitionReader<K, V> {
       this.#version = this.#fetch.version
       this.#cursor = undefined
       this.#pendingFailure = undefined
+      this.#first = undefined
       this.#parked = undefined
       this.#nextOffset = this.#fetch.position
       this.#leaderEpoch = this.#fetch.positionEpoch

@@ -1,41 +1,37 @@
-// Handles unreadable records: applies `onRecordError` and writes to the dead-letter topic.
+// Handles the records that cannot be processed: applies `onRecordError` to unreadable ones, and
+// turns messages that have failed their last attempt into dead letters.
 
-import {
-  BatchBuilder,
-  errorCodes,
-  errorNameOf,
-  Produce,
-  type RecordHeader,
-  zeroUuid,
-} from '@klamm/protocol'
+import { LogThrottle } from '@klamm/base/env'
 import type { ClientCore } from '../../core.ts'
+import { urgentLog } from '../../env.ts'
 import { KafkaError } from '../../errors.ts'
-import { retrying } from '../../network/retry.ts'
 import type { ResolvedConsumerOptions } from '../consumer-options.ts'
 import type { EventHub } from '../events.ts'
+import { DeadLetters } from './dead-letters.ts'
 import { isRecordErrorAction, type RecordFailure } from './record-failure.ts'
 
-/** The last Produce version that identifies topics by name. */
-const lastVersionByName = 12
+type Options = Pick<
+  ResolvedConsumerOptions<unknown, unknown>,
+  'onRecordError' | 'deadLetterTopic' | 'handling' | 'groupId'
+>
 
-const produceTimeoutMs = 30_000
+export const deadLetterWarningIntervalMs = 10_000
 
 export class RecordErrors {
+  readonly deadLetters: DeadLetters | undefined
   readonly #core: ClientCore
-  readonly #options: Pick<
-    ResolvedConsumerOptions<unknown, unknown>,
-    'onRecordError' | 'deadLetterTopic'
-  >
+  readonly #options: Options
   readonly #events: EventHub
+  readonly #warnings: LogThrottle
 
-  constructor(
-    core: ClientCore,
-    options: Pick<ResolvedConsumerOptions<unknown, unknown>, 'onRecordError' | 'deadLetterTopic'>,
-    events: EventHub,
-  ) {
+  constructor(core: ClientCore, options: Options, events: EventHub) {
     this.#core = core
     this.#options = options
     this.#events = events
+    this.#warnings = new LogThrottle(core.env.clock, deadLetterWarningIntervalMs)
+    const { deadLetterTopic, handling } = options
+    if (deadLetterTopic === undefined) return
+    this.deadLetters = new DeadLetters(core, deadLetterTopic, handling.retry !== undefined)
   }
 
   /** Resolves when the record may be skipped. Rejects if the failure is fatal. */
@@ -66,67 +62,36 @@ export class RecordErrors {
       action,
       error,
     })
-    if (action === 'deadLetter') await this.#writeDeadLetter(failure, signal)
+    if (action === 'deadLetter') await this.#requireDeadLetters().write(failure, {}, signal)
   }
 
-  /** Writes the dead letter with `acks=all`, so it is replicated before the record is skipped. */
-  async #writeDeadLetter(failure: RecordFailure, signal: AbortSignal): Promise<void> {
-    const { deadLetterTopic } = this.#options
-    if (deadLetterTopic === undefined) {
-      throw new KafkaError(
-        'ERR_INVALID_ARGUMENT',
-        'deadLetterTopic must be set to use the deadLetter action',
-        { fatal: true },
-      )
+  /** Resolves when the dead letter is stored. */
+  async handleExhausted(
+    failure: RecordFailure,
+    failures: number,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const { groupId, deadLetterTopic } = this.#options
+    const { topic, partition, offset, timestamp, error } = failure
+    const headers = {
+      'klamm.consumer.group': groupId,
+      'klamm.failures': failures,
+      'klamm.timestamp': timestamp,
     }
-    const { env, options, metadata, brokers } = this.#core
-    const deadlineMs = env.clock.monotonicMs() + produceTimeoutMs
-    await retrying(env, { retry: options.retry, deadlineMs, signal }, async () => {
-      const topic = await metadata.topic(deadLetterTopic, { signal })
-      // Each source partition maps to one dead-letter partition, which preserves order.
-      const index = failure.partition % topic.partitions.length
-      const leaderId = topic.partitions[index]?.leaderId ?? -1
-      if (leaderId < 0) throw noLeaderError(deadLetterTopic)
-      const records = [deadLetterOf(failure, env.clock.wallMs())]
-      const partitionData = [{ index, records }]
-      const body = {
-        transactionalId: null,
-        acks: -1,
-        timeoutMs: options.requestTimeoutMs,
-        topicData: [{ name: deadLetterTopic, topicId: zeroUuid, partitionData }],
-      }
-      const request = { signal, maxVersion: lastVersionByName }
-      const response = await brokers.request(leaderId, Produce, body, request)
-      const code = response.responses[0]?.partitionResponses[0]?.errorCode ?? -1
-      if (code === errorCodes.NONE) return
-      metadata.invalidate(deadLetterTopic)
-      const name = errorNameOf(code)
-      const message = `writing to the dead-letter topic failed: ${name}`
-      throw new KafkaError(name, message, { topic: deadLetterTopic })
+    // With its original timestamp, retention could delete an old message's dead letter at once.
+    await this.#requireDeadLetters().write({ ...failure, timestamp: -1 }, headers, signal)
+    this.#events.emit('recordError', { ...failure, action: 'deadLetter' })
+    this.#warnings.log(suppressed => {
+      const { env } = this.#core
+      const log = this.#events.has('recordError') ? env.log : urgentLog(env)
+      const fields = { groupId, topic, partition, offset, deadLetterTopic, suppressed }
+      log.warn('a message has failed and is now a dead letter', { ...fields, error: error.cause })
     })
   }
-}
 
-/**
- * Builds the record batch for the dead-letter topic. The batch's one record has the original key,
- * value and headers, plus headers that describe the error and where the original record came from.
- */
-function deadLetterOf(failure: RecordFailure, wallMs: number): Uint8Array {
-  const { topic, partition, offset, error, key, value, headers, timestamp } = failure
-  const text = new TextEncoder()
-  const added: RecordHeader[] = [
-    { key: 'klamm.topic', value: text.encode(topic) },
-    { key: 'klamm.partition', value: text.encode(`${partition}`) },
-    { key: 'klamm.offset', value: text.encode(`${offset}`) },
-    { key: 'klamm.error', value: text.encode(`${error.code}: ${error.message}`) },
-  ]
-  const builder = new BatchBuilder({ initialBytes: 1_024 + (value?.length ?? 0) })
-  const at = timestamp >= 0 && Number.isSafeInteger(timestamp) ? timestamp : wallMs
-  builder.append({ key, value, timestamp: at, headers: [...headers, ...added] })
-  return builder.build({})
-}
-
-function noLeaderError(topic: string): KafkaError {
-  const message = `the target partition of dead-letter topic ${topic} has no leader`
-  return new KafkaError('LEADER_NOT_AVAILABLE', message, { topic })
+  #requireDeadLetters(): DeadLetters {
+    if (this.deadLetters !== undefined) return this.deadLetters
+    const message = 'deadLetterTopic must be set to use the deadLetter action'
+    throw new KafkaError('ERR_INVALID_ARGUMENT', message, { fatal: true })
+  }
 }

@@ -14,7 +14,7 @@ export function isRecordErrorAction(value: unknown): value is RecordErrorAction 
   return actions.has(value)
 }
 
-/** A record or a batch that the consumer cannot read. */
+/** A record or a batch that the consumer cannot read, or a message that it cannot process. */
 export interface RecordFailure {
   readonly topic: string
   readonly partition: number
@@ -24,7 +24,7 @@ export interface RecordFailure {
   readonly nextOffset: number
   /**
    * The code is ERR_SERIALIZATION if a key or value cannot be deserialized, and CORRUPT_MESSAGE or
-   * similar if a whole batch cannot be read.
+   * similar if a whole batch cannot be read. It is ERR_HANDLER after the last of `attempts`.
    */
   readonly error: KafkaError
   /** The record's raw key. Null if the failure concerns a whole record batch. */

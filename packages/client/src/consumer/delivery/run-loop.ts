@@ -1,24 +1,20 @@
 // Implements `Consumer.run`: passes messages or batches to the application's handler, sequentially
 // within a partition and concurrently across partitions, until the consumer is stopped or fails.
 
-import { backoffMs } from '@klamm/base'
-import type { ClientCore } from '../../core.ts'
 import type { TrackedTask } from '../../default-env.ts'
 import type { ProcessEvent } from '../../diagnostics.ts'
-import { invalid, KafkaError } from '../../errors.ts'
-import type { ResolvedConsumerOptions } from '../consumer-options.ts'
-import type { EventHub } from '../events.ts'
+import { invalid } from '../../errors.ts'
 import { Batch, type Message } from '../message.ts'
 import type { OwnedPartition } from '../owned-partition.ts'
-import type { Delivery } from './delivery.ts'
 import { EventLoopYielder } from './event-loop-yielder.ts'
-import type { RecordErrors } from './record-errors.ts'
+import { type FailureDependencies, HandlerFailures } from './handler-failures.ts'
+import { withHandlerTimeout } from './handler-timeout.ts'
 import { RecordFailed } from './record-failure.ts'
 import type { RunningHandlers } from './running-handlers.ts'
 
 /** The second argument that is passed to an `eachMessage` or `eachBatch` handler. */
 export interface HandlerContext {
-  /** Aborts when the partition is revoked or lost, or the consumer stops. */
+  /** Aborts when the partition is revoked or lost, the consumer stops, or the handler times out. */
   readonly signal: AbortSignal
 }
 
@@ -54,8 +50,12 @@ export interface RunOptions<K, V> {
  */
 export const reportsGaps = Symbol('reportsGaps')
 
+/** A run option for pipelines: whether the last error was not caused by the batch's messages. */
+export const isTransactionFailure = Symbol('isTransactionFailure')
+
 export interface InternalRunOptions<K, V> extends RunOptions<K, V> {
   readonly [reportsGaps]?: boolean
+  readonly [isTransactionFailure]?: () => boolean
 }
 
 /**
@@ -64,13 +64,8 @@ export interface InternalRunOptions<K, V> extends RunOptions<K, V> {
  */
 const maxConsecutive = 1_000
 
-interface RunLoopDependencies<K, V> {
-  readonly core: ClientCore
-  readonly options: ResolvedConsumerOptions<K, V>
-  readonly delivery: Delivery<K, V>
+interface RunLoopDependencies<K, V> extends FailureDependencies<K, V> {
   readonly handlers: RunningHandlers
-  readonly events: EventHub
-  readonly recordErrors: RecordErrors
 }
 
 /** A loop that calls the handler. The `concurrency` option sets the number of these loops. */
@@ -84,8 +79,7 @@ export class RunLoop<K, V> {
   readonly #run: InternalRunOptions<K, V>
   readonly #signal: AbortSignal
   readonly #yielder: EventLoopYielder
-  /** The monotonic times of recent handler failures, in ms. */
-  #crashes: number[] = []
+  readonly #failures: HandlerFailures<K, V>
 
   /** Throws ERR_INVALID_ARGUMENT if the options in `run` are invalid. */
   constructor(deps: RunLoopDependencies<K, V>, run: RunOptions<K, V>, signal: AbortSignal) {
@@ -97,7 +91,9 @@ export class RunLoop<K, V> {
       throw invalid(`concurrency must be a positive integer, got ${concurrency}`)
     }
     this.#deps = deps
-    this.#run = run
+    // A pipeline applies the timeout inside its transactions.
+    this.#run = reportsGaps in run ? run : withTimeouts(run, deps)
+    this.#failures = new HandlerFailures(deps, signal)
     this.#signal = signal
     this.#yielder = new EventLoopYielder(deps.core.env.clock)
   }
@@ -139,6 +135,7 @@ export class RunLoop<K, V> {
       }
       worker.task.enter()
       try {
+        if (this.#failures.backsOff(partition)) continue
         if (this.#run.eachMessage !== undefined) await this.#deliverMessages(partition, worker.task)
         else await this.#deliverBatches(partition)
       } finally {
@@ -169,9 +166,9 @@ export class RunLoop<K, V> {
         const result = this.#handle(message, context)
         if (isThenable(result)) await result
       } catch (error) {
-        this.#onHandlerError(partition, error)
-        return
+        if (!(await this.#failures.handle(partition, [message], error))) return
       }
+      this.#deps.attempts?.finished(partition.key)
       if (fetch.version === version) fetch.done(message.offset + 1, message.leaderEpoch)
       if (yielder.isDue()) await yielder.yieldNow()
       // Give the following messages a new async context. `stop` uses the context to tell whether
@@ -194,11 +191,12 @@ export class RunLoop<K, V> {
 
   async #deliverBatches(partition: OwnedPartition<K, V>): Promise<void> {
     const { reader, fetch } = partition
-    const { options } = this.#deps
+    const { options, attempts } = this.#deps
+    const most = attempts?.maxMessages(partition.key)
     while (this.#canDeliver(partition)) {
       let messages: Message<K, V>[] | undefined
       try {
-        messages = reader.nextBatch(options.maxBytesPerPartition, this.#run[reportsGaps])
+        messages = reader.nextBatch(options.maxBytesPerPartition, this.#run[reportsGaps], most)
       } catch (error) {
         await this.#onUnreadable(partition, error)
         continue
@@ -210,13 +208,33 @@ export class RunLoop<K, V> {
         const result = this.#handleBatch(batch, partition)
         if (isThenable(result)) await result
       } catch (error) {
-        this.#onHandlerError(partition, error)
-        return
+        if (!(await this.#onBatchError(partition, batch, error))) return
+        if (fetch.version === version) reader.batchDone()
       }
+      attempts?.finished(partition.key)
       if (fetch.version === version) this.#batchHandled(partition, batch)
       if (this.#yielder.isDue()) await this.#yielder.yieldNow()
       // Switch to another partition, since this one may never run out of records.
       return
+    }
+  }
+
+  /** Resolves with true if the batch's only message has become a dead letter, and is finished. */
+  async #onBatchError(
+    partition: OwnedPartition<K, V>,
+    batch: Batch<K, V>,
+    error: unknown,
+  ): Promise<boolean> {
+    const messages = this.#run[isTransactionFailure]?.() ? [] : batch.messages
+    if (!(await this.#failures.handle(partition, messages, error))) return false
+    if (this.#run[reportsGaps] !== true) return true
+    try {
+      // Without this commit, a failure of the next message would go back to the dead letter.
+      const { highWatermark, nextOffset } = batch
+      await this.#handleBatch(new Batch(partition, [], highWatermark, nextOffset), partition)
+      return true
+    } catch (failure) {
+      return await this.#failures.handle(partition, [], failure)
     }
   }
 
@@ -280,41 +298,33 @@ export class RunLoop<K, V> {
     if (fetch.version !== version || this.#run[reportsGaps] === true) return
     fetch.done(error.failure.nextOffset, reader.leaderEpoch)
   }
+}
 
-  /** Schedules redelivery after a backoff. Throws if the restart limit is exceeded. */
-  #onHandlerError(partition: OwnedPartition<K, V>, error: unknown): void {
-    partition.rewind()
-    // A handler that throws after its signal aborted does not count as failed.
-    if (partition.abort.signal.aborted || this.#signal.aborted) return
-    const { core, options, events } = this.#deps
-    const { clock, random, log } = core.env
-    const nowMs = clock.monotonicMs()
-    this.#crashes = this.#crashes.filter(atMs => nowMs - atMs < options.restartWindowMs)
-    this.#crashes.push(nowMs)
-    const restarts = this.#crashes.length
-    const isFatalItself = KafkaError.is(error) && error.fatal
-    const isFatal = restarts > options.maxRestarts || isFatalItself
-    const where = { topic: partition.topic, partition: partition.partition }
-    events.emit('crash', { error, ...where, restarts, isFatal })
-    const { clientId, diagnostics } = core
-    diagnostics.crash.publish({ clientId, groupId: options.groupId, error, restarts })
-    if (isFatalItself) throw error
-    if (isFatal) {
-      const at = `${partition.key} at offset ${partition.fetch.position}`
-      const problem = `the handler threw ${restarts} times, exceeding restart.maxRestarts`
-      const message = `${problem}; the last failure was in ${at}`
-      throw new KafkaError('ERR_HANDLER', message, { ...where, cause: error, fatal: true })
+function withTimeouts<K, V>(
+  run: RunOptions<K, V>,
+  { core, options }: RunLoopDependencies<K, V>,
+): RunOptions<K, V> {
+  const { timeoutMs } = options.handling
+  if (timeoutMs === undefined) return run
+  const limit = { clock: core.env.clock, timeoutMs, closed: core.scope.signal }
+  const limited =
+    <Input, Context extends HandlerContext>(handler: (input: Input, context: Context) => unknown) =>
+    async (input: Input, context: Context): Promise<void> => {
+      const own = new AbortController()
+      const forward = (): void => own.abort(context.signal.reason)
+      context.signal.addEventListener('abort', forward)
+      try {
+        const call = (): unknown => handler(input, { ...context, signal: own.signal })
+        await withHandlerTimeout(limit, call, error => own.abort(error))
+      } finally {
+        context.signal.removeEventListener('abort', forward)
+      }
     }
-    const waitMs = backoffMs(core.options.retry, restarts, random)
-    log.warn('a handler threw; retrying after a backoff', { ...where, restarts, waitMs, error })
-    partition.blockedUntilMs = nowMs + waitMs
-    core.scope.spawn('handler retry', async signal => {
-      await clock.sleep(waitMs, signal)
-      // Unblock the partition explicitly. The timer may fire slightly before `blockedUntilMs`, and
-      // if the partition were still blocked, nothing would queue it again later.
-      partition.blockedUntilMs = 0
-      this.#deps.delivery.ready(partition)
-    })
+  const { eachMessage, eachBatch } = run
+  return {
+    ...run,
+    eachMessage: eachMessage && limited(eachMessage),
+    eachBatch: eachBatch && limited(eachBatch),
   }
 }
 

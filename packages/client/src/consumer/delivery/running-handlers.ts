@@ -2,10 +2,13 @@
 // when one of them is its caller. Waiting for that handler to return would deadlock.
 
 import { type TrackedTask, trackedTask } from '../../default-env.ts'
+import type { RunningCall } from './slow-handlers.ts'
 
 /** The partition properties that are needed to wait for a partition's handler to return. */
 export interface HandledPartition {
   readonly key: string
+  readonly fetch: { readonly topic: string; readonly partition: number; readonly position: number }
+  readonly claims: number
   readonly isBusy: boolean
   whenIdle(): Promise<void>
 }
@@ -70,6 +73,12 @@ export class RunningHandlers {
   busyPartitions(): HandledPartition[] {
     const partitions = [...this.#handlers.values()].flatMap(each => each.partition() ?? [])
     return partitions.filter(({ isBusy }) => isBusy)
+  }
+
+  calls(): RunningCall[] {
+    return this.busyPartitions().map(({ fetch: { topic, partition, position }, claims }) => {
+      return { topic, partition, offset: position, sequence: claims }
+    })
   }
 
   add(handler: Handler): TrackedTask {

@@ -58,7 +58,9 @@ export class Session {
     this.#options = options
     const { core, retry, events } = options
     const restart = { maxRestarts: retry.retries ?? 5, windowMs: crashWindowMs }
-    this.consumer = new OurConsumer(core, { ...options.consumer, restart })
+    // A KafkaJS program has no option to turn these warnings off.
+    const quiet = { slowHandlerMs: Infinity, allowQueueTopics: true }
+    this.consumer = new OurConsumer(core, { ...options.consumer, restart, ...quiet })
     const nowMs = (): number => core.env.clock.monotonicMs()
     this.progress = new Progress(nowMs())
     const { groupId, topics = [] } = options.consumer

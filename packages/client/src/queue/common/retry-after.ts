@@ -1,16 +1,11 @@
 // `RetryAfterError`, by which a handler or a step chooses the time of its retry.
 
+import { retryDelayKey, retryTimeKey } from '../../error-marks.ts'
 import { mustBe } from '../../option-checks.ts'
 import type { Duration } from '../types/duration-types.ts'
 import { msOf } from './durations.ts'
 import { yearMs } from './limits.ts'
 import type { ErrorFields } from './thrown.ts'
-
-/**
- * The error is known by one of these properties, which survive threads, replays and minifiers. An
- * application's own class with the same name has neither.
- */
-const [delayKey, timeKey] = ['klamm.retryAfterMs', 'klamm.retryAt']
 
 /**
  * A handler or a step throws this error to be retried after a delay or at a time, in place of its
@@ -30,7 +25,7 @@ export class RetryAfterError extends Error {
       throw mustBe(subject, "a number of ms, a duration such as '30s', or a Date", after)
     const when = typeof after === 'object' ? after.toISOString() : `${ms} ms`
     super(options.message ?? `retry after ${when}`, options)
-    Object.assign(this, { [isTime ? timeKey : delayKey]: ms })
+    Object.assign(this, { [isTime ? retryTimeKey : retryDelayKey]: ms })
   }
 }
 
@@ -39,8 +34,8 @@ export function retryAfterMs(
   { properties, cause }: ErrorFields,
   untilMs: (atMs: number) => number,
 ): number | undefined {
-  const atMs = properties[timeKey]
-  const ms = typeof atMs === 'number' ? untilMs(atMs) : properties[delayKey]
+  const atMs = properties[retryTimeKey]
+  const ms = typeof atMs === 'number' ? untilMs(atMs) : properties[retryDelayKey]
   if (typeof ms === 'number') return Math.min(Math.max(0, Math.ceil(ms)), 100 * yearMs)
   return typeof cause === 'object' ? retryAfterMs(cause, untilMs) : undefined
 }

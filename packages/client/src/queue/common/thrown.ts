@@ -4,6 +4,7 @@
 // imports almost nothing from the client.
 
 import { inspect, types } from 'node:util'
+import { unrecoverableKey } from '../../error-marks.ts'
 import type { ErrorList } from '../types/replay-types.ts'
 import { classNamesOf, noteClassNames } from './error-classes.ts'
 
@@ -55,8 +56,6 @@ export function markOversize(thrown: unknown): unknown {
   if (isError(thrown) && Reflect.get(thrown, 'code') === 'MESSAGE_TOO_LARGE') oversize.add(thrown)
   return thrown
 }
-
-const unrecoverableKey = Symbol.for('klamm.unrecoverable')
 
 /** Marks an `UnrecoverableError`, because a subclass may have another name. */
 export function markUnrecoverable(error: Error): void {

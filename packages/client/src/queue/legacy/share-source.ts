@@ -31,7 +31,11 @@ export class ShareSource<Data, Result> implements JobSource {
     this.#onReady = worker.onReady
     this.#processor = new JobProcessor(queue, worker)
     const options = { groupId, topics, maxWaitMs: shortPollMs, onRecordError: 'reject' } as const
-    this.#consumer = new ShareConsumer(this.#core, { ...options, value: preparerOf(queue) })
+    this.#consumer = new ShareConsumer(this.#core, {
+      ...options,
+      value: preparerOf(queue),
+      slowHandlerMs: Infinity,
+    })
       .on('lockLost', ({ message, error }) => this.#processor.lockLost(message, error))
       .on('recordError', ({ error }) => worker.onError(error))
       .on('prepareError', ({ error }) => worker.onError(error))

@@ -1,0 +1,60 @@
+// Tests `json(schema)` on a topic with the values that JSON lacks.
+
+import { Buffer } from 'node:buffer'
+import { expect, test, vi } from 'vitest'
+import { z } from 'zod'
+import { json } from './json.ts'
+
+const context = { topic: 'orders', field: 'key' } as const
+const at = new Date(0)
+const time = JSON.stringify(at)
+
+function read(schema: z.ZodType, text: string): unknown {
+  return json(schema).deserialize(Buffer.from(text), context)
+}
+
+test.each<[string, z.ZodType, unknown]>([
+  [time, z.date(), at],
+  [
+    `{"at":${time},"text":${time}}`,
+    z.object({ at: z.date(), text: z.string() }),
+    { at, text: at.toJSON() },
+  ],
+  ['["18446744073709551616"]', z.array(z.bigint()), [2n ** 64n]],
+  [`[${time}]`, z.set(z.date()), new Set([at])],
+  ['[[1,2]]', z.set(z.array(z.number())), new Set([[1, 2]])],
+  ['[["1",2]]', z.map(z.bigint(), z.number()), new Map([[1n, 2]])],
+  ['[["1","2"]]', z.map(z.string(), z.bigint()), new Map([['1', 2n]])],
+  ['[]', z.map(z.string(), z.number()), new Map()],
+  [
+    `[["1",[{"at":${time}}]]]`,
+    z.map(z.bigint(), z.set(z.object({ at: z.date() }))),
+    new Map([[1n, new Set([{ at }])]]),
+  ],
+  [
+    '{"id":"1","n":"2"}',
+    z.union([z.object({ x: z.number() }), z.object({ id: z.string(), n: z.bigint() })]),
+    { id: '1', n: 2n },
+  ],
+  ['"https://example.com/"', z.instanceof(URL), new URL('https://example.com/')],
+  ['{"type":"Buffer","data":[1]}', z.instanceof(Buffer), Buffer.of(1)],
+  ['{"0":1}', z.instanceof(Uint8Array), Uint8Array.of(1)],
+])('%s arrives with the types that the schema requires', (text, schema, value) => {
+  expect(json(schema).serialize(value, context)).toBe(text)
+  expect(read(schema, text)).toStrictEqual(value)
+})
+
+test('a record whose contents were lost, or that is malformed, stays an error', () => {
+  expect(() => read(z.set(z.string()), '{}')).toThrow('expected set')
+  expect(() => read(z.bigint(), '18446744073709551617')).toThrow('expected bigint')
+  expect(() => read(z.object({ a: z.string().optional() }), time)).toThrow('expected object')
+  expect(() => read(z.object({ at: z.date(), n: z.number() }), `{"at":${time}}`)).toThrow(/^n: /)
+})
+
+test('a value that cannot arrive is sent as before, with one warning', () => {
+  using warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => {})
+  const serde = json(z.object({ a: z.unknown() }))
+  for (const a of [new Set([1]), /a/]) expect(serde.serialize({ a }, context)).toBe('{"a":{}}')
+  expect(warn.mock.calls).toMatchObject([[expect.stringContaining('the type of a;'), {}]])
+  expect(() => serde.serialize({ a: 1n }, context)).toThrow('BigInt')
+})
