@@ -108,7 +108,7 @@ function releasedPrograms(full: boolean): Part[] {
 function deploys(full: boolean): Part {
   const further = [
     ...['blue-green-3', 'stop-all', 'single-instance', 'copies', 'previews', 'readme-turborepo'],
-    ...['readme-new-disks-idle', 'readme-kept-disks', 'readme-kept-disks-idle'],
+    ...['readme-new-disks-idle', 'readme-kept-disks', 'readme-kept-disks-idle', 'event-rejects'],
   ]
   const scenarios = ['readme-variables-only', 'readme-new-disks', ...(full ? further : [])]
   return {

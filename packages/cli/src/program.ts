@@ -29,6 +29,10 @@ const commands = new Map<string, () => Promise<Command>>([
   ],
   ['group', async () => (await import('./commands/group.ts')).groupCommand(nowMs)],
   ['queue', async () => (await import('./commands/queue/command.ts')).queueCommand(nowMs)],
+  [
+    'subscription',
+    async () => (await import('./commands/subscription.ts')).subscriptionCommand(nowMs),
+  ],
   ['explain', async () => (await import('./commands/explain.ts')).explainCommand()],
   ['schema', async () => (await import('./commands/schema.ts')).schemaCommand(abortOnStopSignal)],
   ['txn', async () => (await import('./commands/txn.ts')).txnCommand()],

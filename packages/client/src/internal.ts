@@ -51,6 +51,7 @@ export {
   deleteSubscription,
   describeSubscription,
   listSubscriptions,
+  positionOf as subscriptionPositionAt,
   replaySubscription,
   type SubscriptionInfo,
   type SubscriptionStart,

@@ -5,8 +5,9 @@ import { randomBytes } from 'node:crypto'
 import { createRequire } from 'node:module'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Queue, Serde } from '@klamm/client'
+import type * as Definitions from '@klamm/client/queue'
 import type * as Cluster from '@klamm/cluster'
-import { type Death, workOnKillingJob } from './killing-job.ts'
+import { type Death, subscribeToKillingEvent, workOnKillingJob } from './killing-job.ts'
 import { type Job, record } from './ledger.ts'
 
 export type Request =
@@ -37,7 +38,8 @@ const healthEveryMs = 250
 const backlog = { jobBytes: 128 * 1_024, concurrency: 16 }
 
 const [bundle = '', name = '', ledger = ''] = process.argv.slice(2)
-const { startBroker }: typeof Cluster = createRequire(bundle)('klamm')
+const { startBroker, defineTopic }: typeof Cluster & typeof Definitions =
+  createRequire(bundle)('klamm')
 const tell = (report: Report): unknown => process.send?.(report)
 process.on('disconnect', () => process.exit(1))
 
@@ -60,10 +62,12 @@ broker.closeOnSignal({
   },
 })
 const opening = broker.ready().then(() => Promise.all([open('orders'), open('backlog')]))
-const killing =
-  process.env.KILLING_JOB === undefined
-    ? undefined
-    : opening.then(() => workOnKillingJob(broker.client(), () => tell({ kind: 'killerDead' })))
+const killing = opening.then(() => {
+  const onDead = (): unknown => tell({ kind: 'killerDead' })
+  if (process.env.KILLER === 'job') return workOnKillingJob(broker.client(), onDead)
+  if (process.env.KILLER !== 'event') return undefined
+  return subscribeToKillingEvent(defineTopic, broker.client(), onDead)
+})
 process.on('message', (request: Request) => void serve(request))
 void reportHealth()
 const [orders] = await opening

@@ -21,6 +21,7 @@ export const scenarios: Readonly<Record<string, (platform: Platform) => Promise<
   rollback,
   'job-rejects': platform => killingJob(platform, 'rejection'),
   'job-out-of-memory': platform => killingJob(platform, 'memory'),
+  'event-rejects': platform => killingJob(platform, 'rejection', 'event'),
   'two-builds': twoBuilds,
   'stop-all': platform => stopAll(platform, 3),
   'single-instance': singleInstance,

@@ -3,6 +3,7 @@
 // can be searched, oldest first. A parameter that a route does not know is refused.
 
 import type { FlowJob } from '@klamm/inspect/state/types'
+import type { EventPosition } from '@klamm/protocol/subscriptions'
 import type { JobData, Limits, QueueSettings, StoredJobState } from './queues.ts'
 
 /**
@@ -44,7 +45,11 @@ export interface JobLink {
 }
 
 /** GET /api/v1/queues/:name/job?id= -> JobDetail */
+export type { EventPosition }
+
 export interface JobDetail extends ListedJob {
+  /** In a subscription: the record that became this job. */
+  readonly event?: EventPosition | undefined
   readonly startedAt: number | null
   readonly version?: number | undefined
   /**

@@ -3,7 +3,7 @@
 
 import type { Throughput } from '@klamm/inspect/state/core/statistics'
 import type { OverdueJobs, StuckQueue } from '@klamm/inspect/state/core/stuck-text'
-import type { LastFailure } from '@klamm/inspect/state/types'
+import type { LastFailure, SubscriptionState } from '@klamm/inspect/state/types'
 import type { QueueHold } from '@klamm/protocol/job-holds'
 
 export interface JobCounts {
@@ -48,6 +48,8 @@ export interface QueueSummary {
  */
 export interface QueueDetail extends QueueSummary {
   readonly settings: QueueSettings | null
+  /** Present if a topic feeds the queue. */
+  readonly subscription?: SubscriptionState | undefined
   readonly lastFailure?: LastFailure | undefined
   /** Present for a job store, and null if its state could not be read. */
   readonly store?: StoreState | null | undefined

@@ -15,6 +15,7 @@ import {
 } from '@klamm/client/internal'
 import { queueGroupConfigs, queueTopicConfigs } from '@klamm/protocol'
 import { shellWord } from './core/shell-word.ts'
+import { subscriptionOfGroup } from './subscriptions.ts'
 
 export type TopicChange = 'create' | 'delete' | 'trim' | 'partitions' | 'produce' | 'benchmark'
 
@@ -263,6 +264,15 @@ export async function checkGroupChange(
   change: GroupChange,
   options?: AdminCallOptions,
 ): Promise<void> {
+  const subscription = typeof change === 'string' && (await subscriptionOfGroup(core, groupId))
+  if (subscription && subscription.error === undefined) {
+    const advice = {
+      join: 'choose another group',
+      reset: `run \`klamm subscription replay ${shellWord(groupId)} --from TIME\``,
+      delete: `run \`klamm subscription delete ${shellWord(groupId)}\``,
+    }[change]
+    refuse(`the group ${groupId} only shows the lag of a subscription; ${advice}`)
+  }
   const config =
     typeof change === 'object' && change.configs.find(name => queueWiring.includes(name))
   const queue = config === undefined ? undefined : await queueOfGroup(core, groupId, options)

@@ -42,3 +42,18 @@ export interface NeededJobs {
   /** At most ten of those other jobs. */
   readonly by: readonly { readonly queue: string; readonly id: string }[]
 }
+
+/** As the client's `SubscriptionInfo`. If it could not be read, it has `error` and no figures. */
+export interface SubscriptionState {
+  readonly topic: string
+  readonly name: string
+  readonly queue: string
+  readonly events?: readonly string[] | undefined
+  readonly lag?: number
+  readonly unread?: number
+  readonly missed?: number
+  readonly isFull?: boolean
+  readonly deadLetters?: number
+  readonly workers?: number
+  readonly error?: string
+}

@@ -211,7 +211,7 @@ async function runFrom(
   if (failure !== undefined) throw failure
 }
 
-async function positionOf(
+export async function positionOf(
   core: ClientCore,
   topic: string,
   from: SubscriptionStart,

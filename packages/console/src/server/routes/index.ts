@@ -22,6 +22,7 @@ import { schedulerRoutes } from './schedulers.ts'
 import { schemaRoutes } from './schemas.ts'
 import { securityRoutes } from './security.ts'
 import { startReassignmentRoutes } from './start-reassignment.ts'
+import { subscriptionRoutes } from './subscriptions.ts'
 import { topicRoutes } from './topics.ts'
 
 export function apiRoutes(settings: Settings, log: Logger): Hono<ConsoleEnv> {
@@ -30,6 +31,7 @@ export function apiRoutes(settings: Settings, log: Logger): Hono<ConsoleEnv> {
     overviewRoutes(settings, faultEvents, log),
     brokerRoutes,
     topicRoutes,
+    subscriptionRoutes,
     deleteRecordsRoutes,
     messageRoutes(log),
     schemaRoutes,

@@ -9,6 +9,7 @@ import { withShortTimeout } from '@klamm/inspect/state/short-timeout'
 import { findStoredJob } from '@klamm/inspect/state/stores'
 import { holdText } from '@klamm/protocol/job-holds'
 import { jobLimits, jobStates } from '@klamm/protocol/jobs'
+import { eventPositionOf, sourceTopicOf } from '@klamm/protocol/subscriptions'
 import { Hono } from 'hono'
 import { z } from 'zod'
 import type { FoundJob } from '../../api/across-queues.ts'
@@ -117,7 +118,13 @@ export const jobRoutes: Hono<ConsoleEnv> = new Hono<ConsoleEnv>()
     const detail = await withQueue(c, async queue => {
       const job = await queue.getJob(query.id)
       if (job === undefined) throw refusal(queue.name, query.id, 'show', job)
-      return { ...detailOf(job), output: await outputOf(queue, query.id) } satisfies JobDetail
+      const position = eventPositionOf(job.id)
+      const event = position?.topic === sourceTopicOf(queue.topic) ? position : undefined
+      return {
+        ...detailOf(job),
+        event,
+        output: await outputOf(queue, query.id),
+      } satisfies JobDetail
     })
     return c.json(detail)
   })

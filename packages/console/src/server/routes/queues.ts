@@ -10,6 +10,7 @@ import { readLastFailure } from '@klamm/inspect/state/last-failure'
 import { orError } from '@klamm/inspect/state/or-error'
 import { type QueueState, readQueueState } from '@klamm/inspect/state/queue-state'
 import { withShortTimeout } from '@klamm/inspect/state/short-timeout'
+import { readSubscription } from '@klamm/inspect/state/subscriptions'
 import { stuckInReplay, stuckWithoutHandler } from '@klamm/protocol/job-holds'
 import { Hono } from 'hono'
 import { z } from 'zod'
@@ -56,12 +57,13 @@ export const queueRoutes = new Hono<ConsoleEnv>()
     const { context } = c.var
     const name = queueNameIn(c)
     const queue = await QueueInspector.open(withShortTimeout(context.core), name)
-    const [state, settings] = await Promise.all([
+    const [state, settings, subscription] = await Promise.all([
       readQueueState(queue, context.call),
       orError(queue.settings()),
+      readSubscription(context.core, name),
     ])
     const store = queue.isStore ? storeStateOf(state) : undefined
-    const summary = { ...summaryOf(name, state), store }
+    const summary = { ...summaryOf(name, state), store, subscription }
     const detail: QueueDetail = KafkaError.is(settings)
       ? { ...summary, settings: null, error: summary.error ?? settings.message }
       : { ...summary, settings }

@@ -118,9 +118,21 @@ function Id({ list, job: { id, ref } }: { list: ListLook; job: ListedJob }) {
           onChange={event => select([ref], event.currentTarget.checked)}
         />
       )}
-      {isStore ? <a href={jobHref({ queue: shown.queue, id })}>{codeLine(id)}</a> : codeLine(id)}
+      {isStore ? (
+        <a href={jobHref({ queue: shown.queue, id })} aria-label={visible(id)}>
+          {codeLine(withShortTopic(id, shown.queue))}
+        </a>
+      ) : (
+        codeLine(id)
+      )}
     </>
   )
+}
+
+/** An event's id ends with its partition and offset, which a long topic would push out of sight. */
+function withShortTopic(id: string, queue: string): string {
+  const topic = /^([^:]{11,}):/.exec(queue)?.[1]
+  return topic !== undefined && id.startsWith(`${topic}-`) ? `…${id.slice(topic.length)}` : id
 }
 
 function MainAction({ shown, job }: { shown: Shown; job: ListedJob }) {

@@ -33,6 +33,7 @@ import {
 } from './job-parts.tsx'
 import { backoffText } from './settings.tsx'
 import { StepTimeline } from './step-timeline.tsx'
+import { EventLink } from './subscription.tsx'
 
 export function JobScreen({ queue, id }: { queue: string; id: string }) {
   const detail = useApi<JobDetail>(queueUrl(queue, '/job', { id }))
@@ -127,6 +128,7 @@ function factsOf(queue: string, job: JobDetail): (readonly [string, ComponentChi
       <Plain text={`${job.held.cause}. ${job.held.remedy}`} maxLength={600} />
     ),
     Name: <Plain text={job.name} />,
+    Offset: job.event !== undefined && <EventLink {...job.event} />,
     'Tenant or key': group !== null && (
       <a href={href(['queues', queue], { group })}>
         <Plain text={group} />

@@ -23,6 +23,7 @@ import { lacksWorkers } from './queues.tsx'
 import { Schedulers } from './schedulers.tsx'
 import { Settings } from './settings.tsx'
 import { OverdueNotice, StuckNotice, UnhandledNotice } from './stuck.tsx'
+import { SubscriptionNotices } from './subscription.tsx'
 
 const commonTabs = { schedulers: 'Schedulers', workers: 'Workers', settings: 'Settings' }
 const shareTabs = { waiting: 'Waiting and active', delayed: 'Delayed', dead: 'Dead', ...commonTabs }
@@ -45,6 +46,7 @@ export function QueueScreen({ name }: { name: string }) {
       <Loaded from={detail}>
         {queue => (
           <>
+            {queue.subscription && <SubscriptionNotices {...queue.subscription} />}
             <Summary queue={queue} />
             <ExplainPanel kind="queue" name={name} />
             {queue.store === undefined ? <ShareTabs queue={queue} /> : <StoreTabs queue={queue} />}

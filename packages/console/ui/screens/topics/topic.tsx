@@ -1,4 +1,4 @@
-// The page of one topic: its messages, partitions, consumer groups and configs.
+// The page of one topic: its messages, partitions, subscriptions, consumer groups and configs.
 
 import type { Partition, PartitionsPage, TopicDetail } from '../../../src/api/topics.ts'
 import { ChangeButton } from '../../components/button.tsx'
@@ -29,12 +29,14 @@ import { ProduceDialog } from '../messages/produce.tsx'
 import { MoveButton } from '../operations/reassign.tsx'
 import { DeleteRecordsDialog } from './delete-records.tsx'
 import { shownOf } from './shown.ts'
+import { SubscriptionStats, SubscriptionsTab } from './subscriptions.tsx'
 import { AddPartitionsDialog, DeleteTopicDialog } from './topic-dialogs.tsx'
 import { TopicStatus } from './topics.tsx'
 
 const tabs = {
   messages: 'Messages',
   partitions: 'Partitions',
+  subscriptions: 'Subscriptions',
   groups: 'Groups',
   configs: 'Configs',
 }
@@ -68,11 +70,13 @@ export function TopicScreen({ topic: name }: { topic: string }) {
               <Stat label="Status">
                 <TopicStatus topic={topic} />
               </Stat>
+              <SubscriptionStats topic={name} />
             </Stats>
             <ExplainPanel kind="topic" name={name} />
             <Tabs tabs={tabs} />
             {tab === 'messages' && <MessagesTab topic={topic} />}
             {tab === 'partitions' && <PartitionsTab topic={topic} />}
+            {tab === 'subscriptions' && <SubscriptionsTab topic={name} />}
             {tab === 'groups' && <GroupList topic={name} />}
             {tab === 'configs' && <ConfigsTab path={`topics/${name}`} ownSource="topic" />}
           </>

@@ -1,0 +1,20 @@
+// The subscriptions of a topic. Each is a queue, whose routes have its jobs and dead letters.
+
+import type { SubscriptionState } from '@klamm/inspect/state/types'
+import type { Page } from './common.ts'
+
+/**
+ * GET /api/v1/topics/:topic/subscriptions?search=&sort=&page=&pageSize=
+ *
+ * Sorts by `name` (the default), `lag`, `dead` or `workers`.
+ */
+export interface SubscriptionsPage extends Page<SubscriptionState> {
+  /** Of all the topic's subscriptions. The figures are null if one could not be read. */
+  readonly all: {
+    readonly count: number
+    readonly maxLag: number | null
+    readonly deadLetters: number | null
+  }
+}
+
+export type { SubscriptionState }

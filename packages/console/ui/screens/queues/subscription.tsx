@@ -1,0 +1,54 @@
+// The parts of a queue's pages that lead to the topic which feeds it.
+
+import type { EventPosition } from '../../../src/api/jobs.ts'
+import type { SubscriptionState } from '../../../src/api/subscriptions.ts'
+import { Notice } from '../../components/states.tsx'
+import { Plain } from '../../components/text.tsx'
+import { count } from '../../lib/format.ts'
+import { href } from '../../lib/route.ts'
+
+export function SubscriptionNotices({
+  topic,
+  lag,
+  unread,
+  missed = 0,
+  isFull,
+  error,
+}: SubscriptionState) {
+  if (error !== undefined) {
+    return (
+      <Notice tone="warn">
+        If this queue is a subscription, its lag is unknown: <Plain text={error} />
+      </Notice>
+    )
+  }
+  return (
+    <>
+      <Notice tone={isFull ? 'warn' : 'info'}>
+        A subscription to the topic{' '}
+        <a href={href(['topics', topic], { tab: 'subscriptions' })}>
+          <Plain text={topic} />
+        </a>
+        . Lag: {count(lag)}, with {count(unread)} still in the topic.
+        {isFull && ' It is full, and reads no further event until some of its jobs finish.'}
+      </Notice>
+      {missed > 0 && (
+        <Notice tone="bad">
+          <strong>Missed events: {count(missed)}.</strong> They were deleted from the topic before
+          this subscription read them.
+        </Notice>
+      )}
+    </>
+  )
+}
+
+export function EventLink({ topic, partition, offset }: EventPosition) {
+  return (
+    <a
+      href={href(['topics', topic], { partition, from: 'offset', offset })}
+      title="Show the record in its topic"
+    >
+      {offset} in partition {partition}
+    </a>
+  )
+}
