@@ -3,7 +3,7 @@
 import { defineTopic } from '@klamm/client/queue'
 import type { Cluster } from '@klamm/cluster'
 import { startConsole } from '@klamm/console'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import { z } from 'zod'
 import { klamm as klammCommand } from '../klamm-command.ts'
 import { testCluster } from '../test-cluster.ts'
@@ -36,9 +36,11 @@ beforeAll(async () => {
     return { key: 'k', value, headers, timestamp: nowMs - (2 - i) * 3_600_000 }
   })
   await client.producer().send({ topic, messages })
-  await expect
-    .poll(() => json('describe', billing), patient)
-    .toMatchObject({ lag: 0, deadLetters: 1 })
+  const settled = { lag: 0, deadLetters: 1 }
+  await vi.waitFor(
+    async () => expect(await json('describe', billing)).toMatchObject(settled),
+    patient,
+  )
 })
 
 afterAll(() => cluster?.close())

@@ -26,12 +26,14 @@ export async function readAll(kafka: Kafka, topic: string): Promise<Message[]> {
 /** The handler, and the record of its calls. Message `n` is in partition `n % partitions`. */
 class Ledger {
   readonly done = new Set<number>()
+  canStoreDeadLetters = false
   readonly #failures = new Map<number, number>()
   readonly #early: number[] = []
 
   async handle(n: number): Promise<void> {
     const before = n - partitions
-    const isFinished = this.done.has(before) || (this.#failures.get(before) ?? 0) >= attempts
+    const mayBeDead = this.canStoreDeadLetters && (this.#failures.get(before) ?? 0) >= attempts
+    const isFinished = this.done.has(before) || mayBeDead
     if (before >= 0 && !isFinished) this.#early.push(n)
     const failures = this.#failures.get(n) ?? 0
     if (isPoison(n) || (isFlaky(n) && failures < attempts - 1)) {
@@ -61,7 +63,7 @@ async function consume(kafka: Kafka, seed: number, ledger: Ledger): Promise<void
     sessionTimeoutMs: 10_000,
     attempts,
     handlerTimeoutMs: 2_000,
-    deadLetterTopic: 'dead',
+    deadLetterTopic: 'in.dead',
   }
   const eachMessage = ({ value }: Message<unknown, string>) => ledger.handle(Number(value))
   const kind = kinds[seed % kinds.length]
@@ -95,7 +97,8 @@ export async function runFailingHandlers(seed: number): Promise<void> {
       )
         await world.clock.sleep(500)
     }
-    const topics = ['in', 'out'].map(topic => ({ topic, numPartitions: partitions }))
+    // The dead letter topic cannot be created while `in_dead` exists, whose name collides.
+    const topics = ['in', 'out', 'in_dead'].map(topic => ({ topic, numPartitions: partitions }))
     const admin = kafka.admin()
     await persistently(() => admin.createTopics({ topics, ifNotExists: true }))
     const messages = Array.from({ length: count }, (_, n) => ({
@@ -109,8 +112,13 @@ export async function runFailingHandlers(seed: number): Promise<void> {
         for (;;) await consume(client(), seed, ledger).catch(() => clock.sleep(500))
       })
     }
-    await world.clock.sleep(30_000)
+    await world.clock.sleep(12_000)
+    ledger.canStoreDeadLetters = true
+    const unblock = () => admin.deleteTopics({ topics: ['in_dead'] }).catch(() => {})
+    await unblock()
+    await world.clock.sleep(20_000)
     await world.heal()
+    await unblock()
     for (let committed = 0, round = 0; committed < count && round < 100; round++) {
       await world.clock.sleep(2_000)
       const offsets = await admin.fetchOffsets({ groupId: 'g' })
@@ -120,11 +128,11 @@ export async function runFailingHandlers(seed: number): Promise<void> {
     }
     // An open transaction of a killed program hides later output until its timeout.
     await world.clock.sleep(25_000)
-    await admin.createTopics({ topics: [{ topic: 'dead' }], ifNotExists: true })
+    await admin.createTopics({ topics: [{ topic: 'in.dead' }], ifNotExists: true })
     const numbers = async (topic: string) =>
       (await readAll(kafka, topic)).map(({ value }) => Number(`${value}`))
     processed = kinds[seed % kinds.length] === 'pipeline' ? await numbers('out') : [...ledger.done]
-    dead = await numbers('dead')
+    dead = await numbers('in.dead')
   })
   ledger.check(processed, dead)
 }

@@ -1,9 +1,9 @@
 // Bugs in a consumer's retries and dead letters.
 
 import { DeadLetters } from '../../../packages/client/src/consumer/delivery/dead-letters.ts'
-import { HandlerFailures } from '../../../packages/client/src/consumer/delivery/handler-failures.ts'
+import { MessageAttempts } from '../../../packages/client/src/consumer/delivery/message-attempts.ts'
 import { runFailingHandlers } from '../handler-failures/failing-handlers.ts'
-import { type Mutation, method, violationOf } from './mutation.ts'
+import { type Mutation, method, together, violationOf } from './mutation.ts'
 
 const hunt = (seed: number) => runFailingHandlers(seed).then(() => undefined, violationOf)
 
@@ -20,14 +20,17 @@ export const handlerFailureMutations: readonly Mutation[] = [
       }),
   },
   {
-    name: 'cli-batch-failure-counts-for-first',
-    what: 'the failure of a batch costs its first message an attempt',
+    name: 'cli-attempts-are-per-partition',
+    what: 'the failures of earlier messages cost a message its attempts',
     hunt,
     apply: () =>
-      method(HandlerFailures.prototype, 'handle', original => {
-        return function (partition, messages, error) {
-          return original.call(this, partition, messages.slice(0, 1), error)
-        }
-      }),
+      together(
+        method(MessageAttempts.prototype, 'finished', () => () => {}),
+        method(MessageAttempts.prototype, 'failed', original => {
+          return function (key, offset) {
+            return original.call(this, key, offset === undefined ? undefined : 0)
+          }
+        }),
+      ),
   },
 ]
