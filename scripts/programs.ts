@@ -26,6 +26,7 @@ export const programs: Readonly<Record<string, Readonly<Record<string, Program>>
     steps: ['bench/src/steps.ts', 'what a durable step costs, against the last release'],
     output: ['bench/src/output.ts', 'a thousand jobs that stream tokens to their readers'],
     define: ['bench/src/define.ts', 'the CPU time of addBulk on a definition and on a plain queue'],
+    subscriptions: ['bench/src/subscriptions.ts', 'a subscription beside a plain queue'],
     state: ['bench/src/state.ts', 'what state per key costs, with many keys and with one'],
     schedule: ['bench/src/schedule.ts', 'what a million delayed jobs cost a broker'],
     endurance: ['bench/src/endurance.ts', 'the store under sustained writes with retention'],
@@ -54,6 +55,10 @@ export const programs: Readonly<Record<string, Readonly<Record<string, Program>>
     'sim:definitions': [
       'test/simulation/definitions/main.ts',
       'deploys and rollbacks of a queue definition, beside an operator',
+    ],
+    'sim:subscriptions': [
+      'test/simulation/subscriptions/main.ts',
+      'a topic and its subscriptions under faults',
     ],
     'sim:admission': [
       'test/simulation/admission/main.ts',

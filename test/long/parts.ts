@@ -34,6 +34,7 @@ const simulations: readonly Row[] = [
   ['jobs', 'simulation/jobs', [9, 15, 150]],
   ['admission', 'simulation/admission', [1, 2, 30]],
   ['definitions', 'simulation/definitions', [4, 4, 62], '--seconds', '240'],
+  ['subscriptions', 'simulation/subscriptions', [2, 4, 60]],
   ['bullmq', 'simulation/bullmq', [5, 5, 60]],
   ['backup', 'simulation/backup', [6, 3, 30]],
   ['tier', 'simulation/tier', [3, 2, 15]],

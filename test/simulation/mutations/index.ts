@@ -45,6 +45,7 @@ import { slowBrokerMutations } from './slow-brokers.ts'
 import { snapshotMutations } from './snapshots.ts'
 import { stepMutations } from './steps.ts'
 import { storageMutations } from './storage.ts'
+import { subscriptionMutations } from './subscriptions.ts'
 import { transactionMutations } from './transactions.ts'
 import { workerMutations } from './workers.ts'
 import { workflowMutations } from './workflows.ts'
@@ -76,6 +77,7 @@ export const mutations: readonly Mutation[] = [
   ...kafkaClientMutations,
   ...jobAdmissionMutations,
   ...definitionMutations,
+  ...subscriptionMutations,
   ...jobStatisticsMutations,
   ...jobWaitMutations,
   ...crashingJobMutations,

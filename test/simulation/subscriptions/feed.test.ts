@@ -8,10 +8,11 @@ import {
   replaySubscription,
 } from '@klamm/client/internal'
 import { eventHeader } from '@klamm/protocol/subscriptions'
-import { SimWorld } from '@klamm/sim'
 import { expect, onTestFinished, test } from 'vitest'
 import { subscriptionLimits } from '../../../packages/broker/src/jobs/rules/subscribing.ts'
+import { subscribe } from '../../../packages/client/src/queue/setup/subscriptions.ts'
 import { Site } from '../definitions/site.ts'
+import { startingAtLevel } from '../jobs/first-level.ts'
 import { event, type Subscriber, startSubscriber, topic } from './subscriber.ts'
 
 async function sceneOf(site: Site) {
@@ -36,9 +37,9 @@ async function sceneOf(site: Site) {
 
 type Scene = Awaited<ReturnType<typeof sceneOf>>
 
-function scene(name: string, body: (scene: Scene) => Promise<void>, brokerIds = [1]): void {
+function scene(name: string, body: (scene: Scene) => Promise<void>): void {
   test(name, () => {
-    const site = new Site(new SimWorld({ seed: 1 }), brokerIds)
+    const site = new Site()
     return site.run(async () => body(await sceneOf(site)))
   })
 }
@@ -206,4 +207,17 @@ scene('the events of a new build that has crashed become dead letters', async s 
   await s.publish(event(2, 'k', 'paid'), event(3))
   expect(old.seen()).toEqual([1, 3])
   expect(await s.describe()).toMatchObject({ lag: 0, deadLetters: 2 })
+})
+
+test('below klamm.version 7 it says how to upgrade, and creates nothing', async () => {
+  using _ = startingAtLevel(6)
+  const site = new Site()
+  await site.run(async () => {
+    const s = await sceneOf(site)
+    await expect(s.deploy()).rejects.toThrow(/needs klamm.version 7.*klamm cluster upgrade/)
+    expect(await s.admin.listTopics()).toEqual([topic])
+    await s.kafka.queue('orders:billing')
+    const direct = subscribe(s.core, { topic, name: 'billing', from: 'end' })
+    await expect(direct).rejects.toThrow('needs klamm.version 7')
+  })
 })

@@ -24,6 +24,8 @@ function jobsOf(store: Store): NonNullable<JobStoreReport['jobs']> {
   const { oldestWaitingAt = nowMs, nextDueAt = nowMs, ...summary } = judgedSummaryOf(store)
   const { counts, retrying, isPaused, heldBy, outbox, totals, bytes } = summary
   const stuck = summary.stuck ?? stuckWithoutHandler([summary]) ?? stuckInReplay([summary])
+  const { missed, isFull = false } = summary.subscription ?? {}
+  const subscription = { missed: missed?.count ?? 0, missedAt: missed?.at, isFull, nowMs }
   return {
     ...{ counts, retrying, isPaused, outbox, totals, bytes },
     heldBy: counts.waiting > 0 ? heldBy : undefined,
@@ -33,6 +35,7 @@ function jobsOf(store: Store): NonNullable<JobStoreReport['jobs']> {
     workers: summary.workers.length,
     stuck: stuck && { reason: stuck.reason, jobs: stuck.jobs },
     overdue: summary.overdue,
+    ...(summary.subscription && { subscription }),
     byName: [...store.statistics.counted].map(([name, figures]) => [name, cellsOf(figures)]),
     deliveries: { ...store.tally },
   }

@@ -169,6 +169,13 @@ export interface JobStoreReport {
     readonly oldestWaitingMs: number
     /** How long the first delayed job has been due. */
     readonly overdueMs: number
+    /** See `SubscriptionSummary`. `nowMs` is the time of the report. */
+    readonly subscription?: {
+      readonly missed: number
+      readonly missedAt: number | undefined
+      readonly isFull: boolean
+      readonly nowMs: number
+    }
     /** The waiting jobs whose version is above that of all connected workers. */
     readonly tooNew?: number
     readonly workers: number

@@ -3,7 +3,7 @@
 import { Deadline, waitAtMost } from '@klamm/base/env'
 import { nodeClock } from '@klamm/base/node'
 import type { Admin, AdminCallOptions, Kafka } from '@klamm/client'
-import { listQueues, QueueInspector } from '@klamm/client/internal'
+import { describeSubscription, listQueues, QueueInspector } from '@klamm/client/internal'
 import type { HealthPage } from '@klamm/cluster'
 import { describeStuck, readHealthFacts, readReplicaSettings } from '@klamm/inspect'
 import {
@@ -12,12 +12,14 @@ import {
   healthOf,
   type Wording,
 } from '@klamm/inspect/health/rule'
+import { subscriptionProblems } from '@klamm/inspect/health/subscriptions'
 import { concurrently } from '@klamm/inspect/state/concurrently'
 import { counted } from '@klamm/inspect/state/core/counts'
 import { orError } from '@klamm/inspect/state/or-error'
 import { noControllerRemedy } from '@klamm/protocol/cluster-health'
 import { stuckInReplay, stuckWithoutHandler } from '@klamm/protocol/job-holds'
 import { replicaConfigs } from '@klamm/protocol/replica-health'
+import { parseSubscriptionQueue } from '@klamm/protocol/subscriptions'
 import { Command, InvalidArgumentError } from 'commander'
 import { Exit } from '../exit-codes.ts'
 import { noticeLimitedView } from '../inspect.ts'
@@ -48,8 +50,8 @@ interface HealthOptions {
   readonly page: string
 }
 
-/** The jobs that a deploy has left behind. Queues that are not read in time are counted. */
-async function jobsWithoutWorker(kafka: Kafka): Promise<string[]> {
+/** Jobs that a deploy has left behind, and missed events. It counts queues not read in time. */
+async function queueWarnings(kafka: Kafka): Promise<string[]> {
   await using core = kafka.core()
   const warnings: string[] = []
   let [unread, isLate] = [0, false]
@@ -63,6 +65,11 @@ async function jobsWithoutWorker(kafka: Kafka): Promise<string[]> {
       const { text, remedy } = describeStuck(each)
       warnings.push(`queue ${name}: ${text} ${remedy}`)
     }
+    const named = parseSubscriptionQueue(name)
+    if (named === undefined) return
+    const subscription = await describeSubscription(core, named.topic, named.name)
+    for (const text of subscriptionProblems(subscription, nodeClock.wallMs()))
+      warnings.push(`subscription ${name}: ${text}`)
   }
   const all = listQueues(core).then(names => {
     unread = names.length
@@ -116,7 +123,7 @@ export function healthCommand(): Command {
         }
         const messages = reasons.map(({ message }) => message)
         const warnings = found.upgradeWarning ? [found.upgradeWarning] : []
-        if (isAtRisk && !wait) warnings.push(...(await jobsWithoutWorker(kafka)))
+        if (isAtRisk && !wait) warnings.push(...(await queueWarnings(kafka)))
         printFields(globals, {
           status,
           reasons: messages,

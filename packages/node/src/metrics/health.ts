@@ -1,7 +1,9 @@
 // Derives the health of a cluster, with readable reasons, from the brokers' reports.
 
 import { type BrokerFacts, healthOf, listed } from '@klamm/inspect/health/rule'
+import { subscriptionProblems } from '@klamm/inspect/health/subscriptions'
 import { demotionProblem } from '@klamm/protocol/cluster-health'
+import { queueNameOf } from '@klamm/protocol/queue-name'
 import type { NodeReport } from './node-report.ts'
 
 /** `report` is undefined if the broker is not running or does not respond. */
@@ -31,7 +33,10 @@ export interface BrokerHealth {
 export interface ClusterHealth {
   readonly status: 'healthy' | 'degraded' | 'unavailable'
   readonly reasons: readonly string[]
-  /** What needs attention but leaves `status` as it is: an unfinished upgrade. Absent if empty. */
+  /**
+   * What needs attention but leaves `status` as it is: an unfinished upgrade, or a subscription
+   * that a local broker leads and that is full or has missed events. Absent if empty.
+   */
   readonly warnings?: readonly string[]
   /**
    * When a restore point was last verified, in ms since the epoch; null if none is known to have
@@ -105,12 +110,22 @@ export function clusterHealth(states: readonly NodeState[]): ClusterHealth {
   const facts = { controller, brokers, partitions, autopilot, clockSkews, demoted, backup } as const
   const { status, reasons } = healthOf({ ...facts, noController: latest.noController })
   const warnings = states.flatMap(({ warning }) => warning ?? [])
+  const notices = [latest.upgradeWarning || [], ...reports.map(subscriptionWarnings)].flat()
   return {
     status: status === 'healthy' && warnings.length > 0 ? 'degraded' : status,
     reasons: [...reasons.map(({ message }) => message), ...warnings],
-    ...(latest.upgradeWarning && { warnings: [latest.upgradeWarning] }),
+    ...(notices.length > 0 && { warnings: notices }),
     ...(backup && {
       backupVerifiedMs: Math.max(...backups.map(each => each.verifiedMs ?? 0)) || null,
     }),
   }
+}
+
+/** Of the subscriptions that this broker leads. */
+function subscriptionWarnings({ jobStores = [] }: NodeReport): string[] {
+  return jobStores.flatMap(({ topic, jobs }) => {
+    if (jobs?.subscription === undefined) return []
+    const problems = subscriptionProblems(jobs.subscription, jobs.subscription.nowMs)
+    return problems.map(text => `subscription ${queueNameOf(topic)}: ${text}`)
+  })
 }

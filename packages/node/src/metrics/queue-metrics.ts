@@ -21,6 +21,14 @@ function perPartition(type: Metric['type'], help: string, of: (jobs: Jobs) => nu
   )
 }
 
+function perSubscription(help: string, field: 'missed' | 'isFull'): Metric {
+  return perBroker('gauge', help, ({ jobStores = [] }) =>
+    jobStores.flatMap(({ topic, jobs }) =>
+      jobs?.subscription ? { labels: { topic }, value: Number(jobs.subscription[field]) } : [],
+    ),
+  )
+}
+
 /** A metric with one sample per partition for each value of `label`. */
 function perPartitionBy(
   label: string,
@@ -120,6 +128,14 @@ export const queueMetrics: Metrics = {
     'gauge',
     'Active jobs that show no sign of progress, and are not known to take so long',
     ({ overdue = 0 }) => overdue,
+  ),
+  klamm_subscription_missed_events: perSubscription(
+    'Events that the topic deleted before the subscription read them',
+    'missed',
+  ),
+  klamm_subscription_full: perSubscription(
+    '1 while the subscription has too many unfinished jobs to read further events',
+    'isFull',
   ),
   klamm_queue_oldest_waiting_seconds: perPartition(
     'gauge',

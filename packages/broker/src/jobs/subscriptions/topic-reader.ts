@@ -23,7 +23,7 @@ const warnAfterMs = 30_000
 /** A disk gets space, and an idle worker connects, without a change of the store. */
 const recheckMs = 1_000
 /** A subscription that takes no events fetches this often, to notice the ones that it misses. */
-const refetchMs = 30_000
+const refetchMs = 10_000
 const lagIntervalMs = 1_000
 /** The offsets of a group without members expire, and an operator can change them. */
 const lagRefreshMs = 5 * 60_000
