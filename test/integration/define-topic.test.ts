@@ -22,10 +22,22 @@ async function subscribeToAll(): Promise<TopicEvent[]> {
 test('waitForIdle also waits for the event that a handler publishes in a thread', async () => {
   const seen = await subscribeToAll()
   const module = new URL('./queue-handlers/subscribed.ts', import.meta.url)
+  await expect(orders.subscribe('other', module)).rejects.toThrow('no handler for the event billed')
+  await orders.subscription('other').delete()
   await orders.subscribe('billing', module, { events: ['placed'] })
   await orders.publish('placed', { at })
   await cluster.waitForIdle(orders, { timeoutMs: 60_000 })
   expect(seen.map(({ data }) => data)).toEqual([{ at }, '2030 0 false'])
+})
+
+test('waitForIdle waits for the events of a transaction that has just committed', async () => {
+  const seen = await subscribeToAll()
+  const producer = cluster.client().producer({ transactionalId: 'shop' })
+  for (const count of [1, 2, 3]) {
+    await producer.transaction(transaction => orders.publish('placed', { at }, { transaction }))
+    await cluster.waitForIdle(orders)
+    expect(seen).toHaveLength(count)
+  }
 })
 
 test('waitForIdle reports the events that are not jobs yet', async () => {

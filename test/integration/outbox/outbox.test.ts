@@ -16,6 +16,7 @@ import { defineTopic, typed } from '@klamm/client/queue'
 import type { Cluster } from '@klamm/cluster'
 import pg from 'pg'
 import { afterAll, beforeAll, beforeEach, expect, test, vi } from 'vitest'
+import { Sdk } from '../../../packages/client/src/opentelemetry/testing/sdk.ts'
 import { testCluster } from '../test-cluster.ts'
 import { type Db, libraries } from './libraries.ts'
 import { postgresPrograms, startPostgres } from './postgres.ts'
@@ -415,6 +416,19 @@ test('a committed event is handled once and in order, although its row is sent t
   await expectEachOnce()
   await all.replay({ from: 'start' })
   await expectEachOnce()
+})
+
+test('an event has the trace context of its publish, not that of the relay', async () => {
+  using sdk = new Sdk()
+  const topic = await topicWithTable('traces')
+  const seen: unknown[] = []
+  await using _worker = await topic.subscribe('all', ({ headers }) =>
+    seen.push(headers.traceparent),
+  )
+  await topic.publish('noted', 'a', { db: pool, autocommit: true })
+  const { spanId } = sdk.named('send traces').spanContext()
+  await relayAll('traces')
+  await expect.poll(() => seen, patiently).toEqual([expect.stringContaining(spanId)])
 })
 
 test('a refused event is set aside, and no event is free for a relay of 0.5.0', async () => {

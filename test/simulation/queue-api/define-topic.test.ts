@@ -264,7 +264,95 @@ test(
   }),
 )
 
+test(
+  'an event keeps its timestamp in retries and after a redrive',
+  onStore(async (client, { clock }) => {
+    const orders = defineTopic('orders', { client, events })
+    const seen: number[] = []
+    const fail = (event: TopicEvent): never => {
+      seen.push(event.timestamp)
+      throw new Error('down')
+    }
+    await orders.subscribe('billing', fail, { attempts: 2 })
+    const timestamp = Math.floor(clock.wallMs())
+    await orders.publishBulk([
+      { name: 'n', data: 1 },
+      { name: 'n', data: 2, key: 'a' },
+    ])
+    await clock.sleep(5_000)
+    await orders.subscription('billing').deadLetters.redrive({ all: true })
+    await clock.sleep(5_000)
+    expect(seen).toEqual(Array(8).fill(timestamp))
+  }),
+)
+
+test(
+  'instances that start together share the events, also of a topic that is created again',
+  onStore(async (client, world) => {
+    const orders = defineTopic('orders', { client, events, partitions: 3, retention: 'forever' })
+    const { seen, note } = noting()
+    await Promise.all(
+      [1, 2, 3].map(async n => {
+        const own = orders.using(world.client())
+        await Promise.all([own.subscribe('billing', note, { from: 'start' }), own.publish('n', n)])
+      }),
+    )
+    await orders.publish('n', 4)
+    await world.clock.sleep(2_000)
+    await client.admin().deleteTopics({ topics: ['orders'] })
+    await world.clock.sleep(2_000)
+    await expect(orders.publish('n', 0)).rejects.toMatchObject({
+      code: 'UNKNOWN_TOPIC_OR_PARTITION',
+    })
+    await orders.publish('n', 5)
+    await world.clock.sleep(2_000)
+    expect(seen.sort()).toEqual([1, 2, 3, 4, 5])
+  }, 3),
+)
+
+test(
+  'a second call of subscribe warns if it replaces the handler of another event',
+  onStore(async client => {
+    using warn = vi.spyOn(SimLogger.prototype, 'warn')
+    const orders = defineTopic('orders', { client, events })
+    await orders.subscribe('billing', { placed: noop })
+    await orders.subscribe('billing', { n: noop }, { name: 'second' })
+    expect(warn).not.toHaveBeenCalled()
+    await orders.subscribe('billing', { n: noop })
+    expect(warn.mock.calls.join()).toContain('replaced a worker that also handled placed')
+  }),
+)
+
+test(
+  'the steps of an event keep their errors, and survive a deploy that removes one',
+  onStore(async (client, { clock }) => {
+    class Declined extends Error {}
+    const orders = defineTopic('orders', { client, events })
+    const seen: unknown[] = []
+    const deploy = (removedSteps: string[]) =>
+      orders.subscribe(
+        'billing',
+        async (_, { step }) => {
+          if (removedSteps.length === 0) await step.run('old', noop)
+          const error = await step
+            .run('pay', () => Promise.reject(new Declined()), { attempts: 1 })
+            .catch(error => error)
+          await step.sleep('wait', '1m')
+          seen.push(error instanceof Declined)
+        },
+        { removedSteps, errors: { Declined } },
+      )
+    await deploy([])
+    await orders.publish('n', 1)
+    await clock.sleep(10_000)
+    await deploy(['old'])
+    await clock.sleep(60_000)
+    expect(seen).toEqual([true])
+  }),
+)
+
 test.each<[string, object, string]>([
+  ['dlq.a', {}, 'reserved for queues'],
   ['a b', {}, 'the name of a topic'],
   ['a', { events: z.int() }, 'events must be'],
   ['a', { events: { a: { data: z.int() } } }, 'a Standard Schema'],

@@ -19,9 +19,9 @@ export interface QueueValues {
   readonly output: Values | undefined
 }
 
-export function threadLinkOf({ name, defined }: DefinedTarget): ThreadLink {
+export function threadLinkOf({ name, defined }: DefinedTarget, names: string[]): ThreadLink {
   const state = definedSerde(name, defined)?.serde ?? plainSerde
-  return { queue: name, state, toThread: asStored, fromThread: restoredFrom }
+  return { queue: name, names, state, toThread: asStored, fromThread: restoredFrom }
 }
 
 /** The default export of a thread's module. */

@@ -82,7 +82,10 @@ export function workersOf(
           'middleware cannot be sent to a thread; pass use to threadHandler in the module',
         )
       }
-      const links = { [replayLink]: { removedStepsOf }, [threadLink]: threadLinkOf(target) }
+      const links = {
+        [replayLink]: { removedStepsOf },
+        [threadLink]: threadLinkOf(target, [...kinds.keys()]),
+      }
       const linked = { ...options, errors, ...links }
       return await started(options, queue =>
         current(queue, 'a worker with threads').worker(handlers, linked),

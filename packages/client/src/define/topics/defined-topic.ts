@@ -34,6 +34,9 @@ export class DefinedTopic {
       const rule = "1 to 200 letters, digits, '.', '_' or '-' that do not start with '__'"
       throw mustBe('the name of a topic', rule, name)
     }
+    const reserved = /^dlq\.|\.job-(events|control)$/.exec(name)?.[0]
+    if (reserved !== undefined)
+      throw invalid(`a topic cannot be named ${name}: '${reserved}' is reserved for queues`)
     checkOptionNames('defineTopic', options, optionNames)
     const { events, defaultEvent, outboxTable, client } = options
     const isObject = typeof events === 'object' && events !== null && !Array.isArray(events)

@@ -3,6 +3,7 @@
 
 import { invalid } from '../../errors.ts'
 import { checkInteger, mustBe } from '../../option-checks.ts'
+import { handleOnly } from '../../queue/common/definitions.ts'
 import { inMs } from '../../queue/common/durations.ts'
 import { UnrecoverableError } from '../../queue/common/errors.ts'
 import { maxConcurrency, maxTimerMs } from '../../queue/common/limits.ts'
@@ -34,8 +35,11 @@ export function subscribingOf(topic: DefinedTopic): Pick<AnyTopic, 'subscribe' |
       return unlessExiting(topic.whileOpen(subscribe(topic, name, handlers, options)))
     },
     threadHandler(name, handlers, options) {
-      const queue = queueFor(topic, queueOf(topic, name), handledEvents(topic, handlers), {})
-      return queue.threadHandler(handlers as never, options)
+      const events = handledEvents(topic, handlers)
+      const queue = queueFor(topic, queueOf(topic, name), events, {})
+      return Object.assign(queue.threadHandler(handlers as never, options), {
+        [handleOnly]: events,
+      })
     },
   }
 }
@@ -60,7 +64,9 @@ async function subscribe(
   if (!isModule(handlers)) queue.threadHandler(handlers as never, part(['use', 'errors']))
   const { subscriptions } = await topic.open()
   await subscriptions.start(queue, { name, from, events, unnamed: topic.options.defaultEvent })
-  return await queue.worker(handlers as never, part(workerOptionNames))
+  const worker = await queue.worker(handlers as never, part(workerOptionNames))
+  subscriptions.noteWorker(name, options.name, events)
+  return worker
 }
 
 function queueFor(topic: DefinedTopic, name: string, events: readonly string[], settings: object) {

@@ -102,6 +102,8 @@ export interface BatchLink {
 export interface ThreadLink {
   /** The module's handler must have this name as its `threadLink`. */
   readonly queue: string
+  /** The worker's job names. A subscription's handler must have them in its `handleOnly`. */
+  readonly names?: readonly string[]
   /** Reads the state in its stored form. */
   readonly state: Serde<unknown>
   toThread(value: unknown): unknown

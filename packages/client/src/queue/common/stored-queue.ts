@@ -106,6 +106,7 @@ export function statesOf<Role extends string>(
   name: string,
   topics: Readonly<Record<Role, string>>,
   options: AdminCallOptions | undefined,
+  what: string = `describing queue ${name}`,
 ): Promise<Record<Role, TopicState>> {
   const body = {
     topics: Object.values<string>(topics).map(topic => ({ name: topic, topicId: zeroUuid })),
@@ -113,7 +114,6 @@ export function statesOf<Role extends string>(
     includeClusterAuthorizedOperations: false,
     includeTopicAuthorizedOperations: false,
   }
-  const what = `describing queue ${name}`
   return settleOne(core, what, options, async ({ signal, remainingMs }) => {
     const sent = { signal, timeoutMs: remainingMs() }
     const response = await core.brokers.request('any', Metadata, body, sent)

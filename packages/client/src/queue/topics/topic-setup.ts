@@ -47,7 +47,7 @@ export async function setUpTopic(
 function readStates(core: ClientCore, topic: string, { create }: TopicSettings) {
   const names = { own: topic, events: `${topic}${eventsSuffix}` }
   return settleOne(core, `opening topic ${topic}`, undefined, async () => {
-    const states = await statesOf(core, topic, names, undefined)
+    const states = await statesOf(core, topic, names, undefined, `describing topic ${topic}`)
     if (states.own !== 'missing' || create !== false) return states
     const message = `the topic ${topic} does not exist, and its definition has create: false`
     throw new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', message, { topic })

@@ -26,6 +26,8 @@ export class TopicSubscriptions {
   readonly #core: ClientCore
   readonly #topic: string
   readonly #queues = new Map<string, Definition>()
+  /** The events of the latest worker, by the names of its subscription and of itself. */
+  readonly #handled = new Map<string, Map<string | undefined, readonly string[]>>()
 
   constructor(core: ClientCore, topic: string) {
     this.#core = core
@@ -46,6 +48,17 @@ export class TopicSubscriptions {
       await this.#closeQueue(request.name)
       await this.start(queue, request)
     }
+  }
+
+  /** A second `subscribe` with other handlers looks like a hot reload, but may be a mistake. */
+  noteWorker(name: string, worker: string | undefined, events: readonly string[]): void {
+    const workers = this.#handled.get(name) ?? new Map<string | undefined, readonly string[]>()
+    const dropped = workers.get(worker)?.filter(event => !events.includes(event)) ?? []
+    this.#handled.set(name, workers.set(worker, events))
+    if (dropped.length === 0) return
+    const problem = `subscribe has replaced a worker that also handled ${dropped.join(', ')}`
+    const advice = 'to keep getting those events, pass all handlers in one call'
+    this.#core.env.log.warn(`${problem}; ${advice}`, { topic: this.#topic, subscription: name })
   }
 
   list(): Promise<SubscriptionInfo[]> {
@@ -71,6 +84,7 @@ export class TopicSubscriptions {
 
   async #closeQueue(name: string, options?: CloseOptions): Promise<void> {
     const queue = this.#queues.get(name)
+    this.#handled.delete(name)
     await queue?.close(options)
     if (this.#queues.get(name) === queue) this.#queues.delete(name)
   }

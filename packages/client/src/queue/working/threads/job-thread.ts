@@ -8,7 +8,13 @@ import { AsyncLocalStorage } from 'node:async_hooks'
 import { type MessagePort, parentPort, threadId } from 'node:worker_threads'
 import { nodeClock } from '@klamm/base/clock'
 import type { JobStep } from '@klamm/protocol/jobs'
-import { type KeptValidation, type RunLink, runLink, threadLink } from '../../common/definitions.ts'
+import {
+  handleOnly,
+  type KeptValidation,
+  type RunLink,
+  runLink,
+  threadLink,
+} from '../../common/definitions.ts'
 import { checkReplayOptions, type ReplaySettings, replayLink } from '../../common/replay-options.ts'
 import { asError, type ErrorFields, errorFields, errorWith } from '../../common/thrown.ts'
 import { awaitJobHandler } from '../../steps/await-handler.ts'
@@ -151,14 +157,21 @@ async function handlerIn(module: string): Promise<Loaded> {
 }
 
 /** `queue` is set for the worker of a definition, whose schemas another handler would skip. */
-export async function load([module, queue, replay]: readonly [
+export async function load([module, queue, replay, names]: readonly [
   string,
   string?,
   'exact'?,
+  string[]?,
 ]): Promise<void> {
   const { handler, errors } = await handlerIn(module)
   // An older module may export something else under this name.
   if (replay !== undefined) checkReplayOptions({ errors })
+  const events: string[] | undefined = Reflect.get(handler, handleOnly)
+  const missing = events && names?.find(name => !events.includes(name))
+  if (missing !== undefined) {
+    const advice = `add one, or subscribe with the option events: ${JSON.stringify(events)}`
+    throw new TypeError(`it has no handler for the event ${missing}; ${advice}`)
+  }
   if (queue === undefined || Reflect.get(handler, threadLink) === queue) return
   const expected = `threadHandler(handlers) of the definition of queue ${queue}`
   throw new TypeError(`the module's default export must be the result of ${expected}`)

@@ -66,7 +66,7 @@ export class ThreadPool implements AsyncDisposable {
     const pool = await this.#pool
     using deadline = new Deadline(this.#clock, threadStartMs, 'importing it')
     try {
-      await pool.run([this.#module, this.#link?.queue, replay], {
+      await pool.run([this.#module, this.#link?.queue, replay, this.#link?.names], {
         name: 'load',
         signal: deadline.signal,
       })
