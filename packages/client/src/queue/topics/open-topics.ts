@@ -89,7 +89,9 @@ export class OpenTopic {
       return await (transaction?.send(record as never) ?? this.#producer.send(record, { signal }))
     } catch (error) {
       // The next call creates a deleted topic again.
-      if (hasCode(error, 'UNKNOWN_TOPIC_OR_PARTITION')) this.#setUps = new WeakMap()
+      const reason = hasCode(error, 'ERR_DELIVERY_TIMEOUT') ? error.cause : error
+      if (hasCode(reason, 'UNKNOWN_TOPIC_OR_PARTITION', 'UNKNOWN_TOPIC_ID'))
+        this.#setUps = new WeakMap()
       throw error
     }
   }
