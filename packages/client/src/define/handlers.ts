@@ -1,5 +1,6 @@
 // Makes one job handler of a definition's handlers and middleware.
 
+import { AsyncResource } from 'node:async_hooks'
 import { invalid } from '../errors.ts'
 import { formatValue, mustBe } from '../option-checks.ts'
 import {
@@ -12,6 +13,7 @@ import {
 } from '../queue/common/definitions.ts'
 import { hasCode, UnrecoverableError } from '../queue/common/errors.ts'
 import { asError } from '../queue/common/thrown.ts'
+import type { SignalReader } from '../queue/steps/signal-readers.ts'
 import type { Steps } from '../queue/types/flow-types.ts'
 import type { Job, JobContext, JobHandler } from '../queue/types/types.ts'
 import type { JobKind } from './job-kind.ts'
@@ -210,8 +212,8 @@ function invokeIn(context: JobContext): Steps['invoke'] {
 function waitForSignal(kind: JobKind, context: JobContext): Steps['waitForEvent'] {
   return handled(async (...[name, options]: Parameters<Steps['waitForEvent']>) => {
     const values = kind.signal(options?.event ?? name)
-    const stored = await context.step.waitForEvent(name, options)
-    return stored === undefined ? undefined : await readSignal(values, stored, context, name)
+    const read = (stored: unknown) => readSignal(values, stored, context, name)
+    return await readInOrder(context.step.waitForEvent, [name, options], read)
   })
 }
 
@@ -222,11 +224,27 @@ function waitForAnySignal(kind: JobKind, context: JobContext): Steps['waitForAny
       throw invalid('step.waitForAnyEvent needs a client of klamm 0.6.0 or later')
     }
     if (Array.isArray(events)) for (const event of events) kind.signal(event)
-    const stored = await waitForAnyEvent(name, events, options)
-    if (stored === undefined) return undefined
-    const { event, value } = stored
-    return { event, value: await readSignal(kind.signal(event), value, context, name) }
+    return await readInOrder(waitForAnyEvent, [name, events, options], async stored => {
+      const { event, value } = stored as { event: string; value: unknown }
+      return { event, value: await readSignal(kind.signal(event), value, context, name) }
+    })
   })
+}
+
+/** Calls `read` once: before the run delivers the signal or, with an older client, after it. */
+async function readInOrder(
+  wait: Steps['waitForEvent' | 'waitForAnyEvent'],
+  args: readonly unknown[],
+  read: (stored: unknown) => Promise<unknown>,
+): Promise<unknown> {
+  let reading: Promise<unknown> | undefined
+  // The schema sees the handler's asynchronous context, whichever code calls it.
+  const readOnce = AsyncResource.bind((stored: unknown) => {
+    reading ??= stored === undefined ? Promise.resolve() : read(stored)
+    return reading
+  })
+  const reader: SignalReader = stored => readOnce(stored).catch(() => {})
+  return await readOnce(await Reflect.apply(wait, undefined, [...args, reader]))
 }
 
 async function readSignal(

@@ -165,7 +165,8 @@ export class ErrorCopier {
     // A getter may read a private field, which the copy will not have.
     const getters = prototypesOf(error).flatMap(prototype =>
       Object.entries(Object.getOwnPropertyDescriptors(prototype)).flatMap(([key, { get }]) =>
-        get ? key : [],
+        // With `--frozen-intrinsics`, `constructor` and `toString` are getters too.
+        get && !(key in Object.prototype) ? key : [],
       ),
     )
     const first = ['name', 'message', 'code', 'cause'].filter(key => key in error)

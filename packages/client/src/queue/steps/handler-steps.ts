@@ -15,6 +15,7 @@ import { type ErrorClasses, type HandlerCode, LegacyMode } from './legacy/legacy
 import { type Limiter, LimiterSlots } from './limiter-slots.ts'
 import { RunFailures } from './run-failures.ts'
 import type { ReplayMode, Run, RunEnding } from './run-parts.ts'
+import { type SignalReader, withReader } from './signal-readers.ts'
 import { StepCall, type Work } from './step-call.ts'
 import { runningStep, stepError, warnOfInnerWait } from './step-function.ts'
 import type { JobMethods, StepHistory, StepHost, StepRequest } from './step-host.ts'
@@ -72,11 +73,17 @@ export class HandlerSteps implements Run {
         : Promise.reject(this.#typeError('step.run needs a name and a function')),
     sleep: (name, ms) => this.#call({ kind: 'sleep', name, ms }),
     sleepUntil: (name, time) => this.#call({ kind: 'sleep', name, time }),
-    waitForEvent: (name, options) => this.#call({ kind: 'event', name, options }),
-    waitForAnyEvent: (name: string, given: readonly string[], options?: object) => {
+    waitForEvent: (name: string, options?: object, reader?: SignalReader) =>
+      this.#call<never>(withReader({ kind: 'event', name, options }, reader)),
+    waitForAnyEvent: (
+      name: string,
+      given: readonly string[],
+      options?: object,
+      reader?: SignalReader,
+    ) => {
       // The handler may change its array before the wait is sent.
       const events = Array.isArray(given) ? [...given] : given
-      return this.#call<never>({ kind: 'event', name, events, options })
+      return this.#call<never>(withReader({ kind: 'event', name, events, options }, reader))
     },
     invoke: (name, queue, data, options) =>
       this.#call(invocationOf({ kind: 'invoke', name, queue, data, options })),

@@ -10,6 +10,7 @@ import type { Call } from './core/run-machine.ts'
 import { hasEnded } from './core/step-replay.ts'
 import { resultOf } from './invocations.ts'
 import type { Run } from './run-parts.ts'
+import { readerOf } from './signal-readers.ts'
 import { callStep, type Running, stepError } from './step-function.ts'
 import type { StepRequest } from './step-host.ts'
 
@@ -179,7 +180,9 @@ export class StepCall implements Call {
       const queue = request.kind === 'invoke' ? request.queue : undefined
       const value = await resultOf(request, host.read(step.name, queue))
       const namesEvent = 'events' in request && value !== undefined
-      this.#resolve(namesEvent ? { event: step.event ?? step.name, value } : value)
+      const received = namesEvent ? { event: step.event ?? step.name, value } : value
+      if (request.kind === 'event') await readerOf(request)?.(received)
+      this.#resolve(received)
     } catch (error) {
       this.#run.failures.thrown(error, step)
       // The handler may try the step again, but a child's end stays what it is.

@@ -1,0 +1,20 @@
+// A definition's schema may take any time to read a signal. The run waits for that before it
+// delivers the signal, because a later end would otherwise overtake it, and win a race in one run
+// only. Job threads import this file.
+
+import type { StepRequest } from './step-host.ts'
+
+/** The argument after the options of a wait for signals. It must not reject. */
+export type SignalReader = (received: unknown) => Promise<unknown>
+
+const readers = new WeakMap<StepRequest, SignalReader>()
+
+export function withReader(request: StepRequest, reader: SignalReader | undefined): StepRequest {
+  // `names.map(step.waitForEvent)` passes something else there.
+  if (typeof reader === 'function') readers.set(request, reader)
+  return request
+}
+
+export function readerOf(request: StepRequest): SignalReader | undefined {
+  return readers.get(request)
+}
