@@ -14,6 +14,7 @@ import { crashingJobMutations } from './crashing-jobs.ts'
 import { definitionMutations } from './definitions.ts'
 import { diskMutations } from './disks.ts'
 import { erasureMutations } from './erasure.ts'
+import { exactStepMutations } from './exact-steps.ts'
 import { groupMutations } from './groups.ts'
 import { handlerFailureMutations } from './handler-failures.ts'
 import { iamMutations } from './iam.ts'
@@ -86,6 +87,7 @@ export const mutations: readonly Mutation[] = [
   ...keyStateMutations,
   ...workerMutations,
   ...sagaMutations,
+  ...exactStepMutations,
   ...workflowMutations,
   ...stepMutations,
   ...bullmqMutations,

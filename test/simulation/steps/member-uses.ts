@@ -8,6 +8,7 @@ import type {
   StepOptions,
 } from '../../../packages/client/src/queue/types/flow-types.ts'
 import type { limiter } from './limiter.ts'
+import type { Mode } from './modes.ts'
 import type { Part, Workflow } from './workflow.ts'
 
 type WaitOptions = NonNullable<Parameters<Steps['waitForEvent']>[1]>
@@ -16,10 +17,8 @@ export type Member =
   | `job.${keyof Job}`
   | Exclude<keyof JobContext, 'step' | 'state'>
   | `state.${keyof NonNullable<JobContext['state']>}`
-  // `waitForAnyEvent` has its own simulation, `checkAnySignals`.
-  | `step.${Exclude<keyof Steps, 'waitForAnyEvent'>}`
-  // `undoOnError` is a variant of `run.undo`, with tests in queue-api/undo-on-error.test.ts.
-  | `run.${Exclude<keyof StepOptions, 'undoOnError'> | keyof StepContext}`
+  | `step.${keyof Steps}`
+  | `run.${keyof StepOptions | keyof StepContext}`
   | `wait.${keyof WaitOptions}`
   | 'limiter'
   | 'errorClass'
@@ -28,6 +27,7 @@ export type Member =
 /** What the jobs of one worker's process share. */
 export interface Shared {
   readonly clock: Clock
+  readonly replay: Mode
   readonly limit: ReturnType<typeof limiter>
   readonly Declined: new (message: string) => Error
 }
@@ -133,11 +133,13 @@ export const uses: Record<Member, Use> = {
     await run('half')
     await job.updateProgress(workflow.parts.indexOf(part))
   },
-  'job.write': async ({ job, part, clock, run }) => {
+  'job.write': async ({ job, part, clock, run, replay }) => {
     const say = () => Promise.all(words.map(word => job.write(word)))
     // A simulated timer, like a socket that was opened earlier, lacks the context of the step.
     const fromSocket = () => new Promise(done => clock.setTimer(5, () => done(say())))
-    await (part.variant % 4 === 0 ? say() : run('say', part.variant % 4 === 1 ? say : fromSocket))
+    // The exact mode refuses that.
+    const inStep = part.variant % 4 === 1 || replay === 'exact' ? say : fromSocket
+    await (part.variant % 4 === 0 ? say() : run('say', inStep))
   },
   signal: ({ context, clock, run }) => run('long', () => clock.sleep(800, context.signal)),
   enqueue: ({ context, part, workflow }) => context.enqueue('ends', `${workflow.index}`, part.name),
@@ -156,6 +158,10 @@ export const uses: Record<Member, Use> = {
     const waits = ['approve', 'withdraw'].map(what => step.waitForEvent(named(what)))
     sees('STEP-6', await Promise.race(waits), 'withdraw')
   },
+  'step.waitForAnyEvent': async ({ step, named, own }) => {
+    for (const word of words)
+      own.messages.push((await step.waitForAnyEvent(named(word), ['stop', 'message']))?.value)
+  },
   'step.invoke': async ({ step, named, workflow, part, sees }) => {
     const data = [workflow.index, workflow.parts.indexOf(part)]
     const result = await step.invoke(named('child'), 'children', data).catch(error => {
@@ -166,6 +172,12 @@ export const uses: Record<Member, Use> = {
   },
   'step.withLimit': ({ step, limit, named }) =>
     Promise.all(words.map(word => step.withLimit(limit, () => step.sleep(named(word), 200)))),
+  'step.onRunEnd': async ({ step, named, workflow }) => {
+    let calls = 0
+    step.onRunEnd(() => workflow.same('EXACT-3', 'the count of calls of onRunEnd', ++calls, 1))
+    await step.sleep(named('nap'), 100)
+    workflow.same('EXACT-3', 'the count of early calls of onRunEnd', calls, 0)
+  },
   'run.attempts': retried({}),
   'run.attempt': retried({ backoff: false }),
   'run.backoff': retried({ backoff: { type: 'fixed', delay: 150 } }),
@@ -181,15 +193,25 @@ export const uses: Record<Member, Use> = {
     }
     return run('hold', () => Reflect.set(part, 'isHeld', true), { undo })
   },
+  'run.undoOnError': ({ part, run }) => {
+    const work = (): void => {
+      part.isHeld = true
+      if (part.failsNow('answer')) throw new UnrecoverableError('the answer was lost')
+    }
+    return run('hold', work, { undo: () => Reflect.set(part, 'isHeld', false), undoOnError: true })
+  },
   'wait.timeout': async ({ step, named, sees }) =>
     sees('STEP-1', await step.waitForEvent(named('never'), { timeout: 300 }), undefined),
   'wait.event': async ({ step, named, own }) => {
     for (const word of words)
       own.messages.push(await step.waitForEvent(named(word), { event: 'message' }))
   },
-  limiter: ({ limit, part, run }) => {
+  limiter: ({ limit, part, run, step, replay }) => {
     const work = () => part.failsNow('one') && Promise.reject(new Error('once'))
-    return Promise.all([1, 2, 3, 4, 5, 6].map(i => limit(() => run(`${i}`, work))))
+    // An exact run that is over settles nothing, so a plain limiter would lose its slots.
+    const limited = (task: () => Promise<unknown>) =>
+      replay === 'exact' ? step.withLimit(limit, task) : limit(task)
+    return Promise.all([1, 2, 3, 4, 5, 6].map(i => limited(() => run(`${i}`, work))))
   },
   errorClass: async ({ Declined, run, sees }) => {
     const error = await run('card', () => Promise.reject(new Declined('no'))).catch(error => error)

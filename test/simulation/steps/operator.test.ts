@@ -1,8 +1,11 @@
 import { seeds } from '@klamm/base/testing'
-import { test } from 'vitest'
+import { describe, test } from 'vitest'
+import { modes } from './modes.ts'
 import { simulateOperator } from './operator.ts'
 
-test.each(seeds(2))(
-  'workflows that use every member survive cancels, redrives and deploys, with the seed %i',
-  seed => simulateOperator(seed),
-)
+describe.each(modes)('%s', (_, replay) => {
+  test.each(seeds(2))(
+    'workflows that use every member survive cancels, redrives and deploys, with the seed %i',
+    seed => simulateOperator(seed, replay),
+  )
+})

@@ -58,12 +58,13 @@ export function checkOutput({ program, label, events, job, output }: Trial): voi
         .map(({ length }) => length)
     const [begins, ends] = [timesOf('begin'), timesOf('end')]
     const written = later.filter(({ value }) => value === `before ${name}`)
-    must('OUT-2', written.length >= (ends.at(-1) ?? 0), `the value before ${name} is missing`)
+    const least = program.writesOnlyInSteps ? 0 : (ends.at(-1) ?? 0)
+    must('OUT-2', written.length >= least, `the value before ${name} is missing`)
     const most = Math.max(...begins)
     const isRepeated = written.some(({ attempt }, i) => written[i + most]?.attempt === attempt)
     must('OUT-2', !isRepeated, `one attempt has repeated the value before ${name}`)
     const left = valid.filter(({ value }) => value === `before ${name}`).length
-    must('OUT-3', left >= (ends.at(-1) ?? 0), `the value before ${name} is void`)
+    must('OUT-3', left >= least, `the value before ${name} is void`)
     must('OUT-3', left <= most, `the value before ${name} is valid more than once`)
     // Once the step has ended, not even a new attempt repeats what was written before it.
     const firstEnd = ends.findIndex(times => times > 0)

@@ -31,6 +31,8 @@ export interface Program {
   readonly parts: readonly { readonly part: Part; readonly next: 'log' | 'timer' | 'nothing' }[]
   /** Whether an error fails the attempt, in place of being the result. */
   readonly throws: boolean
+  /** It writes no output outside steps, which the exact mode refuses after an ordinary await. */
+  readonly writesOnlyInSteps?: boolean
 }
 
 export type Event =
@@ -104,7 +106,9 @@ export function interpret(program: Program, world: World): Promise<unknown> {
   const note = (event: Event): void => {
     if (!hasEnded || event.is === 'call' || event.is === 'done') world.note(event)
   }
-  return evaluateAll(program, { ...world, note }).finally(() => {
+  const write = (value: string): unknown =>
+    program.writesOnlyInSteps && value.startsWith('before') ? undefined : world.write(value)
+  return evaluateAll(program, { ...world, note, write }).finally(() => {
     hasEnded = true
   })
 }

@@ -1,9 +1,13 @@
 // Random handlers are retried from each of their steps.
 
 import { seeds } from '@klamm/base/testing'
-import { test } from 'vitest'
+import { describe, test } from 'vitest'
+import { modes } from './modes.ts'
 import { simulateSteps } from './simulation.ts'
 
-test.each(seeds(6))('a retry repeats a step and those after it, and no other (seed %i)', seed =>
-  simulateSteps(seed, ['retry']),
-)
+describe.each(modes)('%s', (_, replay) => {
+  test.each(seeds(replay ? 2 : 6))(
+    'a retry repeats a step and those after it, and no other (seed %i)',
+    seed => simulateSteps(seed, ['retry'], replay),
+  )
+})

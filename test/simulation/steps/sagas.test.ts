@@ -1,8 +1,11 @@
 import { seeds } from '@klamm/base/testing'
-import { test } from 'vitest'
+import { describe, test } from 'vitest'
+import { modes } from './modes.ts'
 import { simulateSagas } from './sagas.ts'
 
-test.each(seeds(2))(
-  'cancelled, failed and redriven sagas leave all their effects or none, with the seed %i',
-  seed => simulateSagas(seed),
-)
+describe.each(modes)('%s', (_, replay) => {
+  test.each(seeds(2))(
+    'cancelled, failed and redriven sagas leave all their effects or none, with the seed %i',
+    seed => simulateSagas(seed, replay),
+  )
+})

@@ -6,11 +6,12 @@ import { type JobDetails, Kafka, type Queue, UnrecoverableError } from '@klamm/c
 import { SimWorld } from '@klamm/sim'
 import { SimCluster } from '../../../packages/testing/src/simulation/sim-cluster.ts'
 import { demand } from '../violation.ts'
+import type { Mode } from './modes.ts'
 
 const names = ['a', 'b', 'c']
 const options = { attempts: 2, backoff: false } as const
 
-export async function simulateSagas(seed: number): Promise<void> {
+export async function simulateSagas(seed: number, replay?: Mode): Promise<void> {
   const world = new SimWorld({ seed })
   const cluster = new SimCluster({
     world,
@@ -19,22 +20,24 @@ export async function simulateSagas(seed: number): Promise<void> {
   })
   cluster.start(1)
   await world.scheduler.runUntilTrue(() => cluster.isReady(), 60_000)
-  await world.scheduler.settle(new Sagas(cluster, seed).run(), 3_600_000)
+  await world.scheduler.settle(new Sagas(cluster, seed, replay).run(), 3_600_000)
 }
 
 class Sagas {
   readonly #cluster: SimCluster
   readonly #seed: number
+  readonly #replay: Mode
   readonly #below: (limit: number) => number
   /** By job, such as `do a` and `undo a`. */
   readonly #effects = Array.from({ length: 24 }, (): string[] => [])
   #machines = 0
   #isFixed = false
 
-  constructor(cluster: SimCluster, seed: number) {
+  constructor(cluster: SimCluster, seed: number, replay: Mode) {
     const random = seededRandom(seed)
     this.#cluster = cluster
     this.#seed = seed
+    this.#replay = replay
     this.#below = limit => random.below(limit)
   }
 
@@ -90,7 +93,7 @@ class Sagas {
         }
         if (data % 5 === 1 && !this.#isFixed) throw new UnrecoverableError('declined')
       },
-      { concurrency: 24 },
+      { concurrency: 24, replay: this.#replay },
     )
     worker.on('error', () => {})
     return () => node.crash('process')

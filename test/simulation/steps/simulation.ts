@@ -8,6 +8,7 @@ import { SimWorld } from '@klamm/sim'
 import { SimCluster } from '../../../packages/testing/src/simulation/sim-cluster.ts'
 import { checkTrial, type Trial } from './checker.ts'
 import { checkEffects, endsQueue, recordEnd } from './effects.ts'
+import type { Mode } from './modes.ts'
 import { readOutput } from './output-checker.ts'
 import {
   childQueue,
@@ -73,15 +74,19 @@ function callsOf(events: readonly Event[], name: string): number {
 }
 
 /** Rejects with a Violation. */
-export async function simulateSteps(seed: number, kinds: readonly Interruption[]): Promise<void> {
+export async function simulateSteps(
+  seed: number,
+  kinds: readonly Interruption[],
+  replay?: Mode,
+): Promise<void> {
   const world = new SimWorld({ seed })
   const brokerIds = kinds.includes('leader') ? [1, 2, 3] : [1]
   const config = new Map([['default.replication.factor', `${brokerIds.length}`]])
   const cluster = new SimCluster({ world, brokerIds, config })
   for (const id of brokerIds) cluster.start(id)
   await world.scheduler.runUntilTrue(() => cluster.isReady(), 60_000)
-  const program = programOf(seededRandom(seed))
-  const site = new Site(cluster, program)
+  const program = { ...programOf(seededRandom(seed)), writesOnlyInSteps: replay === 'exact' }
+  const site = new Site(cluster, program, replay)
   await world.scheduler.settle(site.open(), 60_000)
   const run = async (kind?: Interruption, point?: number): Promise<Trial> => {
     const trial = await world.scheduler.settle(site.trial(kind, point), 600_000)
@@ -103,15 +108,17 @@ export async function simulateSteps(seed: number, kinds: readonly Interruption[]
 class Site {
   readonly #cluster: SimCluster
   readonly #program: Program
+  readonly #options: { readonly replay: Mode }
   readonly #clock: Clock
   readonly #kafka: Kafka
   #queue!: Queue<null>
   #ends!: Queue
   #machines = 0
 
-  constructor(cluster: SimCluster, program: Program) {
+  constructor(cluster: SimCluster, program: Program, replay: Mode) {
     this.#cluster = cluster
     this.#program = program
+    this.#options = { replay }
     ;({ kafka: this.#kafka, clock: this.#clock } = this.#start())
   }
 
@@ -162,7 +169,7 @@ class Site {
           log: job.log,
           write: job.write,
         })
-      })
+      }, this.#options)
       worker.on('error', () => {})
       return opened
     }
@@ -202,7 +209,7 @@ class Site {
         const calls = (name: string): number => callsOf(events, name)
         const { log, write } = job
         return interpret(program, { step, note, calls, sleep: ms => clock.sleep(ms), log, write })
-      })
+      }, this.#options)
       worker.on('error', () => {})
       await queue.waitUntilFinished(id, { timeoutMs: 300_000 }).catch(() => {})
       await Promise.all([signals, worker.close()])

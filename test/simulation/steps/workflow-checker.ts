@@ -24,7 +24,8 @@ export async function inspect(queue: Queue, workflow: Workflow): Promise<JobDeta
     workflow.must('OUT-4', isRight, `the log has the line of ${name} ${times} times`)
   }
   if (job.finishedAt === undefined || job.undo?.state === 'failed') return job
-  for (const { name, isHeld } of workflow.partsOf('run.undo')) {
+  const undoable = ['run.undo', 'run.undoOnError'].flatMap(use => workflow.partsOf(use))
+  for (const { name, isHeld } of undoable) {
     const what = `the effect of ${name} in a ${job.state} job`
     workflow.same('STEP-20', what, isHeld, job.state === 'completed')
   }

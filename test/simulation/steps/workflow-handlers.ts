@@ -1,10 +1,8 @@
 // Generates workflows from the uses of all members, and runs them as handlers.
 
 import { present, type Random } from '@klamm/base'
-import type { Clock } from '@klamm/base/env'
 import { type JobHandler, UnrecoverableError } from '@klamm/client'
-import { limiter } from './limiter.ts'
-import { type Member, type Scene, uses } from './member-uses.ts'
+import { type Member, type Scene, type Shared, uses } from './member-uses.ts'
 import { Part, Workflow } from './workflow.ts'
 
 const members = Object.keys(uses) as Member[]
@@ -31,8 +29,8 @@ export function workflowsOf(random: Random, count: number): Workflow[] {
 }
 
 /** For one process, which has its own limiter and its own class of errors. */
-export function workflowHandler(workflows: readonly Workflow[], clock: Clock): JobHandler {
-  const shared = { clock, limit: limiter(2), Declined: class Declined extends Error {} }
+export function workflowHandler(workflows: readonly Workflow[], shared: Shared): JobHandler {
+  const { clock } = shared
   return async ({ ...job }, { ...context }) => {
     const workflow = present(workflows[(job.data as { index: number }).index], 'a known job')
     const { step, signal } = context

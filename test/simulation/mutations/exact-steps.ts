@@ -1,0 +1,63 @@
+// Bugs that break a rule of `replay: 'exact'`. Each must be found by the invariant of its rule.
+
+import { RunMachine } from '../../../packages/client/src/queue/steps/core/run-machine.ts'
+import { ExactMode } from '../../../packages/client/src/queue/steps/exact-mode.ts'
+import { HandlerSteps } from '../../../packages/client/src/queue/steps/handler-steps.ts'
+import { JobSteps } from '../../../packages/client/src/queue/steps/job-steps.ts'
+import { scenarioOf } from '../steps/exact/scenario.ts'
+import { simulateExact } from '../steps/exact/simulation.ts'
+import { type Mutation, method, type Undo, violationOf } from './mutation.ts'
+
+function bug(name: string, invariant: string, what: string, apply: () => Undo): Mutation {
+  const hunt = async (seed: number): Promise<Error | undefined> => {
+    const { programs, ...rest } = scenarioOf(seed)
+    const small = { ...rest, programs: programs.slice(0, 10), longestMs: 20_000 }
+    const failure = await simulateExact(small).then(() => undefined, violationOf)
+    return failure?.message.startsWith(invariant) ? failure : undefined
+  }
+  return { name: `step-exact-${name}`, what, apply, hunt }
+}
+
+/** A replay does not wait for the stored steps with such names. */
+function ignoring(names: RegExp): () => Undo {
+  return () =>
+    method(JobSteps.prototype, 'open', original => {
+      return function (onEnd) {
+        const history = original.call(this, onEnd)
+        return { ...history, removedSteps: [...(history.removedSteps ?? []), names] }
+      }
+    })
+}
+
+export const exactStepMutations: readonly Mutation[] = [
+  bug('overtakes', 'EXACT-1', 'an end overtakes a step behind a slow await', ignoring(/^s\d/)),
+  bug('skips-unlisted', 'EXACT-2', 'a removed step need not be listed', ignoring(/^unlisted/)),
+  bug('rejects-dropped', 'EXACT-3', 'the waits of a suspended run reject', () =>
+    method(HandlerSteps.prototype, 'suspend', original => {
+      return function () {
+        original.call(this)
+        if (this.history.replay !== 'exact') return
+        for (const call of this.machine.waiting) call.refuse(new Error('suspended'))
+      }
+    }),
+  ),
+  bug('throws-original', 'EXACT-4', 'the first run gets the error itself, not its copy', () =>
+    method(ExactMode.prototype, 'errorOf', original => {
+      return function (call, step) {
+        return call.failure?.thrown ?? original.call(this, call, step)
+      }
+    }),
+  ),
+  bug('repeats-output', 'EXACT-5', 'a replay takes its output outside steps for new', () => {
+    let position = 1_000
+    return method(ExactMode.prototype, 'report', original => {
+      return function (place, send) {
+        const asNew = { position: ++position, isBehind: false, mayBeBehind: false }
+        return original.call(this, place, given => send({ ...given, ...asNew }))
+      }
+    })
+  }),
+  bug('sleeps-on', 'EXACT-6', 'a handler that was only slow does not wake its job', () =>
+    method(RunMachine.prototype, 'continued', () => () => false),
+  ),
+]

@@ -1,0 +1,224 @@
+// Judges the history of a finished exact job by the five rules (invariants EXACT-1 to EXACT-5), and
+// by the invariants of all steps. Every run counts: also one that was aborted or dropped, one that
+// undoes the job, and those of a job that was cancelled.
+
+import { nodeClock } from '@klamm/base/node'
+import type { JobDetails, Steps } from '@klamm/client'
+import { errorClasses, interpret } from './handler.ts'
+import { type Event, eventsOf, type History, isEnd, type Run } from './history.ts'
+import { changeOf, type ErrorKind, partsIn } from './programs.ts'
+
+/** `output` has the values that are not void. */
+export async function checkJob(
+  history: History,
+  job: JobDetails,
+  output: readonly unknown[],
+): Promise<void> {
+  checkRunEnds(history)
+  checkCopies(history)
+  checkRemovals(history)
+  checkOrder(history)
+  checkWinners(history)
+  checkCalls(history)
+  const held = JSON.stringify(job.held)
+  history.must('EXACT-6', job.finishedAt !== undefined, `the job stays ${job.state}, held: ${held}`)
+  checkUndos(history, job)
+  checkOutput(history, job, output)
+  await checkResult(history, job)
+}
+
+/** The ends of the steps that every build has. */
+function isLastingEnd(event: Event): boolean {
+  return isEnd(event) && changeOf(event.name) === undefined
+}
+
+/** Each run gets a prefix of one sequence of ends. */
+function checkOrder(history: History): void {
+  const sequence: Event[] = []
+  const counts = new Map<Run, number>()
+  for (const event of history.events) {
+    if (event.is === 'threw' && history.program.onError === 'retry') {
+      // The next attempt repeats failed steps.
+      const failure = sequence.findIndex(({ is }) => is === 'rejected')
+      if (failure >= 0) sequence.length = failure
+    }
+    if (!isLastingEnd(event)) continue
+    const { run, name, text } = event
+    const count = counts.get(run) ?? 0
+    counts.set(run, count + 1)
+    sequence[count] ??= event
+    const first = sequence[count]
+    const problem = `run ${run.number} got ${name} where run ${first.run.number} got ${first.name}`
+    history.must('EXACT-1', first.name === name && first.text === text, problem)
+  }
+}
+
+/** A part without failed steps keeps its value, also over the attempts of the job. */
+function checkWinners(history: History): void {
+  for (const part of partsIn(history.program.parts)) {
+    const mayFail = partsIn([part]).some(each => 'fails' in each && each.fails)
+    if (mayFail && history.program.onError === 'retry') continue
+    const ends = eventsOf(history, 'parts' in part ? 'joined' : 'resolved', part.name)
+    const texts = [...new Set(ends.map(({ text }) => text))]
+    history.must('EXACT-1', texts.length < 2, `${part.name} was ${texts.join(' and then ')}`)
+  }
+}
+
+/** No run gets past a step that was removed without being listed, and waiting uses no attempt. */
+function checkRemovals(history: History): void {
+  const behind = new Set<string>()
+  for (const { events } of history.runs) {
+    const at = events.findIndex(event => isEnd(event) && changeOf(event.name) === 'unlisted')
+    const later = at < 0 ? [] : events.slice(at).filter(({ is }) => is === 'resolved')
+    for (const { name, run } of later) {
+      const passes = eventsOf(history, 'resolved', name).filter(each => each.run.lacksSteps)
+      if (passes.some(each => each.run.number > run.number)) behind.add(name)
+    }
+  }
+  history.must('EXACT-2', behind.size === 0, `${[...behind]} ended without the unlisted step`)
+  if (history.isInterrupted) return
+  const throws = eventsOf(history, 'threw')
+  for (const { number, attemptsMade } of history.runs) {
+    const allowed = throws.filter(({ run }) => run.number < number).length
+    history.must('EXACT-2', attemptsMade <= allowed, `run ${number} follows a used attempt`)
+  }
+}
+
+function checkRunEnds(history: History): void {
+  for (const run of history.runs) {
+    const ends = [...eventsOf(run, 'runEnd'), ...eventsOf(run, 'killed')]
+    history.must('EXACT-3', ends.length === 1, `run ${run.number} has ended ${ends.length} times`)
+    const late = run.events.find(
+      event => (isEnd(event) || event.is === 'call') && event.index > (ends[0]?.index ?? 0),
+    )
+    history.must('EXACT-3', !late, `${late?.is} ${late?.name} after the end of run ${run.number}`)
+  }
+}
+
+const storedClasses: Record<ErrorKind, string> = {
+  Declined: ' Declined',
+  Expired: ' Declined Expired',
+  Unlisted: '',
+  RangeError: ' RangeError',
+}
+
+/** A step settles only with the stored copy of its own outcome. */
+function checkCopies(history: History): void {
+  for (const part of partsIn(history.program.parts)) {
+    for (const { text = '' } of eventsOf(history, 'rejected', part.name)) {
+      const isOwn = 'fails' in part && !!part.fails && text.includes(`${part.name} has failed`)
+      history.must('EXACT-3', isOwn, `${part.name} has rejected with: ${text}`)
+      if (part.is !== 'run') continue
+      const isCopy = text.endsWith(`failed 402${storedClasses[part.error ?? 'Declined']}`)
+      history.must('EXACT-4', isCopy, `the ${part.error} of ${part.name} came as: ${text}`)
+    }
+    for (const { text = '' } of part.is === 'run' ? eventsOf(history, 'resolved', part.name) : []) {
+      history.must('EXACT-4', text.startsWith('Date'), `the Date of ${part.name} came as ${text}`)
+    }
+  }
+}
+
+function checkCalls(history: History): void {
+  const [undo] = eventsOf(history, 'undo')
+  for (const { name, index, run } of eventsOf(history, 'call')) {
+    const follows = (event: Event | undefined): boolean => index > (event?.index ?? index)
+    const [done] = eventsOf(history, history.isInterrupted ? 'resolved' : 'done', name)
+    history.must('STEP-2', !follows(done), `${name} has run again`)
+    history.must('STEP-3', !follows(eventsOf(run, 'aborted')[0]), `${name} began after the abort`)
+    history.must('STEP-20', !follows(undo), `${name} has run after an undo`)
+  }
+}
+
+function checkUndos(history: History, job: JobDetails): void {
+  const must = history.must.bind(history, 'STEP-20')
+  const undone = [...new Set(eventsOf(history, 'undo').map(({ name }) => name))]
+  must(job.undo?.state !== 'failed', `the undo has failed: ${JSON.stringify(job.undo)}`)
+  must(job.state !== 'completed' || undone.length === 0, 'a completed job was undone')
+  const isCalm = !history.isInterrupted && eventsOf(history, 'aborted').length === 0
+  for (const part of job.state === 'completed' ? [] : partsIn(history.program.parts)) {
+    if (part.is !== 'run' || part.undo === undefined) continue
+    const { name } = part
+    const failures = eventsOf(history, 'failed', name)
+    const effects = eventsOf(history, 'done', name)
+    if (part.undo === 'undoOnError') effects.push(...failures)
+    const undos = eventsOf(history, 'undo', name)
+    must(effects.length === 0 || undos.length > 0, `${name} was not undone`)
+    if (!history.isInterrupted) {
+      must(undos.length < 2, `${name} was undone twice`)
+      const isEarly = effects.some(({ index }) => index > (undos[0]?.index ?? 0))
+      must(!isEarly, `${name} was undone before its effect`)
+    }
+    const hasOnlyFailed = isCalm && effects.length === 0 && failures.length > 0
+    must(!hasOnlyFailed || undos.length === 0, `${name} was undone without an effect`)
+    const [result] = eventsOf(history, 'resolved', name)
+    for (const { text } of result === undefined ? [] : undos) {
+      history.must('EXACT-4', text === result?.text, `the undo of ${name} got ${text}`)
+    }
+  }
+  const ended = [...new Set(eventsOf(history, 'resolved').map(({ name }) => name))]
+  const expected = ended.filter(name => undone.includes(name)).reverse()
+  must(`${undone.filter(name => ended.includes(name))}` === `${expected}`, `undone: ${undone}`)
+}
+
+function isRefused({ error }: JobDetails): boolean {
+  return error?.includes('job.write') === true
+}
+
+/** A value is in the output as often as one run writes it, or it fails the job in its first run. */
+function checkOutput(history: History, job: JobDetails, output: readonly unknown[]): void {
+  const must = history.must.bind(history, 'EXACT-5')
+  const steps = partsIn(history.program.parts).flatMap(part => ('parts' in part ? [] : [part]))
+  for (const { name } of steps.filter(({ writes }) => writes !== undefined)) {
+    const most = Math.max(...history.runs.map(run => eventsOf(run, 'write', name).length))
+    const times = output.filter(value => value === name).length
+    must(times <= most, `the output has the value of ${name} ${times} times`)
+    const last = job.state === 'completed' ? eventsOf(history, 'returned').at(-1) : undefined
+    const written = last && eventsOf(last.run, 'write', name).filter(e => e.index < last.index)
+    must(times >= (written?.length ?? 0), `the output lacks the value of ${name}`)
+  }
+  if (!isRefused(job)) return
+  const abort = eventsOf(history, 'aborted').findLast(({ text }) => text === 'UnrecoverableError')
+  const before = abort?.run.events.filter(({ index }) => index < abort.index) ?? []
+  const { name = '' } = eventsOf({ events: before }, 'write').at(-1) ?? {}
+  const step = steps.find(each => each.name === name)
+  const isLimited = partsIn(history.program.parts).some(
+    part => part.is === 'limit' && partsIn([part]).some(each => each === step),
+  )
+  const followsAwait = step?.writes === 'before' && (step.awaits !== undefined || isLimited)
+  must(followsAwait, `the value of ${name} was refused, though it follows no await`)
+  const isReplayed = eventsOf(history, 'resolved', name).length > 0
+  must(!isReplayed, `the value of ${name} was refused only in a replay`)
+}
+
+/** Compares the job's end with a run in memory, where steps are promises and awaits take no time. */
+async function checkResult(history: History, job: JobDetails): Promise<void> {
+  const last = history.events.findLast(({ is }) => is === 'returned' || is === 'threw')
+  if (job.state === 'cancelled' || isRefused(job)) return
+  history.must('EXACT-6', last !== undefined, `the job has died of: ${job.error}`)
+  const open = new Map<string, PromiseWithResolvers<unknown>>()
+  const begin = (name: string) => open.set(name, Promise.withResolvers()).get(name)?.promise
+  const waits = { sleep: begin, waitForEvent: begin, waitForAnyEvent: begin, invoke: begin }
+  const withLimit = (_: unknown, work: () => unknown) => work()
+  const nothing = async (): Promise<void> => {}
+  let outcome = 'unfinished'
+  interpret(history.program, {
+    ...{ note: nothing, pause: nothing, sleep: nothing, write: nothing },
+    step: { ...waits, run: begin, withLimit } as unknown as Steps,
+    classes: errorClasses(),
+    limit: async task => await task(),
+    has: () => false,
+    calls: () => 0,
+  })
+    .then(String, () => 'dead')
+    .then(text => {
+      outcome = text
+    })
+  await nodeClock.sleep(0)
+  for (const { is, name, value } of last?.run.events.filter(isLastingEnd) ?? []) {
+    history.must('STEP-1', open.has(name), `in memory ${name} does not begin`)
+    open.get(name)?.[is === 'resolved' ? 'resolve' : 'reject'](value)
+    await nodeClock.sleep(0)
+  }
+  const actual = job.state === 'dead' ? 'dead' : `${job.result}`
+  history.must('STEP-1', outcome === actual, `the job ends with ${actual}; in memory: ${outcome}`)
+}

@@ -1,0 +1,82 @@
+// The jobs and the interruptions of one seed, and the search for a smaller scenario that still fails.
+
+import { seededRandom } from '@klamm/base'
+import { type Part, type Program, programOf } from './programs.ts'
+
+/** `close` does not wait for running jobs. `switch` deploys a build with the other mode. */
+const interruptions = ['deploy', 'switch', 'kill', 'close', 'broker'] as const
+export type Interruption = (typeof interruptions)[number]
+
+export interface Scenario {
+  readonly seed: number
+  /** By the id of the job. */
+  readonly programs: readonly (readonly [string, Program])[]
+  /** Each comes when the jobs have done this many new things on average. */
+  readonly interruptions: readonly (readonly [number, Interruption])[]
+  /** The longest ordinary await. */
+  readonly longestMs: number
+  /** Of the limiter that the jobs of a process share. */
+  readonly slots: number
+  /** When the build with other steps is deployed. */
+  readonly changeMs: number
+  /** Whether the last deploy brings the unlisted steps back, in place of listing them. */
+  readonly rollsBack: boolean
+}
+
+export function scenarioOf(seed: number): Scenario {
+  const random = seededRandom(seed)
+  // More can be demanded of a job whose workers all close in an orderly way.
+  const kinds = seed % 2 === 0 ? interruptions : interruptions.slice(0, 2)
+  return {
+    seed,
+    programs: Array.from({ length: 40 }, (_, i) => [`job-${i}`, programOf(random)]),
+    interruptions: Array.from({ length: 5 }, (_, i) => [
+      3 + 6 * (i + random.float()),
+      random.pick(kinds),
+    ]),
+    longestMs: seed % 16 === 3 ? 2 * 3_600_000 : 100_000,
+    slots: random.pick([1, 2, 8]),
+    changeMs: random.pick([500, 5_000, 150_000]),
+    rollsBack: random.chance(0.3),
+  }
+}
+
+/** Removes jobs, interruptions and parts of handlers for as long as the scenario fails. */
+export async function shrink(
+  scenario: Scenario,
+  fails: (smaller: Scenario) => Promise<boolean>,
+): Promise<Scenario> {
+  for (const smaller of smallerScenarios(scenario)) {
+    if (await fails(smaller)) return await shrink(smaller, fails)
+  }
+  return scenario
+}
+
+function* smallerScenarios(scenario: Scenario): Generator<Scenario> {
+  const { programs, interruptions } = scenario
+  if (programs.length > 1) {
+    yield { ...scenario, programs: programs.slice(0, programs.length >> 1) }
+    yield { ...scenario, programs: programs.slice(programs.length >> 1) }
+    return
+  }
+  for (const i of interruptions.keys()) {
+    yield { ...scenario, interruptions: interruptions.toSpliced(i, 1) }
+  }
+  for (const [id, program] of programs) {
+    const { parts } = program
+    const shorter = [...parts.keys()].slice(1).map(i => parts.toSpliced(i, 1))
+    for (const smaller of [...shorter, ...simplified(parts)]) {
+      yield { ...scenario, programs: [[id, { ...program, parts: smaller }]] }
+    }
+  }
+}
+
+/** The lists in which one group, at any depth, has been replaced by one of its parts. */
+function simplified(parts: readonly Part[]): Part[][] {
+  return parts.flatMap((part, i) => {
+    if (!('parts' in part)) return []
+    const inner = part.parts.slice(part.is === 'changed' ? 1 : 0)
+    const deeper = simplified(part.parts).map(each => ({ ...part, parts: each }))
+    return [...inner, ...deeper].map(each => parts.with(i, each))
+  })
+}

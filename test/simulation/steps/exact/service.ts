@@ -1,0 +1,158 @@
+// One process of the service whose worker runs the random handlers, with one build of their code.
+
+import { present, type Random, seededRandom } from '@klamm/base'
+import type { Clock } from '@klamm/base/env'
+import { type Job, type JobContext, Kafka } from '@klamm/client'
+import { defineQueue, typed } from '@klamm/client/queue'
+import type { SimNode } from '@klamm/sim'
+import { limiter } from '../limiter.ts'
+import { errorClasses, interpret } from './handler.ts'
+import { eventsOf, type History, type Note, type Run } from './history.ts'
+import { type Change, changeOf, partsIn } from './programs.ts'
+import type { Scenario } from './scenario.ts'
+
+export const queueName = 'orders'
+
+/** Longer than a worker waits for a step, and than the old rules wait before they skip one. */
+export const slowMs = 70_000
+
+export interface Build {
+  readonly isExact: boolean
+  /** The kinds of steps that its handlers have, and those that `removedSteps` lists. */
+  readonly has: readonly Change[]
+  readonly lists: readonly Change[]
+}
+
+export interface Surroundings {
+  readonly scenario: Scenario
+  readonly histories: ReadonlyMap<string, History>
+  note(history: History, run: Run, note: Note): void
+  /** An ordinary await begins. Returns its length, which may have been shortened. */
+  awaiting(ms: number): number
+}
+
+export class Service {
+  readonly #node: SimNode
+  readonly #clock: Clock
+  readonly #kafka: Kafka
+  readonly #build: Build
+  readonly #outside: Surroundings
+  readonly #classes = errorClasses()
+  readonly #limit: ReturnType<typeof limiter>
+  readonly #open = new Map<Run, History>()
+  #close: ((timeoutMs: number) => Promise<void>) | undefined
+  #isKilled = false
+
+  constructor(node: SimNode, build: Build, outside: Surroundings) {
+    const env = node.start()
+    this.#node = node
+    this.#clock = env.clock
+    this.#kafka = new Kafka({ brokers: 'broker-1:9092', env })
+    this.#build = build
+    this.#outside = outside
+    this.#limit = limiter(outside.scenario.slots)
+  }
+
+  async start(): Promise<void> {
+    const { Declined, Expired } = this.#classes
+    const parts = partsIn(this.#outside.scenario.programs.flatMap(([, { parts }]) => parts))
+    const names = ['deployed', 'unsent', ...parts.map(({ name }) => name)]
+    const signals = Object.fromEntries(names.map(name => [name, this.#schemaOf(name)]))
+    const job = { data: typed<null>(), signals }
+    const orders = defineQueue(queueName, {
+      client: this.#kafka,
+      attempts: 12,
+      backoff: false,
+      jobs: { program: job, dates: job },
+      ...(this.#build.isExact && { replay: 'exact' }),
+      errors: { Declined, Expired },
+      removedSteps: this.#build.lists.map(change => new RegExp(`^${change}`)),
+    })
+    const worker = await orders.worker(
+      (job, given) => {
+        const context = given as unknown as JobContext
+        return job.name === 'dates' ? typesOfDates(context) : this.#run(job, context)
+      },
+      { concurrency: this.#outside.histories.size },
+    )
+    worker.on('error', () => {})
+    this.#close = timeoutMs => worker.close({ timeoutMs }).then(() => orders.close())
+  }
+
+  kill(): void {
+    for (const [run, history] of this.#open) this.#outside.note(history, run, { is: 'killed' })
+    this.#isKilled = true
+    this.#node.crash('process')
+  }
+
+  /** The process lives on, and so do the handlers that the worker has dropped. */
+  async close(timeoutMs: number): Promise<void> {
+    await this.#close?.(timeoutMs)
+  }
+
+  /** Takes all slots of the limiter, as other work of the process would. */
+  occupyLimiter(ms: number): Promise<unknown> {
+    const take = () => this.#limit(() => this.#clock.sleep(this.#outside.awaiting(ms)))
+    return Promise.all(Array.from({ length: this.#outside.scenario.slots }, take))
+  }
+
+  #run(
+    job: Pick<Job, 'id' | 'attemptsMade' | 'write'>,
+    { step, signal }: JobContext,
+  ): Promise<unknown> {
+    const { has, lists } = this.#build
+    const history = present(this.#outside.histories.get(job.id), 'a known job')
+    const lacksSteps = ![...has, ...lists].includes('unlisted')
+    const run = history.start({ attemptsMade: job.attemptsMade, lacksSteps })
+    const note = (note: Note): void => {
+      if (!this.#isKilled) this.#outside.note(history, run, note)
+    }
+    this.#open.set(run, history)
+    note({ is: 'start', text: `(${has})` })
+    signal.addEventListener('abort', () =>
+      note({ is: 'aborted', text: signal.reason.code ?? signal.reason.name }),
+    )
+    step.onRunEnd(() => {
+      this.#open.delete(run)
+      note({ is: 'runEnd' })
+    })
+    const random = seededRandom(`${this.#outside.scenario.seed} ${job.id} ${run.number}`)
+    return interpret(history.program, {
+      step,
+      note,
+      classes: this.#classes,
+      limit: this.#limit,
+      has: name => has.some(change => change === changeOf(name)),
+      calls: name => eventsOf(history, 'call', name).length,
+      pause: how => this.#pause(how === 'slow' ? slowMs : this.#lengthOfAwait(random), random),
+      sleep: ms => this.#clock.sleep(ms),
+      write: value => job.write(value),
+    })
+  }
+
+  /** Half of the signals have a schema that takes time, and not the same in each run. */
+  #schemaOf(name: string) {
+    const random = seededRandom(name)
+    const validate = (value: unknown) =>
+      this.#clock.sleep(random.pick([0, 3, 200])).then(() => ({ value }))
+    return /[13579]$/.test(name) ? { '~standard': { ...typed()['~standard'], validate } } : typed()
+  }
+
+  /** Undefined for some microtasks. */
+  #lengthOfAwait(random: Random): number | undefined {
+    if (random.chance(0.06)) return random.pick([12_000, slowMs, this.#outside.scenario.longestMs])
+    return random.chance(0.3) ? undefined : random.pick([0, 1, 20, 90, 1_500])
+  }
+
+  async #pause(ms: number | undefined, random: Random): Promise<void> {
+    if (ms !== undefined) return await this.#clock.sleep(this.#outside.awaiting(ms))
+    for (let left = random.pick([0, 3, 300]); left > 0; left--) await Promise.resolve()
+  }
+}
+
+/** Shows the mode of a job before and after a deploy: only an exact one gets a Date back. */
+async function typesOfDates({ step }: JobContext): Promise<string> {
+  const before = await step.run('before', () => new Date(0))
+  await step.waitForEvent('deployed')
+  return `${typeof before} ${typeof (await step.run('after', () => new Date(0)))}`
+}
