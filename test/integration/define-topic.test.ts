@@ -23,7 +23,7 @@ test('waitForIdle also waits for the event that a handler publishes in a thread'
   const seen = await subscribeToAll()
   const module = new URL('./queue-handlers/subscribed.ts', import.meta.url)
   await expect(orders.subscribe('other', module)).rejects.toThrow('no handler for the event billed')
-  await orders.subscription('other').delete()
+  expect(await orders.listSubscriptions()).toHaveLength(1)
   await orders.subscribe('billing', module, { events: ['placed'] })
   await orders.publish('placed', { at })
   await cluster.waitForIdle(orders, { timeoutMs: 60_000 })
@@ -78,7 +78,7 @@ async function exchange(other: (broker: string, partition: string) => Promise<{ 
   const { partition } = await orders.publish('placed', { at }, { key: 'ada' })
   const { stdout } = await other(cluster.bootstrapServers.join(), `${partition}`)
   const [key, header, value = ''] = stdout.split(' ')
-  expect([key, header, JSON.parse(value).at]).toEqual(['ada', 'klamm.event=placed', at.toJSON()])
+  expect([key, header?.split(',')[0], value.trim()]).toEqual(['ada', 'klamm.event=placed', json])
   await cluster.waitForIdle(orders)
   expect(seen).toMatchObject([0, 1].map(offset => ({ data: { at }, partition, offset })))
 }
@@ -100,7 +100,7 @@ producer.flush()
 consumer = Consumer({'bootstrap.servers': sys.argv[1], 'group.id': 'python'})
 consumer.assign([TopicPartition('orders', int(sys.argv[2]), 0)])
 record = consumer.poll()
-[(name, value)] = record.headers()
+name, value = record.headers()[0]
 print(record.key().decode(), name + '=' + value.decode(), record.value().decode())
 consumer.close()`
   await exchange((...args) => execute('python3', ['-c', script, ...args], { env }))

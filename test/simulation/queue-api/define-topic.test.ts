@@ -1,6 +1,6 @@
 // `defineTopic`: publishing, the topic's settings, subscribing, and operating a subscription.
 
-import { json } from '@klamm/client'
+import { json, Kafka } from '@klamm/client'
 import {
   defineMiddleware,
   defineQueue,
@@ -346,6 +346,38 @@ test(
     await deploy(['old'])
     await clock.sleep(60_000)
     expect(seen).toEqual([true])
+  }),
+)
+
+test(
+  'an event keeps its types without a schema, also thousands of them',
+  onStore(async (client, { clock }) => {
+    const any = defineTopic('any', { client, events: { value: typed<unknown>() } })
+    const seen: unknown[] = []
+    await any.subscribe('all', ({ data, headers }) => seen.push([data, headers]))
+    const values = [at, Array(10_000).fill(at), { n: 1n, set: new Set([at]) }, 'klamm.types']
+    for (const value of values) await any.publish('value', value, { key: 'a' })
+    await clock.sleep(2_000)
+    expect(seen).toEqual(values.map(value => [value, {}]))
+  }),
+)
+
+test(
+  'the first event for an outbox does not wait for a cluster that is down',
+  onStore(async (client, world) => {
+    const query = vi.fn(async () => ({ rows: [] }))
+    const call = { db: { query } }
+    await client.queue('mail')
+    await expect(defineTopic('mail', { client, events }).publish('n', 1, call)).rejects.toThrow(
+      'a queue has',
+    )
+    const cutOff = new Kafka({ ...client.origin().options, brokers: 'nowhere:1' })
+    const orders = defineTopic('orders', { client: cutOff, events })
+    const startMs = world.clock.monotonicMs()
+    for (const n of [1, 2, 3]) await orders.publish('n', n, call)
+    expect(world.clock.monotonicMs() - startMs).toBeLessThan(3_000)
+    expect(query).toHaveBeenCalledTimes(3)
+    await orders.close()
   }),
 )
 

@@ -6,9 +6,9 @@ import { KafkaError } from '../errors.ts'
 import { maxPayloadBytes } from '../queue/common/limits.ts'
 
 /** Holds `[type, ...path]` for each value to restore, inner ones first. */
-const typesKey = 'klamm.types'
+export const typesKey = 'klamm.types'
 /** Holds the value, if that needs `typesKey` and is not an object. */
-const valueKey = 'klamm.value'
+export const valueKey = 'klamm.value'
 
 type Path = (string | number)[]
 type Members = Record<string | number, unknown>

@@ -67,9 +67,9 @@ export class DefinedTopic {
     return this.#topics.get(this.name)
   }
 
-  async open(): Promise<OpenTopic> {
+  async open(isForOutbox = false): Promise<OpenTopic> {
     const topic = await this.find()
-    await topic.setUp(this.#settings)
+    await (isForOutbox ? topic.tryToSetUp(this.#settings) : topic.setUp(this.#settings))
     return topic
   }
 

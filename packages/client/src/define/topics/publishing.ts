@@ -13,6 +13,7 @@ import type { OpenTopic } from '../../queue/topics/open-topics.ts'
 import type { AddOptions } from '../../queue/types/types.ts'
 import { inCallOrder } from '../call-order.ts'
 import { checkOptionNames, type DefinedTopic } from './defined-topic.ts'
+import { splitTypes, typesHeader } from './event-types.ts'
 import type { AnyTopic, EventOptions, PublishedEvent } from './types.ts'
 
 type NewEvent = EventOptions & { readonly name: string; readonly data?: unknown }
@@ -55,7 +56,7 @@ async function publish(
   const isAsync = all.some(each => each instanceof Promise)
   const prepare = async (): Promise<[EventRecord[], OpenTopic]> => [
     await inCallOrder(isAsync ? Promise.all(all) : (all as EventRecord[])),
-    await topic.open(),
+    await topic.open(options.db !== undefined),
   ]
   const send = async (): Promise<PublishedEvent[]> => {
     const [records, open] = await topic.whileOpen(prepare())
@@ -77,8 +78,9 @@ function recordOf(topic: DefinedTopic, event: NewEvent): EventRecord | Promise<E
   const headers = { [eventHeader]: name, ...event.headers }
   const withValue = (text: string): EventRecord => {
     const bytes = Buffer.byteLength(text)
-    // Undefined has no JSON, which the readers in other languages expect.
-    if (bytes <= maxPayloadBytes) return { key, value: text || 'null', headers }
+    const { value, types } = splitTypes(text)
+    if (bytes <= maxPayloadBytes)
+      return { key, value, headers: { ...headers, [typesHeader]: types } }
     const problem = `${values.subject} is ${bytes} bytes, but the limit is ${maxPayloadBytes}`
     throw new KafkaError('MESSAGE_TOO_LARGE', `${problem}; store it elsewhere and pass a reference`)
   }

@@ -2,19 +2,22 @@
 // events that have a handler.
 
 import { invalid } from '../../errors.ts'
-import { checkInteger, mustBe } from '../../option-checks.ts'
+import { checkInteger, checkOneOf, mustBe } from '../../option-checks.ts'
 import { handleOnly } from '../../queue/common/definitions.ts'
 import { inMs } from '../../queue/common/durations.ts'
 import { UnrecoverableError } from '../../queue/common/errors.ts'
-import { maxConcurrency, maxTimerMs } from '../../queue/common/limits.ts'
+import { maxConcurrency, maxThreads, maxTimerMs } from '../../queue/common/limits.ts'
+import { checkLabel } from '../../queue/common/options.ts'
 import type { Job, WorkerOptions } from '../../queue/types/types.ts'
 import type { Worker } from '../../queue/working/worker.ts'
 import { definitionOf } from '../define-queue.ts'
 import { beforeRun } from '../job-kind.ts'
 import { isPlain } from '../stored-values.ts'
+import { threadLinkOf } from '../threads.ts'
 import type { Values } from '../values.ts'
 import { isModule, optionNames as ofWorkers, unlessExiting } from '../workers.ts'
 import { checkOptionNames, type DefinedTopic } from './defined-topic.ts'
+import { restoreTypes } from './event-types.ts'
 import { positionOf, queueOf, startOf } from './subscription.ts'
 import type { AnyTopic, SubscribeOptions } from './types.ts'
 
@@ -57,16 +60,31 @@ async function subscribe(
   const from = startOf(options.from ?? 'end')
   const events = handledEvents(topic, handlers, options.events)
   const queue = queueFor(topic, queueName, events, part(settingNames))
-  // The worker would reject these too late, and leave a subscription behind.
-  const { concurrency = 1, timeout = 1 } = inMs<WorkerOptions>(options)
-  checkInteger('concurrency', concurrency, 1, maxConcurrency)
-  checkInteger('timeout', timeout, 1, maxTimerMs)
+  checkWorkerOptions(handlers, options)
   if (!isModule(handlers)) queue.threadHandler(handlers as never, part(['use', 'errors']))
   const { subscriptions } = await topic.open()
+  if (isModule(handlers)) {
+    const target = { name: queueName, defined: { options: {}, hasState: false } }
+    await subscriptions.checkModule(handlers, threadLinkOf(target, events))
+  }
   await subscriptions.start(queue, { name, from, events, unnamed: topic.options.defaultEvent })
   const worker = await queue.worker(handlers as never, part(workerOptionNames))
   subscriptions.noteWorker(name, options.name, events)
   return worker
+}
+
+/** The worker would reject them too late, when the brokers count on its handlers already. */
+function checkWorkerOptions(
+  handlers: unknown,
+  options: SubscribeOptions & { use?: unknown },
+): void {
+  const { concurrency = 1, timeout = 1, name, stopBetweenSteps } = inMs<WorkerOptions>(options)
+  checkInteger('concurrency', concurrency, 1, isModule(handlers) ? maxThreads : maxConcurrency)
+  checkInteger('timeout', timeout, 1, maxTimerMs)
+  checkOneOf('stopBetweenSteps', stopBetweenSteps, [true, false])
+  if (name !== undefined) checkLabel('the name of a worker', name)
+  if (isModule(handlers) && (options.use !== undefined || options.errors !== undefined))
+    throw invalid('use and errors cannot be sent to a thread; pass them to threadHandler')
 }
 
 function queueFor(topic: DefinedTopic, name: string, events: readonly string[], settings: object) {
@@ -74,6 +92,7 @@ function queueFor(topic: DefinedTopic, name: string, events: readonly string[], 
     data: topic.options.events[event],
     [beforeRun]: (job: Job): Promise<void> | undefined => {
       Object.assign(job, positionOf(topic, job.id))
+      restoreTypes(job)
       return (job.data ?? null) === null ? setEmptyData(job, topic.event(event)) : undefined
     },
   })

@@ -188,7 +188,7 @@ export interface TopicDefinition<Events> {
   subscription(name: string): TopicSubscription
   /** Describes the topic's subscriptions, of all services. */
   listSubscriptions(): Promise<SubscriptionInfo[]>
-  /** Creates the topic now, so that a later `publish` with `db` needs no broker. */
+  /** Creates the topic now, instead of at its first use. */
   open(): Promise<void>
   /** Closes its workers, and sends pending events. The subscriptions stay in the cluster. */
   close(options?: WithDurations<CloseOptions>): Promise<void>

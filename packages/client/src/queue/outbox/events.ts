@@ -47,21 +47,29 @@ export async function sendEvents(
   dedupMs: number,
 ): Promise<(Error | undefined)[]> {
   const { partitions } = await core.metadata.topic(topic, {})
-  const send = async (row: Row): Promise<Error | undefined> => {
+  // A producer may store a record after an earlier one has timed out, so a key has one at a time.
+  const latest = new Map<unknown, Promise<unknown>>()
+  const send = async (row: Row, index: number): Promise<Error | undefined> => {
     try {
-      await producer.send({
-        topic,
-        messages: [messageOf(row, partitions.length, `${row.token} ${dedupMs} ${topic}`)],
-      })
-      return undefined
+      const message = messageOf(row, partitions.length, `${row.token} ${dedupMs} ${topic}`)
+      const key = message.key ?? index
+      const sent = Promise.resolve(latest.get(key))
+        .then(() => producer.send({ topic, messages: [message] }))
+        .then(() => undefined, asRefusal)
+      latest.set(key, sent)
+      return await sent
     } catch (error) {
-      if (hasCode(error, ...refusals)) return error
-      throw error
+      return asRefusal(error)
     }
   }
   const sent = rows.map(send)
   await Promise.allSettled(sent)
   return await Promise.all(sent)
+}
+
+function asRefusal(error: unknown): Error {
+  if (hasCode(error, ...refusals)) return error
+  throw error
 }
 
 function messageOf({ job, data, token }: Row, partitions: number, once: string): ProducerMessage {

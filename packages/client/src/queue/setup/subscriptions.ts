@@ -85,7 +85,14 @@ export async function subscribe(core: ClientCore, request: SubscribeRequest): Pr
   const handlers = { build: events && buildOf(events), events, unnamed }
   // A restart does not depend on the topic's leaders.
   if (await run(context, { op: 'subscribe', handlers })) return
-  await runFrom(context, topic, from, position => ({ op: 'subscribe', handlers, from: position }))
+  let earlier = 0
+  await runFrom(context, topic, from, position => {
+    earlier = sum(position.offsets)
+    return { op: 'subscribe', handlers, from: position }
+  })
+  if (from !== 'end' || earlier === 0) return
+  const message = "the new subscription starts after its topic's earlier events; a replay gets them"
+  core.env.log.info(message, { topic, subscription: name, earlier })
 }
 
 /** The jobs that exist stay, and run before the replayed events with their keys. */

@@ -1,16 +1,20 @@
 // The topics that definitions use on one client. Each has one producer, which also serves the
 // copies of its definition after a hot reload.
 
+import { waitAtMost } from '@klamm/base/env'
 import { type ClientOwner, ownedClient, requireOpenOwner } from '../../client-owner.ts'
 import type { ClientCore } from '../../core.ts'
 import { isSerialized, type RecordMetadata } from '../../producer/messages.ts'
 import { type CloseOptions, Producer } from '../../producer/producer.ts'
-import { hasCode } from '../common/errors.ts'
+import { hasCode, isDenied } from '../common/errors.ts'
 import type { EventRecord, TopicSettings } from '../common/events.ts'
 import { insertEvents } from '../outbox/events.ts'
 import type { AddOptions } from '../types/types.ts'
 import { setUpTopic } from './topic-setup.ts'
 import { TopicSubscriptions } from './topic-subscriptions.ts'
+
+/** How long the first calls with `db` wait for the topic's creation. */
+const outboxWaitMs = 2_000
 
 export class OpenTopics {
   readonly #openCore: () => ClientCore
@@ -49,6 +53,7 @@ export class OpenTopic {
   readonly #name: string
   readonly #producer: Producer
   #setUps = new WeakMap<TopicSettings, Promise<void>>()
+  #outboxWait: Promise<unknown> | undefined
 
   constructor(core: ClientCore, name: string) {
     this.#core = core
@@ -70,6 +75,19 @@ export class OpenTopic {
     done.catch(() => this.#setUps.delete(settings))
     this.#setUps.set(settings, done)
     return done
+  }
+
+  /** For `db`, whose transaction must not wait out an outage. Its rows wait for the topic. */
+  async tryToSetUp(settings: TopicSettings): Promise<void> {
+    const { clock } = this.#core.env
+    const tried = this.setUp(settings).catch((error: unknown) => {
+      if (isDenied(error) || hasCode(error, 'ERR_INVALID_ARGUMENT')) throw error
+    })
+    this.#outboxWait ??= waitAtMost(Promise.allSettled([tried]), clock, outboxWaitMs)
+    await Promise.race([tried, this.#outboxWait]).catch((error: unknown) => {
+      this.#outboxWait = undefined
+      throw error
+    })
   }
 
   /** With `db`, the result is empty. */

@@ -2,6 +2,7 @@
 
 import type { ClientCore } from '../../core.ts'
 import type { CloseOptions } from '../../producer/producer.ts'
+import type { ThreadLink } from '../common/definitions.ts'
 import { hasCode } from '../common/errors.ts'
 import {
   checkMaySubscribe,
@@ -13,6 +14,7 @@ import {
   type SubscriptionStart,
   subscribe,
 } from '../setup/subscriptions.ts'
+import { ThreadPool } from '../working/threads/thread-pool.ts'
 
 /** The definition of a subscription's queue. It also closes those of earlier hot reloads. */
 interface Definition {
@@ -32,6 +34,12 @@ export class TopicSubscriptions {
   constructor(core: ClientCore, topic: string) {
     this.#core = core
     this.#topic = topic
+  }
+
+  /** Loads a module once, so that a broken one changes nothing for the instances that run. */
+  async checkModule(module: URL | string, link: ThreadLink): Promise<void> {
+    await using pool = new ThreadPool(module, this.#core.env.clock, () => {}, link)
+    await pool.start('exact')
   }
 
   /** Call before each worker starts. */
