@@ -58,6 +58,8 @@ const bannedGlobals: readonly Rule[] = [
     'test/simulation/queue-api/replay-options.test.ts',
     'packages/node/src/security/iam/{connect-request,sigv4}.ts',
     'packages/node/src/security/oauth-validation/bearer-tokens.ts',
+    'packages/client/src/define/topics/types.test.ts',
+    'test/simulation/queue-api/define-topic.test.ts',
     'packages/msk/src/time.ts',
     'packages/schemas/src/avro/times.ts',
     'packages/schemas/src/*/format.test.ts',
