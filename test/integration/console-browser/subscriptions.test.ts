@@ -60,10 +60,13 @@ test.skipIf(!chromiumPath)("a topic's page leads to a dead letter's bytes and re
     .toEqual([longName, 'placed', 'no workers', '0', '3', '0'])
   await page.getByTitle('Show the dead letters').click()
   await page.getByText(`A subscription to the topic ${topic}`).waitFor()
-  await page.getByRole('link', { name: `${topic}-0-1` }).click()
+  // Fails if the list has other jobs than the dead one.
+  await page.getByRole('link', { name: `${topic}-0-` }).click()
   expect(await page.getByRole('region', { name: 'Payload' }).innerText()).toBe('<b>broken')
   await page.getByRole('link', { name: '1 in partition 0' }).click()
   await page.getByRole('cell', { name: '<b>broken' }).waitFor()
+  await page.goto(`${root}#/groups`)
+  await page.getByRole('row', { name: 'fulfilment' }).getByText('subscription').waitFor()
   expect(problems).toEqual([])
 })
 

@@ -6,6 +6,7 @@ import { QueueInspector } from '@klamm/client/internal'
 import { type AnyGroup, fetchPositions, findGroup } from '../state/groups.ts'
 import { queueOfGroup } from '../state/managed-topics.ts'
 import { orError } from '../state/or-error.ts'
+import { subscriptionOfGroup } from '../state/subscriptions.ts'
 import type { ExplainKind } from './core/explanation.ts'
 import { type Observer, twice } from './observer.ts'
 
@@ -59,7 +60,10 @@ async function findGroupTopics(observer: Observer, groupId: string): Promise<Sub
   const group = await findGroup(admin, groupId)
   if (group === undefined)
     throw new KafkaError('GROUP_ID_NOT_FOUND', `there is no group ${groupId}`)
-  const queue = group.groupType === 'share' ? await queueOfGroup(observer.core, groupId) : undefined
+  const queue =
+    group.groupType === 'share'
+      ? await queueOfGroup(observer.core, groupId)
+      : (await subscriptionOfGroup(observer.core, groupId))?.queue
   if (queue !== undefined) return await findQueue(observer, queue)
   const positions = await observer.check(
     "the group's offsets",

@@ -9,6 +9,7 @@ import type { Attention, Findings, GroupFinding, QueueFinding } from '../../api/
 import type { CallOptions, UserContext } from '../context.ts'
 import { allGroups, sweepGroups } from '../groups/group-sweep.ts'
 import { stuckAfterMs } from '../groups/progress.ts'
+import { subscriptionGroups } from '../groups/subscription-groups.ts'
 import { allQueues, type SweptQueue, sweepQueues } from '../queue-sweep.ts'
 
 /** The overview is polled, so each request reads only briefly. */
@@ -57,9 +58,11 @@ async function groupFindings(
 ): Promise<Findings<GroupFinding>> {
   const [all, queues] = await Promise.all([allGroups(user), allQueues(user)])
   const isQueue = new Set(queues)
+  const subscriptions = await subscriptionGroups(user, all)
   const groups = all.filter(
     ({ groupId, groupType }) =>
-      groupType.toLowerCase() !== 'share' || !isQueue.has(queueNameOf(groupId)),
+      !subscriptions.has(groupId) &&
+      (groupType.toLowerCase() !== 'share' || !isQueue.has(queueNameOf(groupId))),
   )
   const sweep = await sweepGroups(user, groups, { budgetMs }, call)
   const tally = new Tally<GroupFinding>('group')

@@ -28,6 +28,7 @@ import { describedFields, lagReader, listedFields, summarize } from '../groups/g
 import { allGroups, judgeGroups, sweepGroups } from '../groups/group-sweep.ts'
 import { LagHistory } from '../groups/lag-history.ts'
 import { applyReset, deleteOffsets, previewReset, type ResetTarget } from '../groups/reset.ts'
+import { subscriptionGroups } from '../groups/subscription-groups.ts'
 import {
   bodyOf,
   checked,
@@ -78,8 +79,9 @@ export const groupRoutes = new Hono<ConsoleEnv>()
     for (const { groupId, lag } of page.items) {
       if (lag !== null) state(newHistory).add(groupId, { timeMs: clock.wallMs(), lag })
     }
+    const subscriptions = await subscriptionGroups(c.var.context, page.items)
     const items = page.items.map(each => {
-      const queue = queues.get(each.groupId)
+      const queue = subscriptions.has(each.groupId) ? each.groupId : queues.get(each.groupId)
       return queue === undefined ? each : { ...each, queue, verdict: undefined }
     })
     return c.json({ ...page, items, hidden } satisfies GroupsPage)
@@ -100,7 +102,8 @@ export const groupRoutes = new Hono<ConsoleEnv>()
       [{ summary, topics, group, partitions }],
       call,
     )
-    const queue = await queueOfGroup(core, group.groupId, call)
+    const [subscription] = await subscriptionGroups(c.var.context, [group])
+    const queue = subscription ?? (await queueOfGroup(core, group.groupId, call))
     return c.json({
       ...summary,
       queue,

@@ -16,9 +16,9 @@ const columns: readonly Column<GroupSummary>[] = [
     title: 'Group',
     sort: 'groupId',
     look: 'name',
-    cell: ({ groupId, queue, error }) => (
+    cell: ({ groupId, queue, type, error }) => (
       <>
-        <NameLink to="groups" name={groupId} /> <QueueBadge queue={queue} />
+        <NameLink to="groups" name={groupId} /> {type === 'share' && <QueueBadge queue={queue} />}
         <RowProblem error={error} />
       </>
     ),

@@ -19,7 +19,9 @@ export function describeFinding(finding: Omit<GroupFinding, 'groupId'>) {
 }
 
 /** Kafka's state describes only the members, so it is green only if the group is seen to work. */
-export function GroupStatus({ group: { state, verdict } }: { group: GroupSummary }) {
+export function GroupStatus({ group }: { group: GroupSummary }) {
+  const { state, verdict, queue, type } = group
+  if (queue !== undefined && type !== 'share') return <Badge tone="neutral">subscription</Badge>
   if (typeof verdict === 'object') {
     const { tone, label } = describeFinding(verdict)
     return <Badge tone={tone}>{label}</Badge>

@@ -1,7 +1,7 @@
 // The subscriptions of a topic: their totals and their list.
 
 import type { SubscriptionState, SubscriptionsPage } from '../../../src/api/subscriptions.ts'
-import { Badge, Stat } from '../../components/layout.tsx'
+import { Badge, Stat, Stats } from '../../components/layout.tsx'
 import { PagedList, usePage } from '../../components/paged-list.tsx'
 import { Empty } from '../../components/states.tsx'
 import type { Column } from '../../components/table.tsx'
@@ -28,7 +28,14 @@ const columns: readonly Column<SubscriptionState>[] = [
   {
     title: 'Events',
     look: 'clip muted',
-    cell: ({ events, error }) => (error ? dash : <Plain text={events?.join(', ') ?? 'all'} />),
+    cell: ({ events, error }) =>
+      error ? (
+        dash
+      ) : (
+        <span title={events?.join(', ')}>
+          <Plain text={events?.join(', ') ?? 'all'} />
+        </span>
+      ),
   },
   {
     title: 'Problems',
@@ -48,7 +55,7 @@ const columns: readonly Column<SubscriptionState>[] = [
     look: 'number',
     cell: ({ queue, deadLetters }) =>
       deadLetters ? (
-        <a href={href(['queues', queue], { state: 'dead' })} title="Show the dead letters">
+        <a href={href(['queues', queue], { tab: 'dead' })} title="Show the dead letters">
           <Badge tone="bad">{count(deadLetters)}</Badge>
         </a>
       ) : (
@@ -85,10 +92,10 @@ export function SubscriptionStats({ topic }: { topic: string }) {
     </a>
   )
   return (
-    <>
+    <Stats>
       <Stat label="Subscriptions">{link('name', data.all.count)}</Stat>
       <Stat label="Largest lag">{link('-lag', data.all.maxLag)}</Stat>
       <Stat label="Dead letters">{link('-dead', data.all.deadLetters)}</Stat>
-    </>
+    </Stats>
   )
 }

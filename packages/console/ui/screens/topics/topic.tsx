@@ -70,8 +70,8 @@ export function TopicScreen({ topic: name }: { topic: string }) {
               <Stat label="Status">
                 <TopicStatus topic={topic} />
               </Stat>
-              <SubscriptionStats topic={name} />
             </Stats>
+            <SubscriptionStats topic={name} />
             <ExplainPanel kind="topic" name={name} />
             <Tabs tabs={tabs} />
             {tab === 'messages' && <MessagesTab topic={topic} />}
