@@ -19,8 +19,8 @@ export const folderOrder: Readonly<Record<string, string>> = {
   'broker/src/jobs': `table state rules serving bullmq old-clients share-consumers subscriptions
     store-replica.ts report.ts job-stores.ts erasure`,
   'client/src': `network metadata options.ts default-env.ts core.ts client-owner.ts serde admin
-    consumer producer pipeline share queue kafka.ts define kafkajs bullmq opentelemetry
-    schema-registry internal.ts`,
+    queue-topic-warning.ts consumer producer pipeline share queue kafka.ts define kafkajs bullmq
+    opentelemetry schema-registry internal.ts`,
   'client/src/queue': `types common store setup adding finding output steps working outbox topics
     legacy older-levels.ts store-queue.ts queue-references.ts queue.ts queues.ts
     queue-inspector.ts`,

@@ -117,6 +117,12 @@ const nodeImporters: readonly Permission[] = [
     why: 'formatting values and testing their types is deterministic',
   },
   {
+    files: [
+      'packages/client/src/{serde/plain-json,consumer/delivery/handler-{failures,timeout}}.ts',
+    ],
+    why: 'they only format values, test their types, and raise a limit on listeners',
+  },
+  {
     files: ['packages/client/src/queue/steps/{legacy/step-errors,step-function}.ts'],
     why: 'comparing values, and telling whether code runs inside a step',
   },

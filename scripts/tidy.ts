@@ -52,7 +52,7 @@ const bannedGlobals: readonly Rule[] = [
     'packages/cli/src/bench/report.ts',
     'packages/client/src/kafkajs/logger.ts',
     // These restore the Dates in a job's data, and test that.
-    'packages/client/src/{define/stored-values,define/*.test,serde/validation}.ts',
+    'packages/client/src/{define/stored-values,define/*.test,serde/validation,serde/plain-json*}.ts',
     'test/simulation/queue-api/define-queue.test.ts',
     'packages/client/src/queue/{common/error-copies,steps/stored-errors.test}.ts',
     'test/simulation/queue-api/replay-options.test.ts',

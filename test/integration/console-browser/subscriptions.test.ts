@@ -62,7 +62,7 @@ test.skipIf(!chromiumPath)("a topic's page leads to a dead letter's bytes and re
   await page.getByText(`A subscription to the topic ${topic}`).waitFor()
   // Fails if the list has other jobs than the dead one.
   await page.getByRole('link', { name: `${topic}-0-` }).click()
-  expect(await page.getByRole('region', { name: 'Payload' }).innerText()).toBe('<b>broken')
+  expect(await page.getByRole('region', { name: 'Payload' }).textContent()).toBe('<b>broken')
   await page.getByRole('link', { name: '1 in partition 0' }).click()
   await page.getByRole('cell', { name: '<b>broken' }).waitFor()
   await page.goto(`${root}#/groups`)
@@ -104,3 +104,17 @@ test('only a subscription without workers can be deleted', async () => {
   expect((await klamm('subscription', 'delete', `${topic}:${longName}`, '--yes')).code).toBe(0)
   expect(await json('ls')).toMatchObject([{ name: 'billing' }])
 })
+
+test.skipIf(!chromiumPath)(
+  'the overview reports a subscription whose topic is deleted',
+  async () => {
+    const client = cluster.client()
+    await defineTopic('gone', { client, events: { a: z.number() } }).subscribe('s', { a: () => {} })
+    await client.admin().deleteTopics({ topics: ['gone'] })
+    await using server = await startConsole({ cluster, port: 0 })
+    await using browser = await launchChromium(chromiumPath ?? '')
+    const { page } = await watchedPage(browser, [server.url.replace(/\?.*/, '')])
+    await page.goto(server.url)
+    await page.getByText('Its topic does not exist.').waitFor()
+  },
+)

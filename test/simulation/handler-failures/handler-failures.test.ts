@@ -130,16 +130,26 @@ describe('a consumer with attempts', () => {
   )
 
   test(
-    'continues after a malformed record, and one that is too large for a dead letter',
-    scene([['{', `"${'x'.repeat(2_000)}"`]], async ({ kafka, values }) => {
-      await kafka
-        .admin()
-        .createTopics({ topics: [{ topic: 'dead', configs: { 'max.message.bytes': 1_000 } }] })
-      const consumer = kafka.consumer({ ...retrying, value: json() })
-      void consumer.run({ eachMessage: () => Promise.reject(null) })
-      await consumer.caughtUp()
-      expect(await values('dead')).toEqual(['{', 'null'])
-    }),
+    'blocks only the partition of a dead letter that its topic refuses',
+    scene(
+      [['x'.repeat(2_000)], [`"${'x'.repeat(2_000)}"`], ['{', '1']],
+      async ({ kafka, sleep, values, warnings }) => {
+        const admin = kafka.admin()
+        await admin.createTopics({
+          topics: [{ topic: 'dead', configs: { 'max.message.bytes': 1_000 } }],
+        })
+        const consumer = kafka.consumer({ ...retrying, value: json() })
+        void consumer.run({ eachMessage: () => Promise.reject(null) })
+        await sleep(60_000)
+        expect(await values('dead')).toEqual(['{', '1'])
+        expect(consumer.health().blocked).toMatchObject([{ partition: 0 }, { partition: 1 }])
+        expect(warnings('the partition waits')).not.toEqual([])
+        const configs = { 'max.message.bytes': 10_000 }
+        await admin.alterConfigs({ resources: [{ type: 'topic', name: 'dead', configs }] })
+        await consumer.caughtUp()
+        expect(await values('dead')).toHaveLength(4)
+      },
+    ),
   )
 
   test(

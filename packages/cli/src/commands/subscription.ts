@@ -24,6 +24,7 @@ import {
   printStatus,
   write,
 } from '../output.ts'
+import { timeText } from './queue/queue-output.ts'
 
 export function subscriptionCommand(nowMs: () => number): Command {
   return new Command('subscription')
@@ -97,9 +98,7 @@ function describe(): Command {
           events: info.events ?? 'all',
           lag: `${info.lag} (${info.unread} unread, ${info.lag - info.unread} unfinished)`,
           ...(info.isFull && { full: 'it reads no further event until some of its jobs finish' }),
-          missed: missedAt
-            ? `${missed}, last noticed at ${new Date(missedAt).toISOString()}`
-            : missed,
+          missed: missedAt ? `${missed}, last noticed at ${timeText(missedAt)}` : missed,
           'dead letters': info.deadLetters,
           workers: info.workers,
         })

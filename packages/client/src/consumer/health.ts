@@ -38,8 +38,8 @@ export interface ConsumerHealth {
   /** The number of assignments received so far. */
   readonly rebalances: number
   /**
-   * The partitions whose next message is between its `attempts`, or has been in a handler for longer
-   * than `slowHandlerMs`. Absent if there are none.
+   * The partitions whose next message is between its `attempts`, or has been in a handler for
+   * longer than `slowHandlerMs`. Absent if there are none.
    */
   readonly blocked?: readonly (TopicPartition & {
     readonly offset: number

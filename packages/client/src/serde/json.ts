@@ -3,9 +3,12 @@
 
 import { Buffer } from 'node:buffer'
 import type { StandardSchemaV1 } from '@standard-schema/spec'
-import { plainJson, validatePlainJson } from './plain-json.ts'
+import { needsPlainJson, plainJson, validatePlainJson } from './plain-json.ts'
 import type { Serde, SerdeContext } from './serde.ts'
 import { outputOf, validateParsed } from './validation.ts'
+
+/** Where reading a topic's value back can only cause a warning, it is done this many times. */
+const checkedValues = 100
 
 /** JSON without validation: `T` is not checked at run time. */
 export function json<T>(): Serde<T>
@@ -13,8 +16,8 @@ export function json<T>(): Serde<T>
  * A JSON serde that validates values against `schema` when producing and when consuming. Producers
  * send the value unchanged. Consumers receive the value with the schema's defaults and transforms
  * applied. Asynchronous schemas are not supported. A Date arrives as a Date where the schema
- * requires one, and so do a bigint, Set, Map, URL or bytes in a topic. Another change by JSON causes
- * an error or a warning.
+ * requires one, and so do a bigint, Set, Map, URL or bytes in a topic. Another change by JSON
+ * causes an error or a warning.
  */
 export function json<S extends StandardSchemaV1>(
   schema: S,
@@ -22,10 +25,13 @@ export function json<S extends StandardSchemaV1>(
 export function json(schema?: StandardSchemaV1): Serde<unknown> {
   if (schema === undefined) return { serialize: stringify, deserialize: parse }
   let hasWarned = false
+  let checked = 0
   return {
     serialize(value, context) {
       const output = outputOf(schema['~standard'].validate(value))
       if (value === undefined || isJson(value)) return stringify(value, context)
+      const isUnchecked = !isOfQueue(context) && ++checked > checkedValues && !needsPlainJson(value)
+      if (isUnchecked) return stringify(value, context)
       const write = isOfQueue(context) ? forQueue : forTopic
       const { text, change } = write(schema, value, output, context)
       if (change !== undefined && !hasWarned) {

@@ -14,6 +14,14 @@ export function plainJson(value: unknown): string {
   })
 }
 
+/** Whether `plainJson` may differ from `JSON.stringify`. The limit ends a cycle. */
+export function needsPlainJson(value: unknown, depth = 0): boolean {
+  if (typeof value !== 'object' || value === null) return typeof value === 'bigint'
+  if (types.isSet(value) || types.isMap(value) || depth > 100) return true
+  if (ArrayBuffer.isView(value)) return false
+  return Object.values(value).some(member => needsPlainJson(member, depth + 1))
+}
+
 /** Each round restores one level of nested Sets and Maps. */
 const maxRounds = 8
 
@@ -44,7 +52,7 @@ interface Rejected {
   readonly members: Map<string, Rejected>
 }
 
-/** zod, valibot and arktype have `expected`. zod has `errors`, one list for each case of a union. */
+/** zod and valibot have `expected`. zod has `errors`, one list for each case of a union. */
 interface Issue extends StandardSchemaV1.Issue {
   readonly expected?: unknown
   /** zod reports the value under a Map's bigint or Date key with these two. */
@@ -105,8 +113,8 @@ function converted(value: unknown, expected: string): unknown {
   // Any instance would pass for an object whose members are all optional.
   if (/^(an )?object$/i.test(expected)) return value
   if (typeof value === 'string') {
-    if (/^-?\d{1,4096}$/.test(value)) return BigInt(value)
-    return URL.canParse(value) ? new URL(value) : withDates(value)
+    if (/bigint/i.test(expected) && /^-?\d{1,4096}$/.test(value)) return BigInt(value)
+    return /^$|url/i.test(expected) && URL.canParse(value) ? new URL(value) : withDates(value)
   }
   if (typeof value === 'number') {
     return /bigint/i.test(expected) && Number.isSafeInteger(value) ? BigInt(value) : value

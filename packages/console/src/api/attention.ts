@@ -44,7 +44,17 @@ export interface QueueFinding {
    * `dead`: it has older dead jobs. `too-new`: `waiting` jobs need a newer worker.
    * `stuck`: `waiting` jobs do not start for another reason. `overdue`: active jobs seem to hang.
    */
-  readonly kind: 'dying' | 'no-workers' | 'too-new' | 'stuck' | 'overdue' | 'failing' | 'dead'
+  readonly kind:
+    | 'dying'
+    | 'no-workers'
+    | 'too-new'
+    | 'stuck'
+    | 'overdue'
+    | 'failing'
+    | 'dead'
+    | 'subscription'
+  /** For `subscription`: such as missed events. */
+  readonly problems?: readonly string[]
   /** Set for `no-workers`, `too-new` and `stuck`, and for `dying` if the queue is stuck too. */
   readonly stuck?: StuckQueue | undefined
   readonly overdue?: QueueSummary['overdue']

@@ -70,7 +70,16 @@ function groupRow({ groupId, ...finding }: GroupFinding): Row {
   return { name: groupId, link, badge: [tone, label], detail }
 }
 
-function queueRow({ name, kind, dead, last, stuck, overdue }: QueueFinding): Row {
+function queueRow({ name, kind, dead, last, stuck, overdue, problems = [] }: QueueFinding): Row {
+  if (kind === 'subscription') {
+    const detail = (
+      <Plain
+        text={problems.map(each => each.replace(/^./, first => first.toUpperCase())).join(' ')}
+        maxLength={1_000}
+      />
+    )
+    return { name, link: href(['queues', name]), badge: ['warn', 'subscription'], detail }
+  }
   const ago = last === null ? '' : ` ${age(last.at)} ago`
   const died = `${plural(dead, 'dead job')}${last === null ? '' : `; the last died${ago}`}`
   const failures = {

@@ -2,7 +2,7 @@
 
 import { Buffer } from 'node:buffer'
 import { LogThrottle } from '@klamm/base/env'
-import { BatchBuilder, errorCodes, errorNameOf, Produce, zeroUuid } from '@klamm/protocol'
+import { BatchBuilder, errorCodes, errorNameOf, Metadata, Produce, zeroUuid } from '@klamm/protocol'
 import { createTopics } from '../../admin/topics.ts'
 import type { ClientCore } from '../../core.ts'
 import { urgentLog } from '../../env.ts'
@@ -15,14 +15,26 @@ import type { RecordFailure } from './record-failure.ts'
 const lastVersionByName = 12
 
 const produceTimeoutMs = 30_000
+/** How long a write that can be postponed is retried while it occupies a handler's slot. */
+const tryMs = 2_000
 const maxErrorLength = 16_384
+/** The bit of Write in a topic's authorized operations. */
+const writeBit = 1 << 4
+
+/** A dead letter is not compressed, and its record may be old. */
+const configs = { 'max.message.bytes': 64 * 2 ** 20, 'message.timestamp.type': 'LogAppendTime' }
+
+/** The dead letter may not be stored. Its record must be read again later. */
+export class DeadLetterPostponed extends Error {
+  override readonly name = 'DeadLetterPostponed'
+}
 
 type AddedHeaders = Readonly<Record<string, string | number | undefined>>
 
 export class DeadLetters {
   readonly #core: ClientCore
   readonly #topic: string
-  /** With `attempts`, neither an outage nor the size of a record may end the consumer. */
+  /** With `attempts`, a failed write must not end the consumer. */
   readonly #hasAttempts: boolean
   readonly #warnings: LogThrottle
 
@@ -34,50 +46,60 @@ export class DeadLetters {
   }
 
   /**
-   * Warns if the topic is missing and cannot be created. It is not created yet, because the
+   * Warns if the topic cannot be written or created. It is not created yet, because the
    * application may be about to do that with its own configs.
    */
   async check(signal: AbortSignal): Promise<void> {
     const [core, topic] = [this.#core, this.#topic]
     try {
-      if ((await core.metadata.topics([topic], { signal })).length > 0) return
-      const request = { topics: [{ topic }], validateOnly: true, ifNotExists: true }
+      if ((await core.metadata.topics([topic], { signal })).length > 0)
+        return await this.#checkWritable(signal)
+      const request = { topics: [{ topic, configs }], validateOnly: true, ifNotExists: true }
       await createTopics(core, request, { signal })
     } catch (error) {
       if (signal.aborted || (KafkaError.is(error) && error.retriable)) return
-      const problem = 'the deadLetterTopic is not accessible and cannot be created'
+      const problem = 'the deadLetterTopic is not writable or cannot be created'
       urgentLog(core.env).warn(`${problem}: create it, and check its ACLs`, { topic, error })
     }
   }
 
   /** Writes with `acks=all`, so the dead letter is replicated before its record is skipped. */
   async write(failure: RecordFailure, added: AddedHeaders, signal: AbortSignal): Promise<void> {
+    if (!this.#hasAttempts) return await this.#write(failure, added, signal)
     try {
-      await this.#write(failure, added, signal)
+      // With its original timestamp, retention could delete an old record's dead letter at once.
+      const headers = { ...added, 'klamm.timestamp': failure.timestamp }
+      await this.#write({ ...failure, timestamp: -1 }, headers, signal)
     } catch (error) {
-      const isTooLarge = KafkaError.is(error) && error.code.endsWith('_TOO_LARGE')
-      if (!isTooLarge || !this.#hasAttempts) throw error
+      if (signal.aborted) throw error
       const { topic, partition, offset } = failure
-      const problem = `a record exceeds max.message.bytes of ${this.#topic}`
-      const fields = { topic, partition, offset }
-      urgentLog(this.#core.env).warn(`${problem}: its dead letter has only its offset`, fields)
-      const bare = { ...failure, key: null, value: null, headers: [] }
-      await this.#write(bare, { ...added, 'klamm.omitted': 'true' }, signal)
+      const text = `cannot write to the deadLetterTopic ${this.#topic}: the partition waits for it`
+      this.#warnings.log(() =>
+        urgentLog(this.#core.env).warn(text, { topic, partition, offset, error }),
+      )
+      throw new DeadLetterPostponed(text, { cause: error })
     }
+  }
+
+  async #checkWritable(signal: AbortSignal): Promise<void> {
+    const body = {
+      topics: [{ name: this.#topic, topicId: zeroUuid }],
+      allowAutoTopicCreation: false,
+      includeClusterAuthorizedOperations: false,
+      includeTopicAuthorizedOperations: true,
+    }
+    const { topics } = await this.#core.brokers.request('any', Metadata, body, { signal })
+    // Negative if the broker does not report them.
+    const operations = topics[0]?.topicAuthorizedOperations ?? -1
+    if (operations < 0 || (operations & writeBit) !== 0) return
+    throw new KafkaError('TOPIC_AUTHORIZATION_FAILED', `not authorized to write to ${this.#topic}`)
   }
 
   async #write(failure: RecordFailure, added: AddedHeaders, signal: AbortSignal): Promise<void> {
     const { env, options, metadata, brokers } = this.#core
     const topic = this.#topic
-    const overdueAtMs = env.clock.monotonicMs() + produceTimeoutMs
-    const deadlineMs = this.#hasAttempts ? undefined : overdueAtMs
-    const onRetry = (error: unknown): void => {
-      metadata.invalidate(topic)
-      if (env.clock.monotonicMs() < overdueAtMs) return
-      this.#warnings.log(() =>
-        urgentLog(env).warn('cannot write to the deadLetterTopic; retrying', { topic, error }),
-      )
-    }
+    const deadlineMs = env.clock.monotonicMs() + (this.#hasAttempts ? tryMs : produceTimeoutMs)
+    const onRetry = (): void => metadata.invalidate(topic)
     await retrying(env, { retry: options.retry, deadlineMs, signal, onRetry }, async () => {
       const { partitions } = await this.#findOrCreate(signal)
       // Each source partition maps to one dead-letter partition, which preserves order.
@@ -108,7 +130,7 @@ export class DeadLetters {
     const { metadata } = core
     if (!metadata.cached(topic) && (await metadata.topics([topic], { signal })).length === 0) {
       try {
-        await createTopics(core, { topics: [{ topic }], ifNotExists: true }, { signal })
+        await createTopics(core, { topics: [{ topic, configs }], ifNotExists: true }, { signal })
       } catch (cause) {
         // This error is retriable: an operator can still create the topic.
         const message = `the dead-letter topic ${topic} does not exist and cannot be created`

@@ -9,10 +9,14 @@ import type { ResolvedConsumerOptions } from '../consumer-options.ts'
 import type { EventHub } from '../events.ts'
 import type { Message } from '../message.ts'
 import type { OwnedPartition } from '../owned-partition.ts'
+import { DeadLetterPostponed } from './dead-letters.ts'
 import type { Delivery } from './delivery.ts'
 import type { MessageAttempts } from './message-attempts.ts'
 import type { RecordErrors } from './record-errors.ts'
 import { requestedWaitMs, retryWaitMs } from './retry-policy.ts'
+
+/** The wait after a dead letter could not be written. */
+const postponementMs = 15_000
 
 export interface FailureDependencies<K, V> {
   readonly core: ClientCore
@@ -78,6 +82,14 @@ export class HandlerFailures<K, V> {
     return waitMs > 0
   }
 
+  /** Whether the error of a dead letter's write only blocks the partition, which was rewound. */
+  postpones({ key, fetch }: OwnedPartition<K, V>, error: unknown): boolean {
+    if (!(error instanceof DeadLetterPostponed)) return false
+    const { attempts, core } = this.#deps
+    attempts?.backOff(key, fetch.position, core.env.clock.monotonicMs() + postponementMs)
+    return true
+  }
+
   async #giveUp(
     partition: OwnedPartition<K, V>,
     message: Message<K, V>,
@@ -104,7 +116,7 @@ export class HandlerFailures<K, V> {
       return true
     } catch (fatal) {
       partition.rewind()
-      if (this.#hasStopped(partition)) return false
+      if (this.#hasStopped(partition) || this.postpones(partition, fatal)) return false
       throw fatal
     }
   }

@@ -8,7 +8,7 @@ interface Failing {
   /** The message that has failed alone, or -1. */
   offset: number
   failures: number
-  /** The back-off lasts until `retryAtMs`, in monotonic ms, while the partition is at `position`. */
+  /** The back-off lasts until the monotonic `retryAtMs` while the partition is at `position`. */
   position: number
   retryAtMs: number
   maxMessages: number
@@ -32,8 +32,8 @@ export class MessageAttempts {
   }
 
   backOff(key: string, position: number, retryAtMs: number): void {
-    const failing = this.#partitions.get(key)
-    if (failing !== undefined) Object.assign(failing, { position, retryAtMs })
+    const failing = this.#partitions.get(key) ?? { offset: -1, failures: 0, maxMessages: Infinity }
+    this.#partitions.set(key, { ...failing, position, retryAtMs })
   }
 
   /** A handler has returned, or its message has become a dead letter. */

@@ -72,14 +72,9 @@ export class RecordErrors {
     signal: AbortSignal,
   ): Promise<void> {
     const { groupId, deadLetterTopic } = this.#options
-    const { topic, partition, offset, timestamp, error } = failure
-    const headers = {
-      'klamm.consumer.group': groupId,
-      'klamm.failures': failures,
-      'klamm.timestamp': timestamp,
-    }
-    // With its original timestamp, retention could delete an old message's dead letter at once.
-    await this.#requireDeadLetters().write({ ...failure, timestamp: -1 }, headers, signal)
+    const { topic, partition, offset, error } = failure
+    const headers = { 'klamm.consumer.group': groupId, 'klamm.failures': failures }
+    await this.#requireDeadLetters().write(failure, headers, signal)
     this.#events.emit('recordError', { ...failure, action: 'deadLetter' })
     this.#warnings.log(suppressed => {
       const { env } = this.#core

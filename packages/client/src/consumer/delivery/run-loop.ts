@@ -292,7 +292,7 @@ export class RunLoop<K, V> {
       partition.rewind()
       // The consumer was stopped while it was writing to the dead-letter topic. The record will be
       // read again.
-      if (this.#signal.aborted) return
+      if (this.#signal.aborted || this.#failures.postpones(partition, fatal)) return
       throw fatal
     }
     if (fetch.version !== version || this.#run[reportsGaps] === true) return

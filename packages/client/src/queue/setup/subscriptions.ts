@@ -125,7 +125,11 @@ export async function describeSubscription(
   name: string,
 ): Promise<SubscriptionInfo> {
   const context = contextOf(core, topic, name)
-  const found = await findTopic(core, topic)
+  const found = await findTopic(core, topic).catch(async (error: unknown) => {
+    // An ordinary queue's name may begin like a topic that the user may not describe.
+    if (isDenied(error)) await summaryOf(context)
+    throw error
+  })
   // The starts come first: records that are read and deleted meanwhile must not count as missed.
   const [starts = [], ends = []] = await Promise.all(
     (['earliest', 'latest'] as const).map(at => offsetsAt(core, topic, found?.count ?? 0, at)),

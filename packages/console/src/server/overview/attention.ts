@@ -2,8 +2,10 @@
 
 import { KafkaError } from '@klamm/client'
 import { queueNameOf } from '@klamm/client/internal'
+import { subscriptionProblems } from '@klamm/inspect/health/subscriptions'
 import { counted } from '@klamm/inspect/state/core/counts'
 import { orError } from '@klamm/inspect/state/or-error'
+import { readSubscriptions } from '@klamm/inspect/state/subscriptions'
 import type { StuckReason } from '@klamm/protocol/job-holds'
 import type { Attention, Findings, GroupFinding, QueueFinding } from '../../api/attention.ts'
 import type { CallOptions, UserContext } from '../context.ts'
@@ -25,6 +27,7 @@ const queueKinds: readonly QueueFinding['kind'][] = [
   'stuck',
   'dying',
   'overdue',
+  'subscription',
   'no-workers',
   'too-new',
   'failing',
@@ -84,13 +87,18 @@ async function queueFindings(
   call: CallOptions,
 ): Promise<Findings<QueueFinding>> {
   const names = await allQueues(user)
-  const sweep = await sweepQueues(user, names, budgetMs, call)
+  const [sweep, subscriptions] = await Promise.all([
+    sweepQueues(user, names, budgetMs, call),
+    subscriptionFindings(user, names),
+  ])
   const tally = new Tally<QueueFinding>('queue')
   for (const name of names) {
     const swept = sweep.get(name)
-    const finding = swept && findingOf(swept, user.clock.wallMs())
+    const own = swept && findingOf(swept, user.clock.wallMs())
+    const finding =
+      own === undefined || own.kind === 'dead' ? (subscriptions.get(name) ?? own) : own
     if (swept === undefined) tally.skip(name, 'not read yet')
-    else if (finding === undefined && swept.summary.error !== null) {
+    else if (finding === undefined && (swept.summary.error !== null || subscriptions.has(name))) {
       tally.skip(name, 'that could not be read')
     } else tally.add(finding)
     if (KafkaError.is(swept?.lastDeath)) {
@@ -100,6 +108,26 @@ async function queueFindings(
   const rank = ({ kind, stuck }: QueueFinding): number =>
     queueKinds.indexOf(kind === 'dying' && stuck !== undefined ? 'stuck' : kind)
   return tally.result((a, b) => rank(a) - rank(b) || b.dead - a.dead || b.waiting - a.waiting)
+}
+
+/** The problems that a subscription's queue does not show. Undefined if they could not be read. */
+async function subscriptionFindings(
+  user: UserContext,
+  names: readonly string[],
+): Promise<Map<string, QueueFinding | undefined>> {
+  const findings = new Map<string, QueueFinding | undefined>()
+  if (!names.some(name => name.includes(':'))) return findings
+  for (const state of await user.cached('subscriptions', 10_000, () =>
+    readSubscriptions(user.core),
+  )) {
+    const { queue: name, deadLetters: dead = 0, lag: waiting = 0 } = state
+    const facts = { missed: 0, isFull: false, ...state }
+    const problems = subscriptionProblems(facts, user.clock.wallMs())
+    if (state.error !== undefined) findings.set(name, undefined)
+    else if (problems.length > 0)
+      findings.set(name, { name, kind: 'subscription', problems, dead, waiting, last: null })
+  }
+  return findings
 }
 
 export function findingOf(queue: SweptQueue, nowMs: number): QueueFinding | undefined {
