@@ -64,6 +64,7 @@ const pureModules = [
   '@klamm/protocol/job-erasure',
   '@klamm/protocol/job-holds',
   '@klamm/protocol/declarations',
+  '@klamm/protocol/subscriptions',
   '@klamm/protocol/job-output',
   '@klamm/protocol/job-statistics',
   '@klamm/protocol/suspicion',

@@ -195,6 +195,7 @@ for (const name of positionals.length > 0 ? positionals : Object.keys(loads)) {
   for (const [figure, own, other, target] of await load()) {
     const texts = [own, other, own / other].map(each => `${Number(each.toPrecision(3))}`)
     rows.push([figure, ...texts, target])
+    console.error(`${figure}: ${texts.join(', ')}`)
   }
 }
 console.log(`${thisMachine()}\n`)

@@ -68,7 +68,26 @@ export interface EventHandlers {
   readonly unnamed?: string | undefined
 }
 
+/** What an operator should know about a subscription. A replay clears the first two. */
+export interface SubscriptionNotices {
+  /**
+   * The events that were skipped because their handler was gone, the earliest of their timestamps,
+   * and when the last build with such a handler ended.
+   */
+  readonly skipped?: Readonly<Record<'count' | 'since' | 'at', number>> | undefined
+  /** When its topic last lost records, of which an unknown number were unread. */
+  readonly reset?: { readonly reason: 'recreated' | 'truncated'; readonly at: number } | undefined
+  /** The partitions that it has failed to read for a while. */
+  readonly unreadable?: readonly number[] | undefined
+  /** So many records in a row had no event name that it waits at the next one. */
+  readonly lacksNames?: true | undefined
+}
+
+/** For this long, missed, skipped and lost events are reported: a week. */
+export const subscriptionNoticeMs: number = 7 * 86_400_000
+
 export interface SubscriptionSummary extends TopicPosition {
+  readonly notices: SubscriptionNotices
   /** The number of unfinished jobs from each partition. */
   readonly unfinished: readonly number[]
   /** The events that become jobs. Missing if all do. */

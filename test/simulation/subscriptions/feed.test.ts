@@ -7,12 +7,16 @@ import {
   listSubscriptions,
   replaySubscription,
 } from '@klamm/client/internal'
+import { errorCodes } from '@klamm/protocol'
 import { eventHeader } from '@klamm/protocol/subscriptions'
 import { expect, onTestFinished, test } from 'vitest'
 import { subscriptionLimits } from '../../../packages/broker/src/jobs/rules/subscribing.ts'
+import { TopicRequests } from '../../../packages/broker/src/jobs/subscriptions/topic-requests.ts'
 import { subscribe } from '../../../packages/client/src/queue/setup/subscriptions.ts'
+import { subscriptionProblems } from '../../../packages/inspect/src/health/subscriptions.ts'
 import { Site } from '../definitions/site.ts'
 import { startingAtLevel } from '../jobs/first-level.ts'
+import { method } from '../mutations/patching.ts'
 import { event, type Subscriber, startSubscriber, topic } from './subscriber.ts'
 
 async function sceneOf(site: Site) {
@@ -31,6 +35,11 @@ async function sceneOf(site: Site) {
       await site.sleep(2_000)
       return { ...process, ...subscriber }
     },
+    problems: async () =>
+      subscriptionProblems(
+        await describeSubscription(core, topic, 'billing'),
+        site.cluster.node(1).wallMs,
+      ).join(),
     describe: () => describeSubscription(core, topic, 'billing'),
   }
 }
@@ -105,6 +114,12 @@ scene('a malformed event is a dead letter, and its key goes on', async s => {
   const dead = { state: 'dead', data: 7, error: expect.stringContaining(eventHeader) }
   expect(await named.queue.getJob('orders-0-0')).toMatchObject(dead)
   expect(await s.describe()).toMatchObject({ deadLetters: 2, lag: 0 })
+  const copies: unknown[] = []
+  const topics = [`dlq.${named.queue.topic}`]
+  const consumer = s.kafka.consumer({ groupId: 'copies', topics, fromBeginning: true })
+  void consumer.run({ eachMessage: ({ key, value }) => void copies.push(key, value) })
+  await s.site.sleep(10_000)
+  expect(copies).toEqual([null, null, null, null])
 })
 
 scene('an event may be larger than an added job, up to 16 MiB', async s => {
@@ -123,16 +138,21 @@ scene('it follows new partitions after the old ones, and a new topic', async s =
   limitTo(2, 2)
   const { queue, seen } = await s.deploy()
   await queue.pause()
+  const open = await s.kafka.producer({ transactionalId: 'open' }).beginTransaction()
+  await open.send({ topic, messages: [event(-1)] })
   await s.publish(...range(6).map(i => event(i)))
   await s.admin.createPartitions({ topicPartitions: [{ topic, count: 2 }] })
   await s.kafka.producer().send({ topic, messages: [{ ...event(6), partition: 1 }] })
   await queue.resume()
+  await s.site.sleep(3_000)
+  await open.abort()
   await s.site.sleep(3_000)
   await s.admin.deleteTopics({ topics: [topic] })
   expect(await s.describe()).toMatchObject({ lag: 0, partitions: [] })
   await s.admin.createTopics({ topics: [{ topic, numPartitions: 1 }] })
   await s.publish({ ...event(7), partition: 0 })
   expect(seen()).toEqual(range(8))
+  expect(await s.problems()).toContain('its topic was recreated')
 })
 
 scene('a blocked key holds up others only once it has filled the subscription', async s => {
@@ -194,19 +214,52 @@ for (const [name, builds, waitMs] of [
     await s.site.sleep(waitMs)
     await s.publish(event(2, 'k', 'paid'), event(3))
     expect(all.flatMap(each => each.seen())).toEqual([1, 3])
-    expect(await s.describe()).toMatchObject({ events: ['placed'], lag: 0, deadLetters: 0 })
+    expect(await s.describe()).toMatchObject({ events: ['placed'], lag: 0, deadLetters: 600 })
+    expect(await s.problems()).toContain('skipped 1 event whose handler is gone')
   })
 }
 
 scene('the events of a new build that has crashed become dead letters', async s => {
   const [old, crashing] = [await s.deploy(), await s.deploy(both)]
   crashing.node.crash()
+  await (await s.deploy()).worker.close()
   await s.site.sleep(1_000)
   await s.publish(event(0, 'k', 'paid'), event(1))
   await s.site.sleep(65_000)
   await s.publish(event(2, 'k', 'paid'), event(3))
   expect(old.seen()).toEqual([1, 3])
   expect(await s.describe()).toMatchObject({ lag: 0, deadLetters: 2 })
+})
+
+scene('a topic without names stops the subscription until it has a default', async s => {
+  limitTo(3, 10)
+  await s.deploy()
+  await s.publish(...range(5).map(i => ({ key: 'k', value: `${i}` })))
+  expect(await s.describe()).toMatchObject({ deadLetters: 3, unread: 2, lacksNames: true })
+  await s.deploy({ unnamed: 'placed' })
+  expect([(await s.describe()).lag, await s.problems()]).toEqual([0, ''])
+})
+
+scene('a partition that cannot be read is reported until it can', async s => {
+  const undo = method(TopicRequests.prototype, 'fetch', original => {
+    return async function (partitions, offsets) {
+      const all = await original.call(this, partitions, offsets, false)
+      return all.map(each => ({ ...each, errorCode: errorCodes.KAFKA_STORAGE_ERROR }))
+    }
+  })
+  onTestFinished(undo)
+  await s.deploy()
+  await s.site.sleep(31_000)
+  expect(await s.problems()).toContain('cannot read partition 0')
+  undo()
+  await s.site.sleep(2_000)
+  expect(await s.problems()).toBe('')
+})
+
+scene('it does not take over the offsets of a consumer group', async s => {
+  const partitions = [{ partition: 0, offset: 0 }]
+  await s.admin.setOffsets({ groupId: 'orders:billing', topic, partitions })
+  await expect(s.deploy()).rejects.toThrow('the consumer group orders:billing has offsets')
 })
 
 test('below klamm.version 7 it says how to upgrade, and creates nothing', async () => {

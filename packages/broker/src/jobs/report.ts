@@ -24,8 +24,14 @@ function jobsOf(store: Store): NonNullable<JobStoreReport['jobs']> {
   const { oldestWaitingAt = nowMs, nextDueAt = nowMs, ...summary } = judgedSummaryOf(store)
   const { counts, retrying, isPaused, heldBy, outbox, totals, bytes } = summary
   const stuck = summary.stuck ?? stuckWithoutHandler([summary]) ?? stuckInReplay([summary])
-  const { missed, isFull = false } = summary.subscription ?? {}
-  const subscription = { missed: missed?.count ?? 0, missedAt: missed?.at, isFull, nowMs }
+  const { missed, isFull = false, notices } = summary.subscription ?? {}
+  const subscription = {
+    ...notices,
+    missed: missed?.count ?? 0,
+    missedAt: missed?.at,
+    isFull,
+    nowMs,
+  }
   return {
     ...{ counts, retrying, isPaused, outbox, totals, bytes },
     heldBy: counts.waiting > 0 ? heldBy : undefined,

@@ -4,6 +4,7 @@
 import type { AutopilotStatus } from '@klamm/protocol/autopilot-status'
 import type { ClockSkew, DemotedBroker } from '@klamm/protocol/cluster-health'
 import type { StoreSummary } from '@klamm/protocol/jobs'
+import type { SubscriptionNotices } from '@klamm/protocol/subscriptions'
 import type { MemoryReport } from './memory-refusals.ts'
 import type { RaftRates } from './raft-meter.ts'
 import type { ApiTimes } from './request-meter.ts'
@@ -170,7 +171,7 @@ export interface JobStoreReport {
     /** How long the first delayed job has been due. */
     readonly overdueMs: number
     /** See `SubscriptionSummary`. `nowMs` is the time of the report. */
-    readonly subscription?: {
+    readonly subscription?: SubscriptionNotices & {
       readonly missed: number
       readonly missedAt: number | undefined
       readonly isFull: boolean

@@ -67,7 +67,13 @@ async function queueWarnings(kafka: Kafka): Promise<string[]> {
     }
     const named = parseSubscriptionQueue(name)
     if (named === undefined) return
-    const subscription = await describeSubscription(core, named.topic, named.name)
+    const subscription = await orError(describeSubscription(core, named.topic, named.name))
+    if (subscription instanceof Error) {
+      // An ordinary queue may have such a name.
+      if (!['UNKNOWN_TOPIC_OR_PARTITION', 'TOPIC_AUTHORIZATION_FAILED'].includes(subscription.code))
+        warnings.push(`subscription ${name} could not be checked: ${subscription.message}`)
+      return
+    }
     for (const text of subscriptionProblems(subscription, nodeClock.wallMs()))
       warnings.push(`subscription ${name}: ${text}`)
   }

@@ -2,7 +2,7 @@
 // See docs/internals/design/subscriptions.md#deploys.
 
 import { declarationLimits } from '@klamm/protocol/declarations'
-import type { EventHandlers } from '@klamm/protocol/subscriptions'
+import { type EventHandlers, subscriptionNoticeMs } from '@klamm/protocol/subscriptions'
 import { unhandledJobs } from '../state/declined.ts'
 import { listedJob } from '../state/job.ts'
 import { listed } from '../state/listing.ts'
@@ -10,18 +10,22 @@ import type { Store } from '../state/store.ts'
 import { type SubscribedBuild, saveBuilds, subscribedBuilds } from '../state/subscription.ts'
 import type { Worker } from '../state/workers.ts'
 import { quoted } from '../table/core/key-parts.ts'
-import { cancelJob, killJob } from './endings.ts'
+import { killJob } from './endings.ts'
 
 const maxBuilds = 16
 /** A build that has closed and has a successor ends once workers had this time to reconnect. */
 const replacedMs = 5_000
+/** A build that was killed on purpose never returns, so its dead letters must stop. */
+const lostMs = 3_600_000
 const jobsPerSweep = 500
 
 export interface Subscribers {
   /** The builds that have not ended. */
   readonly current: readonly SubscribedBuild[]
-  /** The newest build, if it has ended without closing. It may be in a crash loop. */
-  readonly lost: SubscribedBuild | undefined
+  /** Those that have just ended without closing. They may be in a crash loop. */
+  readonly lost: readonly SubscribedBuild[]
+  /** Those whose end is recent enough to report their skipped events. */
+  readonly former: readonly SubscribedBuild[]
   readonly hasWorker: boolean
 }
 
@@ -35,10 +39,12 @@ function connectedBuilds(store: Store): Set<number | undefined> {
 
 export function subscribersOf(store: Store): Subscribers {
   const [builds, connected] = [subscribedBuilds(store), connectedBuilds(store)]
-  const newest = builds.at(-1)
+  const endedWithin = (ms: number) =>
+    builds.filter(({ endedAt }) => endedAt !== undefined && store.nowMs - endedAt < ms)
   return {
-    current: builds.filter(({ build, hasEnded }) => !hasEnded || connected.has(build)),
-    lost: newest?.hasEnded && !newest.hasClosed ? newest : undefined,
+    current: builds.filter(({ build, endedAt }) => endedAt === undefined || connected.has(build)),
+    lost: endedWithin(lostMs).filter(({ hasClosed }) => !hasClosed),
+    former: endedWithin(subscriptionNoticeMs),
     hasWorker: builds.some(({ build }) => connected.has(build)),
   }
 }
@@ -48,10 +54,13 @@ export function verdictOn(
   name: string,
   { current, lost, hasWorker }: Subscribers,
 ): 'job' | 'wait' | 'dead' | 'skip' {
-  const handles = ({ events }: EventHandlers): boolean => events?.includes(name) ?? true
-  if (current.some(handles)) return 'job'
+  if (current.some(handles(name))) return 'job'
   if (!hasWorker) return 'wait'
-  return lost !== undefined && handles(lost) ? 'dead' : 'skip'
+  return lost.some(handles(name)) ? 'dead' : 'skip'
+}
+
+export function handles(name: string): (build: EventHandlers) => boolean {
+  return ({ events }) => events?.includes(name) ?? true
 }
 
 export function noHandlerError(name: string): string {
@@ -60,11 +69,13 @@ export function noHandlerError(name: string): string {
 
 export function addBuild(store: Store, { build, events, unnamed }: EventHandlers): void {
   const before = subscribedBuilds(store)
-  const sequence = (before.at(-1)?.sequence ?? 0) + 1
-  const others = before.filter(each => each.build !== build)
-  const oldest = others.findIndex(({ hasEnded }) => hasEnded)
-  if (others.length >= maxBuilds) others.splice(Math.max(0, oldest), 1)
-  saveBuilds(store, [...others, { sequence, build, events, unnamed }])
+  const sequence = Math.max(0, ...before.map(each => each.sequence)) + 1
+  const place = before.findIndex(each => each.build === build && each.endedAt === undefined)
+  const builds = before.filter(each => each.build !== build)
+  builds.splice(place < 0 ? builds.length : place, 0, { sequence, build, events, unnamed })
+  const oldest = builds.findIndex(({ endedAt }) => endedAt !== undefined)
+  if (builds.length > maxBuilds) builds.splice(Math.max(0, oldest), 1)
+  saveBuilds(store, builds)
 }
 
 /** Call after a worker's last request. */
@@ -84,12 +95,12 @@ export function endAbsentBuilds(store: Store, before: Absences): Absences {
   const absences = new Map<number, number>()
   if (!builds.some(({ build }) => connected.has(build))) return absences
   for (const each of builds) {
-    if (connected.has(each.build)) each.hasClosed = each.hasEnded = undefined
-    else if (!each.hasEnded) {
+    if (connected.has(each.build)) each.hasClosed = each.endedAt = undefined
+    else if (each.endedAt === undefined) {
       const sinceMs = before.get(each.sequence) ?? store.monotonicMs
       const isReplaced = each.hasClosed && each !== builds.at(-1)
       const graceMs = isReplaced ? replacedMs : declarationLimits.sessionMs
-      if (store.monotonicMs - sinceMs >= graceMs) each.hasEnded = true
+      if (store.monotonicMs - sinceMs >= graceMs) each.endedAt = store.nowMs
       else absences.set(each.sequence, sinceMs)
     }
   }
@@ -98,7 +109,7 @@ export function endAbsentBuilds(store: Store, before: Absences): Absences {
 }
 
 /**
- * Ends some of the waiting jobs that only ended builds could run, because they hold up their keys.
+ * Makes dead letters of some waiting jobs that only ended builds could run, to free their keys.
  * Returns the cursor for the next call, if there are more to look at.
  */
 export function sweepUnhandled(store: Store, cursor: string | undefined): string | undefined {
@@ -109,12 +120,7 @@ export function sweepUnhandled(store: Store, cursor: string | undefined): string
   const page = listed(store, { state: 'waiting', cursor }, jobsPerSweep)
   for (const { number } of page) {
     const job = listedJob(store, number)
-    if (!isOrphan(job)) continue
-    // Work that has begun, or that somebody has added by hand, must not vanish unnoticed.
-    const isUntouched = job.attemptsMade === 0 && !job.extras?.steps && !job.extras?.undo
-    const isSkipped = job.extras?.event && verdictOn(job.name, subscribers) === 'skip'
-    if (isUntouched && isSkipped) cancelJob(store, job)
-    else killJob(store, job, 'rejected', { error: noHandlerError(job.name) })
+    if (isOrphan(job)) killJob(store, job, 'rejected', { error: noHandlerError(job.name) })
   }
   return page.length < jobsPerSweep ? undefined : page.at(-1)?.cursor
 }

@@ -6,6 +6,7 @@ import type { JobOperations, JobRefusal, NewJob } from '@klamm/protocol/jobs'
 import {
   eventHeader,
   type SubscriptionSummary,
+  subscriptionNoticeMs,
   type TopicPosition,
 } from '@klamm/protocol/subscriptions'
 import type { ProducedJob } from '../state/adapters.ts'
@@ -20,6 +21,7 @@ import { killJob } from './endings.ts'
 import {
   addBuild,
   connectedWorkers,
+  handles,
   noHandlerError,
   type Subscribers,
   subscribersOf,
@@ -33,6 +35,9 @@ export const subscriptionLimits = {
   /** While a worker is idle, because the jobs sleep or wait for their keys. */
   most: { jobs: 50_000, length: 128 * 1024 * 1024 },
 }
+
+/** Longer than the election of a leader. */
+export const unreadableMs = 30_000
 
 /** A step forward in a partition of the topic. */
 export interface TopicEntry {
@@ -64,10 +69,15 @@ export function subscribe(
 }
 
 export function replay(store: Store, { from }: JobOperations['replay'][0]): boolean | JobRefusal {
-  if (store.meta.subscription === undefined) return false
+  const own = store.meta.subscription
+  if (own === undefined) return false
   const refusal = positionRefusal(store, from)
-  if (refusal === undefined) seek(store, from).missed = undefined
-  return refusal ?? true
+  if (refusal !== undefined) return refusal
+  if (from.offsets.some((offset, i) => offset < (own.offsets[i] ?? 0)))
+    own.rewinds = (own.rewinds ?? 0) + 1
+  own.missed = own.skipped = own.reset = own.nameless = undefined
+  seek(store, from)
+  return true
 }
 
 function positionRefusal({ rules }: Store, from: TopicPosition): JobRefusal | undefined {
@@ -92,13 +102,13 @@ export function wantsEntry(store: Store, own: Subscription, { event }: TopicEntr
   // Malformed events end at once, but their copies wait in the outbox.
   if (reaches(own, 'most') || store.meta.outbox >= subscriptionLimits.readAhead.jobs) return false
   if (reaches(own, 'readAhead') && !hasIdleWorker(store)) return false
-  return event === undefined || judge(event, subscribersOf(store)) !== 'wait'
+  return event === undefined || judge(own, event, subscribersOf(store)) !== 'wait'
 }
 
 /** Where it reads on, if a further event would run now. */
 export function awaitedPosition(store: Store): TopicPosition | undefined {
   const own = store.meta.subscription
-  return own && !reaches(own, 'most') && hasIdleWorker(store) ? own : undefined
+  return own && !reaches(own, 'most') && !lacksNames(own) && hasIdleWorker(store) ? own : undefined
 }
 
 function hasIdleWorker(store: Store): boolean {
@@ -113,15 +123,21 @@ export function addEvents(store: Store, own: Subscription, entries: readonly Top
   const subscribers = subscribersOf(store)
   let count = 0
   for (const { partition, nextOffset, leaderEpoch, event } of entries) {
-    const verdict = event && judge(event, subscribers)
+    const verdict = event && judge(own, event, subscribers)
     if (verdict === 'wait' || reaches(own, 'most')) break
     assert(nextOffset > (own.offsets[partition] ?? nextOffset), 'an event must be read once')
     own.offsets[partition] = nextOffset
     own.epochs[partition] = leaderEpoch
     count += 1
-    if (event === undefined || typeof verdict !== 'object') continue
+    if (event === undefined || verdict === undefined) continue
+    own.nameless = verdict.name === '' && verdict.error ? (own.nameless ?? 0) + 1 : undefined
+    if (verdict.isSkipped) {
+      const at = subscribers.former.findLast(handles(verdict.name))?.endedAt
+      if (at !== undefined) countSkipped(own, at, Math.max(0, event.timestamp))
+      continue
+    }
     // The relay of an outbox may write a row again. A replay runs it once more.
-    if (event.once && !takeToken(store, `${own.generation} ${event.once[0]}`, event.once[1]))
+    if (event.once && !takeToken(store, `${own.rewinds ?? 0} ${event.once[0]}`, event.once[1]))
       continue
     // An event has none of the options that `admit` is for, and its id is new.
     const job = newJob(store, { ...event.job, name: verdict.name })
@@ -136,31 +152,53 @@ export function addEvents(store: Store, own: Subscription, entries: readonly Top
   return count
 }
 
+function countSkipped(own: Subscription, endedAt: number, timestamp: number): void {
+  const isRecent = own.skipped !== undefined && endedAt - own.skipped.at < subscriptionNoticeMs
+  const { count = 0, since = timestamp, at = 0 } = (isRecent && own.skipped) || {}
+  own.skipped = { count: count + 1, since: Math.min(since, timestamp), at: Math.max(at, endedAt) }
+}
+
+function lacksNames({ nameless = 0 }: Subscription): boolean {
+  return nameless >= subscriptionLimits.readAhead.jobs
+}
+
 /** The name of the event's job, and why that is a dead letter. */
 function judge(
+  own: Subscription,
   { job, error }: NonNullable<TopicEntry['event']>,
   subscribers: Subscribers,
-): 'wait' | 'skip' | { readonly name: string; readonly error: string | undefined } {
+): 'wait' | Readonly<{ name: string; error?: string | undefined; isSkipped?: true }> {
   const name = job.name || (subscribers.current.findLast(each => each.unnamed)?.unnamed ?? '')
   const verdict = verdictOn(name, subscribers)
   if (verdict === 'job') return { name, error }
+  // Otherwise a whole topic without names would be copied into dead letters.
+  if (verdict === 'wait' || (name === '' && lacksNames(own))) return 'wait'
   if (name === '')
     return {
       name,
       error: error ?? `the record must have the event's name in the header ${eventHeader}`,
     }
-  return verdict === 'dead' ? { name, error: noHandlerError(name) } : verdict
+  return verdict === 'dead' ? { name, error: noHandlerError(name) } : { name, isSkipped: true }
 }
 
 export function subscriptionSummary(store: Store, own: Subscription): SubscriptionSummary {
   const { current } = subscribersOf(store)
   const names = new Set(current.flatMap(({ events }) => events ?? []))
+  const unreadable = [...(store.readFailures ?? [])].flatMap(([partition, sinceMs]) =>
+    store.monotonicMs - sinceMs >= unreadableMs ? partition : [],
+  )
   return {
     topicId: own.topicId,
     offsets: [...own.offsets],
     unfinished: [...own.unfinished],
     events: current.every(({ events }) => events) ? [...names].sort() : undefined,
     missed: own.missed,
+    notices: {
+      skipped: own.skipped,
+      reset: own.reset,
+      unreadable: unreadable.length > 0 ? unreadable : undefined,
+      lacksNames: lacksNames(own) || undefined,
+    },
     isFull: reaches(own, 'most'),
   }
 }

@@ -26,13 +26,16 @@ export function deadLetterCopy(
     message,
   ) as DeadLetter
   const job = readJob(store, number)
-  const payload = job === undefined ? { data: null } : payloadOf(store, job)
+  // The readers of this topic may have no right to read that of a subscription.
+  const isEvent = job?.extras?.event !== undefined
+  const payload = job === undefined || isEvent ? { data: null } : payloadOf(store, job)
   const content = recordOf({ id, name, payload }, store.nowMs)
   const priority = job?.rules?.priority ?? 0
   if (store.rules.preventsStarvation && priority !== 0) {
     content.headers.push(textHeader(jobHeaders.priority, priority < 0 ? 'high' : 'low'))
   }
   if (job === undefined) content.headers.push(textHeader(jobHeaders.omitted, 'the job was removed'))
+  if (isEvent) content.headers.push(textHeader(jobHeaders.omitted, 'the dead job has the event'))
   const failed = {
     groupId: partition.config.queueGroup ?? '',
     topic: partition.topicName,
@@ -44,6 +47,8 @@ export function deadLetterCopy(
   }
   const copy = deadLetter(failed, form, store.nowMs)
   copy.headers.push(textHeader(storeCopyHeader, 'true'))
-  if (job !== undefined) copy.headers.push(textHeader(copyGroupHeader, groupOf(job)))
+  // An erasure finds a handler's error by the key.
+  const group = job && (isEvent && job.start === 0 ? '' : groupOf(job))
+  if (group !== undefined) copy.headers.push(textHeader(copyGroupHeader, group))
   return copy
 }

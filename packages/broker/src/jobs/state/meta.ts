@@ -3,6 +3,7 @@
 // it; see `keys.ts`.
 
 import type { JobState } from '@klamm/protocol/jobs'
+import type { SubscriptionNotices } from '@klamm/protocol/subscriptions'
 import type { Rows } from '../table/core/rows.ts'
 import { kinds } from './keys.ts'
 import type { Starts } from './rate-window.ts'
@@ -149,6 +150,12 @@ export interface Subscription {
   readonly unfinished: number[]
   jobs: number
   length: number
+  /** The replays that have gone backwards. Each runs the rows of an outbox once more. */
+  rewinds?: number | undefined
+  /** The latest events in a row that were dead letters for lack of a name. */
+  nameless?: number | undefined
+  skipped?: SubscriptionNotices['skipped']
+  reset?: SubscriptionNotices['reset']
   /** See `SubscriptionSummary.missed`. */
   missed?: { readonly count: number; readonly at: number } | undefined
 }

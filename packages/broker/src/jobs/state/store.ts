@@ -199,6 +199,8 @@ export interface Store extends Omit<StoreOptions, 'rules'> {
   readonly statistics: Statistics
   readonly workers: Workers
   readonly watchers: Watchers
+  /** For a subscription, by partition of its topic: the monotonic time since which reads fail. */
+  readFailures?: ReadonlyMap<number, number> | undefined
   /** For `builds.ts`: the monotonic times of each build's first and last heartbeat in a row. */
   builds: Map<string, { readonly firstMs: number; readonly lastMs: number }> | undefined
 }

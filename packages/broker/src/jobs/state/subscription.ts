@@ -12,11 +12,11 @@ export interface SubscribedBuild extends EventHandlers {
   readonly sequence: number
   /** Its last worker has closed properly. */
   hasClosed?: true | undefined
-  /** It has had no worker for a while, in which another build had one. */
-  hasEnded?: true | undefined
+  /** Set once it has had no worker for a while, in which another build had one. */
+  endedAt?: number | undefined
 }
 
-/** The one that has subscribed last comes last. */
+/** The newest comes last. A restart does not make a current build newer. */
 export function subscribedBuilds({ rows }: Store): SubscribedBuild[] {
   return rows.read<SubscribedBuild[]>(kinds.subscribed) ?? []
 }
@@ -47,7 +47,10 @@ export function addPartitions(store: Store, own: Subscription, offsets: readonly
 export function resetOffset(store: Store, own: Subscription, partition: number, to: number): void {
   const count = to - (own.offsets[partition] ?? 0)
   if (count > 0) own.missed = { count: (own.missed?.count ?? 0) + count, at: store.nowMs }
-  else own.generation += 1
+  else {
+    own.generation += 1
+    own.reset = { reason: 'truncated', at: store.nowMs }
+  }
   own.offsets[partition] = to
   own.epochs[partition] = -1
   saveMeta(store)

@@ -37,14 +37,17 @@ export class TopicFeed implements LeaderPart {
   close(): void {
     if (this.#reader !== undefined) this.#services.release(this.#reader)
     this.#reader = undefined
+    this.#leader.store.readFailures = undefined
   }
 
   #follow(own: Subscription): void {
     const { store } = this.#leader
     const { source } = store.rules
     // A leader's metadata is never older than that of the one before, so the topic is a new one.
-    if (source !== undefined && source.topicId !== own.topicId)
+    if (source !== undefined && source.topicId !== own.topicId) {
+      own.reset = { reason: 'recreated', at: store.nowMs }
       seek(store, { topicId: source.topicId, offsets: source.leaders.map(() => 0) })
+    }
     const inputs = [source, own.generation, own.offsets.length]
     if (inputs.every((each, i) => each === this.#inputs[i])) return
     this.#inputs = inputs

@@ -7,7 +7,7 @@ import { errorCodes, KafkaError } from '@klamm/protocol'
 import { queueNameOf } from '@klamm/protocol/queue-name'
 import { noLeader } from '../../metadata/index.ts'
 import type { FeedServices } from '../old-clients/forwarders.ts'
-import { addEvents, type TopicEntry, wantsEntry } from '../rules/subscribing.ts'
+import { addEvents, type TopicEntry, unreadableMs, wantsEntry } from '../rules/subscribing.ts'
 import type { SenderServices } from '../serving/outbox-sender.ts'
 import type { StoreLeader } from '../serving/store-leader.ts'
 import type { Subscription } from '../state/meta.ts'
@@ -19,7 +19,6 @@ import { checked, type Fetched, TopicRequests } from './topic-requests.ts'
 export type ReaderServices = SenderServices & FeedServices
 
 const retryBackoff = { initialMs: 20, maxMs: 500 }
-const warnAfterMs = 30_000
 /** A disk gets space, and an idle worker connects, without a change of the store. */
 const recheckMs = 1_000
 /** A subscription that takes no events fetches this often, to notice the ones that it misses. */
@@ -36,6 +35,8 @@ export class TopicReader implements AsyncDisposable {
   readonly #requests: TopicRequests
   readonly #changes: Notifier
   readonly #queue: string
+  /** See `Store.readFailures`. */
+  readonly #failures = new Map<number, number>()
 
   constructor(leader: StoreLeader, services: ReaderServices, own: Subscription, from: SourceTopic) {
     this.#leader = leader
@@ -49,12 +50,19 @@ export class TopicReader implements AsyncDisposable {
 
   start(): this {
     const { leaders } = this.#requests.source
+    this.#leader.store.readFailures = this.#failures
     const known = [...this.#own.offsets.keys()]
     for (const brokerId of new Set(leaders.map(each => each.brokerId))) {
       const partitions = known.filter(each => leaders[each]?.brokerId === brokerId)
+      if (brokerId === noLeader) this.#failed(partitions)
       if (brokerId === noLeader || partitions.length === 0) continue
       const unchecked = new Set(partitions)
-      this.#repeat('read its topic', () => this.#read(partitions, unchecked))
+      this.#repeat('read its topic', () =>
+        this.#read(partitions, unchecked).catch((error: unknown) => {
+          this.#failed(partitions)
+          throw error
+        }),
+      )
     }
     if (known.length < leaders.length) this.#repeat('read new partitions', () => this.#grow())
     this.#repeat('report its lag', () => this.#reportLag())
@@ -85,7 +93,7 @@ export class TopicReader implements AsyncDisposable {
           if (![KafkaError, NetworkError, TimeoutError].some(type => error instanceof type))
             throw error
           failingSinceMs ??= clock.monotonicMs()
-          if (clock.monotonicMs() - failingSinceMs >= warnAfterMs) {
+          if (clock.monotonicMs() - failingSinceMs >= unreadableMs) {
             const [message, queue] = [`a subscription cannot ${task}`, this.#queue]
             warnings.log(suppressed => log.warn(message, { queue, error, suppressed }))
           }
@@ -111,11 +119,14 @@ export class TopicReader implements AsyncDisposable {
   /** Returns the entry that the store has not taken in time. The rest is not kept in memory. */
   async #fetchAndAdd(partitions: readonly number[]): Promise<TopicEntry | undefined> {
     const { source, signal } = this.#requests
-    const all = await this.#requests.fetch(partitions, this.#own.offsets)
+    // After a failure, a prompt response shows that it is over.
+    const mayWait = !partitions.some(each => this.#failures.has(each))
+    const all = await this.#requests.fetch(partitions, this.#own.offsets, mayWait)
     let isIdle = true
     for (const each of all) {
-      if (each.errorCode !== errorCodes.OFFSET_OUT_OF_RANGE) continue
-      await this.#returnToLog(each)
+      if (each.errorCode === errorCodes.NONE) this.#failures.delete(each.partitionIndex)
+      else this.#failed([each.partitionIndex])
+      if (each.errorCode === errorCodes.OFFSET_OUT_OF_RANGE) await this.#returnToLog(each)
     }
     for (const entries of entriesOf(source.topic, all, this.#own)) {
       isIdle = false
@@ -137,7 +148,7 @@ export class TopicReader implements AsyncDisposable {
 
   async #returnToLog({ partitionIndex: partition, logStartOffset }: Fetched): Promise<void> {
     if (logStartOffset > this.#offsetOf(partition)) return this.#reset(partition, logStartOffset)
-    const end = await this.#requests.lastStableOffset(partition)
+    const end = await this.#requests.highWatermark(partition)
     if (end < this.#offsetOf(partition)) this.#reset(partition, end)
   }
 
@@ -157,7 +168,7 @@ export class TopicReader implements AsyncDisposable {
   async #grow(): Promise<void> {
     const own = this.#own
     const ends: number[] = []
-    for (const each of own.offsets.keys()) ends.push(await this.#requests.lastStableOffset(each))
+    for (const each of own.offsets.keys()) ends.push(await this.#requests.highWatermark(each))
     await this.#until(() => ends.every((end, partition) => this.#offsetOf(partition) >= end))
     const added = this.#requests.source.leaders.slice(ends.length).map(() => 0)
     this.#change(store => addPartitions(store, own, added))
@@ -173,6 +184,11 @@ export class TopicReader implements AsyncDisposable {
     await this.#requests.commit(this.#queue, offsets)
     await clock.sleep(lagIntervalMs, signal)
     await this.#until(() => current().join() !== offsets.join(), lagRefreshMs, lagRefreshMs)
+  }
+
+  #failed(partitions: readonly number[]): void {
+    const nowMs = this.#leader.clock.monotonicMs()
+    for (const each of partitions) this.#failures.set(each, this.#failures.get(each) ?? nowMs)
   }
 
   #offsetOf(partition: number): number {

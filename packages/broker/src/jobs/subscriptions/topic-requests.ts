@@ -42,7 +42,11 @@ export class TopicRequests {
   }
 
   /** The partitions must have one leader. Each result has its own error code. */
-  async fetch(partitions: readonly number[], offsets: readonly number[]): Promise<Fetched[]> {
+  async fetch(
+    partitions: readonly number[],
+    offsets: readonly number[],
+    mayWait: boolean,
+  ): Promise<Fetched[]> {
     const { topic, topicId } = this.source
     const wanted = partitions.map(partition => ({
       partition,
@@ -58,7 +62,7 @@ export class TopicRequests {
       clusterId: null,
       replicaId: -1,
       replicaState: { replicaId: -1, replicaEpoch: -1 },
-      maxWaitMs: fetchWaitMs,
+      maxWaitMs: mayWait ? fetchWaitMs : 0,
       minBytes: 1,
       maxBytes: fetchBytes,
       isolationLevel: readCommitted,
@@ -71,11 +75,11 @@ export class TopicRequests {
     return checked(response).responses.flatMap(each => each.partitions)
   }
 
-  async lastStableOffset(partitionIndex: number): Promise<number> {
+  async highWatermark(partitionIndex: number): Promise<number> {
     const { brokerId, epoch } = this.#leaderOf(partitionIndex)
     const partitions = [{ partitionIndex, currentLeaderEpoch: epoch, timestamp: latestTimestamp }]
     const topics = [{ name: this.source.topic, partitions }]
-    const request = { replicaId: -1, isolationLevel: readCommitted, topics, timeoutMs: 0 }
+    const request = { replicaId: -1, isolationLevel: 0, topics, timeoutMs: 0 }
     const response = await this.#send(brokerId, ListOffsets, 7, request)
     return checked(response.topics[0]?.partitions[0]).offset
   }

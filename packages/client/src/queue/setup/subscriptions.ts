@@ -4,14 +4,16 @@ import { Metadata, zeroUuid } from '@klamm/protocol'
 import type { JobOperation, StoreSummary } from '@klamm/protocol/jobs'
 import {
   parseSubscriptionQueue,
+  subscriptionOffsetMetadata,
   subscriptionQueueOf,
   type TopicPosition,
 } from '@klamm/protocol/subscriptions'
+import { fetchOffsets } from '../../admin/group-offsets.ts'
 import { errorOf } from '../../admin/results.ts'
 import { settleOne } from '../../admin/retry-loop.ts'
 import { listOffsets, type OffsetSpec } from '../../admin/topic-offsets.ts'
 import type { ClientCore } from '../../core.ts'
-import { KafkaError } from '../../errors.ts'
+import { invalid, KafkaError } from '../../errors.ts'
 import { mustBe } from '../../option-checks.ts'
 import { ClusterLevel, levels } from '../common/cluster-level.ts'
 import { buildOf } from '../common/definitions.ts'
@@ -43,6 +45,17 @@ export interface SubscriptionInfo {
   readonly missedAt?: number | undefined
   /** It has as many unfinished jobs as it may have, so the events of all keys wait in the topic. */
   readonly isFull: boolean
+  /**
+   * The events that were skipped in the week after their handler had gone, the time to replay them
+   * from, and when the handler went.
+   */
+  readonly skipped?: Readonly<Record<'count' | 'since' | 'at', number>> | undefined
+  /** When its topic last lost records, of which an unknown number were unread. */
+  readonly reset?: { readonly reason: 'recreated' | 'truncated'; readonly at: number } | undefined
+  /** The partitions that it has failed to read for 30 s. */
+  readonly unreadable?: readonly number[] | undefined
+  /** So many records in a row had no event name that it waits at the next one. */
+  readonly lacksNames?: true | undefined
   readonly deadLetters: number
   readonly workers: number
   /** Empty while the topic does not exist. `offset` is the next one to read. */
@@ -85,6 +98,12 @@ export async function subscribe(core: ClientCore, request: SubscribeRequest): Pr
   const handlers = { build: events && buildOf(events), events, unnamed }
   // A restart does not depend on the topic's leaders.
   if (await run(context, { op: 'subscribe', handlers })) return
+  const committed = await fetchOffsets(core, { groupId: context.name })
+  const partitions = committed.flatMap(each => each.partitions)
+  if (partitions.some(({ metadata }) => metadata !== subscriptionOffsetMetadata)) {
+    const problem = `the consumer group ${context.name} has offsets, which it would overwrite`
+    throw invalid(`cannot create the subscription: ${problem}; choose another name`)
+  }
   let earlier = 0
   await runFrom(context, topic, from, position => {
     earlier = sum(position.offsets)
@@ -146,6 +165,7 @@ export async function describeSubscription(
   const unnoticed = sum(partitions.map(({ offset }, i) => offset - (offsets[i] ?? 0)))
   return {
     ...{ topic, name, queue: context.name, events, lag: unread + sum(unfinished), unread },
+    ...subscription.notices,
     missed: (missed?.count ?? 0) + unnoticed,
     missedAt: unnoticed > 0 ? Math.floor(core.env.clock.wallMs()) : missed?.at,
     ...{ isFull, deadLetters: counts.dead, workers: workers.length, partitions },
