@@ -55,6 +55,7 @@ const testFiles = ['**/*.test.ts', '**/*.fuzz.ts', '**/src/**/testing/**']
 const pureModules = [
   '@klamm/base',
   '@klamm/protocol/errors',
+  '@klamm/base/assert',
   '@klamm/protocol/autopilot-status',
   '@klamm/protocol/cluster-health',
   '@klamm/protocol/batch-header',

@@ -112,3 +112,14 @@ test.each(seeds(1))(
   },
   120_000,
 )
+
+test('a slow exact replay in a thread is held, calls onRunEnd, and wakes its job', async () => {
+  await using queue = await cluster.client().queue('slow-replay', { attempts: 1 })
+  queue.worker(moduleOf('slow-replay'), { replay: 'exact', concurrency: 1 })
+  const { id } = await queue.add('a', 1)
+  await expect
+    .poll(() => queue.getJob(id), { timeout: 60_000 })
+    .toMatchObject({ state: 'suspended' })
+  await queue.signal(id, 'go')
+  expect(await queue.waitUntilFinished(id)).toEqual({ winner: 'rendered', runs: 3, ends: 2 })
+})

@@ -1,7 +1,8 @@
 // What a run leaves behind when it ends, and what a slow or changed replay does, in both modes.
 
 import { collectGarbage } from '@klamm/base/collect-garbage'
-import type { JobHandler, ReplayOptions } from '@klamm/client'
+import type { JobHandler } from '@klamm/client'
+import { defineQueue } from '@klamm/client/queue'
 import pLimit from 'p-limit'
 import { describe, expect, test, vi } from 'vitest'
 import { limiter } from '../steps/limiter.ts'
@@ -142,7 +143,7 @@ test(
   }),
 )
 
-const exact: ReplayOptions = { replay: 'exact' }
+const exact = { replay: 'exact' } as const
 
 test(
   'a renamed step holds its job, and starts when the old one is removed',
@@ -287,5 +288,16 @@ test(
       'step reserve with an undo',
     )
     expect(undo.mock.calls.map(([result]) => result)).toEqual([2])
+  }),
+)
+
+test(
+  'the context of a definition has onRunEnd, also in a job without steps',
+  onStore(async client => {
+    const orders = defineQueue('orders', { client, jobs: { order: {} } })
+    const cleanup = vi.fn()
+    await orders.worker({ order: (_, { onRunEnd }) => onRunEnd(cleanup) })
+    await (await orders.add('order')).waitUntilFinished()
+    expect(cleanup).toHaveBeenCalledOnce()
   }),
 )

@@ -13,7 +13,7 @@ import {
 } from '@klamm/client/internal'
 import type { CheckHandlerOptions } from './check-handler.ts'
 import type { CheckQueues } from './check-queues.ts'
-import { asInWorker } from './defined-jobs.ts'
+import { asInWorker, replayOptionsOf } from './defined-jobs.ts'
 import { checkedJob, type Effects, notingEffects } from './handler-arguments.ts'
 import type { Pace } from './paced-broker.ts'
 
@@ -118,7 +118,7 @@ export abstract class Trial implements Pace {
   /** Ends the run as a closing worker does, or else fails the job. */
   protected interrupt(cause: 'closing' | 'failed' = 'closing'): void {
     const run = this.#leave()
-    run?.abort(cause, runEndedError() as Error)
+    run?.abort(cause, this.#abortReason())
     run?.skipGracePeriod()
   }
 
@@ -171,6 +171,12 @@ export abstract class Trial implements Pace {
       else this.interrupt('failed')
       throw error
     }
+  }
+
+  /** Only a legacy run rejects its open calls with it, and so needs `process.emit` wrapped. */
+  #abortReason(): Error {
+    if (replayOptionsOf(this.check.options).replay !== 'exact') return runEndedError() as Error
+    return Object.assign(new Error('checkHandler has ended this run'), { code: 'ERR_ABORTED' })
   }
 
   #noting(steps: Steps, run: Run): Steps {
@@ -346,7 +352,7 @@ export abstract class Trial implements Pace {
     this.#leave()
     if (step !== undefined) this.onEnd(step)
     void this.check.jobs.cancel(this.#id).then(() => {
-      run.abort('cancelled', runEndedError() as Error)
+      run.abort('cancelled', this.#abortReason())
       run.skipGracePeriod()
     })
   }

@@ -1,5 +1,5 @@
-// The driver's part of `replay: 'exact'`: holds a job whose replay lacks a step, and gives the first
-// run the same errors as a replay. Job threads import this file.
+// The driver's part of `replay: 'exact'`: holds a job whose replay lacks a step, and gives the
+// first run the same errors as a replay. Job threads import this file.
 
 import type { JobStep } from '@klamm/protocol/jobs'
 import type { WritePlace } from '../output/write-place.ts'
