@@ -145,6 +145,7 @@ scene('it follows new partitions after the old ones, and a new topic', async s =
   await s.kafka.producer().send({ topic, messages: [{ ...event(6), partition: 1 }] })
   await queue.resume()
   await s.site.sleep(3_000)
+  expect((await s.describe()).lag).toBe(8)
   await open.abort()
   await s.site.sleep(3_000)
   await s.admin.deleteTopics({ topics: [topic] })

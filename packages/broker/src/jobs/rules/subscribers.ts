@@ -90,17 +90,17 @@ export function subscriberClosed(store: Store, { build }: Worker): void {
 export type Absences = ReadonlyMap<number, number>
 
 /** Ends the builds that have been absent for long enough, and returns the other absences. */
-export function endAbsentBuilds(store: Store, before: Absences): Absences {
+export function endAbsentBuilds(store: Store, before: Absences, atMs: number): Absences {
   const [builds, connected] = [subscribedBuilds(store), connectedBuilds(store)]
   const absences = new Map<number, number>()
   if (!builds.some(({ build }) => connected.has(build))) return absences
   for (const each of builds) {
     if (connected.has(each.build)) each.hasClosed = each.endedAt = undefined
     else if (each.endedAt === undefined) {
-      const sinceMs = before.get(each.sequence) ?? store.monotonicMs
+      const sinceMs = before.get(each.sequence) ?? atMs
       const isReplaced = each.hasClosed && each !== builds.at(-1)
       const graceMs = isReplaced ? replacedMs : declarationLimits.sessionMs
-      if (store.monotonicMs - sinceMs >= graceMs) each.endedAt = store.nowMs
+      if (atMs - sinceMs >= graceMs) each.endedAt = store.nowMs
       else absences.set(each.sequence, sinceMs)
     }
   }

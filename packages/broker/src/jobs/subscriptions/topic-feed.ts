@@ -57,9 +57,11 @@ export class TopicFeed implements LeaderPart {
 
   #review(): void {
     const { store } = this.#leader
-    const isDue = store.monotonicMs >= this.#nextReviewMs
+    // A test can skip time at any moment, so it needs each absence noted at once.
+    const skippedMs = this.#leader.clock.skippedMs?.()
+    const isDue = skippedMs !== undefined || store.monotonicMs >= this.#nextReviewMs
     if (isDue) {
-      this.#absences = endAbsentBuilds(store, this.#absences)
+      this.#absences = endAbsentBuilds(store, this.#absences, store.monotonicMs + (skippedMs ?? 0))
       this.#sweepCursor = sweepUnhandled(store, this.#sweepCursor)
       this.#nextReviewMs = store.monotonicMs + (this.#sweepCursor ? 1 : reviewIntervalMs)
     }

@@ -3,6 +3,7 @@
 
 import type { Acl } from '@klamm/client'
 import { checkQueueName, locateQueue, topicsOf } from '@klamm/client/internal'
+import { parseSubscriptionQueue } from '@klamm/protocol/subscriptions'
 import { Command, InvalidArgumentError } from 'commander'
 import { withAdmin } from '../../options.ts'
 import { counted, printRows, printStatus } from '../../output.ts'
@@ -64,6 +65,11 @@ export function grantCommand(): Command {
           { title: 'NAME', cell: ({ resourceName }) => resourceName },
         ])
         printStatus(`${counted(acls.length, 'ACL')} ${options.dryRun ? 'would be ' : ''}created`)
+        // An ordinary queue may have such a name, and its grant must not open a topic.
+        const topic = parseSubscriptionQueue(name)?.topic
+        if (topic === undefined) return
+        const more = `Read on the topic ${topic} and on the group ${name}`
+        printStatus(`if this is a subscription, the user also needs ${more}; see klamm acl`)
       }),
     )
 }

@@ -37,7 +37,7 @@ export interface SubscriptionInfo {
   readonly events: readonly string[] | undefined
   /** `unread`, plus the unfinished jobs. */
   readonly lag: number
-  /** The committed records of the topic that it has not read yet. */
+  /** The records that it has not read yet, also those in and behind an open transaction. */
   readonly unread: number
   /** The records that were deleted from the topic before it read them, since the last replay. */
   readonly missed: number
@@ -151,7 +151,9 @@ export async function describeSubscription(
   })
   // The starts come first: records that are read and deleted meanwhile must not count as missed.
   const [starts = [], ends = []] = await Promise.all(
-    (['earliest', 'latest'] as const).map(at => offsetsAt(core, topic, found?.count ?? 0, at)),
+    (['earliest', 'latest'] as const).map(at =>
+      offsetsAt(core, topic, found?.count ?? 0, at, 'read_uncommitted'),
+    ),
   )
   const { subscription, counts, workers } = await summaryOf(context)
   const { events, isFull, missed, unfinished } = subscription
@@ -260,9 +262,10 @@ async function offsetsAt(
   topic: string,
   length: number,
   at: OffsetSpec,
+  isolationLevel: 'read_committed' | 'read_uncommitted' = 'read_committed',
 ): Promise<number[]> {
   const queries = Array.from({ length }, (_, partition) => ({ topic, partition, at }))
-  const found = await listOffsets(core, queries, { isolationLevel: 'read_committed' })
+  const found = await listOffsets(core, queries, { isolationLevel })
   return found.map(({ offset }) => offset)
 }
 
