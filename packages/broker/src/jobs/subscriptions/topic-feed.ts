@@ -1,7 +1,12 @@
 // The part of a store's leader that runs a subscription: it keeps a reader on the topic, and ends
 // the builds that are gone. See docs/internals/design/subscriptions.md.
 
-import { type Absences, endAbsentBuilds, sweepUnhandled } from '../rules/subscribers.ts'
+import {
+  type Absences,
+  connectedWorkers,
+  endAbsentBuilds,
+  sweepUnhandled,
+} from '../rules/subscribers.ts'
 import type { LeaderPart, StoreLeader } from '../serving/store-leader.ts'
 import type { Subscription } from '../state/meta.ts'
 import { seek } from '../state/subscription.ts'
@@ -18,6 +23,8 @@ export class TopicFeed implements LeaderPart {
   #absences: Absences = new Map()
   #sweepCursor: string | undefined
   #nextReviewMs = 0
+  /** The skipped time and the number of workers at the last review. */
+  #reviewed = ''
 
   constructor(leader: StoreLeader, services: ReaderServices) {
     this.#leader = leader
@@ -58,10 +65,12 @@ export class TopicFeed implements LeaderPart {
   #review(): void {
     const { store } = this.#leader
     // A test can skip time at any moment, so it needs each absence noted at once.
-    const skippedMs = this.#leader.clock.skippedMs?.()
-    const isDue = skippedMs !== undefined || store.monotonicMs >= this.#nextReviewMs
+    const skippedMs = this.#leader.clock.skippedMs?.() ?? 0
+    const inputs = `${skippedMs} ${connectedWorkers(store).length}`
+    const isDue = inputs !== this.#reviewed || store.monotonicMs >= this.#nextReviewMs
     if (isDue) {
-      this.#absences = endAbsentBuilds(store, this.#absences, store.monotonicMs + (skippedMs ?? 0))
+      this.#reviewed = inputs
+      this.#absences = endAbsentBuilds(store, this.#absences, store.monotonicMs + skippedMs)
       this.#sweepCursor = sweepUnhandled(store, this.#sweepCursor)
       this.#nextReviewMs = store.monotonicMs + (this.#sweepCursor ? 1 : reviewIntervalMs)
     }
