@@ -301,3 +301,73 @@ test(
     expect(cleanup).toHaveBeenCalledOnce()
   }),
 )
+
+test(
+  'a replay does not expect a step that a function has called after its timeout',
+  onStore(async (kafka, { clock }) => {
+    const queue = await kafka.queue('q')
+    queue.worker(async (_, { step }) => {
+      const slow = () => clock.sleep(200).then(() => step.run('inner', () => 1))
+      await step.run('outer', slow, { timeout: 100 }).catch(() => {})
+      const attempt = await step.run('long', (context?: { attempt: number }) =>
+        clock.sleep(500).then(() => context?.attempt),
+      )
+      return await step.sleep('nap', 1_000).then(() => attempt)
+    }, exact)
+    expect(await (await queue.add('a', 1)).waitUntilFinished({ timeoutMs: 9_000 })).toBe(1)
+  }),
+)
+
+test(
+  'neither an invalid call nor an undo on an earlier path prevents a refund',
+  onStore(async (kafka, { clock }) => {
+    const queue = await kafka.queue('q', { backoff: false })
+    const [undo, flaky] = [vi.fn(), vi.fn().mockRejectedValueOnce(new Error('once'))]
+    queue.worker(async (_, { step }) => {
+      await step.sleepUntil('invalid', Number.NaN).catch(() => {})
+      await step
+        .run('flaky', () => flaky())
+        .catch(async error => {
+          await step.run('note', () => 1, { undo })
+          throw error
+        })
+      await step.run('charge', () => 2, { undo })
+      await step.waitForEvent('go')
+    }, exact)
+    const job = await queue.add('a', 1)
+    await clock.sleep(1_000)
+    await queue.cancel(job.id)
+    await expect(job.waitUntilFinished({ timeoutMs: 60_000 })).rejects.toThrow('step note with an')
+    expect(undo.mock.calls.map(([result]) => result)).toEqual([2])
+  }),
+)
+
+test(
+  'a function that ignores its abort keeps the resources of its exact run',
+  onStore(async (kafka, { clock }) => {
+    const queue = await kafka.queue('q', { attempts: 1 })
+    const [lock, seen] = [limiter(1), [] as string[]]
+    const work = () => clock.sleep(60_000).then(() => seen.push('work'))
+    queue.worker(
+      (_, { step }) => {
+        step.onRunEnd(() => seen.push('cleanup'))
+        return step.withLimit(lock, () => step.run('a', work))
+      },
+      { ...exact, timeout: 100 },
+    )
+    await expect((await queue.add('a', 1)).waitUntilFinished()).rejects.toThrow('timeout')
+    expect(await lock(async () => [...seen])).toEqual(['work', 'cleanup'])
+  }),
+)
+
+test(
+  'a handler that no longer reads step holds a job with exact steps',
+  onStore(async (kafka, { clock }) => {
+    const queue = await kafka.queue('q')
+    let runs = 0
+    queue.worker((_, context) => runs++ === 0 && context.step.sleep('nap', 1_000), exact)
+    const { id } = await queue.add('a', 1)
+    await clock.sleep(5_000)
+    expect((await queue.getJob(id))?.held).toEqual({ step: 'nap', reason: 'missing' })
+  }),
+)

@@ -97,7 +97,7 @@ export class ErrorCopier {
   }
 
   copy(thrown: unknown): Copy {
-    const copy = this.#read(() => thrown, { path: '', key: 'message', depth: 0, keepsTexts: true })
+    const copy = this.#read(() => thrown, { path: '', key: 'message', depth: 0, keepsTexts: false })
     return copy === undefined ? ['undefined'] : copy
   }
 

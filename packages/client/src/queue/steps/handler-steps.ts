@@ -17,7 +17,7 @@ import { RunFailures } from './run-failures.ts'
 import type { ReplayMode, Run, RunEnding } from './run-parts.ts'
 import { type SignalReader, withReader } from './signal-readers.ts'
 import { StepCall, type Work } from './step-call.ts'
-import { runningStep, stepError, warnOfInnerWait } from './step-function.ts'
+import { originStep, runningStep, stepError, warnOfInnerWait } from './step-function.ts'
 import type { JobMethods, StepHistory, StepHost, StepRequest } from './step-host.ts'
 import { StepTurns } from './step-turns.ts'
 import { UndoRun } from './undo-run.ts'
@@ -25,6 +25,7 @@ import { UndoRun } from './undo-run.ts'
 const methodOf = { run: 'run', sleep: 'sleep', event: 'waitForEvent', invoke: 'invoke' } as const
 
 export class HandlerSteps implements Run {
+  readonly key: symbol = Symbol()
   readonly host: StepHost
   readonly clock: Clock
   readonly history: StepHistory
@@ -36,6 +37,8 @@ export class HandlerSteps implements Run {
   #slots: LimiterSlots | undefined
   /** The arguments of `onRunEnd`. */
   #cleanups: (() => unknown)[] | undefined
+  /** Set if functions outlast the run. Resolves when they no longer need its resources. */
+  #inUse: PromiseWithResolvers<unknown> | undefined
   /** Resolves when this run has been suspended for one that replaces it. */
   #replaced: Promise<void> | undefined
 
@@ -168,8 +171,7 @@ export class HandlerSteps implements Run {
     this.machine.close()
     this.turns.close()
     for (const call of this.machine.waiting) call.cancelBackOff()
-    while (this.#cleanups?.length) void cleanUp(this.#cleanups.pop())
-    this.#slots?.close()
+    if (this.#cleanups || this.#slots) this.#returnResources()
     this.mode.observe({ type: 'closed', how })
   }
 
@@ -203,7 +205,28 @@ export class HandlerSteps implements Run {
   }
 
   onActivity(): boolean {
-    return this.#isRunning() || this.machine.answers(runningStep(this) !== undefined)
+    if (this.#isRunning()) return true
+    const isInner = runningStep(this) !== undefined
+    if (isInner) this.#inUse?.resolve(undefined)
+    return this.machine.answers(isInner)
+  }
+
+  /** An exact run waits for its running functions, unless one may never get its answer. */
+  #returnResources(): void {
+    const calls = this.history.replay === 'exact' ? [...this.machine.calls.values()] : []
+    const running = calls.filter(call => call.isRunning)
+    if (running.length > 0 && !calls.some(call => call.isInner && !call.isSettled)) {
+      this.#inUse ??= Promise.withResolvers()
+      void Promise.allSettled(running.map(call => call.afterTry(() => {}))).then(
+        this.#inUse.resolve,
+      )
+    }
+    const cleanUpAll = (): void => {
+      while (this.#cleanups?.length) void cleanUp(this.#cleanups.pop())
+    }
+    if (this.#inUse === undefined) cleanUpAll()
+    else void this.#inUse.promise.then(cleanUpAll)
+    this.#slots?.close(this.#inUse?.promise)
   }
 
   get #waitingNames(): string[] {
@@ -296,16 +319,20 @@ export class HandlerSteps implements Run {
     call.matched(stored)
     this.mode.observe({ type: 'admitted', call, admission })
     if (machine.isUndoing) this.undo?.endReplay()
+    const isNew = stored === undefined && this.history.replay === 'exact'
+    if (admission === 'ignore' && isNew && !machine.isUndoing) call.validate()
     if (admission === 'replay' || admission === 'ignore') return void this.turns.next()
     this.#place(call)
     const slot = this.#slots?.awaitedSlot
     if (admission === 'defer' || slot !== undefined) call.defer(slot)
     if (admission === 'start') call.start()
-    else if (stored === undefined && this.history.replay === 'exact') call.validate()
+    else if (isNew) call.validate()
   }
 
   /** Adds to the request where the handler is; see `StepStart`. */
-  #place({ request, outer }: StepCall): void {
+  #place({ request, outer: running }: StepCall): void {
+    // A function may go on after its step has failed, and a replay skips that part too.
+    const outer = this.history.replay === 'exact' ? originStep(this.key) : running
     if (outer === undefined) {
       const gapMs = Math.floor(this.turns.gapMs) || undefined
       Object.assign(request, { after: this.machine.replay.position, gapMs })
@@ -313,7 +340,8 @@ export class HandlerSteps implements Run {
     }
     // A replay skips the function of the outer step, so it must not expect the inner one.
     const given = this.machine.calls.get(outer.name)?.request
-    const { after, outerAfter = after, outer: next, around: rest = [] } = given ?? {}
+    const failedAfter = given === undefined ? this.machine.replay.position : undefined
+    const { after, outerAfter = after ?? failedAfter, outer: next, around: rest = [] } = given ?? {}
     const around = next === undefined ? undefined : [next, ...rest]
     Object.assign(request, { outer: outer.name, outerAfter, around })
   }

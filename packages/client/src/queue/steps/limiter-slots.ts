@@ -105,11 +105,15 @@ export class LimiterSlots {
     void this.#queued.values().next().value?.start(false)
   }
 
-  close(): void {
+  /** No work starts from now on. The slots are returned at once, or after `inUse`. */
+  close(inUse?: Promise<unknown>): void {
     if (this.#isClosed) return
     this.#isClosed = true
     this.#wasBehindOthers = !this.hasSlot || this.isBehindOthers
-    for (const release of this.#held.keys()) release()
+    for (const release of this.#held.keys()) {
+      if (inUse === undefined) release()
+      else void inUse.then(release)
+    }
     this.#queued.clear()
   }
 

@@ -13,6 +13,7 @@ import type { UndoRun } from './undo-run.ts'
 
 /** It also stands for the run in `runningStep`. */
 export interface Run {
+  readonly key: symbol
   readonly host: StepHost
   readonly clock: Clock
   readonly history: StepHistory

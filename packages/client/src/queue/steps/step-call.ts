@@ -33,6 +33,7 @@ export class StepCall implements Call {
   /** 0 until it has started. */
   #attempt = 0
   #isSettled = false
+  #isRunning = false
   /** The asynchronous context of the call, if it starts later. */
   #scope: AsyncResource | undefined
   /** The slot of a limiter that it must not start without. */
@@ -80,6 +81,11 @@ export class StepCall implements Call {
   /** Resolves once the host has checked its arguments or, after that, has stored its failure. */
   get checked(): Promise<unknown> | undefined {
     return this.#checked
+  }
+
+  /** Whether its function is running. */
+  get isRunning(): boolean {
+    return this.#isRunning
   }
 
   /** Whether its function is running, and has a signal. */
@@ -233,17 +239,28 @@ export class StepCall implements Call {
     if (machine.aborted !== undefined) return this.reject(machine.aborted.reason)
     if (request.kind !== 'run' || work === undefined || machine.parks(this)) return
     const { name, options } = request
+    const hasContext = options || (work.length > 0 && this.#run.history.replay === 'exact')
     const isRetry = this.#isRetry || attempt > 1
-    const settings = { owner: this.#run, name, attempt, isRetry, options, clock }
+    const settings = {
+      owner: this.#run,
+      runKey: this.#run.key,
+      name,
+      attempt,
+      isRetry,
+      options,
+      clock,
+    }
     try {
       if (options?.undo !== undefined) await this.#registerUndo()
       await host.trace(name, async () => {
         mode.observe({ type: 'entered', call: this })
-        this.#controller = options && new AbortController()
+        this.#controller = hasContext ? new AbortController() : undefined
+        this.#isRunning = true
         try {
           this.#result = { value: await callStep(work, settings, this.#controller) }
         } finally {
           this.#controller = undefined
+          this.#isRunning = false
           mode.observe({ type: 'left', call: this })
         }
         try {

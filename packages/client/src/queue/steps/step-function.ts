@@ -8,6 +8,8 @@ import type { StepContext, StepOptions } from '../types/flow-types.ts'
 export interface StepSettings {
   /** Stands for the run of the handler. */
   readonly owner: object
+  /** The same, without keeping the run in memory. */
+  readonly runKey?: symbol
   readonly name: string
   readonly attempt: number
   readonly isRetry: boolean
@@ -20,6 +22,7 @@ export interface Running {
   readonly name: string
   /** The function has failed before, or one that it is called by. */
   readonly isRetry: boolean
+  readonly runKey: symbol | undefined
   /** Undefined once the function has ended, although its timers and sockets keep this object. */
   owner: object | undefined
   /** The former `owner`, while the function goes on after its timeout. */
@@ -33,6 +36,12 @@ let runningCount = 0
 export function runningStep(owner: object): Running | undefined {
   const step = running.getStore()
   return step?.owner === owner ? step : undefined
+}
+
+/** Like `runningStep`, but also after the step has ended. */
+export function originStep(runKey: symbol): Running | undefined {
+  const step = running.getStore()
+  return step?.runKey === runKey ? step : undefined
 }
 
 /** Whether the current code belongs to a function of `owner` that goes on after its timeout. */
@@ -61,10 +70,10 @@ export function stepError(message: string, code = 'ERR_INVALID_ARGUMENT'): Error
 /** `controller` is for the signal of a step with options. */
 export async function callStep(
   work: (context: StepContext) => unknown,
-  { owner, name, attempt, isRetry, options, clock }: StepSettings,
+  { owner, runKey, name, attempt, isRetry, options, clock }: StepSettings,
   controller: AbortController | undefined,
 ): Promise<unknown> {
-  const step: Running = { name, isRetry, owner }
+  const step: Running = { name, isRetry, owner, runKey }
   const timeoutMs = options?.timeout
   let timer: ReturnType<Clock['setTimer']> | undefined
   runningCount += 1

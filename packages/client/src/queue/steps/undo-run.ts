@@ -32,6 +32,13 @@ export class UndoRun {
     return this.#thrown !== undefined && !this.#run.failures.isFromStep(this.#thrown.cause)
   }
 
+  /** Whether the missing undo has followed a failure that a later attempt may have got past. */
+  get mayBeUnreachable(): boolean {
+    const { history, machine } = this.#run
+    const { missingUndo } = machine
+    return history.steps.some(({ name, mayMove }) => mayMove && name === missingUndo)
+  }
+
   found(request: StepRequest): void {
     if (request.kind === 'run') this.#found.set(request.name, request.options)
   }

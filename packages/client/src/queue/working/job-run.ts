@@ -47,6 +47,7 @@ export interface RunSettings {
   readonly canDelay?: boolean
   /** Whether this run undoes the job. */
   readonly undoes?: boolean
+  readonly hasExactSteps?: boolean
   isUndoableRunning?(): boolean
 }
 
@@ -193,7 +194,15 @@ export class JobRun<Data, Result> implements RunLink {
   /** For a runner in this thread. */
   call(handler: JobHandler<Data, Result>): Result | PromiseLike<Result> {
     const { job, context } = this
-    if (this.#settings.undoes !== true) return handler(job, context)
+    if (this.#settings.undoes !== true) {
+      const handled = handler(job, context)
+      // Its stored steps are missing also if the handler never reads `step`.
+      if (!this.#settings.hasExactSteps || this.#handlerSteps !== undefined) return handled
+      return Promise.resolve(handled).then(result => {
+        this.#openSteps()
+        return result
+      })
+    }
     return this.#openSteps().callHandler(() => handler(job, context), context.signal)
   }
 

@@ -64,6 +64,7 @@ export function singleRun<Data, Result>(
     validations: () => attempt.validations,
     canDelay: store.context.level.has('enqueue'),
     undoes: attempt.held.job.undo !== undefined,
+    hasExactSteps: attempt.held.job.replay === 'exact',
     isUndoableRunning: () => attempt.steps.isUndoableRunning,
   }
   let trace: Trace | undefined

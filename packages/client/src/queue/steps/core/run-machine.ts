@@ -179,6 +179,7 @@ export class RunMachine<C extends Call> {
   /** The call has failed. Returns whether its promise rejects. */
   failed(call: C): boolean {
     this.#calls.delete(call.name)
+    if (this.#addedStep === call.name) this.#addedStep = undefined
     if (this.#open.delete(call)) this.#deferred = this.#deferred.filter(each => each !== call)
     this.#waiting.delete(call)
     if (!this.answers(call.isInner)) this.ignored()

@@ -34,7 +34,8 @@ export class UndoWait {
     this.#timer?.cancel()
     if (machine.isUndoing || missingUndo === undefined) return
     // Code that has lost the undo fails it. Code that cannot get past a new step holds the job.
-    const isHeld = addedStep !== undefined && this.#missing.isInCode(missingUndo)
+    const isHeld =
+      addedStep !== undefined && !undo?.mayBeUnreachable && this.#missing.isInCode(missingUndo)
     // It may also be waiting for a limiter, so each attempt waits longer.
     const failMs = this.#isBlocked ? (history.undo?.[0]?.attempt ?? 1) * blockedMs : silenceMs
     const holdMs = this.#gapMs + missingStepMs
