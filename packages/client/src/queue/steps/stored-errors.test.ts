@@ -77,7 +77,7 @@ test.each([true, false])('no part of a request is stored (listed: %s)', isListed
   expect(warn.mock.calls.map(([message]) => message)).toEqual([expect.stringContaining(named)])
 })
 
-test.each([undefined, null, 0, 'text', { code: '23505', hint: ['a'] }])('%j is kept', thrown => {
+test.each([undefined, null, 0, 'text', { code: '23505', rows: [1] }])('%j is kept', thrown => {
   expect(copied(thrown)).toEqual(thrown)
 })
 
@@ -91,4 +91,9 @@ test('a huge, circular or unreadable error keeps its class and its code', () => 
   expect(storeError(thrown).length).toBeLessThan(16_001)
   const copy = copied(thrown, { Big })
   expect([copy.constructor, copy.code]).toEqual([Big, 'E'])
+})
+
+test('a thrown plain object keeps only the nested texts that classify it', () => {
+  const thrown = { sent: { body: 'card=4242', type: 'charge' } }
+  expect(copied(thrown)).toEqual({ sent: { type: 'charge' } })
 })
