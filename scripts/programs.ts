@@ -23,6 +23,7 @@ export const programs: Readonly<Record<string, Readonly<Record<string, Program>>
     backlog: ['bench/src/backlog.ts', 'what waiting jobs and idle queues cost a broker'],
     soak: ['bench/src/queues/service/soak-main.ts', 'every kind of job for 30 minutes'],
     sick: ['bench/src/sick/main.ts', 'one sick instance of three, against Kafka and NATS'],
+    messages: ['test/simulation/costs/main.ts', 'the frames, flushes and timers of a service'],
     steps: ['bench/src/steps/main.ts', 'what a durable step costs in each mode, against 0.4.0'],
     output: ['bench/src/output.ts', 'a thousand jobs that stream tokens to their readers'],
     define: ['bench/src/define.ts', 'the CPU time of addBulk on a definition and on a plain queue'],
