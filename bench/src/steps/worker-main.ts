@@ -1,5 +1,5 @@
-// One run of the benchmark: a worker and an inline broker from the source of a checkout. Prints
-// their CPU time for each step, in µs, by row.
+// One subject of the benchmark: a worker and an inline broker from the source of a checkout. It
+// answers each plan from its parent with their CPU time per step, in µs.
 //
 //   node worker-main.ts CHECKOUT [exact]
 
@@ -10,7 +10,8 @@ const [checkout = '.', replay] = process.argv.slice(2)
 const source = pathToFileURL(resolve(checkout, 'packages/cluster/src/index.ts')).href
 const { startCluster }: typeof import('@klamm/cluster') = await import(source)
 
-interface Plan {
+export interface Plan {
+  readonly jobs: number
   readonly steps: number
   /** Without it, the steps are `step.run`. */
   readonly sleepMs?: number
@@ -33,27 +34,14 @@ queue.worker(
   { concurrency: 50, ...(replay === 'exact' && { replay }) },
 )
 
-async function costUs(jobs: number, plan: Plan): Promise<number> {
+async function costUs(plan: Plan): Promise<number> {
   const before = process.cpuUsage()
   const finish = async () => await (await queue.add('plan', plan)).waitUntilFinished()
-  await Promise.all(Array.from({ length: jobs }, finish))
+  await Promise.all(Array.from({ length: plan.jobs }, finish))
   const { user, system } = process.cpuUsage(before)
-  return (user + system) / (jobs * plan.steps)
+  return (user + system) / (plan.jobs * plan.steps)
 }
 
-// A sleep of 1 ms may be over before its job is suspended. One of 50 ms causes a replay.
-const rows: Record<string, [jobs: number, Plan]> = {
-  '`run`, 500 jobs of 10': [500, { steps: 10 }],
-  '`run`, one job of 500': [1, { steps: 500 }],
-  '`sleep` of 50 ms, 500 jobs of 10': [500, { steps: 10, sleepMs: 50 }],
-  '`sleep` of 1 ms, 500 jobs of 10': [500, { steps: 10, sleepMs: 1 }],
-  '`sleep` of 1 ms, one job of 200': [1, { steps: 200, sleepMs: 1 }],
-}
-// The warm-up.
-await costUs(500, { steps: 10 })
-await costUs(500, { steps: 10, sleepMs: 20 })
-const costs: Record<string, number> = {}
-for (const [row, [jobs, plan]] of Object.entries(rows)) costs[row] = await costUs(jobs, plan)
-await queue.close()
-await cluster.close()
-console.log(JSON.stringify(costs))
+process.on('message', async (plan: Plan) => process.send?.(await costUs(plan)))
+process.on('disconnect', () => queue.close().then(() => cluster.close()))
+process.send?.('ready')

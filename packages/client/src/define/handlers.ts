@@ -1,6 +1,5 @@
 // Makes one job handler of a definition's handlers and middleware.
 
-import { AsyncResource } from 'node:async_hooks'
 import { invalid } from '../errors.ts'
 import { formatValue, mustBe } from '../option-checks.ts'
 import {
@@ -238,11 +237,10 @@ async function readInOrder(
   read: (stored: unknown) => Promise<unknown>,
 ): Promise<unknown> {
   let reading: Promise<unknown> | undefined
-  // The schema sees the handler's asynchronous context, whichever code calls it.
-  const readOnce = AsyncResource.bind((stored: unknown) => {
+  const readOnce = (stored: unknown): Promise<unknown> => {
     reading ??= stored === undefined ? Promise.resolve() : read(stored)
     return reading
-  })
+  }
   const reader: SignalReader = stored => readOnce(stored).catch(() => {})
   return await readOnce(await Reflect.apply(wait, undefined, [...args, reader]))
 }

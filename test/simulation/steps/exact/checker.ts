@@ -190,7 +190,7 @@ function checkOutput(history: History, job: JobDetails, output: readonly unknown
   must(!isReplayed, `the value of ${name} was refused only in a replay`)
 }
 
-/** Compares the job's end with a run in memory, where steps are promises and awaits take no time. */
+/** Compares the job's end with a run in memory, where steps are promises and nothing else. */
 async function checkResult(history: History, job: JobDetails): Promise<void> {
   const last = history.events.findLast(({ is }) => is === 'returned' || is === 'threw')
   if (job.state === 'cancelled' || isRefused(job)) return

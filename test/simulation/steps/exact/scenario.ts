@@ -1,4 +1,4 @@
-// The jobs and the interruptions of one seed, and the search for a smaller scenario that still fails.
+// The jobs and the interruptions of one seed, and the search for a smaller one that still fails.
 
 import { seededRandom } from '@klamm/base'
 import { type Part, type Program, programOf } from './programs.ts'
