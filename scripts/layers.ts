@@ -130,7 +130,7 @@ const nodeImporters: readonly Permission[] = [
   },
   {
     files: [
-      'packages/client/src/queue/steps/{legacy/ended-runs,limiter-slots,step-call}.ts',
+      'packages/client/src/queue/steps/{legacy/ended-runs,limiter-slots,signal-readers,step-call}.ts',
       'packages/client/src/queue/working/{job-effects,job-scope,threads/thread-calls}.ts',
     ],
     why: 'carrying the asynchronous context of a job does no I/O',

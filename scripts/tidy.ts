@@ -48,6 +48,7 @@ const bannedGlobals: readonly Rule[] = [
     'packages/broker/src/restore/core/choice.ts',
     'test/simulation/queue-api/define-features.test.ts',
     'test/simulation/queue-api/retry-after.test.ts',
+    'test/simulation/steps/exact/{handler,service}.ts',
     'packages/broker/src/cron/cron.ts',
     'packages/cli/src/bench/report.ts',
     'packages/client/src/kafkajs/logger.ts',

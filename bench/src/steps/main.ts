@@ -35,15 +35,16 @@ const { values } = parseArgs({
   options: { quick: { type: 'boolean' }, checkout: { type: 'string' } },
 })
 const reference = values.checkout ?? checkOut(releaseCommits().get(release) ?? '')
-const subjects = [[reference], [repositoryRoot], [repositoryRoot, 'exact']].map(args =>
-  fork(join(import.meta.dirname, 'worker-main.ts'), args).on('exit', code => {
-    if (code !== 0) throw new Error(`the process for ${args.join(' ')} has failed`)
-  }),
-)
-await Promise.all(subjects.map(subject => once(subject, 'message')))
 const rows: string[][] = []
 for (const [row, plan] of Object.entries(plans)) {
   const endMs = performance.now() + (values.quick ? 25_000 : 120_000)
+  // New processes, so that no row pays for the history of another.
+  const subjects = [[reference], [repositoryRoot], [repositoryRoot, 'exact']].map(args =>
+    fork(join(import.meta.dirname, 'worker-main.ts'), args).on('exit', code => {
+      if (code !== 0) throw new Error(`the process for ${args.join(' ')} has failed`)
+    }),
+  )
+  await Promise.all(subjects.map(subject => once(subject, 'message')))
   const [theirs = [], ...ours] = await interleave(
     subjects,
     { rounds: values.quick ? 15 : 45, warmUpRounds: 3, endMs },
@@ -52,6 +53,7 @@ for (const [row, plan] of Object.entries(plans)) {
       return (await once(subject, 'message'))[0]
     },
   )
+  for (const subject of subjects) subject.disconnect()
   rows.push([
     row,
     `${theirs.length}`,
@@ -59,7 +61,6 @@ for (const [row, plan] of Object.entries(plans)) {
     ...ours.map(costs => spreadText(spreadOf(ratiosOf(costs, theirs)))),
   ])
 }
-for (const subject of subjects) subject.disconnect()
 const name = values.checkout === undefined ? release : 'the other'
 const ratios = [`default / ${name}`, `exact / ${name}`]
 console.log(`${thisMachine()}\nCPU µs per step: median (range)\n`)

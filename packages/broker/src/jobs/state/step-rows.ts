@@ -74,7 +74,7 @@ export function putStep(store: Store, job: Job, step: StepRow, earlier?: StepRow
   if (earlier !== undefined && keyOf(job, earlier) === key) charge(job, -1, -lengthOf(earlier))
   else if (earlier !== undefined) deleteStep(store, job, earlier)
   charge(job, 1, lengthOf(step))
-  const row = Object.assign({}, step, { index: earlier?.index ?? job.extras?.steps })
+  const row = { ...step, index: earlier?.index ?? job.extras?.steps }
   writeDetail(store.rows, job, key, row)
   return row
 }

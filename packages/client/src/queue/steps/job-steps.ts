@@ -177,7 +177,7 @@ export class JobSteps extends StepClaim implements AttemptSteps {
     const value = base64Of(this.store.format.steps.encode(plain, `${job.id} (step ${name})`))
     const { claim } = job
     const stored = this.isNumbered
-      ? await this.send({ op: 'endStep', claim, ...step, value })
+      ? await this.send({ ...step, op: 'endStep', claim, value })
       : await this.send({ op: 'step', claim, name, value, startedAt })
     this.#undoable.delete(name)
     if (this.isNumbered) this.run?.progressed()
