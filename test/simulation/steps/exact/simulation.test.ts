@@ -19,3 +19,19 @@ test.each(seeds(2))('exact jobs keep their paths and finish, with the seed %i', 
   const fails = async (smaller: Scenario) => (await brokenInvariant(smaller)) === broken
   await simulateExact(broken ? await shrink(scenario, fails) : scenario)
 })
+
+test('a value is not repeated if the await before it ends in the turn of a later end', async () => {
+  const late = {
+    is: 'run',
+    name: 's2',
+    awaits: 'varying',
+    writes: 'before',
+    ms: 5,
+    fails: 6,
+  } as const
+  const other = { is: 'run', name: 's4', ms: 0, fails: 0 } as const
+  const parts = [{ is: 'all', name: 'all1', parts: [late, other] }] as const
+  const program = { parts, onError: 'retry', dies: false, cancelAt: undefined } as const
+  const programs = Array.from({ length: 20 }, (_, i) => [`job-${i}`, program] as const)
+  await simulateExact({ ...scenarioOf(1), programs, interruptions: [] })
+})

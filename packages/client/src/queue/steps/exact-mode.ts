@@ -20,8 +20,6 @@ export class ExactMode implements ReplayMode {
   readonly #run: Run
   /** No ordinary await lies between the current code and the start, a call or an end. */
   #isAtStep = true
-  /** A report has followed an ordinary await, during which this run may have got further ends. */
-  #hasReportedLate = false
   #runningFunctions = 0
   #refusals = 0
 
@@ -75,8 +73,8 @@ export class ExactMode implements ReplayMode {
     const { machine, turns } = this.#run
     const isConcurrent = machine.hasOpenCalls
     const isAmbiguous = isConcurrent && !this.#isAtStep && !place.isBehind
-    this.#hasReportedLate ||= !this.#isAtStep
-    const mayBeBehind = place.mayBeBehind || this.#hasReportedLate
+    // An ordinary await can move a stored call past further ends, and may end in the turn of one.
+    const mayBeBehind = true
     const during = isAmbiguous && this.#runningFunctions > 0 ? null : undefined
     const isPrompt = turns.isReacting && this.#isAtStep
     const sent = send({ ...place, isPrompt, isConcurrent, isAmbiguous, mayBeBehind, during })
