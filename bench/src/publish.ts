@@ -13,6 +13,7 @@ const parts: Readonly<Record<string, () => string[]>> = {
     'queues/main.ts',
     ...['--loads', 'embedded-30,embedded-300,bulk,single,20kb,200kb', '--rounds', '3'],
   ],
+  service: () => ['queues/main.ts', '--loads', 'service'],
   streams: () => [
     'against/main.ts',
     ...['--rows', 'produce-1k,floor,consume-1k,kill,start,idle', '--rounds', '1'],

@@ -7,7 +7,11 @@ import { resolve } from 'node:path'
 export const publishedDirectory = resolve(import.meta.dirname, '..')
 
 /** Does nothing unless `directory` is that of the published results. */
-export function updateReadme(directory: string, section: 'queues' | 'streams', text: string): void {
+export function updateReadme(
+  directory: string,
+  section: 'queues' | 'service' | 'streams',
+  text: string,
+): void {
   if (resolve(directory) !== publishedDirectory) return
   const path = resolve(publishedDirectory, '../README.md')
   writeFileSync(path, withSection(readFileSync(path, 'utf8'), section, text))

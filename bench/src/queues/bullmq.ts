@@ -39,9 +39,13 @@ export const contestant: Contestant = ([server = ''], name) => {
   return bullMqQueue(name, { host, port: Number(port) })
 }
 
-export async function bullMqQueue(name: string, connection: object): Promise<BenchQueue> {
+export async function bullMqQueue(
+  name: string,
+  connection: object,
+  forAdding: object = connection,
+): Promise<BenchQueue> {
   const removeOnComplete = name === 'aged' || name === 'beside' ? 100_000 : true
-  const queue = new Queue(name, { connection, defaultJobOptions: { removeOnComplete } })
+  const queue = new Queue(name, { connection: forAdding, defaultJobOptions: { removeOnComplete } })
   await queue.waitUntilReady()
   return {
     add: payload => queue.add('job', payload),

@@ -2,7 +2,7 @@
 // job that was added is handled exactly once, and that the server has it as completed.
 // `entrants.ts` bundles it, because stripping types would add to the memory that is measured.
 
-import { randomBytes, randomUUID } from 'node:crypto'
+import { randomBytes, randomInt, randomUUID } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { serve } from '../clients/peer.ts'
 import type { BenchQueue, Contestant, Instance, Payload, Purpose } from './contestant.ts'
@@ -28,7 +28,9 @@ export type Step =
   /** Adds jobs at a steady rate for an idle worker. */
   | { readonly kind: 'latency'; readonly perSecond: number }
   /** Starts a worker on each queue that keeps running, for the jobs of all instances. */
-  | { readonly kind: 'serve'; readonly concurrency: number }
+  | { readonly kind: 'serve'; readonly concurrency: number; readonly listsJobs?: true }
+  /** Adds jobs at random times to random queues, and numbers them from `first`. */
+  | { readonly kind: 'scatter'; readonly first: number; readonly durationMs: number }
   /** Adds jobs at a steady rate, without waiting for the previous one, to each queue in turn. */
   | { readonly kind: 'trickle'; readonly perSecond: number; readonly delayMs: number }
   /** Returns how many jobs the worker of `serve` has handled. */
@@ -41,10 +43,12 @@ export type Request = Step & { readonly jobs?: number; readonly bytes?: number }
 export interface Timing {
   readonly wallMs: number
   readonly cpuMs: number
-  /** For each job, from the call of `add`: to its handler in `latency`, to its end in `trickle`. */
+  /** For each job, from the call of `add`: to its handler in `latency`, to its end otherwise. */
   readonly latenciesMs?: readonly number[]
   /** The answer to `handled` and `unfinished`. */
   readonly count?: number
+  /** With `listsJobs`, the jobs that were handled since the last `handled`. */
+  readonly numbers?: readonly number[]
 }
 
 /** A step that takes longer has lost a job. */
@@ -62,6 +66,7 @@ function payloadOf(n: number, bytes: number): Payload {
 
 const queues = {} as Record<Purpose, BenchQueue>
 let served = 0
+const servedNumbers: number[] = []
 
 class Stopwatch {
   readonly #startMs = performance.now()
@@ -189,6 +194,28 @@ async function trickle(
   return { ...stopwatch.read(), latenciesMs }
 }
 
+async function scatter(
+  { first, durationMs }: Step & { kind: 'scatter' },
+  jobs: number,
+  bytes: number,
+): Promise<Timing> {
+  const stopwatch = new Stopwatch()
+  const [firstMs, ended] = [performance.now(), sleep(durationMs)]
+  // Poisson arrivals, given their number.
+  const dueMs = Float64Array.from({ length: jobs }, () => firstMs + Math.random() * durationMs)
+  const adds: Promise<number>[] = []
+  const all = Object.values(queues)
+  for (const [i, atMs] of dueMs.sort().entries()) {
+    const waitMs = atMs - performance.now()
+    if (waitMs > 0) await sleep(waitMs)
+    const queue = all[randomInt(all.length)] as BenchQueue
+    const startMs = performance.now()
+    adds.push(queue.add(payloadOf(first + i, bytes)).then(() => performance.now() - startMs))
+  }
+  const [latenciesMs] = await Promise.all([Promise.all(adds), ended])
+  return { ...stopwatch.read(), latenciesMs }
+}
+
 async function open({ client, servers, purposes, instance }: Step & { kind: 'open' }) {
   const path = `./${client}.mjs`
   const { contestant }: { contestant: Contestant } = await import(path)
@@ -207,15 +234,20 @@ async function run(request: Request): Promise<Timing> {
       return latency(request.perSecond, jobs, bytes)
     case 'trickle':
       return trickle(request, jobs, bytes)
+    case 'scatter':
+      return scatter(request, jobs, bytes)
     case 'open':
       await open(request)
       return stopwatch.read()
     case 'serve':
       for (const queue of Object.values(queues))
-        await queue.work(request.concurrency, () => void served++)
+        await queue.work(request.concurrency, ({ n }) => {
+          served += 1
+          if (request.listsJobs) servedNumbers.push(n)
+        })
       return stopwatch.read()
     case 'handled':
-      return { ...stopwatch.read(), count: served }
+      return { ...stopwatch.read(), count: served, numbers: servedNumbers.splice(0) }
     case 'unfinished': {
       let count = 0
       for (const queue of Object.values(queues)) count += await queue.unfinished()

@@ -4,6 +4,7 @@ import { execFileSync } from 'node:child_process'
 import { existsSync, readFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 
 export interface Payload {
@@ -31,8 +32,8 @@ export interface BenchWorker {
   close(): Promise<void>
 }
 
-/** The last two keep 100,000 completed jobs. pg-boss has neither, and no delays. */
-export type Purpose = 'throughput' | 'latency' | 'aged' | 'beside'
+/** `aged` and `beside` keep 100,000 completed jobs. pg-boss has neither, and no delays. */
+export type Purpose = 'throughput' | 'latency' | 'aged' | 'beside' | `queue-${number}`
 
 /** One of the processes that use the same queue. */
 export interface Instance {
@@ -71,11 +72,24 @@ export class Completions {
   }
 }
 
+/** Repeats a call that fails while the servers form their cluster, for up to a minute. */
+export async function untilReady<T>(call: () => Promise<T>): Promise<T> {
+  for (const endMs = performance.now() + 60_000; ; await sleep(200)) {
+    try {
+      return await call()
+    } catch (error) {
+      if (performance.now() > endMs) throw error
+    }
+  }
+}
+
 const cache = fileURLToPath(new URL('../../node_modules/.cache/queues/', import.meta.url))
 
 export const peerVersions = {
+  amqplib: '2.4.4',
   bullmq: '6.9.0',
   ioredis: '6.2.0',
+  nats: '2.29.3',
   pg: '8.23.1',
   'pg-boss': '12.40.0',
 }

@@ -13,6 +13,7 @@ import type { Request, Timing } from './client-main.ts'
 import type { Purpose } from './contestant.ts'
 import { lastRelease, reclaimingOff } from './klamm-variants.ts'
 import { postgres } from './postgres.ts'
+import { currentRedis, jetStream, rabbitMq } from './replicated-servers.ts'
 
 export interface Entrant {
   readonly name: string
@@ -37,13 +38,25 @@ export const furtherEntrants: readonly Entrant[] = [
   { name: 'release', client: 'klamm', server: lastRelease },
 ]
 
+/** The systems of the `service` load. All but the last flush three copies of a job. */
+export const serviceEntrants: readonly Entrant[] = [
+  { name: 'klamm', client: 'klamm', server: klamm },
+  { name: 'release', client: 'klamm', server: lastRelease },
+  { name: 'rabbitmq', client: 'rabbitmq', server: rabbitMq, brokers: 3 },
+  { name: 'bullmq-3', client: 'bullmq-replicated', server: currentRedis, brokers: 3 },
+  { name: 'jetstream', client: 'jetstream', server: jetStream, brokers: 3 },
+  { name: 'bullmq', client: 'bullmq', server: currentRedis },
+]
+
 export function checkoutEntrant(directory: string): Entrant {
   return { name: 'checkout', client: 'klamm', server: klammIn(directory, 'checkout') }
 }
 
 /** Puts the client's program beside the server's package, so that it imports that `klamm`. */
 export async function bundleClient(server: System): Promise<void> {
-  const clients = [...usualEntrants, ...furtherEntrants].map(({ client }) => client)
+  const clients = [...usualEntrants, ...furtherEntrants, ...serviceEntrants].map(
+    ({ client }) => client,
+  )
   const programs = ['client-main', 'service/service-main', '../sick/klamm-main']
   const modules = new Set([...programs, 'klamm-embedded', ...clients])
   await using build = await rolldown({

@@ -8,8 +8,15 @@ import { measureAged } from './aged.ts'
 import { measureBacklog } from './backlog.ts'
 import { installPeers, peerVersions } from './contestant.ts'
 import { embeddedRates, measureEmbedded } from './embedded.ts'
-import { bundleClient, checkoutEntrant, furtherEntrants, usualEntrants } from './entrants.ts'
+import {
+  bundleClient,
+  checkoutEntrant,
+  furtherEntrants,
+  serviceEntrants,
+  usualEntrants,
+} from './entrants.ts'
 import type { Figure, Plan } from './figures.ts'
+import { measureManyQueues } from './many-queues.ts'
 import { measureOneNode, oneNodeLoads } from './one-node.ts'
 import { saveRun } from './results.ts'
 import { measureBackground } from './service/background.ts'
@@ -40,19 +47,24 @@ const scale = Number(values.scale)
 if (!(scale > 0 && scale <= 100))
   fail(`--scale must be above 0 and at most 100; got '${values.scale}'`)
 const plan: Plan = { durability, rounds, scale, isQuick: values.quick }
-const entrants = [
-  ...choose('systems', [...usualEntrants, ...furtherEntrants], usualEntrants),
-  ...(values.checkout === undefined ? [] : [checkoutEntrant(values.checkout)]),
-]
 const embeddedLoads = embeddedRates.map(rate => ({ name: `embedded-${rate}`, rate }))
 const backlogLoad = { name: 'backlog' }
 const [agedLoad, backgroundLoad] = [{ name: 'aged' }, { name: 'background' }]
+const serviceLoad = { name: 'service' }
 const usualLoads = [...embeddedLoads, ...oneNodeLoads, backlogLoad]
-const loads = choose('loads', [...usualLoads, agedLoad, backgroundLoad], usualLoads)
+const loads = choose('loads', [...usualLoads, agedLoad, backgroundLoad, serviceLoad], usualLoads)
+const isService = loads.includes(serviceLoad)
+if (isService && loads.length > 1) fail('the service load has its own systems, and must run alone')
+const entrants = [
+  ...(isService
+    ? choose('systems', serviceEntrants, serviceEntrants)
+    : choose('systems', [...usualEntrants, ...furtherEntrants], usualEntrants)),
+  ...(values.checkout === undefined ? [] : [checkoutEntrant(values.checkout)]),
+]
 const rates = embeddedLoads.filter(load => loads.includes(load)).map(({ rate }) => rate)
 const oneNode = oneNodeLoads.filter(load => loads.includes(load))
 const [isAged, isBackground] = [loads.includes(agedLoad), loads.includes(backgroundLoad)]
-if ((rates.length > 0 || isAged || isBackground) && durability === 'os')
+if ((rates.length > 0 || isAged || isBackground || isService) && durability === 'os')
   fail('the embedded loads run only with fsync')
 if (isAged && entrants.some(({ client }) => client === 'pg-boss'))
   fail('the aged load does not run with pg-boss; name the others in --systems')
@@ -77,6 +89,7 @@ if (oneNode.length > 0) figures.push(...(await measureOneNode(entrants, oneNode,
 if (loads.includes(backlogLoad)) figures.push(...(await measureBacklog(entrants, plan)))
 if (isAged) figures.push(...(await measureAged(entrants, plan)))
 if (isBackground) figures.push(...(await measureBackground(entrants, plan)))
+if (isService) figures.push(...(await measureManyQueues(entrants, plan)))
 const [lines, machine] = [linesOf(figures), thisMachine()]
 console.log(`${versions.join(', ')}; ${machine}\n\n${tableOf(lines)}`)
 if (values.out !== undefined) {

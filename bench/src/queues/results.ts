@@ -31,7 +31,8 @@ export function saveRun(directory: string, run: Run): void {
   const runs = withRun(existsSync(path) ? JSON.parse(readFileSync(path, 'utf8')) : [], run)
   writeFileSync(path, `${JSON.stringify(runs, undefined, 2)}\n`)
   writeFileSync(join(directory, 'RESULTS-queues.md'), pageOf(runs))
-  updateReadme(directory, 'queues', headlinesOf(runs))
+  updateReadme(directory, 'queues', headlinesOf(runs, headlineSystems, headlines))
+  updateReadme(directory, 'service', headlinesOf(runs, serviceSystems, [/^20 queues, /]))
 }
 
 function pageOf(runs: readonly Run[]): string {
@@ -63,6 +64,14 @@ const headlineSystems = {
   'pg-boss': 'pg-boss',
 }
 
+const serviceSystems = {
+  klamm: 'Klamm',
+  rabbitmq: 'RabbitMQ',
+  'bullmq-3': 'BullMQ, three Redis',
+  jetstream: 'JetStream',
+  bullmq: 'BullMQ, one Redis',
+}
+
 /** The README has the same rows whoever wins them. */
 const headlines = [
   /^embedded, 30 .*CPU/,
@@ -71,16 +80,20 @@ const headlines = [
   /^(process, concurrency 100|add, one at a time), jobs\/s$/,
 ]
 
-function headlinesOf(runs: readonly Run[]): string {
+function headlinesOf(
+  runs: readonly Run[],
+  systems: Readonly<Record<string, string>>,
+  patterns: readonly RegExp[],
+): string {
   const lines = runs.flatMap(run => run.lines)
-  const shown = headlines.flatMap(pattern => lines.filter(({ title }) => pattern.test(title)))
+  const shown = patterns.flatMap(pattern => lines.filter(({ title }) => pattern.test(title)))
   const rows = shown.map(({ title, better, values }) => {
-    const figures = Object.keys(headlineSystems).map(name => values[name])
+    const figures = Object.keys(systems).map(name => values[name])
     const best = (better === 'more' ? Math.max : Math.min)(...figures.flatMap(each => each ?? []))
     const cells = figures.map(each => (each === best ? `**${valueText(each)}**` : valueText(each)))
     return [title.includes(':') ? title : `one node: ${title}`, ...cells]
   })
   const sources = runs.filter(run => run.lines.some(line => shown.includes(line)))
   const warnings = [...new Set(sources.map(warningOf))].join('')
-  return `${markdownTable(['', ...Object.values(headlineSystems)], rows)}\n${warnings}`.trim()
+  return `${markdownTable(['', ...Object.values(systems)], rows)}\n${warnings}`.trim()
 }

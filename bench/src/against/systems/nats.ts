@@ -12,8 +12,10 @@ import { type ClusterPlan, portsPerBroker, type Shape, type System } from './sys
 const run = promisify(execFile)
 const programs = fileURLToPath(new URL('../../../node_modules/.cache/nats', import.meta.url))
 
+export const natsServerModule = 'github.com/nats-io/nats-server/v2@v2.15.3'
+
 const modules = {
-  'nats-server': 'github.com/nats-io/nats-server/v2@v2.15.3',
+  'nats-server': natsServerModule,
   nats: 'github.com/nats-io/natscli/nats@v0.5.1',
 }
 

@@ -1,0 +1,122 @@
+// The `service` load: three instances whose jobs arrive at random times on twenty queues. CPU time
+// and memory are sums over the instances and the servers.
+
+import { setTimeout as sleep } from 'node:timers/promises'
+import { anonymousMbOf, cpuSecondsOf } from '../processes.ts'
+import { roundsOf } from '../rounds.ts'
+import { type Entrant, type Running, startService } from './entrants.ts'
+import { type Figure, figuresOf, type Plan, type Row } from './figures.ts'
+
+const queues = Array.from({ length: 20 }, (_, i) => `queue-${i}` as const)
+const jobBytes = 200
+const concurrency = 20
+/** A job that is not completed this long after the last `add` is lost. */
+const lostAfterMs = 60_000
+
+/** With these, three rounds of six systems take seven minutes. */
+const fullSeconds = { warmUp: 18, settle: 3, at1: 9, at30: 4, at300: 7 }
+const quickSeconds = { warmUp: 8, settle: 2, at1: 6, at30: 4, at300: 4 }
+
+const less = (title: string): Row => ({
+  title: `${queues.length} queues, ${title}`,
+  better: 'less',
+})
+
+export async function measureManyQueues(
+  entrants: readonly Entrant[],
+  { rounds, isQuick }: Plan,
+): Promise<Figure[]> {
+  await using stack = new AsyncDisposableStack()
+  const seconds = isQuick ? quickSeconds : fullSeconds
+  const report = (text: string): void =>
+    console.error(`service: ${text} at ${Math.round(process.uptime())} s`)
+  const services: Service[] = []
+  for (const entrant of entrants) {
+    const system = await startService(stack, entrant, queues)
+    const serve = { kind: 'serve', concurrency, listsJobs: true } as const
+    await Promise.all(system.clients.map(client => client.ask(serve)))
+    services.push(new Service(system))
+    report(`${entrant.name} started`)
+  }
+  for (const service of services) await service.load(300, seconds.warmUp)
+  const figures: Figure[] = []
+  for (const { round, subjects } of roundsOf(services, { rounds: rounds ?? (isQuick ? 1 : 3) })) {
+    await sleep(1_000 * seconds.settle)
+    // This rate costs little more than waiting for a turn does, so all systems have it at once.
+    const light = await Promise.all(subjects.map(service => service.load(1, seconds.at1)))
+    for (const [i, service] of subjects.entries()) {
+      const medium = await service.load(30, seconds.at30)
+      const heavy = await service.load(300, seconds.at300)
+      const measured = figuresOf(service.name, round, [
+        [less('1 job/s: CPU, % of a core'), light[i]?.percentOfCore ?? Number.NaN],
+        [less('30 jobs/s: CPU per job, µs'), medium.microsPerJob],
+        [less('300 jobs/s: CPU per job, µs'), heavy.microsPerJob],
+        [{ ...less('300 jobs/s: p99 of add, ms'), percentile: 99 }, heavy.latenciesMs],
+        [less('300 jobs/s: anonymous memory, MB'), heavy.memoryMb],
+      ])
+      figures.push(...measured)
+    }
+    report(`round ${round + 1} done`)
+  }
+  for (const service of services) await service.verify()
+  return figures
+}
+
+interface Cost {
+  readonly percentOfCore: number
+  readonly microsPerJob: number
+  readonly latenciesMs: readonly number[]
+  readonly memoryMb: number
+}
+
+class Service {
+  readonly name: string
+  readonly #system: Running
+  #added = 0
+
+  constructor(system: Running) {
+    this.name = system.name
+    this.#system = system
+  }
+
+  /** Resolves when each of its jobs has been handled. */
+  async load(rate: number, seconds: number): Promise<Cost> {
+    const { cluster, clients } = this.#system
+    const pids = [...cluster.pids, ...clients.map(({ pid }) => pid)]
+    const [first, jobs] = [this.#added, Math.round((rate * seconds) / clients.length)]
+    const missing = new Set(Array.from({ length: jobs * clients.length }, () => this.#added++))
+    const step = { kind: 'scatter', jobs, bytes: jobBytes, durationMs: 1_000 * seconds } as const
+    const [startMs, cpuBefore] = [performance.now(), cpuSecondsOf(pids)]
+    const timings = await Promise.all(
+      clients.map((client, i) => client.ask({ ...step, first: first + i * jobs })),
+    )
+    await this.#untilNone('handled', async () => {
+      const answers = await Promise.all(clients.map(client => client.ask({ kind: 'handled' })))
+      for (const n of answers.flatMap(({ numbers = [] }) => numbers)) missing.delete(n)
+      return missing.size
+    })
+    const cpuMs = 1_000 * (cpuSecondsOf(pids) - cpuBefore)
+    cluster.check()
+    return {
+      percentOfCore: (100 * cpuMs) / (performance.now() - startMs),
+      microsPerJob: (1_000 * cpuMs) / (this.#added - first),
+      latenciesMs: timings.flatMap(({ latenciesMs = [] }) => latenciesMs),
+      memoryMb: anonymousMbOf(pids),
+    }
+  }
+
+  verify(): Promise<void> {
+    return this.#untilNone('completed', async () => {
+      const { count = Number.NaN } = await this.#system.clients[0].ask({ kind: 'unfinished' })
+      return count
+    })
+  }
+
+  async #untilNone(state: string, countLeft: () => Promise<number>): Promise<void> {
+    const endMs = performance.now() + lostAfterMs
+    for (let left = await countLeft(); left !== 0; left = await countLeft()) {
+      if (performance.now() > endMs) throw new Error(`${this.name}: ${left} jobs were not ${state}`)
+      await sleep(50)
+    }
+  }
+}
