@@ -36,7 +36,7 @@ export type Step = {
 )
 
 const joins = ['sequence', 'all', 'race', 'race', 'race', 'any', 'allSettled'] as const
-const passingFailures = ['any', 'allSettled', 'catch', 'finally', 'loop']
+const passingFailures = ['any', 'allSettled', 'catch', 'finally', 'loop', 'limit']
 
 export interface Group {
   /**
@@ -86,7 +86,7 @@ export function programOf(random: Random): Program {
     hasAwaits: random.chance(onError === 'retry' ? 0.5 : 0.9),
   }
   // A replay cannot wait for a step that began after a failure which a retry has repeated: it may
-  // have been in a `catch`. So such a handler either fails at once, or has no awaits or limiter.
+  // have been in a `catch`. So such a handler has no limiter, and fails at once if it has awaits.
   const omitted = onError !== 'retry' ? [] : traits.hasAwaits ? passingFailures : ['limit']
   let count = 0
   const partOf = (depth: number, isLimited = false): Part => {
