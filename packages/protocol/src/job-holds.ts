@@ -65,16 +65,19 @@ export type HoldReason = (typeof holdReasons)[number]
 export interface StepHold {
   readonly step: string
   readonly reason: HoldReason
+  /** With `missing`: the first step that the handler waits for, and the job has not stored. */
+  readonly newStep?: string | undefined
 }
 
 /** `old_workers`: the job is exact, and no connected worker has that mode. */
 export interface JobHold {
   readonly step?: string | undefined
   readonly reason: HoldReason | 'old_workers'
+  readonly newStep?: string | undefined
 }
 
 /** `cause` is a clause, and `remedy` a sentence. */
-export function holdText({ step, reason }: JobHold): { cause: string; remedy: string } {
+export function holdText({ step, reason, newStep }: JobHold): { cause: string; remedy: string } {
   if (reason === 'old_workers') {
     return {
       cause: "no connected worker supports replay: 'exact'",
@@ -85,14 +88,15 @@ export function holdText({ step, reason }: JobHold): { cause: string; remedy: st
   if (reason === 'added') {
     return {
       cause: `the new step ${name} keeps the handler from reaching an undo`,
-      remedy:
-        'Deploy a handler that skips the new step for older jobs by job.version, or roll back.',
+      remedy: 'List the new step in addedSteps and deploy, or roll back.',
     }
   }
+  const waits = newStep ? `, and waits for the new step ${JSON.stringify(newStep)}` : ''
   return {
-    cause: `the handler has not called the stored step ${name} again`,
+    cause: `the handler has not called the stored step ${name} again${waits}`,
     remedy:
-      'If the step was removed, list it in removedSteps. If one was added before it, skip that for older jobs by job.version. Then deploy, or roll back.',
+      'If the step was removed, list it in removedSteps. ' +
+      'If one was added before it, list that in addedSteps. Then deploy, or roll back.',
   }
 }
 
@@ -109,7 +113,7 @@ export function mergedHeld(all: readonly (HeldJobs | undefined)[]): HeldJobs | u
   if (jobs === 0) return undefined
   const steps = new Map<string, HeldJobs['steps'][number]>()
   for (const each of all.flatMap(part => part?.steps ?? [])) {
-    const key = JSON.stringify([each.name, each.step, each.reason])
+    const key = JSON.stringify([each.name, each.step, each.reason, each.newStep])
     steps.set(key, { ...each, jobs: each.jobs + (steps.get(key)?.jobs ?? 0) })
   }
   return { jobs, steps: [...steps.values()].sort((a, b) => b.jobs - a.jobs).slice(0, maxListed) }

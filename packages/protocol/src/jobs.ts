@@ -654,7 +654,7 @@ export type AlterJobsResult = readonly (JobOperations[keyof JobOperations][1] | 
 /** Where a handler was when it began a step. A replay keeps to that. */
 export interface StepStart {
   readonly name: string
-  /** The `order` of the last end that the handler had got, or 0. */
+  /** The `order` of the last end that the handler had got, or 0. An inserted step has none. */
   readonly after?: number | undefined
   /** The time since then, which the handler has spent outside steps. */
   readonly gapMs?: number | undefined
@@ -710,6 +710,8 @@ export type StepWait = StepStart &
         readonly ms?: number | undefined
         /** From level 6: it takes the next signal of this name, in place of its own name. */
         readonly event?: string | undefined
+        /** From level 7: removed waits. It takes the place of those that share an event with it. */
+        readonly replaces?: readonly string[] | undefined
         /** From level 7, in place of `event`: it takes the next signal with any of these names. */
         readonly events?: readonly string[] | undefined
       }

@@ -13,6 +13,7 @@ const [replay, jobs] = ['exact', { order: {} }] as const
 test.for([
   [{ replay: true }, /replay must be.*exact/],
   [{ removedSteps: 'a' }, /removedSteps must be an array/],
+  [{ addedSteps: [''] }, /addedSteps must be an array/],
   [{ jobs: { order: { removedSteps: [1] } } }, /removedSteps must be an array/],
   [{ errors: [Declined] }, /errors must be an object of classes/],
   [{ errors: { Declined: undefined } }, /errors.Declined must be a class/],
@@ -147,5 +148,13 @@ test(
     expect((await queue.getJob(job.id))?.held).toEqual({ reason: 'old_workers' })
     start()
     await job.waitUntilFinished()
+  }),
+)
+
+test(
+  'the error for a key names the option that a definition lacks',
+  onStore(async client => {
+    const added = defineQueue('orders', { client, jobs }).add('order', undefined, { key: 'k' })
+    await expect(added).rejects.toThrow('requires ordered: true in defineQueue')
   }),
 )

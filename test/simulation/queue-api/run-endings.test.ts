@@ -161,7 +161,11 @@ test(
     await first.close()
     queue.worker(handler('new'), { ...exact, timeout: 300 })
     await clock.sleep(60_000)
-    expect((await queue.getJob(job.id))?.held).toEqual({ step: 'old', reason: 'missing' })
+    expect((await queue.getJob(job.id))?.held).toEqual({
+      step: 'old',
+      reason: 'missing',
+      newStep: 'new',
+    })
     expect(seen).toEqual(['old'])
     queue.worker(handler('new'), { ...exact, removedSteps: ['old'] })
     await job.waitUntilFinished({ timeoutMs: 20_000 })
@@ -369,5 +373,94 @@ test(
     const { id } = await queue.add('a', 1)
     await clock.sleep(5_000)
     expect((await queue.getJob(id))?.held).toEqual({ step: 'nap', reason: 'missing' })
+  }),
+)
+
+test.for(['deploy', 'cancel'])('added steps precede stored ones after a %s', how =>
+  onStore(async (client, { clock }) => {
+    const seen: string[] = []
+    const deploy = async (isNew: boolean, addedSteps: RegExp[]) => {
+      const orders = defineQueue('orders', { client, ...exact, jobs: { order: { addedSteps } } })
+      await orders.worker(async (_, { step }) => {
+        const first = async () => {
+          if (isNew) await step.run('new', () => step.run('inner', () => seen.push('new')))
+          if (isNew) await step.sleep('new-nap', 5_000)
+          return await step.run('a', () => 'a')
+        }
+        const winner = await Promise.race([first(), step.sleep('late', 500)])
+        const rivals = isNew ? [step.run('new-rival', () => 'rival')] : []
+        const second = await Promise.race([...rivals, step.run('b', () => 'b')])
+        await step.run('charge', () => 1, { undo: () => seen.push('refund') })
+        await step.sleep('nap', 2_000)
+        await step.sleep('last', 2_000)
+        seen.push(`${winner}${second}`)
+      })
+      return orders
+    }
+    const { id } = await (await deploy(false, [])).add('order')
+    await clock.sleep(1_000)
+    const orders = await deploy(true, [])
+    await clock.sleep(9_000)
+    const queue = await client.queue('orders')
+    expect((await queue.getSummary()).held?.steps).toMatchObject([{ step: 'a', newStep: 'new' }])
+    if (how === 'cancel') await orders.cancel(id)
+    await deploy(true, [/^new/])
+    await clock.sleep(30_000)
+    expect(seen).toEqual(how === 'cancel' ? ['refund'] : ['new', 'ab'])
+  })(),
+)
+
+test.for([0, 5_000])('a renamed wait gets a signal that is sent after %i ms, once', ms =>
+  onStore(async (kafka, { clock }) => {
+    const queue = await kafka.queue('q')
+    const deploy = (name: string, removedSteps: string[]) =>
+      queue.worker(
+        async (_, { step }) => {
+          const wait = (name: string) => step.waitForEvent(name, { event: 'ok', timeout: 20_000 })
+          const [value] = await Promise.all([wait(name), step.sleep('nap', 3_000)])
+          return `${value} ${await wait('next')}`
+        },
+        { ...exact, removedSteps },
+      )
+    const [first, job] = [deploy('a', []), await queue.add('a', 1)]
+    await clock.sleep(1_000)
+    await first.close()
+    deploy('b', ['a'])
+    await clock.sleep(ms)
+    await queue.signal(job.id, 'ok', 'yes')
+    expect(await job.waitUntilFinished({ timeoutMs: 60_000 })).toBe('yes undefined')
+  })(),
+)
+
+test.for([0, 500])('an ignored refusal and a write beside a step fail after %i ms', ms =>
+  onStore(async (kafka, { clock }) => {
+    const queue = await kafka.queue('q', { attempts: 1 })
+    queue.worker(async (job, { step }) => {
+      if (job.name === 'invoke') void step.invoke('mail', queue, 1, { attempts: -1 })
+      const running = step.run('x', () => clock.sleep(ms))
+      if (job.name === 'write') await clock.sleep(250).then(() => job.write(1))
+      await running
+    }, exact)
+    await expect((await queue.add('invoke', 1)).waitUntilFinished()).rejects.toThrow('attempts')
+    await expect((await queue.add('write', 1)).waitUntilFinished()).rejects.toThrow('job.write')
+  })(),
+)
+
+test(
+  'a job comes to rest although onRunEnd rejects what its handler awaits',
+  onStore(async (kafka, { clock }) => {
+    const queue = await kafka.queue('q', { attempts: 1 })
+    let running = 0
+    queue.worker((_, { step }) => {
+      running += 1
+      step.onRunEnd(() => running--)
+      const watch = new Promise((_, reject) => step.onRunEnd(() => reject(new Error('aborted'))))
+      return Promise.race([step.waitForEvent('go'), watch])
+    }, exact)
+    const job = await queue.add('a', 1)
+    await clock.sleep(300_000)
+    expect(running).toBe(0)
+    await queue.signal(job.id, 'go', 7)
+    expect(await job.waitUntilFinished()).toBe(7)
   }),
 )

@@ -123,8 +123,8 @@ export function definitionOf(
   checkQueueName(name)
   checkNames('defineQueue', given, [...optionNames, ...settingNames])
   const { jobs, schedulers: _, state, output, serializer, client: own, ...rest } = given
-  const { replay: mode, removedSteps, errors, ...settings } = rest
-  const replay = { replay: mode, removedSteps, errors }
+  const { replay: mode, removedSteps, addedSteps, errors, ...settings } = rest
+  const replay = { replay: mode, removedSteps, addedSteps, errors }
   checkReplayOptions(replay)
   const options = inMs<QueueOptions>(settings)
   checkQueueOptions(options)

@@ -30,7 +30,7 @@ export class JobKind implements JobLink {
   /** Undefined if the job declares no result. */
   readonly result: Values | undefined
   readonly signals = new Map<string, Values>()
-  /** Those of the queue, with the job's own `removedSteps`. */
+  /** Those of the queue, with the job's own `removedSteps` and `addedSteps`. */
   readonly replay: ReplaySettings
   /** `enqueue` throws at once for invalid data. */
   readonly #dataNow: Values
@@ -53,10 +53,12 @@ export class JobKind implements JobLink {
       'signals',
       'options',
       'removedSteps',
+      'addedSteps',
     ])
     checkReplayOptions(schemas)
     const removedSteps = [...(replay.removedSteps ?? []), ...(schemas.removedSteps ?? [])]
-    this.replay = { ...replay, removedSteps, values: stepValues }
+    const addedSteps = [...(replay.addedSteps ?? []), ...(schemas.addedSteps ?? [])]
+    this.replay = { ...replay, removedSteps, addedSteps, values: stepValues }
     this.#defaults = checkedDefaults(job, schemas.options)
     this.name = name
     this.target = target

@@ -222,6 +222,7 @@ test('the value of a step keeps its types only in an exact definition', () => {
   const handler: HandlerOf<typeof exact.jobs.a> = async (_, context) => {
     expectTypeOf(context).toExtend<DefinedContext>()
     const at = await context.step.run('at', () => new Date(), { undo: at => at?.getTime() })
+    expectTypeOf(await context.step.run('x', ({ attempt }) => attempt)).toEqualTypeOf<number>()
     expectTypeOf(at).toEqualTypeOf<Date>()
   }
   void (() => [

@@ -48,6 +48,8 @@ export interface JobSchemas {
   readonly options?: WithDurations<Omit<JobOptions, 'runAt'>> | undefined
   /** Adds to the `removedSteps` of the queue, for this job only. */
   readonly removedSteps?: ReplayOptions['removedSteps']
+  /** Adds to the `addedSteps` of the queue, for this job only. */
+  readonly addedSteps?: ReplayOptions['addedSteps']
 }
 
 /** A client, or a function that is called once, when the client is first needed. */
@@ -266,7 +268,7 @@ export interface ExactSteps {
    * As `Steps.run`, but the value keeps the types Date, Set, Map, BigInt, URL and Uint8Array. An
    * instance of any other class fails the step with ERR_SERIALIZATION.
    */
-  run<T>(name: string, work: () => T | PromiseLike<T>): Promise<T>
+  run<T>(name: string, work: (context: StepContext) => T | PromiseLike<T>): Promise<T>
   /** Gives the step an undo, or attempts or a timeout of its own. */
   run<T>(
     name: string,

@@ -39,7 +39,7 @@ export function workersOf(
   { replay, errors: definedErrors }: ReplayOptions,
 ): Pick<AnyDefinition, 'worker' | 'batchWorker' | 'threadHandler'> {
   const { name } = target
-  const removedStepsOf = (job: string) => kinds.get(job)?.replay.removedSteps
+  const changesOf = (job: string) => kinds.get(job)?.replay
   const started = async (
     options: Pick<WorkerOptions, 'name'>,
     start: (queue: Queue) => Worker,
@@ -68,7 +68,7 @@ export function workersOf(
         const linked = {
           ...options,
           errors: withErrors(definedErrors, errors),
-          [replayLink]: { removedStepsOf, values: stepValues },
+          [replayLink]: { changesOf, values: stepValues },
         }
         return await started(options, queue => {
           if (!isOlder(queue)) return queue.worker(handler, linked)
@@ -83,7 +83,7 @@ export function workersOf(
         )
       }
       const links = {
-        [replayLink]: { removedStepsOf },
+        [replayLink]: { changesOf },
         [threadLink]: threadLinkOf(target, [...kinds.keys()]),
       }
       const linked = { ...options, errors, ...links }
@@ -109,7 +109,7 @@ export function workersOf(
 }
 
 function checkWorkerOptions(all: object): void {
-  for (const option of ['replay', 'removedSteps'].filter(each => each in Object(all)))
+  for (const option of ['replay', 'removedSteps', 'addedSteps'].filter(each => each in Object(all)))
     throw invalid(`${option} is an option of defineQueue, and not of its worker`)
   checkNames('a worker', all, [...optionNames, 'errors'])
 }

@@ -25,10 +25,18 @@ export async function storedOptions(options: Options): Promise<Options> {
   return { ...options, name: kind.name, data: await kind.data.store(options.data), signals, events }
 }
 
-export function replayOptionsOf({ job, replay, removedSteps, errors }: Options): ReplayOptions {
-  if (job === undefined) return { replay, removedSteps, errors }
-  if ((replay ?? removedSteps) !== undefined)
-    throw new ConfigError('checkHandler: replay and removedSteps come from the definition of job')
+export function replayOptionsOf({
+  job,
+  replay,
+  removedSteps,
+  addedSteps,
+  errors,
+}: Options): ReplayOptions {
+  if (job === undefined) return { replay, removedSteps, addedSteps, errors }
+  if ((replay ?? removedSteps ?? addedSteps) !== undefined)
+    throw new ConfigError(
+      'checkHandler: addedSteps, replay and removedSteps come from the definition of job',
+    )
   const { values, ...defined } = (linkOf(job) as JobKind).replay ?? {}
   const linked = { ...defined, [replayLink]: { values } }
   return { ...linked, errors: withErrors(defined.errors, errors) }

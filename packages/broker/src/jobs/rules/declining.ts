@@ -20,8 +20,9 @@ import { checkSuccessorOf } from './debouncing.ts'
 /** Each claim reads, and each commit lists, up to this many sections of this many builds. */
 const maxSections = 32
 const maxBuilds = 16
-/** From this many sections on, a first hold is treated like a second one, so that they merge. */
+/** From this many sections on, or beyond this many holders of a job, their entries merge. */
 const manySections = 8
+const maxHolders = 4
 /** A worker gets the jobs of further names, and declines each by itself. */
 const maxUnknownNames = 100
 
@@ -70,18 +71,18 @@ export function declineJob(store: Store, worker: Worker, job: Job): boolean {
 }
 
 /**
- * Makes an active job wait for any other worker, or after a second hold for one that has started
+ * Makes an active job wait for any other worker, or after many holds for one that has started
  * later. So it comes to rest however many there are. Returns false if that cannot be stored.
  */
 export function holdAtStep(store: Store, { since }: Worker, job: Job, hold: StepHold): boolean {
   if (since === undefined) return false
   const entries = entriesOf(job.extras?.declinedBy)
-  const holder = Number(entries.find(isHolder)?.slice(1))
+  const sinceOf = (entry: string): number => Number(entry.slice(1))
+  const holders = entries.filter(each => isHolder(each) && isConnected(store, sinceOf(each)))
   const isCrowded = Object.keys(store.meta.declined ?? {}).length >= manySections
-  const entry = isConnected(store, holder)
-    ? `<${Math.max(since, holder)}`
-    : `${isCrowded ? '<' : '='}${since}`
-  return moveTo(store, job, [...entries.filter(each => !isHolder(each)), entry], hold)
+  const merges = isCrowded || holders.length >= maxHolders || holders[0]?.startsWith('<')
+  const next = merges ? [`<${Math.max(since, ...holders.map(sinceOf))}`] : [...holders, `=${since}`]
+  return moveTo(store, job, [...entries.filter(each => !isHolder(each)), ...next], hold)
 }
 
 function moveTo(store: Store, job: Job, entries: string[], hold: StepHold | undefined): boolean {

@@ -23,6 +23,7 @@ import { endStepHold, moveJob, raiseVersion } from '../state/states.ts'
 import {
   addDeadline,
   charge,
+  deleteStep,
   endDueWaits,
   endWait,
   isNumbered,
@@ -210,8 +211,36 @@ function takeSignalFor(
   job: Job,
   wait: StepWait & { kind: 'event' },
 ): UnreadSignal | undefined {
+  const inherited = replaceWaits(store, job, wait)
+  if (inherited !== undefined) return inherited
   const name = wait.events ? firstSignalled(store, job, wait.events) : (wait.event ?? wait.name)
   return name === undefined ? undefined : takeSignal(store, job, name)
+}
+
+/** Deletes the open waits that this one replaces, and returns the first signal of the others. */
+function replaceWaits(
+  store: Store,
+  job: Job,
+  wait: StepWait & { kind: 'event' },
+): UnreadSignal | undefined {
+  if (!wait.replaces?.length) return undefined
+  const wanted = wait.events ?? [wait.event ?? wait.name]
+  let signal: UnreadSignal | undefined
+  for (const removed of wait.replaces) {
+    const step = readStep(store, job, removed)
+    if (step?.kind !== 'event' || step.isReplaced) continue
+    const events = step.event === undefined ? (step.events ?? [step.name]) : [step.event]
+    const name = events.find(each => wanted.includes(each))
+    if (name === undefined) continue
+    if (isOpen(step)) deleteStep(store, job, step)
+    else if (step.value !== undefined && signal === undefined) {
+      // It is older than all unread signals, and is charged like one.
+      signal = { name, number: (step.order ?? 0) - never, value: step.value }
+      charge(job, 1, step.value.length)
+      putStep(store, job, { ...step, isReplaced: true }, step)
+    }
+  }
+  return signal
 }
 
 /** The steps that have this event or, without an event, this name. Oldest first. */

@@ -79,7 +79,8 @@ export function partsFor(store: Store, reader?: Reader): string[] {
 export function countDeclined({ meta, rows }: Store, job: Job, by: Decliners, step: 1 | -1): void {
   const keys = [countsPrefix(by) + digits(versionOf(job)) + quoted(job.name)]
   const hold = job.extras?.stepHold
-  if (hold) keys.push(`${holdsPrefix}${[job.name, hold.step, hold.reason].map(quoted)}`)
+  if (hold)
+    keys.push(`${holdsPrefix}${[job.name, hold.step, hold.reason, hold.newStep ?? ''].map(quoted)}`)
   for (const key of keys) {
     const count = (rows.read<number>(key) ?? 0) + step
     if (count > 0) rows.write(key, count)
@@ -160,8 +161,8 @@ export function heldJobs(store: Store): HeldJobs | undefined {
   if (sections.length === 0) return undefined
   const steps = store.rows.under(holdsPrefix, jobLimits.items).map(([key, count]) => {
     const parts = `[${key.slice(holdsPrefix.length)}]`
-    const [name, step, reason] = JSON.parse(parts) as [string, string, HoldReason]
-    return { name, step, reason, jobs: Number(count) }
+    const [name, step, reason, newStep] = JSON.parse(parts) as [string, string, HoldReason, string]
+    return { name, step, reason, ...(newStep && { newStep }), jobs: Number(count) }
   })
   const counted = sections.map(([by, jobs]): HeldJobs | undefined => {
     if (entriesOf(by).some(isHolder)) return { jobs, steps: [] }

@@ -15,6 +15,8 @@ export interface StepRow extends Omit<JobStep, 'retryInMs'> {
   readonly turn?: number | undefined
   /** Set if this failed child has made the job a dead letter, so that a retry repeats it. */
   readonly isRepeated?: boolean | undefined
+  /** This removed wait has passed its signal on to a new one. */
+  readonly isReplaced?: boolean | undefined
   /** Its value is a child's result, which has a limit of its own. */
   readonly isUncounted?: boolean | undefined
 }
@@ -49,6 +51,7 @@ function shownStep(store: Store, row: { -readonly [K in keyof StepRow]: StepRow[
   row.index = undefined
   if (row.turn !== undefined) row.turn = undefined
   if (row.isRepeated !== undefined) row.isRepeated = undefined
+  if (row.isReplaced !== undefined) row.isReplaced = undefined
   if (row.isUncounted !== undefined) row.isUncounted = undefined
   return row.retryAt === undefined ? row : { ...row, retryInMs: msUntil(store, row.retryAt) }
 }

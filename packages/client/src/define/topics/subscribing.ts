@@ -28,6 +28,7 @@ const settingNames = [
   'history',
   'deadLetterRetention',
   'removedSteps',
+  'addedSteps',
 ]
 const workerOptionNames = [...ofWorkers, 'errors']
 const optionNames = ['from', 'events', ...settingNames, ...workerOptionNames]

@@ -142,7 +142,8 @@ export class JobAdder<Data> {
         const problem = `queue ${name} is not ordered, because ordered: true could not be applied`
         throw invalid(`${problem}, so a job cannot have a key; see klamm queue settings`)
       }
-      throw invalid(`the job option key requires kafka.queue('${name}', { ordered: true })`)
+      const plain = `without a definition, it requires kafka.queue('${name}', { ordered: true })`
+      throw invalid(`the job option key requires ordered: true in defineQueue; ${plain}`)
     }
     if (key === undefined && !(isOrdered && isExpected)) return
     if (group !== undefined) {

@@ -1,20 +1,20 @@
-// Validates and combines the options `replay`, `removedSteps` and `errors`. Job threads import this
-// file.
+// Validates, combines and applies the `ReplayOptions`. Job threads import this file.
 
 import { types } from 'node:util'
+import type { JobStep } from '@klamm/protocol/jobs'
 import { invalid } from '../../errors.ts'
 import { checkOneOf, mustBe } from '../../option-checks.ts'
 import type { ErrorList, ReplayOptions } from '../types/replay-types.ts'
 
-export const replayOptionNames = ['replay', 'removedSteps', 'errors']
+export const replayOptionNames = ['replay', 'removedSteps', 'addedSteps', 'errors']
 
 /** The key of a `ReplayLink` in the options of a worker, and in the handler of a thread. */
 export const replayLink: unique symbol = Symbol.for('klamm.replayLink')
 
 /** What a definition adds to `ReplayOptions`. */
 export interface ReplayLink {
-  /** In place of `removedSteps`. */
-  removedStepsOf?(jobName: string): ReplayOptions['removedSteps']
+  /** In place of `removedSteps` and `addedSteps`. */
+  changesOf?(jobName: string): ReplayOptions | undefined
   /** Converts the values of an exact job's steps to JSON values and back. */
   readonly values?:
     | { store(value: unknown, step: string): unknown; restore(stored: unknown): unknown }
@@ -26,12 +26,15 @@ export type ReplaySettings = ReplayOptions & ReplayLink
 const maxKeyLength = 100
 
 /** Throws ERR_INVALID_ARGUMENT. */
-export function checkReplayOptions({ replay, removedSteps, errors }: ReplayOptions): void {
+export function checkReplayOptions(options: ReplayOptions): void {
+  const { replay, errors } = options
   checkOneOf('replay', replay, ['exact'])
   const isName = (each: unknown): boolean =>
     (typeof each === 'string' && each !== '') || types.isRegExp(each)
-  if (removedSteps !== undefined && !(Array.isArray(removedSteps) && removedSteps.every(isName))) {
-    throw mustBe('removedSteps', 'an array of step names and regular expressions', removedSteps)
+  for (const option of ['removedSteps', 'addedSteps'] as const) {
+    const names = options[option]
+    if (names !== undefined && !(Array.isArray(names) && names.every(isName)))
+      throw mustBe(option, 'an array of step names and regular expressions', names)
   }
   if (errors === undefined) return
   if (typeof errors !== 'object' || errors === null || Symbol.iterator in errors) {
@@ -58,9 +61,29 @@ export function withErrors(
   return errors === undefined ? defined : { ...defined, ...errors }
 }
 
-export function isRemoved(removedSteps: ReplayOptions['removedSteps'], name: string): boolean {
+export function matcherOf(
+  list: ReplayOptions['removedSteps'],
+): ((name: string) => boolean) | undefined {
+  if (!list?.length) return undefined
   // Unlike `test`, `search` does not depend on earlier calls.
-  const matches = (each: string | RegExp): boolean =>
-    typeof each === 'string' ? each === name : name.search(each) >= 0
-  return removedSteps?.some(matches) === true
+  return name =>
+    list.some(each => (typeof each === 'string' ? each === name : name.search(each) >= 0))
+}
+
+/**
+ * The removed waits that a new one may replace. A signal that a step has followed is used up,
+ * except for a wait that is inserted before stored steps.
+ */
+export function removedWaits(
+  { steps, removedSteps }: ReplayOptions & { readonly steps: readonly JobStep[] },
+  called: ReadonlyMap<string, unknown>,
+  isInserted: boolean,
+): string[] | undefined {
+  const isRemoved = matcherOf(removedSteps)
+  if (isRemoved === undefined) return undefined
+  const followed = new Set(isInserted ? [] : steps.map(({ after }) => after))
+  return steps
+    .filter(({ kind, name }) => kind === 'event' && isRemoved(name) && !called.has(name))
+    .filter(({ order }) => order === undefined || !followed.has(order))
+    .map(({ name }) => name)
 }

@@ -64,15 +64,12 @@ export class ExactMode implements ReplayMode {
     return this.restoreError(thrown)
   }
 
-  ignoredInvocations(): StepCall[] {
-    const calls = [...this.#run.machine.calls.values()]
-    return calls.filter(({ kind, isSettled }) => kind === 'invoke' && !isSettled)
-  }
-
   report(place: WritePlace, send: (place: WritePlace) => Promise<void>): Promise<void> {
     const { machine, turns } = this.#run
     const isConcurrent = machine.hasOpenCalls
-    const isAmbiguous = isConcurrent && !this.#isAtStep && !place.isBehind
+    // A step that the handler has yet to await might as well be open.
+    const mayBeOpen = isConcurrent || this.#run.unobserved.size > 0
+    const isAmbiguous = mayBeOpen && !this.#isAtStep && !place.isBehind
     // An ordinary await can move a stored call past further ends, and may end in the turn of one.
     const mayBeBehind = true
     const during = isAmbiguous && this.#runningFunctions > 0 ? null : undefined

@@ -3,11 +3,13 @@
 // import this file, so it imports almost nothing from the client.
 
 import type { Clock } from '@klamm/base/env'
+import type { StepHold } from '@klamm/protocol/job-holds'
 import { inMs, msOf } from '../common/durations.ts'
-import { isRemoved } from '../common/replay-options.ts'
+import { onObserved } from '../common/observed.ts'
+import { matcherOf, removedWaits } from '../common/replay-options.ts'
 import { errorFields, stackText } from '../common/thrown.ts'
 import type { StepOptions, Steps } from '../types/flow-types.ts'
-import { type Hold, RunMachine } from './core/run-machine.ts'
+import { RunMachine } from './core/run-machine.ts'
 import { ExactMode } from './exact-mode.ts'
 import { invocationOf } from './invocations.ts'
 import { methodsAmongSteps } from './job-methods.ts'
@@ -23,6 +25,8 @@ import { StepTurns } from './step-turns.ts'
 import { UndoRun } from './undo-run.ts'
 
 const methodOf = { run: 'run', sleep: 'sleep', event: 'waitForEvent', invoke: 'invoke' } as const
+/** `onRunEnd` may abort what the handler awaits. That wakes its job only up to this patience. */
+const cleanupWakes = { withinMs: 100, maxPatienceMs: 60_000 }
 
 export class HandlerSteps implements Run {
   readonly key: symbol = Symbol()
@@ -33,10 +37,12 @@ export class HandlerSteps implements Run {
   readonly mode: ReplayMode
   readonly turns: StepTurns
   readonly failures: RunFailures = new RunFailures(this)
+  readonly unobserved: Set<StepCall> = new Set()
   readonly undo: UndoRun | undefined
   #slots: LimiterSlots | undefined
   /** The arguments of `onRunEnd`. */
   #cleanups: (() => unknown)[] | undefined
+  #wakesFromMs = Number.NEGATIVE_INFINITY
   /** Set if functions outlast the run. Resolves when they no longer need its resources. */
   #inUse: PromiseWithResolvers<unknown> | undefined
   /** Resolves when this run has been suspended for one that replaces it. */
@@ -55,14 +61,10 @@ export class HandlerSteps implements Run {
       this.machine.ended(step)?.matched(step)
       this.turns.next()
     })
-    const { steps, undo, replay, removedSteps } = this.history
+    const { steps, undo, replay, removedSteps, addedSteps } = this.history
     const isExact = replay === 'exact'
-    this.machine = new RunMachine({
-      steps,
-      undo,
-      isExact,
-      isRemoved: isExact && removedSteps ? name => isRemoved(removedSteps, name) : undefined,
-    })
+    const [isRemoved, isAdded] = isExact ? [matcherOf(removedSteps), matcherOf(addedSteps)] : []
+    this.machine = new RunMachine({ steps, undo, isExact, isRemoved, isAdded })
     this.undo = undo && new UndoRun(this)
     this.turns = new StepTurns(this, startedAtMs)
     this.mode = isExact ? new ExactMode(this) : new LegacyMode(this, code, classes)
@@ -143,7 +145,7 @@ export class HandlerSteps implements Run {
     mode.observe({ type: 'finished' })
     for (const call of machine.complete()) call.start()
     this.close()
-    const ignored = mode.ignoredInvocations()
+    const ignored = [...this.unobserved].filter(({ kind }) => kind === 'invoke')
     for (const call of ignored) await call.checked
     const refusal = this.failures.ignoredRefusal(ignored)
     if (refusal === undefined) return
@@ -182,10 +184,10 @@ export class HandlerSteps implements Run {
     this.host.suspend(names)
   }
 
-  hold({ step, reason }: Hold): void {
+  hold(hold: StepHold): void {
     this.machine.drop()
     this.close('suspended')
-    this.host.hold(step, reason)
+    this.host.hold(hold)
   }
 
   release(): void {
@@ -221,6 +223,8 @@ export class HandlerSteps implements Run {
         this.#inUse.resolve,
       )
     }
+    if (this.#cleanups?.length && this.history.patienceMs > cleanupWakes.maxPatienceMs)
+      this.#wakesFromMs = this.clock.monotonicMs() + cleanupWakes.withinMs
     const cleanUpAll = (): void => {
       while (this.#cleanups?.length) void cleanUp(this.#cleanups.pop())
     }
@@ -237,7 +241,8 @@ export class HandlerSteps implements Run {
   #isRunning(): boolean {
     const { machine, mode } = this
     if (machine.phase === 'running') mode.observe({ type: 'activity' })
-    else if (!mode.isUnwinding && machine.continued()) this.host.wake(this.turns.nextPatienceMs)
+    else if (mode.isUnwinding || this.clock.monotonicMs() < this.#wakesFromMs) return false
+    else if (machine.continued()) this.host.wake(this.turns.nextPatienceMs)
     return machine.phase === 'running'
   }
 
@@ -268,6 +273,10 @@ export class HandlerSteps implements Run {
     const { machine, mode } = this
     const call = new StepCall(this, request, work, runningStep(this))
     mode.observe({ type: 'called', call })
+    if (call.kind === 'invoke' || (this.history.replay === 'exact' && !call.isInner)) {
+      this.unobserved.add(call)
+      onObserved(call.answer.promise, () => this.unobserved.delete(call))
+    }
     if (!this.onActivity()) return mode.refusal(call.name)
     if (machine.phase === 'running') this.turns.begun()
     if (machine.aborted !== undefined) return mode.refusal(call.name)
@@ -322,10 +331,12 @@ export class HandlerSteps implements Run {
     const isNew = stored === undefined && this.history.replay === 'exact'
     if (admission === 'ignore' && isNew && !machine.isUndoing) call.validate()
     if (admission === 'replay' || admission === 'ignore') return void this.turns.next()
-    this.#place(call)
+    if (admission !== 'insert') this.#place(call)
+    if (isNew && call.request.kind === 'event')
+      call.request.replaces = removedWaits(this.history, machine.calls, admission === 'insert')
     const slot = this.#slots?.awaitedSlot
     if (admission === 'defer' || slot !== undefined) call.defer(slot)
-    if (admission === 'start') call.start()
+    if (admission !== 'defer') call.start()
     else if (isNew) call.validate()
   }
 

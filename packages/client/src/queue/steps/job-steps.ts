@@ -5,7 +5,7 @@
 // that suspends; failures and back-offs then stay in memory.
 
 import { present } from '@klamm/base'
-import type { HoldReason, StepHold } from '@klamm/protocol/job-holds'
+import type { StepHold } from '@klamm/protocol/job-holds'
 import {
   type JobBackoff,
   type JobStep,
@@ -118,11 +118,12 @@ export class JobSteps extends StepClaim implements AttemptSteps {
     const format = this.store.format.steps
     const stored = this.#ends.withoutValues
     const steps = this.orFail(() => stored.map(step => format.withThrown(step, this.held.job.id)))
+    const changes = this.#settings.changesOf?.(this.held.job.name) ?? this.#settings
     return {
       steps,
       replay: this.replay,
-      removedSteps:
-        this.#settings.removedStepsOf?.(this.held.job.name) ?? this.#settings.removedSteps,
+      removedSteps: changes.removedSteps,
+      addedSteps: changes.addedSteps,
       hasSerializer: format.serde !== undefined,
       patienceMs,
       undo,
@@ -270,8 +271,8 @@ export class JobSteps extends StepClaim implements AttemptSteps {
     this.run?.release()
   }
 
-  hold(step: string, reason: HoldReason): void {
-    this.heldAt = { step, reason }
+  hold(hold: StepHold): void {
+    this.heldAt = hold
     this.run?.hold(this.heldAt)
   }
 

@@ -1,9 +1,10 @@
 // What the classes that drive one run of a handler know of each other.
 
 import type { Clock } from '@klamm/base/env'
+import type { StepHold } from '@klamm/protocol/job-holds'
 import type { JobStep } from '@klamm/protocol/jobs'
 import type { WritePlace } from '../output/write-place.ts'
-import type { Admission, Hold, Missing, RunMachine } from './core/run-machine.ts'
+import type { Admission, Missing, RunMachine } from './core/run-machine.ts'
 import type { LimiterSlots } from './limiter-slots.ts'
 import type { RunFailures } from './run-failures.ts'
 import type { StepCall } from './step-call.ts'
@@ -21,6 +22,8 @@ export interface Run {
   readonly mode: ReplayMode
   readonly turns: StepTurns
   readonly failures: RunFailures
+  /** The calls whose promises no code has looked at. A legacy run has only its invocations. */
+  readonly unobserved: ReadonlySet<StepCall>
   /** Undefined until the handler calls `step.withLimit`. */
   readonly slots: LimiterSlots | undefined
   /** Set if this run undoes the job. */
@@ -30,7 +33,7 @@ export interface Run {
   abort(reason: unknown): void
   suspend(): void
   release(): void
-  hold(hold: Hold): void
+  hold(hold: StepHold): void
   /** Ends the run, and has the job replayed at once. `step` is any stored step. */
   rerun(how: RunEnding, step: string, patienceMs: number): void
 }
@@ -48,8 +51,6 @@ export interface ReplayMode {
   restoreError(text: string): unknown
   /** What the handler gets for the stored failure of a call. */
   errorOf(call: StepCall, failure: JobStep): unknown
-  /** The calls of `step.invoke` whose refusal a handler that has returned cannot have handled. */
-  ignoredInvocations(): StepCall[]
   /** Completes the place of output, a log line or progress outside steps, and sends it. */
   report(place: WritePlace, send: (place: WritePlace) => Promise<void>): Promise<void>
   observe(event: RunEvent): void

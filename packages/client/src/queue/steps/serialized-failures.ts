@@ -4,8 +4,7 @@
 import { KafkaError } from '../../errors.ts'
 import type { ErrorFields } from '../common/thrown.ts'
 import type { StepFormat } from '../store/step-format.ts'
-
-const shortMessageLength = 1_000
+import { shortened } from './legacy/short-errors.ts'
 
 /** The fields that replace those of the plain failure. Throws if the serializer fails. */
 export function serializedFailure(
@@ -22,21 +21,4 @@ export function serializedFailure(
   if (replay === undefined) thrown ??= format.encodeThrown(shortened(fields), job)
   if (thrown !== undefined) return { error, stack: undefined, thrown }
   throw new KafkaError('MESSAGE_TOO_LARGE', `the serialized error of job ${job} is too large`)
-}
-
-function shortened(fields: ErrorFields): string {
-  return JSON.stringify({ error: withCodeOnly(fields), className: 'Error', isPartial: true })
-}
-
-/** Without its causes and its other properties. */
-export function withCodeOnly(fields: ErrorFields): ErrorFields {
-  const { code } = fields.properties
-  return {
-    ...fields,
-    message: fields.message.slice(0, shortMessageLength),
-    frames: [],
-    properties: code === undefined ? {} : { code },
-    cause: undefined,
-    errors: undefined,
-  }
 }

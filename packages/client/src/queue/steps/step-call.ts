@@ -141,7 +141,8 @@ export class StepCall implements Call {
 
   /** Gives the handler the stored end. Returns a promise if that takes time. */
   deliver(step: JobStep): Promise<void> | undefined {
-    if (step.failedAt !== undefined || this.kind !== 'sleep') return this.#read(step)
+    if (step.failedAt !== undefined || (this.kind !== 'sleep' && hasEnded(step)))
+      return this.#read(step)
     return void this.#resolve(undefined)
   }
 
@@ -241,15 +242,8 @@ export class StepCall implements Call {
     const { name, options } = request
     const hasContext = options || (work.length > 0 && this.#run.history.replay === 'exact')
     const isRetry = this.#isRetry || attempt > 1
-    const settings = {
-      owner: this.#run,
-      runKey: this.#run.key,
-      name,
-      attempt,
-      isRetry,
-      options,
-      clock,
-    }
+    const owner = this.#run
+    const settings = { owner, runKey: owner.key, name, attempt, isRetry, options, clock }
     try {
       if (options?.undo !== undefined) await this.#registerUndo()
       await host.trace(name, async () => {

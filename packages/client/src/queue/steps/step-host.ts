@@ -1,7 +1,7 @@
 // The interface between the `step` object of a handler, which is in the handler's thread, and the
 // attempt that stores its steps. All arguments and results can be copied between threads.
 
-import type { HoldReason } from '@klamm/protocol/job-holds'
+import type { StepHold } from '@klamm/protocol/job-holds'
 import type { JobStep, StepStart, StepUndo } from '@klamm/protocol/jobs'
 import type { ErrorFields } from '../common/thrown.ts'
 import type { WritePlace } from '../output/write-place.ts'
@@ -21,6 +21,7 @@ export type StepRequest = StepStart & {
         readonly kind: 'event'
         /** Only `step.waitForAnyEvent` has this key. */
         readonly events?: readonly string[]
+        replaces?: readonly string[] | undefined
         readonly options: Parameters<Steps['waitForEvent']>[1]
       }
     | {
@@ -38,6 +39,7 @@ export interface StepHistory {
   /** The mode of the job's first step, or else that of its worker. */
   readonly replay?: ReplayOptions['replay']
   readonly removedSteps?: ReplayOptions['removedSteps']
+  readonly addedSteps?: ReplayOptions['addedSteps']
   /** Without their values. */
   readonly steps: readonly JobStep[]
   /** How long a handler that seems to wait may be busy with something else. */
@@ -104,7 +106,7 @@ export interface StepHost {
   /** Ends the run, and returns the job to the queue without using an attempt. */
   release(): void
   /** Like `release`, but the job waits for another worker, or for `wake`. */
-  hold(step: string, reason: HoldReason): void
+  hold(hold: StepHold): void
   /** Moves the job's timeout, also back. */
   extendTimeout(ms: number): void
   /** The handler has gone on after `suspend` or `hold`. */

@@ -84,7 +84,8 @@ export function timedWaitOf(
   const whole = (ms: number): number => Math.max(0, Math.ceil(ms))
   if (request.kind === 'event') {
     const { timeout: ms, event } = request.options ?? {}
-    return { kind: 'event', name, ms: ms && whole(ms), event, events: request.events }
+    const { events, replaces } = request
+    return { kind: 'event', name, ms: ms && whole(ms), event, events, replaces }
   }
   if ('ms' in request) return { kind: 'sleep', name, ms: whole(request.ms) }
   const until = whole(fromFakeDate(Number(request.time), nowMs))

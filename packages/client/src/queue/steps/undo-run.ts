@@ -5,7 +5,7 @@
 import { undoLabel } from '@klamm/protocol/job-output'
 import type { StepUndo } from '@klamm/protocol/jobs'
 import type { StepContext, StepOptions } from '../types/flow-types.ts'
-import { awaitJobHandler } from './await-handler.ts'
+import { awaitJobHandler } from './legacy/await-handler.ts'
 import type { Run } from './run-parts.ts'
 import { callStep, runningStep } from './step-function.ts'
 import type { StepRequest } from './step-host.ts'

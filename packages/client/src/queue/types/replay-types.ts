@@ -15,6 +15,11 @@ export interface ReplayOptions {
    * with any other missing step is held. A RegExp matches names that were made in a loop.
    */
   readonly removedSteps?: readonly (string | RegExp)[] | undefined
+  /**
+   * The steps that the handler now calls before those that unfinished exact jobs have stored. Such
+   * a job runs them in its next replay. One that is being undone gets `undefined` instead.
+   */
+  readonly addedSteps?: readonly (string | RegExp)[] | undefined
   /** The classes that the error of a step keeps in an exact job, for `instanceof`. */
   readonly errors?: ErrorList | undefined
 }
@@ -22,12 +27,14 @@ export interface ReplayOptions {
 /** Why a waiting job cannot be replayed. It uses no slot and no attempt until a deploy frees it. */
 export interface JobHold {
   /**
-   * - `missing`: the handler has not called this stored step. List it in `removedSteps`, or let
-   *   older jobs skip a step that was added before it.
-   * - `added`: this new step keeps the handler from reaching an undo. Skip it for older jobs.
+   * - `missing`: the handler has not called this stored step. List it in `removedSteps`, or list
+   *   a new step before it in `addedSteps`.
+   * - `added`: this new step keeps the handler from reaching an undo. List it in `addedSteps`.
    * - `old_workers`: the job is exact, and needs a worker of 0.6.0 or later.
    */
   readonly reason: 'missing' | 'added' | 'old_workers'
   /** Missing for `old_workers`. */
   readonly step?: string | undefined
+  /** With `missing`: the first step that the handler waits for, and the job has not stored. */
+  readonly newStep?: string | undefined
 }

@@ -91,7 +91,7 @@ export class Worker<Data = unknown, Result = unknown> implements AsyncDisposable
     if (timeoutMs !== undefined) checkInteger('timeout', timeoutMs, 1, maxTimerMs)
     if (name !== undefined) checkLabel('the name of a worker', name)
     checkReplayOptions(options)
-    const { replay, removedSteps, errors } = options
+    const { replay, removedSteps, addedSteps, errors } = options
     if (errors !== undefined && typeof handler !== 'function') {
       const advice = options[threadLink] ? 'pass errors to threadHandler in' : 'export errors from'
       throw invalid(`classes cannot be sent to a thread; ${advice} the handler's module`)
@@ -124,7 +124,7 @@ export class Worker<Data = unknown, Result = unknown> implements AsyncDisposable
       batching,
       timeoutMs,
       stopsBetweenSteps: stopBetweenSteps,
-      replay: { replay, removedSteps, errors, ...options[replayLink] },
+      replay: { replay, removedSteps, addedSteps, errors, ...options[replayLink] },
       events,
       warnings: new JobWarnings(core, queueName, () => !!this.#listeners.get('failed')?.size),
       onError,

@@ -148,6 +148,7 @@ const wait = tagged<StepWait, 'kind'>('kind', {
     ms: optional(duration),
     event: optional(name),
     events: optional(list(name, limits.waitEvents, 1)),
+    replaces: optional(list(name, limits.steps)),
   },
   invoke: { ...stepStart, ...target, job },
   stored: stepStart,
@@ -311,7 +312,9 @@ export const outcomeShape = tagged<JobOutcome, 'is'>('is', {
     isUnstarted: optional(boolean),
     delayMs: optional(integer(1, 86_400_000)),
     lacks: optional(oneOf(['handler'])),
-    held: optional(object<StepHold>({ step: name, reason: oneOf(holdReasons) })),
+    held: optional(
+      object<StepHold>({ step: name, reason: oneOf(holdReasons), newStep: optional(name) }),
+    ),
   },
   suspended: { claim, waits: list(wait, limits.steps, 1) },
 })

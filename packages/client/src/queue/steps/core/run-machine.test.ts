@@ -10,7 +10,9 @@ test.for(['order', 'endings', 'undo'])('a run follows the script %s', script => 
     try {
       if (command.name === 'run') machine = machineOf(command)
       const answer = command.name === 'run' ? undefined : input(machine, command)
-      return [answer ?? [], turns(machine)].flat().join('\n')
+      return [answer ?? [], turns(machine, Number(command.string('turns', 'Infinity')))]
+        .flat()
+        .join('\n')
     } catch (error) {
       if (error instanceof InvariantError) return `violation: ${error.message}`
       throw error
@@ -23,11 +25,19 @@ function stepOf(text: string): JobStep {
   const [name = '', after, order, flag] = text.split(':')
   const end = order ? { order: +order, [flag === 'failed' ? 'failedAt' : 'endedAt']: 1 } : {}
   const mayMove = flag === 'movable'
-  return { name, kind: 'run', startedAt: 0, after: Number(after), mayMove, ...end }
+  return {
+    name,
+    kind: 'run',
+    startedAt: 0,
+    after: after ? Number(after) : undefined,
+    mayMove,
+    ...end,
+  }
 }
 
 function machineOf(command: ScriptCommand): RunMachine<Call> {
   const removed = command.list('removed', [])
+  const added = command.list('added', [])
   const undo = command.list('undo', []).map(text => {
     const [name = '', rank] = text.split(':')
     return { name, rank: Number(rank), attempt: 1 }
@@ -36,6 +46,7 @@ function machineOf(command: ScriptCommand): RunMachine<Call> {
     steps: command.list('steps', []).map(stepOf),
     isExact: !command.boolean('legacy'),
     isRemoved: name => removed.includes(name),
+    isAdded: name => added.includes(name),
     undo: undo.length > 0 ? undo : undefined,
   })
 }
@@ -67,11 +78,13 @@ function input(machine: RunMachine<Call>, command: ScriptCommand): string | unde
 }
 
 /** The effects until the machine needs another input. */
-function turns(machine: RunMachine<Call>): string[] {
+function turns(machine: RunMachine<Call>, limit: number): string[] {
+  if (limit === 0) return []
   const effect = machine.turn()
-  if (effect.type === 'deliver') return [`deliver ${effect.call.name}`, ...turns(machine)]
+  if (effect.type === 'deliver')
+    return [`deliver ${effect.call.name}`, ...turns(machine, limit - 1)]
   if (effect.type === 'start')
-    return [`start ${effect.calls.map(({ name }) => name)}`, ...turns(machine)]
+    return [`start ${effect.calls.map(({ name }) => name)}`, ...turns(machine, limit - 1)]
   if (effect.type === 'blocked') return [`blocked by ${effect.missing.name}`]
   return [machine.isUndoing ? 'undoing' : effect.type]
 }

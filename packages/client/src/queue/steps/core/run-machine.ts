@@ -3,6 +3,7 @@
 // input, `timedOut`, which can only hold the job (docs/internals/design/steps.md#the-engine).
 
 import { assert } from '@klamm/base/assert'
+import type { StepHold } from '@klamm/protocol/job-holds'
 import type { JobStep, StepUndo } from '@klamm/protocol/jobs'
 import { hasEnded, StepReplay } from './step-replay.ts'
 
@@ -17,6 +18,7 @@ export interface RunSettings {
   readonly steps: readonly JobStep[]
   readonly isExact: boolean
   readonly isRemoved?: ((name: string) => boolean) | undefined
+  readonly isAdded?: RunSettings['isRemoved']
   /** Set if this run undoes the job. */
   readonly undo?: readonly StepUndo[] | undefined
 }
@@ -45,13 +47,13 @@ export type Effect<C> =
 
 /**
  * What becomes of a call: it gets its stored end in a later turn, starts now, starts with a later
- * effect, or never gets an answer.
+ * effect, or never gets an answer. With `insert`, an added step starts while the replay is behind.
  */
-export type Admission = 'replay' | 'start' | 'defer' | 'ignore'
+export type Admission = 'replay' | 'start' | 'insert' | 'defer' | 'ignore'
 
-export interface Hold {
-  readonly step: string
-  readonly reason: 'missing' | 'added'
+/** The end of an added step in a job that is being undone, where nothing new may take effect. */
+function skipped({ name, kind }: Call): JobStep {
+  return { name, kind, startedAt: 0, order: Number.MAX_SAFE_INTEGER }
 }
 
 export class RunMachine<C extends Call> {
@@ -75,13 +77,18 @@ export class RunMachine<C extends Call> {
   /** In a run that undoes the job: the rank of each undo that the handler has yet to pass. */
   readonly #undos: Map<string, number> | undefined
   readonly #isRemoved: RunSettings['isRemoved']
+  readonly #isAdded: RunSettings['isAdded']
+  #hasInserted = false
+  /** Added functions with no stored step beside them. They may end the winning branch of a race. */
+  #leading: Set<C> | undefined
   #isUndoing = false
   #addedStep: string | undefined
 
-  constructor({ steps, isExact, isRemoved, undo }: RunSettings) {
+  constructor({ steps, isExact, isRemoved, isAdded, undo }: RunSettings) {
     this.replay = new StepReplay(steps, isRemoved)
     this.#isExact = isExact
     this.#isRemoved = isRemoved
+    this.#isAdded = isAdded
     this.#undos = undo && new Map(undo.map(({ name, rank }) => [name, rank]))
     this.#isUndoing = undo !== undefined && this.missingUndo === undefined
   }
@@ -128,7 +135,7 @@ export class RunMachine<C extends Call> {
     return undefined
   }
 
-  /** The first call in a replay for the undos of which the store knows nothing. */
+  /** The first call that cannot start, and of which the store knows nothing. */
   get addedStep(): string | undefined {
     return this.#addedStep
   }
@@ -150,10 +157,13 @@ export class RunMachine<C extends Call> {
     assert(this.answers(call.isInner), 'no step begins in a run that is over')
     assert(this.#abort === undefined, 'no step begins after an abort')
     assert(!this.#calls.has(call.name), 'a name has one call at a time')
-    if (this.#undos !== undefined && !this.#replaysForUndo(call, stored)) return 'ignore'
+    const isAdded = stored?.after === undefined && this.#isAdded?.(call.name) === true
+    if (this.#undos !== undefined && !this.#replaysForUndo(call, stored, isAdded)) return 'ignore'
     this.#calls.set(call.name, call)
-    if (hasEnded(stored)) {
-      this.replay.ended(stored, call)
+    if (isAdded && call.kind === 'run' && !call.isInner && this.replay.isBetweenSteps)
+      this.#leading = (this.#leading ?? new Set()).add(call)
+    if (hasEnded(stored) || (isAdded && this.#undos !== undefined)) {
+      this.replay.ended(hasEnded(stored) ? stored : skipped(call), call)
       return 'replay'
     }
     assert(this.#undos === undefined, 'no step starts in a job that is being undone')
@@ -162,6 +172,11 @@ export class RunMachine<C extends Call> {
       ? this.replay.missing !== undefined || this.hasDeferred
       : this.#areStartsPaused && stored === undefined
     if (call.isInner || !mustWait) return 'start'
+    if (isAdded && this.replay.missing !== undefined) {
+      this.#hasInserted = true
+      return 'insert'
+    }
+    if (stored === undefined && this.#isExact) this.#addedStep ??= call.name
     this.#deferred.push(call)
     return 'defer'
   }
@@ -179,6 +194,7 @@ export class RunMachine<C extends Call> {
   /** The call has failed. Returns whether its promise rejects. */
   failed(call: C): boolean {
     this.#calls.delete(call.name)
+    this.#leading?.delete(call)
     if (this.#addedStep === call.name) this.#addedStep = undefined
     if (this.#open.delete(call)) this.#deferred = this.#deferred.filter(each => each !== call)
     this.#waiting.delete(call)
@@ -287,7 +303,7 @@ export class RunMachine<C extends Call> {
     if (this.#hasReturned && missing === undefined) return { type: 'complete' }
     const calls = this.hasDeferred ? this.#takeDeferred() : undefined
     if (calls?.length) return { type: 'start', calls }
-    for (let next = this.replay.take(); next !== undefined; next = this.replay.take()) {
+    for (let next = this.#take(); next !== undefined; next = this.#take()) {
       if (this.answers(next[1].isInner)) return { type: 'deliver', step: next[0], call: next[1] }
       this.ignored()
     }
@@ -295,24 +311,35 @@ export class RunMachine<C extends Call> {
     if (this.#abort !== undefined) {
       return { type: (isAnswerDue || this.#hasIgnored) && !this.isBusy ? 'abandon' : 'none' }
     }
-    const isBlocked = missing !== undefined && isAnswerDue
+    const isInserting = this.#hasInserted && (this.isBusy || this.#waiting.size > 0)
+    const isBlocked = missing !== undefined && isAnswerDue && !isInserting
     if (this.#parked?.length || (isBlocked && this.#isExact && this.isStopping)) {
       return { type: this.isBusy ? 'none' : 'release' }
     }
     if (isBlocked) return { type: 'blocked', missing }
     if (this.isBusy) return { type: 'busy' }
-    assert(!this.replay.hasReady, 'only a missing step holds an end back')
+    assert(isInserting || !this.replay.hasReady, 'only a missing step holds an end back')
     return { type: isAnswerDue ? 'idle' : 'none' }
   }
 
   /** The run has been `blocked` for too long. Returns why to hold the job, unless work runs. */
-  timedOut(): Hold | undefined {
+  timedOut(): StepHold | undefined {
     const missing = this.#missing
     assert(missing !== undefined, 'only a blocked run times out')
-    assert(this.#open.size <= this.#deferred.length, 'a run that is held has started no step')
+    assert(this.#waiting.size === 0, 'a run that is held has started no wait')
     if (this.isBusy) return undefined
-    if (this.#addedStep !== undefined) return { step: this.#addedStep, reason: 'added' }
-    return { step: missing.name, reason: 'missing' }
+    const newStep = this.#addedStep
+    if (newStep && this.#undos) return { step: newStep, reason: 'added' }
+    return { step: missing.name, reason: 'missing', ...(newStep && { newStep }) }
+  }
+
+  /** An inserted end follows the stored ones beside it, so that races keep their winners. */
+  #take(): readonly [JobStep, C] | undefined {
+    const { replay } = this
+    const placed = this.#leading?.size && replay.missing ? undefined : replay.take()
+    const next = placed ?? (this.#isExact ? replay.takeInserted() : undefined)
+    if (next !== undefined) this.#leading?.delete(next[1])
+    return next
   }
 
   get #missing(): Missing | undefined {
@@ -336,12 +363,12 @@ export class RunMachine<C extends Call> {
   }
 
   /** The replay stops at the last undo, because the code after it may be what has crashed. */
-  #replaysForUndo(call: C, stored: JobStep | undefined): boolean {
+  #replaysForUndo(call: C, stored: JobStep | undefined, isAdded: boolean): boolean {
     if (this.hasDueUndo(call, stored)) {
       this.#undos?.delete(call.name)
       this.#isUndoing ||= this.missingUndo === undefined
-    } else if (stored === undefined) this.#addedStep ??= call.name
-    if (!this.#isUndoing && hasEnded(stored)) return true
+    } else if (stored === undefined && !isAdded) this.#addedStep ??= call.name
+    if (!this.#isUndoing && (isAdded || hasEnded(stored))) return true
     this.ignored()
     return false
   }

@@ -20,6 +20,7 @@ function byLastCall(a: JobStep, b: JobStep): number {
 }
 
 export class StepReplay<Call> {
+  readonly #steps: readonly JobStep[]
   #position = 0
   #passed = 0
   /** The stored steps that the handler has not begun, by name. The next one is last. */
@@ -35,6 +36,7 @@ export class StepReplay<Call> {
   readonly #movable: Set<JobStep | undefined> | undefined
 
   constructor(steps: readonly JobStep[], isRemoved?: (name: string) => boolean) {
+    this.#steps = steps
     for (const step of steps) {
       this.putBack(step)
       this.#passed = Math.max(this.#passed, step.after ?? 0)
@@ -67,6 +69,11 @@ export class StepReplay<Call> {
   /** Whether the handler has yet to begin a step that has followed a failure in an earlier run. */
   get mayBeBehind(): boolean {
     return !!this.#movable?.size
+  }
+
+  /** Whether the replay is behind, and no stored step has begun at its position. */
+  get isBetweenSteps(): boolean {
+    return this.missing !== undefined && !this.#steps.some(({ after }) => after === this.#position)
   }
 
   get hasReady(): boolean {
@@ -122,6 +129,12 @@ export class StepReplay<Call> {
     if (order > (this.missing?.after ?? order)) return undefined
     this.#position = Math.max(this.#position, order)
     return this.#ready.pop()
+  }
+
+  /** The first end of an inserted or inner step. It has no place, so the position stays. */
+  takeInserted(): readonly [JobStep, Call] | undefined {
+    const index = this.#ready.findLastIndex(([step]) => step.after === undefined)
+    return index < 0 ? undefined : this.#ready.splice(index, 1)[0]
   }
 
   /** All ends that are ready, for a handler whose path no longer matters. */

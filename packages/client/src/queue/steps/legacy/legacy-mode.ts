@@ -16,7 +16,6 @@ import { type HandlerCode, hashOfSource } from './handler-code.ts'
 import { warnOfLostProperties } from './lost-properties.ts'
 import { MissingSteps } from './missing-steps.ts'
 import { Namesakes } from './namesakes.ts'
-import { onObserved } from './observed.ts'
 import { OpenCalls } from './open-calls.ts'
 import { racesAt } from './races.ts'
 import { type ErrorClasses, restoreThrown, storeThrown } from './step-errors.ts'
@@ -37,8 +36,6 @@ export class LegacyMode implements ReplayMode {
   readonly #missing: MissingSteps
   readonly #dropped: DroppedRuns
   readonly #undoWait: UndoWait | undefined
-  /** The calls of `step.invoke` whose promises no code has looked at. */
-  readonly #unobserved = new Set<StepCall>()
   /** One of its steps has begun because a step of another run has settled. */
   #sharesLock = false
   /** The last step whose end the handler has got, and the last that was missing for too long. */
@@ -111,10 +108,6 @@ export class LegacyMode implements ReplayMode {
     if (restored.lost !== undefined) warnOfLostProperties(name, restored.lost)
     if (!restored.isExact) this.#doubt(name)
     return restored.thrown
-  }
-
-  ignoredInvocations(): StepCall[] {
-    return [...this.#unobserved]
   }
 
   report(place: WritePlace, send: (place: WritePlace) => Promise<void>): Promise<void> {
@@ -195,9 +188,6 @@ export class LegacyMode implements ReplayMode {
   #called(call: StepCall): void {
     this.#open.context.enter()
     this.#missing.begun(call.name)
-    if (call.kind !== 'invoke') return
-    this.#unobserved.add(call)
-    onObserved(call.answer.promise, () => this.#unobserved.delete(call))
   }
 
   #admitted(call: StepCall, admission: Admission): void {

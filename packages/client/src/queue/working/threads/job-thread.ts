@@ -17,8 +17,8 @@ import {
 } from '../../common/definitions.ts'
 import { checkReplayOptions, type ReplaySettings, replayLink } from '../../common/replay-options.ts'
 import { asError, type ErrorFields, errorFields, errorWith } from '../../common/thrown.ts'
-import { awaitJobHandler } from '../../steps/await-handler.ts'
 import { HandlerSteps } from '../../steps/handler-steps.ts'
+import { awaitJobHandler } from '../../steps/legacy/await-handler.ts'
 import { stepError } from '../../steps/step-function.ts'
 import type { JobMethods, StepHistory, StepHost, WakeToken } from '../../steps/step-host.ts'
 import type { Job, JobHandler } from '../../types/types.ts'
@@ -237,8 +237,8 @@ function call(
       // That ends the attempt, and this only frees the thread.
       host.suspend([])
     },
-    hold(step, reason) {
-      void ask('hold', step, reason)
+    hold(hold) {
+      void ask('hold', hold)
       host.suspend([])
     },
     suspend(names) {

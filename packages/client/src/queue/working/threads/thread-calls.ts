@@ -45,7 +45,7 @@ export class ThreadCalls {
       watch: () => run.steps.watch(),
       rerun: patienceMs => run.steps.rerun(patienceMs),
       release: () => run.steps.release(),
-      hold: (step, reason) => run.steps.hold(step, reason),
+      hold: hold => run.steps.hold(hold),
       extendTimeout: ms => run.steps.extendTimeout(ms),
       halt: message => run.steps.halt(message),
       judge: verdict => run.steps.judge(verdict),
