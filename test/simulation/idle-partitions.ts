@@ -1,9 +1,11 @@
 // REP-17: a fetch session skips a partition only if reading it would return nothing new, and if a
 // follower's fetch of it would change nothing on the leader. Lag checks and checkpoints skip a
 // replica only if they would do nothing. This file runs the full scans that the broker avoids.
+// REP-19: a push stream is idle only if its follower has been told everything.
 
 import type { Broker } from '@klamm/broker'
 import type { CachedPartition } from '../../packages/broker/src/fetch/core/fetch-session.ts'
+import type { Stream } from '../../packages/broker/src/replication/pushers.ts'
 import type { Replica } from './log-reading.ts'
 import { demand } from './violation.ts'
 
@@ -18,7 +20,22 @@ export function checkIdlePartitions(broker: Broker): void {
     demand('REP-17', changed.awaitsCheckpoint(replica) || isCheckpointed(replica), () => {
       return `${where}: high watermark ${replica.highWatermark} is not due for a checkpoint`
     })
+    const missed = missedByIdleStream(replica)
+    demand('REP-19', missed === undefined, () => `${where}: an idle stream has missed ${missed}`)
   }
+}
+
+function missedByIdleStream({ leader, log, highWatermark }: Replica): string | undefined {
+  for (const { brokerId, idleFetch, logStartOffset } of leader?.followers.values() ?? []) {
+    const position = (idleFetch as Partial<Stream> | undefined)?.position
+    if (position === undefined) continue
+    if (position.nextOffset !== log.logEndOffset) return `the records from ${position.nextOffset}`
+    if (position.sentHighWatermark !== highWatermark) return `high watermark ${highWatermark}`
+    if (highWatermark !== log.logEndOffset) return 'that its records are not committed'
+    if (logStartOffset !== log.logStartOffset) return 'a new log start offset'
+    if (!leader?.partition.isr.includes(brokerId)) return `that ${brokerId} has left the ISR`
+  }
+  return undefined
 }
 
 function hasLaggingFollower({ leader, log }: Replica): boolean {

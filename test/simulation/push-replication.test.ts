@@ -39,11 +39,18 @@ async function start(config: Record<string, string> = {}) {
   )
   onTestFinished(undo)
   const site = await StoreCluster.start({ brokers: 3, config })
-  await site.settle(site.admin.createTopics({ topics: [{ topic: 't', replicationFactor: 3 }] }))
+  // Both partitions have one leader, and the controller is not its first follower.
+  const controller = site.cluster.running.find(each => each.quorum.controller.isActive)!.brokerId
+  const [leaderId, followerId] = [1, 2, 3].filter(id => id !== controller) as [number, number]
+  const replicaAssignment = [0, 1].map(partition => ({
+    partition,
+    replicas: [leaderId, followerId, controller],
+  }))
+  await site.settle(site.admin.createTopics({ topics: [{ topic: 't', replicaAssignment }] }))
   const producer = site.kafka.producer({ lingerMs: 0 })
-  const send = async (count: number, { pauseMs = 0, bytes = 10 } = {}) => {
+  const send = async (count: number, { pauseMs = 0, bytes = 10, partition = 0 } = {}) => {
     for (let i = 0; i < count; i++) {
-      const messages = [{ value: Buffer.alloc(bytes), partition: 0 }]
+      const messages = [{ value: Buffer.alloc(bytes), partition }]
       await site.settle(producer.send({ topic: 't', messages }))
       await site.runFor(pauseMs)
     }
@@ -52,21 +59,78 @@ async function start(config: Record<string, string> = {}) {
     site.cluster.running
       .flatMap(({ partitions }) => partitions.all)
       .filter(each => each.topicName === 't' && each.partitionIndex === 0)
+  await send(1, { partition: 1 })
   await send(1, { pauseMs: 1_000 })
   Object.assign(counts, { fetched: 0, pushed: 0 })
-  return { site, send, counts, replicas }
+  const leader = replicas().find(each => each.leader !== undefined)!.leader!
+  const link = [`broker-${followerId}`, `broker-${leaderId}`] as const
+  return { site, send, counts, replicas, leader, followerId, link }
 }
 
-test('a busy partition is pushed, and a quiet one fetched', async () => {
-  const { site, send, counts, replicas } = await start()
-  await send(5, { pauseMs: 400 })
-  expect(counts).toMatchObject({ fetched: 10, pushed: 0 })
+test('every write after the first is pushed, however long the pauses', async () => {
+  const { send, counts, replicas } = await start()
   await send(100)
-  expect(counts).toMatchObject({ fetched: 14, pushed: 196 })
-  await site.runFor(600)
-  expect(replicas().map(each => each.highWatermark)).toEqual([106, 106, 106])
+  await send(3, { pauseMs: 40_000 })
+  await send(1, { pauseMs: 510 })
+  expect(counts).toMatchObject({ fetched: 0, pushed: 208, inFlight: 0 })
+  expect(replicas().map(each => each.highWatermark)).toEqual([105, 105, 105])
+})
+
+test('a high watermark travels with the next frame of any partition', async () => {
+  const { send, replicas } = await start()
+  await send(1, { pauseMs: 100 })
+  expect(replicas().filter(each => each.highWatermark === 2)).toHaveLength(1)
+  await send(1, { partition: 1 })
+  expect(replicas().map(each => each.highWatermark)).toEqual([2, 2, 2])
+})
+
+test('a follower with consumers gets each high watermark at once', async () => {
+  const { send, replicas, leader, followerId } = await start()
+  leader.consumersSentTo(followerId)
+  await send(1, { pauseMs: 20 })
+  expect(replicas().find(each => each.brokerId === followerId)?.highWatermark).toBe(2)
+})
+
+test('a pause does not count as lag', async () => {
+  const { site, send, leader, link } = await start({ 'replica.lag.time.max.ms': '2000' })
+  const { partitionEpoch } = leader.partition
+  await site.runFor(20_000)
+  site.world.network.clog(...link, 1_200)
+  await send(1, { pauseMs: 1_000 })
+  expect(leader.partition.partitionEpoch).toBe(partitionEpoch)
+})
+
+test('a follower that was cut off during a pause leaves the ISR, and returns', async () => {
+  const { site, send, counts, leader, followerId, link } = await start({
+    'replica.lag.time.max.ms': '4000',
+    'klamm.demotion.enable': 'false',
+  })
+  site.world.network.block(...link)
+  await site.runFor(5_000)
+  const startMs = site.wallMs
   await send(1)
-  expect(counts).toMatchObject({ fetched: 16, pushed: 196, inFlight: 0 })
+  expect(site.wallMs - startMs).toBeLessThan(2_500)
+  expect(leader.partition.isr).not.toContain(followerId)
+  await site.runFor(20_000)
+  site.world.network.heal()
+  await site.until(() => leader.partition.isr.includes(followerId))
+  await send(2, { pauseMs: 1_000 })
+  const { fetched } = counts
+  await send(1)
+  expect(counts.fetched).toBe(fetched)
+})
+
+test('a partition that fills the window does not stall the others', async () => {
+  const { site, send, replicas } = await start({ 'replica.fetch.response.max.bytes': '0' })
+  for (const { follower } of replicas()) {
+    const stuckAt = follower?.acknowledgement()
+    if (follower !== undefined) follower.acknowledgement = () => stuckAt!
+  }
+  const producer = site.kafka.producer({ lingerMs: 0, acks: 1, idempotent: false })
+  await site.settle(producer.send({ topic: 't', messages: [{ value: 'v', partition: 0 }] }))
+  const startMs = site.wallMs
+  await send(1, { partition: 1 })
+  expect(site.wallMs - startMs).toBeLessThan(600)
 })
 
 test('deleting records reaches the followers of a busy partition', async () => {
@@ -98,7 +162,7 @@ test('a follower that does not acknowledge gets no more than its window', async 
   undo()
   expect(counts.maxInFlight).toBeGreaterThanOrEqual(2 * windowBytes)
   expect(counts.maxInFlight).toBeLessThan(2 * (windowBytes + 11_000))
-  // The silent streams end, and fetches bring the rest.
+  // The followers leave the ISR, which ends their streams, and fetches bring the rest.
   await site.until(() => leader!.highWatermark === 36)
 })
 

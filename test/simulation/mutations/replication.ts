@@ -7,6 +7,7 @@ import { PartitionFollower } from '../../../packages/broker/src/partition/core/p
 import { PartitionLeader } from '../../../packages/broker/src/partition/core/partition-leader.ts'
 import { IdleFetches } from '../../../packages/broker/src/partition/idle-fetches.ts'
 import { Partition } from '../../../packages/broker/src/partition/partition.ts'
+import { PushStream } from '../../../packages/broker/src/replication/core/push-stream.ts'
 import { getter, type Mutation, method, together } from './mutation.ts'
 
 export const replicationMutations: readonly Mutation[] = [
@@ -162,6 +163,21 @@ export const replicationMutations: readonly Mutation[] = [
           const last = batches.at(-1)
           const endOffset = last ? last.baseOffset + last.lastOffsetDelta + 1 : fromOffset
           return original.call(this, fromOffset, endOffset, batches)
+        }
+      }),
+  },
+  {
+    name: 'rep-push-withholds-high-watermark',
+    what: 'a high watermark is pushed only with the next records of its partition',
+    apply: () => getter(PushStream.prototype, 'owesHighWatermark', () => () => false),
+  },
+  {
+    name: 'rep-push-idle-before-commit',
+    what: 'a push stream becomes idle while its records wait for another replica',
+    apply: () =>
+      method(PushStream.prototype, 'review', original => {
+        return function () {
+          return original.call(this) === 'active' ? 'active' : 'idle'
         }
       }),
   },

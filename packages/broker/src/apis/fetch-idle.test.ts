@@ -157,7 +157,7 @@ test('the session restores a follower’s offset after a delayed older fetch rew
   await wait(2_000)
   await followerFetches({ partition: leader, clock: services.clock }, 0)
   expect(leader.leader?.followers.get(2)?.logEndOffset).toBe(0)
-  await wait(500)
+  await wait(3_000)
   expect(leader.leader?.followers.get(2)?.logEndOffset).toBe(1)
 })
 

@@ -146,7 +146,12 @@ export class PeerChannel implements AsyncDisposable {
     const stream = this.#stream
     if (stream === undefined) return undefined
     this.#pushListener = listener
-    return { post: chunks => void stream.write(chunks) }
+    return {
+      post: chunks => {
+        stream.write(chunks)
+        this.#expectResponse()
+      },
+    }
   }
 
   /**

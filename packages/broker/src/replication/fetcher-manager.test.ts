@@ -32,6 +32,7 @@ async function managing(count: number) {
     hasDiskSpace: () => true,
     isBehind: () => false,
     mayPush: () => false,
+    replicaLagTimeMaxMs: () => 30_000,
     throttle: unthrottled,
     brokerEpoch: () => 10,
     onFailure: error => failures.push(error),

@@ -28,6 +28,7 @@ async function fetching(count = 1, throttle = unthrottled) {
     hasDiskSpace: () => disk.hasDiskSpace,
     isBehind: () => disk.isBehind,
     mayPush: () => false,
+    replicaLagTimeMaxMs: () => 30_000,
     throttle,
     onFailure: error => failures.push(error),
   })
@@ -386,11 +387,8 @@ test('does not raise maxWaitMs for idle partitions while another partition is th
   }
 })
 
-test.each([
-  [49, [500, 500, 500, 500, 500, 500]],
-  [50, [500, 3_000, 3_000, 3_000, 3_000, 3_000]],
-])('with %i idle partitions, successive fetches wait for up to %j ms', async (count, expected) => {
-  const { partitions, leader, add, wait } = await fetching(count)
+test('fetches of idle partitions wait longer, until records arrive', async () => {
+  const { partitions, leader, add, wait } = await fetching(3)
   for (const partition of partitions) add(partition)
   await settled()
   leader.answer(
@@ -398,7 +396,7 @@ test.each([
     7,
   )
   await settled()
-  for (const waitMs of expected) {
+  for (const waitMs of [500, 3_000, 3_000]) {
     expect(leader.lastBody).toMatchObject({ sessionId: 7, topics: [], maxWaitMs: waitMs })
     await wait(waitMs)
     leader.answerIdle(7)

@@ -1,13 +1,13 @@
 // The replica fetcher for the partitions that one other broker leads. The fetcher sends the same
 // Fetch requests as consumers, appends to or truncates the log, and fetches again once the data is
-// durable. That next fetch acknowledges the data to the leader. A partition that gets data often is
-// handed to the `PushReceiver` for as long as that goes on.
+// durable. That next fetch acknowledges the data to the leader. An in-sync replica that gets data is
+// handed to the `PushReceiver`, and comes back only if something unusual happens.
 
 import { assert, zeroUuid } from '@klamm/base'
 import type { Clock, Logger, Timer } from '@klamm/base/env'
 import { Deadline, NetworkError, Notifier, TaskScope, TimeoutError } from '@klamm/base/env'
 import { DecodeError, errorNameOf, Fetch, type FetchResponse } from '@klamm/protocol'
-import { wantedWaitMs } from '../fetch/core/fetch-wait.ts'
+import { heartbeatMs, wantedWaitMs } from '../fetch/core/fetch-wait.ts'
 import type { ReplicationThrottle } from '../fetch/fetch-reader.ts'
 import { diskFullFetchBytes } from '../limits.ts'
 import type { PeerChannel } from '../network/peer-channel.ts'
@@ -33,6 +33,7 @@ export interface FetcherOptions {
   readonly isBehind: () => boolean
   /** Whether the cluster's feature level allows push replication. */
   readonly mayPush: () => boolean
+  readonly replicaLagTimeMaxMs: () => number
   /** The follower-side replication throttle. */
   readonly throttle: ReplicationThrottle
   readonly copyThrottle?: Pick<CopyThrottle, 'waitMs' | 'fetched'>
@@ -64,8 +65,6 @@ const busyWaitMs = 100
 const maxAddedPerRequest = 2_000
 
 const fetchVersion = 17
-/** A partition that gets records twice within this time asks for pushes. */
-const busyWithinMs = 250
 
 export class Fetcher implements AsyncDisposable {
   readonly #options: FetcherOptions
@@ -73,8 +72,6 @@ export class Fetcher implements AsyncDisposable {
   readonly #partitions = new Map<string, Partition>()
   readonly #scope: TaskScope
   readonly #pushes: PushReceiver
-  /** When a response last had records of a partition. */
-  readonly #lastRecordsMs = new WeakMap<Partition, number>()
   /** Signaled when a partition becomes ready for its next fetch. */
   readonly #partitionReady: Notifier
   /**
@@ -100,6 +97,7 @@ export class Fetcher implements AsyncDisposable {
     this.#pushes = new PushReceiver({
       ...options,
       windowBytes: options.fetchLimits.maxBytes,
+      heartbeatMs: () => heartbeatMs(options.replicaLagTimeMaxMs()),
       mayAppend: () => options.hasDiskSpace() && !options.isBehind(),
       onEnded: (partition, follower) =>
         partition.whenDurable(partition.log.logEndOffset, () => {
@@ -137,13 +135,13 @@ export class Fetcher implements AsyncDisposable {
     await disposed
   }
 
-  /** Marks the partition as ready for its next fetch. A busy one asks for pushes instead. */
-  #ready(partition: Partition, isBusy = false): void {
+  /** Marks the partition as ready for its next fetch, or asks for pushes instead. */
+  #ready(partition: Partition, wantsPushes = false): void {
     const { follower } = partition
     const fetch = follower?.nextFetch()
     if (follower === undefined || fetch === undefined) return
     if (this.#partitions.get(partition.key) !== partition || this.#pushes.has(partition)) return
-    if (isBusy && this.#planner.state(partition) === 'busy') {
+    if (wantsPushes && this.#planner.state(partition) === 'busy') {
       if (this.#pushes.open(partition, follower, fetch)) {
         this.#planner.setAside(partition)
         this.#partitionReady.notify()
@@ -233,7 +231,7 @@ export class Fetcher implements AsyncDisposable {
     const { clock, channel, log } = this.#options
     if (request.partitions.length > 0) this.#lastActivityMs = clock.monotonicMs()
     const quietMs = clock.monotonicMs() - this.#lastActivityMs
-    const counts = { asked: this.#planner.sentCount, followed: this.size }
+    const counts = { asked: this.#planner.sentCount, followed: this.size - this.#pushes.size }
     const maxWaitMs = request.hasMore ? 0 : wantedWaitMs(counts, quietMs)
     let response: FetchResponse
     try {
@@ -357,30 +355,27 @@ export class Fetcher implements AsyncDisposable {
     else if (action.kind === 'fail') this.#failed(partition, action.reason)
     else {
       const done = applyFetched(partition, follower, action, bytes)
-      const isBusy = action.kind === 'append' && this.#isBusy(partition, answer.highWatermark)
+      const mayPush = action.kind === 'append' && this.#mayPush(partition, answer.highWatermark)
       if (done === undefined) this.#ready(partition)
-      else void this.#whenApplied(partition, done, isBusy ? follower : undefined)
+      else void this.#whenApplied(partition, done, mayPush ? follower : undefined)
     }
   }
 
   /** Call after appending fetched records. A replica that is catching up goes on fetching. */
-  #isBusy(partition: Partition, leadersHighWatermark: number): boolean {
-    const nowMs = this.#options.clock.monotonicMs()
-    const lastMs = this.#lastRecordsMs.get(partition) ?? Number.NEGATIVE_INFINITY
-    this.#lastRecordsMs.set(partition, nowMs)
+  #mayPush(partition: Partition, leadersHighWatermark: number): boolean {
     const isInSync = partition.isInIsr && partition.log.logEndOffset >= leadersHighWatermark
-    return isInSync && nowMs - lastMs <= busyWithinMs && this.#options.mayPush()
+    return isInSync && this.#options.mayPush()
   }
 
   async #whenApplied(
     partition: Partition,
     done: Promise<void>,
-    busyAs: PartitionFollower | undefined,
+    pushedAs: PartitionFollower | undefined,
   ): Promise<void> {
     try {
       await done
       if (this.#scope.signal.aborted) return
-      this.#ready(partition, busyAs !== undefined && busyAs === partition.follower)
+      this.#ready(partition, pushedAs !== undefined && pushedAs === partition.follower)
     } catch (error) {
       if (!this.#scope.signal.aborted) this.#options.onFailure(error)
     }

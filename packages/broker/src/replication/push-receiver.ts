@@ -20,6 +20,8 @@ export interface ReceiverOptions {
   readonly channel: Pick<PeerChannel, 'pushLane'>
   readonly clock: Clock
   readonly windowBytes: number
+  /** How long the leader may go without a frame while there are streams. */
+  readonly heartbeatMs: () => number
   /** False while the disk is full or behind. */
   readonly mayAppend: () => boolean
   /** The partition is to be fetched again. Its log may have a tail that is not durable yet. */
@@ -28,9 +30,6 @@ export interface ReceiverOptions {
   readonly onAwaited?: (bytes: number) => void
   readonly onFailure: (error: unknown) => void
 }
-
-/** A leader ends idle streams much sooner. So after this silence, it has lost them. */
-const silenceMs = 1_500
 
 interface Stream {
   readonly number: number
@@ -49,11 +48,15 @@ export class PushReceiver {
   #lane: PushLane | undefined
   #lastNumber = 0
   #isScheduled = false
-  #hasHeard = false
+  #lastSentMs = 0
   #timer: Timer | undefined
 
   constructor(options: ReceiverOptions) {
     this.#options = options
+  }
+
+  get size(): number {
+    return this.#byNumber.size
   }
 
   has(partition: Partition): boolean {
@@ -62,7 +65,7 @@ export class PushReceiver {
 
   /** Asks for the records from `fetch` on. False if there is no connection. */
   open(partition: Partition, follower: PartitionFollower, fetch: FollowerFetch): boolean {
-    const { channel, clock } = this.#options
+    const { channel, clock, heartbeatMs } = this.#options
     this.#lane ??= channel.pushLane({ onFrame: this.#onFrame, onLost: this.#onLost })
     if (this.#lane === undefined) return false
     this.#lastNumber = (this.#lastNumber + 1) & 0x7fffffff
@@ -75,7 +78,7 @@ export class PushReceiver {
     this.#byPartition.set(partition, stream)
     const { topicId, partitionIndex } = partition
     this.#send({ kind: 'open', stream: stream.number, topicId, partitionIndex, ...fetch })
-    this.#timer ??= clock.setTimer(silenceMs, this.#checkSilence)
+    this.#timer ??= clock.setTimer(heartbeatMs(), this.#heartbeat)
     return true
   }
 
@@ -93,7 +96,6 @@ export class PushReceiver {
   }
 
   readonly #onFrame = (frame: Uint8Array): void => {
-    this.#hasHeard = true
     try {
       for (const push of decodePushes(frame)) {
         const stream = this.#byNumber.get(push.stream)
@@ -111,9 +113,8 @@ export class PushReceiver {
     const { fromOffset, highWatermark, batches: bytes } = push
     const batches = intactBatches(bytes)
     if (batches === undefined || partition.follower !== follower) return false
-    if (!this.#options.mayAppend() || !follower.pushed(fromOffset, highWatermark, batches)) {
-      return false
-    }
+    if (batches.length > 0 && !this.#options.mayAppend()) return false
+    if (!follower.pushed(fromOffset, highWatermark, batches)) return false
     let at = 0
     for (const header of batches) {
       partition.log.append(bytes.subarray(at, at + header.sizeInBytes), header)
@@ -153,12 +154,14 @@ export class PushReceiver {
     for (const stream of this.#byNumber.values()) this.#ended(stream, -1)
   }
 
-  readonly #checkSilence = (): void => {
-    if (!this.#hasHeard) for (const stream of this.#byNumber.values()) this.#giveUp(stream)
-    this.#hasHeard = false
-    const { clock } = this.#options
-    this.#timer =
-      this.#byNumber.size === 0 ? undefined : clock.setTimer(silenceMs, this.#checkSilence)
+  /** An empty frame keeps the idle replicas in sync, and lets the channel notice a dead link. */
+  readonly #heartbeat = (): void => {
+    const { clock, heartbeatMs } = this.#options
+    this.#timer = undefined
+    if (this.size === 0) return
+    const leftMs = Math.floor(this.#lastSentMs + heartbeatMs() - clock.monotonicMs())
+    if (leftMs <= 0) this.#post([])
+    this.#timer = clock.setTimer(leftMs <= 0 ? heartbeatMs() : leftMs, this.#heartbeat)
   }
 
   #send(message: Progress): void {
@@ -174,7 +177,6 @@ export class PushReceiver {
   }
 
   readonly #flush = (): void => {
-    const { brokerId: replicaId, brokerEpoch, windowBytes } = this.#options
     const messages = this.#messages
     this.#isScheduled = false
     this.#messages = []
@@ -184,7 +186,12 @@ export class PushReceiver {
       messages.push({ kind: 'ack', stream, fetchOffset, lastFetchedEpoch })
     }
     this.#progressed.clear()
-    if (messages.length === 0) return
+    if (messages.length > 0) this.#post(messages)
+  }
+
+  #post(messages: readonly Progress[]): void {
+    const { brokerId: replicaId, brokerEpoch, windowBytes, clock } = this.#options
+    this.#lastSentMs = clock.monotonicMs()
     this.#lane?.post(
       encodeProgress({ replicaId, brokerEpoch: brokerEpoch(), windowBytes, messages }),
     )

@@ -1,12 +1,14 @@
-// The leader's side of push replication: for each follower's connection, it sends what busy
+// The leader's side of push replication: for each follower's connection, it sends what all
 // partitions have appended in one frame, and counts acknowledgements as fetches.
 
+import { assert } from '@klamm/base'
 import type { Clock, Timer } from '@klamm/base/env'
 import { DecodeError } from '@klamm/protocol'
 import type { Connection } from '../network/connection.ts'
+import type { IdleFetch } from '../partition/core/idle-fetch.ts'
 import type { PartitionLeader } from '../partition/core/partition-leader.ts'
 import type { Partition } from '../partition/partition.ts'
-import { mayPush, PushStream } from './core/push-stream.ts'
+import { PushStream } from './core/push-stream.ts'
 import {
   decodeProgress,
   encodePushes,
@@ -24,12 +26,12 @@ export interface PusherOptions {
 }
 
 /**
- * A stream ends after one to two of these without an append. So an idle partition costs nothing
- * here, and its follower learns the last high watermark as soon as from a fetch.
+ * A stream becomes idle after one to two of these without an append. Its follower gets the last
+ * high watermark by then, which is as soon as from a fetch.
  */
-export const idleCheckMs = 250
+const reviewMs = 250
 
-interface Stream {
+export interface Stream extends IdleFetch {
   readonly number: number
   readonly partition: Partition
   readonly leader: PartitionLeader
@@ -66,6 +68,8 @@ export class Pushers implements Disposable {
   }
 
   #open(connection: Connection, { replicaId }: ProgressFrame): Pusher {
+    // The follower has given up its earlier connection, which may still look open here.
+    for (const other of this.#pushers.values()) if (other.replicaId === replicaId) other.endAll()
     const pusher = new Pusher(this.#options, connection, replicaId)
     this.#pushers.set(connection, pusher)
     connection.signal.addEventListener('abort', () => {
@@ -77,12 +81,19 @@ export class Pushers implements Disposable {
 }
 
 export class Pusher {
+  readonly replicaId: number
   readonly #options: PusherOptions
   readonly #connection: Connection
-  readonly #replicaId: number
   readonly #streams = new Map<number, Stream>()
   /** The streams that may have something to send, in the order in which they are served. */
   readonly #due = new Set<Stream>()
+  /** The streams that are not idle. An idle one costs no time until its partition wakes it. */
+  readonly #active = new Set<Stream>()
+  /** The streams whose follower has records that it does not know to be committed. */
+  readonly #unconfirmed = new Set<Stream>()
+  /** Each frame of the follower counts as a fetch of the idle streams. */
+  readonly #session = { lastFetchMs: Number.NEGATIVE_INFINITY, responseCount: 0 }
+  #brokerEpoch = -1
   #outgoing: OutgoingPush[] = []
   #windowBytes = 0
   #unacknowledgedBytes = 0
@@ -92,11 +103,15 @@ export class Pusher {
   constructor(options: PusherOptions, connection: Connection, replicaId: number) {
     this.#options = options
     this.#connection = connection
-    this.#replicaId = replicaId
+    this.replicaId = replicaId
   }
 
   progressed({ brokerEpoch, windowBytes, messages }: ProgressFrame): void {
     const nowMs = this.#options.clock.monotonicMs()
+    // The leaders of idle streams would not learn the new epoch.
+    if (brokerEpoch !== this.#brokerEpoch) this.endAll()
+    this.#brokerEpoch = brokerEpoch
+    this.#session.lastFetchMs = nowMs
     // As with a fetch, a limit of 0 still lets one batch through.
     this.#windowBytes = Math.max(1, windowBytes)
     for (const message of messages) {
@@ -107,6 +122,11 @@ export class Pusher {
       else this.#acknowledged(stream, message, brokerEpoch, nowMs)
     }
     if (this.#due.size + this.#outgoing.length > 0) this.#schedule()
+  }
+
+  endAll(): void {
+    for (const stream of this.#streams.values()) this.#end(stream)
+    this.#schedule()
   }
 
   close(): void {
@@ -123,15 +143,29 @@ export class Pusher {
       this.#sendEnd(number, -1)
       return
     }
-    const unsubscribe = partition.subscribe('follower', () => {
-      this.#due.add(stream)
-      this.#schedule()
-    })
-    const position = new PushStream(fetchOffset)
-    const stream = { number, partition, leader, logStartOffset, position, unsubscribe }
+    const wake = (): void => this.#wake(stream)
+    const stream: Stream = {
+      number,
+      partition,
+      leader,
+      logStartOffset,
+      position: new PushStream(leader, this.replicaId, fetchOffset),
+      session: this.#session,
+      wake,
+      unsubscribe: partition.subscribe('follower', wake),
+    }
     this.#streams.set(number, stream)
+    wake()
+  }
+
+  #wake(stream: Stream): void {
+    if (!this.#active.has(stream)) {
+      stream.partition.idleFetches.remove(stream)
+      this.#active.add(stream)
+      this.#timer ??= this.#options.clock.setTimer(reviewMs, this.#review)
+    }
     this.#due.add(stream)
-    this.#timer ??= this.#options.clock.setTimer(idleCheckMs, this.#endIdle)
+    this.#schedule()
   }
 
   /** An opening is the first acknowledgement, and so the leader compares the two logs. */
@@ -145,7 +179,7 @@ export class Pusher {
     const isValid =
       partition.leader === leader &&
       leader.followerFetched({
-        replicaId: this.#replicaId,
+        replicaId: this.replicaId,
         brokerEpoch,
         currentLeaderEpoch: leader.leaderEpoch,
         fetchOffset,
@@ -154,8 +188,10 @@ export class Pusher {
         nowMs,
         isPushed: true,
       }).kind === 'read'
-    if (isValid) this.#unacknowledgedBytes -= position.acknowledged(fetchOffset)
-    else {
+    if (isValid) {
+      this.#unacknowledgedBytes -= position.acknowledged(fetchOffset)
+      this.#unconfirmed.add(stream)
+    } else {
       // The logs may differ, so the follower must not take this leader's high watermark.
       this.#remove(stream)
       this.#sendEnd(stream.number, -1)
@@ -179,6 +215,7 @@ export class Pusher {
         else this.#push(stream)
       }
       if (this.#outgoing.length === 0) return
+      for (const stream of this.#unconfirmed) this.#sendHighWatermark(stream)
       this.#connection.post(encodePushes(this.#outgoing))
       this.#outgoing = []
     } catch (error) {
@@ -186,40 +223,62 @@ export class Pusher {
     }
   }
 
-  #isAllowed({ partition, leader }: Stream): boolean {
-    return partition.leader === leader && mayPush(leader, this.#replicaId)
+  #isAllowed({ partition, leader, position }: Stream): boolean {
+    return partition.leader === leader && position.isAllowed
   }
 
   #push(stream: Stream): void {
-    const { number, partition, leader, position } = stream
-    const { logEndOffset, highWatermark } = leader
-    const fromOffset = position.nextOffset
-    const room = this.#windowBytes - this.#unacknowledgedBytes
+    const { partition, leader, position } = stream
+    const { logEndOffset } = leader
     this.#due.delete(stream)
-    let read = nothingRead
-    if (fromOffset < logEndOffset) {
-      const maxBytes = Math.min(room, this.#options.partitionMaxBytes)
-      read = partition.read(fromOffset, maxBytes, logEndOffset, true) ?? nothingRead
-      if (read.sizeBytes === 0) {
-        this.#end(stream)
-        return
-      }
-      position.sent(read.nextOffset, read.sizeBytes)
-      this.#unacknowledgedBytes += read.sizeBytes
-      if (read.nextOffset < logEndOffset) this.#due.add(stream)
-    } else if (!leader.followerLacksHighWatermark(this.#replicaId)) return
-    const { chunks: batches, sizeBytes } = read
-    leader.highWatermarkSent(this.#replicaId, highWatermark)
+    if (position.nextOffset >= logEndOffset) {
+      if (position.hasConsumers) this.#sendHighWatermark(stream)
+      return
+    }
+    const room = this.#windowBytes - this.#unacknowledgedBytes
+    const maxBytes = Math.min(room, this.#options.partitionMaxBytes)
+    const read = partition.read(position.nextOffset, maxBytes, logEndOffset, true)
+    if (read === undefined || read.sizeBytes === 0) {
+      this.#end(stream)
+      return
+    }
+    this.#send(stream, read.chunks, read.sizeBytes)
+    position.sent(read.nextOffset, read.sizeBytes)
+    this.#unacknowledgedBytes += read.sizeBytes
+    if (read.nextOffset < logEndOffset) this.#due.add(stream)
+  }
+
+  #sendHighWatermark(stream: Stream): void {
+    const { position } = stream
+    if (position.owesHighWatermark) this.#send(stream, noBatches, 0)
+    if (position.sentHighWatermark >= position.nextOffset) this.#unconfirmed.delete(stream)
+  }
+
+  #send(stream: Stream, batches: readonly Uint8Array[], sizeBytes: number): void {
+    const { number, leader, position } = stream
+    const { highWatermark } = leader
+    const fromOffset = position.nextOffset
+    position.sentHighWatermark = highWatermark
     this.#outgoing.push({ stream: number, fromOffset, highWatermark, batches, sizeBytes })
   }
 
-  readonly #endIdle = (): void => {
-    for (const stream of this.#streams.values()) {
-      if (stream.position.isIdle() || !this.#isAllowed(stream)) this.#end(stream)
+  readonly #review = (): void => {
+    for (const stream of this.#active) {
+      const state = stream.position.review()
+      if (state === 'stalled' || !this.#isAllowed(stream)) this.#end(stream)
+      else if (state === 'idle') this.#setIdle(stream)
     }
     const { clock } = this.#options
-    this.#timer = this.#streams.size === 0 ? undefined : clock.setTimer(idleCheckMs, this.#endIdle)
+    this.#timer = this.#active.size === 0 ? undefined : clock.setTimer(reviewMs, this.#review)
     this.#flush()
+  }
+
+  #setIdle(stream: Stream): void {
+    const follower = stream.leader.followers.get(this.replicaId)
+    assert(follower !== undefined, 'an idle stream must have a follower')
+    this.#sendHighWatermark(stream)
+    this.#active.delete(stream)
+    stream.partition.idleFetches.addFollower(stream, follower)
   }
 
   /** The follower fetches from now on. */
@@ -231,16 +290,19 @@ export class Pusher {
   }
 
   #sendEnd(stream: number, highWatermark: number): void {
-    this.#outgoing.push({ stream, fromOffset: -1, highWatermark, batches: [], sizeBytes: 0 })
+    this.#outgoing.push({ stream, fromOffset: -1, highWatermark, batches: noBatches, sizeBytes: 0 })
   }
 
   #remove(stream: Stream): void {
     stream.unsubscribe()
+    stream.partition.idleFetches.remove(stream)
     this.#streams.delete(stream.number)
+    this.#active.delete(stream)
+    this.#unconfirmed.delete(stream)
     this.#due.delete(stream)
     this.#unacknowledgedBytes -= stream.position.acknowledged(Number.POSITIVE_INFINITY)
   }
 }
 
 const resolved = Promise.resolve()
-const nothingRead = { chunks: [] as readonly Uint8Array[], sizeBytes: 0, nextOffset: -1 }
+const noBatches: readonly Uint8Array[] = []

@@ -34,6 +34,7 @@ export interface ReplicationOptions {
   readonly isBehind: () => boolean
   /** Whether the cluster's feature level allows push replication. */
   readonly mayPush: () => boolean
+  readonly replicaLagTimeMaxMs: () => number
   readonly partition: PusherOptions['partition']
   readonly staticConfigs: ReadonlyMap<string, string>
   readonly fetchLimits: SizeLimits['replicaFetch']

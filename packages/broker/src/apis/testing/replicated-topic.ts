@@ -94,6 +94,7 @@ export async function replicatedTopic(count: number, maxSlots = 10) {
     hasDiskSpace: () => follower.hasDiskSpace,
     isBehind: () => false,
     mayPush: () => false,
+    replicaLagTimeMaxMs: () => 30_000,
     throttle: { ...unthrottled, waitMs },
     fetchLimits: sizeLimits(new Map()).replicaFetch,
     onFailure(error) {

@@ -9,16 +9,9 @@ export const defaultWaitMs = 500
 const longestWaitMs = 3_000
 
 /**
- * A fetch with fewer partitions than this asks for a long wait only after `idleAfterMs` without
- * data. It is cheap to repeat, and a short wait lets the follower notice a lost request sooner.
- */
-const manyPartitions = 50
-const idleAfterMs = 10_000
-
-/**
  * Returns the `maxWaitMs` that a follower should put in its next fetch request.
  * - `asked` is the number of partitions in the request.
- * - `followed` is the number of partitions that the follower replicates from this leader.
+ * - `followed` is the number of partitions that the follower has to fetch from this leader.
  * - `quietMs` is the time since the follower last received data.
  */
 export function wantedWaitMs(
@@ -31,8 +24,7 @@ export function wantedWaitMs(
   // Keep the wait short if data arrived recently. The follower still has to learn that those
   // records are committed. It learns that from the high watermark in the next response, and a long
   // wait would delay that response.
-  const neededQuietMs = asked < manyPartitions ? idleAfterMs : defaultWaitMs
-  return quietMs < neededQuietMs ? defaultWaitMs : longestWaitMs
+  return quietMs < defaultWaitMs ? defaultWaitMs : longestWaitMs
 }
 
 /**
@@ -44,4 +36,9 @@ export function wantedWaitMs(
  */
 export function grantedWaitMs(replicaLagTimeMaxMs: number): number {
   return Math.max(defaultWaitMs, replicaLagTimeMaxMs / 10)
+}
+
+/** A follower with idle push streams reports to their leader as often as it would fetch them. */
+export function heartbeatMs(replicaLagTimeMaxMs: number): number {
+  return Math.min(longestWaitMs, Math.floor(grantedWaitMs(replicaLagTimeMaxMs)))
 }

@@ -1,29 +1,42 @@
-// The leader's side of one push stream: it sends a follower the batches of a busy partition as they
-// are appended, without waiting for a fetch. See
-// docs/internals/design/replication.md#push-replication.
+// The leader's side of one push stream: what a follower has been sent of a partition, and whether
+// the stream goes on. See docs/internals/design/replication.md#push-replication.
 
 import type { PartitionLeader } from '../../partition/core/partition-leader.ts'
 
-/**
- * Only a follower in the ISR gets pushes. Whatever else it has to learn, such as a new log start
- * offset, it learns from a fetch.
- */
-export function mayPush(leader: PartitionLeader, replicaId: number): boolean {
-  const follower = leader.followers.get(replicaId)
-  return (
-    follower?.logStartOffset === leader.logStartOffset && leader.partition.isr.includes(replicaId)
-  )
-}
-
 export class PushStream {
+  readonly #leader: PartitionLeader
+  readonly #replicaId: number
   /** The end of what has been sent. */
   #nextOffset: number
   /** The end offset and the size of each unacknowledged append, in turns. */
   readonly #unacknowledged: number[] = []
+  /** Whether records were sent since the last review. */
   #isRecent = true
+  sentHighWatermark = -1
 
-  constructor(fromOffset: number) {
+  constructor(leader: PartitionLeader, replicaId: number, fromOffset: number) {
+    this.#leader = leader
+    this.#replicaId = replicaId
     this.#nextOffset = fromOffset
+  }
+
+  /**
+   * Only a follower in the ISR gets pushes. Whatever else it has to learn, such as a new log start
+   * offset, it learns from a fetch.
+   */
+  get isAllowed(): boolean {
+    const { followers, logStartOffset, partition } = this.#leader
+    const follower = followers.get(this.#replicaId)
+    return follower?.logStartOffset === logStartOffset && partition.isr.includes(this.#replicaId)
+  }
+
+  get owesHighWatermark(): boolean {
+    return this.sentHighWatermark < this.#leader.highWatermark
+  }
+
+  /** Whether consumers read from the follower, so that a high watermark is worth a frame. */
+  get hasConsumers(): boolean {
+    return this.#leader.followers.get(this.#replicaId)?.hasConsumers === true
   }
 
   get nextOffset(): number {
@@ -48,10 +61,16 @@ export class PushStream {
     return bytes
   }
 
-  /** Call at intervals. True if nothing was sent since the last call, and all is acknowledged. */
-  isIdle(): boolean {
+  /**
+   * Call at intervals, until the stream is `idle`: all is committed, and nothing was sent since the
+   * last call. It is `stalled` if it waits for something else than its own acknowledgements, such
+   * as another replica or room in the window. Only fetches then show that the follower keeps up.
+   */
+  review(): 'active' | 'idle' | 'stalled' {
     const wasRecent = this.#isRecent
     this.#isRecent = false
-    return !wasRecent && this.#unacknowledged.length === 0
+    if (wasRecent || this.#unacknowledged.length > 0) return 'active'
+    const hasSentAll = this.#nextOffset === this.#leader.logEndOffset
+    return hasSentAll && this.#leader.isFollowerIdle(this.#replicaId) ? 'idle' : 'stalled'
   }
 }

@@ -64,6 +64,7 @@ export function createReplication(
     times,
     sizes,
     image,
+    layers,
     later,
     brokerEpoch,
     confirmNotFenced,
@@ -84,6 +85,7 @@ export function createReplication(
     hasDiskSpace: () => disk.rejection('follower') === undefined,
     isBehind: () => disk.isBehind,
     mayPush: () => image().featureLevel(klammVersion) >= pushReplicationLevel,
+    replicaLagTimeMaxMs: () => numberOf(brokerValue('replica.lag.time.max.ms', layers()) ?? ''),
     partition: (topicId, index) => later.partitions.get(topicId, index),
     // This broker must not act as the leader of a partition that it no longer leads. So ask the
     // controller whether this broker's metadata is recent enough. Skip the check until the data
