@@ -820,10 +820,15 @@ export interface ClaimJobsBody {
   /** Jobs with a higher suspicion are left for other workers. Default: no limit. */
   readonly maxSuspicion?: number | undefined
   /**
-   * How long to wait if there is nothing to respond with. With outcomes: how long they may wait for
-   * another commit, and their confirmation for a job. Brokers before 0.4.0 then respond at once.
+   * How long to wait if there is nothing to respond with. The confirmation of outcomes that have
+   * waited for a commit may wait that long for a job.
    */
   readonly waitMs?: number | undefined
+  /**
+   * How long completions may wait for another commit of the broker. Default: 0, but brokers of
+   * 0.4.0 and 0.5.0 may take `waitMs` for it. Needs `klamm.version` 7.
+   */
+  readonly outcomeWaitMs?: number | undefined
   /**
    * All claims of the worker in this partition, apart from `outcomes`. The leader releases the
    * others, whose responses were lost. Give it in every request that waits or follows a failed one,

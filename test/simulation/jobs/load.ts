@@ -162,7 +162,8 @@ export class Load {
       const lists = isUnsure || (isIdle && random.chance(0.5))
       const held = lists ? jobs.map(({ claim }) => claim) : undefined
       const leaves = mishap === 'leaves' || (this.#isUpToDate && version !== highestVersion)
-      const result = await client.claim({ outcomes, capacity, waitMs, held, leaves, version })
+      const waits = { waitMs, outcomeWaitMs: Math.min(waitMs, 100) }
+      const result = await client.claim({ outcomes, capacity, ...waits, held, leaves, version })
       if (leaves) return
       isUnsure = result === undefined || mishap === 'loses'
       if (result === undefined || isUnsure) continue

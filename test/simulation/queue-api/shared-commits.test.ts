@@ -19,12 +19,12 @@ function counting(name: 'logged' | 'advance') {
   return calls
 }
 
-/** A worker that has seen jobs which do not depend on each other. */
-async function started(queue: Queue<number>, world: Simulation) {
+async function started(queue: Queue<number>, world: Simulation, completionDelay?: number) {
   const waiting = new Map<number, () => void>()
   const completed: number[] = []
   const worker = queue.worker(({ data }) => (data < 0 ? world.clock.sleep(100) : undefined), {
     concurrency: 10,
+    completionDelay,
   })
   worker.on('completed', ({ data }) => {
     completed.push(data)
@@ -35,7 +35,6 @@ async function started(queue: Queue<number>, world: Simulation) {
     await Promise.all([queue.add('a', data), ended])
   }
   await run(-1)
-  await Promise.all([run(-2), world.clock.sleep(50).then(() => run(-3))])
   await world.clock.sleep(100)
   completed.length = 0
   return { worker, completed, run }
@@ -50,7 +49,7 @@ async function durationOf(world: Simulation, work: () => Promise<unknown>): Prom
 test.each([1, 10])('a trickle of jobs into %i slots takes one commit each, and few steps', slots =>
   onStore(async (kafka, world) => {
     const queue = await kafka.queue<number>('mail')
-    const { worker, completed } = await started(queue, world)
+    const { worker, completed } = await started(queue, world, outcomeWaitMs)
     worker.concurrency = slots
     using commits = counting('logged')
     using steps = counting('advance')
@@ -65,7 +64,7 @@ test(
   'only an end that nobody waits for is delayed',
   onStore(async (kafka, world) => {
     const queue = await kafka.queue<number>('mail')
-    const { worker, run, completed } = await started(queue, world)
+    const { worker, run, completed } = await started(queue, world, outcomeWaitMs)
     const delayedMs = await durationOf(world, () => run(1))
     expect(delayedMs).toBeGreaterThan(outcomeWaitMs)
     const promptly = async (work: () => Promise<unknown>) => {

@@ -269,6 +269,7 @@ export const describeJobs = handler({
     const { mark } = leader
     // Produced records and due jobs must be in the answer.
     if (leader.writeError() === undefined) leader.change(() => undefined)
+    replica.leading?.claims.confirmOutcomes()
     let result: unknown
     if (query.op === 'watch') result = await watches.handle(query)
     else if (query.op === 'bullmqWait') result = await bullmq?.handle(query.wait, signal)

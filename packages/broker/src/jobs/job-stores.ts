@@ -14,6 +14,7 @@ import type { Partition } from '../partition/partition.ts'
 import { bullmqRules } from './bullmq/store-rules.ts'
 import { Forwarders, type ForwardingServices } from './old-clients/forwarders.ts'
 import { reportOf } from './report.ts'
+import { SharedCommits } from './serving/core/shared-commits.ts'
 import { instancesOf } from './serving/instances-of.ts'
 import { MetadataReaders } from './serving/metadata-readers.ts'
 import type { SenderServices } from './serving/outbox-sender.ts'
@@ -58,6 +59,7 @@ export class JobStores implements MetadataPublisher, AsyncDisposable {
   readonly #cache: PageCache
   readonly #warnings: LogThrottle
   readonly #readers = new MetadataReaders<StoreReplica>()
+  readonly #sharedCommits = new SharedCommits()
   readonly #rereadRules: NextTurn
   /** What all tables since the start, also deleted ones, have added to the file. */
   readonly #file = { peakLength: 0 }
@@ -219,6 +221,7 @@ export class JobStores implements MetadataPublisher, AsyncDisposable {
       ...this.#options,
       partition,
       table: new TableReplica(partition, tables, this.#cache, this.#file),
+      sharedCommits: this.#sharedCommits,
       warnings: this.#warnings,
       rules: () => {
         this.#readers.set(replica, ruleSources(partition, image(), layers()))

@@ -186,7 +186,8 @@ export class StoreReplica {
     const kindOf = (meta: Meta) => bullmqQueueOf(meta, partition.config.isBullmqQueue) ?? klammQueue
     const options = { ...this.#options, rules: this.#options.rules(), kindOf, oldClients }
     const leader = new StoreLeader(options, partition.leader)
-    const [claims, watches] = [new ClaimRequests(leader), new WatchRequests(leader)]
+    const claims = new ClaimRequests(leader, options.sharedCommits)
+    const watches = new WatchRequests(leader)
     const forwarding = new ForwardingProgress(leader, this.#options)
     const members = new GroupMembers(partition.config.queueGroup ?? '', this.#options)
     const shares = new ShareBridge(leader, forwarding, members)

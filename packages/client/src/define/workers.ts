@@ -28,7 +28,14 @@ import type { AnyDefinition } from './types.ts'
 type Use = { readonly use?: unknown }
 type Errors = Pick<ReplayOptions, 'errors'>
 
-export const optionNames = ['concurrency', 'timeout', 'name', 'stopBetweenSteps', 'use']
+export const optionNames = [
+  'concurrency',
+  'timeout',
+  'name',
+  'stopBetweenSteps',
+  'completionDelay',
+  'use',
+]
 
 export function workersOf(
   target: DefinedTarget,
@@ -74,6 +81,7 @@ export function workersOf(
           if (!isOlder(queue)) return queue.worker(handler, linked)
           if (replay) throw needsNewerClient("replay: 'exact'")
           if (all.stopBetweenSteps) throw needsNewerClient('stopBetweenSteps')
+          if (all.completionDelay !== undefined) throw needsNewerClient('completionDelay')
           return queue.worker(forOlderWorker(name, handler), rest)
         })
       }

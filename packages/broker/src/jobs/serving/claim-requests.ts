@@ -20,7 +20,8 @@ import { applyOutcome, dropWorker, reconcile } from '../rules/outcomes.ts'
 import { subscriberClosed } from '../rules/subscribers.ts'
 import { kinds } from '../state/keys.ts'
 import { isShareMember, type Worker } from '../state/workers.ts'
-import { isUnawaited, OutcomeDelay } from './core/outcome-delay.ts'
+import { agreesOnClaims, isUnawaited } from './core/outcome-delay.ts'
+import type { SharedCommits } from './core/shared-commits.ts'
 import type { LeaderPart, StoreLeader } from './store-leader.ts'
 
 /** An outcome that is invalid has been replaced by its refusal, with its claim if it names one. */
@@ -43,12 +44,15 @@ const maxWorkers = 10_000
 interface Waiting {
   readonly resolve: (jobs: readonly ClaimedJob[]) => void
   readonly timer: Timer
+  readonly hasOutcomes: boolean
 }
 
 /** Outcomes that the next change applies, as if their request arrived just before it. */
 interface Delayed {
   readonly worker: Worker
   readonly request: ClaimRequest
+  /** Makes that change if nothing else does (invariant JOB-80). */
+  readonly timer: Timer
   answers: Answers | undefined
 }
 
@@ -59,14 +63,13 @@ export class ClaimRequests implements LeaderPart {
   readonly #connections = new Map<Worker, readonly [AbortSignal, onClose: () => void]>()
   /** At most one for each request in `#waiting`, or just answered. */
   #delayed: Delayed[] = []
-  readonly #delay = new OutcomeDelay()
-  /** Whether a job was active when the current change began. */
-  #wasBusy = false
+  readonly #shared: SharedCommits
   /** When `step` should next be called. If it comes much later, the broker was blocked. */
   #expectedMs = Number.POSITIVE_INFINITY
 
-  constructor(leader: StoreLeader) {
+  constructor(leader: StoreLeader, shared: SharedCommits) {
     this.#leader = leader
+    this.#shared = shared
   }
 
   /** `signal` aborts when the connection closes. Rejects with KafkaError. */
@@ -88,13 +91,16 @@ export class ClaimRequests implements LeaderPart {
     let { outcomes, jobs, skipped } = isIdle
       ? nothing
       : leader.change(() => this.#apply(worker, request))
-    const { waitMs = 0, leaves } = request
+    // A worker repeats unconfirmed outcomes until a leader responds, and this one has no successor.
+    const isOnlyReplica = leader.partition.leader?.partition.replicas.length === 1
+    const waitMs = (delayed && isOnlyReplica ? request.outcomeWaitMs : request.waitMs) ?? 0
     const hasNews = outcomes.length + jobs.length + worker.revoked.length > 0 || skipped
-    if (!hasNews && !worker.stepped?.size && waitMs > 0 && !leaves) {
+    if (!hasNews && !worker.stepped?.size && waitMs > 0 && !request.leaves) {
       // A worker with jobs renews its lease with its next request, so that must come in time.
       const waiting = this.#wait(
         worker,
         worker.claims.size > 0 ? Math.min(waitMs, lockMs / 2) : waitMs,
+        delayed !== undefined,
       )
       jobs = await waiting
       if (jobs.length === 0 && delayed === undefined) mark = leader.mark
@@ -105,16 +111,20 @@ export class ClaimRequests implements LeaderPart {
     worker.stepped = undefined
     const stopping = worker.stopping?.size ? [...worker.stopping] : undefined
     await leader.settled(mark, outcomes.length > 0 ? 0 : idleConfirmationMs)
-    if (delayed !== undefined && jobs.length === 0) this.#delay.ranOut(leader.clock.monotonicMs())
     const needsState = (hasState && request.followers === undefined) || undefined
     return { outcomes, jobs, revoked, skipped, stepped, stopping, lockMs, numbersSteps, needsState }
   }
 
+  /** Responds to the requests with outcomes, so that no query shows a job's end before that. */
+  confirmOutcomes(): void {
+    for (const [worker, { hasOutcomes }] of this.#waiting) if (hasOutcomes) this.#answer(worker)
+  }
+
   beforeWork(): void {
-    this.#wasBusy = this.#leader.store.meta.counts.active > 0
     if (this.#delayed.length === 0) return
-    for (const each of this.#delayed.splice(0)) {
+    for (const each of this.#takeDelayed()) {
       each.answers = this.#applyOutcomes(each.worker, each.request)
+      if (each.answers.some(answer => answer !== 'completed')) this.#answer(each.worker)
     }
   }
 
@@ -124,7 +134,6 @@ export class ClaimRequests implements LeaderPart {
       if (!hasClaimable(store) && store.meta.held === undefined) break
       const jobs = this.#claim(worker)
       if (jobs.length === 0) continue
-      this.#delay.started(store.monotonicMs, this.#wasBusy)
       this.#extend(worker)
       this.#answer(worker, jobs)
       this.#leader.spill()
@@ -176,6 +185,7 @@ export class ClaimRequests implements LeaderPart {
   }
 
   close(): void {
+    this.#takeDelayed()
     for (const worker of this.#waiting.keys()) this.#answer(worker)
     for (const worker of this.#connections.keys()) this.#disconnect(worker)
   }
@@ -194,27 +204,49 @@ export class ClaimRequests implements LeaderPart {
   }
 
   /** Whether the store has nothing for the request, and nothing in the request is urgent. */
-  #mayWaitAtOnce(worker: Worker, { waitMs, held, leaves, outcomes }: ClaimRequest): boolean {
+  #mayWaitAtOnce(worker: Worker, request: ClaimRequest): boolean {
     const { store } = this.#leader
-    if (!waitMs || held !== undefined || leaves || store.meta.counts.waiting > 0) return false
+    const { waitMs, outcomeWaitMs, held, leaves, outcomes } = request
+    if (!waitMs || leaves || store.meta.counts.waiting > 0) return false
     if (worker.wantsSkipped && store.rows.first(kinds.skipped) !== undefined) return false
-    if (outcomes.length === 0) return true
-    if (!this.#delay.isAllowed(store.monotonicMs)) return false
-    return this.#leader.view(() =>
-      outcomes.every(each => !('refused' in each) && isUnawaited(store, each)),
-    )
+    if (outcomes.length === 0) return held === undefined
+    if (!outcomeWaitMs || !outcomes.every(each => 'is' in each)) return false
+    if (held && !agreesOnClaims(worker, [...held, ...outcomes.map(({ claim }) => claim)]))
+      return false
+    return this.#leader.view(() => outcomes.every(each => isUnawaited(store, each)))
   }
 
   #put(worker: Worker, request: ClaimRequest): Delayed {
-    const delayed = { worker, request, answers: undefined }
+    const timer = this.#leader.clock.setTimer(request.outcomeWaitMs ?? 0, this.#commitDelayed)
+    const delayed = { worker, request, timer, answers: undefined }
     this.#delayed.push(delayed)
+    this.#shared.waiting.add(this.#commitDelayed)
     return delayed
+  }
+
+  #takeDelayed(): Delayed[] {
+    this.#shared.waiting.delete(this.#commitDelayed)
+    for (const { timer } of this.#delayed) timer.cancel()
+    return this.#delayed.splice(0)
+  }
+
+  /** If the store cannot be changed, the requests fail in `#applyNow`. */
+  readonly #commitDelayed = (): void => {
+    const leader = this.#leader
+    try {
+      if (leader.writeError() === undefined) leader.change(() => undefined)
+      else this.confirmOutcomes()
+    } catch (error) {
+      // The leader has reported its failure, which is not that of the store that called.
+      if (!(error instanceof KafkaError)) throw error
+    }
   }
 
   #applyNow(delayed: Delayed): Answers {
     const error = this.#leader.writeError()
     if (error !== undefined) {
       // The worker repeats them.
+      delayed.timer.cancel()
       this.#delayed = this.#delayed.filter(each => each !== delayed)
       throw error
     }
@@ -297,7 +329,7 @@ export class ClaimRequests implements LeaderPart {
     this.#connections.delete(worker)
   }
 
-  #wait(worker: Worker, waitMs: number): Promise<readonly ClaimedJob[]> {
+  #wait(worker: Worker, waitMs: number, hasOutcomes: boolean): Promise<readonly ClaimedJob[]> {
     assert(!this.#waiting.has(worker), 'a request must end the wait of the one before it')
     if (worker.isDisconnected) return Promise.resolve([])
     return new Promise(resolve => {
@@ -308,7 +340,7 @@ export class ClaimRequests implements LeaderPart {
           worker.expiresMs = clock.monotonicMs() + store.rules.lockMs
         this.#answer(worker)
       })
-      this.#waiting.set(worker, { resolve, timer })
+      this.#waiting.set(worker, { resolve, timer, hasOutcomes })
     })
   }
 

@@ -23,6 +23,7 @@ import { hasRoom, newStore, type Store, type StoreRules } from '../state/store.t
 import { Rows } from '../table/core/rows.ts'
 import { stateBatch } from '../table/state-batches.ts'
 import type { TableReplica } from '../table/table-replica.ts'
+import type { SharedCommits } from './core/shared-commits.ts'
 import { skipOwnBatches, takeIn } from './intake.ts'
 import { takeRecordBatches } from './job-records.ts'
 import { LoggedData } from './logged-data.ts'
@@ -34,6 +35,7 @@ export interface LeaderOptions {
   readonly isSpaceWanted: () => boolean
   readonly clock: Clock
   readonly pacer: Pacer
+  readonly sharedCommits: SharedCommits
   readonly random: Random
   readonly log: Logger
   readonly partition: Partition
@@ -182,7 +184,8 @@ export class StoreLeader {
 
   /** Runs `work`, and appends its changes with those that are due. `writeError` must allow it. */
   change<T>(work: (store: Store) => T): T {
-    return this.view(store => {
+    const { mark } = this
+    const changed = this.view(store => {
       this.#isChanging = true
       store.wantsTurn = false
       // The work must see the produced and the due jobs, and can itself make more work due.
@@ -202,6 +205,8 @@ export class StoreLeader {
       this.#options.onChanged(store.nextDueMs >= never ? undefined : store.nextDueMs)
       return result
     })
+    if (this.mark > mark) this.#options.sharedCommits.join()
+    return changed
   }
 
   /** Like `change`, in a turn of the pacer, which is charged for what is logged. */

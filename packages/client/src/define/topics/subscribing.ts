@@ -6,7 +6,12 @@ import { checkInteger, checkOneOf, mustBe } from '../../option-checks.ts'
 import { handleOnly } from '../../queue/common/definitions.ts'
 import { inMs } from '../../queue/common/durations.ts'
 import { UnrecoverableError } from '../../queue/common/errors.ts'
-import { maxConcurrency, maxThreads, maxTimerMs } from '../../queue/common/limits.ts'
+import {
+  confirmationWaitMs,
+  maxConcurrency,
+  maxThreads,
+  maxTimerMs,
+} from '../../queue/common/limits.ts'
 import { checkLabel } from '../../queue/common/options.ts'
 import type { Job, WorkerOptions } from '../../queue/types/types.ts'
 import type { Worker } from '../../queue/working/worker.ts'
@@ -79,9 +84,11 @@ function checkWorkerOptions(
   handlers: unknown,
   options: SubscribeOptions & { use?: unknown },
 ): void {
-  const { concurrency = 1, timeout = 1, name, stopBetweenSteps } = inMs<WorkerOptions>(options)
+  const given = inMs<WorkerOptions>(options)
+  const { concurrency = 1, timeout = 1, completionDelay = 0, name, stopBetweenSteps } = given
   checkInteger('concurrency', concurrency, 1, isModule(handlers) ? maxThreads : maxConcurrency)
   checkInteger('timeout', timeout, 1, maxTimerMs)
+  checkInteger('completionDelay', completionDelay, 0, confirmationWaitMs)
   checkOneOf('stopBetweenSteps', stopBetweenSteps, [true, false])
   if (name !== undefined) checkLabel('the name of a worker', name)
   if (isModule(handlers) && (options.use !== undefined || options.errors !== undefined))

@@ -54,6 +54,8 @@ export const levels = {
   declarations: 7,
   /** A topic can feed a queue. */
   subscriptions: 7,
+  /** A worker states how long its completions may wait for a commit. */
+  completionDelay: 7,
 } as const
 
 /** The highest level that changes what a client does. At that level nothing is polled. */

@@ -6,6 +6,7 @@ import type { DurationName, NestedName, WithDurations } from '../types/duration-
 
 const durationNames: ReadonlySet<string> = new Set<DurationName>([
   'age',
+  'completionDelay',
   'deadLetterRetention',
   'dedupFor',
   'delay',

@@ -99,11 +99,14 @@ export const pollsPerConnection = 100
  */
 export const listenDelayMs = 50
 
-/**
- * How long the end of a job may wait at the leader to share a commit and a response with the next
- * job, if no job is waiting.
- */
+/** The default of `completionDelay`: how long the end of a job may wait to share a commit. */
 export const outcomeWaitMs = 25
+
+/**
+ * How long the confirmation of a completion may wait for the response with the next job, if no
+ * listener needs it. It is also the highest `completionDelay`.
+ */
+export const confirmationWaitMs = 5_000
 
 /** How often a running handler's waits are checked, in case the leader's hint has been lost. */
 export const stepPollMs = 5_000

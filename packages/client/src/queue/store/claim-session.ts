@@ -17,6 +17,7 @@ import { suspicions } from '@klamm/protocol/suspicion'
 import { isHandedOver, KafkaError } from '../../errors.ts'
 import { renewalFraction, reservationMs } from '../../share/core/limits.ts'
 import {
+  confirmationWaitMs,
   fullDiskBackoff,
   listenDelayMs,
   longPollMs,
@@ -63,6 +64,10 @@ export interface ClaimOwner {
   canUndo(): boolean
   wantsSkipped(): boolean
   followers(): number | undefined
+  /** Undefined if the brokers do not know `outcomeWaitMs`. */
+  completionDelayMs(): number | undefined
+  /** Whether a listener may depend on the leader's answer to a completion. */
+  needsConfirmations(): boolean
   onJobs(jobs: readonly HeldJob[]): void
   /** The job was cancelled before it started. */
   onSkipped(held: HeldJob): void
@@ -88,6 +93,8 @@ interface Request {
   readonly isWaiting: boolean
   /** Whether it ends in time to renew claims. */
   readonly renews: boolean
+  /** Whether its outcomes may stay unconfirmed after their commit, until there is a job. */
+  readonly confirmsLate: boolean
   readonly reported: readonly Reported[]
 }
 
@@ -190,7 +197,8 @@ export class ClaimSession implements Disposable {
     } else if (ask > 0 && !this.#isDry) this.#send(ask, false)
     else if (current !== undefined) {
       const isSame = this.#leaders.count === 1 ? ask === current.ask : ask > 0 === current.ask > 0
-      if (!isSame || (this.#held.size > 0 && !current.renews)) this.#send(ask, true)
+      const isTooLate = current.confirmsLate && this.#owner.needsConfirmations()
+      if (!isSame || isTooLate || (this.#held.size > 0 && !current.renews)) this.#send(ask, true)
     } else if (ask > 0 || this.#isListenDue) this.#send(ask, Number.isFinite(this.#answeredAtMs))
     else {
       this.#timers.listen ??= this.#clock.setTimer(listenDelayMs, () => {
@@ -237,6 +245,8 @@ export class ClaimSession implements Disposable {
     const renews = this.#held.size > 0
     let kept = this.#held.size
     for (const { held } of [...this.#unanswered, ...reported]) if (this.#holds(held)) kept -= 1
+    const delayMs = isWaiting && reported.length > 0 ? this.#delayOf(reported) : undefined
+    const confirmsLate = Boolean(delayMs) && !this.#owner.needsConfirmations()
     const body: ClaimJobsBody = {
       worker: this.#owner.id,
       sequence: ++this.#sequence,
@@ -245,6 +255,7 @@ export class ClaimSession implements Disposable {
       build: this.#owner.build(),
       since: this.#owner.since(),
       outcomes: reported.length === 0 ? undefined : reported.map(({ outcome }) => outcome),
+      outcomeWaitMs: delayMs || undefined,
       capacity: ask === 0 ? 0 : Math.min(kept + ask, jobLimits.capacity),
       held: this.#claimsToList(reported, isWaiting && reported.length === 0),
       maxSuspicion: maxSuspicion < suspicions.alone ? maxSuspicion : undefined,
@@ -254,8 +265,9 @@ export class ClaimSession implements Disposable {
     }
     const idleMs = body.maxSuspicion === undefined ? longPollMs : shortPollMs
     const pollMs = renews ? Math.min(idleMs, Math.ceil(this.#lockMs * renewalFraction)) : idleMs
-    const maxWaitMs = reported.length > 0 ? Math.min(pollMs, outcomeWaitMs) : pollMs
-    const request = { ask, isWaiting, renews, reported }
+    const confirmMs = confirmsLate ? confirmationWaitMs : delayMs || outcomeWaitMs
+    const maxWaitMs = reported.length > 0 ? Math.min(pollMs, confirmMs) : pollMs
+    const request = { ask, isWaiting, renews, confirmsLate, reported }
     this.#current = request
     this.#outstanding.add(request)
     this.#isListenDue = false
@@ -267,6 +279,13 @@ export class ClaimSession implements Disposable {
       result => this.#ended(request) && this.#onResult(request, result),
       (error: unknown) => this.#ended(request) && this.#onFailure(request, error),
     )
+  }
+
+  /** Other jobs of this process wait for the answer about a suspect, or about a key's state. */
+  #delayOf(reported: readonly Reported[]): number | undefined {
+    const isAwaited =
+      this.#owner.followers() !== undefined || reported.some(({ held }) => held.job.suspicion)
+    return isAwaited ? undefined : this.#owner.completionDelayMs()
   }
 
   #takeReported(): Reported[] {

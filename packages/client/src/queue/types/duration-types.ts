@@ -19,6 +19,7 @@ export type DurationIn<Form extends string> =
 
 export type DurationName =
   | 'age'
+  | 'completionDelay'
   | 'deadLetterRetention'
   | 'dedupFor'
   | 'delay'

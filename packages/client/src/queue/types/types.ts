@@ -361,6 +361,12 @@ export interface WorkerOptions {
    * its end. The handler's `finally` blocks then do not run. Default: true only with `defineQueue`.
    */
   readonly stopBetweenSteps?: boolean | undefined
+  /**
+   * How long a completed job may wait to be stored together with other changes, up to 5 s. More
+   * saves CPU time and flushes, but a job that completed this long before a crash may run again.
+   * Default: 25 ms, or 0 while the worker has a `completed` listener.
+   */
+  readonly completionDelay?: number | undefined
 }
 
 /** A job of a batch. The first call of `complete` or `fail` decides its outcome. */

@@ -8,6 +8,7 @@ import { invalid } from '../../errors.ts'
 import { within } from '../../network/with-timeout.ts'
 import { minBrokerCloseMs } from '../../share/core/limits.ts'
 import type { StoreHost } from '../adding/store-host.ts'
+import { confirmationWaitMs, outcomeWaitMs } from '../common/limits.ts'
 import { randomId } from '../common/records.ts'
 import { attemptsOf } from '../common/settings.ts'
 import { readableConfigs } from '../common/stored-queue.ts'
@@ -40,6 +41,8 @@ export class ClaimSource<Data, Result> implements JobSource {
     const since =
       Math.floor(env.clock.wallMs()) * 1_000 +
       ((murmur2(new TextEncoder().encode(id)) >>> 0) % 1_000)
+    // A listener that a starting program adds must not get the events of jobs from seconds ago.
+    const listenersDueMs = env.clock.monotonicMs() + confirmationWaitMs
     this.#store = store
     this.#worker = worker
     this.#slots = new Slots(store, host, worker, this.#pumpSoon)
@@ -61,6 +64,15 @@ export class ClaimSource<Data, Result> implements JobSource {
       canUndo: () => worker.batching === undefined && store.context.level.has('undo'),
       wantsSkipped: () => worker.events.has('cancelled'),
       followers: () => this.#slots.followers,
+      completionDelayMs: () => {
+        if (!store.context.level.has('completionDelay')) return undefined
+        // A program may wait for this event before it adds its next job.
+        return worker.completionDelayMs ?? (worker.events.has('completed') ? 0 : outcomeWaitMs)
+      },
+      needsConfirmations: () =>
+        worker.events.has('completed') ||
+        worker.events.has('failed') ||
+        env.clock.monotonicMs() < listenersDueMs,
       onSkipped: held => this.#slots.skip(held),
       onNeedsState: once(async () => {
         const problem = `queue ${store.context.name} has state, so this worker gets no jobs`
@@ -100,6 +112,10 @@ export class ClaimSource<Data, Result> implements JobSource {
   setPaused(isPaused: boolean): void {
     this.#slots.isPaused = isPaused
     this.#pumpSoon()
+  }
+
+  listenerAdded(): void {
+    if (this.#sessions.some(each => each.hasOutcomes)) this.#pumpSoon()
   }
 
   abortAll(): void {

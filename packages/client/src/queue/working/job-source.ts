@@ -36,6 +36,7 @@ export interface WorkerParts<Data, Result> {
   readonly batching: Batching<Data, Result> | undefined
   readonly timeoutMs: number | undefined
   readonly stopsBetweenSteps: boolean
+  readonly completionDelayMs: number | undefined
   readonly replay: ReplaySettings
   readonly events: EventHub<WorkerEvents<Data, Result>>
   readonly warnings: JobWarnings
@@ -55,6 +56,7 @@ export interface JobSource {
   /** Runs jobs until the source is closed. Rejects with an error that stops it. */
   run(): Promise<void>
   setConcurrency(concurrency: number): void
+  listenerAdded?(): void
   setPaused(isPaused: boolean): void
   /** Aborts the running jobs. They return to the queue, and the aborted attempt is not counted. */
   abortAll(): void

@@ -18,7 +18,13 @@ import {
 } from '../common/definitions.ts'
 import { inMs } from '../common/durations.ts'
 import { hasCode, needsStore } from '../common/errors.ts'
-import { abortGraceMs, maxConcurrency, maxThreads, maxTimerMs } from '../common/limits.ts'
+import {
+  abortGraceMs,
+  confirmationWaitMs,
+  maxConcurrency,
+  maxThreads,
+  maxTimerMs,
+} from '../common/limits.ts'
 import { checkLabel, checkNames } from '../common/options.ts'
 import { checkReplayOptions, type ReplayLink, replayLink } from '../common/replay-options.ts'
 import type { QueueContext } from '../common/stored-queue.ts'
@@ -49,7 +55,13 @@ export const start = Symbol('start')
 export const moveTo = Symbol('moveTo')
 export const destroy = Symbol('destroy')
 
-export const workerOptionNames = ['concurrency', 'timeout', 'name', 'stopBetweenSteps']
+export const workerOptionNames = [
+  'concurrency',
+  'timeout',
+  'name',
+  'stopBetweenSteps',
+  'completionDelay',
+]
 
 /** Runs the jobs of a queue. Any number of workers, in any processes, can share one queue. */
 export class Worker<Data = unknown, Result = unknown> implements AsyncDisposable {
@@ -91,7 +103,9 @@ export class Worker<Data = unknown, Result = unknown> implements AsyncDisposable
     if (timeoutMs !== undefined) checkInteger('timeout', timeoutMs, 1, maxTimerMs)
     if (name !== undefined) checkLabel('the name of a worker', name)
     checkReplayOptions(options)
-    const { replay, removedSteps, addedSteps, errors } = options
+    const { replay, removedSteps, addedSteps, errors, completionDelay } = options
+    if (completionDelay !== undefined)
+      checkInteger('completionDelay', completionDelay, 0, confirmationWaitMs)
     if (errors !== undefined && typeof handler !== 'function') {
       const advice = options[threadLink] ? 'pass errors to threadHandler in' : 'export errors from'
       throw invalid(`classes cannot be sent to a thread; ${advice} the handler's module`)
@@ -124,6 +138,7 @@ export class Worker<Data = unknown, Result = unknown> implements AsyncDisposable
       batching,
       timeoutMs,
       stopsBetweenSteps: stopBetweenSteps,
+      completionDelayMs: completionDelay,
       replay: { replay, removedSteps, addedSteps, errors, ...options[replayLink] },
       events,
       warnings: new JobWarnings(core, queueName, () => !!this.#listeners.get('failed')?.size),
@@ -179,6 +194,7 @@ export class Worker<Data = unknown, Result = unknown> implements AsyncDisposable
     const wrapper = (args: WorkerEvents<Data, Result>[E]): unknown => listener(...args)
     wrappers.set(listener, wrapper)
     this.#events.on(name, wrapper)
+    this.#source.listenerAdded?.()
     return this
   }
 

@@ -333,6 +333,7 @@ export const claimShape = object<ClaimJobsBody>({
   capacity: integer(0, limits.capacity),
   maxSuspicion: optional(count),
   waitMs: optional(waitMs),
+  outcomeWaitMs: optional(integer(0, limits.waitMs)),
   held: optional(list(claim, limits.capacity)),
   followers: optional(integer(0, limits.followers)),
   canUndo: optional(boolean),
