@@ -464,3 +464,20 @@ test(
     expect(await job.waitUntilFinished()).toBe(7)
   }),
 )
+
+test(
+  'a cancellation that crosses the return does not undo a step that still runs',
+  onStore(async (kafka, { clock }) => {
+    const queue = await kafka.queue('q')
+    const seen: string[] = []
+    queue.worker(async ({ id }, { step }) => {
+      const charge = () => clock.sleep(5_000).then(() => seen.push('charge'))
+      const loser = step.run('charge', charge, { undo: () => seen.push('refund') })
+      await Promise.race([loser, step.sleep('late', 500)])
+      void queue.cancel(id)
+    }, exact)
+    await queue.add('a', 1)
+    await clock.sleep(10_000)
+    expect(seen).toEqual(['charge', 'refund'])
+  }),
+)

@@ -139,9 +139,12 @@ export class HandlerSteps implements Run {
     const { machine, mode, turns } = this
     if (!this.#isRunning()) return await this.#replaced
     if (!machine.returned()) await turns.completion()
-    // An undo must not overtake its step.
-    if (machine.aborted && [...machine.calls.values()].some(call => call.isAbortable))
-      await turns.drain()
+    // An undo must not overtake its step, and a cancellation may be on its way.
+    const isExact = this.history.replay === 'exact'
+    const isAwaited = ({ isAbortable, request }: StepCall): unknown =>
+      isAbortable &&
+      (machine.aborted ?? (isExact && request.kind === 'run' && request.options?.undo))
+    if ([...machine.calls.values()].some(isAwaited)) await turns.drain()
     mode.observe({ type: 'finished' })
     for (const call of machine.complete()) call.start()
     this.close()
