@@ -1,9 +1,11 @@
 // Bugs in how a cluster deals with a broker that is much slower than the others.
 
+import { Link } from '../../../packages/broker/src/demotion/core/link.ts'
 import { PeerView } from '../../../packages/broker/src/demotion/core/peer-view.ts'
 import { Workers } from '../../../packages/broker/src/jobs/state/workers.ts'
 import { Demoter } from '../../../packages/broker/src/metadata/controller/demoter.ts'
 import { PartitionLeader } from '../../../packages/broker/src/partition/core/partition-leader.ts'
+import { runQuiet } from '../slow/quiet.ts'
 import { seedOf, seedsPerRound, simulateSlow } from '../slow/simulation.ts'
 import { runWorkers } from '../slow/workers.ts'
 import { type Mutation, method, type Undo, violationOf } from './mutation.ts'
@@ -32,6 +34,23 @@ export const slowBrokerMutations: readonly Mutation[] = [
     what: 'a broker under a CPU limit stays in sync',
     hunt: huntIn('cpuLimit leader'),
     apply: () => findings(({ slow }) => ({ slow: slow.filter(({ cause }) => cause !== 'cpu') })),
+  },
+  {
+    name: 'slow-silent-link-is-not-pinged',
+    what: 'a link without Raft heartbeats is not watched',
+    hunt: seed => runQuiet('cutLink', 'follower', seed).then(() => undefined, violationOf),
+    apply: () => method(Link.prototype, 'needsPing', () => () => false),
+  },
+  {
+    name: 'slow-peers-do-not-compare',
+    what: 'a broker sends its measurements only if they are suspicious themselves',
+    hunt: huntIn('throttledDisk leader'),
+    apply: () =>
+      method(PeerView.prototype, 'pinged', original => {
+        return function (ping, nowMs) {
+          original.call(this, { ...ping, wantsComparison: false }, nowMs)
+        }
+      }),
   },
   {
     name: 'slow-cause-is-wrong',

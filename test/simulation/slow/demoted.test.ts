@@ -6,6 +6,7 @@ import { brokerHealth, clusterHealth } from '../../../packages/node/src/metrics/
 import type { NodeReport } from '../../../packages/node/src/metrics/node-report.ts'
 import { ownMetrics } from '../../../packages/node/src/metrics/own-metrics.ts'
 import { add, StoreCluster } from '../jobs/store-cluster.ts'
+import { runQuiet } from './quiet.ts'
 import { config, runWorkers, withDemotedFollower } from './workers.ts'
 
 function stateOf({ cluster }: StoreCluster, brokerId: number) {
@@ -15,6 +16,15 @@ function stateOf({ cluster }: StoreCluster, brokerId: number) {
     hasApplication: true,
   }
 }
+
+test.each([
+  ['frozen', 'controller'],
+  ['frozen', 'follower'],
+  ['cutLink', 'controller'],
+  ['cutLink', 'follower'],
+] as const)('the fault %s of a %s is found while nobody writes', async (name, role) => {
+  for (const seed of [1, 2, 3]) await runQuiet(name, role, seed)
+})
 
 test('health, a metric and explain name the host and the cause', async () => {
   const { site, slowId, healthyId } = await withDemotedFollower()

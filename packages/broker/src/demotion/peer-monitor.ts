@@ -1,8 +1,10 @@
-// Drives demotion on one broker: times its writes and timers, exchanges pings, and passes the
-// findings to the controller and the quorum. No timer runs while it is off or the cluster is idle.
+// Drives demotion on one broker: times its writes, timers and Raft heartbeats, exchanges pings, and
+// passes the findings to the controller and the quorum. No timer runs while it is off or the
+// cluster is idle.
 
 import type { Env, Timer } from '@klamm/base/env'
 import { KafkaError } from '@klamm/protocol'
+import type { Packet } from '@klamm/raft'
 import { controllerSuccessor, type Findings, isDemotionOn } from '../metadata/controller/demoter.ts'
 import { demotedBrokers, demotions, storedDemotions } from '../metadata/image/demotions.ts'
 import { type MetadataChanges, MetadataImage } from '../metadata/index.ts'
@@ -10,6 +12,7 @@ import type { MetadataPublisher } from '../metadata/publisher.ts'
 import type { PeerChannels } from '../network/peer-channels.ts'
 import type { Quorum } from '../quorum/quorum.ts'
 import type { BrokerStores } from '../storage/broker-stores.ts'
+import { maxSilenceMs } from './core/link.ts'
 import { PeerView, type Tick } from './core/peer-view.ts'
 import { decodePing, encodePing } from './ping-frames.ts'
 
@@ -29,9 +32,9 @@ export interface PeerMonitorOptions {
  * The time between ticks, in ms. It varies in steps of the golden ratio, because ticks at a fixed
  * interval could always miss the pauses of a CPU limit, whose period is usually 100 ms.
  */
-const tickMs = { least: 50, spread: 100, step: 61.8, urgent: 30 }
+const tickMs = { usual: maxSilenceMs - 105, comparing: 50, spread: 100, step: 61.8, urgent: 30 }
 
-/** Measuring ends this long after the last write of any broker, in ms. */
+/** Measuring ends at most this long after the last write of any broker, in ms. */
 const idleAfterMs = 60_000
 
 /** Writes are allowed their time at 20 MB/s, and up to `backlogMs` for the writes before them. */
@@ -48,6 +51,7 @@ export class PeerMonitor implements MetadataPublisher, Disposable {
   readonly #options: PeerMonitorOptions
   readonly #view: PeerView
   #timer: Timer | undefined
+  #dueMs = 0
   #isOn = false
   #isStopped = false
   #isStuck = false
@@ -102,13 +106,27 @@ export class PeerMonitor implements MetadataPublisher, Disposable {
       return
     }
     peers.to(message.from).post([encodePing({ from: brokerId, id: message.id })])
+    const wasComparing = this.#view.isComparing(nowMs)
     this.#view.pinged(message, nowMs)
     if (message.isInUse) this.#usedMs = nowMs
     this.#wake()
+    if (message.wantsComparison && !wasComparing && this.#dueMs > nowMs + tickMs.urgent)
+      this.#tickIn(tickMs.urgent)
+  }
+
+  /** Call for each Raft packet that this broker sends or receives. */
+  observe({ from, to, message: { kind } }: Packet): void {
+    if (this.#timer === undefined || (kind !== 'heartbeat' && kind !== 'heartbeatResponse')) return
+    const nowMs = this.#options.env.clock.monotonicMs()
+    if (from.nodeId !== this.#options.brokerId)
+      this.#view.link(from.nodeId)?.heartbeatReceived(nowMs)
+    else if (kind === 'heartbeat' && !this.#view.isComparing(nowMs))
+      this.#view.link(to.nodeId)?.heartbeatSent(nowMs)
   }
 
   [Symbol.dispose](): void {
     this.#isStopped = true
+    this.#dueMs = 0
     this.#timer?.cancel()
   }
 
@@ -150,18 +168,25 @@ export class PeerMonitor implements MetadataPublisher, Disposable {
   #tickIn(delayMs: number): void {
     const { clock, cpuMs = () => 0 } = this.#options.env
     const [setMs, usedMs] = [clock.monotonicMs(), cpuMs()]
+    this.#timer?.cancel()
+    this.#dueMs = setMs + delayMs
     this.#timer = clock.setTimer(delayMs, () => {
       const nowMs = clock.monotonicMs()
       const elapsedMs = nowMs - setMs
       const lateMs = Math.max(0, elapsedMs - delayMs)
       this.#updateView()
       if (this.#isOn) this.#measure({ nowMs, elapsedMs, lateMs, cpuMs: cpuMs() - usedMs })
-      this.#act(nowMs)
+      if (this.#view.isComparing(nowMs) || this.#hasDemotions) this.#act(nowMs)
       this.#timer = undefined
-      const nextMs = tickMs.least + Math.floor((++this.#ticks * tickMs.step) % tickMs.spread)
-      if (this.#hasWork) this.#tickIn(this.#view.isUrgent(nowMs) ? tickMs.urgent : nextMs)
+      if (this.#hasWork) this.#tickIn(this.#nextTickMs(nowMs))
       else this.#isStuck = false
     })
+  }
+
+  #nextTickMs(nowMs: number): number {
+    const extraMs = Math.floor((++this.#ticks * tickMs.step) % tickMs.spread)
+    if (!this.#view.isComparing(nowMs)) return tickMs.usual + extraMs
+    return this.#view.isUrgent(nowMs) ? tickMs.urgent : tickMs.comparing + extraMs
   }
 
   #measure(tick: Tick): void {
@@ -173,7 +198,7 @@ export class PeerMonitor implements MetadataPublisher, Disposable {
     this.#isStuck = this.#view.isStuck(nowMs)
     if (this.#isStuck && !wasStuck) onStuck()
     if (nowMs - Math.max(this.#wroteMs, this.#probedMs) < probePauseMs) return
-    if (!this.#view.needsDiskSample(nowMs)) return
+    if (!this.#view.isComparing(nowMs) || !this.#view.needsDiskSample(nowMs)) return
     this.#probedMs = nowMs
     this.#time(stores.probeDisk().catch(onFailure), nowMs)
   }

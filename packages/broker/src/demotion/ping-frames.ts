@@ -19,6 +19,7 @@ export function encodePing(message: Ping | Pong): Uint8Array {
     numbers.push(Number(message.isInUse), message.demotedAtOffset, busyPercent)
     numbers.push(...numbersOf(cpu), ...numbersOf(disk), links.length)
     for (const link of links) numbers.push(link.peerId, link.shortestMs, ...numbersOf(link))
+    numbers.push(Number(message.wantsComparison))
   }
   const bytes = Buffer.alloc(6 + 8 * numbers.length)
   let at = bytes.writeInt16BE(pingKey, bytes.writeInt32BE(bytes.length - 4))
@@ -30,6 +31,7 @@ export function encodePing(message: Ping | Pong): Uint8Array {
 export function decodePing(frame: Uint8Array): Ping | Pong | undefined {
   const view = new DataView(frame.buffer, frame.byteOffset, frame.byteLength)
   const count = (frame.byteLength - 2) / 8
+  if (!Number.isInteger(count)) return undefined
   if (count !== counts.pong && count < counts.ping) return undefined
   let [read, isValid] = [0, true]
   const next = (): number => {
@@ -45,7 +47,9 @@ export function decodePing(frame: Uint8Array): Ping | Pong | undefined {
   const length = next()
   if (!isValid || count < counts.ping + length * counts.link) return undefined
   const links = Array.from({ length }, () => ({ peerId: next(), shortestMs: next(), ...reading() }))
-  return isValid ? { ...head, measurements: { ...own, links } } : undefined
+  // Releases before 0.6.0 do not send this number, and always compare.
+  const wantsComparison = read === count || next() === 1
+  return isValid ? { ...head, wantsComparison, measurements: { ...own, links } } : undefined
 }
 
 function numbersOf({ stalledMs, sustainedMs, usualMs }: Reading): number[] {

@@ -6,6 +6,7 @@ import { type Clock, type Logger, NetworkError } from '@klamm/base/env'
 import { KafkaError } from '@klamm/protocol'
 import {
   type ConfigChange,
+  type Packet,
   type PersistedState,
   RaftNode,
   type Role,
@@ -64,6 +65,8 @@ export interface QuorumOptions {
   readonly publishers: readonly MetadataPublisher[]
   /** Called when the active controller may have changed or become unknown. */
   readonly onController: () => void
+  /** Called for each Raft packet that is sent or received. */
+  readonly onPacket?: (packet: Packet) => void
   readonly onFailure: (error: unknown) => void
 }
 
@@ -81,10 +84,10 @@ const maxKeptEntries = 1_000
 const typicalEntryBytes = 1_000
 
 /**
- * Raft heartbeat interval in ms: five heartbeats per election timeout. More frequent heartbeats
- * would only wake idle brokers.
+ * Raft heartbeat interval in ms: four heartbeats per election timeout. More frequent heartbeats
+ * would only wake idle brokers. It is below the `maxSilenceMs` of demotion, so it replaces pings.
  */
-const heartbeatMs = 200
+const heartbeatMs = 250
 
 /**
  * When there is no leader (after startup, or after the leader's process exited), voters start their
@@ -123,7 +126,7 @@ export class Quorum implements MetadataService, AsyncDisposable {
 
   constructor(options: QuorumOptions) {
     this.#options = options
-    const { id, state, store, clock, random, log, peers, onFailure, snapshotAfterBytes } = options
+    const { id, state, store, clock, random, log, onFailure, snapshotAfterBytes } = options
     const usualEntries = Math.floor(snapshotAfterBytes / typicalEntryBytes)
     this.controller = new ControllerDriver({
       clock,
@@ -159,7 +162,7 @@ export class Quorum implements MetadataService, AsyncDisposable {
       store,
       machine: this.#loader,
       clock,
-      send: packet => sendPacket(peers, packet),
+      send: packet => this.#send(packet),
       onRole: change => this.#roleChanged(change),
       onFailure,
       snapshotAfterBytes,
@@ -265,6 +268,7 @@ export class Quorum implements MetadataService, AsyncDisposable {
     if (!this.#hasStarted && 'snapshot' in state && state.snapshot.index > 0) return
     const packet = packetOf(frame, log)
     if (packet === undefined) return
+    this.#options.onPacket?.(packet)
     this.#unheard?.delete(packet.from.nodeId)
     const last = this.#lastLeader
     if (last?.brokerId === packet.from.nodeId)
@@ -371,6 +375,11 @@ export class Quorum implements MetadataService, AsyncDisposable {
   readonly #publish: MetadataPublisher['publish'] = ({ after }) => {
     this.#firstImage.resolve()
     this.#raft.node.setSlowNodes(demotedBrokers(after))
+  }
+
+  #send(packet: Packet): void {
+    this.#options.onPacket?.(packet)
+    sendPacket(this.#options.peers, packet)
   }
 
   #roleChanged(change: RoleChange): void {

@@ -56,6 +56,25 @@ const busy = { percent: 25, ratio: 1.25 }
  */
 const overloadedMs = 4
 
+/** An operation that has waited for this long may become a stall, in ms. */
+const suspiciousMs = 100
+
+/**
+ * Whether one broker's measurements could lead to a verdict. This holds before `slowBrokers` finds
+ * anything, early enough for the others to take the samples with which they are compared.
+ */
+export function isSuspicious({ cpu, disk, links }: Measurements): boolean {
+  // `usualMs` is at least `stalledMs`, but one response that is a little late means nothing.
+  const isLate = ({ stalledMs, usualMs }: Reading) =>
+    stalledMs > suspiciousMs || usualMs > Math.max(harmlessMs.link, stalledMs)
+  return (
+    cpu.sustainedMs > overloadedMs ||
+    disk.sustainedMs > harmlessMs.disk ||
+    disk.stalledMs > suspiciousMs ||
+    links.some(isLate)
+  )
+}
+
 export function slowBrokers(evidence: Evidence): SlowBroker[] {
   const { candidates } = evidence
   const comparisons = candidates.map(id => new Comparison(evidence, id))

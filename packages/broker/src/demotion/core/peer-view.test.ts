@@ -3,7 +3,7 @@
 import { expect, test } from 'vitest'
 import { TestCluster } from '../../metadata/testing/test-cluster.ts'
 import { decodePing, encodePing } from '../ping-frames.ts'
-import { PeerView } from './peer-view.ts'
+import { PeerView, type Ping } from './peer-view.ts'
 
 interface Pattern {
   /** Each gives the delay of an operation that begins `atMs` after the start of the pattern. */
@@ -100,4 +100,14 @@ test('a ping survives its encoding, and a malformed one is dropped', () => {
     expect(decodePing(frame.subarray(0, -1))).toBeUndefined()
     expect(decodePing(frame.fill(0xff))).toBeUndefined()
   }
+})
+
+test('a ping of 0.5.0, which lacks the last number, starts a comparison for a second', () => {
+  const [sender, view] = [new PeerView(1, cluster.image), new PeerView(2, cluster.image)]
+  for (const each of [sender, view]) each.update(cluster.image, ids, 0)
+  const ping = sender.tick({ nowMs: 0, elapsedMs: 100, lateMs: 0, cpuMs: 0 }, true).get(2)!
+  view.pinged(ping, 0)
+  expect(view.isComparing(0)).toBe(false)
+  view.pinged(decodePing(encodePing(ping).subarray(4, -8)) as Ping, 0)
+  expect([999, 1_000].map(nowMs => view.isComparing(nowMs))).toEqual([true, false])
 })

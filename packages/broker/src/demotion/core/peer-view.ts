@@ -1,11 +1,20 @@
-// What one broker knows of its own speed and its peers'. Every broker has all measurements, so that
+// What one broker knows of its own speed and its peers'. It keeps its measurements to itself until
+// one is suspicious. During the comparison that follows, every broker has all measurements, so that
 // a slow controller is noticed too, and its successor can act at once.
 
 import type { Findings } from '../../metadata/controller/demoter.ts'
 import { demotedBrokers, storedDemotions } from '../../metadata/image/demotions.ts'
 import type { MetadataImage } from '../../metadata/image/image.ts'
 import { Delays, type Reading } from './delays.ts'
-import { harmlessMs, type Measurements, ratios, slowBrokers, stallMs } from './judge.ts'
+import {
+  harmlessMs,
+  isSuspicious,
+  type Measurements,
+  ratios,
+  slowBrokers,
+  stallMs,
+} from './judge.ts'
+import { Link } from './link.ts'
 
 export interface Ping {
   readonly from: number
@@ -13,6 +22,8 @@ export interface Ping {
   readonly id: number
   /** Whether the sender has written recently, so that the receiver must measure too. */
   readonly isInUse: boolean
+  /** Whether the sender needs all brokers to exchange their measurements. */
+  readonly wantsComparison: boolean
   /** The sender's metadata offset if the receiver is demoted there, and otherwise -1. */
   readonly demotedAtOffset: number
   readonly measurements: Measurements
@@ -24,7 +35,13 @@ const startMs = 5_000
 /** Older measurements are ignored, in ms. */
 const freshMs = 500
 
-/** Each broker pings every other, so larger clusters are not measured. */
+/** A comparison goes on for this long after the last reason for it, in ms. */
+const comparisonMs = 1_000
+
+/** How often a broker that writes tells each peer so, in ms. */
+const inUseEveryMs = 20_000
+
+/** In a comparison each broker pings every other, so larger clusters are not measured. */
 const maxBrokers = 32
 
 /** A peer's write that has taken this long is worth a comparison, in ms. */
@@ -39,8 +56,9 @@ const busyWindowMs = 2_000
 interface Peer {
   readonly epoch: number
   readonly activeSinceMs: number
-  trips: Delays
-  shortestMs?: number
+  readonly link: Link
+  /** When it was last sent a ping with `isInUse`. */
+  toldMs?: number
   last?: { readonly ping: Ping; readonly atMs: number }
 }
 
@@ -63,9 +81,11 @@ export class PeerView {
   /** Those of the members and of the demoted brokers that serve. */
   #watched: readonly number[] = []
   #image: MetadataImage
+  #voterIds: readonly number[] = []
   #own: Measurements | undefined
   #busyShare = 0
   #lastPingId = 0
+  #comparesUntilMs = Number.NEGATIVE_INFINITY
 
   constructor(brokerId: number, image: MetadataImage) {
     this.#brokerId = brokerId
@@ -79,35 +99,44 @@ export class PeerView {
   }
 
   update(image: MetadataImage, voterIds: readonly number[], nowMs: number): void {
+    if (image === this.#image && `${voterIds}` === `${this.#voterIds}`) return
     const { cluster, topics } = image
+    this.#voterIds = voterIds
     this.#image = image
     for (const id of this.#peers.keys()) if (!cluster.isActive(id)) this.#peers.delete(id)
     for (const { id, epoch } of cluster.brokers.values()) {
       if (cluster.isActive(id) && this.#peers.get(id)?.epoch !== epoch)
-        this.#peers.set(id, { epoch, activeSinceMs: nowMs, trips: new Delays() })
+        this.#peers.set(id, { epoch, activeSinceMs: nowMs, link: new Link(this.#brokerId, id) })
     }
     this.#members = cluster.brokers.size < 3 ? [] : [...new Set([...topics.holders, ...voterIds])]
     const watched = new Set([...this.#members, ...demotedBrokers(image)])
+    for (const id of watched) if (!this.#watched.includes(id)) this.link(id)?.reset()
     this.#watched = [...watched].filter(id => cluster.isActive(id))
-    for (const [id, { trips }] of this.#peers) if (!watched.has(id)) trips.lostBefore(Infinity)
   }
 
-  /** Call when the ticks resume. A ping that was lost before the break is no stall. */
+  /** Call when the ticks resume. */
   resume(): void {
-    for (const peer of this.#peers.values()) peer.trips = new Delays()
+    for (const { link } of this.#peers.values()) link.reset()
+  }
+
+  link(peerId: number): Link | undefined {
+    return this.#peers.get(peerId)?.link
+  }
+
+  isComparing(nowMs: number): boolean {
+    return nowMs < this.#comparesUntilMs
   }
 
   pinged(ping: Ping, nowMs: number): void {
     const peer = this.#peers.get(ping.from)
-    if (peer !== undefined) peer.last = { ping, atMs: nowMs }
+    if (peer === undefined) return
+    peer.last = { ping, atMs: nowMs }
+    peer.link.heard(nowMs)
+    if (ping.wantsComparison) this.#comparesUntilMs = nowMs + comparisonMs
   }
 
   answered(from: number, id: number, nowMs: number): void {
-    const peer = this.#peers.get(from)
-    if (peer === undefined) return
-    const tookMs = peer.trips.ended(id, nowMs)
-    peer.trips.lostBefore(id)
-    if (tookMs !== undefined) peer.shortestMs = Math.min(peer.shortestMs ?? tookMs, tookMs)
+    this.link(from)?.answered(id, nowMs)
   }
 
   /** Takes the samples, and returns the pings to send, by broker id. */
@@ -120,18 +149,22 @@ export class PeerView {
       cpu: this.#cpu.tick(nowMs),
       busyPercent: Math.round(100 * this.#busyShare),
       disk: this.disk.tick(nowMs, lateMs),
-      links: others.map(([peerId, { trips, shortestMs = 0 }]) => {
-        return { peerId, shortestMs: Math.round(shortestMs), ...trips.tick(nowMs, lateMs) }
-      }),
+      links: others.map(([, { link }]) => link.tick(nowMs, lateMs)),
     }
     this.#own = measurements
     const id = ++this.#lastPingId
     const demoted = demotedBrokers(this.#image)
+    const wantsComparison =
+      isSuspicious(measurements) || demoted.some(each => this.#watched.includes(each))
+    if (wantsComparison) this.#comparesUntilMs = nowMs + comparisonMs
     const pings = new Map<number, Ping>()
-    for (const [to, { trips }] of this.isWatched ? others : []) {
-      trips.began(id, nowMs)
+    for (const [to, peer] of this.isWatched ? others : []) {
+      const mustTell = isInUse && nowMs - (peer.toldMs ?? Number.NEGATIVE_INFINITY) >= inUseEveryMs
+      if (!mustTell && !this.isComparing(nowMs) && !peer.link.needsPing(nowMs)) continue
+      if (isInUse) peer.toldMs = nowMs
+      peer.link.pingSent(id, nowMs, lateMs)
       const demotedAtOffset = demoted.includes(to) ? this.#image.position.offset : -1
-      pings.set(to, { from, id, isInUse, demotedAtOffset, measurements })
+      pings.set(to, { from, id, isInUse, wantsComparison, demotedAtOffset, measurements })
     }
     return pings
   }

@@ -4,6 +4,7 @@ import type { Env } from '@klamm/base/env'
 import type { BrokerServices } from '../../apis/services.ts'
 import type { Pacer } from '../../background/pacer.ts'
 import type { BrokerLayers } from '../../config/effective.ts'
+import type { PeerMonitor } from '../../demotion/peer-monitor.ts'
 import type { MetadataImage } from '../../metadata/index.ts'
 import type { MetadataPublisher } from '../../metadata/publisher.ts'
 import type { TopicsOnDemand } from '../../metadata/topics-on-demand.ts'
@@ -52,7 +53,7 @@ export interface WiringContext extends BrokerContext {
     readonly partitions: PartitionManager
     readonly jobStores: { readonly rewriteBytes: number }
     readonly quorum: Quorum
-    readonly peerMonitor: { receive(frame: Uint8Array): void }
+    readonly peerMonitor: Pick<PeerMonitor, 'receive' | 'observe'>
     readonly listeners: { closeClients(): Promise<void> }
     readonly schemaRegistry: { closeClients(): Promise<void> } | undefined
     readonly dispatch: Dispatch<BrokerServices>

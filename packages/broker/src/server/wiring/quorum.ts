@@ -21,7 +21,7 @@ interface QuorumDependencies {
 }
 
 export function createQuorum(
-  { env, options, times, memory, onFailure }: WiringContext,
+  { env, options, times, memory, later, onFailure }: WiringContext,
   { stores, peers, controllerChannel, decoyKey, publishers }: QuorumDependencies,
 ): Quorum {
   const { clusterId, voters, config, firstUsers = [] } = options
@@ -59,6 +59,7 @@ export function createQuorum(
     snapshotAfterBytes,
     publishers,
     onController: () => controllerChannel.controllerChanged(),
+    onPacket: packet => later.peerMonitor.observe(packet),
     onFailure,
   })
 }
