@@ -92,9 +92,10 @@ export const maxPeerBytesQueued = 256 * 1024 * 1024
 /**
  * Timeouts for a broker that sends nothing while we wait for its response, in ms. After
  * `peerSilenceMs`, we ping the broker. After `peerDeadMs`, we consider it dead. Without these
- * timeouts, a broken network link would go unnoticed for minutes.
+ * timeouts, a broken network link would go unnoticed for minutes. An idle fetch is answered after
+ * 3 s, and needs no ping.
  */
-export const peerSilenceMs = 3_000
+export const peerSilenceMs = 3_500
 export const peerDeadMs = 10_000
 
 /** How long connecting to another broker may take, in ms. */
