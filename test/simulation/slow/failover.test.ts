@@ -71,6 +71,20 @@ test('a demoted voter campaigns at once if only it has the whole log', async () 
   expect(site.wallMs - startMs).toBeLessThan(1_000)
 })
 
+test('a split vote is repeated before the election timeout', async () => {
+  const { site, cluster, controllerId, slowId, otherId, quorum } = await start()
+  const { term } = quorum.status
+  // Each stores its own vote before the other's request arrives.
+  for (const id of [slowId, otherId]) cluster.node(id).disk.set({ minFlushMs: 50 })
+  cluster.node(controllerId).freeze(10_000)
+  await site.runFor(10)
+  quorum.leaderStalled()
+  await site.runFor(30)
+  cluster.broker(slowId)!.quorum.leaderStalled()
+  await site.runFor(500)
+  expect(quorum.status).toMatchObject({ term: term + 2, leader: { nodeId: slowId } })
+})
+
 test('a controller that resigns passes over the demoted voter', async () => {
   const { site, cluster, controllerId, slowId, otherId, quorum } = await demoted(flushesIn(300))
   // Among equal logs, the latest response would decide.

@@ -1,6 +1,6 @@
-// Starts elections without waiting for Raft's election timeout, in two cases: after startup until
-// there is a leader, and when the leader's process has exited. Each attempt is a pre-vote, which
-// does not disrupt an existing leader and costs one message per voter.
+// Starts elections without waiting for Raft's election timeout, after startup until there is a
+// leader, when the leader's process has exited, and after a split vote. Each attempt is a pre-vote,
+// which does not disrupt an existing leader and costs one message per voter.
 
 import type { Random } from '@klamm/base'
 import type { Clock, Timer } from '@klamm/base/env'
@@ -25,6 +25,8 @@ export class Campaigns implements Disposable {
   #timer: Timer | undefined
   /** The Raft term at the last check. */
   #term = 0
+  /** The last term in which this node and one with a higher id were both candidates. */
+  #splitTerm = -1
 
   constructor(options: CampaignsOptions) {
     this.#options = options
@@ -35,6 +37,17 @@ export class Campaigns implements Disposable {
     this.#timer?.cancel()
     this.#term = this.#options.status().term
     this.#schedule(delayMs)
+  }
+
+  /**
+   * Call when a voter with a higher id asks for a vote. If this node is a candidate too, the vote
+   * may be split. Only the lower id then tries again early, so that it is not split twice.
+   */
+  rivalAsked(term: number): void {
+    const status = this.#options.status()
+    if (status.role !== 'candidate' || status.term !== term) return
+    this.#splitTerm = term
+    this.begin(retry.minMs)
   }
 
   [Symbol.dispose](): void {
@@ -56,7 +69,7 @@ export class Campaigns implements Disposable {
     // Do not start an election if the term has changed since the last check, because one is already
     // in progress. Nor start one while this node is a candidate: voters may still be writing their
     // votes to disk, and a new election would discard the votes already granted.
-    if (term === this.#term && role !== 'candidate') campaign()
+    if (term === this.#term && (role !== 'candidate' || term === this.#splitTerm)) campaign()
     this.#term = term
     this.#schedule(retry.minMs + random.float() * retry.spreadMs)
   }

@@ -274,6 +274,9 @@ export class Quorum implements MetadataService, AsyncDisposable {
     if (last?.brokerId === packet.from.nodeId)
       last.lastContactMs = this.#options.clock.monotonicMs()
     this.#raft.step(packet)
+    const { from, to, message } = packet
+    if (message.kind === 'vote' && from.nodeId > to.nodeId && !this.#isStopped)
+      this.#campaigns.rivalAsked(message.term)
   }
 
   /**
