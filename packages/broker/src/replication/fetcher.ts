@@ -1,7 +1,7 @@
 // The replica fetcher for the partitions that one other broker leads. The fetcher sends the same
 // Fetch requests as consumers, appends to or truncates the log, and fetches again once the data is
-// durable. That next fetch acknowledges the data to the leader. An in-sync replica that gets data is
-// handed to the `PushReceiver`, and comes back only if something unusual happens.
+// durable. That next fetch acknowledges the data to the leader. An in-sync replica that gets data
+// is handed to the `PushReceiver`, and comes back only if something unusual happens.
 
 import { assert, zeroUuid } from '@klamm/base'
 import type { Clock, Logger, Timer } from '@klamm/base/env'

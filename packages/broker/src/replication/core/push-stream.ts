@@ -10,7 +10,7 @@ export class PushStream {
   #nextOffset: number
   /** The end offset and the size of each unacknowledged append, in turns. */
   readonly #unacknowledged: number[] = []
-  /** Whether records were sent since the last review. */
+  /** Whether the stream has opened, woken or sent records since the last review. */
   #isRecent = true
   sentHighWatermark = -1
 
@@ -71,6 +71,8 @@ export class PushStream {
     this.#isRecent = false
     if (wasRecent || this.#unacknowledged.length > 0) return 'active'
     const hasSentAll = this.#nextOffset === this.#leader.logEndOffset
-    return hasSentAll && this.#leader.isFollowerIdle(this.#replicaId) ? 'idle' : 'stalled'
+    if (!hasSentAll || !this.#leader.isFollowerIdle(this.#replicaId)) return 'stalled'
+    this.#isRecent = true
+    return 'idle'
   }
 }
