@@ -27,6 +27,7 @@ export { shardPartition } from './shard-partition.ts'
 export { type SortedEntry, SortedMap } from './sorted-map.ts'
 export { type Cell, textTable } from './text-table.ts'
 export { Timers } from './timers.ts'
+export { TransientMap, TransientSet, transient } from './transient.ts'
 export {
   isUuid,
   oneUuid,

@@ -1,6 +1,7 @@
 // The batch handler of a definition. Each job passes its schemas and the middleware like a single
 // one, and those that have passed go to their handler together.
 
+import { transient } from '@klamm/base'
 import type { Timer } from '@klamm/base/env'
 import { invalid } from '../errors.ts'
 import { type BatchLink, type RunLink, runLink } from '../queue/common/definitions.ts'
@@ -40,9 +41,9 @@ export function batchHandlerOf(
       })
       return run
     })
-    link.run.onEnded = error => {
+    link.run.onEnded = transient(error => {
       for (const run of runs) run.onEnded?.(error)
-    }
+    })
     await batch.run()
   }
 }

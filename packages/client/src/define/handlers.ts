@@ -1,5 +1,6 @@
 // Makes one job handler of a definition's handlers and middleware.
 
+import { transient } from '@klamm/base'
 import { invalid } from '../errors.ts'
 import { formatValue, mustBe } from '../option-checks.ts'
 import {
@@ -285,10 +286,11 @@ async function throughMiddleware(
   // The promise of a handler that is suspended, or that ignores an abort, never settles.
   const ended = new Promise<RunOutcome>((resolve, reject) => {
     if (run === undefined) return
-    run.onEnded = error =>
+    run.onEnded = transient(error =>
       error
         ? reject(error)
-        : resolve({ status: run.undoes ? 'undoing' : 'suspended', result: undefined })
+        : resolve({ status: run.undoes ? 'undoing' : 'suspended', result: undefined }),
+    )
   })
   let [hasEnded, handled]: [boolean, Promise<RunOutcome> | undefined] = [false, undefined]
   const noteEnd = (): void => {

@@ -2,7 +2,7 @@
 // written in the order of the `send()` calls, and responses are matched by correlation id. A
 // `Connection` never reconnects: `Channel` opens a new one instead.
 
-import { int32At } from '@klamm/base'
+import { int32At, TransientMap } from '@klamm/base'
 import {
   type ByteStream,
   beginsWithTls,
@@ -66,7 +66,7 @@ export class Connection {
    * Requests awaiting a response. Includes timed-out and aborted requests, because the broker still
    * responds to them.
    */
-  readonly #inFlight = new Map<number, Call>()
+  readonly #inFlight = new TransientMap<number, Call>()
   #versions = new Versions(new Map())
   #lastCorrelationId = 0
   /** When the oldest request in `#inFlight` reached the front of that queue (monotonic ms). */
@@ -245,7 +245,7 @@ export class Connection {
 
   readonly #onSilence = (): void => {
     this.#silenceTimer = undefined
-    const open = [...this.#inFlight.values()].filter(({ isOver }) => !isOver)
+    const open = this.#inFlight.values().filter(({ isOver }) => !isOver)
     if (open.length === 0) return
     const { clock, requestTimeoutMs, onSilent } = this.#options
     const dueAtMs = ({ timeoutMs, writtenAtMs }: Call): number =>
@@ -360,7 +360,7 @@ export class Connection {
     if (this.#isClosed) return
     this.#isClosed = true
     this.#silenceTimer?.cancel()
-    const calls = [...this.#inFlight.values()]
+    const calls = this.#inFlight.values()
     this.#inFlight.clear()
     for (const call of calls) {
       call.onAbandoned = undefined

@@ -1,6 +1,7 @@
 // The public producer. It turns messages into `SendCall`s and submits them to `Intake`, which adds
 // their records to batches. `Sender` delivers the batches.
 
+import { transient } from '@klamm/base'
 import { Deadline, once } from '@klamm/base/env'
 import type { ClientCore } from '../core.ts'
 import type { SendEvent } from '../diagnostics.ts'
@@ -349,7 +350,7 @@ export class Producer<K = RawData, V = RawData> implements AsyncDisposable {
       return
     }
     signal.addEventListener('abort', onAbort)
-    call.stopListening = () => signal.removeEventListener('abort', onAbort)
+    call.stopListening = transient(() => signal.removeEventListener('abort', onAbort))
   }
 
   readonly #onOver = (call: SendCall): void => {

@@ -1,7 +1,7 @@
 // One worker's claims in one partition of a job store. A single request reports outcomes, renews
 // the claims and gets the next jobs. The worker decides how many jobs to ask for.
 
-import { assert, Backoff, backoffMs } from '@klamm/base'
+import { assert, Backoff, backoffMs, TransientMap, TransientSet } from '@klamm/base'
 import type { Clock, Timer } from '@klamm/base/env'
 import { ClaimJobs } from '@klamm/protocol'
 import {
@@ -117,7 +117,7 @@ export class ClaimSession implements Disposable {
   readonly #slot: PollSlot
   readonly #backoff: Backoff
   /** By job number, until the leader has answered the outcome. */
-  readonly #held = new Map<number, HeldJob>()
+  readonly #held = new TransientMap<number, HeldJob>()
   /** The outcomes that no request in flight carries. */
   #reported: Reported[] = []
   /** The outcomes that a full disk has refused, until they are due again. */
@@ -126,7 +126,7 @@ export class ClaimSession implements Disposable {
   #sequence = 0
   /** The latest request, until its response. A new one may replace it if it is waiting. */
   #current: Request | undefined
-  readonly #outstanding = new Set<Request>()
+  readonly #outstanding = new TransientSet<Request>()
   /** Whether the last request got fewer jobs than it asked for. */
   #isDry = false
   #listedAtMs = Number.NEGATIVE_INFINITY
@@ -165,7 +165,7 @@ export class ClaimSession implements Disposable {
   /** The outcomes of the requests in flight. */
   get #unanswered(): Reported[] {
     const all: Reported[] = []
-    for (const { reported } of this.#outstanding) all.push(...reported)
+    for (const { reported } of this.#outstanding.values()) all.push(...reported)
     return all
   }
 
@@ -300,7 +300,10 @@ export class ClaimSession implements Disposable {
     if (!isDue || this.#outstanding.size > 0) return undefined
     this.#listedAtMs = nowMs
     const ending = new Set(reported.map(({ held }) => held))
-    return [...this.#held.values()].filter(held => !ending.has(held)).map(({ job }) => job.claim)
+    return this.#held
+      .values()
+      .filter(held => !ending.has(held))
+      .map(({ job }) => job.claim)
   }
 
   /** A leader that hangs must not keep the worker's slots from the other partitions. */
@@ -391,7 +394,7 @@ export class ClaimSession implements Disposable {
     const isUnknown = KafkaError.is(error) && error.code === 'UNKNOWN_TOPIC_OR_PARTITION'
     if (!isUnknown && !mayRetry(error, nowMs - this.#failingSinceMs)) this.#owner.onFatal(error)
     // The successor has the claims, and runs the jobs again when those expire.
-    if (isHandedOver(error)) for (const held of [...this.#held.values()]) this.#revoke(held, 'lost')
+    if (isHandedOver(error)) for (const held of this.#held.values()) this.#revoke(held, 'lost')
     if (this.#isClosed) return
     this.#timers.retry ??= this.#clock.setTimer(this.#backoff.failed(), () => {
       this.#timers.retry = undefined
@@ -422,7 +425,7 @@ export class ClaimSession implements Disposable {
   #watchLock(): void {
     const leftMs = this.#answeredAtMs + this.#lockMs - this.#clock.monotonicMs()
     if (leftMs <= 0) {
-      for (const held of [...this.#held.values()]) this.#revoke(held, 'lost')
+      for (const held of this.#held.values()) this.#revoke(held, 'lost')
       return
     }
     this.#timers.lock ??= this.#clock.setTimer(leftMs, () => {

@@ -1,7 +1,7 @@
 // Sends requests to the leaders of a job store's partitions.
 
 import { Buffer } from 'node:buffer'
-import { murmur2, partitionOfHash } from '@klamm/base'
+import { murmur2, partitionOfHash, TransientSet } from '@klamm/base'
 import {
   type AlterJobs,
   attachData,
@@ -51,7 +51,7 @@ export class Leaders implements Disposable {
   readonly name: string
   readonly topic: string
   readonly #watch: Watch
-  readonly #pending = new Set<Pending>()
+  readonly #pending = new TransientSet<Pending>()
   readonly #listeners = new Set<() => void>()
   #count: number
   /** The most partitions that a broker has reported. It is reset if the topic is replaced. */
@@ -230,7 +230,7 @@ export class Leaders implements Disposable {
     const count = this.core.metadata.cached(topic)?.partitions.length ?? this.#count
     if (count < this.#count) this.#reportedCount = 0
     this.#count = count
-    for (const { partition, leaderId, reject } of this.#pending) {
+    for (const { partition, leaderId, reject } of this.#pending.values()) {
       if ((this.#leaderOf(partition) ?? leaderId) === leaderId) continue
       const message = `queue ${this.name} has moved to another instance`
       reject(new KafkaError('NOT_LEADER_OR_FOLLOWER', message, { topic, partition }))

@@ -1,6 +1,6 @@
 // Calls a worker's handler for one job or for one batch, and passes the end on to the attempts.
 
-import { present } from '@klamm/base'
+import { present, transient } from '@klamm/base'
 import type { ProcessEvent } from '../../diagnostics.ts'
 import { Headers } from '../../headers.ts'
 import { type BatchLink, runLink } from '../common/definitions.ts'
@@ -73,7 +73,7 @@ export function singleRun<Data, Result>(
     trace?.end(end)
     onEnd(run)
   })
-  attempt.onRevoked = reason => abortFor(run, job.id, reason)
+  attempt.onRevoked = transient(reason => abortFor(run, job.id, reason))
   const start = (): void => {
     if (attempt.held.isStopping) {
       abortFor(run, job.id, 'cancelled')
@@ -133,9 +133,9 @@ export function batchRun<Data, Result>(
   })
   let left = attempts.length
   for (const attempt of attempts) {
-    attempt.onRevoked = reason => {
+    attempt.onRevoked = transient(reason => {
       if (--left === 0 || reason === 'lost') abortFor(run, attempt.held.job.id, reason)
-    }
+    })
   }
   const runner: Runner<Data, Result> = async () => {
     run.started()

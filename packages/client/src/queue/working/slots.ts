@@ -1,7 +1,7 @@
 // Starts a worker's claimed jobs, singly or in batches, while it has free slots. A job that finds
 // no slot soon is released to other workers.
 
-import { assert } from '@klamm/base'
+import { assert, TransientSet } from '@klamm/base'
 import type { Clock, Timer } from '@klamm/base/env'
 import type { ClaimedJob } from '@klamm/protocol/jobs'
 import { suspicions } from '@klamm/protocol/suspicion'
@@ -39,7 +39,7 @@ export class Slots<Data, Result> {
   readonly #context: AttemptContext<Data, Result>
   readonly #clock: Clock
   readonly #onChange: () => void
-  readonly #runs = new Set<JobRun<Data, Result>>()
+  readonly #runs = new TransientSet<JobRun<Data, Result>>()
   /** Undefined unless a serde of the queue has an asynchronous step. */
   readonly #unprepared: WaitingReads<HeldJob> | undefined
   /** The slots that only a terminated thread still occupies. */
@@ -157,11 +157,11 @@ export class Slots<Data, Result> {
   }
 
   stopBetweenSteps(): void {
-    for (const run of this.#runs) run.stopBetweenSteps()
+    for (const run of this.#runs.values()) run.stopBetweenSteps()
   }
 
   abortAll(): void {
-    for (const run of [...this.#runs]) run.abort('closing', workerClosedError())
+    for (const run of this.#runs.values()) run.abort('closing', workerClosedError())
   }
 
   /** Ends all runs now. */
@@ -169,7 +169,7 @@ export class Slots<Data, Result> {
     this.isPaused = true
     this.#unprepared?.[Symbol.dispose]()
     this.abortAll()
-    for (const run of [...this.#runs]) run.skipGracePeriod()
+    for (const run of this.#runs.values()) run.skipGracePeriod()
     this.#context.keyRuns?.cutAll()
     this.#aloneTimer?.cancel()
     this.#stopTimers()

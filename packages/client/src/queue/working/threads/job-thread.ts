@@ -6,6 +6,7 @@
 
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { type MessagePort, parentPort, threadId } from 'node:worker_threads'
+import { transient } from '@klamm/base'
 import { nodeClock } from '@klamm/base/clock'
 import type { JobStep } from '@klamm/protocol/jobs'
 import {
@@ -266,7 +267,7 @@ function call(
     dependencies: () => ask('dependencies'),
   })
   const [given, link] = [{ ...job, ...methods }, linkOver(ask, task, promise)]
-  link.isFinal = error => steps.isFinal(error)
+  link.isFinal = transient(error => steps.isFinal(error))
   const context = { signal: abort.signal, step: steps.steps, ...effectsOver(effects, () => steps) }
   const run = async () => handler(given, Object.defineProperty(context, runLink, { value: link }))
   void awaitJobHandler(

@@ -5,6 +5,7 @@
 import { isAbsolute } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { MessageChannel, receiveMessageOnPort, type Worker } from 'node:worker_threads'
+import { transient } from '@klamm/base'
 import { type Clock, Deadline, type Timer } from '@klamm/base/env'
 import { isLateResult, launchOptions, siblingUrl } from '@klamm/base/node'
 import type { Piscina } from 'piscina'
@@ -157,7 +158,7 @@ export class ThreadPool implements AsyncDisposable {
       timer = terminateIn(threadGraceMs + (run.graceMs ?? abortGraceMs) - abortGraceMs)
     }
     port.on('message', onMessage)
-    run.onStopping = () => post({ type: 'stop' })
+    run.onStopping = transient(() => post({ type: 'stop' }))
     if (run.isStopping) run.onStopping()
     signal.addEventListener('abort', onAbort)
     const options = { name: 'run', transferList: [port2], signal: terminate.signal }
