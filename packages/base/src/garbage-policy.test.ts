@@ -7,6 +7,8 @@ const mebibyte = 1024 * 1024
 class Thread {
   readonly actions: string[] = []
   peak = 0
+  /** What the process's other threads hold. */
+  application = 0
   readonly #policy: GarbagePolicy
   readonly #heap: number
   readonly #backgroundMs: number
@@ -52,7 +54,7 @@ class Thread {
       activeMs: this.#activeMs,
       heapBytes: this.#heap * mebibyte,
       bufferBytes: this.#garbage * mebibyte,
-      residentBytes: () => this.#resident * mebibyte,
+      residentBytes: () => (this.#resident + this.application) * mebibyte,
     }
   }
 }
@@ -87,6 +89,22 @@ test('a steady load of small requests is not taken for a burst that has ended', 
   expect(thread.actions).not.toContain('trim')
 })
 
+test.each([
+  { perSecond: 1, peak: 18, collections: 38 },
+  { perSecond: 4, peak: 43, collections: 60 },
+  { perSecond: 64, peak: 90, collections: 600 },
+])(
+  '$perSecond MiB of garbage a second stay below $peak MiB',
+  ({ perSecond, peak, collections }) => {
+    const thread = new Thread(20, 200, 128 * mebibyte)
+    thread.run(10, 0, 0)
+    thread.actions.length = 0
+    thread.run(600, perSecond, 0.4)
+    expect(thread.peak).toBeLessThan(peak)
+    expect(thread.actions.length).toBeLessThanOrEqual(collections)
+  },
+)
+
 test('a light load that comes and goes is never paused', () => {
   const thread = new Thread(20)
   for (let i = 0; i < 20; i++) {
@@ -111,6 +129,21 @@ test('an idle thread returns the memory of its start, and is then left alone', (
   expect(thread.actions.splice(0)).toEqual(['start', 'trim'])
   thread.run(600, 0.01, 0.01)
   expect(thread.actions).toEqual([])
+})
+
+test('a thread that has small requests from its start on returns the memory of that start', () => {
+  const thread = new Thread(20, 200, 128 * mebibyte)
+  thread.run(600, 1, 0.4)
+  expect(thread.actions.filter(action => action === 'trim')).toHaveLength(1)
+})
+
+test('a growing application has a busy thread trimmed at most once a minute', () => {
+  const thread = new Thread(20, 200, 128 * mebibyte)
+  for (let i = 0; i < 60; i++) {
+    thread.application += 40
+    thread.run(5, 1, 0.4)
+  }
+  expect(thread.actions.filter(action => action === 'trim')).toHaveLength(5)
 })
 
 test('a large heap is collected only above the ceiling, because the pause is long', () => {

@@ -35,6 +35,12 @@ const maxCollectedHeapBytes = 128 * mebibyte
 /** A background collection starts at this part of the limit, so that it can end below the limit. */
 const startFraction = 0.5
 
+/**
+ * Small requests would take a minute to reach that part, and the peak stays resident. So once `ms`
+ * have passed since the last collection, `bytes` of garbage are enough, or half of a larger heap.
+ */
+const slowGrowth = { ms: 10_000, bytes: 16 * mebibyte } as const
+
 /** A background collection that has not ended after this long was never started. */
 const maxBackgroundMs = 3_000
 
@@ -50,6 +56,9 @@ const quiet = { ms: 5_000, fraction: 0.1, bytes: 16 * mebibyte } as const
 /** Less growth of resident memory than this is not worth a collection. */
 const minReleaseBytes = 32 * mebibyte
 
+/** Under steady small requests, which a trim delays, memory is returned at most this often. */
+const steadyReleaseMs = 60_000
+
 const checkMs = { busy: 100, quiet: 1_000 } as const
 
 export class GarbagePolicy {
@@ -60,6 +69,7 @@ export class GarbagePolicy {
   #floorBytes = Number.POSITIVE_INFINITY
   #heapFloorBytes = Number.POSITIVE_INFINITY
   #mayCollectMs = 0
+  #collectedMs = 0
   /** When the background collection in progress is given up. */
   #backgroundEndMs = 0
   #hasCollectionEnded = false
@@ -72,6 +82,7 @@ export class GarbagePolicy {
   #hadLoad = false
   /** The same for a load that has allocated many buffers. */
   #hadBurst = false
+  #returnedMs = Number.NEGATIVE_INFINITY
   /** The least resident memory since memory was last returned. */
   #residentFloorBytes = Number.POSITIVE_INFINITY
   /** Whether to trim the allocator when the background collection has ended. */
@@ -105,9 +116,8 @@ export class GarbagePolicy {
       return 'trim'
     }
     this.#mustTrim = this.#hasLoadEnded(sample)
-    if (!isHeapSmall || !(this.#mustTrim || grownBytes > startFraction * garbageBytes)) {
-      return undefined
-    }
+    const isDue = this.#mustTrim || grownBytes > this.#startBytes(sample.nowMs)
+    if (!isHeapSmall || !isDue) return undefined
     this.#backgroundEndMs = sample.nowMs + maxBackgroundMs
     return 'start'
   }
@@ -122,7 +132,15 @@ export class GarbagePolicy {
     this.#hasCollectionEnded = true
   }
 
+  /** The garbage at which a background collection starts. */
+  #startBytes(nowMs: number): number {
+    const bytes = startFraction * this.#limits.garbageBytes
+    if (nowMs - this.#collectedMs < slowGrowth.ms) return bytes
+    return Math.min(bytes, Math.max(slowGrowth.bytes, this.#heapFloorBytes / 2))
+  }
+
   #setFloor(sample: MemorySample): void {
+    this.#collectedMs = sample.nowMs
     this.#floorBytes = sample.heapBytes + sample.bufferBytes
     this.#heapFloorBytes = sample.heapBytes
     this.#backgroundEndMs = 0
@@ -146,7 +164,8 @@ export class GarbagePolicy {
       this.#hadLoad = true
       const isBurst = allocatedBytes >= quiet.bytes
       this.#hadBurst ||= isBurst
-      if (isBurst || !this.#hadBurst) return false
+      const isTooSoon = !this.#hadBurst && sample.nowMs - this.#returnedMs < steadyReleaseMs
+      if (isBurst || isTooSoon) return false
     }
     // A steady light load also grows memory again and again, and must not be trimmed each time.
     const worthBytes = this.#hadLoad ? minReleaseBytes : minReleaseBytes + this.#limits.garbageBytes
@@ -154,6 +173,7 @@ export class GarbagePolicy {
     this.#isStarting = false
     this.#hadLoad = false
     this.#hadBurst = false
+    this.#returnedMs = sample.nowMs
     this.#residentFloorBytes = Number.POSITIVE_INFINITY
     return true
   }
