@@ -8,6 +8,8 @@ import { systemResolve } from '@klamm/node/join/addresses'
 import { ClusterNetwork } from '@klamm/node/join/cluster-network'
 import { type TcpAddress, visit } from '@klamm/node/peers/guest'
 import { peerSockets } from '@klamm/node/peers/peer-network'
+import { privateCaller } from '@klamm/node/peers/private-port'
+import { isPrivateRefusal, privateReason } from '@klamm/node/peers/private-refusal'
 import { isWrongSecret } from '@klamm/node/peers/wrong-secret'
 import type { PeerCredentials } from '@klamm/node/settings/broker-settings'
 import type { PeerLogin } from './peer-login.ts'
@@ -17,7 +19,8 @@ const probeMs = 1_500
 
 /** `brokers` is the value of -b. */
 export async function peerClientNetwork(login: PeerLogin, brokers: string): Promise<Network> {
-  const sockets = await peerSockets(login, { log: silentLogger })
+  const tcp = await peerSockets(login, { log: silentLogger })
+  const sockets = privateCaller(tcp, () => login.portSecret)
   const env = { sockets, resolve: systemResolve, clock: nodeClock, random: systemRandom() }
   return new ClusterNetwork({ ...env, join: addressesIn(brokers) })
 }
@@ -40,12 +43,14 @@ export async function loginForPeerPort(
   ])
   if (withAmbient === 'accepted') return ambient
   if (withNone === 'accepted') return open
+  if (withNone === 'private') throw privateBroker(brokers)
   if (withAmbient !== 'wrongSecret') return undefined
   throw ambient === undefined ? secretNeeded(brokers) : wrongSecret(brokers, ambient)
 }
 
 /** Returns a clearer error than the client's for a failure that no retry can fix. */
 export function peerError(error: KafkaError, login: PeerLogin, brokers: string): Error | undefined {
+  if (isPrivateRefusal(error)) return privateBroker(brokers)
   if (login.source === undefined)
     return error.message.includes('uses peers.secret') ? secretNeeded(brokers) : undefined
   if (error.retriable) return undefined
@@ -56,6 +61,10 @@ export function peerError(error: KafkaError, login: PeerLogin, brokers: string):
       "address of the brokers' peers.listen with -b, usually port 9192",
     { cause: error },
   )
+}
+
+function privateBroker(brokers: string): ConfigError {
+  return new ConfigError(`${brokers}: ${privateReason}`)
 }
 
 function secretNeeded(brokers: string): ConfigError {
@@ -74,7 +83,7 @@ function wrongSecret(brokers: string, { source }: PeerLogin): ConfigError {
 async function probe(
   addresses: readonly TcpAddress[],
   credentials: PeerCredentials,
-): Promise<'accepted' | 'wrongSecret' | undefined> {
+): Promise<'accepted' | 'wrongSecret' | 'private' | undefined> {
   const env = { sockets: await peerSockets(credentials, { log: silentLogger }), clock: nodeClock }
   const outcomes = await Promise.all(
     addresses.map(async address => {
@@ -84,6 +93,7 @@ async function probe(
         stream.destroy()
         return 'accepted'
       } catch (error) {
+        if (isPrivateRefusal(error)) return 'private'
         return isWrongSecret(error) ? 'wrongSecret' : undefined
       }
     }),

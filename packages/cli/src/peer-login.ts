@@ -11,6 +11,8 @@ import { brokerCredentialsVariable } from './variables.ts'
 export interface PeerLogin extends PeerAccess {
   /** Where the credentials come from, for error messages. Undefined if there are none. */
   readonly source: string | undefined
+  /** From the data directory of a private broker. */
+  readonly portSecret?: string | undefined
 }
 
 export interface PeerFlags {

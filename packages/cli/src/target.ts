@@ -58,8 +58,9 @@ async function firstChoice<Options extends GlobalOptions>(
   if (!isAsked && (hasAddress || !isBesideBroker)) return options
   const peers = (await import('./peer-login.ts')).peerLoginOf(options)
   if (dataDirectory !== undefined) {
-    const { peerAddressOf } = await import('@klamm/cluster/internal/service/sharing/owner-address')
-    return { ...options, brokers: await peerAddressOf(dataDirectory, timeout * 1_000), peers }
+    const { peerPortOf } = await import('@klamm/cluster/internal/service/sharing/owner-address')
+    const { address, portSecret } = await peerPortOf(dataDirectory, timeout * 1_000)
+    return { ...options, brokers: address, peers: { ...peers, portSecret } }
   }
   const brokers = hasAddress ? options.brokers : peers.addresses.map(addressText).join(',')
   return { ...options, brokers, peers }

@@ -14,6 +14,7 @@ import { nodeClock, nodeModule } from '@klamm/base/node'
 import type { ClusterNetwork } from '@klamm/node/join/cluster-network'
 import type { ObserveServer } from '@klamm/node/metrics/http'
 import { peerSockets } from '@klamm/node/peers/peer-network'
+import { isPrivateRefusal } from '@klamm/node/peers/private-refusal'
 import { isWrongSecret } from '@klamm/node/peers/wrong-secret'
 import type { DisklessSettings } from '@klamm/node/settings/diskless-settings'
 import { ClusterWatch, healthTimeoutMs } from './cluster-watch.ts'
@@ -92,6 +93,8 @@ export class DisklessMember implements Member {
         const message = `the cluster at ${this.route.brokers.join()} has a different peers.secret`
         throw new ConfigError(`${message}: give all instances the same one`, { cause: obstacle })
       }
+      if (!this.#network.hasMet && isPrivateRefusal(obstacle))
+        throw new ConfigError(obstacle.message, { cause: obstacle })
       if (nodeClock.monotonicMs() >= logFromMs)
         throttle.log(() =>
           this.#log.warn('the instance is not ready', { reason: obstacle.message }),

@@ -6,6 +6,7 @@ import { ConfigError, Deadline, Notifier } from '@klamm/base/env'
 import { nodeClock } from '@klamm/base/node'
 import type { LeftBehind } from '@klamm/broker'
 import { brokerName } from '@klamm/node/metrics/health'
+import { newPrivatePort } from '@klamm/node/peers/private-port'
 import {
   type BrokerStatus,
   type Member,
@@ -64,6 +65,8 @@ export class HostMember implements Member {
   #link: OwnerLink | undefined
   /** The last that is known, also while no process is the owner. */
   #status: BrokerStatus = { phase: 'opening', hasBeenReady: false }
+  /** That of the owner from which `#status` is. */
+  #portSecret: string | undefined
   /** Why no process runs the broker. */
   #vacancy = 'it is starting'
   #following: Promise<void> | undefined
@@ -105,7 +108,8 @@ export class HostMember implements Member {
   }
 
   get route(): Route {
-    this.#route ??= hostRoute(this.#options.settings, () => this.#status, this.#options)
+    const owner = { status: () => this.#status, portSecret: () => this.#portSecret }
+    this.#route ??= hostRoute(this.#options.settings, owner, this.#options)
     return this.#route
   }
 
@@ -326,17 +330,22 @@ export class HostMember implements Member {
 
   #own(lock: Disposable): OwnBroker {
     const { settings, log } = this.#options
+    const privatePort = settings.peers.isPrivate && newPrivatePort()
     const broker: OwnBroker = new OwnBroker({
       ...this.#options,
+      settings: { ...settings, privatePort },
       isUnused: this.#isUnused,
       inherited: this.#status,
       isHostClosing: () => this.#closingSinceMs !== undefined && !server.isNeeded,
       onStatus: () => this.#onStatus(),
       onLost: this.#loss.resolve,
     })
-    const server: OwnerServer = new OwnerServer(broker, this.#digest, intent =>
-      this.#onIntent(intent),
-    )
+    const server: OwnerServer = new OwnerServer(broker, {
+      settings: this.#digest,
+      privatePort,
+      log,
+      onIntent: intent => this.#onIntent(intent),
+    })
     this.#link = undefined
     this.#owned = { lock, broker, server }
     server.open(settings.dataDirectory, this.#options.isOnDemand).catch((error: unknown) => {
@@ -363,6 +372,7 @@ export class HostMember implements Member {
   #onStatus(): void {
     const status = (this.#owned?.broker ?? this.#link)?.status
     if (status === undefined) return
+    this.#portSecret = (this.#owned?.server ?? this.#link)?.portSecret
     const before = this.#status
     this.#status = {
       ...status,

@@ -9,20 +9,27 @@ import { ClusterNetwork, type ClusterNetworkOptions } from '@klamm/node/join/clu
 import { clientGeneration } from '@klamm/node/peers/fence'
 import { PeerHosts } from '@klamm/node/peers/peer-hosts'
 import { peerSockets } from '@klamm/node/peers/peer-network'
+import { privateCaller } from '@klamm/node/peers/private-port'
 import type { BrokerSettings, PeerCredentials } from '@klamm/node/settings/broker-settings'
 import type { BrokerStatus, MemberOptions, Route } from './member.ts'
 
 /** A new connection reloads the key stores if they were last read at least this long ago, in ms. */
 const keystoreReloadIntervalMs = 60_000
 
+/** Both change when another process takes over the host's broker. */
+interface CurrentOwner {
+  readonly status: () => BrokerStatus
+  readonly portSecret: () => string | undefined
+}
+
 /** For an instance with a disk. Its clients talk only to the cluster of its broker. */
 export function hostRoute(
   { peers, voters, join = [], dataDirectory }: BrokerSettings,
-  status: () => BrokerStatus,
+  { status, portSecret }: CurrentOwner,
   options: MemberOptions,
 ): Route {
   const { log } = options
-  const sockets = clientSockets(peers, options)
+  const sockets = privateCaller(clientSockets(peers, options), portSecret)
   const fence = clientGeneration(generationFile(dataDirectory))
   const addresses = () => status().addresses ?? peers
   /** Stands for the host's broker, also after another process has given that a new port. */

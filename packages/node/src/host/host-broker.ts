@@ -22,6 +22,7 @@ import type { BackupOptions } from '../config/backup-option.ts'
 import { warnOfIgnoredConfigs } from '../config/ignored-configs.ts'
 import { isUnused } from '../directory/first-start.ts'
 import { generationFile, repairGenerationFile } from '../directory/generation.ts'
+import { keepPrivate } from '../directory/private-directory.ts'
 import { adoptRestoredBroker } from '../directory/restored.ts'
 import { systemResolve } from '../join/addresses.ts'
 import { Membership, type OpenMember, type Place } from '../join/membership.ts'
@@ -30,6 +31,7 @@ import type { NodeState } from '../metrics/health.ts'
 import { nodeReport } from '../metrics/node-report.ts'
 import { Fence } from '../peers/fence.ts'
 import { type PeerNetworkOptions, peerNetwork, peerSockets } from '../peers/peer-network.ts'
+import { privateListener } from '../peers/private-port.ts'
 import { listenError } from '../run/listen-error.ts'
 import type { MemoryPlacement } from '../run/memory-budget.ts'
 import type { NodeOptions } from '../run/node-options.ts'
@@ -99,6 +101,7 @@ export class HostBroker {
   static async start(settings: BrokerSettings, options: HostBrokerOptions): Promise<HostBroker> {
     warnOfSettings(settings, options.log)
     checkWritable(settings.dataDirectory)
+    if (settings.peers.isPrivate) keepPrivate(settings.dataDirectory, options.log)
     const self = new HostBroker(options.log)
     try {
       if (settings.backup?.restoreIfEmpty)
@@ -386,7 +389,9 @@ async function membershipOf(
   const isClusterKnown =
     settings.join === undefined || (settings.join.length === 0 && isUnused(settings.dataDirectory))
   if (isClusterKnown) await checkBackup(settings, settings.clusterId)
-  const sockets = await peerSockets(settings.peers, options)
+  const { privatePort } = settings
+  const tcp = await peerSockets(settings.peers, options)
+  const sockets = privatePort ? privateListener(tcp, settings.peers.listen, privatePort, log) : tcp
   if (settings.join === undefined) {
     const fence = new Fence(generations, isUnused(settings.dataDirectory))
     const peers = await peerNetwork(settings, { ...options, fence, sockets })
@@ -442,7 +447,7 @@ function warnOfSettings(settings: BrokerSettings, log: Logger): void {
   if (settings.voters.size === 2) {
     log.warn('two voters tolerate no failure, because a majority needs both; use three voters')
   }
-  if (users.length > 0 && (peers.tls ?? peers.secrets) === undefined) {
+  if (users.length > 0 && (peers.tls ?? peers.secrets ?? settings.privatePort) === undefined) {
     log.warn(
       'the peer port has no authentication, so any process that reaches it bypasses users and ' +
         'ACLs: set peers.secret or peers.tls',

@@ -6,6 +6,7 @@ import type { Address, ByteStream, Clock, Network } from '@klamm/base/env'
 import { DecodeError } from '@klamm/protocol'
 import { isLineage, type Lineage } from '../directory/generation.ts'
 import { jsonFrame, receiveFirstFrame } from './first-frame.ts'
+import { privateFormat, privateReason } from './private-refusal.ts'
 
 const format = 'guest-1'
 
@@ -89,6 +90,7 @@ export function readGuestRequest(value: unknown): GuestRequest | undefined {
 
 function readReply(value: unknown): GuestReply {
   const { klamm, kind, ...fields } = Object(value)
+  if (klamm === privateFormat) throw new DecodeError(privateReason)
   check(klamm === format && (kind === 'newcomer' || kind === 'member'))
   if (kind === 'newcomer') {
     const { token, state, rank } = fields

@@ -7,6 +7,7 @@ import { DecodeError } from '@klamm/protocol'
 import { isLineage } from '../directory/generation.ts'
 import type { GenerationClaim } from './fence.ts'
 import { jsonFrame } from './first-frame.ts'
+import { privateFormat, privateReason } from './private-refusal.ts'
 
 const formatVersion = 1
 
@@ -81,6 +82,7 @@ export function greetingFrame({ address, isClient, ...who }: Greeting): Uint8Arr
 export function readGreeting(value: unknown): Greeting {
   const { klamm, clusterId, brokerId, host, port, standing, lineage, isFenced } = Object(value)
   const { run, servingAt, isUnlisted, lastRun, refusal } = Object(value)
+  if (klamm === privateFormat) throw new DecodeError(privateReason)
   // No schema library: it would be the only use of one in a broker's thread, and take 2 MB.
   const isValid =
     [formatVersion, clientFormat].includes(klamm) &&

@@ -11,6 +11,7 @@ import { checkedListeners, isLoopback } from '../config/listeners.ts'
 import type { PlatformMarks } from '../config/platform-marks.ts'
 import { defaultRegistryPort, planRegistry, type RegistryPlan } from '../config/registry-option.ts'
 import { validationError } from '../config/yaml/validation-error.ts'
+import type { PrivatePort } from '../peers/private-port.ts'
 import type { Durability } from '../run/node-options.ts'
 import {
   type BrokerValues,
@@ -50,6 +51,8 @@ interface CommonSettings extends Readonly<Tuning> {
   readonly mayBootstrap?: boolean
   /** Set for a broker that has started before its first use. */
   readonly useFlag?: UseFlag | undefined
+  /** Set by the process that runs a broker with `peers.isPrivate`. */
+  readonly privatePort?: PrivatePort | undefined
   /** Default: a zone of its own. */
   readonly zone: string | undefined
   readonly dataDirectory: string
@@ -63,6 +66,8 @@ interface CommonSettings extends Readonly<Tuning> {
     readonly tls: PeerValues['tls']
     /** The shared secrets: `peers.secret` first, then `peers.previousSecret` if it is set. */
     readonly secrets?: readonly string[] | undefined
+    /** Set if no setting names peers or their credentials, or opens the port to everyone. */
+    readonly isPrivate?: true
   }
   /** Empty with `join`. */
   readonly voters: ReadonlyMap<number, TcpAddress>
@@ -225,7 +230,10 @@ function peersOf(
         'data. Set peers.secret or peers.tls, listen on 127.0.0.1, or set allowUnauthenticated: true',
     )
   }
-  return { listen, advertised, tls, secrets }
+  // No setting can state port 0.
+  const isPrivate =
+    listen.port === 0 && (tls ?? secrets) === undefined && allowUnauthenticated !== true
+  return { listen, advertised, tls, secrets, ...(isPrivate && { isPrivate }) }
 }
 
 export function credentialsOf({ tls, secret, previousSecret }: PeerValues): PeerCredentials {

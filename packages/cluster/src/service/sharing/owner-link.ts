@@ -22,6 +22,7 @@ type Welcome = FromOwner & { readonly kind: 'welcome' }
 
 export class OwnerLink implements BrokerView {
   readonly pid: number
+  readonly portSecret: string | undefined
   readonly #stream: ByteStream
   readonly #welcome = Promise.withResolvers<Welcome | undefined>()
   readonly #closed = Promise.withResolvers<undefined>()
@@ -30,8 +31,9 @@ export class OwnerLink implements BrokerView {
   #status: BrokerStatus = { phase: 'opening', hasBeenReady: false }
   #settings: SettingsDigest = {}
 
-  private constructor(stream: ByteStream, pid: number, onStatus: () => void) {
+  private constructor(stream: ByteStream, { pid, portSecret }: OwnerContact, onStatus: () => void) {
     this.pid = pid
+    this.portSecret = portSecret
     this.#stream = stream
     receive<FromOwner>(stream, maxResponseBytes, {
       onMessage: message => {
@@ -53,13 +55,14 @@ export class OwnerLink implements BrokerView {
 
   /** Resolves with undefined if the owner is not there, or `signal` aborts before it responds. */
   static async open(
-    { pid, path, token }: OwnerContact,
+    contact: OwnerContact,
     onStatus: () => void,
     signal: AbortSignal,
     intent: Intent = 'use',
   ): Promise<OwnerLink | undefined> {
+    const { path, token } = contact
     const link = await new SocketNetwork().connect({ kind: 'unix', path }, signal).then(
-      stream => new OwnerLink(stream, pid, onStatus),
+      stream => new OwnerLink(stream, contact, onStatus),
       () => undefined,
     )
     if (link === undefined) return undefined

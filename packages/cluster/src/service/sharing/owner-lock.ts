@@ -27,6 +27,8 @@ export interface OwnerContact {
   /** The path of a Unix socket. Each owner has a new one. */
   readonly path: string
   readonly token: string
+  /** The secret of a private peer port. Unlike the token, it is never sent. */
+  readonly portSecret?: string | undefined
 }
 
 /** The directories of this process's open brokers. */
@@ -96,7 +98,7 @@ function pidNamespace(): string {
 export function publishContact(directory: string, contact: OwnerContact): Disposable {
   const file = join(directory, files.contact)
   rmSync(file, { force: true })
-  writeFileSync(file, JSON.stringify(contact), { mode: 0o600 })
+  writeFileSync(file, JSON.stringify(contact), { mode: 0o600, flag: 'wx' })
   return {
     [Symbol.dispose]() {
       try {

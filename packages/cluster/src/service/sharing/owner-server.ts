@@ -2,10 +2,12 @@
 // status, and answers their requests for its health and metrics.
 
 import { backgroundClock } from '@klamm/base/clock'
-import { type ByteStream, type Listener, Notifier } from '@klamm/base/env'
+import { type ByteStream, type Listener, type Logger, Notifier } from '@klamm/base/env'
 import { nodeClock, SocketNetwork } from '@klamm/base/node'
+import type { PrivatePort } from '@klamm/node/peers/private-port'
 import type { BrokerView } from '../member.ts'
 import { type Intent, receive, send, type ToOwner } from './messages.ts'
+import { admitOlderUser } from './older-users.ts'
 import { isSameToken, newContact, publishContact } from './owner-lock.ts'
 import type { SettingsDigest } from './settings-digest.ts'
 
@@ -21,20 +23,31 @@ const signalSpreadMs = 200
 
 type UserState = 'unknown' | 'running' | 'closing'
 
+interface OwnerServerOptions {
+  readonly settings: SettingsDigest
+  readonly privatePort: PrivatePort | undefined
+  readonly log: Logger
+  readonly onIntent: (intent: Intent) => void
+}
+
 export class OwnerServer implements AsyncDisposable {
   readonly #broker: BrokerView
-  readonly #settings: SettingsDigest
-  readonly #onIntent: (intent: Intent) => void
+  readonly #options: OwnerServerOptions
   readonly #contact = newContact()
   readonly #users = new Map<ByteStream, UserState>()
+  /** The results of `admitOlderUser`. */
+  readonly #olderUsers = new WeakMap<ByteStream, () => void>()
   readonly #changed = new Notifier(nodeClock)
   #listener: Listener | undefined
   #published: Disposable | undefined
 
-  constructor(broker: BrokerView, settings: SettingsDigest, onIntent: (intent: Intent) => void) {
-    this.#onIntent = onIntent
+  constructor(broker: BrokerView, options: OwnerServerOptions) {
     this.#broker = broker
-    this.#settings = settings
+    this.#options = options
+  }
+
+  get portSecret(): string | undefined {
+    return this.#options.privatePort?.secret
   }
 
   /** With `isUnref`, the other processes do not keep this one running. */
@@ -47,7 +60,7 @@ export class OwnerServer implements AsyncDisposable {
     try {
       // Before any await: others give up on an owner that they cannot find, and the application
       // may block the event loop while it starts.
-      this.#published = publishContact(directory, this.#contact)
+      this.#published = publishContact(directory, { ...this.#contact, portSecret: this.portSecret })
     } finally {
       this.#listener = await listening
       if (isUnref) this.#listener.unref?.()
@@ -105,6 +118,8 @@ export class OwnerServer implements AsyncDisposable {
       onMessage: message => this.#answer(stream, message).catch(() => stream.destroy()),
       onClose: () => {
         timer.cancel()
+        // A command disconnects without `closing`, and only then uses the port.
+        if (this.#users.get(stream) === 'closing') this.#olderUsers.get(stream)?.()
         this.#users.delete(stream)
         this.#changed.notify()
       },
@@ -113,18 +128,21 @@ export class OwnerServer implements AsyncDisposable {
   }
 
   async #answer(stream: ByteStream, message: ToOwner): Promise<void> {
+    const { settings, privatePort, log, onIntent } = this.#options
     const { kind } = message
     const state = this.#users.get(stream)
     if (state === 'unknown') {
       if (kind !== 'hello' || !isSameToken(`${message.token}`, this.#contact.token))
         return stream.destroy()
       // Releases before 0.6.0 state none.
-      this.#onIntent(message.intent ?? 'use')
+      if (privatePort && message.intent === undefined)
+        this.#olderUsers.set(stream, admitOlderUser(privatePort, log))
+      onIntent(message.intent ?? 'use')
       this.#users.set(stream, 'running')
-      send(stream, { kind: 'welcome', settings: this.#settings, status: this.#broker.status })
+      send(stream, { kind: 'welcome', settings, status: this.#broker.status })
     } else if (kind === 'health') send(stream, { kind, value: await this.#broker.health() })
     else if (kind === 'metrics') send(stream, { kind, value: await this.#broker.metrics() })
-    else if (kind === 'intent') this.#onIntent(message.intent)
+    else if (kind === 'intent') onIntent(message.intent)
     else if (kind === 'closing' && state === 'running') {
       this.#users.set(stream, 'closing')
       this.#changed.notify()
