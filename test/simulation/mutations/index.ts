@@ -22,6 +22,7 @@ import { inSyncMutations } from './in-sync.ts'
 import { injectionMutations } from './injection.ts'
 import { javascriptMutations } from './javascript.ts'
 import { jobAdmissionMutations } from './job-admission.ts'
+import { jobCompletionMutations } from './job-completions.ts'
 import { jobReclaimingMutations } from './job-reclaiming.ts'
 import { jobRecordMutations } from './job-records.ts'
 import { jobStatisticsMutations } from './job-statistics.ts'
@@ -74,6 +75,7 @@ export const mutations: readonly Mutation[] = [
   ...jobStoreMutations,
   ...jobReclaimingMutations,
   ...jobRecordMutations,
+  ...jobCompletionMutations,
   ...jobVersionMutations,
   ...kafkaClientMutations,
   ...jobAdmissionMutations,

@@ -2,11 +2,15 @@
 
 import type { Queue } from '@klamm/client'
 import type { Simulation } from '@klamm/cluster/simulation'
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
+import { ClaimRequests } from '../../../packages/broker/src/jobs/serving/claim-requests.ts'
 import { TableReplica } from '../../../packages/broker/src/jobs/table/table-replica.ts'
-import { outcomeWaitMs } from '../../../packages/client/src/queue/common/limits.ts'
+import {
+  confirmationWaitMs,
+  outcomeWaitMs,
+} from '../../../packages/client/src/queue/common/limits.ts'
 import { method } from '../mutations/patching.ts'
-import { onStore } from './world.ts'
+import { jobs, onStore } from './world.ts'
 
 function counting(name: 'logged' | 'advance') {
   const calls = { count: 0, [Symbol.dispose]: () => undo() }
@@ -123,5 +127,59 @@ test(
       while (!started.includes(1)) await world.clock.sleep(1)
     })
     expect(startedMs).toBeLessThan(outcomeWaitMs)
+  }),
+)
+
+test(
+  'a job costs one request of a worker without listeners, and a new listener need not wait',
+  onStore(async (kafka, world) => {
+    const queue = await kafka.queue<number>('mail', { replicationFactor: 3 })
+    const worker = queue.worker(() => {}, { concurrency: 10 })
+    await world.clock.sleep(confirmationWaitMs)
+    using requests = vi.spyOn(ClaimRequests.prototype, 'handle')
+    for (let i = 0; i < 50; i++) await Promise.all([queue.add('a', i), world.clock.sleep(100)])
+    expect(requests.mock.calls.length).toBeLessThan(53)
+    // The listener must not get the job that this query shows as ended.
+    await queue.getJobCounts()
+    await world.clock.sleep(10)
+    const completed: number[] = []
+    const listener = ({ data }: { data: number }) => completed.push(data)
+    worker.on('completed', listener)
+    await world.clock.sleep(50)
+    worker.off('completed', listener)
+    await Promise.all([queue.add('a', 50), world.clock.sleep(20)])
+    worker.on('completed', listener)
+    await world.clock.sleep(50)
+    expect(completed).toEqual([50])
+  }, 3),
+)
+
+test.each([{ concurrency: 1 }, { concurrency: 10, key: 'k' }])(
+  'a long completionDelay does not hold up the next job: %j',
+  ({ concurrency, key }) =>
+    onStore(async (kafka, world) => {
+      const queue = await kafka.queue<number>('mail', { ordered: key !== undefined })
+      let runs = 0
+      queue.worker(() => void runs++, { concurrency, completionDelay: '5s' })
+      await world.clock.sleep(confirmationWaitMs)
+      const tookMs = await durationOf(world, async () => {
+        await queue.addBulk(jobs(5, { key }))
+        while (runs < 5) await world.clock.sleep(1)
+        for (let i = 0; i < 5; i++) await (await queue.add('a', i, { key })).waitUntilFinished()
+      })
+      expect(tookMs).toBeLessThan(10 * outcomeWaitMs)
+      expect(() => queue.worker(() => {}, { completionDelay: '6s' })).toThrow('completionDelay')
+    }, 3)(),
+)
+
+test(
+  'quiet tables take turns in checkpoints, and each gets one',
+  onStore(async (kafka, world) => {
+    const queues = await Promise.all(jobs(10).map(({ name }) => kafka.queue<number>(`q${name}`)))
+    using stored = vi.spyOn(TableReplica.prototype, 'stored')
+    for (let i = 0; i < 14; i++)
+      await Promise.all([...queues.map(queue => queue.add('a', i)), world.clock.sleep(1_000)])
+    expect(stored.mock.calls.length).toBeLessThan(20)
+    expect(new Set(stored.mock.contexts).size).toBe(10)
   }),
 )
