@@ -820,8 +820,8 @@ export interface ClaimJobsBody {
   /** Jobs with a higher suspicion are left for other workers. Default: no limit. */
   readonly maxSuspicion?: number | undefined
   /**
-   * How long to wait if there is nothing to respond with. The confirmation of outcomes that have
-   * waited for a commit may wait that long for a job.
+   * How long to wait if there is nothing to respond with. If it exceeds `outcomeWaitMs`, the
+   * confirmation of outcomes that have waited for a commit may wait that long for a job.
    */
   readonly waitMs?: number | undefined
   /**

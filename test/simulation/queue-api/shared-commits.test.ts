@@ -173,13 +173,11 @@ test.each([{ concurrency: 1 }, { concurrency: 10, key: 'k' }])(
 )
 
 test(
-  'quiet tables take turns in checkpoints, and each gets one',
+  "a listener gets its event with another queue's commit",
   onStore(async (kafka, world) => {
-    const queues = await Promise.all(jobs(10).map(({ name }) => kafka.queue<number>(`q${name}`)))
-    using stored = vi.spyOn(TableReplica.prototype, 'stored')
-    for (let i = 0; i < 14; i++)
-      await Promise.all([...queues.map(queue => queue.add('a', i)), world.clock.sleep(1_000)])
-    expect(stored.mock.calls.length).toBeLessThan(20)
-    expect(new Set(stored.mock.contexts).size).toBe(10)
+    const other = await kafka.queue<number>('other')
+    const { run } = await started(await kafka.queue<number>('mail'), world, 500)
+    const adding = world.clock.sleep(50).then(() => other.add('a', 0))
+    expect(await durationOf(world, () => Promise.all([run(1), adding]))).toBeLessThan(100)
   }),
 )

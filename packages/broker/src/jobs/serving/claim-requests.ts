@@ -124,7 +124,9 @@ export class ClaimRequests implements LeaderPart {
     if (this.#delayed.length === 0) return
     for (const each of this.#takeDelayed()) {
       each.answers = this.#applyOutcomes(each.worker, each.request)
-      if (each.answers.some(answer => answer !== 'completed')) this.#answer(each.worker)
+      const { waitMs = 0, outcomeWaitMs = 0 } = each.request
+      const mayWaitOn = waitMs > outcomeWaitMs && each.answers.every(is => is === 'completed')
+      if (!mayWaitOn) this.#leader.store.workers.notified.add(each.worker)
     }
   }
 
