@@ -80,8 +80,7 @@ export function workersOf(
         return await started(options, queue => {
           if (!isOlder(queue)) return queue.worker(handler, linked)
           if (replay) throw needsNewerClient("replay: 'exact'")
-          if (all.stopBetweenSteps) throw needsNewerClient('stopBetweenSteps')
-          if (all.completionDelay !== undefined) throw needsNewerClient('completionDelay')
+          checkForOlderWorker(all)
           return queue.worker(forOlderWorker(name, handler), rest)
         })
       }
@@ -114,6 +113,11 @@ export function workersOf(
       return Object.assign(handler, { [replayLink]: { errors, values: stepValues } })
     },
   }
+}
+
+function checkForOlderWorker(options: WithDurations<WorkerOptions>): void {
+  if (options.stopBetweenSteps) throw needsNewerClient('stopBetweenSteps')
+  if (options.completionDelay !== undefined) throw needsNewerClient('completionDelay')
 }
 
 function checkWorkerOptions(all: object): void {
