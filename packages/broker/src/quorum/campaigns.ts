@@ -40,8 +40,8 @@ export class Campaigns implements Disposable {
   }
 
   /**
-   * Call when a voter with a higher id asks for a vote. If this node is a candidate too, the vote
-   * may be split. Only the lower id then tries again early, so that it is not split twice.
+   * Call when the only other live voter asks for a vote, and has a higher id. If this node is a
+   * candidate too, the vote is split. Only the lower id retries early, or it could split again.
    */
   rivalAsked(term: number): void {
     const status = this.#options.status()
@@ -68,7 +68,8 @@ export class Campaigns implements Disposable {
     }
     // Do not start an election if the term has changed since the last check, because one is already
     // in progress. Nor start one while this node is a candidate: voters may still be writing their
-    // votes to disk, and a new election would discard the votes already granted.
+    // votes to disk, and a new election would discard the votes already granted. A split vote has
+    // none to wait for.
     if (term === this.#term && (role !== 'candidate' || term === this.#splitTerm)) campaign()
     this.#term = term
     this.#schedule(retry.minMs + random.float() * retry.spreadMs)

@@ -116,6 +116,8 @@ export class Quorum implements MetadataService, AsyncDisposable {
   #hasStarted = false
   #isStopped = false
   #lastRole: Role | undefined
+  /** The term after that of the last leader that has exited or stalled. */
+  #replacingTerm = -1
   /** The last leader that this node followed; cleared when this node becomes leader. */
   #lastLeader: { readonly brokerId: number; lastContactMs: number } | undefined
   /**
@@ -275,7 +277,9 @@ export class Quorum implements MetadataService, AsyncDisposable {
       last.lastContactMs = this.#options.clock.monotonicMs()
     this.#raft.step(packet)
     const { from, to, message } = packet
-    if (message.kind === 'vote' && from.nodeId > to.nodeId && !this.#isStopped)
+    if (message.kind !== 'vote' || from.nodeId < to.nodeId || this.#isStopped) return
+    // With another live voter, either candidate may still win.
+    if (message.term === this.#replacingTerm && this.voterIds.length === 3)
       this.#campaigns.rivalAsked(message.term)
   }
 
@@ -425,6 +429,7 @@ export class Quorum implements MetadataService, AsyncDisposable {
   }
 
   #replaceLeader(brokerId: number): void {
+    this.#replacingTerm = this.status.term + 1
     this.#raft.forgetLeader(brokerId)
     this.#campaigns.begin(leaderExitNoticeMs + this.#campaignDelayMs(brokerId))
   }
