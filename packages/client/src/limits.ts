@@ -18,9 +18,10 @@ export const shareForOneBroker = 1 / 3
 /**
  * If a broker sends no response for this many ms, the client refreshes its metadata to detect a
  * failover. The client does not wait for the request to time out first. A long-polling request gets
- * its maximum wait time in addition to this limit.
+ * its maximum wait time in addition to this limit. A transaction may wait a second for a frozen
+ * broker's demotion and then this long for the same broker as its coordinator, within 3 s in all.
  */
-export const silentMs = 2_000
+export const silentMs = 1_800
 
 /**
  * The interval between metadata refreshes while a broker is unresponsive, in ms. Each refresh may

@@ -10,7 +10,7 @@ import type { BrokerAccess, Target } from './brokers.ts'
  * How long to wait for a response before also asking a second broker, in ms. The delay is longer
  * than `silentMs`, so the first broker is already marked as unresponsive and is not chosen again.
  */
-const hedgeDelayMs = silentMs + 200
+const hedgeDelayMs = silentMs + 400
 
 /** The same for asking the broker of this process, which no broken link hides, in ms. */
 const localHedgeDelayMs = 250
