@@ -80,6 +80,28 @@ test('the acknowledgement decides how a job ends while reports cannot be read', 
   expect(found.map(job => job?.state)).toEqual(['completed', 'dead', 'dead'])
 })
 
+test('a failure that was reported and then accepted outlasts an outage of the reports', async () => {
+  const { site, member, poll } = await start()
+  await site.alter(['a', 'b'].map(id => add(id)))
+  const [a, b] = (await poll([], 10)) as [Delivery, Delivery]
+  using behind = vi.spyOn(ForwardingProgress.prototype, 'caughtUp').mockResolvedValue(false)
+  const accepted = member.poll([[a, 'accept']])
+  await site.runFor(12_000)
+  const messages = [
+    { key: 'a', value: null, headers: { 'klamm.event': 'failed', 'klamm.error': 'no' } },
+  ]
+  await site.settle(site.kafka.producer().send({ topic: 'q.job-events', messages }))
+  behind.mockReset()
+  await site.settle(accepted)
+  // An acceptance of such a worker says nothing, however long the outage is.
+  behind.mockResolvedValue(false)
+  await poll([[b, 'accept']])
+  expect(await site.ask({ op: 'find', ids: ['a', 'b'] })).toMatchObject([
+    { state: 'dead', error: 'no' },
+    { state: 'dead', error: expect.stringContaining('outcome is unknown') },
+  ])
+})
+
 test('a reader of results still gets them after an idle hour', async () => {
   const { site, member } = await start()
   member.freeze()

@@ -31,6 +31,8 @@ export class ForwardingProgress implements LeaderPart {
   readonly #scope: TaskScope
   readonly #changed: Notifier
   #isUpgrading = false
+  /** The monotonic times of the first and the last of the failures in a row. */
+  #outage: { readonly firstMs: number; readonly lastMs: number } | undefined
 
   constructor(leader: StoreLeader, services: ForwardingServices) {
     this.#leader = leader
@@ -65,6 +67,31 @@ export class ForwardingProgress implements LeaderPart {
       if (!(signal.aborted || error instanceof KafkaError)) this.#services.onFailure(error)
       return false
     }
+  }
+
+  /**
+   * Like `caughtUp`, but outlasts the failover of a topic's leader. It tries again until such calls
+   * have failed for `outageMs`, so a longer outage delays only the first of them.
+   */
+  async caughtUpAfterOutage(
+    topics: readonly OldTopic[],
+    timeoutMs: number,
+    outageMs: number,
+  ): Promise<boolean> {
+    const { clock } = this.#services
+    const { signal } = this.#scope
+    const beganMs = clock.monotonicMs()
+    // Without calls in between, this may be another outage.
+    if (beganMs > (this.#outage?.lastMs ?? beganMs) + outageMs) this.#outage = undefined
+    while (!(await this.caughtUp(topics, timeoutMs))) {
+      const [firstMs, lastMs] = [this.#outage?.firstMs ?? beganMs, clock.monotonicMs()]
+      this.#outage = { firstMs, lastMs }
+      const isOver = lastMs >= Math.min(firstMs, beganMs) + outageMs
+      if (isOver || signal.aborted || !this.#leader.isLeading) return false
+      await clock.sleep(retryMs, signal).catch(() => undefined)
+    }
+    this.#outage = undefined
+    return true
   }
 
   beforeCommit(): void {

@@ -31,6 +31,11 @@ import { type GroupMembers, memberCheckMs } from './group-members.ts'
 
 /** How long an acknowledged job waits for its report, which its worker has written to a topic. */
 const resultWaitMs = 5_000
+/**
+ * Another client's report may turn its acceptance into a failure, so that waits this much longer:
+ * beyond a failover, and within the 30 s of a client's request.
+ */
+const outageWaitMs = 20_000
 /** How soon a fetch tries again while the store cannot be changed. */
 const blockedRetryMs = 100
 
@@ -81,6 +86,8 @@ export class ShareBridge implements LeaderPart, StoreShare {
   #hasReleasedEarlier = false
   #isAcquiring = false
   #isWaking = false
+  /** Whether a member has accepted a job that it had reported as failed. */
+  #acceptsFailures = false
 
   constructor(leader: StoreLeader, forwarding: ForwardingProgress, group: GroupMembers) {
     this.#group = group
@@ -159,10 +166,11 @@ export class ShareBridge implements LeaderPart, StoreShare {
     const mayHaveReport = ({ type }: Acknowledgement): boolean =>
       member.client.isKlamm ? type === 'accept' : type !== 'renew'
     const waitMs = held.some(([, each]) => mayHaveReport(each)) ? resultWaitMs : 0
+    const mayHideFailure = !member.client.isKlamm && held.some(([, { type }]) => type === 'accept')
     this.#workerOf(member, waitMs)
     for (const [claim, acknowledgement, lock] of held) {
       const isRenewal = acknowledgement.type === 'renew'
-      lock.dueMs = this.#lockEndMs(isRenewal ? 0 : waitMs)
+      lock.dueMs = this.#lockEndMs(isRenewal ? 0 : waitMs + (mayHideFailure ? outageWaitMs : 0))
       if (!isRenewal) outcomes.push(outcomeOf(claim, acknowledgement))
     }
     if (outcomes.length === 0) return Promise.resolve('NONE')
@@ -178,7 +186,10 @@ export class ShareBridge implements LeaderPart, StoreShare {
     }
     if (waitMs === 0) return apply(true)
     // A queue's worker accepts a job after it has written the result, or has read a cancellation.
-    const caughtUp = this.#forwarding.caughtUp(['job-events', 'job-control'], waitMs)
+    const topics = ['job-events', 'job-control'] as const
+    const caughtUp = mayHideFailure
+      ? this.#forwarding.caughtUpAfterOutage(topics, waitMs, outageWaitMs)
+      : this.#forwarding.caughtUp(topics, waitMs)
     const result = caughtUp.then(apply)
     member.applied = Promise.all([member.applied, caughtUp]).then(() => undefined)
     return result
@@ -313,7 +324,7 @@ export class ShareBridge implements LeaderPart, StoreShare {
 
   /** Returns false if the store cannot be changed now. */
   #settle(
-    { locks, workerId }: Member,
+    { locks, workerId, client }: Member,
     outcomes: readonly JobOutcome[],
     hasResults = true,
   ): boolean {
@@ -323,7 +334,10 @@ export class ShareBridge implements LeaderPart, StoreShare {
       for (const outcome of outcomes) {
         locks.delete(outcome.claim[0])
         const report = store.workers.results.get(outcome.claim[0])
-        const full = withReport(outcome, report ?? (hasResults ? undefined : unread))
+        const isForeignAccept = outcome.is === 'completed' && !client.isKlamm
+        this.#acceptsFailures ||= isForeignAccept && report?.hasFailed === true
+        const assumed = isForeignAccept && this.#acceptsFailures ? undecided : unread
+        const full = withReport(outcome, report ?? (hasResults ? undefined : assumed))
         if (worker !== undefined) applyOutcome(store, worker, full)
         leader.spill()
       }
@@ -399,6 +413,11 @@ export class ShareBridge implements LeaderPart, StoreShare {
 }
 
 const unread = { error: "its result could not be read from the queue's topic of events" }
+const undecided = {
+  hasFailed: true,
+  error:
+    "its outcome is unknown: its report could not be read, and the queue's consumers also accept jobs that have failed",
+}
 
 const expiries = {
   dropped:
