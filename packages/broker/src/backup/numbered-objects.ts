@@ -74,6 +74,23 @@ export class NumberedObjects<T> {
     if (this.#last === undefined) await this.poll(signal)
   }
 
+  /**
+   * For a caller that has met a corrupt entry: goes on from the last one. If that is corrupt too,
+   * appends what `successor` returns for the next number. `successor` may reject to change nothing.
+   */
+  async skipCorrupt(successor: (number: number) => Promise<T>, signal: AbortSignal): Promise<void> {
+    const last = (await this.#numbers(signal)).at(-1)
+    try {
+      this.#last = last === undefined ? undefined : await this.#read(last, signal)
+    } catch (error) {
+      if (last === undefined || !isCorruption(error)) throw error
+      const bytes = sealed(encode(await successor(last + 1)))
+      await this.#store.putIfAbsent(this.#keyOf(last + 1), bytes, signal)
+      this.#last = await this.#read(last + 1, signal)
+    }
+    await this.sync(signal)
+  }
+
   /** Deletes old entries if enough have been added. It may overlap the other calls. */
   async trim(signal: AbortSignal): Promise<void> {
     const last = this.#last?.number ?? 0
@@ -118,6 +135,10 @@ export class NumberedObjects<T> {
     assert(number >= 1, 'entries are numbered from 1')
     return this.#folder + `${number}`.padStart(10, '0')
   }
+}
+
+export function isCorruption(error: unknown): error is ObjectStoreError {
+  return error instanceof ObjectStoreError && error.code === 'corrupt'
 }
 
 function hasBytes({ bytes }: Stored<unknown>, other: Uint8Array): boolean {

@@ -8,7 +8,7 @@ import { type ManifestName, ownersFolder, type Round } from './core/names.ts'
 import { isPreferred } from './core/owners.ts'
 import type { History } from './history.ts'
 import type { ManifestWriter } from './manifest-writer.ts'
-import { NumberedObjects } from './numbered-objects.ts'
+import { isCorruption, NumberedObjects } from './numbered-objects.ts'
 
 const checkMs = 60_000
 /** Another owner that has answered no point for this long has ended. */
@@ -21,7 +21,10 @@ export async function reportTakeOver(
   signal: AbortSignal,
 ): Promise<void> {
   const reports = new NumberedObjects<ManifestName>(store, ownersFolder(id))
-  await reports.sync(signal)
+  await reports.sync(signal).catch((error: unknown) => {
+    if (!isCorruption(error)) throw error
+    return reports.skipCorrupt(async () => name, signal)
+  })
   // If another report takes the number, the previous owner notices that one.
   await reports.append(name, signal)
 }
@@ -52,9 +55,10 @@ export class OwnerWatch {
     // An owner of release 0.3.0 reports nothing, so the last point is written in any case.
     if (isLast) this.#manifests.outdate()
     if (!isLast && this.#clock.monotonicMs() < this.#dueMs) return
-    if (this.#isOpen) await this.#readReports(round, signal)
+    const skip = (error: unknown): Promise<void> => this.#skipCorrupt(error, signal)
+    if (this.#isOpen) await this.#readReports(round, signal).catch(skip)
     else {
-      await this.#reports.sync(signal)
+      await this.#reports.sync(signal).catch(skip)
       // Another owner may be waiting for an answer from the previous controller.
       this.#mustReport = this.#reports.last !== undefined && !this.#isLeased
       this.#isOpen = true
@@ -71,7 +75,9 @@ export class OwnerWatch {
     const { point } = this.#manifests
     if (!this.#mustReport || point === undefined) return
     const number = (this.#reports.last?.number ?? 0) + 1
-    await this.#reports.append({ ...point, isLeased: this.#isLeased }, signal)
+    await this.#reports
+      .append({ ...point, isLeased: this.#isLeased }, signal)
+      .catch(error => this.#skipCorrupt(error, signal))
     const { last } = this.#reports
     this.#mustReport = false
     // Another owner has reported meanwhile.
@@ -92,6 +98,15 @@ export class OwnerWatch {
 
   get #isOtherActive(): boolean {
     return this.#other !== undefined && this.#clock.monotonicMs() < this.#other.atMs + silenceMs
+  }
+
+  /** A lost report may be another owner's. That one answers the next report with its own. */
+  async #skipCorrupt(error: unknown, signal: AbortSignal): Promise<void> {
+    const { point } = this.#manifests
+    if (!isCorruption(error) || point === undefined) throw error
+    await this.#reports.skipCorrupt(async () => ({ ...point, isLeased: this.#isLeased }), signal)
+    this.#manifests.outdate()
+    this.#mustReport = true
   }
 
   async #readReports(round: Round, signal: AbortSignal): Promise<void> {

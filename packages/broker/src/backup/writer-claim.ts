@@ -23,9 +23,10 @@ import {
   termJump,
   type WriterEntry,
   writerTimesMs,
+  wroteLast,
 } from './core/writer-rules.ts'
 import type { History } from './history.ts'
-import { NumberedObjects } from './numbered-objects.ts'
+import { isCorruption, NumberedObjects } from './numbered-objects.ts'
 
 export interface WriterClaimOptions {
   readonly clock: Clock
@@ -56,6 +57,8 @@ interface Question {
 
 /** How often the writer checks that the entries were not deleted, in ms. */
 const syncMs = 60_000
+/** A read can be damaged on its way, so an entry is corrupt after this many attempts in a row. */
+const maxCorruptReads = 3
 
 export function pollMsOf({ intervalMs }: ResolvedSettings): number {
   return Math.min(Math.max(intervalMs, writerTimesMs.poll.least), writerTimesMs.poll.most)
@@ -74,6 +77,7 @@ export class WriterClaim {
   /** The monotonic times at which the last read, and the last complete one, began. */
   #readMs = 0
   #syncedMs = 0
+  #corruptReads = 0
   #checking: Promise<void> | undefined
   #copy: { readonly text: string; readonly atMs: number } | undefined
 
@@ -117,7 +121,10 @@ export class WriterClaim {
       this.#role = 'candidate'
     }
     this.#readMs = this.#syncedMs = clock.monotonicMs()
-    await this.#entries.sync(signal)
+    await this.#read('sync', signal).catch((error: unknown) => {
+      if (!isCorruption(error) || this.#corruptReads < maxCorruptReads) throw error
+      return this.#entries.skipCorrupt(number => this.#afterCorrupt(number, signal), signal)
+    })
     const { id, restoreTerm = 0 } = this.#state
     const entry = this.#entries.last?.value
     if (entry === undefined || entry.writer.restoreTerm < restoreTerm)
@@ -150,13 +157,44 @@ export class WriterClaim {
 
   async #check(signal: AbortSignal): Promise<void> {
     const beganMs = this.#options.clock.monotonicMs()
-    if (beganMs < this.#syncedMs + syncMs) await this.#entries.poll(signal)
+    if (beganMs < this.#syncedMs + syncMs) await this.#read('poll', signal)
     else {
-      await this.#entries.sync(signal)
+      await this.#read('sync', signal)
       this.#syncedMs = beganMs
     }
     await this.#follow(signal)
     this.#readMs = beganMs
+  }
+
+  async #read(how: 'poll' | 'sync', signal: AbortSignal): Promise<void> {
+    try {
+      await this.#entries[how](signal)
+      this.#corruptReads = 0
+    } catch (error) {
+      if (isCorruption(error) && ++this.#corruptReads >= maxCorruptReads) this.#role = 'candidate'
+      throw error
+    }
+  }
+
+  /** The entry that replaces a corrupt one (BAK-8). Rejects if another cluster may be the writer. */
+  async #afterCorrupt(number: number, signal: AbortSignal): Promise<WriterEntry> {
+    const { history, image, log } = this.#options
+    const names = await history.manifests(signal)
+    const mayJump = image().featureLevel(klammVersion) >= backupWriterLevel
+    const isOwn = wroteLast(await this.#disks(), mayJump ? this.#term : undefined, names.at(-1))
+    if (!isOwn || this.#state.isCopy || this.#isContinued(names)) {
+      throw new RoundFailed(
+        "the object that names the backup's writer is corrupt, and another cluster may be the " +
+          `writer. If none is, ${this.#remedy}`,
+      )
+    }
+    log.warn("replacing a corrupt object that names the backup's writer", { number: number - 1 })
+    // The lost entry may have been a take-over, whose terms have jumped, or a question.
+    const next = { startsOverAt: undefined, former: this.#entries.last?.value.former ?? [] }
+    return {
+      ...(await this.#ownEntry(next, mayJump ? this.#term + termJump : undefined)),
+      answers: number,
+    }
   }
 
   /** Answers the last entry if it is a question, and takes the role that it gives this cluster. */
@@ -269,12 +307,19 @@ export class WriterClaim {
     )
   }
 
-  /** The rounds then have terms above `aboveTerm`. */
   async #take(
-    { startsOverAt, former }: Omit<Succession, 'silenceMs'>,
+    next: Omit<Succession, 'silenceMs'>,
     aboveTerm: number | undefined,
     signal: AbortSignal,
   ): Promise<void> {
+    await this.#append(await this.#ownEntry(next, aboveTerm), signal)
+  }
+
+  /** The rounds then have terms above `aboveTerm`. */
+  async #ownEntry(
+    { startsOverAt, former }: Omit<Succession, 'silenceMs'>,
+    aboveTerm: number | undefined,
+  ): Promise<WriterEntry> {
     const { raftTerm, place, settings, confirm } = this.#options
     const { id = '', restoreTerm = 0, isCopy } = this.#state
     const term = Math.max(this.#term, aboveTerm === undefined ? 0 : aboveTerm + termJump)
@@ -295,7 +340,7 @@ export class WriterClaim {
       pollMs: pollMsOf(settings),
       retentionMs,
     }
-    await this.#append({ writer, answers: 0, former }, signal)
+    return { writer, answers: 0, former }
   }
 
   /** A copy stays one, so that it does not take over while the original is down. */
