@@ -254,3 +254,38 @@ tests:
             value: 1
           - labels: 'ALERTS{alertstate="firing",alertname="KlammQueueStuck",job="shop",topic="pdf",reason="quorum",severity="warning"}'
             value: 1
+
+  - name: certificates near their end, expire, and are renewed
+    interval: 1m
+    input_series:
+      - series: 'klamm_certificate_warning_timestamp_seconds{job="shop",broker="1",role="own"}'
+        values: "240+0x12 9240+0x5"
+      - series: 'klamm_certificate_expiry_timestamp_seconds{job="shop",broker="1",role="own"}'
+        values: "600+0x12 9600+0x5"
+      - series: 'klamm_certificate_warning_timestamp_seconds{job="shop",broker="1",role="trusted"}'
+        values: "240+0x12 9240+0x5"
+      - series: 'klamm_certificate_expiry_timestamp_seconds{job="shop",broker="1",role="trusted"}'
+        values: "600+0x12 9600+0x5"
+    promql_expr_test:
+      - expr: 'ALERTS{alertstate="firing"}'
+        eval_time: 3m
+        exp_samples: []
+      - expr: 'ALERTS{alertstate="firing"}'
+        eval_time: 8m
+        exp_samples:
+          - labels: 'ALERTS{alertstate="firing",alertname="KlammCertificateExpiring",job="shop",broker="1",role="own",severity="warning"}'
+            value: 1
+          - labels: 'ALERTS{alertstate="firing",alertname="KlammCertificateExpiring",job="shop",broker="1",role="trusted",severity="warning"}'
+            value: 1
+      - expr: 'ALERTS{alertstate="firing"}'
+        eval_time: 11m
+        exp_samples:
+          - labels: 'ALERTS{alertstate="firing",alertname="KlammCertificateExpiring",job="shop",broker="1",role="own",severity="warning"}'
+            value: 1
+          - labels: 'ALERTS{alertstate="firing",alertname="KlammCertificateExpiring",job="shop",broker="1",role="trusted",severity="warning"}'
+            value: 1
+          - labels: 'ALERTS{alertstate="firing",alertname="KlammCertificateExpired",job="shop",broker="1",role="own",severity="critical"}'
+            value: 1
+      - expr: 'ALERTS{alertstate="firing"}'
+        eval_time: 15m
+        exp_samples: []

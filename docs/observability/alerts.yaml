@@ -117,6 +117,21 @@ groups:
           summary: "The clock of broker {{ $labels.broker }} is off by {{ $value | humanizeDuration }}: jobs may run early or late"
           runbook: docs/operate/runbook.md#wrong-clock
 
+      - alert: KlammCertificateExpiring
+        expr: klamm_certificate_expiry_timestamp_seconds and (klamm_certificate_warning_timestamp_seconds <= time())
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "The certificate {{ $labels.subject }} of listener {{ $labels.listener }} on broker {{ $labels.broker }} is valid only until {{ $value | humanizeTimestamp }}"
+          runbook: docs/operate/runbook.md#expiring-certificate
+
+      - alert: KlammCertificateExpired
+        expr: klamm_certificate_expiry_timestamp_seconds{role!="trusted"} <= time()
+        labels: { severity: critical }
+        annotations:
+          summary: "The certificate {{ $labels.subject }} of listener {{ $labels.listener }} on broker {{ $labels.broker }} has expired: new connections fail"
+          runbook: docs/operate/runbook.md#expiring-certificate
+
       - alert: KlammBrokerDemoted
         expr: max by (job, demoted, demoted_host, cause) (klamm_demoted_broker) > 0
         for: 2m

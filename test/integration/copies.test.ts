@@ -1,6 +1,6 @@
 // Copies of a cluster beside their original: copied directories, and the manual's staging cluster.
 
-import { cpSync, readdirSync, renameSync, rmSync } from 'node:fs'
+import { cpSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { temporaryDirectory } from '@klamm/base/fixture'
@@ -113,6 +113,9 @@ test('copies with their own join are refused, and the originals can move to that
     await health(original).toContain('its data directory is a copy')
     await addJob(original)
   }
+  writeFileSync(path('secret'), secret)
+  const at = ['-b', `127.0.0.1:${firstPort}`, '--peers-secret-file', path('secret')]
+  expect((await klamm('cluster', 'health', ...at)).out).toContain('its data directory is a copy')
   await closeAll(originals)
   for (const moved of await Promise.all(three('production', firstPort + 3)))
     expect(await waitingJobs(moved)).toBe(3)

@@ -30,7 +30,7 @@ export function reportLines(report: Report): string[] {
     `  newest record: ${newestRecordMs === undefined ? 'none' : `${timeOf(newestRecordMs)}, by its producer's clock`}`,
     `  given up:      ${otherBrokers.length === 0 ? 'no other broker is known' : `brokers ${listOf(otherBrokers)}`}`,
     '',
-    `Complete as of that metadata, for acks=all: ${completeText(report)}.`,
+    inSyncLine(report),
     ...lossLines(report),
     ...section('Affected:', affectedLines(report)),
     ...section('Unknown:', unknownLines(report)),
@@ -48,24 +48,27 @@ export function planLines(plan: RecoveryPlan): string[] {
     `Broker ${plan.brokerId} at ${plan.address} finds no controller, and would become the only voter.`,
     ...section('Given up:', givenUp),
     '',
-    `Complete as of its last metadata, for acks=all: ${completeText(plan)}.`,
+    inSyncLine(plan),
     ...lossLines(plan),
     ...section('Affected:', plan.queues.length > 0 ? [`${ofQueues}: ${listOf(plan.queues)}`] : []),
     ...section('Before you go on:', plan.warnings),
   ]
 }
 
-export function stepsAfter({ losses }: RecoveryPlan): string[] {
+export function stepsAfter({ losses, mayLackWrites = true }: RecoveryPlan): string[] {
   return [
     'Keep this instance running until `klamm cluster health` shows that the data is replicated again.',
     losses.some(({ copy }) => copy === 'corrupt') && electStep,
-    losses.length > 0 && acceptStep,
+    (losses.length > 0 || mayLackWrites) && acceptStep,
   ].filter(step => step !== false)
 }
 
-function completeText({ losses, partitionCount }: Report | RecoveryPlan): string {
+function inSyncLine({ losses, partitionCount, mayLackWrites }: Report | RecoveryPlan): string {
   const complete = losses.reduce((n, each) => n - each.partitions.length, partitionCount)
-  return `${complete} of ${counted(partitionCount, 'partition')}`
+  const share = `${complete} of ${counted(partitionCount, 'partition')}`
+  return mayLackWrites
+    ? `In sync at its last contact: ${share}. Whether they lack later writes is unknown.`
+    : `Complete as of its last metadata, for acks=all: ${share}.`
 }
 
 function lossLines({ losses }: Report | RecoveryPlan): string[] {
@@ -92,8 +95,10 @@ function affectedLines(report: Report): string[] {
 
 function unknownLines(report: Report): string[] {
   return [
-    'Whatever the other brokers accepted after this one last heard from them is lost, in any ' +
-      'partition: records, jobs, topics, configs, users and ACLs. This disk cannot tell if there was any.',
+    report.gap !== undefined && report.gap,
+    report.mayLackWrites &&
+      !report.hasReadBackup &&
+      'If the cluster has a backup, add --backup URL to compare it with this disk.',
     !report.wasStoppedCleanly &&
       'No clean shutdown is recorded. With durability os, a power cut may have taken the last ' +
         'second of records from any partition.',
@@ -141,7 +146,7 @@ export function nextSteps(report: Report): string[] {
     ...start,
     mayBeOffline && electStep,
     !hasAutopilot && 'Run `klamm reassign replicate`. Until then, all data is on this one disk.',
-    losses.length > 0 && acceptStep,
+    (losses.length > 0 || report.mayLackWrites) && acceptStep,
   ].filter(step => step !== false)
 }
 

@@ -56,7 +56,7 @@ export class Members {
     openLog = () => silentLogger,
   ): Promise<Members> {
     const { spec, clusterId } = await restoreIfEmpty(given, openLog)
-    if (clusterId === undefined) await checkBackup(spec)
+    if (clusterId === undefined) await checkBackup(spec, openLog)
     const members = await Members.#open(spec, stack, clusterId)
     if (spec.users.length === 0) return members
     // Loaded on demand: a static import would slow down every start.
@@ -207,9 +207,16 @@ async function restoreIfEmpty(
   return { spec, clusterId: await module.restoreIfEmpty(backup, directory, log) }
 }
 
-async function checkBackup({ backup, dataDirectory: path }: CheckedSpec): Promise<void> {
+async function checkBackup(
+  { backup, dataDirectory: path }: CheckedSpec,
+  openLog: () => Logger,
+): Promise<void> {
   if (backup === undefined) return
   const record =
     path === undefined ? undefined : ((await readClusterRecord(path)) ?? readRestored(path))
-  await (await import('@klamm/node/objects/check-prefix')).checkPrefix(backup, record?.clusterId)
+  await (await import('@klamm/node/objects/check-prefix')).checkPrefix(
+    backup,
+    record?.clusterId,
+    openLog,
+  )
 }

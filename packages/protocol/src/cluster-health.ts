@@ -55,3 +55,15 @@ export function demotionProblem(broker: DemotedBroker): string {
   const { problem, remedy } = demotionTexts(broker)
   return `${problem}; ${remedy}`
 }
+
+/** A finding of one broker, which the others may not know. It never makes the broker unready. */
+export interface HealthNotice {
+  readonly message: string
+  /** Whether it makes the cluster `degraded`. Otherwise it is a warning. */
+  readonly isDegrading: boolean
+  /** Whether a broker that stops may be unable to return. Default: false. */
+  readonly preventsRestart?: boolean
+}
+
+/** The cluster-wide config in which a recovery describes the writes that it may have lost. */
+export const recoveryGapConfig = 'klamm.recovery.gap'

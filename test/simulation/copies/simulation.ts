@@ -235,11 +235,11 @@ class Run {
   }
 }
 
-function imagesOf(fleet: Fleet, slots: readonly number[]): Map<number, DiskImage> {
+export function imagesOf(fleet: Fleet, slots: readonly number[]): Map<number, DiskImage> {
   return new Map(slots.map(slot => [slot, fleet.node(slot).disk.image()]))
 }
 
-function startFrom(fleet: Fleet, images: ReadonlyMap<number, DiskImage>): void {
+export function startFrom(fleet: Fleet, images: ReadonlyMap<number, DiskImage>): void {
   for (const [slot, image] of images) {
     fleet.node(slot).disk.restore(image)
     fleet.instances.set(slot, { slot, identity: undefined, listed: undefined, process: undefined })
@@ -247,7 +247,7 @@ function startFrom(fleet: Fleet, images: ReadonlyMap<number, DiskImage>): void {
   }
 }
 
-function namesOf(fleet: Fleet): string[] {
+export function namesOf(fleet: Fleet): string[] {
   return [...fleet.brokerIds.map(slot => fleet.node(slot).name), `${fleet.site.prefix}application`]
 }
 

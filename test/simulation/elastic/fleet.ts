@@ -3,6 +3,7 @@
 
 import { present } from '@klamm/base'
 import { type Env, type Network, NetworkError, StorageError } from '@klamm/base/env'
+import type { BackupComparison } from '@klamm/broker'
 import {
   type Broker,
   type BrokerOptions,
@@ -244,8 +245,8 @@ export class Fleet {
       await between()
       this.start(slot)
     }
-    const rewrite = async () => {
-      const recovery = Recovery.plan(await StoredData.read(node.start().storage))
+    const rewrite = async (backup: BackupComparison) => {
+      const recovery = Recovery.plan(await StoredData.read(node.start().storage), undefined, backup)
       node.stop()
       const lineage = generations.read().lineage + `${slot}`.padStart(8, '0')
       await recovery.apply(node.start(), () => generations.write({ lineage }))

@@ -1,9 +1,12 @@
 // Bugs by which a copied disk harms its original, or a moved one is taken for a copy.
 
 import { DiskMark } from '../../../packages/broker/src/backup/disk-mark.ts'
+import { NumberedObjects } from '../../../packages/broker/src/backup/numbered-objects.ts'
 import { WriterClaim } from '../../../packages/broker/src/backup/writer-claim.ts'
 import { AddressBook } from '../../../packages/node/src/peers/address-book.ts'
+import { OriginalWatch } from '../../../packages/node/src/peers/original-watch.ts'
 import { scenarioOf } from '../copies/scenario.ts'
+import { corruptWriter, silentOriginal } from '../copies/silence.ts'
 import { simulateCopies } from '../copies/simulation.ts'
 import { Violation } from '../violation.ts'
 import { getter, type Mutation, method, type Undo } from './mutation.ts'
@@ -16,6 +19,17 @@ function bug(invariant: string, name: string, what: string, apply: () => Undo): 
   return { name: `copy-${name}`, what, apply, hunt }
 }
 
+export function huntIn(
+  run: (seed: number) => Promise<void>,
+  invariant: string,
+): NonNullable<Mutation['hunt']> {
+  return seed =>
+    run(seed).then(
+      () => undefined,
+      error => (error instanceof Violation && error.invariant === invariant ? error : undefined),
+    )
+}
+
 function withFacts(change: Partial<DiskMark['facts']>): Undo {
   return getter(DiskMark.prototype, 'facts', original => {
     return function () {
@@ -25,6 +39,33 @@ function withFacts(change: Partial<DiskMark['facts']>): Undo {
 }
 
 export const copyMutations: readonly Mutation[] = [
+  {
+    name: 'copy-silent-original-is-forgotten',
+    what: 'a copy looks for its original only at its start',
+    apply: () => method(OriginalWatch.prototype, 'run', () => async () => {}),
+    hunt: huntIn(silentOriginal, 'COPY-4'),
+  },
+  {
+    name: 'copy-replaces-corrupt-writer',
+    what: 'a copy names itself the writer of a backup whose entry is corrupt',
+    apply: () => withFacts({ place: undefined }),
+    hunt: huntIn(corruptWriter, 'BAK-8'),
+  },
+  {
+    name: 'copy-corrupt-writer-stays',
+    what: 'a corrupt entry stops the backup of the original for good',
+    apply: () =>
+      method(
+        NumberedObjects.prototype,
+        'skipCorrupt',
+        () =>
+          async function (successor, signal) {
+            await successor(1)
+            await this.sync(signal)
+          },
+      ),
+    hunt: huntIn(corruptWriter, 'BAK-8'),
+  },
   bug(
     'COPY-1',
     'calls-stored-addresses',

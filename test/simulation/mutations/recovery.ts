@@ -4,11 +4,14 @@ import { CoordinatorState } from '../../../packages/broker/src/disaster/core/coo
 import { jumps } from '../../../packages/broker/src/disaster/core/new-metadata.ts'
 import { Survivor } from '../../../packages/broker/src/disaster/core/survivor.ts'
 import { LiveRecovery } from '../../../packages/broker/src/disaster/live-recovery.ts'
+import { LastContact } from '../../../packages/broker/src/quorum/last-contact.ts'
 import { Quorum } from '../../../packages/broker/src/quorum/quorum.ts'
+import { cutOffSurvivor } from '../copies/silence.ts'
 import { runDisaster } from '../disaster/disaster.ts'
 import { outageScenarioOf } from '../elastic/scenario.ts'
 import { simulateElastic } from '../elastic/simulation.ts'
 import { Violation } from '../violation.ts'
+import { huntIn } from './copies.ts'
 import { getter, type Mutation, method } from './mutation.ts'
 
 function hunt(seed: number): Promise<Error | undefined> {
@@ -26,6 +29,12 @@ function inOutage(invariant: string): NonNullable<Mutation['hunt']> {
 }
 
 export const recoveryMutations: readonly Mutation[] = [
+  {
+    name: 'rec-last-contact-forgotten',
+    what: 'a recovered cluster does not report since when it may lack writes',
+    apply: () => method(LastContact.prototype, 'lost', () => () => {}),
+    hunt: huntIn(cutOffSurvivor, 'REC-8'),
+  },
   {
     name: 'rec-beside-a-quorum',
     what: 'a running broker is recovered although its peers have a controller',

@@ -8,6 +8,7 @@ import {
   errorCodes,
 } from '@klamm/protocol'
 import { type AutopilotStatus, autopilotRoles } from '@klamm/protocol/autopilot-status'
+import type { HealthNotice } from '@klamm/protocol/cluster-health'
 import {
   autopilotStatus,
   clockSkews,
@@ -20,7 +21,8 @@ import { authorizedOnCluster, operationsNotRequested } from './authorized-operat
 import type { BrokerServices } from './services.ts'
 import { brokerView, controllerFor } from './topic-view.ts'
 
-type Needs = Pick<BrokerServices, 'brokerId' | 'clusterId' | 'metadata' | 'quorumStatus'>
+type Needs = Pick<BrokerServices, 'brokerId' | 'clusterId' | 'metadata' | 'quorumStatus'> &
+  Partial<Pick<BrokerServices, 'notices'>>
 
 const brokerEndpoints = 1
 const controllerEndpoints = 2
@@ -30,7 +32,7 @@ export const describeCluster = handler({
   versions: [0, 2],
   readsMetadata: true,
   handle(
-    { brokerId, clusterId, metadata, quorumStatus }: Needs,
+    { brokerId, clusterId, metadata, quorumStatus, notices }: Needs,
     { access, listenerName }: RequestContext,
     request: DescribeClusterRequest,
   ): DescribeClusterResponse {
@@ -69,6 +71,7 @@ export const describeCluster = handler({
       klammClockSkews: clockSkews(image),
       klammDemoted: demotionReport(image, { listenerName }),
       klammUpgradeWarning: upgradeWarning(image) ?? null,
+      klammNotices: visible(notices?.() ?? [], access),
     }
   },
   refuse: (_request, errorCode) => refusal(errorCode, null),
@@ -80,6 +83,15 @@ function autopilotOf(status: AutopilotStatus | undefined, access: RequestContext
   const brokers = status.brokers.map(each => ({ ...each, role: autopilotRoles.indexOf(each.role) }))
   const mayRead = access.may('describe', 'cluster', clusterResource)
   return { ...status, brokers, ...(!mayRead && { blocked: [], decisions: [] }) }
+}
+
+/** Notices name certificates and peer addresses. */
+function visible(
+  notices: readonly HealthNotice[],
+  access: RequestContext['access'],
+): Required<HealthNotice>[] {
+  if (notices.length === 0 || !access.may('describe', 'cluster', clusterResource)) return []
+  return notices.map(each => ({ preventsRestart: false, ...each }))
 }
 
 function refusal(errorCode: number, errorMessage: string | null): DescribeClusterResponse {
@@ -97,5 +109,6 @@ function refusal(errorCode: number, errorMessage: string | null): DescribeCluste
     klammClockSkews: [],
     klammDemoted: [],
     klammUpgradeWarning: null,
+    klammNotices: [],
   }
 }

@@ -52,11 +52,12 @@ function emptyResponse(): RecoverQuorumResponse {
     ...{ generation: 0, isServing: false, isRecovering: false, failure: null, obstacle: null },
     ...{ planId: '', metadataEpoch: -1, metadataOffset: -1, partitionCount: 0 },
     ...{ brokers: [], losses: [], queues: [], warnings: [] },
+    ...{ mayLackWrites: true, lastContactMs: -1, backupState: 'unknown', backupPointMs: -1 },
   }
 }
 
 function fieldsOf(
-  { image, peers, ...plan }: LivePlan,
+  { image, peers, backup, lastContactMs = -1, ...plan }: LivePlan,
   listenerName: string | undefined,
 ): Partial<RecoverQuorumResponse> {
   const partitions = [...image.topics.values()].flatMap(topic => topic.partitions)
@@ -80,6 +81,9 @@ function fieldsOf(
   )
   return {
     ...plan,
+    lastContactMs,
+    backupState: backup.state,
+    backupPointMs: backup.pointMs ?? -1,
     metadataEpoch: image.position.epoch,
     metadataOffset: image.position.offset,
     brokers,

@@ -5,6 +5,7 @@
 import type { Random } from '@klamm/base'
 import type { Clock, Logger } from '@klamm/base/env'
 import type { ApiVersionsResponse } from '@klamm/protocol'
+import type { HealthNotice } from '@klamm/protocol/cluster-health'
 import type { ConfigChange, Status } from '@klamm/raft'
 import type { Pacer } from '../background/pacer.ts'
 import type { Backups } from '../backup/backups.ts'
@@ -48,6 +49,7 @@ export interface BrokerServices {
   readonly controller: ControllerService
   /** The metadata quorum's status as seen by the local node. */
   readonly quorumStatus: () => Status
+  readonly notices: () => readonly HealthNotice[]
   /**
    * Changes the voters of the metadata quorum. Works only on the quorum leader. Resolves when the
    * change is committed; rejects with KafkaError.

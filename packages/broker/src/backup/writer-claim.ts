@@ -176,7 +176,7 @@ export class WriterClaim {
     }
   }
 
-  /** The entry that replaces a corrupt one (BAK-8). Rejects if another cluster may be the writer. */
+  /** The successor of a corrupt entry (BAK-8). Rejects if another cluster may be the writer. */
   async #afterCorrupt(number: number, signal: AbortSignal): Promise<WriterEntry> {
     const { history, image, log } = this.#options
     const names = await history.manifests(signal)

@@ -2,12 +2,14 @@
 // checks that no controller can be found, reports what would be lost, and passes a confirmed plan
 // to its host, which restarts it (REC-6).
 
-import type { Clock, Logger } from '@klamm/base/env'
+import type { Clock, Logger, ObjectStore } from '@klamm/base/env'
 import { logIdOf } from '../partition/replica-id.ts'
 import { electionsMs } from '../quorum/controller-watch.ts'
 import { isRunning, type PeerStates, peerList, peerName } from '../quorum/peer-states.ts'
 import type { Quorum } from '../quorum/quorum.ts'
 import type { BrokerStores } from '../storage/broker-stores.ts'
+import { compareBackup } from './compare-backup.ts'
+import { type BackupComparison, type Gap, gapOf, gapText } from './core/gap.ts'
 import { hasAutopilot } from './core/new-metadata.ts'
 import { type SurvivingLog, Survivor } from './core/survivor.ts'
 import { partitionLosses } from './report.ts'
@@ -19,21 +21,25 @@ export interface RecoveryHost {
   /** Why the last recovery failed. */
   readonly failure: string | undefined
   /** Soon stops the broker, applies a `Recovery` to its directory, and starts it again. */
-  recover(): void
+  recover(backup: BackupComparison): void
 }
 
 export interface LiveRecoveryOptions {
   readonly brokerId: number
   readonly clock: Clock
   readonly log: Logger
-  readonly quorum: Pick<Quorum, 'controllerId' | 'noController' | 'storedImage' | 'probePeers'>
+  readonly quorum: Pick<
+    Quorum,
+    'controllerId' | 'noController' | 'storedImage' | 'probePeers' | 'voterIds' | 'lastContactMs'
+  >
+  readonly objects: ObjectStore | undefined
   readonly stores: Pick<BrokerStores, 'directoryId' | 'segments'>
   readonly hasCaughtUp: () => boolean
   /** Undefined for the brokers of one host. */
   readonly host: RecoveryHost | undefined
 }
 
-export interface LivePlan extends ReturnType<typeof partitionLosses> {
+export interface LivePlan extends ReturnType<typeof partitionLosses>, Gap {
   /** Changes with the metadata and the losses. Empty if the broker has no metadata. */
   readonly planId: string
   readonly image: Quorum['storedImage']
@@ -59,20 +65,27 @@ export class LiveRecovery {
 
   /** Resolves with the plan, or with the reason why there must be no recovery. Changes nothing. */
   async plan(signal: AbortSignal): Promise<LivePlan | string> {
-    const { quorum, clock, host } = this.#options
+    const { quorum, clock, host, objects } = this.#options
     if (host === undefined)
       return 'the brokers of this cluster run on one machine: if it has lost its quorum, stop it, and run `klamm recover` on its directory'
     while (quorum.controllerId === -1 && quorum.noController === undefined)
       await clock.sleep(pollMs, signal)
-    const peers = quorum.controllerId === -1 ? await quorum.probePeers(signal) : undefined
+    const hasQuorum = 'the cluster has a quorum, and needs no recovery'
+    if (quorum.controllerId !== -1) return hasQuorum
+    const { segments } = this.#options.stores
+    const endOffsetOf = (id: string): number =>
+      segments.corruptLogs.has(id) ? 0 : (segments.find(id)?.logEndOffset ?? 0)
+    const [peers, backup] = await Promise.all([
+      quorum.probePeers(signal),
+      compareBackup(objects, { image: quorum.storedImage, endOffsetOf }, clock, signal),
+    ])
     // A controller may have been elected during the probes.
-    if (peers === undefined || quorum.noController === undefined)
-      return 'the cluster has a quorum, and needs no recovery'
+    if (quorum.noController === undefined) return hasQuorum
     if (peers.controller !== undefined) {
       const cause = `${peerName(peers.self)} is only cut off from the controller, ${peerName(peers.controller)}`
-      return `the cluster has a quorum, and needs no recovery: ${cause}`
+      return `${hasQuorum}: ${cause}`
     }
-    return this.#planWith(peers)
+    return this.#planWith(peers, backup)
   }
 
   /** Like `plan`, and starts the recovery if the plan still has this id. */
@@ -93,11 +106,11 @@ export class LiveRecovery {
       user,
       givenUp,
     })
-    host?.recover()
+    host?.recover(plan.backup)
     return plan
   }
 
-  #planWith(peers: PeerStates): LivePlan {
+  #planWith(peers: PeerStates, backup: BackupComparison): LivePlan {
     const { brokerId, quorum, stores } = this.#options
     const { directoryId, segments } = stores
     const image = quorum.storedImage
@@ -115,7 +128,9 @@ export class LiveRecovery {
     )
     const lost = report.losses.reduce((sum, { partitions }) => sum + partitions.length, 0)
     const planId = image.features.size === 0 ? '' : `${brokerId}-${image.position.offset}-${lost}`
-    return { ...report, planId, image, peers, warnings: warningsOf(peers, hasAutopilot(image)) }
+    const gap = gapOf(brokerId, quorum.voterIds, { lastContactMs: quorum.lastContactMs, backup })
+    const warnings = [gapText(brokerId, gap) ?? [], warningsOf(peers, hasAutopilot(image))].flat()
+    return { ...report, ...gap, planId, image, peers, warnings }
   }
 }
 

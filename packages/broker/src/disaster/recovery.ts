@@ -6,6 +6,8 @@ import { type Env, StorageError } from '@klamm/base/env'
 import type { PersistedState } from '@klamm/raft'
 import type { StoredData } from '../inspect/stored-data.ts'
 import type { MetadataImage } from '../metadata/index.ts'
+import { replicaIdOf } from '../partition/replica-id.ts'
+import { storedContactMs } from '../quorum/last-contact.ts'
 import { encodeImage } from '../quorum/metadata-codec.ts'
 import { unfinishedRecoveryKey } from '../storage/broker-stores.ts'
 import { type MetaStore, openMetaStore } from '../storage/meta-store.ts'
@@ -14,12 +16,20 @@ import { openRaftStore, type RaftStore } from '../storage/raft/raft-store.ts'
 import { openSegmentStore } from '../storage/segments/segment-store.ts'
 import { appendRepairs } from './append-repairs.ts'
 import type { Repair } from './core/coordinator-state.ts'
+import {
+  type BackupComparison,
+  type ComparedPoint,
+  comparedPoint,
+  type Gap,
+  gapOf,
+  gapText,
+} from './core/gap.ts'
 import { hasAutopilot, newMetadata } from './core/new-metadata.ts'
 import { isTiered } from './core/tiers.ts'
 import { readDisk } from './read-disk.ts'
 import { type LossReport, lossReport } from './report.ts'
 
-export interface RecoveryReport extends LossReport {
+export interface RecoveryReport extends LossReport, Gap {
   readonly clusterId: string
   readonly brokerId: number
   readonly wasVoter: boolean
@@ -62,10 +72,15 @@ export class Recovery {
   }
 
   /**
-   * `backedUp` is the metadata of the newest restore point, which may know later offloads. Throws
+   * `backedUp` is the metadata of the newest restore point, which may know later offloads.
+   * `newest` is that point, or how it has compared before the broker stopped. Throws
    * StorageError `corrupt` if the directory has no readable metadata.
    */
-  static plan(data: StoredData, backedUp?: MetadataImage): Recovery {
+  static plan(
+    data: StoredData,
+    backedUp?: MetadataImage,
+    newest: ComparedPoint | BackupComparison = { state: 'unknown' },
+  ): Recovery {
     const { meta, raft, image, damages } = data
     if (meta === undefined || image === undefined) {
       throw new StorageError('corrupt', `the cluster's metadata cannot be read: ${damages[0]}`)
@@ -81,12 +96,25 @@ export class Recovery {
       last && last.index > raft.snapshot.index ? last.configuration : raft.snapshot.configuration
     const members = new Set([...image.cluster.brokers.keys(), ...voters.map(each => each.nodeId)])
     const others = [...members].filter(id => id !== brokerId).sort((a, b) => a - b)
-    const next = newMetadata(contents.survivor, raft.hardState.term, backedUp)
+    const voterIds = voters.map(({ nodeId }) => nodeId)
+    const endOffsetOf = (id: string): number => {
+      const { topicId, partitionIndex } = replicaIdOf(id)
+      const topic = image.topics.byId(topicId)
+      return topic === undefined ? 0 : contents.survivor.endOffsetOf(topic, partitionIndex)
+    }
+    const backup = 'state' in newest ? newest : comparedPoint(newest, { image, endOffsetOf })
+    const gap = gapOf(brokerId, voterIds, { lastContactMs: storedContactMs(meta.facts), backup })
+    const next = newMetadata(
+      contents.survivor,
+      raft.hardState.term,
+      backedUp,
+      gapText(brokerId, gap),
+    )
     const tiered = [...next.topics.values()].filter(topic => isTiered(next, topic))
     const report = {
       clusterId,
       brokerId,
-      wasVoter: voters.some(({ nodeId }) => nodeId === brokerId),
+      wasVoter: voterIds.includes(brokerId),
       otherBrokers: others,
       hasAutopilot: hasAutopilot(image),
       metadata: { offset: image.position.offset, term: image.position.epoch },
@@ -95,6 +123,7 @@ export class Recovery {
       damages,
       tieredTopics: tiered.map(({ name }) => name).sort(),
       hasReadBackup: backedUp !== undefined,
+      ...gap,
       ...lossReport(contents, repairs),
     }
     return new Recovery(report, next, repairs, basisOf(raft))

@@ -2,7 +2,7 @@
 // Built on demand; between reports the broker only maintains counters.
 
 import type { AutopilotStatus } from '@klamm/protocol/autopilot-status'
-import type { ClockSkew, DemotedBroker } from '@klamm/protocol/cluster-health'
+import type { ClockSkew, DemotedBroker, HealthNotice } from '@klamm/protocol/cluster-health'
 import type { StoreSummary } from '@klamm/protocol/jobs'
 import type { SubscriptionNotices } from '@klamm/protocol/subscriptions'
 import type { MemoryReport } from './memory-refusals.ts'
@@ -89,6 +89,9 @@ export interface BrokerReport {
   readonly staysReady?: boolean
   /** Set if feature levels lag behind the brokers' release. */
   readonly upgradeWarning?: string | undefined
+  /** Both are absent if the broker runs an earlier release. */
+  readonly notices?: readonly HealthNotice[]
+  readonly certificates?: readonly CertificateReport[]
   readonly quorum: QuorumReport
   /** Number of unclean elections that made this broker a leader. */
   readonly uncleanElections: number
@@ -262,4 +265,16 @@ export interface Partitions {
   readonly count: number
   /** The first few affected partitions, each as topic name and index, for example `orders-3`. */
   readonly examples: readonly string[]
+}
+
+/** A certificate in a key store or trust store that the broker has loaded. */
+export interface CertificateReport {
+  readonly listener: string
+  /** `own`: the broker's. `issuer`: a CA of that one. `trusted`: any other in the trust store. */
+  readonly role: 'own' | 'issuer' | 'trusted'
+  readonly subject: string
+  /** Wall times: its validity, and from when its expiry is reported. */
+  readonly validFromMs: number
+  readonly validToMs: number
+  readonly warnFromMs: number
 }

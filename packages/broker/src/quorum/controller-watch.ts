@@ -11,6 +11,8 @@ export interface ControllerWatchOptions {
   readonly voterIds: () => readonly number[]
   /** Undefined for the brokers of one host, which have no addresses. */
   readonly probe: ((signal: AbortSignal) => Promise<PeerStates>) | undefined
+  /** Called now and then while elections find no controller. */
+  readonly onLost?: () => void
   readonly onFailure: (error: unknown) => void
 }
 
@@ -103,6 +105,7 @@ export class ControllerWatch implements Disposable {
   #warnIn(delayMs: number): void {
     this.#timer = this.#options.clock.setTimer(delayMs, () => {
       this.#state = 'lost'
+      this.#options.onLost?.()
       this.#warn()
       this.#warnIn(times.warning)
     })

@@ -17,7 +17,6 @@ import {
   type VoterId,
 } from '@klamm/raft'
 import { peerListener } from '../config/listeners.ts'
-
 import {
   assignBrokerId,
   type ControllerOptions,
@@ -26,7 +25,6 @@ import {
   type MetadataRecord,
   storedAutopilot,
 } from '../metadata/index.ts'
-
 import type { MetadataPublisher } from '../metadata/publisher.ts'
 import type { BrokerMemory } from '../metrics/memory-refusals.ts'
 import type { RaftRates } from '../metrics/raft-meter.ts'
@@ -34,6 +32,7 @@ import type { PeerChannels } from '../network/peer-channels.ts'
 import { Campaigns } from './campaigns.ts'
 import { ControllerDriver } from './controller-driver.ts'
 import { ControllerWatch } from './controller-watch.ts'
+import type { LastContact } from './last-contact.ts'
 import { MetadataLoader } from './metadata-loader.ts'
 import { type PeerAddress, type PeerStates, type ProbePeers, peerStates } from './peer-states.ts'
 import type { MetadataService } from './quorum-services.ts'
@@ -43,6 +42,8 @@ import { voterError } from './voter-errors.ts'
 import { VoterManager } from './voter-manager.ts'
 
 export interface QuorumOptions {
+  /** Undefined for the brokers of one host, which are not cut off from each other. */
+  readonly lastContact?: LastContact | undefined
   readonly id: VoterId
   /** The ids of the brokers intended as voters, which this node contacts to discover the leader. */
   readonly contacts: readonly number[]
@@ -187,6 +188,7 @@ export class Quorum implements MetadataService, AsyncDisposable {
       clock,
       log,
       voterIds: () => this.voterIds,
+      onLost: () => options.lastContact?.lost(),
       probe: options.probePeers && (signal => this.probePeers(signal)),
       onFailure,
     })
@@ -243,6 +245,10 @@ export class Quorum implements MetadataService, AsyncDisposable {
     return this.#controllerWatch.problem
   }
 
+  get lastContactMs(): number | undefined {
+    return this.#options.lastContact?.wallMs
+  }
+
   get voterIds(): number[] {
     return this.status.configuration.voters.map(({ nodeId }) => nodeId)
   }
@@ -281,6 +287,8 @@ export class Quorum implements MetadataService, AsyncDisposable {
     // With another live voter, either candidate may still win.
     if (message.term === this.#replacingTerm && this.voterIds.length === 3)
       this.#campaigns.rivalAsked(message.term)
+    const isOfQuorum = this.#lastRole === 'leader' || this.controllerId === packet.from.nodeId
+    if (isOfQuorum && !this.#isStopped) this.#options.lastContact?.heard()
   }
 
   /**

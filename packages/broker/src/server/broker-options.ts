@@ -1,6 +1,7 @@
 // The options for starting a broker.
 
 import type { Address, Clock, Network } from '@klamm/base/env'
+import type { HealthNotice } from '@klamm/protocol/cluster-health'
 import type { BackupSettings } from '../backup/core/settings.ts'
 import type { DiskPlace } from '../backup/core/writer-rules.ts'
 import type { Cleaner } from '../compaction/cleaner.ts'
@@ -12,6 +13,7 @@ import { isTrue, numberOf } from '../config/topic-config.ts'
 import type { OptionalTuning } from '../config/tuning.ts'
 import type { RecoveryHost } from '../disaster/live-recovery.ts'
 import type { Resumption, UserCredential } from '../metadata/index.ts'
+import type { CertificateReport } from '../metrics/report.ts'
 import type { ProbePeers } from '../quorum/peer-states.ts'
 import type { StoredBrokers } from '../quorum/stored-brokers.ts'
 import type { RecordWorker } from '../records/record-worker.ts'
@@ -21,6 +23,7 @@ import type { RegistryContext, RegistryService } from '../schema-registry/regist
 import type { TokenChecks } from '../security/authentication/exchanges.ts'
 import type { UserNames } from '../security/principal.ts'
 import type { StoresOptions } from '../storage/broker-stores.ts'
+import type { DirectoryFacts } from '../storage/meta-store.ts'
 
 /** One client listener. */
 export interface ListenerOptions extends TokenChecks {
@@ -72,7 +75,13 @@ export interface BrokerOptions extends StoresOptions, OptionalTuning {
   readonly probePeers?: ProbePeers | undefined
   readonly recoveryHost?: RecoveryHost | undefined
   /** Called when the storage is open, before any connection. If it rejects, the start fails. */
-  readonly beforeStart?: ((stored: StoredBrokers) => Promise<void>) | undefined
+  readonly beforeStart?:
+    | ((stored: StoredBrokers, facts: DirectoryFacts) => Promise<void>)
+    | undefined
+  /** What the code that runs the broker adds to its health. */
+  readonly notices?: (() => readonly HealthNotice[]) | undefined
+  /** For the report. */
+  readonly certificates?: (() => readonly CertificateReport[]) | undefined
   /** Applies if the Env has an object store. */
   readonly backup?: BackupSettings | undefined
   /** Tells the backup a copied data directory from its original. Default: it never moves. */

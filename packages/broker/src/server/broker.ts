@@ -42,6 +42,7 @@ import {
   leftByUnregistered,
 } from './departure.ts'
 import { type GuardedClock, guardedClockOf } from './guarded-clock.ts'
+import { healthNotices } from './health-notices.ts'
 import { leasedBroker } from './leased-broker.ts'
 import { startLogTasks } from './log-tasks.ts'
 import { stateReport } from './reporter.ts'
@@ -100,7 +101,10 @@ export async function openBroker(env: Env, given: BrokerOptions): Promise<Broker
     broker?.failed(error),
   )
   try {
-    await options.beforeStart?.(storedBrokers(stores.raft.state, stores.cleanBrokerEpoch))
+    await options.beforeStart?.(
+      storedBrokers(stores.raft.state, stores.cleanBrokerEpoch),
+      stores.facts,
+    )
     broker = new Broker(env, options, stores, limits)
   } catch (error) {
     await stores[Symbol.asyncDispose]()
@@ -294,6 +298,8 @@ export class Broker implements AsyncDisposable {
       demoted: demotionReport(quorum.image, { stuckId }),
       staysReady: this.#components.demotionWatch.staysReady,
       upgradeWarning: upgradeWarning(quorum.image),
+      notices: healthNotices(this.#options, quorum.image),
+      certificates: this.#options.certificates?.() ?? [],
       ...(backups && { backup: backups.status() }),
       ...(autopilot && { autopilot: { ...autopilot, notReady: readiness.reason } }),
       ...stateReport({

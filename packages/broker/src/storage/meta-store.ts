@@ -323,3 +323,6 @@ function readMeta(stored: Uint8Array): Meta {
     facts: new Map(entries),
   }
 }
+
+/** The named values of a data directory that belong to no log. */
+export type DirectoryFacts = Pick<MetaStore, 'get' | 'set'>

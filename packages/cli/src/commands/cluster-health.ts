@@ -11,12 +11,13 @@ import {
   type HealthReason,
   healthOf,
   type Wording,
+  warningsOf,
 } from '@klamm/inspect/health/rule'
 import { subscriptionProblems } from '@klamm/inspect/health/subscriptions'
 import { concurrently } from '@klamm/inspect/state/concurrently'
 import { counted } from '@klamm/inspect/state/core/counts'
 import { orError } from '@klamm/inspect/state/or-error'
-import { noControllerRemedy } from '@klamm/protocol/cluster-health'
+import { noControllerRemedy, recoveryGapConfig } from '@klamm/protocol/cluster-health'
 import { stuckInReplay, stuckWithoutHandler } from '@klamm/protocol/job-holds'
 import { replicaConfigs } from '@klamm/protocol/replica-health'
 import { parseSubscriptionQueue } from '@klamm/protocol/subscriptions'
@@ -38,7 +39,13 @@ const healthEndpointTimeoutMs = 3_000
 const parallelQueues = 16
 
 /** With only these, every broker serves and is in sync, so a rolling restart can go on. */
-const risks: ReadonlySet<HealthProblem> = new Set(['fewReplicas', 'diskLow', 'clock', 'backup'])
+const risks: ReadonlySet<HealthProblem> = new Set([
+  'fewReplicas',
+  'diskLow',
+  'clock',
+  'backup',
+  'notice',
+])
 
 const wording: Wording = {
   noController: () => 'the metadata quorum does not respond: a majority of the voters may be down',
@@ -54,7 +61,7 @@ interface HealthOptions {
 async function queueWarnings(kafka: Kafka): Promise<string[]> {
   await using core = kafka.core()
   const warnings: string[] = []
-  let [unread, isLate] = [0, false]
+  let [unread, isListed, isLate] = [0, false, false]
   const look = async (name: string): Promise<void> => {
     const queue = await QueueInspector.open(core, name)
     if (!queue.isStore) return
@@ -79,10 +86,11 @@ async function queueWarnings(kafka: Kafka): Promise<string[]> {
   }
   const all = listQueues(core).then(names => {
     unread = names.length
+    isListed = true
     return concurrently(names, parallelQueues, async name => {
       // The user may not have access to the queue, and the health of the brokers does not need it.
-      if (!isLate) await orError(look(name))
-      unread -= 1
+      const error = isLate ? undefined : await orError(look(name))
+      if (!error?.retriable || error.code === 'UNKNOWN_TOPIC_OR_PARTITION') unread -= 1
     })
   })
   await waitAtMost(
@@ -91,6 +99,7 @@ async function queueWarnings(kafka: Kafka): Promise<string[]> {
     minRequestTimeoutMs,
   )
   isLate = true
+  if (!isListed) return ['the queues could not be checked; run klamm queue ls']
   const late = `${counted(unread, 'queue')} could not be checked in time; run klamm queue ls`
   return [...warnings.toSorted(), ...(unread > 0 ? [late] : [])]
 }
@@ -128,7 +137,7 @@ export function healthCommand(): Command {
           status = (await noticeLimitedView(kafka)) || unchecked.length > 0 ? 'limited' : 'healthy'
         }
         const messages = reasons.map(({ message }) => message)
-        const warnings = found.upgradeWarning ? [found.upgradeWarning] : []
+        const warnings = warningsOf(found)
         if (isAtRisk && !wait) warnings.push(...(await queueWarnings(kafka)))
         printFields(globals, {
           status,
@@ -175,9 +184,20 @@ async function crashReasons(clusterId: string, page: string): Promise<Map<number
   }
 }
 
+const clusterWide = { type: 'broker', name: '' } as const
+
+/** False for a user who may only look at topics. */
+async function hasRecoveryGap(admin: Admin): Promise<boolean> {
+  const [found] = await admin.describeConfigs({ resources: [clusterWide] }, { failures: 'return' })
+  if (found?.error && found.error.code !== 'CLUSTER_AUTHORIZATION_FAILED') throw found.error
+  return found?.value?.configs.has(recoveryGapConfig) ?? false
+}
+
 export function acceptLossCommand(): Command {
   return new Command('accept-loss')
-    .description('stop reporting the partitions that lost their last complete replica')
+    .description(
+      'stop reporting the partitions that lost their last complete replica, and what a recovery may have lost',
+    )
     .option('--yes', 'confirm that their records are gone')
     .action(({ yes }: { readonly yes?: true }, command: Command) =>
       withAdmin(command, async admin => {
@@ -185,16 +205,26 @@ export function acceptLossCommand(): Command {
         const { settings, error } = await readReplicaSettings(admin, all)
         if (error !== undefined) throw error
         const topics = all.filter(topic => settings.get(topic)?.lost.length)
-        if (topics.length === 0) return printStatus('no partition is lost')
+        const hasGap = await hasRecoveryGap(admin)
+        if (topics.length === 0 && !hasGap) return printStatus('no partition is lost')
         const names = topics.join(', ')
+        const gap = 'the recovery may have lost writes'
         if (yes === undefined) {
-          throw new InvalidArgumentError(`records of ${names} were lost; add --yes to accept that`)
+          const losses = [names ? `records of ${names} were lost` : [], hasGap ? gap : []].flat()
+          throw new InvalidArgumentError(`${losses.join(', and ')}; add --yes to accept that`)
         }
-        const configs = { [replicaConfigs.lost]: null }
+        if (topics.length > 0) {
+          const configs = { [replicaConfigs.lost]: null }
+          await admin.alterConfigs({
+            resources: topics.map(name => ({ type: 'topic', name, configs })),
+          })
+          printStatus(`accepted the loss of records in ${names}`)
+        }
+        if (!hasGap) return
         await admin.alterConfigs({
-          resources: topics.map(name => ({ type: 'topic', name, configs })),
+          resources: [{ ...clusterWide, configs: { [recoveryGapConfig]: null } }],
         })
-        printStatus(`accepted the loss of records in ${names}`)
+        printStatus(`accepted that ${gap}`)
       }),
     )
 }

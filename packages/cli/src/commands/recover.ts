@@ -31,7 +31,10 @@ export function recoverCommand(): Command {
       nonNegativeInteger,
     )
     .option('--yes', 'do not ask for confirmation')
-    .option('--backup <url>', "the cluster's backup, which knows the tiers of tiered topics")
+    .option(
+      '--backup <url>',
+      "the cluster's backup, to see whether it is newer, and for tiered topics",
+    )
     .action(async (directory: string | undefined, options: RecoverOptions, command: Command) => {
       checkArguments(directory, options)
       if (directory === undefined) return await recoverRunning(options, command)

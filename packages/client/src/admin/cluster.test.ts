@@ -192,6 +192,7 @@ test('describeCluster() retries after a lost connection and sorts the brokers', 
     klammClockSkews: [],
     klammDemoted: [],
     klammUpgradeWarning: null,
+    klammNotices: [],
   }))
   expect(await fake.settle(admin.describeCluster())).toEqual({
     clusterId: 'id',

@@ -10,7 +10,7 @@ import {
   UnregisterBroker,
 } from '@klamm/protocol'
 import { type AutopilotStatus, autopilotStatusOf } from '@klamm/protocol/autopilot-status'
-import type { ClockSkew, DemotedBroker } from '@klamm/protocol/cluster-health'
+import type { ClockSkew, DemotedBroker, HealthNotice } from '@klamm/protocol/cluster-health'
 import type { ClientCore } from '../core.ts'
 import type { KafkaError } from '../errors.ts'
 import type { TopicPartition } from './leaders.ts'
@@ -56,6 +56,8 @@ export interface ClusterDescription {
   readonly demoted?: readonly DemotedBroker[]
   /** @private Present if a Klamm cluster's feature levels lag behind its brokers' release. */
   readonly upgradeWarning?: string
+  /** @private Present if the Klamm broker that responded has any. */
+  readonly notices?: readonly HealthNotice[]
 }
 
 /** Options of `Admin.describeCluster`. */
@@ -64,6 +66,8 @@ export interface DescribeClusterOptions extends AdminCallOptions {
   readonly includeFenced?: boolean | undefined
   /** Also reports the state of the autopilot. Default: false. */
   readonly includeAutopilot?: boolean | undefined
+  /** @private The broker to ask. Default: any. */
+  readonly askedBrokerId?: number | undefined
 }
 
 const describing = 'describing the cluster'
@@ -80,7 +84,13 @@ export function describeCluster(
 /** Describes the cluster in a single attempt, without retries. */
 export async function describeClusterOnce(
   core: ClientCore,
-  { includeFenced = false, includeAutopilot = false, signal, timeoutMs }: DescribeClusterOptions,
+  {
+    includeFenced = false,
+    includeAutopilot = false,
+    askedBrokerId,
+    signal,
+    timeoutMs,
+  }: DescribeClusterOptions,
 ): Promise<ClusterDescription> {
   const body = {
     includeClusterAuthorizedOperations: false,
@@ -88,7 +98,10 @@ export async function describeClusterOnce(
     includeFencedBrokers: includeFenced,
     klammIncludeAutopilot: includeAutopilot,
   }
-  const response = await core.brokers.request('any', DescribeCluster, body, { signal, timeoutMs })
+  const response = await core.brokers.request(askedBrokerId ?? 'any', DescribeCluster, body, {
+    signal,
+    timeoutMs,
+  })
   const error = errorOf(response.errorCode, response.errorMessage, describing)
   if (error !== undefined) throw error
   const { clusterId, controllerId, klammNoController, klammClockSkews } = response
@@ -105,6 +118,7 @@ export async function describeClusterOnce(
     ...(klammClockSkews.length > 0 && { clockSkews: klammClockSkews }),
     ...(response.klammDemoted.length > 0 && { demoted: response.klammDemoted }),
     ...(response.klammUpgradeWarning && { upgradeWarning: response.klammUpgradeWarning }),
+    ...(response.klammNotices.length > 0 && { notices: response.klammNotices }),
   }
 }
 

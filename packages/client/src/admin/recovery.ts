@@ -26,7 +26,7 @@ export interface RecoveryPlan {
     /** Why it does not respond. Undefined if it is running. */
     readonly problem: string | undefined
   }[]
-  /** The number of partitions in the cluster. Those that are not in `losses` are complete. */
+  /** The number of partitions. Those that are not in `losses` were in sync at `lastContactMs`. */
   readonly partitionCount: number
   /** The partitions of which the broker may lack acknowledged records. */
   readonly losses: readonly {
@@ -37,6 +37,20 @@ export interface RecoveryPlan {
   }[]
   /** The queues whose jobs may be lost or run again because of `losses`. */
   readonly queues: readonly string[]
+  /**
+   * Whether the others could have accepted writes without this broker, which `losses` cannot list.
+   * Health then reports the recovery until `klamm cluster accept-loss`.
+   */
+  readonly mayLackWrites?: boolean
+  /** When the broker last had contact with a quorum, in ms since the epoch. Absent if unknown. */
+  readonly lastContactMs?: number
+  /** How the newest restore point compares with the broker's disk. */
+  readonly backup?: {
+    /** `newer`: a restore has changes that the disk lacks. `unknown`: it could not be read. */
+    readonly state: 'newer' | 'notNewer' | 'none' | 'unknown'
+    /** The time of that point, in ms since the epoch. */
+    readonly pointMs?: number
+  }
   /** Sentences that the operator should read before confirming. */
   readonly warnings: readonly string[]
 }
@@ -208,5 +222,26 @@ function planOf(response: Survivor, survivors: readonly Survivor[]): RecoveryPla
   const address = brokers.find(each => each.brokerId === brokerId)?.address ?? ''
   const givenUp = brokers.filter(each => each.brokerId !== brokerId)
   const losses = response.losses as RecoveryPlan['losses']
-  return { id, brokerId, address, givenUp, partitionCount, losses, queues, warnings }
+  return {
+    id,
+    brokerId,
+    address,
+    givenUp,
+    partitionCount,
+    losses,
+    queues,
+    warnings,
+    ...gapOf(response),
+  }
+}
+
+function gapOf({
+  mayLackWrites,
+  lastContactMs,
+  backupState,
+  backupPointMs: pointMs,
+}: Survivor): Pick<RecoveryPlan, 'mayLackWrites' | 'lastContactMs' | 'backup'> {
+  const state = backupState as NonNullable<RecoveryPlan['backup']>['state']
+  const backup = { state, ...(pointMs >= 0 && { pointMs }) }
+  return { mayLackWrites, backup, ...(lastContactMs >= 0 && { lastContactMs }) }
 }

@@ -112,6 +112,8 @@ export interface AbortResponse {
  */
 export interface Recovery {
   readonly id: string
+  /** Whether the others could have accepted writes without that broker. */
+  readonly mayLackWrites?: boolean
   /** The broker that would become the only voter. */
   readonly brokerId: number
   readonly address: string

@@ -101,18 +101,20 @@ function Plan({ plan }: { plan: Recovery }) {
   )
 }
 
-function Losses({ plan: { losses, partitionCount, queues } }: { plan: Recovery }) {
+function Losses({ plan: { losses, partitionCount, queues, mayLackWrites } }: { plan: Recovery }) {
   const complete = losses.reduce((n, { partitions }) => n - partitions.length, partitionCount)
   // The user's own topics come before internal ones.
   const sorted = [...losses].sort(
     (a, b) => Number(a.topic.startsWith('__')) - Number(b.topic.startsWith('__')),
   )
   return (
-    <Notice tone={losses.length === 0 ? 'good' : 'bad'}>
+    <Notice tone={losses.length === 0 ? (mayLackWrites ? 'warn' : 'good') : 'bad'}>
       <strong>
-        Complete: {count(complete)} of {plural(partitionCount, 'partition')}
+        {mayLackWrites ? 'In sync' : 'Complete'}: {count(complete)} of{' '}
+        {plural(partitionCount, 'partition')}
       </strong>
       , as of this broker's last contact with the controller.
+      {mayLackWrites && ' Whether they lack later writes is unknown.'}
       {queues.length > 0 && (
         <Plain
           text={` Jobs may be lost or run again in: ${queues.join(', ')}.`}

@@ -92,7 +92,12 @@ export async function readHealthFacts(
     const address = cluster.autopilot && `${host}:${port}`
     return { brokerId, state, address, disk: diskOf(answer?.value?.logDirs ?? [], isKlamm) }
   })
+  const asked = isKlamm ? brokers.filter(({ state }) => state === 'up') : []
+  const notices = await Promise.all(
+    asked.map(({ brokerId }) => noticesOf(admin, brokerId, limit())),
+  )
   const unchecked = [
+    ...asked.flatMap(({ brokerId }, i) => (notices[i] ? [] : `the warnings of broker ${brokerId}`)),
     ...(quorum === 'unknown' ? ['the metadata quorum'] : []),
     // It is read from the controller, with the same permission.
     ...(quorum === 'elected' && backup === 'unknown' ? ['the backup'] : []),
@@ -111,6 +116,19 @@ export async function readHealthFacts(
     demoted: cluster.demoted,
     backup: backup === 'unknown' ? undefined : backup,
     upgradeWarning: cluster.upgradeWarning,
+    notices: notices.flatMap(each => each ?? []),
     unchecked,
   }
+}
+
+/** Undefined if the broker does not respond. */
+function noticesOf(
+  admin: Admin,
+  askedBrokerId: number,
+  options: AdminCallOptions,
+): Promise<HealthFacts['notices']> {
+  return admin.describeCluster({ askedBrokerId, ...options }).then(
+    ({ notices = [] }) => notices,
+    () => undefined,
+  )
 }

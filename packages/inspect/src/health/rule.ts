@@ -7,6 +7,7 @@ import {
   clockProblem,
   type DemotedBroker,
   demotionProblem,
+  type HealthNotice,
 } from '@klamm/protocol/cluster-health'
 import { queueNameOf } from '@klamm/protocol/queue-name'
 import type { PartitionProblem } from '@klamm/protocol/replica-health'
@@ -27,6 +28,8 @@ export interface HealthFacts {
   readonly demoted?: readonly DemotedBroker[] | undefined
   /** Undefined without a backup. */
   readonly backup?: BackupFacts | undefined
+  /** Of all brokers. Default: none. */
+  readonly notices?: readonly HealthNotice[] | undefined
 }
 
 export interface BackupFacts {
@@ -81,6 +84,8 @@ export type HealthProblem =
   | 'demoted'
   | 'autopilot'
   | 'backup'
+  | 'notice'
+  | 'restart'
 
 export interface HealthReason {
   readonly problem: HealthProblem
@@ -160,7 +165,28 @@ export function healthOf(facts: HealthFacts, wording = usualWording): Health {
   if (backup?.refusedCopy) add('backup', backup.refusedCopy)
   if (backup?.incomplete)
     add('backup', `the newest restore point is incomplete: ${backup.incomplete}`)
+  for (const { message, preventsRestart } of distinct(facts.notices, true))
+    add(preventsRestart ? 'restart' : 'notice', message)
   return { status: reasons[0]?.severity ?? 'healthy', reasons }
+}
+
+/** What needs attention, but leaves the status as it is. */
+export function warningsOf({
+  upgradeWarning,
+  notices,
+}: Pick<HealthFacts, 'notices'> & {
+  readonly upgradeWarning?: string | null | undefined
+}): string[] {
+  return [
+    ...(upgradeWarning ? [upgradeWarning] : []),
+    ...distinct(notices, false).map(({ message }) => message),
+  ]
+}
+
+/** Several brokers may have the same notice. */
+function distinct(notices: HealthFacts['notices'], isDegrading: boolean): HealthNotice[] {
+  const wanted = notices?.filter(each => each.isDegrading === isDegrading)
+  return [...new Map(wanted?.map(each => [each.message, each])).values()]
 }
 
 /** Attempts fail during every deploy, so a backup may be this late, or by one interval. */

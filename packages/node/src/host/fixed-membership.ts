@@ -13,8 +13,9 @@ import {
 import type { OpenMember } from '../join/membership.ts'
 import { bootstrapWithVoters } from '../peers/bootstrap.ts'
 import type { Fence } from '../peers/fence.ts'
-import { checkNotCopied, checkNotFenced, failWhenFenced, greet } from '../peers/fence-watch.ts'
+import { checkNotFenced, failWhenFenced, greet } from '../peers/fence-watch.ts'
 import type { BootstrapState } from '../peers/handshake.ts'
+import { OriginalWatch } from '../peers/original-watch.ts'
 import type { PeerHosts } from '../peers/peer-hosts.ts'
 import type { FixedSettings } from '../settings/broker-settings.ts'
 import { isUnusedYet, unusedReason } from '../settings/first-use.ts'
@@ -148,10 +149,14 @@ export class FixedMembership implements AsyncDisposable {
     const directoryId = firstDirectoryId(clusterId, brokerId)
     peers.standing = 'started'
     const place = { brokerId, clusterId, directoryId, voters, contacts, findsPeers: false }
-    const beforeStart = checkNotCopied.bind(undefined, { peers, clock: nodeClock })
-    const broker = await open({ ...place, beforeStart }, peers, log)
+    const original = new OriginalWatch({ brokerId, peers, clock: nodeClock, log })
+    const { beforeStart, notices } = original
+    const broker = await open({ ...place, beforeStart, notices }, peers, log)
     peers.serve(broker.quorum)
     this.#fenceWatch = failWhenFenced({ ...this.#options, clock: nodeClock }, broker)
+    this.#tasks.spawn('search for the original', signal =>
+      original.run(() => broker.isServing, signal),
+    )
     if (this.#options.fence.lineage !== '')
       this.#tasks.spawn('announcing the recovery', signal => this.#announce(broker, signal))
     return broker

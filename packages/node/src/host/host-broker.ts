@@ -18,6 +18,7 @@ import {
   type ProbePeers,
 } from '@klamm/broker'
 import { tuningOf } from '@klamm/broker/config'
+import type { HealthNotice } from '@klamm/protocol/cluster-health'
 import type { BackupOptions } from '../config/backup-option.ts'
 import { warnOfIgnoredConfigs } from '../config/ignored-configs.ts'
 import { isUnused } from '../directory/first-start.ts'
@@ -36,6 +37,7 @@ import { listenError } from '../run/listen-error.ts'
 import type { MemoryPlacement } from '../run/memory-budget.ts'
 import type { NodeOptions } from '../run/node-options.ts'
 import { openNode, openStorage, operatorError } from '../run/open-node.ts'
+import type { LoadedCertificates } from '../security/tls/expiry.ts'
 import type { BrokerSettings } from '../settings/broker-settings.ts'
 import { FixedMembership } from './fixed-membership.ts'
 import type { LeasedHost } from './leased-host.ts'
@@ -169,10 +171,13 @@ export class HostBroker {
     const report = this.#error ? undefined : this.#broker && nodeReport(this.#broker)
     if (this.#error !== undefined)
       return { brokerId, report: undefined, trouble: `it crashed: ${this.#error.message}` }
-    const warning = this.#membership.warning ?? this.#leased?.instance.warning
+    const warning = this.#warning()
     const refusal = this.#leased?.instance.reason
     return { brokerId, report, trouble: this.#waitingFor(), refusal, ...(warning && { warning }) }
   }
+
+  readonly #warning = (): string | undefined =>
+    this.#membership.warning ?? this.#leased?.instance.warning
 
   /** See `Broker.leave`. An instance that has not joined has nothing to hand over. */
   async leave(signal: AbortSignal): Promise<void> {
@@ -265,9 +270,10 @@ export class HostBroker {
       log: this.#log,
       generations: generationFile(settings.dataDirectory),
       restart: between => this.#restart(settings, options, between),
-      rewrite: async () =>
+      rewrite: async backup =>
         (await import('./recover-directory.ts')).recoverOwnDirectory(
           settings,
+          backup,
           this.#stopped.signal,
         ),
     })
@@ -281,7 +287,14 @@ export class HostBroker {
     const onFailure = (error: unknown): void => {
       if (!this.#recovery?.rejoins(this.#broker, error)) this.#fail(error)
     }
-    this.#membership = await membershipOf(settings, options, lease, this.#recovery, onFailure)
+    this.#membership = await membershipOf(
+      settings,
+      options,
+      lease,
+      this.#recovery,
+      this.#warning,
+      onFailure,
+    )
     this.#waitingLog?.cancel()
     const ended = signal ? AbortSignal.any([signal, this.#stopped.signal]) : this.#stopped.signal
     const { opened } = await this.#membership.start(ended)
@@ -366,16 +379,26 @@ async function membershipOf(
   options: HostBrokerOptions,
   lease: BrokerOptions['lease'],
   recovery: RecoveryRestart,
+  warning: () => string | undefined,
   onFailure: (error: unknown) => void,
 ): Promise<Membership | FixedMembership> {
   const { log, mode = 'inline' } = options
+  const certificates: LoadedCertificates = new Map()
   const opener =
     (storage?: StorageEngine): OpenMember =>
-    async ({ beforeStart, ...place }, peers, brokerLog) => {
+    async ({ beforeStart, notices: own, ...place }, peers, brokerLog) => {
       const firstUsers = await newUsers(settings.users, systemSecrets())
       const node = { ...nodeOptions(settings, place, mode), firstUsers }
       const probePeers = proberOf(settings, place, sockets)
-      const hooks = { lease, beforeStart, probePeers, recoveryHost: recovery.host() }
+      const notices = () => withWarning(own?.() ?? [], warning())
+      const hooks = {
+        lease,
+        beforeStart,
+        notices,
+        certificates,
+        probePeers,
+        recoveryHost: recovery.host(),
+      }
       const env = { peers, clients: peers.clients, log: brokerLog, ...hooks }
       const broker = await openNode(node, env, onFailure, storage)
       const { listeners } = settings
@@ -388,9 +411,9 @@ async function membershipOf(
   // Any other instance learns its cluster from its storage or from its peers.
   const isClusterKnown =
     settings.join === undefined || (settings.join.length === 0 && isUnused(settings.dataDirectory))
-  if (isClusterKnown) await checkBackup(settings, settings.clusterId)
+  if (isClusterKnown) await checkBackup(settings, settings.clusterId, log)
   const { privatePort } = settings
-  const tcp = await peerSockets(settings.peers, options)
+  const tcp = await peerSockets(settings.peers, options, certificates)
   const sockets = privatePort ? privateListener(tcp, settings.peers.listen, privatePort, log) : tcp
   if (settings.join === undefined) {
     const fence = new Fence(generations, isUnused(settings.dataDirectory))
@@ -421,9 +444,17 @@ async function membershipOf(
     log,
     open: opener(storage),
     checkPorts,
-    ...(!isClusterKnown && { checkCluster: id => checkBackup(settings, id) }),
+    ...(!isClusterKnown && { checkCluster: id => checkBackup(settings, id, log) }),
     onFailure,
   })
+}
+
+/** The command line and the console learn of the host's warning through its broker. */
+function withWarning(
+  notices: readonly HealthNotice[],
+  message: string | undefined,
+): readonly HealthNotice[] {
+  return message === undefined ? notices : [...notices, { message, isDegrading: true }]
 }
 
 function proberOf(settings: BrokerSettings, { clusterId }: Place, sockets: Network): ProbePeers {
@@ -436,9 +467,10 @@ function proberOf(settings: BrokerSettings, { clusterId }: Place, sockets: Netwo
 async function checkBackup(
   { backup }: BrokerSettings,
   clusterId: string | undefined,
+  log: Logger,
 ): Promise<void> {
   if (backup === undefined) return
-  await (await import('../objects/check-prefix.ts')).checkPrefix(backup, clusterId)
+  await (await import('../objects/check-prefix.ts')).checkPrefix(backup, clusterId, () => log)
 }
 
 function warnOfSettings(settings: BrokerSettings, log: Logger): void {

@@ -5,7 +5,14 @@ import { basename, dirname, join, resolve } from 'node:path'
 import { uuidFrom } from '@klamm/base'
 import { ConfigError, StorageError, silentLogger } from '@klamm/base/env'
 import { lockDirectory, nodeClock, systemRandom } from '@klamm/base/node'
-import { openLmdbEngine, Recovery, type RecoveryReport, StoredData } from '@klamm/broker'
+import {
+  type BackupComparison,
+  gapText,
+  openLmdbEngine,
+  Recovery,
+  type RecoveryReport,
+  StoredData,
+} from '@klamm/broker'
 import { historyOf, RestoreError, RestorePoint } from '@klamm/broker/restore'
 import { isUnused } from '../directory/first-start.ts'
 import {
@@ -27,6 +34,8 @@ export interface DirectoryRecovery {
     readonly isFenced: boolean
     /** The modification time of the metadata's file, which copying may have changed. */
     readonly metadataFileMs: number
+    /** What the disk cannot know, in words. */
+    readonly gap: string | undefined
   }
   /** Rejects with StorageError, for example if a broker has started on the directory. */
   apply(): Promise<void>
@@ -50,19 +59,24 @@ export async function planRecovery(
 /** For the broker's own process, which has just stopped it. Rejects like `planRecovery`. */
 export async function recoverOwnDirectory(
   { dataDirectory, backup }: BrokerSettings,
+  compared: BackupComparison,
   signal: AbortSignal,
 ): Promise<RecoveryReport> {
-  let plan = await planOf(dataDirectory, undefined, undefined)
+  let plan = await planOf(dataDirectory, undefined, undefined, compared)
   // Only tiers need the backup, and its store may be out of reach.
   if (backup !== undefined && plan.report.tieredTopics.length > 0) {
     const { openObjectStore } = await import('../objects/open-object-store.ts')
-    plan = await planOf(dataDirectory, undefined, history =>
-      RestorePoint.open(openObjectStore(backup), { history }, signal).catch((error: unknown) => {
-        // Nothing is tiered before the first restore point.
-        if (error instanceof RestoreError && ['empty', 'noPoint'].includes(error.code))
-          return undefined
-        throw error
-      }),
+    plan = await planOf(
+      dataDirectory,
+      undefined,
+      history =>
+        RestorePoint.open(openObjectStore(backup), { history }, signal).catch((error: unknown) => {
+          // Nothing is tiered before the first restore point.
+          if (error instanceof RestoreError && ['empty', 'noPoint'].includes(error.code))
+            return undefined
+          throw error
+        }),
+      compared,
     )
   }
   await plan.apply()
@@ -74,6 +88,7 @@ async function planOf(
   directory: string,
   cluster: string | undefined,
   newestPoint: ((history: string) => Promise<RestorePoint | undefined>) | undefined,
+  compared?: BackupComparison,
 ): Promise<DirectoryRecovery> {
   await using data = await StoredData.open(directory)
   const point = data.image && (await newestPoint?.(historyOf(data.image)))
@@ -81,7 +96,7 @@ async function planOf(
     const { location } = point.history.store
     throw new ConfigError(`${location} holds the backup of another cluster (${point.clusterId})`)
   }
-  const recovery = Recovery.plan(data, point?.image)
+  const recovery = Recovery.plan(data, point?.image, point ?? compared)
   const file = generationFile(directory)
   const { lineage, fencedBy } = file.read()
   const generation = generationOf(lineage) + 1
@@ -94,6 +109,7 @@ async function planOf(
     generation,
     isFenced: fencedBy !== undefined,
     metadataFileMs: Math.floor(statSync(join(directory, data.raftName, 'data.mdb')).mtimeMs),
+    gap: gapText(recovery.report.brokerId, recovery.report),
     ...recovery.report,
   }
   async function apply(): Promise<void> {

@@ -2,7 +2,13 @@
 // rewrites its directory, and starts it again in the same thread. It runs in the simulator too.
 
 import type { Clock, Logger } from '@klamm/base/env'
-import type { Broker, RecoveryHost, RecoveryReport } from '@klamm/broker'
+import {
+  type BackupComparison,
+  type Broker,
+  gapText,
+  type RecoveryHost,
+  type RecoveryReport,
+} from '@klamm/broker'
 import { type GenerationStore, generationOf } from '../directory/generation.ts'
 import { FencedError } from '../peers/fence.ts'
 
@@ -12,7 +18,7 @@ export interface RecoveryRestartOptions {
   readonly generations: GenerationStore
   /** Stops the broker, runs `between`, and starts the broker. Reports its own failures. */
   readonly restart: (between: () => Promise<void>) => void
-  readonly rewrite: () => Promise<RecoveryReport>
+  readonly rewrite: (backup: BackupComparison) => Promise<RecoveryReport>
 }
 
 /** Lets the response to the confirmation leave before the connections close, in ms. */
@@ -35,7 +41,8 @@ export class RecoveryRestart {
     return {
       generation: generationOf(generations.read().lineage),
       failure: this.#failure,
-      recover: () => void clock.setTimer(responseMs, () => restart(() => this.#rewrite())),
+      recover: backup =>
+        void clock.setTimer(responseMs, () => restart(() => this.#rewrite(backup))),
     }
   }
 
@@ -54,16 +61,17 @@ export class RecoveryRestart {
   }
 
   /** After a failure the broker starts too, because its process may hold the last disk. */
-  async #rewrite(): Promise<void> {
+  async #rewrite(backup: BackupComparison): Promise<void> {
     const { log, generations, rewrite } = this.#options
     this.#failure = undefined
     try {
       if (generations.read().fencedBy !== undefined)
         throw new Error('the cluster has meanwhile been recovered from another broker')
-      const { losses, queues } = await rewrite()
+      const { losses, queues, brokerId, ...gap } = await rewrite(backup)
       log.warn('the cluster was recovered: this broker is its only voter', {
         incompleteTopics: losses.slice(0, maxNamed).map(({ topic }) => topic),
         affectedQueues: queues.slice(0, maxNamed),
+        unknown: gapText(brokerId, gap),
       })
     } catch (error) {
       this.#failure = error instanceof Error ? error.message : String(error)

@@ -7,8 +7,9 @@ import { type Broker, type BrokerOptions, storedIdentity, storeIdentity } from '
 import { firstDirectoryId } from '../directory/first-start.ts'
 import { type GenerationStore, generationInMemory } from '../directory/generation.ts'
 import { Fence } from '../peers/fence.ts'
-import { checkNotCopied, checkNotFenced, failWhenFenced } from '../peers/fence-watch.ts'
+import { checkNotFenced, failWhenFenced } from '../peers/fence-watch.ts'
 import type { TcpAddress } from '../peers/guest.ts'
+import { OriginalWatch } from '../peers/original-watch.ts'
 import { PeerHosts } from '../peers/peer-hosts.ts'
 import type { UseFlag } from '../settings/first-use.ts'
 import { currentAddresses } from './addresses.ts'
@@ -19,7 +20,10 @@ import type { SurveyEnv } from './survey.ts'
 
 /** The options of a broker that follow from its place in the cluster. */
 export interface Place
-  extends Pick<BrokerOptions, 'brokerId' | 'clusterId' | 'directoryId' | 'voters' | 'beforeStart'> {
+  extends Pick<
+    BrokerOptions,
+    'brokerId' | 'clusterId' | 'directoryId' | 'voters' | 'beforeStart' | 'notices'
+  > {
   readonly contacts: readonly number[]
   readonly findsPeers: boolean
 }
@@ -180,11 +184,19 @@ export class Membership implements AsyncDisposable {
     const contacts = controller === undefined ? [] : [controller.brokerId]
     const place = { clusterId, brokerId, directoryId, voters, contacts }
     const findsPeers = join.length > 0
-    const beforeStart = findsPeers ? checkNotCopied.bind(undefined, watch) : undefined
-    const broker = await open({ ...place, findsPeers, beforeStart }, peers, log)
+    const original = new OriginalWatch({ brokerId, peers, clock, log })
+    const { beforeStart, notices } = original
+    const broker = await open(
+      { ...place, findsPeers, ...(findsPeers && { beforeStart, notices }) },
+      peers,
+      log,
+    )
     peers.serve(broker.quorum)
     this.#fenceWatch = failWhenFenced(watch, broker)
     if (join.length === 0) return broker
+    this.#tasks.spawn('search for the original', signal =>
+      original.run(() => broker.isServing, signal),
+    )
     const { quorum } = broker
     const options = { ...this.#options, identity, lineage: fence.lineage, peers, quorum, log }
     const discovery = new PeerDiscovery({ ...options, random: random.fork('discovery') })

@@ -10,6 +10,7 @@ import { greet } from '../peers/fence-watch.ts'
 import type { TcpAddress } from '../peers/guest.ts'
 import type { PeerHosts } from '../peers/peer-hosts.ts'
 import type { Identity } from './newcomer.ts'
+import { findOriginal } from './recovered-copy.ts'
 import { addressesOf, type SurveyEnv, survey } from './survey.ts'
 
 export interface PeerDiscoveryOptions extends SurveyEnv {
@@ -80,6 +81,7 @@ export class PeerDiscovery {
     const targets = entries.map(entry => ({ entry, source: 'listed' as const }))
     const strangers = new Map<string, { at: TcpAddress; text: string }>()
     const rivals: TcpAddress[] = []
+    const earlier: TcpAddress[] = []
     // An empty instance calls back, and so finds this cluster even if `join` does not lead here.
     const seen = await survey(this.#options, targets, { wants: 'look', from: advertised }, signal)
     for (const { at, address, answer } of seen) {
@@ -90,7 +92,8 @@ export class PeerDiscovery {
       }
       peers.list(at)
       const theirs = answer.lineage ?? ''
-      if (isLater(theirs, lineage) || isLater(lineage, theirs)) rivals.push(at)
+      if (isLater(theirs, lineage)) rivals.push(at)
+      else if (isLater(lineage, theirs)) earlier.push(at)
       else if (theirs !== lineage)
         strangers.set(address, { at, text: `one recovered from another disk at ${address}` })
       if (theirs !== lineage) continue
@@ -103,6 +106,12 @@ export class PeerDiscovery {
       peers.report(controller.brokerId, controller.address)
       quorum.leaderReported(controller.brokerId)
     }
+    // The original of a recovered copy may have been silent at the start, and must not be fenced.
+    const original = earlier.length > 0 && (await findOriginal(this.#options, identity, lineage))
+    if (original) {
+      const [at, address] = [original.at, addressText(original.at)]
+      strangers.set(address, { at, text: `the one that this disk was copied from at ${address}` })
+    } else rivals.push(...earlier)
     const wasAlone = this.#strangers.length === 0
     this.#strangers = [...strangers.values()]
     if (wasAlone && this.warning !== undefined) log.error(this.warning)

@@ -35,7 +35,8 @@ export async function checkOriginalHasEnded(
   )
 }
 
-async function findOriginal(
+/** Undefined if no process from before the recovery answers with this broker's id. */
+export async function findOriginal(
   env: SurveyEnv & { readonly join: readonly TcpAddress[] },
   { clusterId, brokerId }: Identity,
   lineage: Lineage,

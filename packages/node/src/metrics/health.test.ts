@@ -47,6 +47,12 @@ test('a fenced broker degrades the cluster; a leaderless partition makes it unav
   })
 })
 
+test('a broker that gives no report is not healthy before it is fenced', () => {
+  const cluster = { brokers: [1, 2].map(brokerId => ({ brokerId, isServing: true })) }
+  const states = [stateOf(reportWith({ cluster })), { brokerId: 2, report: undefined }]
+  expect(clusterHealth(states).reasons).toEqual(['broker 2 does not respond'])
+})
+
 test('a broker whose disk is full makes the cluster unavailable', () => {
   const disk = { totalBytes: 3, freeBytes: 1, usedBytes: 2, isFull: true, expansions: 0 }
   expect(clusterHealth([stateOf(reportWith({ brokerId: 3, disk }))])).toEqual({

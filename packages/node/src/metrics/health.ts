@@ -1,6 +1,6 @@
 // Derives the health of a cluster, with readable reasons, from the brokers' reports.
 
-import { type BrokerFacts, healthOf, listed } from '@klamm/inspect/health/rule'
+import { type BrokerFacts, healthOf, listed, warningsOf } from '@klamm/inspect/health/rule'
 import { subscriptionProblems } from '@klamm/inspect/health/subscriptions'
 import { demotionProblem } from '@klamm/protocol/cluster-health'
 import { queueNameOf } from '@klamm/protocol/queue-name'
@@ -34,8 +34,9 @@ export interface ClusterHealth {
   readonly status: 'healthy' | 'degraded' | 'unavailable'
   readonly reasons: readonly string[]
   /**
-   * What needs attention but leaves `status` as it is: an unfinished upgrade, or a subscription
-   * that a local broker leads and that is full or has missed events. Absent if empty.
+   * What needs attention but leaves `status` as it is: an unfinished upgrade; and of a local
+   * broker, a certificate that expires soon, a check without an answer, or a subscription that is
+   * full or has missed events. Absent if empty.
    */
   readonly warnings?: readonly string[]
   /**
@@ -97,7 +98,8 @@ export function clusterHealth(states: readonly NodeState[]): ClusterHealth {
   const brokers = [...new Set([...isServing.keys(), ...own.keys()])].map(
     (brokerId): BrokerFacts => {
       const { trouble, report } = own.get(brokerId) ?? {}
-      const state = isServing.get(brokerId) === false ? 'fenced' : 'up'
+      const isSilent = isServing.has(brokerId) && own.has(brokerId) && report === undefined
+      const state = isServing.get(brokerId) === false ? 'fenced' : isSilent ? 'unreachable' : 'up'
       const { address } = latest.cluster.brokers.find(each => each.brokerId === brokerId) ?? {}
       return { brokerId, state, trouble, disk: report?.disk, address }
     },
@@ -108,13 +110,17 @@ export function clusterHealth(states: readonly NodeState[]): ClusterHealth {
   const backups = reports.flatMap(each => each.backup ?? []).sort((a, b) => a.ageMs - b.ageMs)
   const backup = backups.find(({ pointMs }) => pointMs !== undefined) ?? backups.at(-1)
   const facts = { controller, brokers, partitions, autopilot, clockSkews, demoted, backup } as const
-  const { status, reasons } = healthOf({ ...facts, noController: latest.noController })
   const warnings = states.flatMap(({ warning }) => warning ?? [])
-  const notices = [latest.upgradeWarning || [], ...reports.map(subscriptionWarnings)].flat()
+  // An open broker repeats its host's warning, for clients.
+  const notices = reports
+    .flatMap(each => each.notices ?? [])
+    .filter(({ message }) => !warnings.some(each => message.endsWith(each)))
+  const { status, reasons } = healthOf({ ...facts, notices, noController: latest.noController })
+  const minor = [warningsOf({ ...latest, notices }), ...reports.map(subscriptionWarnings)].flat()
   return {
     status: status === 'healthy' && warnings.length > 0 ? 'degraded' : status,
     reasons: [...reasons.map(({ message }) => message), ...warnings],
-    ...(notices.length > 0 && { warnings: notices }),
+    ...(minor.length > 0 && { warnings: minor }),
     ...(backup && {
       backupVerifiedMs: Math.max(...backups.map(each => each.verifiedMs ?? 0)) || null,
     }),

@@ -78,6 +78,16 @@ export const ownMetrics: Metrics = {
     ({ brokerId, clockSkews = [] }) =>
       (clockSkews.find(each => each.brokerId === brokerId)?.offsetMs ?? 0) / 1_000,
   ),
+  klamm_certificate_expiry_timestamp_seconds: perBroker(
+    'gauge',
+    'When a certificate that the broker has loaded expires',
+    report => certificateSamples(report, 'validToMs'),
+  ),
+  klamm_certificate_warning_timestamp_seconds: perBroker(
+    'gauge',
+    'From when the renewal of that certificate is overdue',
+    report => certificateSamples(report, 'warnFromMs'),
+  ),
   // Every broker reports every demotion, because the slow one may not respond to a scrape.
   klamm_demoted_broker: perBroker(
     'gauge',
@@ -161,4 +171,10 @@ export const ownMetrics: Metrics = {
       })
     },
   ),
+}
+
+function certificateSamples({ certificates = [] }: NodeReport, time: 'validToMs' | 'warnFromMs') {
+  return certificates.map(({ listener, role, subject, [time]: ms }) => {
+    return { labels: { listener, role, subject }, value: Math.floor(ms / 1_000) }
+  })
 }

@@ -1,7 +1,7 @@
 // The health of a cluster as a client sees it, for an instance that runs no broker.
 
 import { readHealthFacts } from '@klamm/inspect/health/read-health'
-import { healthOf } from '@klamm/inspect/health/rule'
+import { healthOf, warningsOf } from '@klamm/inspect/health/rule'
 import type { ClusterHealth } from './health.ts'
 
 export async function readClusterHealth(
@@ -10,10 +10,11 @@ export async function readClusterHealth(
   const facts = await readHealthFacts(...args)
   const { status, reasons } = healthOf(facts)
   const unchecked = facts.unchecked.map(what => `could not check ${what}`)
+  const warnings = warningsOf(facts)
   return {
     status: status === 'healthy' && unchecked.length > 0 ? 'degraded' : status,
     reasons: [...reasons.map(({ message }) => message), ...unchecked],
-    ...(facts.upgradeWarning && { warnings: [facts.upgradeWarning] }),
+    ...(warnings.length > 0 && { warnings }),
     ...(facts.backup && { backupVerifiedMs: facts.backup.verifiedMs ?? null }),
   }
 }

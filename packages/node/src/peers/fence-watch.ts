@@ -3,7 +3,7 @@
 // greetings find another process with the broker's id.
 
 import { type Address, addressText, type Clock, Deadline } from '@klamm/base/env'
-import type { Broker, StoredBrokers } from '@klamm/broker'
+import type { Broker } from '@klamm/broker'
 import type { Fence } from './fence.ts'
 import type { PeerHosts } from './peer-hosts.ts'
 
@@ -16,10 +16,7 @@ export interface FenceWatchOptions {
 }
 
 /** How long one round of greetings may take, in ms. A silent host delays a start by this much. */
-const roundMs = 1_000
-/** A round that ends this many ms late shows a stall of this process, which may hide an answer. */
-const stallMs = 50
-const maxRounds = 4
+export const roundMs = 1_000
 
 /** Rejects with ConfigError if this broker is fenced, or another process has its id. */
 export async function checkNotFenced(options: FenceWatchOptions): Promise<void> {
@@ -28,21 +25,6 @@ export async function checkNotFenced(options: FenceWatchOptions): Promise<void> 
   if (signal.aborted) await greetAll(options)
   signal.throwIfAborted()
   options.peers.idTaken.throwIfAborted()
-}
-
-/** Rejects with ConfigError if the disk has a new address, and its original still runs. */
-export async function checkNotCopied(
-  options: { readonly peers: PeerHosts; readonly clock: Clock },
-  stored: StoredBrokers,
-): Promise<void> {
-  const { peers, clock } = options
-  const addresses = peers.moves.opened(stored)
-  for (let round = 0; round < maxRounds; round++) {
-    const beganMs = clock.monotonicMs()
-    await greet(options, addresses, peers.idTaken)
-    peers.idTaken.throwIfAborted()
-    if (clock.monotonicMs() < beganMs + roundMs + stallMs) return
-  }
 }
 
 /**

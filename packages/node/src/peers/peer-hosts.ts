@@ -53,7 +53,7 @@ export interface PeerHostsOptions {
 }
 
 /** What a caller says of one connection. */
-type Call = Pick<Greeting, 'isClient' | 'isUnlisted'>
+type Call = Pick<Greeting, 'isClient' | 'isUnlisted' | 'run'>
 
 /** Minimum interval between log lines about rejected connections, in ms. */
 const rejectionLogIntervalMs = 10_000
@@ -86,6 +86,8 @@ export class PeerHosts implements Network {
   hasHadGuestClient = false
   /** Called for every accepted incoming connection. */
   onIncomingPeer: ((greeting: Greeting) => void) | undefined
+  /** Called for every connection with another broker that both sides have accepted. */
+  onConnected: ((greeting: Greeting) => void) | undefined
 
   constructor(options: PeerHostsOptions) {
     this.#options = options
@@ -256,8 +258,10 @@ export class PeerHosts implements Network {
     }
   }
 
-  #connected({ standing }: Greeting): void {
-    if (standing === 'started' && this.standing === 'started') this.#options.fence?.settle?.()
+  #connected(greeting: Greeting): void {
+    if (greeting.standing !== 'started' || this.standing !== 'started') return
+    this.#options.fence?.settle?.()
+    this.onConnected?.(greeting)
   }
 
   async #onGuest(stream: ByteStream, { wants, from }: GuestRequest): Promise<void> {
@@ -346,6 +350,32 @@ export class PeerHosts implements Network {
     if (servingAt !== undefined) await this.#checkPeer(servingAt, { isUnlisted: true }, signal)
   }
 
+  /**
+   * Looks for another process with this broker's id and generation, and resolves with how long it
+   * has listened. It calls like a broker that is starting, which the other reports and outlasts.
+   */
+  async findOwnId(
+    address: Address,
+    signal: AbortSignal,
+  ): Promise<Pick<Run, 'ageMs'> | 'absent' | 'silent'> {
+    const { clusterId, brokerId, fence } = this.#options
+    const run = { ...this.#sameId.run, ageMs: 0 }
+    try {
+      const { stream, greeting } = await this.#exchange(address, { isUnlisted: true, run }, signal)
+      const isPeer =
+        greeting.clusterId === clusterId &&
+        (greeting.lineage ?? '') === (fence?.claim.lineage ?? '') &&
+        this.#certificateError(brokerId, stream) === undefined
+      stream.destroy()
+      if (!isPeer || !this.#hasOwnId(greeting) || greeting.run?.token === run.token) return 'absent'
+      // A copy that waits for its original gives way. An earlier release states no age.
+      return greeting.run?.isRefused ? 'absent' : { ageMs: greeting.run?.ageMs ?? 0 }
+    } catch (error) {
+      if (!(error instanceof NetworkError) && !signal.aborted) throw error
+      return error instanceof NetworkError && error.code === 'refused' ? 'absent' : 'silent'
+    }
+  }
+
   /** Resolves with the address at which the peer believes this broker to serve. */
   async #checkPeer(
     address: Address,
@@ -432,7 +462,7 @@ export class PeerHosts implements Network {
   ): Promise<{ readonly stream: ByteStream; readonly greeting: Greeting; readonly run: Run }> {
     const stream = await this.#options.sockets.connect(address, signal)
     try {
-      const run = this.#run
+      const run = call.run ?? this.#run
       const own = this.#ownGreeting({ ...call, run, lastRun: this.moves.lastRun })
       const greeted = receiveFirstFrame(stream, readGreeting, this.#options.clock, signal)
       stream.write([own])

@@ -2,6 +2,7 @@
 
 import type { Logger, Network } from '@klamm/base/env'
 import { nodeClock, SocketNetwork, type SocketNetworkOptions } from '@klamm/base/node'
+import type { LoadedCertificates } from '../security/tls/expiry.ts'
 import type { BrokerSettings, FixedSettings } from '../settings/broker-settings.ts'
 import { PeerHosts, type PeerHostsOptions } from './peer-hosts.ts'
 import { peerSecretNetwork } from './peer-secret.ts'
@@ -33,11 +34,12 @@ export async function peerNetwork(
 export async function peerSockets(
   { tls, secrets }: Pick<BrokerSettings['peers'], 'tls' | 'secrets'>,
   { log, lookup }: PeerNetworkOptions,
+  certificates?: LoadedCertificates,
 ): Promise<Network> {
   const options = { lookup }
   if (secrets !== undefined) return peerSecretNetwork(secrets, log, options)
   if (tls === undefined) return new SocketNetwork(options)
   // Imported lazily, because the code that parses key stores is large.
   const { peerTlsNetwork } = await import('./peer-tls.ts')
-  return peerTlsNetwork(tls, log, undefined, options)
+  return peerTlsNetwork(tls, log, undefined, options, certificates)
 }

@@ -14,6 +14,7 @@ import {
 } from '@klamm/base/node'
 import { peerListener } from '@klamm/broker/config'
 import { tlsSourceOf } from '../security/tls/certificates.ts'
+import type { LoadedCertificates } from '../security/tls/expiry.ts'
 import type { BrokerSettings } from '../settings/broker-settings.ts'
 
 type PeerTls = NonNullable<BrokerSettings['peers']['tls']>
@@ -36,13 +37,14 @@ export function peerTlsNetwork(
   log: Logger,
   checkMs?: number,
   options: SocketNetworkOptions = {},
+  loaded?: LoadedCertificates,
 ): SocketNetwork {
   const value = (name: string): string | undefined => {
     const key = keys[name]
     return name === 'ssl.client.auth' ? 'required' : key && tls[key]
   }
   const nameOf = (name: string): string => `peers.tls.${keys[name]}`
-  const source = tlsSourceOf(Object.assign(value, { nameOf }), peerListener, log, checkMs)
+  const source = tlsSourceOf(Object.assign(value, { nameOf }), peerListener, log, checkMs, loaded)
   const tlsConnect: TlsConnectOptions = { checkServerIdentity: () => undefined }
   const renew = ({ cert, key, ca, allowPartialTrustChain }: TlsListenOptions): void => {
     Object.assign(tlsConnect, { cert, key, ca, allowPartialTrustChain })

@@ -2,7 +2,14 @@
 // Two such processes would vote twice and take the registration from each other, so the one that
 // has listened for the shorter time stops (JOIN-5).
 
-import { addressText, type Clock, ConfigError, type Logger, LogThrottle } from '@klamm/base/env'
+import {
+  type Address,
+  addressText,
+  type Clock,
+  ConfigError,
+  type Logger,
+  LogThrottle,
+} from '@klamm/base/env'
 import type { Greeting, Run } from './handshake.ts'
 
 const logIntervalMs = 10_000
@@ -11,6 +18,14 @@ const logIntervalMs = 10_000
 export const copyWarningMs = 300_000
 
 export const stagingAdvice = 'make a staging cluster with "klamm restore --clone"'
+
+export function idTakenText(brokerId: number, address: Address): string {
+  return (
+    `another instance has this id: broker ${brokerId} already runs at ${addressText(address)}. ` +
+    `If this data directory is a copy of its, start with an empty one, or ${stagingAdvice}; ` +
+    'otherwise stop that instance'
+  )
+}
 
 export class SameIdWatch {
   readonly #clock: Clock
@@ -63,11 +78,7 @@ export class SameIdWatch {
     const isYounger = role === 'caller' ? own.ageMs <= theirAgeMs : own.ageMs < theirAgeMs
     // A copy that waits for its original gives way, although it has started first.
     if (!own.isRefused === !run?.isRefused ? isYounger : own.isRefused) {
-      const message =
-        `another instance has this id: broker ${brokerId} already runs at ${where}. If this ` +
-        `data directory is a copy of its, start with an empty one, or ${stagingAdvice}; ` +
-        'otherwise stop that instance'
-      this.#replaced.abort(new ConfigError(message))
+      this.#replaced.abort(new ConfigError(idTakenText(brokerId, address)))
       return
     }
     const message =

@@ -37,6 +37,7 @@ import { iamSettingsOf, mechanismsOf } from '../config/iam-listeners.ts'
 import { cleartextMechanisms } from '../config/listeners.ts'
 import { clearFirstStartMarker, isFirstStart } from '../directory/first-start.ts'
 import { placeOf } from '../directory/place.ts'
+import { expiryNotices, type LoadedCertificates } from '../security/tls/expiry.ts'
 import { listenError } from './listen-error.ts'
 import { memoryBudget, thisMachine, youngGenerationBytes } from './memory-budget.ts'
 import type { NodeOptions } from './node-options.ts'
@@ -62,6 +63,9 @@ interface LauncherEnv extends ProcessNetworks, Pick<BrokerOptions, 'probePeers' 
   readonly expiryClock?: Clock
   readonly lease?: BrokerOptions['lease']
   readonly beforeStart?: BrokerOptions['beforeStart']
+  readonly notices?: BrokerOptions['notices']
+  /** Has those of the peer network, and gets those of the listeners. */
+  readonly certificates?: LoadedCertificates
   /** How long to wait for another process to unlock the data directory, in ms. Default: 0. */
   readonly lockTimeoutMs?: number
 }
@@ -95,12 +99,14 @@ async function open(
   const { brokerId, clusterId, zone, directoryId, voters, listeners, firstUsers = [] } = options
   const { dataDirectory, backup, schemaRegistry: registry } = options
   const { peers, clients, interceptor, disk = same, clock = nodeClock, lockTimeoutMs = 0 } = env
-  const { log = nodeLogger(options) } = env
+  const { log = nodeLogger(options), certificates = new Map() } = env
   const memory = memoryBudget(options.memory, thisMachine())
   const config = staticConfig(options, memory.totalBytes)
   // Set up the listeners before opening the storage, so that an invalid certificate or key file
   // does not leave the data directory locked.
-  const listenerOptions = await Promise.all(listeners.map(plan => listenerOf(plan, config, log)))
+  const listenerOptions = await Promise.all(
+    listeners.map(plan => listenerOf(plan, config, log, certificates)),
+  )
   const around = { plans: listeners, listeners: listenerOptions, config, memory, log }
   const schemaRegistry =
     registry &&
@@ -133,19 +139,14 @@ async function open(
       listeners: listenerOptions,
       inProcessNetwork: clients,
       runId: options.runId,
-      resumption: env.resumption,
       firstUsers,
       peerEndpoint: options.peerEndpoint,
       ...tuningOf(options),
       backup: { intervalMs: backup?.intervalMs, retentionMs: backup?.retentionMs },
       interceptor,
       schemaRegistry,
-      expiryClock: env.expiryClock,
-      lease: env.lease,
-      probePeers: env.probePeers,
-      recoveryHost: env.recoveryHost,
+      ...hooksOf(env, certificates),
       place: backup && dataDirectory !== undefined ? placeOf(dataDirectory) : undefined,
-      beforeStart: env.beforeStart,
       config,
       memory,
       cleaner: new PooledCleaner(),
@@ -158,6 +159,26 @@ async function open(
     keepMemory({ ...memoryLimits(memory), youngBytes: youngGenerationBytes(options.memory) })
   }
   return broker
+}
+
+function hooksOf(env: LauncherEnv, loaded: LoadedCertificates) {
+  const { resumption, expiryClock, lease, probePeers, recoveryHost, beforeStart } = env
+  const certificates = () => [...loaded.values()].flat()
+  // TLS goes by real time, also in a test cluster.
+  const notices = () => [
+    ...(env.notices?.() ?? []),
+    ...expiryNotices(certificates(), nodeClock.wallMs()),
+  ]
+  return {
+    resumption,
+    expiryClock,
+    lease,
+    probePeers,
+    recoveryHost,
+    beforeStart,
+    certificates,
+    notices,
+  }
 }
 
 function staticConfig(options: NodeOptions, memoryBytes: number): Map<string, string> {
@@ -180,6 +201,7 @@ async function listenerOf(
   plan: ListenerPlan,
   config: ReadonlyMap<string, string>,
   log: Logger,
+  certificates: LoadedCertificates,
 ): Promise<ListenerOptions> {
   const { name, protocol, host, port, advertised } = plan
   const readable = cleartextMechanisms(plan, config)
@@ -199,7 +221,9 @@ async function listenerOf(
   }
   if (!protocol.endsWith('SSL')) return options
   const { certificatesOf } = await import('../security/tls/certificates.ts')
-  const network = new SocketNetwork({ tlsListen: certificatesOf(config, name, log) })
+  const network = new SocketNetwork({
+    tlsListen: certificatesOf(config, name, log, undefined, certificates),
+  })
   if (protocol !== 'SSL') return { ...options, network }
   // Imported lazily: only SSL listeners need the principal mapping rules.
   const { PrincipalRules } = await import('@klamm/broker/principal-rules')

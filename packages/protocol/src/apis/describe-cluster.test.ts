@@ -30,6 +30,7 @@ responseGoldens(
     klammClockSkews: [],
     klammDemoted: [],
     klammUpgradeWarning: null,
+    klammNotices: [],
   },
   {
     0: `00000009 0000 00 02 "c" 00000001

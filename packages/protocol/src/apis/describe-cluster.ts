@@ -82,6 +82,11 @@ export const DescribeCluster = apiSchema({
     ),
     /** Klamm only: which feature levels lag behind the brokers' release, and what to do. */
     klammUpgradeWarning: nullableString({ tag: 10_020, default: null }),
+    /** Klamm only: each `HealthNotice` of the broker that responds. */
+    klammNotices: array(
+      { message: string(), isDegrading: bool(), preventsRestart: bool() },
+      { tag: 10_021 },
+    ),
   },
 })
 

@@ -3,6 +3,7 @@
 
 import { unreachable } from '@klamm/base'
 import type { Acl, FeatureUpdate } from '@klamm/client'
+import { recoveryGapConfig } from '@klamm/protocol/cluster-health'
 import { replicaConfigs } from '@klamm/protocol/replica-health'
 
 type Configs = Readonly<Record<string, string>>
@@ -241,7 +242,8 @@ function changesTo(wanted: Configs, found: Configs): readonly ConfigChange[] {
     name =>
       wanted[name] === undefined &&
       !throttleConfigPattern.test(name) &&
-      name !== replicaConfigs.lost,
+      name !== replicaConfigs.lost &&
+      name !== recoveryGapConfig,
   )
   return [...Object.keys(wanted), ...gone]
     .map(name => ({ name, from: found[name], to: wanted[name] }))

@@ -45,6 +45,12 @@ export const autopilotConfigs = {
     update: 'clusterOnly',
     doc: 'The autopilot replaces and forgets a broker that has been away for this long.',
   },
+  'klamm.recovery.gap': {
+    type: 'string',
+    default: '',
+    update: 'clusterOnly',
+    doc: 'The writes that a recovery from one disk may have lost. The recovery sets it, and health checks report it until it is deleted.',
+  },
   'klamm.demotion.enable': {
     type: 'boolean',
     default: 'false',

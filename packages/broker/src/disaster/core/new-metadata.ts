@@ -2,6 +2,7 @@
 // no broker is registered. The lost members may have issued numbers that the survivor never saw, so
 // every counter jumps beyond their reach (REC-3).
 
+import { recoveryGapConfig } from '@klamm/protocol/cluster-health'
 import { replicaConfigs, withLostPartitions } from '@klamm/protocol/replica-health'
 import { storedAutopilot, storedRecords } from '../../metadata/autopilot/stored.ts'
 import { recoveredRecord, recoveryTermJump } from '../../metadata/image/recovered.ts'
@@ -36,6 +37,7 @@ export function newMetadata(
   survivor: Survivor,
   term: number,
   backedUp?: MetadataImage,
+  gapText?: string,
 ): MetadataImage {
   const { image, brokerId } = survivor.disk
   const position: LogPosition = {
@@ -55,10 +57,22 @@ export function newMetadata(
       ...brokerIdRecords(image, brokerId),
       ...autopilotRecords(image, brokerId),
       recoveredRecord,
+      ...gapRecords(image, gapText),
       { kind: 'producerIds', brokerId, brokerEpoch: position.offset, nextProducerId },
     ],
     position,
   )
+}
+
+/** The most characters that are kept of the gaps of successive recoveries. */
+const maxGapLength = 4_000
+
+/** A gap of an earlier recovery stays until it is accepted too. */
+function gapRecords({ configs }: MetadataImage, text: string | undefined): ConfigRecord[] {
+  if (text === undefined) return []
+  const earlier = configs.of('broker', '').get(recoveryGapConfig)
+  const value = earlier ? `${text} Before that: ${earlier}`.slice(0, maxGapLength) : text
+  return [{ ...recoveredRecord, resourceName: '', name: recoveryGapConfig, value }]
 }
 
 /** Reserves the id `jumps.brokerId` beyond the next one, and with it all lower ids. */

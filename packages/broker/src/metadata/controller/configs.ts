@@ -1,5 +1,6 @@
 // IncrementalAlterConfigs (KIP-339) and the older AlterConfigs.
 
+import { recoveryGapConfig } from '@klamm/protocol/cluster-health'
 import { replicaConfigs } from '@klamm/protocol/replica-health'
 import { listOf } from '../../config/definition.ts'
 import { disownRecords } from '../autopilot/defaults.ts'
@@ -218,7 +219,10 @@ function replacedValues({ image }: ControllerState, resource: ResourceReplacemen
   for (const [name, value] of image.configs.of(resource.type, resource.name)) {
     const isPiloted =
       resource.type === 'broker' ? defaults[name] === value : replicaMarks.includes(name)
-    const isKept = name === replicaConfigs.lost || (roles !== undefined && isPiloted)
+    const isKept =
+      name === replicaConfigs.lost ||
+      name === recoveryGapConfig ||
+      (roles !== undefined && isPiloted)
     if (isKept && !values.has(name)) values.set(name, value)
   }
   return { kind: 'values', values }

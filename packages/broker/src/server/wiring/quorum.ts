@@ -6,6 +6,7 @@ import { defaultControllerOptions, firstRecords } from '../../metadata/index.ts'
 import type { MetadataPublisher } from '../../metadata/publisher.ts'
 import type { ControllerChannel } from '../../network/controller-channel.ts'
 import type { PeerChannels } from '../../network/peer-channels.ts'
+import { LastContact } from '../../quorum/last-contact.ts'
 import { Quorum } from '../../quorum/quorum.ts'
 import type { BrokerStores } from '../../storage/broker-stores.ts'
 import type { BrokerListeners } from '../broker-listeners.ts'
@@ -41,6 +42,7 @@ export function createQuorum(
     peers,
     address: options.peerEndpoint && { ...options.peerEndpoint, kind: 'tcp' },
     probePeers: options.probePeers,
+    lastContact: options.probePeers && new LastContact(clock, stores.facts),
     controller: {
       ...defaultControllerOptions,
       clusterId,
@@ -99,6 +101,7 @@ export function createLiveRecovery(
     log,
     quorum,
     stores,
+    objects: context.env.objects,
     host,
     hasCaughtUp: () => hasCaughtUp(context),
   })

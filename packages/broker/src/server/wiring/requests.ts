@@ -35,6 +35,7 @@ import { auditEvents } from '../../security/audit/audit-events.ts'
 import { AuditLog } from '../../security/audit/audit-log.ts'
 import { AccessControl } from '../../security/authorization/access-control.ts'
 import type { BrokerListeners } from '../broker-listeners.ts'
+import { healthNotices } from '../health-notices.ts'
 import { hasCaughtUp, type WiringContext } from './context.ts'
 
 /** Fetch sessions idle for this long can be evicted, as in Kafka. */
@@ -221,6 +222,7 @@ function createServices(
     hasCaughtUp: () => hasCaughtUp({ brokerEpoch, image }),
     controller: quorum.controller,
     quorumStatus: () => quorum.status,
+    notices: () => healthNotices(options, image()),
     changeVoters: (change, signal) => quorum.changeVoters(change, signal),
     partitions: new PartitionLookup({
       image,

@@ -2,7 +2,7 @@
 
 import type { BackupDescription } from '@klamm/client'
 import { noSettings } from '@klamm/inspect'
-import { backupProblem, type HealthFacts, healthOf } from '@klamm/inspect/health/rule'
+import { backupProblem, type HealthFacts, healthOf, warningsOf } from '@klamm/inspect/health/rule'
 import { ProblemTally } from '@klamm/protocol/replica-health'
 import type { Broker, Health, Overview, Zone } from '../../api/overview.ts'
 import type { Survey, SurveyedBroker } from './survey.ts'
@@ -70,12 +70,17 @@ function healthIn(
   const { autopilot, clockSkews, demoted } = survey
   const backup = survey.backup === 'unknown' ? undefined : survey.backup
   const facts = { controller, brokers, partitions, autopilot, clockSkews, demoted, backup } as const
-  const { status, reasons } = healthOf({ ...facts, noController: survey.noController })
+  const { status, reasons } = healthOf({
+    ...facts,
+    noController: survey.noController,
+    notices: survey.notices,
+  })
+  const warnings = warningsOf(survey).map(sentenceOf)
   const unchecked = uncheckedIn(survey)
   return {
     status: status === 'healthy' && unchecked.length > 0 ? 'limited' : status,
     unchecked,
-    ...(survey.upgradeWarning && { warnings: [sentenceOf(survey.upgradeWarning)] }),
+    ...(warnings.length > 0 && { warnings }),
     reasons: reasons.map(({ severity, message, examples }) => ({
       severity,
       message: sentenceOf(message),

@@ -13,7 +13,7 @@ import {
   type MetadataResponse,
 } from '@klamm/protocol'
 import { type AutopilotStatus, autopilotStatusOf } from '@klamm/protocol/autopilot-status'
-import type { ClockSkew, DemotedBroker } from '@klamm/protocol/cluster-health'
+import type { ClockSkew, DemotedBroker, HealthNotice } from '@klamm/protocol/cluster-health'
 import type { UserContext } from '../context.ts'
 import { ignoreKafkaError } from '../errors.ts'
 import { callTimeoutMs, optionalTimeoutMs } from '../limits.ts'
@@ -36,6 +36,7 @@ export interface Survey {
   readonly clockSkews?: readonly ClockSkew[]
   readonly demoted?: readonly DemotedBroker[]
   readonly upgradeWarning?: string | null
+  readonly notices?: readonly HealthNotice[]
   /** Why a Klamm broker has no controller. */
   readonly noController?: string | undefined
   /** Undefined if there is none, or no controller to ask. */
@@ -69,6 +70,7 @@ interface Probe {
   readonly clockSkews: readonly ClockSkew[]
   readonly demoted: readonly DemotedBroker[]
   readonly upgradeWarning: string | null
+  readonly notices: readonly HealthNotice[]
   readonly noController: string | undefined
 }
 
@@ -143,6 +145,7 @@ async function survey(user: UserContext): Promise<Survey> {
     clockSkews,
     demoted: source.demoted,
     upgradeWarning: source.upgradeWarning,
+    notices: probes.flatMap(each => each.notices),
     backup,
   }
 }
@@ -195,6 +198,7 @@ async function probe(user: UserContext, brokerId: number): Promise<Probe | undef
       clockSkews: response.klammClockSkews,
       demoted: response.klammDemoted,
       upgradeWarning: response.klammUpgradeWarning,
+      notices: response.klammNotices,
       noController: response.klammNoController ?? undefined,
       disk: await readDisk(user, brokerId).catch(ignoreKafkaError),
     }

@@ -9,7 +9,9 @@ import {
   type TlsListenOptions,
   type TlsSource,
 } from '@klamm/base/node'
+import type { CertificateReport } from '@klamm/broker'
 import { listenerValue } from '@klamm/broker/config'
+import { expiryNotices, type LoadedCertificates, watchedCertificates } from './expiry.ts'
 import {
   identityOptions,
   maxStoreBytes,
@@ -18,6 +20,7 @@ import {
   storeTypeWarnings,
   trustOptions,
 } from './index.ts'
+import { readPem } from './pem.ts'
 
 /**
  * Returns the TLS options of a listener. Throws ConfigError if its TLS configs or stores are
@@ -28,9 +31,10 @@ export function certificatesOf(
   listener: string,
   log: Logger,
   checkMs?: number,
+  loaded?: LoadedCertificates,
 ): TlsSource {
   const ssl: SslConfig = name => listenerValue(config, listener, name) || undefined
-  return tlsSourceOf(ssl, listener, log, checkMs)
+  return tlsSourceOf(ssl, listener, log, checkMs, loaded)
 }
 
 /**
@@ -45,12 +49,14 @@ export function tlsSourceOf(
   listener: string,
   log: Logger,
   checkMs = 5_000,
+  loaded: LoadedCertificates = new Map(),
 ): TlsSource {
   const files = [ssl('ssl.keystore.location'), ssl('ssl.truststore.location')]
   const load = (): TlsListenOptions => {
     try {
       const options = optionsOf(ssl, message => log.warn(message, { listener }))
       nodeModule('tls').createSecureContext(options)
+      loaded.set(listener, certificatesIn(options, listener))
       return options
     } catch (error) {
       const reason = error instanceof Error ? error.message : String(error)
@@ -61,6 +67,8 @@ export function tlsSourceOf(
   }
   let seen = contentsOf(files)
   let options = load()
+  const warnOfExpiry = expiryLog(() => loaded.get(listener) ?? [], log)
+  warnOfExpiry()
   const reloadIfChanged = (onChange: (options: TlsListenOptions) => void): void => {
     const contents = contentsOf(files)
     if (contents === seen) return
@@ -84,12 +92,37 @@ export function tlsSourceOf(
       const wait = (): void => {
         timer = nodeClock.setTimer(checkMs, () => {
           reloadIfChanged(onChange)
+          warnOfExpiry()
           wait()
         })
       }
       wait()
       return () => timer.cancel()
     },
+  }
+}
+
+function certificatesIn(
+  { cert, ca, requestCert = false }: TlsListenOptions,
+  listener: string,
+): CertificateReport[] {
+  const parsed = (pem: typeof ca) =>
+    readPem([pem ?? []].flat().join('\n')).certificates.map(each => each.certificate)
+  const stores = { listener, chain: parsed(cert), trusted: parsed(ca), verifiesPeers: requestCert }
+  return watchedCertificates(stores, nodeClock.wallMs())
+}
+
+const reminderMs = 86_400_000
+
+/** Returns a function that logs the notices when they change, and otherwise once a day. */
+function expiryLog(certificates: () => readonly CertificateReport[], log: Logger): () => void {
+  let last = { text: '', atMs: 0 }
+  return () => {
+    const notices = expiryNotices(certificates(), nodeClock.wallMs())
+    const now = { text: notices.map(each => each.message).join(), atMs: nodeClock.monotonicMs() }
+    if (now.text === last.text && now.atMs < last.atMs + reminderMs) return
+    last = now
+    for (const { message } of notices) log.warn(message)
   }
 }
 

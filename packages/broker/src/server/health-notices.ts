@@ -1,0 +1,22 @@
+// Collects what a broker adds to the health of its cluster, for its report and for DescribeCluster.
+
+import { type HealthNotice, recoveryGapConfig } from '@klamm/protocol/cluster-health'
+import type { MetadataImage } from '../metadata/index.ts'
+import type { BrokerOptions } from './broker-options.ts'
+
+export function healthNotices(
+  { brokerId, notices }: Pick<BrokerOptions, 'brokerId' | 'notices'>,
+  { configs }: MetadataImage,
+): HealthNotice[] {
+  const own = (notices?.() ?? []).map(each => ({
+    ...each,
+    message: `broker ${brokerId}: ${each.message}`,
+  }))
+  const gap = configs.of('broker', '').get(recoveryGapConfig)
+  if (!gap) return own
+  const remedy = 'Restore or repeat what is missing, then run `klamm cluster accept-loss --yes`'
+  return [
+    { message: `the cluster was recovered from one disk. ${gap} ${remedy}`, isDegrading: true },
+    ...own,
+  ]
+}
