@@ -71,8 +71,14 @@ export async function readHealthFacts(
   const topics = []
   for await (const each of admin.topics({ includeInternal: true, ...limit() })) topics.push(each)
   const names = topics.map(({ topic }) => topic)
-  const [isKlamm, quorum, dirs, { settings, error }, backup] = await Promise.all([
-    isKlammCluster(admin, limit()),
+  const whetherKlamm = isKlammCluster(admin, limit())
+  const [isKlamm, notices, quorum, dirs, { settings, error }, backup] = await Promise.all([
+    whetherKlamm,
+    Promise.all(
+      cluster.brokers.map(async ({ brokerId, isFenced }) =>
+        !isFenced && (await whetherKlamm) ? noticesOf(admin, brokerId, limit()) : [],
+      ),
+    ),
     // Without a quorum no broker is fenced and no ISR shrinks, so the metadata still looks healthy.
     admin.describeQuorum(limit()).then(
       () => 'elected' as const,
@@ -92,12 +98,9 @@ export async function readHealthFacts(
     const address = cluster.autopilot && `${host}:${port}`
     return { brokerId, state, address, disk: diskOf(answer?.value?.logDirs ?? [], isKlamm) }
   })
-  const asked = isKlamm ? brokers.filter(({ state }) => state === 'up') : []
-  const notices = await Promise.all(
-    asked.map(({ brokerId }) => noticesOf(admin, brokerId, limit())),
-  )
+  const unheard = brokers.filter(({ state }, i) => state === 'up' && notices[i] === undefined)
   const unchecked = [
-    ...asked.flatMap(({ brokerId }, i) => (notices[i] ? [] : `the warnings of broker ${brokerId}`)),
+    ...unheard.map(({ brokerId }) => `the warnings of broker ${brokerId}`),
     ...(quorum === 'unknown' ? ['the metadata quorum'] : []),
     // It is read from the controller, with the same permission.
     ...(quorum === 'elected' && backup === 'unknown' ? ['the backup'] : []),
