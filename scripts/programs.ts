@@ -33,6 +33,7 @@ export const programs: Readonly<Record<string, Readonly<Record<string, Program>>
     endurance: ['bench/src/endurance.ts', 'the store under sustained writes with retention'],
     journal: ['bench/src/journal.ts', 'small appends with and without the journal'],
     backup: ['bench/src/backup/main.ts', 'the cost of a backup, and restores and tiered reads'],
+    erasure: ['bench/src/erasure.ts', 'the bytes that a broker rewrites after a removal'],
     registry: ['bench/src/registry.ts', 'look-ups and registrations in the schema registry'],
     console: ['bench/src/console.ts', "the console's pages on a large cluster"],
     'first-record': ['bench/src/first-record.ts', 'from import to the first acknowledged record'],

@@ -4,7 +4,8 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { temporaryDirectory } from '@klamm/base/fixture'
 import { systemCode } from '@klamm/base/node'
-import { type Acl, Kafka } from '@klamm/client'
+import { type Acl, Kafka, UnrecoverableError } from '@klamm/client'
+import { startBroker } from '@klamm/cluster'
 import { DescribeJobs, errorCodes } from '@klamm/protocol'
 import { expect, onTestFinished, test } from 'vitest'
 import {
@@ -128,4 +129,50 @@ test('erasing needs Delete on the topics of the queue, and works with durability
   expect(await purge('orders')).toBe(errorCodes.TOPIC_AUTHORIZATION_FAILED)
   expect((await queue.erase({ group: gone })).jobs).toBe(1)
   expect(filesWith(dataDirectory, gone)).toEqual([])
+
+  const owner = cluster.client()
+  await owner.addFlow([
+    { ref: 'first', queue: await owner.queue('nightly'), data: 1 },
+    { ref: 'second', queue: await owner.queue('mail'), data: 1, opts: { group: gone } },
+  ])
+  expect((await queue.erase({ group: gone })).remaining).toMatchObject([
+    { kind: 'log', queue: 'nightly' },
+  ])
+}, 120_000)
+
+test('a dead job that another queue has enqueued stays erased after a deploy', async () => {
+  const backup = { url: `file://${temporaryDirectory()}`, restoreIfEmpty: true }
+  for (const isFirst of [true, false]) {
+    const dataDirectory = temporaryDirectory()
+    await using broker = await startBroker({
+      mode: 'inline',
+      logLevel: 'error',
+      env: {},
+      dataDirectory,
+      backup,
+    })
+    const kafka = broker.client()
+    const people = await kafka.queue<string>('people')
+    if (isFirst) {
+      const nightly = await kafka.queue('nightly')
+      people.worker(job => Promise.reject(new UnrecoverableError(job.data))).on('failed', () => {})
+      nightly.worker((_, { enqueue }) => {
+        for (const group of [gone, kept]) enqueue(people, 'job', secretOf(group), { group })
+      })
+      await nightly.add('job', 0)
+      await expect
+        .poll(
+          () => kafka.admin().listOffsets([{ topic: 'dlq.people', partition: 0, at: 'latest' }]),
+          polling,
+        )
+        .toMatchObject([{ offset: 2 }])
+      await kafka.admin().backUpNow()
+      expect(await people.erase({ group: gone })).toMatchObject({
+        jobs: 1,
+        remaining: [{ kind: 'backup' }],
+      })
+    }
+    expect(filesWith(dataDirectory, gone)).toEqual([])
+    expect(filesWith(dataDirectory, kept)).not.toEqual([])
+  }
 }, 120_000)

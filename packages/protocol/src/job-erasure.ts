@@ -1,6 +1,8 @@
 // The parts of the job store's requests with which a client erases jobs; see
 // docs/internals/design/job-store.md#erasure.
 
+import { murmur2 } from '@klamm/base'
+
 /** `key` is like `group`, and also finds the jobs whose record has one of the values as its key. */
 export interface Erased {
   readonly by: 'group' | 'key' | 'id'
@@ -33,4 +35,63 @@ export interface PurgeRequest extends Erased {
 export interface PurgeProgress {
   /** Missing once no file of the broker has the data. */
   readonly waitsFor?: string | undefined
+}
+
+/** How long a broker works on the query `links` or `purged` before it answers with what it has. */
+export const erasureStepMs = 20_000
+
+export interface RecordedPurge {
+  /** Whether the newest restore point is from after the erasure. Missing without a backup. */
+  readonly backup?: 'current' | 'behind'
+}
+
+/** Sequences in an outbox: of its oldest message for a queue, and of its last one for any. */
+interface PendingMessages {
+  readonly oldest: number
+  readonly last: number
+}
+
+export interface StoreMessages {
+  /** The ids of the topics from which the partition has ever received a message. */
+  readonly senders: readonly string[]
+  readonly pending?: PendingMessages | undefined
+  readonly hasRetention: boolean
+  readonly isSubscription: boolean
+}
+
+export interface QueueLinks {
+  /** The other queues that have sent messages to the queue, or received some from it. */
+  readonly linked: readonly { readonly topic: string; readonly hasRetention: boolean }[]
+  readonly pending: readonly (PendingMessages & {
+    readonly topic: string
+    readonly partition: number
+  })[]
+  /** The queues that have not answered. */
+  readonly silent: readonly string[]
+  readonly isSubscription: boolean
+}
+
+/** A job that has got data from an erased one. Stored as JSON. */
+export interface RelatedJob {
+  readonly topic: string
+  readonly id: string
+  /** `result` for a job that has waited for the erased one. */
+  readonly is: 'invoked' | 'enqueued' | 'result'
+  /** For `invoked`: the hash of the erased job's id. A job with another parent is only shared. */
+  readonly parentHash?: number | undefined
+  /** For `enqueued`: the user has chosen its id, so the job with that id may be another one. */
+  readonly hasChosenId?: true | undefined
+}
+
+export interface RelatedRequest extends Erased {
+  /** Lists the rows after this key. */
+  readonly after?: string | undefined
+}
+
+/** Empty after the last row. */
+export type RelatedPage = readonly (RelatedJob & { readonly key: string })[]
+
+/** Stands for an erased name in stored rows. */
+export function hashOfName(name: string): number {
+  return murmur2(new TextEncoder().encode(name)) >>> 0
 }

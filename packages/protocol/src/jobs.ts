@@ -4,7 +4,17 @@
 
 import type { BullmqCommand, BullmqQuery, BullmqWait } from './bullmq.ts'
 import type { Declarations, Declarer, SchedulerChange, SchedulerProblem } from './declarations.ts'
-import type { EraseProgress, EraseRequest, PurgeProgress, PurgeRequest } from './job-erasure.ts'
+import type {
+  EraseProgress,
+  EraseRequest,
+  PurgeProgress,
+  PurgeRequest,
+  QueueLinks,
+  RecordedPurge,
+  RelatedPage,
+  RelatedRequest,
+  StoreMessages,
+} from './job-erasure.ts'
 import type { ErrorGroup } from './job-errors.ts'
 import type { HeldJobs, JobHold, QueueHold, StepHold, Stuck, UnhandledJobs } from './job-holds.ts'
 import type { OutputAnswer, OutputRead, OutputWrite, WrittenOutput } from './job-output.ts'
@@ -451,6 +461,8 @@ export interface JobOperations {
    * there is a cursor. This one and the next need `klamm.version` 6.
    */
   erase: [EraseRequest, EraseProgress]
+  /** Deletes rows of the query `related`, whose jobs are gone. */
+  forgetRelated: [{ readonly keys: readonly string[] }, true]
   /** Has the log deleted below the offset. Returns the queue's dead letter topic. */
   reclaim: [{ readonly offset: number }, { readonly deadLetterTopic?: string | undefined }]
   /**
@@ -1187,6 +1199,13 @@ export interface JobQueries {
   retriesReported: [Record<never, never>, boolean]
   /** Sent to every broker, which takes erased jobs out of its logs and files. */
   purge: [PurgeRequest, PurgeProgress]
+  /** From `klamm.version` 7, once all brokers have purged. Null unless it reaches the controller. */
+  purged: [PurgeRequest, RecordedPurge | null]
+  /** Sent to any broker, which sends `messages` to all stores. */
+  links: [Record<never, never>, QueueLinks]
+  messages: [{ readonly to: string }, StoreMessages]
+  /** From `klamm.version` 7: the jobs that have got data from erased ones. */
+  related: [RelatedRequest, RelatedPage]
   /** The key in `Q.later` of the job's latest retry from before the upgrade. */
   retryKey: [{ readonly id: string }, string | null]
   /**

@@ -5,6 +5,7 @@ import { simulateCrashingJob } from '../elastic/crashing-jobs.ts'
 import { runSeeds } from '../seeds.ts'
 import { simulateAging } from './aging.ts'
 import { simulateErasure } from './erasure.ts'
+import { simulateErasureAcrossQueues } from './erasure-across-queues.ts'
 import { simulateInbox } from './inbox.ts'
 import { simulateMoney } from './money.ts'
 import { simulateNames } from './names.ts'
@@ -25,6 +26,7 @@ const clientRuns = [
   simulateRecords,
   simulateErasure,
   simulateInbox,
+  simulateErasureAcrossQueues,
 ]
 
 /** One seed in this many also runs a job that kills its instances, for minutes of virtual time. */

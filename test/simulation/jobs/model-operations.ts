@@ -67,6 +67,7 @@ export function predict(model: Model, operation: JobOperation): unknown {
     case 'feed':
     case 'importDead':
     case 'erase':
+    case 'forgetRelated':
     case 'reclaim':
     case 'registerUndo':
     case 'keepValidation':

@@ -130,6 +130,10 @@ export interface StorageEngine {
   keepSpareFiles?(keeps: boolean): void
   /** Removes the files that `drop` has kept for reuse or set aside. Rejects if one stays. */
   removeKeptFiles?(): Promise<void>
+  /** Whether the file of an append-only store may have bytes that none of its commits has written. */
+  mayHaveForeignBytes?(name: string): boolean
+  /** Makes that true for good, for a store in which a crash may have interrupted a commit. */
+  markForeignBytes?(name: string): void
   /**
    * Lets the engine put a journal in front of append-only stores, which makes small commits
    * cheaper. Releases up to 0.2.0 must not open the directory afterwards.

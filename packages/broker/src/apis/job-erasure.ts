@@ -1,11 +1,15 @@
 // The checks of the requests in jobs.ts that erase jobs.
 
-import { deadLetterTopicOf, type JobsRequest, KafkaError, queueTopicConfigs } from '@klamm/protocol'
-import type { PurgeProgress, PurgeRequest } from '@klamm/protocol/job-erasure'
+import { type JobsRequest, KafkaError } from '@klamm/protocol'
+import type {
+  PurgeProgress,
+  PurgeRequest,
+  QueueLinks,
+  RecordedPurge,
+} from '@klamm/protocol/job-erasure'
 import type { JobOperation, JobRefusal } from '@klamm/protocol/jobs'
-import { isTrue } from '../config/topic-config.ts'
-import { oldTopics } from '../jobs/old-clients/old-records.ts'
-import { erasureLevel, klammVersion } from '../metadata/records/features.ts'
+import { isStore, topicsNamedAfter, topicsOfQueue } from '../jobs/erasure/queue-topics.ts'
+import { erasureLevel, erasureRecordsLevel, klammVersion } from '../metadata/records/features.ts'
 import type { Access } from '../security/authorization/access.ts'
 import type { BrokerServices } from './services.ts'
 
@@ -30,30 +34,65 @@ export function erasureRefusal(
   return { refused: 'INVALID_REQUEST', message: `${problem}; ${advice}` }
 }
 
-/** The caller has checked the ACLs of the queue. They cover the topics that are named after it. */
 export function purge(
-  { metadata: { image }, purges }: Needs,
+  needs: Needs,
   access: Access,
   queue: string,
   request: PurgeRequest,
 ): PurgeProgress {
+  checkPurge(needs, access, queue, request)
+  return needs.purges.poll(queue, request)
+}
+
+/** Hides the name of an unavailable queue from a user that has nothing to do with it. */
+export async function links(
+  { purges }: Needs,
+  access: Access,
+  queue: string,
+  signal: AbortSignal,
+): Promise<QueueLinks> {
+  const found = await purges.links(queue, signal)
+  const shown = (topic: string): string =>
+    access.may('describe', 'topic', topic) ? topic : '(not authorized)'
+  return { ...found, silent: found.silent.map(shown) }
+}
+
+export function purged(
+  needs: Needs,
+  access: Access,
+  queue: string,
+  request: PurgeRequest,
+  signal: AbortSignal,
+): Promise<RecordedPurge | null> {
+  checkPurge(needs, access, queue, request)
+  if (needs.metadata.image.featureLevel(klammVersion) < erasureRecordsLevel) {
+    const message = `recording an erasure needs ${klammVersion} ${erasureRecordsLevel}`
+    throw new KafkaError('INVALID_REQUEST', message)
+  }
+  return needs.purges.record(request, signal)
+}
+
+/** The caller has checked the ACLs of the queue. They cover the topics that are named after it. */
+function checkPurge(
+  { metadata: { image } }: Needs,
+  access: Access,
+  queue: string,
+  request: PurgeRequest,
+): void {
   if (image.featureLevel(klammVersion) < erasureLevel)
     throw new KafkaError('INVALID_REQUEST', needsLevel)
-  const configOf = (topic: string, name: string) => image.configs.of('topic', topic).get(name)
-  if (!isTrue(configOf(queue, queueTopicConfigs.store))) {
+  if (!isStore(image, queue)) {
     throw new KafkaError('INVALID_TOPIC_EXCEPTION', `the topic ${queue} is not a job store`)
   }
-  const group = configOf(queue, queueTopicConfigs.queueGroup)?.trim() ?? queue
-  const dead = image.configs.of('group', group).get('errors.deadletterqueue.topic.name')?.trim()
-  const own = [queue, deadLetterTopicOf(queue), ...oldTopics.map(suffix => `${queue}.${suffix}`)]
+  const own = topicsNamedAfter(queue)
   for (const [topic, offsets] of request.ends) {
     if (!own.includes(topic) && !access.may('delete', 'topic', topic)) {
       const message = `erasing dead letters in the topic ${topic} needs Delete on it`
       throw new KafkaError('TOPIC_AUTHORIZATION_FAILED', message)
     }
     // The rows of another store refer to its records.
-    const isOtherStore = topic !== queue && isTrue(configOf(topic, queueTopicConfigs.store))
-    if (isOtherStore || ![...own, dead].includes(topic)) {
+    const isOtherStore = topic !== queue && isStore(image, topic)
+    if (isOtherStore || !topicsOfQueue(image, queue).includes(topic)) {
       throw new KafkaError('INVALID_REQUEST', `the topic ${topic} is no part of the queue ${queue}`)
     }
     if ((image.topics.byName(topic)?.partitions.length ?? 0) < offsets.length) {
@@ -61,5 +100,4 @@ export function purge(
       throw new KafkaError('UNKNOWN_TOPIC_OR_PARTITION', message)
     }
   }
-  return purges.poll(queue, request)
 }

@@ -61,7 +61,7 @@ import {
   mayQuery,
   mayWork,
 } from '../security/authorization/job-access.ts'
-import { erasureRefusal, purge } from './job-erasure.ts'
+import { erasureRefusal, links, purge, purged } from './job-erasure.ts'
 import type { BrokerServices } from './services.ts'
 
 type Needs = Pick<
@@ -253,6 +253,8 @@ export const describeJobs = handler({
     const query = parse(request, queryShape)
     if (!mayQuery(access, request.topic, query)) throw denied(request)
     if (query.op === 'purge') return purge(needs, access, request.topic, query)
+    if (query.op === 'purged') return await purged(needs, access, request.topic, query, signal)
+    if (query.op === 'links') return await links(needs, access, request.topic, signal)
     if (continuesScan(query)) await needs.pacer.turn(signal)
     else needs.pacer.noteRequest(0)
     const replica = replicaOf(needs, request)
@@ -261,7 +263,9 @@ export const describeJobs = handler({
       const problem = `the queue ${request.topic} exists, but was not created for BullMQ`
       throw new KafkaError('INVALID_REQUEST', `${problem}; choose another name or prefix`)
     }
-    const showsJobs = !['summary', 'statistics', 'declarations'].includes(query.op)
+    const showsJobs = !['summary', 'statistics', 'declarations', 'messages', 'related'].includes(
+      query.op,
+    )
     const moved = inbox.beforeQuery(query)
     if (moved !== undefined) await moved
     const arriving = replica.leading?.arrivals.whenAdmitted('here')

@@ -69,7 +69,7 @@ export interface BrokerServices {
   readonly partitions: PartitionLookup
   readonly schedules: Pick<Schedules, 'replicaOf'>
   readonly jobStores: Pick<JobStores, 'forwarders' | 'replicaOf' | 'trimCache'>
-  readonly purges: Pick<Purges, 'poll'>
+  readonly purges: Pick<Purges, 'poll' | 'links' | 'record'>
   /**
    * Resolves to true if this broker can confirm that the controller has not fenced it. After a
    * false result, a request handler must not tell a client that data does not exist. Another broker

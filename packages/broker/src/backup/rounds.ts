@@ -7,6 +7,7 @@ import type { MetadataImage } from '../metadata/index.ts'
 import { readClaim } from './claim.ts'
 import { type Cut, checkedCut } from './core/cut.ts'
 import { mayMark, repairable, withAbsentTier } from './core/damage.ts'
+import { type ErasedLogs, erasedLogs } from './core/erased-logs.ts'
 import {
   type BrokerCut,
   type ChangePosition,
@@ -89,7 +90,8 @@ export class Rounds {
     )
     // A marked log may need an upload although it has not changed.
     const { catalogue } = manifests
-    const { hasMarks } = catalogue
+    const erased = erasedLogs(image(), catalogue.logs)
+    const hasMarks = catalogue.hasMarks || erased.size > 0
     const isIdle = ![...changes.values()].includes(true) && manifests.isCurrent(image())
     if (isIdle && !hasMarks) return confirm()
     const isFull = manifests.isFullDue(clock.wallMs())
@@ -99,7 +101,7 @@ export class Rounds {
     await confirm()
     catalogue.keepOnly(id => cut.epochs.has(id) || cut.unavailable.has(id))
     if (mayMark(instant.image)) this.#markAbsentTiers(cut, instant.timeMs)
-    const problem = await this.#upload(round, cut, isFull)
+    const problem = await this.#upload(round, cut, isFull, erased)
     const isPoint = problem === undefined
     if (isPoint) catalogue.markStale(cut.unavailable, manifests.point?.timeMs ?? 0)
     // An unfinished upload gets a manifest too, so that the next controller goes on from there.
@@ -173,17 +175,31 @@ export class Rounds {
   }
 
   /** Resolves with a problem, unless the catalogue then equals the cut. */
-  async #upload(round: Round, { reported }: Cut, merges: boolean): Promise<string | undefined> {
+  async #upload(
+    round: Round,
+    { reported }: Cut,
+    merges: boolean,
+    erased: ErasedLogs,
+  ): Promise<string | undefined> {
     const { ask, manifests, settings } = this.#options
     const mergeBytes = merges ? mergeObjects * settings.objectBytes : -1
     const history = manifests.history.id
     const problems = await all([...reported.keys()], async id => {
       const cuts = reported.get(id) ?? []
       const storedOf = (log: string) => manifests.catalogue.log(log)
-      const tasks = uploadTasks(cuts, storedOf, mergeBytes, repairObjects * settings.objectBytes)
+      const tasks = uploadTasks(
+        cuts,
+        storedOf,
+        mergeBytes,
+        repairObjects * settings.objectBytes,
+      ).map(task => (erased.has(task.id) ? { ...task, hasErased: true as const } : task))
       try {
         const { logs, problem } = await ask(id, 'upload', round, { history, tasks })
         for (const log of logs) manifests.catalogue.add(log)
+        for (const log of problem === undefined ? tasks : logs.filter(each => each.isComplete)) {
+          const erasure = erased.get(log.id)
+          if (erasure) manifests.catalogue.replace(log.id, { ...storedOf(log.id), erasure })
+        }
         if (problem !== undefined) return `broker ${id}: ${problem}`
         const isRepaired = cuts.every(cut => repairable(storedOf(cut.id), cut).length === 0)
         return isRepaired ? undefined : `broker ${id}: the repair has not finished yet`

@@ -128,7 +128,7 @@ async function uploadLog(work: Work, options: UploadOptions): Promise<void> {
   work.extents = []
   let isFinal = task.mergeFrom !== undefined || work.sizeBytes >= extentBytes / 2
   // The next round could not go on from the middle of a compacted log.
-  let mustFinish = !isRepaired
+  let mustFinish = !isRepaired || task.hasErased === true
   for (let offset = work.from; offset < log.cut.endOffset; ) {
     if (isLate() && !mustFinish) throw new RoundFailed('the upload has not caught up yet')
     const batches = log.read(offset, extentBytes)

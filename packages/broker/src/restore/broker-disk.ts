@@ -5,9 +5,14 @@ import type { VoterId } from '@klamm/raft'
 import { appendRepairs } from '../disaster/append-repairs.ts'
 import type { Repair } from '../disaster/core/coordinator-state.ts'
 import { ReplicaLog } from '../log/replica-log.ts'
+import { lastErasureOf } from '../metadata/image/erasures.ts'
 import type { MetadataImage } from '../metadata/index.ts'
 import { encodeImage } from '../quorum/metadata-codec.ts'
-import { recordCleanShutdown, unfinishedRestoreKey } from '../storage/broker-stores.ts'
+import {
+  lastErasureKey,
+  recordCleanShutdown,
+  unfinishedRestoreKey,
+} from '../storage/broker-stores.ts'
 import {
   eraseStorage,
   type MetaStore,
@@ -150,6 +155,8 @@ export class BrokerDisk implements AsyncDisposable {
     await this.#until(() => this.#complete.length === 0, signal)
     await this.#segments.close()
     if (this.#failure !== undefined) throw this.#failure.error
+    const erasure = lastErasureOf(image)
+    if (erasure > 0) await this.#meta.set(lastErasureKey, erasure)
     const { offset: index, epoch: term } = image.position
     const raft = openRaftStore(this.#broker.storage, raftEnvironment(this.#meta))
     try {

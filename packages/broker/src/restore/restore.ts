@@ -7,6 +7,7 @@ import { defectsText } from '../backup/core/defects.ts'
 import { firstHistory, manifestFolder, manifestText } from '../backup/core/names.ts'
 import type { Manifest } from '../backup/history.ts'
 import { reportTakeOver } from '../backup/owner-watch.ts'
+import { lastErasureOf } from '../metadata/image/erasures.ts'
 import type { MetadataImage } from '../metadata/index.ts'
 import { logIdOf } from '../partition/replica-id.ts'
 import { encodeImage } from '../quorum/metadata-codec.ts'
@@ -59,6 +60,9 @@ export async function restore(
   }
   const history = historyAfter(point, env, options)
   const { latest, term } = await point.later(signal)
+  if (latest.some(each => lastErasureOf(each) > lastErasureOf(point.image))) {
+    env.log.warn('the restore point is from before an erasure; repeat the erasures made since')
+  }
   const basis = {
     latest,
     term: Math.max(term, options.leaseTerm ?? 0),

@@ -7,6 +7,7 @@ import { hasHoles } from '../backup/core/upload-plan.ts'
 import { isTrue } from '../config/topic-config.ts'
 import { buildTables } from '../jobs/table/build-tables.ts'
 import { replicaIdOf } from '../partition/replica-id.ts'
+import { eraseStorage } from '../storage/meta-store.ts'
 import type { StoreSizes } from '../storage/segments/store-api.ts'
 import { BrokerDisk, type RestoredBroker, type RestoreEnv } from './broker-disk.ts'
 import { RestoreError } from './core/choice.ts'
@@ -15,7 +16,7 @@ import { download, type WantedLog } from './download.ts'
 import { restore, takeOver } from './restore.ts'
 import type { OnProgress, RestorePoint } from './restore-point.ts'
 
-type Written = Pick<StoredLog, 'startOffset' | 'endOffset' | 'lastEpoch'>
+type Written = Pick<StoredLog, 'startOffset' | 'endOffset' | 'lastEpoch' | 'erasure'>
 
 /** Rejects with RestoreError, ObjectStoreError or StorageError, and is then only to be disposed. */
 export class StagedRestore implements AsyncDisposable {
@@ -43,6 +44,13 @@ export class StagedRestore implements AsyncDisposable {
     }
     this.#point = point
     if (needsRepair(point)) return
+    // The files and tables of the earlier steps may have data that has been erased since.
+    if ([...this.#written].some(([id, log]) => log.erasure !== point.catalogue.get(id)?.erasure)) {
+      await this[Symbol.asyncDispose]()
+      this.#written.clear()
+      await eraseStorage(this.#broker.storage)
+      await this.#broker.storage.removeKeptFiles?.()
+    }
     const storeSizes = this.#storeSizes
     this.#disk ??= await BrokerDisk.create(this.#env, this.#broker, { clusterId, storeSizes })
     const disk = this.#disk

@@ -210,7 +210,7 @@ export class BrokerComponents implements AsyncDisposable {
 
   #firstPublishers({ guardedClock }: BrokerContext): readonly MetadataPublisher[] {
     const clocks = guardedClock === undefined ? [] : [guardedClock]
-    return [...clocks, ...this.#replication.publishers, this.partitions]
+    return [...clocks, ...this.#replication.publishers, this.purges.missed, this.partitions]
   }
 
   /** These see a change after the partitions and coordinators, and let waiting requests go on. */

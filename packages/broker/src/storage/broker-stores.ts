@@ -8,6 +8,7 @@ import { DiskThrottle } from './disk/disk-throttle.ts'
 import { type MetaStore, openMetaStore } from './meta-store.ts'
 import { factsWithNewRaftStore, openRaftState, type RaftState } from './raft/raft-state.ts'
 import { openSegmentStore, type SegmentStore, type StoreSizes } from './segments/segment-store.ts'
+import { segmentIds, segmentName } from './segments/segments.ts'
 
 /** The broker epoch of the last clean shutdown is saved under this name in `MetaStore`. */
 const lastBrokerEpochKey = 'lastBrokerEpoch'
@@ -20,6 +21,8 @@ const endSequenceKey = 'cleanEndSequence'
 export const unfinishedRecoveryKey = 'unfinishedRecovery'
 /** True in `MetaStore` until a restore has written all of the directory. */
 export const unfinishedRestoreKey = 'unfinishedRestore'
+/** The name of `BrokerStores.lastErasure` in `MetaStore`. */
+export const lastErasureKey = 'lastErasure'
 
 /** Stores what a broker must know after a clean shutdown. The marker itself follows on closing. */
 export async function recordCleanShutdown(
@@ -146,6 +149,9 @@ export class BrokerStores implements AsyncDisposable {
       log,
     })
     stack.defer(() => raft.store.close())
+    // An interrupted commit leaves pages that no index record names. The last file may be unused.
+    const interrupted = meta.wasCleanlyClosed ? [] : segmentIds(storage.list()).slice(-2)
+    for (const id of interrupted) storage.markForeignBytes?.(segmentName(id))
     const diskThrottle = new DiskThrottle(clock)
     const segments = await openSegmentStore(storage, {
       ...options.storeSizes,
@@ -190,6 +196,15 @@ export class BrokerStores implements AsyncDisposable {
 
   setRewrittenAt(wallMs: number): Promise<void> {
     return this.#meta.set('rewrittenAt', wallMs)
+  }
+
+  /** The number of the last erasure after which this directory is known to be clean. */
+  get lastErasure(): number {
+    return Number(this.#meta.get(lastErasureKey) ?? 0)
+  }
+
+  setLastErasure(number: number): Promise<void> {
+    return this.#meta.set(lastErasureKey, number)
   }
 
   /** Lets the storage engine use a journal, once older releases refuse the data directory. */

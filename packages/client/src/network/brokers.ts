@@ -27,6 +27,7 @@ export type Lane =
   | 'fetch'
   | 'coordinator'
   | 'probe'
+  | 'erasure'
   | 'recovery'
   | `poll-${number}`
 

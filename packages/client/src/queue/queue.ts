@@ -501,7 +501,8 @@ export class Queue<
   /**
    * Erases a tenant, a key or a job in any state, with its state, steps, output and dead letters.
    * Resolves when no broker's files have the data. Rejects with ERR_ERASURE_INCOMPLETE if that is
-   * unknown, as while a broker is down; call it again then. Backups are not changed.
+   * unknown, as while a broker is down; call it again then. The result names the copies that
+   * remain, such as those in other jobs and in earlier restore points.
    */
   async erase<Form extends string = 'text'>(
     target: EraseTarget,

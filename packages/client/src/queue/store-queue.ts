@@ -14,7 +14,8 @@ import type { JobReceipt, QueueParts, Wait } from './common/backend.ts'
 import type { DeadLetterSource } from './common/dead-letters.ts'
 import type { Payloads } from './common/records.ts'
 import type { JobSelector } from './common/selector.ts'
-import { Erasure } from './finding/erasure.ts'
+import { EraseCall } from './finding/erasure/erase-call.ts'
+import { Erasure } from './finding/erasure/erasure.ts'
 import { JobControl } from './finding/job-control.ts'
 import { JobReader } from './finding/job-reader.ts'
 import { JobWaiter } from './finding/job-waiter.ts'
@@ -108,9 +109,9 @@ export class StoreQueue<Data, Result> implements Backend<Data, Result> {
   }
 
   async erase(target: EraseTarget, options: EraseOptions): Promise<EraseResult> {
-    const erasure = new Erasure(this.#store, target, options)
+    using call = new EraseCall(this.#store, target, options)
     await this.adder.sent()
-    return await erasure.run()
+    return await call.run(isRecorded => new Erasure(call, this.#store, call.erased).run(isRecorded))
   }
 
   wait(job: Omit<StoreReceipt, 'duplicate'>, options: Wait): Promise<Result> {

@@ -60,6 +60,8 @@ export class NodeFaults {
       drop: (name, reason) => engine.drop(name, reason),
       freeBytes,
       removeKeptFiles: async () => await engine.removeKeptFiles?.(),
+      mayHaveForeignBytes: name => engine.mayHaveForeignBytes?.(name) === true,
+      markForeignBytes: name => engine.markForeignBytes?.(name),
       keepSpareFiles: keeps => engine.keepSpareFiles?.(keeps),
       ...(engine.allowJournal && { allowJournal: () => engine.allowJournal?.() }),
       checkFiles: () => engine.checkFiles?.(),

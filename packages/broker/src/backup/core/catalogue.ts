@@ -74,6 +74,8 @@ export interface StoredLog {
    * current, or 0 if none has a record of it.
    */
   readonly staleMs?: number
+  /** The number of the topic's last erasure, once the log has been uploaded whole after that. */
+  readonly erasure?: number
 }
 
 /** What a partition without an entry has. */

@@ -50,6 +50,8 @@ export interface UploadTask {
   readonly repairs?: readonly Repair[]
   /** Set if the retained headers are to be uploaded although the start is the same. */
   readonly lacksHeaders?: true
+  /** Set if the stored extents may have erased records, so that all must be replaced. */
+  readonly hasErased?: true
 }
 
 export type Repair = Pick<Extent, 'from' | 'to' | 'isFinal'>

@@ -91,7 +91,8 @@ export function uploadPlan(task: UploadTask, log: LocalLog): UploadPlan | undefi
   const startOffset = Math.max(log.startOffset, task.startOffset)
   const hasNewStart = startOffset > task.startOffset || task.lacksHeaders === true
   // Compaction shrinks the log but not its stored extents, so they are replaced at times.
-  const wanted = task.sizeBytes > log.wholeAboveBytes ? 0 : (task.mergeFrom ?? task.endOffset)
+  const isWhole = task.hasErased || task.sizeBytes > log.wholeAboveBytes
+  const wanted = isWhole ? 0 : (task.mergeFrom ?? task.endOffset)
   const from = Math.max(startOffset, log.localStartOffset, wanted)
   if (from === log.endOffset && !hasNewStart && task.repairs === undefined) return undefined
   return { startOffset, from, hasNewStart, hasDiverged }
@@ -136,6 +137,7 @@ export function withUploaded(stored: StoredLog, uploaded: Uploaded): StoredLog {
     headers: headers === 'same' ? stored.headers : headers,
     ...(headers === 'same' && stored.lacksHeaders && { lacksHeaders: true }),
     ...(!uploaded.isComplete && stored.staleMs !== undefined && { staleMs: stored.staleMs }),
+    ...(stored.erasure !== undefined && { erasure: stored.erasure }),
   }
   return (uploaded.repaired ?? []).reduce(withRepair, log)
 }

@@ -1,14 +1,18 @@
-// Replaces all files of a broker that can hold the bytes of a deleted job: those of the job tables,
+// Replaces the files of a broker that can hold the bytes of a deleted job: those of the job tables,
 // the schedule index and the segments with their journals. Concurrent callers share the work.
 
 import { type Logger, Notifier, type StorageEngine, StorageError } from '@klamm/base/env'
+import { replicaIdOf } from '../../partition/replica-id.ts'
 import type { BrokerStores } from '../../storage/broker-stores.ts'
 import type { DiskMonitor } from '../../storage/disk/disk-monitor.ts'
 import { stepBytes } from '../../storage/segments/reclaimer.ts'
 import { type PurgeServices, recheckMs } from './replica-purge.ts'
 
 export interface RewriteServices extends PurgeServices {
-  readonly stores: Pick<BrokerStores, 'segments' | 'rewrittenAtMs' | 'setRewrittenAt'>
+  readonly stores: Pick<
+    BrokerStores,
+    'segments' | 'rewrittenAtMs' | 'setRewrittenAt' | 'lastErasure' | 'setLastErasure'
+  >
   readonly storage: StorageEngine
   readonly disk: Pick<DiskMonitor, 'headroomBytes'>
   readonly log: Logger
@@ -26,6 +30,8 @@ export class FileRewrites {
   /** The numbers of the last rewrite that has begun, and of the last one that has succeeded. */
   #begun = 0
   #completed = 0
+  /** The topics of each call that has not ended. */
+  readonly #wanted = new Set<{ readonly topics: readonly string[] }>()
   #isRunning = false
   #warnedAt = 0
 
@@ -34,8 +40,18 @@ export class FileRewrites {
     this.#ended = new Notifier(services.clock)
   }
 
-  /** Resolves when no file has anything that was deleted before the call. */
-  async rewrite(signal: AbortSignal): Promise<void> {
+  /** Resolves when no file has anything that was deleted from the topics before the call. */
+  async rewrite(topics: readonly string[], signal: AbortSignal): Promise<void> {
+    const call = { topics }
+    this.#wanted.add(call)
+    try {
+      await this.#joinOrRun(signal)
+    } finally {
+      this.#wanted.delete(call)
+    }
+  }
+
+  async #joinOrRun(signal: AbortSignal): Promise<void> {
     const needed = this.#begun + 1
     while (this.#isRunning && this.#completed < needed) await this.#ended.wait(undefined, signal)
     if (this.#completed >= needed) return
@@ -70,8 +86,14 @@ export class FileRewrites {
   async #rewriteSegments(signal: AbortSignal): Promise<void> {
     const { clock, pacer, disk, stores } = this.#services
     const { segments } = stores
+    const topics = new Set([...this.#wanted].flatMap(call => call.topics))
+    const isChosen = (logId: string): boolean => {
+      const topic = this.#services.image().topics.byId(replicaIdOf(logId).topicId)
+      // A deleted topic may have been the queue, or one that has sent it jobs.
+      return topic === undefined || topics.has(topic.name)
+    }
     let [movedMs, appendedBytes] = [clock.monotonicMs(), segments.appendedBytes]
-    for await (const { left, waitsFor } of segments.rewrite(() => disk.headroomBytes)) {
+    for await (const { left, waitsFor } of segments.rewrite(isChosen, () => disk.headroomBytes)) {
       // A moved batch is read, written and flushed.
       pacer.charge(3 * Math.min(stepBytes, segments.appendedBytes - appendedBytes))
       this.waitsFor = `the rewriting of its segment files (${left} left)`

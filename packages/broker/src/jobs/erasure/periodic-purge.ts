@@ -1,5 +1,6 @@
 // Limits how long the jobs that a user has removed stay on this broker's disk. Leaders delete the
-// old log, and each broker then rewrites its files. Without a removal, nothing is copied.
+// old log, and each broker then rewrites the files that have it. Without a removal, nothing is
+// copied.
 
 import { StorageError, type TaskScope } from '@klamm/base/env'
 import { KafkaError } from '@klamm/protocol'
@@ -9,6 +10,7 @@ import { readMeta } from '../state/meta.ts'
 import type { StoreReplica } from '../store-replica.ts'
 import { Rows } from '../table/core/rows.ts'
 import type { FileRewrites, RewriteServices } from './file-rewrites.ts'
+import { topicsOfQueue } from './queue-topics.ts'
 import { ReplicaPurge } from './replica-purge.ts'
 
 export interface PeriodicOptions extends RewriteServices {
@@ -53,7 +55,7 @@ export class PeriodicPurge {
   }
 
   async #rewriteIfDue(intervalMs: number, signal: AbortSignal): Promise<void> {
-    const { brokerId, clock, stores } = this.#options
+    const { brokerId, clock, image, stores } = this.#options
     const nowMs = Math.floor(clock.wallMs())
     const phaseMs = Math.floor(((brokerId * goldenRatio) % 1) * intervalMs)
     const dueMs = nowMs - ((nowMs + phaseMs) % intervalMs)
@@ -62,29 +64,34 @@ export class PeriodicPurge {
     const lastMs = rewrittenAtMs > nowMs + intervalMs ? 0 : rewrittenAtMs
     if (lastMs >= dueMs || this.#checkedMs === dueMs) return
     this.#checkedMs = dueMs
-    if (!(await this.#hasAgedSince(lastMs - deletionShare * intervalMs, signal))) return
+    const queues = await this.#agedSince(lastMs - deletionShare * intervalMs, signal)
+    if (queues.size === 0) return
     await this.#purgeSchedules(nowMs - retriedWithinMs, signal)
-    await this.#files.rewrite(signal)
+    await this.#files.rewrite(
+      [...queues].flatMap(queue => topicsOfQueue(image(), queue)),
+      signal,
+    )
     await stores.setRewrittenAt(nowMs)
   }
 
-  async #hasAgedSince(sinceMs: number, signal: AbortSignal): Promise<boolean> {
+  async #agedSince(sinceMs: number, signal: AbortSignal): Promise<Set<string>> {
+    const queues = new Set<string>()
     const { jobStores, pacer } = this.#options
     for (const { partition } of [...jobStores.replicas()]) {
       await pacer.turn(signal)
       const tree = jobStores.replicaOf(partition)?.table.tree
       try {
         const agedAt = tree && readMeta(new Rows(tree))?.agedAt
-        if (agedAt !== undefined && agedAt > sinceMs) return true
+        if (agedAt !== undefined && agedAt > sinceMs) queues.add(partition.topicName)
       } catch (error) {
         // The table may have removals, and the rewrite handles its damage.
-        if (error instanceof StorageError) return true
-        throw error
+        if (!(error instanceof StorageError)) throw error
+        queues.add(partition.topicName)
       } finally {
         jobStores.trimCache()
       }
     }
-    return false
+    return queues
   }
 
   async #limitLogAges(intervalMs: number, signal: AbortSignal): Promise<void> {

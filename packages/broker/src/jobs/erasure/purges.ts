@@ -2,14 +2,23 @@
 // polls, and so begins it again after a restart. See docs/internals/design/job-store.md#erasure.
 
 import { TaskScope } from '@klamm/base/env'
-import type { PurgeProgress, PurgeRequest } from '@klamm/protocol/job-erasure'
+import type {
+  PurgeProgress,
+  PurgeRequest,
+  QueueLinks,
+  RecordedPurge,
+} from '@klamm/protocol/job-erasure'
+import { sourceTopicOf } from '@klamm/protocol/subscriptions'
 import type { Partition } from '../../partition/partition.ts'
 import { ErasedRecords } from './erased-records.ts'
 import { FileRewrites } from './file-rewrites.ts'
-import { type PeriodicOptions, PeriodicPurge } from './periodic-purge.ts'
+import { MissedErasures, type MissedOptions } from './missed-erasures.ts'
+import { PeriodicPurge } from './periodic-purge.ts'
+import { linksOf } from './queue-links.ts'
+import { type RecordingServices, recordErasure } from './record-erasure.ts'
 import { ReplicaPurge, recheckMs } from './replica-purge.ts'
 
-export interface PurgesOptions extends PeriodicOptions {
+export interface PurgesOptions extends MissedOptions, RecordingServices {
   readonly onFailure: (error: unknown) => void
 }
 
@@ -38,6 +47,7 @@ const abandonedMs = 60_000
 const checkMs = { least: 1_000, most: 600_000 }
 
 export class Purges implements AsyncDisposable {
+  readonly missed: MissedErasures
   readonly #options: PurgesOptions
   readonly #scope: TaskScope
   readonly #files: FileRewrites
@@ -48,6 +58,9 @@ export class Purges implements AsyncDisposable {
     this.#options = options
     this.#scope = new TaskScope((_task, error) => options.onFailure(error))
     this.#files = new FileRewrites(options)
+    this.missed = new MissedErasures(options, this.#files, this.#scope, token =>
+      [...this.#erasures.values()].some(each => each.request.token === token && !each.step),
+    )
   }
 
   start(): void {
@@ -89,6 +102,14 @@ export class Purges implements AsyncDisposable {
     }
   }
 
+  links(queue: string, signal: AbortSignal): Promise<QueueLinks> {
+    return linksOf(this.#options, queue, signal)
+  }
+
+  record(request: PurgeRequest, signal: AbortSignal): Promise<RecordedPurge | null> {
+    return recordErasure(this.#options, request, signal)
+  }
+
   async [Symbol.asyncDispose](): Promise<void> {
     const scopes = [this.#scope, ...[...this.#erasures.values()].map(({ scope }) => scope)]
     await Promise.all(scopes.map(scope => scope[Symbol.asyncDispose]()))
@@ -108,7 +129,9 @@ export class Purges implements AsyncDisposable {
       }
       // Even without a replica: the files may have the log of one that has moved away.
       erasure.step = this.#files
-      await this.#files.rewrite(signal)
+      // A subscription's events leave the files too, if the user has deleted them from its topic.
+      const topics = [...request.ends.map(([topic]) => topic), sourceTopicOf(queue) ?? queue]
+      await this.#files.rewrite(topics, signal)
       erasure.step = undefined
     })
   }

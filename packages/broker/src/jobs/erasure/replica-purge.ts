@@ -8,7 +8,8 @@ import type { PartitionManager } from '../../partition/partition-manager.ts'
 import { idOf, type KeyedRecord } from '../../schedule/schedule-records.ts'
 import type { Schedules } from '../../schedule/schedules.ts'
 import type { JobStores } from '../job-stores.ts'
-import { deletedAmong, type LookupServices } from './deleted-jobs.ts'
+import type { LookupServices } from './ask-store.ts'
+import { deletedAmong } from './deleted-jobs.ts'
 import type { ErasedRecords, JobName } from './erased-records.ts'
 import { filterLog, type LogFilter } from './log-filter.ts'
 
@@ -48,7 +49,7 @@ export class ReplicaPurge {
   async purge(queue: string, erased: ErasedRecords, endOffset: number): Promise<boolean> {
     switch (this.#partition.topicName) {
       case queue:
-        return (await this.#deleted(endOffset)) && (await this.#purgeTable(endOffset))
+        return (await this.#deleted(endOffset)) && (await this.purgeTable(endOffset))
       case `${queue}.high`:
       case `${queue}.low`:
         return await this.#deleted(endOffset)
@@ -142,7 +143,7 @@ export class ReplicaPurge {
     return this.#until('the deletion of the old log of', () => log.logStartOffset >= endOffset)
   }
 
-  async #purgeTable(endOffset: number): Promise<boolean> {
+  async purgeTable(endOffset: number): Promise<boolean> {
     const { jobStores } = this.#services
     const replica = jobStores.replicaOf(this.#partition)
     if (replica === undefined) return false

@@ -12,6 +12,7 @@ import { type StepRow, stepRowsOf } from '../state/step-rows.ts'
 import type { Store } from '../state/store.ts'
 import { rowUpTo, stateVersion } from '../state/versions.ts'
 import { numberAt, quoted } from '../table/core/key-parts.ts'
+import { noteEnqueued } from './related-jobs.ts'
 
 type Completion = JobOutcome & { readonly is: 'completed' }
 
@@ -70,6 +71,7 @@ export function applyEffects(
   extrasOf(job).hasEffects = true
   if (state !== undefined) changeState(store, groupOf(job), state, version)
   if (enqueued !== undefined) store.meta.hasEnqueued = true
+  noteEnqueued(store, job, enqueued ?? [])
   for (const each of enqueued ?? []) post(store, each, { kind: 'job', job: each.job, links: {} })
 }
 

@@ -2,7 +2,7 @@
 // the key with which a scan goes on: through the schedulers, the jobs and the timers. The last
 // cursor has the sequence of the messages that must leave the outbox.
 
-import type { EraseProgress, EraseRequest } from '@klamm/protocol/job-erasure'
+import type { EraseProgress, EraseRequest, StoreMessages } from '@klamm/protocol/job-erasure'
 import { givenIdHeader, type JobOperation } from '@klamm/protocol/jobs'
 import { resetGroup } from '../state/groups.ts'
 import { deleteFact, readFact } from '../state/id-facts.ts'
@@ -11,7 +11,7 @@ import { groupOf, type Job, never, readJob } from '../state/job.ts'
 import { changeState } from '../state/key-state.ts'
 import { kinds } from '../state/keys.ts'
 import { demandReclaim, saveMeta } from '../state/meta.ts'
-import { hasGot, outboxTargets, postToOtherPartitions } from '../state/outbox.ts'
+import { hasGot, messagesFor, outboxTargets, postToOtherPartitions } from '../state/outbox.ts'
 import { keyAndHeadersOf } from '../state/payloads.ts'
 import { hasRoom, type Store } from '../state/store.ts'
 import { clearTimer } from '../state/timers.ts'
@@ -19,6 +19,7 @@ import { after, digitCount, digits, end, numberAt, quoted } from '../table/core/
 import type { Row } from '../table/core/rows.ts'
 import { cancelJob, deleteJob } from './endings.ts'
 import { eraseLastError } from './last-error.ts'
+import { keepRelated } from './related-jobs.ts'
 import { removeScheduler, type Scheduler } from './schedulers.ts'
 
 /** What one request may read. It may exceed the length by one row. */
@@ -54,7 +55,9 @@ export function eraseJobs(store: Store, given: EraseRequest): EraseProgress {
     let count = 0
     const next = scanRows(store, cursor, key => {
       const job = readJob(store, numberAt(key))
-      if (job === undefined || !isErased(store, job, by, values)) return
+      const name = job && erasedName(store, job, by, values)
+      if (job === undefined || name === undefined) return
+      keepRelated(store, job, by, name)
       eraseJob(store, job)
       count += 1
     })
@@ -78,6 +81,22 @@ export function eraseJobs(store: Store, given: EraseRequest): EraseProgress {
   }
   const waitsFor = unfinishedWork(store, numberAt(cursor))
   return waitsFor === undefined ? { count: 0 } : { count: 0, cursor, waitsFor }
+}
+
+/** What an erasure in the queue `to` must know of this partition. */
+export function describeMessages(store: Store, { to }: { readonly to: string }): StoreMessages {
+  const { rows, meta, rules } = store
+  // A source is `"topic id:partition"`. Other kinds of rows begin with the same letter.
+  const sources = rows.under(`${kinds.inbox}"`).map(([key]) => key.slice(2, key.indexOf(':')))
+  const oldest = outboxTargets(store)
+    .flatMap(target => (target.topic === to ? messagesFor(store, target, 0) : []))
+    .map(({ sequence }) => sequence)
+  return {
+    senders: [...new Set(sources)],
+    pending: oldest.length > 0 ? { oldest: Math.min(...oldest), last: meta.message } : undefined,
+    hasRetention: rules.retention.ms !== 0,
+    isSubscription: meta.subscription !== undefined,
+  }
 }
 
 const removals: readonly string[] = ['remove', 'removeUnprocessedChildren', 'clean', 'obliterate']
@@ -133,10 +152,19 @@ export function scanRows(
   return undefined
 }
 
-function isErased(store: Store, job: Job, by: EraseRequest['by'], values: Set<string>): boolean {
-  if (by === 'id') return values.has(job.id) || values.has(givenIdOf(store, job))
-  if (values.has(groupOf(job))) return true
-  return by === 'key' && values.has(store.textOf(keyAndHeadersOf(store, job).key ?? ''))
+/** The value that selects the job, if any does. */
+function erasedName(
+  store: Store,
+  job: Job,
+  by: EraseRequest['by'],
+  values: Set<string>,
+): string | undefined {
+  const own = by === 'id' ? job.id : groupOf(job)
+  if (values.has(own)) return own
+  if (by === 'group') return undefined
+  const other =
+    by === 'id' ? givenIdOf(store, job) : store.textOf(keyAndHeadersOf(store, job).key ?? '')
+  return values.has(other) ? other : undefined
 }
 
 /** A record with wrong options is named by its position, in place of the id that it gives. */

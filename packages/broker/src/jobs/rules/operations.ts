@@ -46,6 +46,7 @@ import { keepRemoval } from './kept-removals.ts'
 import { claimedJob } from './outcomes.ts'
 import { addLogLine, setProgress } from './progress.ts'
 import { retryJob, wrongState } from './redriving.ts'
+import { forgetRelated } from './related-jobs.ts'
 import { replaceUpTo } from './reused-ids.ts'
 import { pauseScheduler, removeOnRequest } from './scheduler-overrides.ts'
 import { placeScheduler, runSchedulerNow, setScheduler } from './schedulers.ts'
@@ -163,6 +164,7 @@ const appliers: {
   bulk,
   change: changeSelected,
   erase: eraseJobs,
+  forgetRelated,
   reclaim(store, { offset }) {
     demandReclaim(store, offset)
     return { deadLetterTopic: store.rules.deadLetterTopic }

@@ -37,9 +37,11 @@ import { agreesOnState, queueHeldBy } from './claiming.ts'
 import { declarationsOf, describeSchedulers } from './declared-schedulers.ts'
 import { areRetriesReported } from './dependencies.ts'
 import { errorOf, eventOf } from './endings.ts'
+import { describeMessages } from './erasing.ts'
 import { isKeptIn } from './kept-copies.ts'
 import { claimedJob } from './outcomes.ts'
 import { readOutputs } from './output.ts'
+import { listRelated } from './related-jobs.ts'
 import type { Scheduler } from './schedulers.ts'
 import {
   candidates,
@@ -55,7 +57,10 @@ import { judge } from './stuck.ts'
 import { subscriptionSummary } from './subscribing.ts'
 import { undoersOf } from './undoing.ts'
 
-export type ImmediateQuery = Exclude<keyof JobQueries, 'list' | 'watch' | 'bullmqWait' | 'purge'>
+export type ImmediateQuery = Exclude<
+  keyof JobQueries,
+  'list' | 'watch' | 'bullmqWait' | 'purge' | 'purged' | 'links'
+>
 
 export function answer<N extends ImmediateQuery>(
   store: Store,
@@ -69,6 +74,8 @@ const answerers: {
   readonly [N in ImmediateQuery]: (store: Store, query: JobQueries[N][0]) => JobQueries[N][1]
 } = {
   summary: judgedSummaryOf,
+  messages: describeMessages,
+  related: listRelated,
   statistics: (store, { span }) => readStatistics(store, span),
   find(store, { ids, parts = [] }) {
     const found: (DescribedJob | null)[] = []

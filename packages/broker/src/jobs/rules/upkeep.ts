@@ -20,6 +20,7 @@ import { checkSuccessor } from './debouncing.ts'
 import { expireEarlyEnding } from './dependencies.ts'
 import { receiveOwn } from './inbox.ts'
 import { copyKept } from './kept-copies.ts'
+import { forgetRelated } from './related-jobs.ts'
 import { correctScheduler, runScheduler, type Scheduler } from './schedulers.ts'
 import { expireSession } from './sessions.ts'
 import { jumpCheckMs } from './step-times.ts'
@@ -105,6 +106,7 @@ function runTimer(store: Store, timer: string, value: string): void {
   else if (key[0] === kinds.session) expireSession(store, key)
   else if (key[0] === kinds.scheduler) runScheduler(store, key)
   else if (key[0] === kinds.early) expireEarlyEnding(store, key)
+  else if (key[0] === kinds.related) forgetRelated(store, { keys: [key] })
   else if (key[0] === kinds.fact) expireFact(store, key)
   else if (key[0] === kinds.group) wakeGroup(store, key)
   else if (key[0] === kinds.output) deleteOutputRows(store, key)

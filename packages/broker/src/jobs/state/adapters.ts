@@ -45,6 +45,8 @@ export interface QueueKind<Store> extends CompactExtras {
   summarize(store: Store, summary: StoreSummary): StoreSummary
   describe(store: Store, job: Job, parts: readonly JobPart[], described: DescribedJob): DescribedJob
 
+  /** For a kind with parents of its own, which get the results of their children. */
+  parentOf?(job: Job): { readonly topic: string; readonly id: string } | undefined
   /** A message of the kind's own has arrived, or its target does not exist. */
   receive(store: Store, message: unknown): void
   bounce(store: Store, message: unknown): void

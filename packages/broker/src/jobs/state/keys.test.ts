@@ -15,7 +15,8 @@ test('each kind of row has the key that it was released with', () => {
     words(`A=waiter
       B=bullmq Bd=bullmqDeduplication Bm=bullmqMetrics Bn=bullmqNext Bs=bullmqScheduler
       C=declaration D=declined E=event F=subscribed H=statistics
-      I=earlier K=skipped M=meta N=version O=output P=priority S=keyState T=continuingTurn
+      I=earlier K=skipped M=meta N=version O=output P=priority R=related
+      S=keyState T=continuingTurn
       W=continuing Y=held a=active b=blocked c=completed d=delayed e=timer
       f=dependent g=group h=scheduler i!=token i=id j=job k=cancelled l=fact m=outbox n=detail
       o=arrival p=payload q=shared r=result s=session t=turn u=suspended v=inbox
@@ -23,7 +24,7 @@ test('each kind of row has the key that it was released with', () => {
   )
   expect(listed(details)).toEqual(
     words(`a=attempt c=child d=dependency e=error f=failure g=signal k=validation l=log
-      p=progress s=step t=dependents u=undo v=deferredEnd w=formerChild`),
+      p=progress q=enqueued s=step t=dependents u=undo v=deferredEnd w=formerChild`),
   )
   expect(listed(facts)).toEqual(
     words(

@@ -122,6 +122,10 @@ export const kinds = {
   /** Job id, reference. The end of a dependency that arrived before its dependent. */
   early: 'y',
 
+  // Owner: rules/related-jobs.ts
+  /** The hash of an erased name, the number of an erased job, an index. `RelatedJob`. */
+  related: 'R',
+
   // Owner: rules/schedulers.ts
   /** Scheduler id. `Scheduler`. */
   scheduler: 'h',
@@ -201,6 +205,8 @@ export const details = {
   log: 'l',
   /** Nothing. The last progress. */
   progress: 'p',
+  /** Nothing. The `RelatedJob` of each job that it has enqueued. */
+  enqueued: 'q',
   /** Name. `JobStep`. */
   step: 's',
   /** Nothing. The jobs that depend on this one. */

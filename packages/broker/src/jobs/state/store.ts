@@ -88,6 +88,8 @@ export interface StoreRules {
   readonly notesMoves: boolean
   /** Whether the cluster has reached `subscriptionsLevel`. */
   readonly hasSubscriptionsLevel?: boolean
+  /** See `erasureRecordsLevel`. */
+  readonly recordsRelatedJobs?: boolean
   /** The topic that may feed this partition, while it exists. */
   readonly source?: SourceTopic | undefined
 }

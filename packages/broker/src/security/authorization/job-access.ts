@@ -78,6 +78,7 @@ export function mayAlter(
     case 'bullmq':
       return mayCommand(access, topic, group, operation.command)
     case 'erase':
+    case 'forgetRelated':
     case 'reclaim':
       return mayErase(access, topic)
     case 'deliver':
@@ -135,7 +136,7 @@ function mayCommand(access: Access, topic: string, group: string, command: Bullm
 const resultParts: readonly JobPart[] = ['result', 'progress']
 
 export function mayQuery(access: Access, topic: string, query: JobQuery): boolean {
-  if (query.op === 'purge') return mayErase(access, topic)
+  if (['purge', 'purged', 'links'].includes(query.op)) return mayErase(access, topic)
   if (access.may('read', 'topic', topic)) return true
   if (query.op === 'declarations') {
     const isPassive = query.build === undefined && query.ids === undefined

@@ -41,16 +41,22 @@ export function createJobStores(
   })
 }
 
-type PurgedParts = Pick<PurgesOptions, 'stores' | 'disk' | 'partitions' | 'jobStores' | 'schedules'>
+type PurgedParts = Pick<
+  PurgesOptions,
+  'stores' | 'disk' | 'partitions' | 'jobStores' | 'schedules' | 'backups' | 'incarnationId'
+>
 
 export function createPurges(
-  { env: { clock, log, storage }, options, pacer, image, layers, onFailure }: WiringContext,
-  { stores, disk, partitions, jobStores, schedules }: PurgedParts,
+  { env: { clock, log, storage }, options, pacer, image, layers, later, onFailure }: WiringContext,
+  { stores, disk, partitions, jobStores, schedules, backups, incarnationId }: PurgedParts,
   send: SendToBroker,
 ): Purges {
   return new Purges({
     ...{ clock, log, storage, pacer, image, send, onFailure },
-    ...{ stores, disk, partitions, jobStores, schedules },
+    ...{ stores, disk, partitions, jobStores, schedules, backups, incarnationId },
+    isController: () => later.quorum.controller.activeTerm !== undefined,
+    commit: decide =>
+      later.quorum.controller.run(({ image }) => ({ records: decide(image), reply: undefined })),
     brokerId: options.brokerId,
     intervalMs: () => numberOf(brokerValue('klamm.queue.purge.interval.ms', layers()) ?? '0'),
   })

@@ -13,7 +13,15 @@
 //   <directory>/.spare-1           files to reuse for a new environment; see SpareFiles
 //   <directory>/.damaged/<name>    an environment that was replaced; see damaged-files.ts
 
-import { existsSync, mkdirSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import {
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs'
 import { join } from 'node:path'
 import { renameFile, syncFile } from '@klamm/base/durable-files'
 import { type Durability, type Logger, StorageError, silentLogger } from '@klamm/base/env'
@@ -219,18 +227,39 @@ export class DataDirectory {
    * this method has completed.
    *
    * The directories are flushed too, because a power cut could otherwise lose even a flushed file.
-   * An empty file named `born` marks the creation as complete. Recovery uses that marker to tell a
+   * A file named `born` marks the creation as complete. Recovery uses that marker to tell a
    * corrupt environment from an unfinished one.
    */
   async syncNew(name: string): Promise<void> {
     const directory = join(this.path, name)
     const [born, spare] = [join(directory, createdMarkerFile), join(directory, spareFile)]
+    const text = segmentIdOf(name) === undefined ? '' : name
     await this.#disk.change(
       ['sync', this.#dataFile(name)],
       ['sync', this.path],
-      existsSync(spare) ? ['rename', spare, born] : ['create', born],
+      existsSync(spare) ? ['rename', spare, born] : ['create', born, text],
       ['sync', directory],
     )
+  }
+
+  /**
+   * `born` has the segment's name only if the file was new. It is empty in a reused file, and in
+   * one of a release before 0.6.0. If such a release reuses a file, the name no longer matches.
+   */
+  mayHaveForeignBytes(name: string): boolean {
+    try {
+      return readFileSync(join(this.path, name, createdMarkerFile), 'utf8') !== name
+    } catch (error) {
+      if (systemCode(error) === undefined) throw error
+      return true
+    }
+  }
+
+  markForeignBytes(name: string): void {
+    if (this.mayHaveForeignBytes(name)) return
+    const born = join(this.path, name, createdMarkerFile)
+    writeFileSync(born, '')
+    syncFile(born)
   }
 
   /**

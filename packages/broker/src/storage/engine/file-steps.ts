@@ -17,8 +17,8 @@ import { writeAt } from '../disk/disk-files.ts'
 export type FileStep =
   /** Flushes a file, or the entries of a directory. */
   | readonly ['sync', path: string]
-  /** Creates an empty file, without flushing it. */
-  | readonly ['create', path: string]
+  /** Creates a file, by default an empty one, without flushing it. */
+  | readonly ['create', path: string, text?: string]
   /** Creates a file of zeros, without flushing it. */
   | readonly ['fill', path: string, bytes: number]
   /** Writes a file atomically and durably. */
@@ -31,7 +31,7 @@ export type FileStep =
 export function changeFiles(steps: readonly FileStep[]): void {
   for (const step of steps) {
     if (step[0] === 'sync') syncFile(step[1])
-    else if (step[0] === 'create') writeFileSync(step[1], '')
+    else if (step[0] === 'create') writeFileSync(step[1], step[2] ?? '')
     else if (step[0] === 'fill') fill(step[1], step[2])
     else if (step[0] === 'replace') replaceFile(step[1], step[2], 0o666)
     else if (step[0] === 'rename') renameFile(step[1], step[2])

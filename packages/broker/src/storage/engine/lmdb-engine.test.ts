@@ -201,6 +201,19 @@ test('keepSpareFiles(false) removes the spare files, and no new ones are kept', 
   expect(spares(directory)).toEqual([])
 })
 
+test('only a segment in a new file is known to have no foreign bytes', async () => {
+  const directory = temporaryDirectory()
+  const engine = open(directory)
+  const name = (id: number): string => `segment-000000000${id}`
+  for (const id of [0, 1, 2]) await fill(engine, name(id), 1)
+  await engine.drop(name(0))
+  await fill(engine, name(3), 1)
+  engine.markForeignBytes?.(name(2))
+  await engine.close()
+  const again = open(directory)
+  expect([1, 2, 3].map(id => again.mayHaveForeignBytes?.(name(id)))).toEqual([false, true, true])
+})
+
 test('removeKeptFiles removes spare and damaged files', async () => {
   const directory = temporaryDirectory()
   const engine = open(directory)

@@ -187,6 +187,14 @@ class Engine implements StorageEngine {
     }
   }
 
+  mayHaveForeignBytes(name: string): boolean {
+    return this.#directory.mayHaveForeignBytes(name)
+  }
+
+  markForeignBytes(name: string): void {
+    this.#directory.markForeignBytes(name)
+  }
+
   keepSpareFiles(keeps: boolean): void {
     this.#directory.keepSpareFiles(keeps)
   }

@@ -94,6 +94,8 @@ export class SpareFiles {
     const name = `.spare-${this.#count}`
     await this.#disk.change(
       ['rename', join(dropped, createdMarkerFile), join(dropped, spareFile)],
+      // Empties the marker; see `mayHaveForeignBytes`.
+      ['create', join(dropped, spareFile)],
       ['remove', join(dropped, 'lock.mdb')],
       ...journalsIn(dropped).map(journal => ['remove', journal] as const),
       // The marker file that was just renamed declares the data in this directory invalid. Flush

@@ -19,13 +19,13 @@ export const stepBytes = 1024 * 1024
  * call of `Reclaimer.step` reads at most this number of lists while it looks for batches to move.
  * The reads are synchronous, and take a few milliseconds at this limit.
  */
-const stepRecords = 1_000
+export const stepRecords = 1_000
 /**
  * The maximum number of index pages that one call of `Reclaimer.step` reads from disk. The step
  * looks up each batch of a segment file in the index of the batch's log. Many logs share the file,
  * so every lookup may need a different page.
  */
-const stepPages = 64
+export const stepPages = 64
 
 /** A segment that is being emptied. */
 interface Victim {

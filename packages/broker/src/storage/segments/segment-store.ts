@@ -11,6 +11,7 @@ import { assert } from '@klamm/base'
 import { type Durability, type Logger, type StorageEngine, StorageError } from '@klamm/base/env'
 import { CommitBuilder } from './commit-builder.ts'
 import { CommitQueue } from './commit-queue.ts'
+import { mayHaveDeleted } from './deleted-batches.ts'
 import { IndexCheckpointer } from './index-checkpointer.ts'
 import type { IndexPages } from './index-pages.ts'
 import { maxLogIdBytes } from './index-record.ts'
@@ -18,7 +19,7 @@ import { type LoadedStore, loadStore } from './load-store.ts'
 import { LogState } from './log-state.ts'
 import { isMostlyDead, isWasteful, Reclaimer } from './reclaimer.ts'
 import { lossOf, type Recovered } from './recovery.ts'
-import { type Segments, segmentIds, segmentName } from './segments.ts'
+import { type Segment, type Segments, segmentIds, segmentName } from './segments.ts'
 import type {
   PartitionLog,
   RewriteProgress,
@@ -105,6 +106,7 @@ class Store implements SegmentStore {
   readonly #builder: CommitBuilder
   readonly #queue: CommitQueue
   readonly #reclaimer: Reclaimer
+  readonly #logOf: (number: number) => StoredLog | undefined
   readonly #pages: IndexPages
   readonly #checkpointer: IndexCheckpointer
   readonly #context: StoredLogContext
@@ -154,6 +156,7 @@ class Store implements SegmentStore {
       snapshotOf: id => this.#logs.get(id)?.snapshot,
     })
     const logOf = (number: number) => this.#intactLog(table.get(number)?.id, number)
+    this.#logOf = logOf
     this.#reclaimer = new Reclaimer({ log: options.log, segments, pages, logOf })
     this.#context = {
       queue: this.#queue,
@@ -242,14 +245,19 @@ class Store implements SegmentStore {
     return this.#reclaiming
   }
 
-  async *rewrite(headroomBytes: () => number): AsyncGenerator<RewriteProgress, void> {
+  async *rewrite(
+    isChosen: (logId: string) => boolean,
+    headroomBytes: () => number,
+  ): AsyncGenerator<RewriteProgress, void> {
     assert(!this.#isRewriting, 'only one rewrite of the segments may run at a time')
     const queue = this.#queue
-    const countBefore = (endId: number): number =>
-      this.#segments.all.filter(({ id }) => id < endId).length ||
-      segmentIds(this.#engine.list()).filter(id => id < endId).length
-    // Any file may have been reused, and keeps old data beyond its own. So all are replaced, by
-    // files that are new.
+    const kept = new Set<number>()
+    const countBefore = (endId: number): number => {
+      const mustGo = (id: number): boolean => id < endId && !kept.has(id)
+      const known = this.#segments.all.filter(({ id }) => mustGo(id))
+      return known.length || segmentIds(this.#engine.list()).filter(mustGo).length
+    }
+    // The batches must move to new files, because a reused one keeps old data beyond its own.
     this.#isRewriting = true
     this.setQuiet(this.#isQuiet)
     try {
@@ -258,11 +266,19 @@ class Store implements SegmentStore {
         yield { left: countBefore(queue.nextSegmentId), waitsFor: 'files' }
       }
       const endId = queue.nextSegmentId
+      for (const segment of this.#segments.liveBefore(queue.checkpointedSegment)) {
+        const search = this.#mayHaveDeleted(segment, isChosen)
+        let step = search.next()
+        for (; step.done !== true; step = search.next()) yield { left: countBefore(endId) }
+        if (!step.value) kept.add(segment.id)
+      }
+      const old = (): Segment[] =>
+        this.#segments.liveBefore(endId).filter(({ id }) => !kept.has(id))
       let hasMovedLogs = false
       for (let left = countBefore(endId); left > 0; left = countBefore(endId)) {
         queue.sealIf(({ id }) => id < endId)
-        yield { left, waitsFor: await this.#emptyBefore(endId, headroomBytes()) }
-        if (hasMovedLogs || !this.#reclaimer.hasSkipped(this.#segments.liveBefore(endId))) continue
+        yield { left, waitsFor: await this.#empty(old(), endId, headroomBytes()) }
+        if (hasMovedLogs || !this.#reclaimer.hasSkipped(old())) continue
         hasMovedLogs = true
         for (const { number } of [...this.#logs.values()]) {
           for await (const _ of this.#reclaimer.moveLog(number, endId)) {
@@ -276,8 +292,21 @@ class Store implements SegmentStore {
     }
   }
 
-  async #emptyBefore(endId: number, headroomBytes: number): Promise<RewriteProgress['waitsFor']> {
-    const old = this.#segments.liveBefore(endId)
+  *#mayHaveDeleted(
+    segment: Segment,
+    isChosen: (logId: string) => boolean,
+  ): Generator<void, boolean> {
+    const [segments, pages, logOf] = [this.#segments, this.#pages, this.#logOf]
+    if (segments.isDamaged(segment.id)) return true
+    if (this.#engine.mayHaveForeignBytes?.(segmentName(segment.id))) return true
+    return yield* mayHaveDeleted(segment, isChosen, { segments, pages, logOf })
+  }
+
+  async #empty(
+    old: readonly Segment[],
+    endId: number,
+    headroomBytes: number,
+  ): Promise<RewriteProgress['waitsFor']> {
     if (this.#queue.checkpointedSegment < endId || old.length === 0) return 'files'
     // A batch takes up to a quarter more than its size in the pages of a segment.
     const fitting = old.filter(({ liveBytes }) => 1.25 * liveBytes < headroomBytes)

@@ -179,6 +179,10 @@ export class Segments {
     this.#damaged.add(id)
   }
 
+  isDamaged(id: number): boolean {
+    return this.#damaged.has(id)
+  }
+
   /** Keeps a segment until the next startup, even if no log uses any of its batches. */
   keep(id: number): void {
     if (this.#segments.has(id)) this.retain(id, 0)

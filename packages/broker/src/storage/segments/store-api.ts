@@ -129,7 +129,7 @@ export interface SegmentStoreOptions extends StoreSizes {
 
 /** How far `SegmentStore.rewrite` is. */
 export interface RewriteProgress {
-  /** The number of old segment files that still exist. */
+  /** The number of old segment files that may still have to be replaced. */
   readonly left: number
   /** Set if the step could move nothing, so that the next one should follow after a pause. */
   readonly waitsFor?: 'space' | 'files' | undefined
@@ -174,11 +174,14 @@ export interface SegmentStore {
    */
   reclaim(availableBytes?: number): Promise<boolean>
   /**
-   * Replaces all segment files, a step at a time. At the end no segment has a batch that was
-   * deleted or replaced before the first step. It goes on while a damaged file must be kept. Only
-   * one may run at a time.
+   * Replaces segment files, a step at a time. At the end no file has a batch of the chosen logs that
+   * was deleted or replaced before the first step. It goes on while a damaged file must be kept.
+   * Only one may run at a time.
    */
-  rewrite(headroomBytes: () => number): AsyncGenerator<RewriteProgress, void>
+  rewrite(
+    isChosen: (logId: string) => boolean,
+    headroomBytes: () => number,
+  ): AsyncGenerator<RewriteProgress, void>
   /**
    * Sets whether the append rate is currently low. If it is, `reclaim` also empties any segment
    * with mostly deleted batches, even the active one, and the files of removed segments are not

@@ -9,9 +9,12 @@ import { withQueue } from './open-queue.ts'
 interface Options {
   readonly group?: string[]
   readonly key?: string[]
+  readonly children?: true
   readonly wait?: number
   readonly ignoreRetention?: true
 }
+
+const shownIds = 10
 
 const collect = (value: string, earlier: string[] = []): string[] => [...earlier, value]
 
@@ -25,9 +28,10 @@ export function eraseCommand(): Command {
     .option('--key <key>', 'all jobs with this key, and its state; repeatable', collect)
     .option('--wait <duration>', 'fail after this long (default: 1h without progress)', duration)
     .option('--ignore-retention', "delete the records that the queue's topic keeps for consumers")
+    .option('--children', 'also erase the jobs that these have invoked or enqueued, in any queue')
     .requiredOption('--yes', confirmation)
     .action((name: string, ids: string[], options: Options, command: Command) => {
-      const { group, key, wait: timeoutMs, ignoreRetention } = options
+      const { group, key, wait: timeoutMs, ignoreRetention, children } = options
       const given = [group && { group }, key && { key }, ids.length > 0 ? { id: ids } : undefined]
       const [target, other] = given.filter(each => each !== undefined)
       if (target === undefined || other !== undefined) {
@@ -39,15 +43,25 @@ export function eraseCommand(): Command {
           for (const text of pending) if (!shown.includes(text)) printStatus(text)
           shown = pending
         }
-        const { jobs, brokers } = await queue.erase(target, {
+        const { jobs, brokers, remaining } = await queue.erase(target, {
           timeoutMs,
           ignoreRetention,
+          children,
           onProgress,
         })
-        const confirmed = `confirmed by ${counted(brokers.length, 'broker')}; backups are unchanged`
+        const confirmed = `confirmed by ${counted(brokers.length, 'broker')}`
         if (isHumanReadable(globals))
           printStatus(`erased ${counted(jobs, 'job')} in ${name}, ${confirmed}`)
-        else printJson({ erased: jobs, brokers })
+        else printJson({ erased: jobs, brokers, remaining })
+        for (const { message, ids = [] } of isHumanReadable(globals) ? (remaining ?? []) : []) {
+          const more =
+            ids.length > shownIds ? ` and ${ids.length - shownIds} more (see --json)` : ''
+          const listed = ids
+            .slice(0, shownIds)
+            .map(id => ` ${JSON.stringify(id)}`)
+            .join('')
+          printStatus(`remaining: ${message}${listed && ':'}${listed}${more}`)
+        }
       })
     })
 }

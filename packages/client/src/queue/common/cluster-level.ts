@@ -22,6 +22,8 @@ export const levels = {
   output: 5,
   versions: 5,
   erasure: 6,
+  /** The cluster records an erasure, and the jobs that have got data from the erased ones. */
+  erasureRecords: 7,
   /** A step stores the classes that an earlier error did not match. */
   namesakes: 7,
   /** One wait takes a signal of any of several names. */

@@ -307,6 +307,11 @@ export interface EraseOptions {
    * jobs. If the topic has a retention, `erase` rejects unless this is true.
    */
   readonly ignoreRetention?: boolean | undefined
+  /**
+   * Also erases the jobs that the erased ones have invoked or enqueued, in any queue, and theirs in
+   * turn. Needs `klamm.version` 7.
+   */
+  readonly children?: boolean | undefined
   /** Called with a description of each thing that the erasure waits for, when that changes. */
   readonly onProgress?: ((pending: readonly string[]) => void) | undefined
 }
@@ -317,4 +322,22 @@ export interface EraseResult {
   readonly jobs: number
   /** The ids of the brokers, each of which has confirmed that its files no longer have the data. */
   readonly brokers: readonly number[]
+  /** Where copies of the data may remain. Missing if the erasure has found no such place. */
+  readonly remaining?: readonly {
+    /**
+     * - `children`: jobs that erased ones have invoked or enqueued
+     * - `results`: jobs that have waited for erased ones, and keep their results or errors
+     * - `log`: a queue that has exchanged jobs with this one, whose log could not be purged
+     * - `topic`: the topic that feeds this subscription
+     * - `backup`: the restore points from before the erasure
+     * - `unchecked`: a place that the erasure could not examine
+     */
+    readonly kind: 'children' | 'results' | 'log' | 'topic' | 'backup' | 'unchecked'
+    /** What remains, and how to erase it. */
+    readonly message: string
+    readonly queue?: string
+    /** The jobs in `queue`, for `children` and `results`. */
+    readonly ids?: readonly string[]
+    readonly topic?: string
+  }[]
 }

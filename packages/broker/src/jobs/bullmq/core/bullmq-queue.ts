@@ -14,6 +14,7 @@ import {
   type MetaWithBullmq,
   metaOf,
   middleSequence,
+  storedFieldsOf,
 } from './fields.ts'
 import { bounceMessage, receiveMessage } from './messages.ts'
 import { applyAsBullmq, removeAsBullmq, retryAsBullmq } from './operators.ts'
@@ -40,6 +41,7 @@ const bullmqQueue: QueueKind<Store> = {
   hasOwnWorkers: true,
   compactOf,
   readCompact,
+  parentOf: job => storedFieldsOf(job)?.parent,
   // BullMQ's workers name a job by its id, so of two with one id they could end only one.
   isIdTaken: (store, id) => findJob(store, id) !== undefined,
   // BullMQ has no groups, and no priority before 0.

@@ -175,6 +175,11 @@ const criteria = {
 const selection = object<JobSelection>({ ...criteria, states: list(state, jobStates.length, 1) })
 
 const erased = { by: oneOf(['group', 'key', 'id']), values: list(id, limits.items, 1) }
+const purge = {
+  ...erased,
+  token: name,
+  ends: list(pair(target.topic, list(counter, 100_000)), 8, 1),
+}
 
 export const operationShapeWith = (command: Shape<BullmqCommand>): Shape<JobOperation> =>
   tagged<JobOperation, 'op'>('op', {
@@ -215,6 +220,7 @@ export const operationShapeWith = (command: Shape<BullmqCommand>): Shape<JobOper
     },
     change: { action: oneOf(jobActions), selection, cursor },
     erase: { ...erased, offset: counter, ignoresRetention: optional(boolean), cursor },
+    forgetRelated: { keys: list(name, limits.items) },
     reclaim: { offset: counter },
     pause: { isPaused: boolean },
     setGroup: {
@@ -363,7 +369,11 @@ export const queryShapeWith = (
     delivered: { sequence: counter },
     keptIn: { partitions: counter },
     retriesReported: {},
-    purge: { ...erased, token: name, ends: list(pair(target.topic, list(counter, 100_000)), 8, 1) },
+    purge,
+    purged: purge,
+    links: {},
+    related: { ...erased, after: optional(name) },
+    messages: { to: target.topic },
     retryKey: { id },
     list: {
       ...page,
