@@ -196,6 +196,18 @@ test('a burst of invalidations causes only a few requests', async () => {
   expect(fake.requests(Metadata).length).toBeGreaterThan(2)
 })
 
+test('each leader of a quick rolling restart is found as soon as the first', async () => {
+  await using fake = new FakeCluster({ topics: { a: 1 } })
+  await using core = openCore(fake.options())
+  await fake.settle(core.metadata.topic('a'))
+  for (const leaderId of [2, 3, 1, 2, 3, 1]) {
+    fake.moveLeader('a', 0, leaderId)
+    core.metadata.invalidate('a')
+    await fake.run(250)
+    expect(core.metadata.cached('a')?.partitions[0]?.leaderId).toBe(leaderId)
+  }
+})
+
 test('accepts a leader hint only if its epoch is newer and its address is known', async () => {
   await using fake = new FakeCluster({ topics: { a: 1 } })
   await using core = openCore(fake.options())

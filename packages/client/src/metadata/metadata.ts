@@ -320,6 +320,7 @@ export class Metadata implements Disposable {
         if (!found.has(name) && this.#cache.forget(name)) change.gone.push(name)
       }
     }
+    if (change.changed.length > 0) this.#refresher.foundChange()
     this.#notify(change)
     return found
   }

@@ -72,6 +72,11 @@ export class Refresher implements Disposable {
     }
   }
 
+  /** The backoff is for asking in vain, so the next change need not wait for earlier ones. */
+  foundChange(): void {
+    this.#backoff.succeeded()
+  }
+
   /** Cancels the scheduled metadata refresh, if there is one. */
   cancelScheduled(): void {
     this.#timer?.cancel()
