@@ -79,7 +79,7 @@ export interface RelatedJob {
   readonly is: 'invoked' | 'enqueued' | 'result'
   /** For `invoked`: the hash of the erased job's id. A job with another parent is only shared. */
   readonly parentHash?: number | undefined
-  /** For `enqueued`: the user has chosen its id, so the job with that id may be another one. */
+  /** The user may have chosen its id, so the job with that id may be another one. */
   readonly hasChosenId?: true | undefined
 }
 

@@ -1199,7 +1199,7 @@ export interface JobQueries {
   retriesReported: [Record<never, never>, boolean]
   /** Sent to every broker, which takes erased jobs out of its logs and files. */
   purge: [PurgeRequest, PurgeProgress]
-  /** From `klamm.version` 7, once all brokers have purged. Null unless it reaches the controller. */
+  /** From `klamm.version` 7, once all brokers have purged. Null except on the controller. */
   purged: [PurgeRequest, RecordedPurge | null]
   /** Sent to any broker, which sends `messages` to all stores. */
   links: [Record<never, never>, QueueLinks]

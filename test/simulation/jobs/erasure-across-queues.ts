@@ -1,5 +1,5 @@
-// Generated programs pass a tenant's data between queues. After an erasure, and one of each job that
-// its result names, no disk may have the data (ERASE-1), and the other tenant has all jobs (ERASE-2).
+// Generated programs pass a tenant's data between queues. After erasing it, and each job that a
+// result names, no disk may have the data (ERASE-1), and the other tenant has all jobs (ERASE-2).
 
 import type { Random } from '@klamm/base'
 import {
@@ -97,6 +97,13 @@ class Run {
       })
       .on('error', () => {})
     for (const queue of this.#queues.values()) if (queue !== nightly) this.#work(queue)
+    // No result names a job of this queue, so nothing but the erasure in `people` purges its log.
+    const cron = await kafka.queue('cron')
+    const leaf = programOf(random, gone, 0)
+    cron
+      .worker((_, { enqueue }) => void enqueue(people, 'job', leaf, { group: gone }))
+      .on('error', () => {})
+    await cron.add('job', 0)
     for (const [i, { group, data }] of roots.entries()) {
       const way = random.pick(['enqueue', 'invoke', 'flow'])
       if (way !== 'flow') await nightly.add(way, i)

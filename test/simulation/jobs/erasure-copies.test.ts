@@ -226,3 +226,31 @@ onSite(
     expect(filesWith(gone)).toEqual([])
   },
 )
+
+onSite(
+  "children cost neither another tenant's dead letter nor a retention",
+  {},
+  async ({ cluster, kafka, people, sleep }) => {
+    const mail = await kafka.queue<string>('mail')
+    const audit = await kafka.queue<string>('audit', { retention: '7d' })
+    await mail.add('job', secretOf(kept), { jobId: 'digest', group: kept, delay: 1_000 })
+    mail.worker(job => Promise.reject(new UnrecoverableError(job.data))).on('error', () => {})
+    people.worker(async (_, { step, enqueue }) => {
+      await step.invoke('digest', mail, '', { jobId: 'digest' }).catch(() => {})
+      enqueue(audit, 'job', '')
+    })
+    await people.add('job', '', { group: gone })
+    await sleep(5_000)
+    await mail.remove('digest')
+    const { jobs, remaining } = await people.erase(
+      { group: gone },
+      { children: true, ignoreRetention: true },
+    )
+    expect(remaining?.map(({ kind, queue }) => `${kind} ${queue}`)).toEqual([
+      'children mail',
+      'children audit',
+      'log audit',
+    ])
+    expect([jobs, recordCounts(cluster, 'dlq.mail', kept)]).toEqual([1, [1]])
+  },
+)

@@ -21,10 +21,7 @@ export function predict(model: Model, operation: JobOperation): unknown {
       model.isPaused = operation.isPaused
       return true
     case 'setGroup':
-      model.groupRules.set(operation.group, operation.rules)
-      model.starts.delete(operation.group)
-      model.groupChanged(operation.group)
-      return true
+      return setGroup(model, operation)
     case 'setScheduler': {
       const { scheduler: definition } = operation
       const before = model.schedulers.get(definition.id)
@@ -77,6 +74,13 @@ export function predict(model: Model, operation: JobOperation): unknown {
     default:
       return onJob(model, operation)
   }
+}
+
+function setGroup(model: Model, { group, rules }: JobOperation<'setGroup'>): true {
+  model.groupRules.set(group, rules)
+  model.starts.delete(group)
+  model.groupChanged(group)
+  return true
 }
 
 function onNumberedSteps(model: Model, operation: JobOperation<'endStep' | 'startWaits'>) {

@@ -130,7 +130,7 @@ export interface StorageEngine {
   keepSpareFiles?(keeps: boolean): void
   /** Removes the files that `drop` has kept for reuse or set aside. Rejects if one stays. */
   removeKeptFiles?(): Promise<void>
-  /** Whether the file of an append-only store may have bytes that none of its commits has written. */
+  /** Whether an append-only store's file may have bytes that none of its commits has written. */
   mayHaveForeignBytes?(name: string): boolean
   /** Makes that true for good, for a store in which a crash may have interrupted a commit. */
   markForeignBytes?(name: string): void

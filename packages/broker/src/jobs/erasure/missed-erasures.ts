@@ -23,8 +23,11 @@ export class MissedErasures {
   readonly #hasPurged: (token: string) => boolean
   #isRegistered = false
   #isCleaning = false
-  /** A disk that was empty after this erasure has nothing from before it. */
-  #emptyAfter = 0
+  /** The last erasure that needs no more work in this run, and the last one at the registration. */
+  #handled = 0
+  #atStart = 0
+  /** The topics whose logs could not be replaced. With any, the disk is not recorded as clean. */
+  readonly #kept = new Set<string>()
 
   constructor(
     options: MissedOptions,
@@ -45,7 +48,8 @@ export class MissedErasures {
     if (!this.#isRegistered) {
       if (after.cluster.broker(brokerId)?.incarnationId !== incarnationId) return
       this.#isRegistered = true
-      if (stores.segments.endSequence === 0) this.#emptyAfter = lastErasureOf(after)
+      this.#atStart = lastErasureOf(after)
+      if (stores.segments.endSequence === 0) this.#handled = this.#atStart
       this.#deleteLogs(after)
     } else if (haveSameErasures(before, after)) return
     if (this.#isCleaning || lastErasureOf(after) === stores.lastErasure) return
@@ -54,7 +58,7 @@ export class MissedErasures {
   }
 
   #missedTopicIds(image: MetadataImage): string[] {
-    const known = Math.max(this.#options.stores.lastErasure, this.#emptyAfter)
+    const known = Math.max(this.#options.stores.lastErasure, this.#handled)
     return [...erasuresOf(image)]
       .filter(([, { number, token }]) => number > known && !this.#hasPurged(token))
       .map(([topicId]) => topicId)
@@ -72,7 +76,10 @@ export class MissedErasures {
       if (!missed.has(topicId) || partition === undefined || segments.corruptLogs.has(id)) continue
       // The cluster may depend on this copy.
       const { leader, isr, elr } = partition
-      if (leader === noLeader || [...isr, ...elr].includes(brokerId)) continue
+      if (leader === noLeader || [...isr, ...elr].includes(brokerId)) {
+        this.#kept.add(topicId)
+        continue
+      }
       const deleted = segments.deleteLog(id)
       this.#scope.spawn('delete a log from before an erasure', () => deleted)
     }
@@ -80,22 +87,34 @@ export class MissedErasures {
 
   async #clean(first: MetadataImage, signal: AbortSignal): Promise<void> {
     const { clock, log, stores } = this.#options
-    for (
-      let image = first;
-      lastErasureOf(image) !== stores.lastErasure;
-      image = this.#options.image()
-    ) {
+    let image = first
+    do {
+      const namesOf = (ids: Iterable<string>): string[] =>
+        [...ids].flatMap(id => image.topics.byId(id)?.name ?? [])
       const ids = this.#missedTopicIds(image)
+      this.#updateKept(image, ids)
+      const kept = namesOf(this.#kept)
+      if (kept.length > 0)
+        log.warn('this broker may have missed an erasure; repeat it', { topics: kept })
       if (ids.length > 0) {
-        const topics = ids.flatMap(id => image.topics.byId(id)?.name ?? [])
         do await clock.sleep(pauseMs, signal)
-        while (!(await this.#purgeTables(topics, signal)))
-        await this.#files.rewrite(topics, signal)
-        log.info('purged the files from before an erasure', { topics })
+        while (!(await this.#purgeTables(namesOf(ids), signal)))
+        await this.#files.rewrite(namesOf(ids), signal)
       }
-      await stores.setLastErasure(lastErasureOf(image))
-    }
+      this.#handled = lastErasureOf(image)
+      if (kept.length === 0) await stores.setLastErasure(this.#handled)
+      image = this.#options.image()
+    } while (lastErasureOf(image) !== this.#handled)
     this.#isCleaning = false
+  }
+
+  /** A running broker cannot replace its open logs. */
+  #updateKept(image: MetadataImage, missed: readonly string[]): void {
+    const local = new Set(this.#options.stores.segments.logIds().map(id => replicaIdOf(id).topicId))
+    for (const [id, { number, token }] of erasuresOf(image)) {
+      if (this.#hasPurged(token) || !local.has(id)) this.#kept.delete(id)
+      else if (number > this.#atStart && missed.includes(id)) this.#kept.add(id)
+    }
   }
 
   /** Resolves with false until the replicas of the job stores among the topics have caught up. */

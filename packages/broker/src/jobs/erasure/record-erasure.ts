@@ -1,4 +1,4 @@
-// The last step of an erasure: the controller records it, and makes a restore point without the data.
+// The last step of an erasure: the controller records it, and makes a restore point.
 
 import { type Clock, Deadline, TimeoutError } from '@klamm/base/env'
 import { erasureStepMs, type PurgeRequest, type RecordedPurge } from '@klamm/protocol/job-erasure'

@@ -1,5 +1,5 @@
-// Remembers which jobs have got data from an erased one, so that a repeated erasure can still name or
-// erase them. The rows have only a 32-bit hash of the erased name.
+// Remembers which jobs have got data from an erased one, so that a repeated erasure can name or
+// erase them. The rows have only a 64-bit hash of the erased name.
 
 import {
   type Erased,
@@ -59,14 +59,18 @@ export function forgetRelated({ rows }: Store, { keys }: { keys: readonly string
 
 /** A key is a group too. */
 function prefixOf(by: Erased['by'], name: string): string {
-  return kinds.related + digits(hashOfName(`${by === 'id' ? by : 'group'} ${name}`))
+  const kind = by === 'id' ? by : 'group'
+  return (
+    kinds.related + digits(hashOfName(`${kind} ${name}`)) + digits(hashOfName(`${name} ${kind}`))
+  )
 }
 
 function childrenOf(store: Store, job: Job): RelatedJob[] {
   const parentHash = hashOfName(job.id)
+  const hasChosenId = job.extras?.invokesChosenIds
   const invoked = [...stepRowsOf(store, job), ...formerChildrenOf(store, job)]
     .flatMap(({ child }) => child ?? [])
-    .map(({ topic, id }): RelatedJob => ({ topic, id, is: 'invoked', parentHash }))
+    .map(({ topic, id }): RelatedJob => ({ topic, id, is: 'invoked', parentHash, hasChosenId }))
   return [...invoked, ...(store.rows.read<RelatedJob[]>(detailKey(job.number, 'enqueued')) ?? [])]
 }
 

@@ -330,6 +330,8 @@ function startWait(store: Store, job: Job, wait: StepWait, version = 0): StepRow
 function invoke(store: Store, job: Job, wait: StepWait & { kind: 'invoke' }): Partial<StepRow> {
   const { name, topic, partition, job: given } = wait
   const parent = { ...store.address, id: job.id, number: job.number, step: name }
+  if (given.dedup !== undefined && store.rules.recordsRelatedJobs)
+    extrasOf(job).invokesChosenIds = true
   const { child, completed } = readFormerChild(store, job, name) ?? {}
   if (child !== undefined) deleteFormerChild(store, job, name)
   if (child?.topic !== topic || (given.dedup !== undefined && given.id !== child.id)) {

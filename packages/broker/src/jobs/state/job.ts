@@ -76,6 +76,8 @@ export interface Extras {
   parent?: Parent | undefined
   /** Only then may its parent and its dependents get the result of a job that replaces it. */
   hasChosenId?: boolean | undefined
+  /** It has invoked a child with a chosen id, which an erasure must not take for its own. */
+  invokesChosenIds?: true | undefined
   waiters?: Waiters | undefined
   /** Its producer's record is in the topic already, so it gets none when it is first due. */
   isProduced?: boolean | undefined

@@ -1,4 +1,4 @@
-// The last completed erasure of each topic, without the names that it has erased. A disk or a backup
+// The last completed erasure of each topic, without the erased names. A disk or a backup
 // that knows only an earlier one may have erased records.
 
 import type { ConfigRecord } from '../records/records.ts'

@@ -81,7 +81,7 @@ export const jobMovesLevel = 5
 /** The minimum `klammVersion` level at which jobs can be erased, and index files be rewritten. */
 export const erasureLevel = 6
 
-/** The minimum `klammVersion` level at which erasures, and the jobs that they leave, are recorded. */
+/** The minimum `klammVersion` level at which erasures and their related jobs are recorded. */
 export const erasureRecordsLevel = 7
 
 /** The minimum `klammVersion` level at which brokers create `Q.job-control` for older clients. */

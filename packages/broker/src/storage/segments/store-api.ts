@@ -174,7 +174,7 @@ export interface SegmentStore {
    */
   reclaim(availableBytes?: number): Promise<boolean>
   /**
-   * Replaces segment files, a step at a time. At the end no file has a batch of the chosen logs that
+   * Replaces segment files, a step at a time. At the end no file has a batch of a chosen log that
    * was deleted or replaced before the first step. It goes on while a damaged file must be kept.
    * Only one may run at a time.
    */

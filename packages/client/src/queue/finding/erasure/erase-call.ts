@@ -35,6 +35,8 @@ export class EraseCall implements Disposable {
   /** The topic and id of each child that it has begun to erase. Reused ids can form a cycle. */
   readonly children = new Set<string>()
   jobs = 0
+  /** The call waits only once for queues that are unavailable. */
+  hasAwaitedSilent = false
   readonly #store: Store
   readonly #others = new Map<string, ErasedStore>()
   #endMs: number
@@ -90,6 +92,11 @@ export class EraseCall implements Disposable {
 
   get nowMs(): number {
     return this.core.env.clock.monotonicMs()
+  }
+
+  /** The option applies only to the queue that the user has named. */
+  ignoresRetention(topic: string): boolean | undefined {
+    return topic === this.#store.leaders.topic ? this.options.ignoreRetention : undefined
   }
 
   get leftMs(): number {

@@ -3,11 +3,12 @@
 // See docs/internals/design/job-store.md#erasure.
 
 import type { Erased, PurgeRequest, QueueLinks } from '@klamm/protocol/job-erasure'
+import { jobLimits } from '@klamm/protocol/jobs'
 import { sourceTopicOf } from '@klamm/protocol/subscriptions'
 import { listOffsets } from '../../../admin/topic-offsets.ts'
 import { KafkaError } from '../../../errors.ts'
 import { describeSchedule } from '../../common/describe-schedule.ts'
-import { isDenied } from '../../common/errors.ts'
+import { hasCode, isDenied } from '../../common/errors.ts'
 import { randomId } from '../../common/records.ts'
 import { statesOf } from '../../common/stored-queue.ts'
 import { findLinks, type Purge, purgeBrokers, recordPurge } from './broker-purges.ts'
@@ -35,14 +36,52 @@ export class Erasure {
 
   /** Resolves with the ids of all brokers. */
   async run(isRecorded: boolean): Promise<number[]> {
+    await this.#deleteJobs()
+    const children = isRecorded ? await this.#deleteChildren() : []
+    let brokers = await this.#purge(isRecorded)
+    for (const [topic, ids] of children) {
+      while (ids.length > 0)
+        brokers = await this.#byId(topic, ids.splice(0, jobLimits.items)).#purge(true)
+    }
+    return brokers
+  }
+
+  /** Deletes all generations, so that they can share their purges. Resolves with ids by topic. */
+  async #deleteChildren(): Promise<Map<string, string[]>> {
+    const [found, deleted] = [new Map<string, string[]>(), new Map<string, string[]>()]
+    const follow = (erasure: Erasure): Promise<void> =>
+      followRelated(this.#call, erasure.#store, erasure.#erased, (topic, id) =>
+        addTo(found, topic, id),
+      )
+    await follow(this)
+    // The loop also visits the entries that are added meanwhile.
+    for (const [topic, ids] of found) {
+      while (ids.length > 0) {
+        const values = ids.splice(0, jobLimits.items)
+        const erasure = this.#byId(topic, values)
+        try {
+          await erasure.#deleteJobs()
+        } catch (error) {
+          if (!isDenied(error) && !hasCode(error, 'INVALID_REQUEST', 'ERR_INVALID_ARGUMENT'))
+            throw error
+          for (const id of values) this.#call.remaining.add('refused', topic, id)
+          continue
+        }
+        for (const id of values) addTo(deleted, topic, id)
+        await follow(erasure)
+      }
+      found.delete(topic)
+    }
+    return deleted
+  }
+
+  #byId(topic: string, values: readonly string[]): Erasure {
+    return new Erasure(this.#call, this.#call.storeOf(topic), { by: 'id', values })
+  }
+
+  async #purge(isRecorded: boolean): Promise<number[]> {
     const call = this.#call
     const { topic } = this.#store.leaders
-    await this.#deleteJobs()
-    if (isRecorded) {
-      await followRelated(call, this.#store, this.#erased, (other, values) =>
-        new Erasure(call, call.storeOf(other), { by: 'id', values }).run(true),
-      )
-    }
     this.#replicas.clear()
     const left = [this.#purgeOf(topic, await this.#reclaim()), ...(await this.#reclaimLinked())]
     let brokers: number[] = []
@@ -65,10 +104,11 @@ export class Erasure {
   /** Waits for queues that do not answer, and names them if they stay silent. */
   async #links(): Promise<QueueLinks | undefined> {
     const call = this.#call
-    for (const sinceMs = call.nowMs; ; ) {
+    for (const endMs = call.nowMs + Math.min(downMs, call.leftMs / 4); ; ) {
       const links = await findLinks(call, this.#store.leaders.topic)
       const silent = links?.silent ?? []
-      if (silent.length === 0 || call.nowMs - sinceMs >= downMs) {
+      if (silent.length === 0 || call.hasAwaitedSilent || call.nowMs >= endMs) {
+        call.hasAwaitedSilent ||= silent.length > 0
         for (const topic of silent) call.remaining.add('silent', topic)
         return links
       }
@@ -132,7 +172,7 @@ export class Erasure {
 
   async #deleteStored(offsets: readonly number[]): Promise<void> {
     const { leaders, operations } = this.#store
-    const { ignoreRetention: ignoresRetention } = this.#call.options
+    const ignoresRetention = this.#call.ignoresRetention(leaders.topic)
     await leaders.each(async partition => {
       const request = { ...this.#erased, offset: offsets[partition] ?? 0, ignoresRetention }
       let cursor: string | undefined
@@ -213,4 +253,10 @@ export class Erasure {
     const ends = [...topics].map(async topic => [topic, await this.#offsets(topic)] as const)
     return [...(await Promise.all(ends)), [normal, offsets]]
   }
+}
+
+function addTo(lists: Map<string, string[]>, topic: string, id: string): void {
+  const ids = lists.get(topic) ?? []
+  ids.push(id)
+  lists.set(topic, ids)
 }

@@ -11,14 +11,14 @@ import { isDenied } from '../../common/errors.ts'
 import { statesOf } from '../../common/stored-queue.ts'
 import type { EraseCall, ErasedStore } from './erase-call.ts'
 
-type EraseIds = (topic: string, ids: string[]) => Promise<unknown>
+type OnChild = (topic: string, id: string) => void
 
-/** A row is deleted only after its job, so that a repeated call finds what is left. */
+/** Calls `erase` for the children to erase. Their rows stay, so a repeated call finds them too. */
 export async function followRelated(
   call: EraseCall,
   { leaders, operations }: ErasedStore,
   erased: Erased,
-  erase: EraseIds,
+  erase: OnChild,
 ): Promise<void> {
   await leaders.each(async partition => {
     for (let after: string | undefined; ; ) {
@@ -39,35 +39,36 @@ export async function followRelated(
   })
 }
 
-/** Resolves with the rows whose jobs are gone. */
+/** Resolves with the rows that are of no more use. */
 async function settle(
   call: EraseCall,
   topic: string,
   rows: RelatedPage,
-  erase: EraseIds,
+  erase: OnChild,
 ): Promise<RelatedPage> {
   const { core, options, remaining, children } = call
   const { state } = await statesOf(core, topic, { state: topic }, { signal: options.signal })
   if (state === 'missing') return rows
   const found = await findJobs(call.storeOf(topic), rows)
-  const ids: string[] = []
   const gone: RelatedPage[number][] = []
   for (const row of rows) {
     const { id, is } = row
     if (children.has(`${topic} ${id}`)) continue
     const jobs = found?.filter(job => job.id === id)
-    const isShared = jobs?.some(job => !isOwn(row, job, call.erased))
+    const isGone = jobs?.length === 0
     // A child that is gone may have left a dead letter, or children of its own.
-    if (options.children && is !== 'result' && !isShared) {
+    const isShared = isGone ? row.hasChosenId : jobs?.some(job => !isOwn(row, job, call.erased))
+    if (isGone && (is === 'result' || isShared)) gone.push(row)
+    if (is === 'result') {
+      if (!isGone) remaining.add('results', topic, id)
+    } else if (jobs === undefined) remaining.add('refused', topic, id)
+    else if (options.children && !isShared) {
       children.add(`${topic} ${id}`)
       remaining.dropJob(topic, id)
-      ids.push(id)
-      gone.push(row)
-    } else if (jobs?.length === 0) gone.push(row)
-    else if (is === 'result') remaining.add('results', topic, id)
-    else remaining.add(isShared ? 'shared' : 'children', topic, id)
+      erase(topic, id)
+    } else if (options.children || !isGone)
+      remaining.add(isShared ? 'shared' : 'children', topic, id)
   }
-  if (ids.length > 0) await erase(topic, ids)
   return gone
 }
 

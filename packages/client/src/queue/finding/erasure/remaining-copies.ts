@@ -19,6 +19,11 @@ const reasons = {
     name =>
       `erased jobs have added jobs to the queue ${name} under ids that others may use too; erase them by id`,
   ],
+  refused: [
+    'children',
+    name =>
+      `erased jobs have added jobs to the queue ${name}, which has a retention or denies this user; erase them there by id`,
+  ],
   results: [
     'results',
     name =>
@@ -69,9 +74,11 @@ const reasons = {
 export type Reason = keyof typeof reasons
 
 export class RemainingCopies {
+  readonly #erasedLogs = new Set<string>()
   readonly #places = new Map<string, { reason: Reason; topic: string; ids: Set<string> }>()
 
   add(reason: Reason, topic = '', id?: string): void {
+    if (reason === 'retention' && this.#erasedLogs.has(topic)) return
     const key = `${reason} ${topic}`
     const place = this.#places.get(key) ?? { reason, topic, ids: new Set() }
     this.#places.set(key, place)
@@ -88,6 +95,7 @@ export class RemainingCopies {
 
   /** For a queue in which the call has erased, whatever its retention. */
   dropLog(topic: string): void {
+    this.#erasedLogs.add(topic)
     this.#places.delete(`retention ${topic}`)
   }
 
