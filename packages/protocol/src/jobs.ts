@@ -837,8 +837,8 @@ export interface ClaimJobsBody {
    */
   readonly waitMs?: number | undefined
   /**
-   * How long completions may wait for another commit of the broker. Default: 0, but brokers of
-   * 0.4.0 and 0.5.0 may take `waitMs` for it. Needs `klamm.version` 7.
+   * How long completions may wait for another commit of the broker. Needs `klamm.version` 7.
+   * Without it, they may wait `waitMs` for a commit of their partition, if its jobs overlap.
    */
   readonly outcomeWaitMs?: number | undefined
   /**

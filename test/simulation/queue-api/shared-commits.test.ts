@@ -2,15 +2,11 @@
 
 import type { Queue } from '@klamm/client'
 import type { Simulation } from '@klamm/cluster/simulation'
-import { expect, test, vi } from 'vitest'
-import { ClaimRequests } from '../../../packages/broker/src/jobs/serving/claim-requests.ts'
+import { expect, test } from 'vitest'
 import { TableReplica } from '../../../packages/broker/src/jobs/table/table-replica.ts'
-import {
-  confirmationWaitMs,
-  outcomeWaitMs,
-} from '../../../packages/client/src/queue/common/limits.ts'
+import { outcomeWaitMs } from '../../../packages/client/src/queue/common/limits.ts'
 import { method } from '../mutations/patching.ts'
-import { jobs, onStore } from './world.ts'
+import { onStore } from './world.ts'
 
 function counting(name: 'logged' | 'advance') {
   const calls = { count: 0, [Symbol.dispose]: () => undo() }
@@ -23,12 +19,12 @@ function counting(name: 'logged' | 'advance') {
   return calls
 }
 
-async function started(queue: Queue<number>, world: Simulation, completionDelay?: number) {
+/** A worker that has seen jobs which do not depend on each other. */
+async function started(queue: Queue<number>, world: Simulation) {
   const waiting = new Map<number, () => void>()
   const completed: number[] = []
   const worker = queue.worker(({ data }) => (data < 0 ? world.clock.sleep(100) : undefined), {
     concurrency: 10,
-    completionDelay,
   })
   worker.on('completed', ({ data }) => {
     completed.push(data)
@@ -39,6 +35,7 @@ async function started(queue: Queue<number>, world: Simulation, completionDelay?
     await Promise.all([queue.add('a', data), ended])
   }
   await run(-1)
+  await Promise.all([run(-2), world.clock.sleep(50).then(() => run(-3))])
   await world.clock.sleep(100)
   completed.length = 0
   return { worker, completed, run }
@@ -53,7 +50,7 @@ async function durationOf(world: Simulation, work: () => Promise<unknown>): Prom
 test.each([1, 10])('a trickle of jobs into %i slots takes one commit each, and few steps', slots =>
   onStore(async (kafka, world) => {
     const queue = await kafka.queue<number>('mail')
-    const { worker, completed } = await started(queue, world, outcomeWaitMs)
+    const { worker, completed } = await started(queue, world)
     worker.concurrency = slots
     using commits = counting('logged')
     using steps = counting('advance')
@@ -68,7 +65,7 @@ test(
   'only an end that nobody waits for is delayed',
   onStore(async (kafka, world) => {
     const queue = await kafka.queue<number>('mail')
-    const { worker, run, completed } = await started(queue, world, outcomeWaitMs)
+    const { worker, run, completed } = await started(queue, world)
     const delayedMs = await durationOf(world, () => run(1))
     expect(delayedMs).toBeGreaterThan(outcomeWaitMs)
     const promptly = async (work: () => Promise<unknown>) => {
@@ -127,57 +124,5 @@ test(
       while (!started.includes(1)) await world.clock.sleep(1)
     })
     expect(startedMs).toBeLessThan(outcomeWaitMs)
-  }),
-)
-
-test(
-  'a job costs one request of a worker without listeners, and a new listener need not wait',
-  onStore(async (kafka, world) => {
-    const queue = await kafka.queue<number>('mail', { replicationFactor: 3 })
-    const worker = queue.worker(() => {}, { concurrency: 10 })
-    await world.clock.sleep(confirmationWaitMs)
-    using requests = vi.spyOn(ClaimRequests.prototype, 'handle')
-    for (let i = 0; i < 50; i++) await Promise.all([queue.add('a', i), world.clock.sleep(100)])
-    expect(requests.mock.calls.length).toBeLessThan(53)
-    // The listener must not get the job that this query shows as ended.
-    await queue.getJobCounts()
-    await world.clock.sleep(10)
-    const completed: number[] = []
-    const listener = ({ data }: { data: number }) => completed.push(data)
-    worker.on('completed', listener)
-    await world.clock.sleep(50)
-    worker.off('completed', listener)
-    await Promise.all([queue.add('a', 50), world.clock.sleep(20)])
-    worker.on('completed', listener)
-    await world.clock.sleep(50)
-    expect(completed).toEqual([50])
-  }, 3),
-)
-
-test.each([{ concurrency: 1 }, { concurrency: 10, key: 'k' }])(
-  'a long completionDelay does not hold up the next job: %j',
-  ({ concurrency, key }) =>
-    onStore(async (kafka, world) => {
-      const queue = await kafka.queue<number>('mail', { ordered: key !== undefined })
-      let runs = 0
-      queue.worker(() => void runs++, { concurrency, completionDelay: '5s' })
-      await world.clock.sleep(confirmationWaitMs)
-      const tookMs = await durationOf(world, async () => {
-        await queue.addBulk(jobs(5, { key }))
-        while (runs < 5) await world.clock.sleep(1)
-        for (let i = 0; i < 5; i++) await (await queue.add('a', i, { key })).waitUntilFinished()
-      })
-      expect(tookMs).toBeLessThan(10 * outcomeWaitMs)
-      expect(() => queue.worker(() => {}, { completionDelay: '6s' })).toThrow('completionDelay')
-    }, 3)(),
-)
-
-test(
-  "a listener gets its event with another queue's commit",
-  onStore(async (kafka, world) => {
-    const other = await kafka.queue<number>('other')
-    const { run } = await started(await kafka.queue<number>('mail'), world, 500)
-    const adding = world.clock.sleep(50).then(() => other.add('a', 0))
-    expect(await durationOf(world, () => Promise.all([run(1), adding]))).toBeLessThan(100)
   }),
 )

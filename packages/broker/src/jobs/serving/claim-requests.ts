@@ -20,7 +20,7 @@ import { applyOutcome, dropWorker, reconcile } from '../rules/outcomes.ts'
 import { subscriberClosed } from '../rules/subscribers.ts'
 import { kinds } from '../state/keys.ts'
 import { isShareMember, type Worker } from '../state/workers.ts'
-import { agreesOnClaims, isUnawaited } from './core/outcome-delay.ts'
+import { agreesOnClaims, isUnawaited, OutcomeDelay } from './core/outcome-delay.ts'
 import type { SharedCommits } from './core/shared-commits.ts'
 import type { LeaderPart, StoreLeader } from './store-leader.ts'
 
@@ -51,8 +51,8 @@ interface Waiting {
 interface Delayed {
   readonly worker: Worker
   readonly request: ClaimRequest
-  /** Makes that change if nothing else does (invariant JOB-80). */
-  readonly timer: Timer
+  /** Makes that change if nothing else does (invariant JOB-80). Needs `outcomeWaitMs`. */
+  readonly timer: Timer | undefined
   answers: Answers | undefined
 }
 
@@ -63,6 +63,9 @@ export class ClaimRequests implements LeaderPart {
   readonly #connections = new Map<Worker, readonly [AbortSignal, onClose: () => void]>()
   /** At most one for each request in `#waiting`, or just answered. */
   #delayed: Delayed[] = []
+  readonly #delay = new OutcomeDelay()
+  /** Whether a job was active when the current change began. */
+  #wasBusy = false
   readonly #shared: SharedCommits
   /** When `step` should next be called. If it comes much later, the broker was blocked. */
   #expectedMs = Number.POSITIVE_INFINITY
@@ -93,7 +96,7 @@ export class ClaimRequests implements LeaderPart {
       : leader.change(() => this.#apply(worker, request))
     // A worker repeats unconfirmed outcomes until a leader responds, and this one has no successor.
     const isOnlyReplica = leader.partition.leader?.partition.replicas.length === 1
-    const waitMs = (delayed && isOnlyReplica ? request.outcomeWaitMs : request.waitMs) ?? 0
+    const waitMs = (delayed?.timer && isOnlyReplica ? request.outcomeWaitMs : request.waitMs) ?? 0
     const hasNews = outcomes.length + jobs.length + worker.revoked.length > 0 || skipped
     if (!hasNews && !worker.stepped?.size && waitMs > 0 && !request.leaves) {
       // A worker with jobs renews its lease with its next request, so that must come in time.
@@ -111,6 +114,8 @@ export class ClaimRequests implements LeaderPart {
     worker.stepped = undefined
     const stopping = worker.stopping?.size ? [...worker.stopping] : undefined
     await leader.settled(mark, outcomes.length > 0 ? 0 : idleConfirmationMs)
+    if (delayed && !delayed.timer && jobs.length === 0)
+      this.#delay.ranOut(leader.clock.monotonicMs())
     const needsState = (hasState && request.followers === undefined) || undefined
     return { outcomes, jobs, revoked, skipped, stepped, stopping, lockMs, numbersSteps, needsState }
   }
@@ -121,6 +126,7 @@ export class ClaimRequests implements LeaderPart {
   }
 
   beforeWork(): void {
+    this.#wasBusy = this.#leader.store.meta.counts.active > 0
     if (this.#delayed.length === 0) return
     for (const each of this.#takeDelayed()) {
       each.answers = this.#applyOutcomes(each.worker, each.request)
@@ -136,6 +142,7 @@ export class ClaimRequests implements LeaderPart {
       if (!hasClaimable(store) && store.meta.held === undefined) break
       const jobs = this.#claim(worker)
       if (jobs.length === 0) continue
+      this.#delay.started(store.monotonicMs, this.#wasBusy)
       this.#extend(worker)
       this.#answer(worker, jobs)
       this.#leader.spill()
@@ -212,23 +219,28 @@ export class ClaimRequests implements LeaderPart {
     if (!waitMs || leaves || store.meta.counts.waiting > 0) return false
     if (worker.wantsSkipped && store.rows.first(kinds.skipped) !== undefined) return false
     if (outcomes.length === 0) return held === undefined
-    if (!outcomeWaitMs || !outcomes.every(each => 'is' in each)) return false
+    const mayWait =
+      outcomeWaitMs === undefined
+        ? !held && this.#delay.isAllowed(store.monotonicMs)
+        : outcomeWaitMs > 0
+    if (!mayWait || !outcomes.every(each => 'is' in each)) return false
     if (held && !agreesOnClaims(worker, [...held, ...outcomes.map(({ claim }) => claim)]))
       return false
     return this.#leader.view(() => outcomes.every(each => isUnawaited(store, each)))
   }
 
   #put(worker: Worker, request: ClaimRequest): Delayed {
-    const timer = this.#leader.clock.setTimer(request.outcomeWaitMs ?? 0, this.#commitDelayed)
+    const ms = request.outcomeWaitMs
+    const timer = ms ? this.#leader.clock.setTimer(ms, this.#commitDelayed) : undefined
     const delayed = { worker, request, timer, answers: undefined }
     this.#delayed.push(delayed)
-    this.#shared.waiting.add(this.#commitDelayed)
+    if (timer) this.#shared.waiting.add(this.#commitDelayed)
     return delayed
   }
 
   #takeDelayed(): Delayed[] {
     this.#shared.waiting.delete(this.#commitDelayed)
-    for (const { timer } of this.#delayed) timer.cancel()
+    for (const { timer } of this.#delayed) timer?.cancel()
     return this.#delayed.splice(0)
   }
 
@@ -248,7 +260,7 @@ export class ClaimRequests implements LeaderPart {
     const error = this.#leader.writeError()
     if (error !== undefined) {
       // The worker repeats them.
-      delayed.timer.cancel()
+      delayed.timer?.cancel()
       this.#delayed = this.#delayed.filter(each => each !== delayed)
       throw error
     }

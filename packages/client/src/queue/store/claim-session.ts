@@ -52,6 +52,10 @@ export interface HeldJob {
   isStopping?: boolean
   /** Set if the data was decoded before the job started. Returns it, or throws the failure. */
   data?: () => unknown
+  /** If its completion is confirmed late: the monotonic time by which the leader applies that. */
+  appliedByMs?: number | undefined
+  /** It was completed before the worker had a listener. */
+  precedesListeners?: boolean
 }
 
 export interface ClaimOwner {
@@ -64,7 +68,7 @@ export interface ClaimOwner {
   canUndo(): boolean
   wantsSkipped(): boolean
   followers(): number | undefined
-  /** Undefined if the brokers do not know `outcomeWaitMs`. */
+  /** Undefined leaves it to the leader whether completions wait. */
   completionDelayMs(): number | undefined
   /** Whether a listener may depend on the leader's answer to a completion. */
   needsConfirmations(): boolean
@@ -162,6 +166,14 @@ export class ClaimSession implements Disposable {
     return this.#reported.length > 0 || this.#unanswered.length > 0
   }
 
+  /** The completed jobs whose delay has passed, and which lack only a late confirmation. */
+  get unconfirmed(): HeldJob[] {
+    const nowMs = this.#clock.monotonicMs()
+    return [...this.#unanswered, ...this.#reported]
+      .map(({ held }) => held)
+      .filter(({ appliedByMs }) => appliedByMs !== undefined && appliedByMs <= nowMs)
+  }
+
   /** The outcomes of the requests in flight. */
   get #unanswered(): Reported[] {
     const all: Reported[] = []
@@ -209,6 +221,13 @@ export class ClaimSession implements Disposable {
     }
   }
 
+  /** Call it when the owner begins to need confirmations. */
+  listenerAdded(): void {
+    for (const held of this.unconfirmed) held.precedesListeners = true
+    this.#awaitAnswers(this.#unanswered)
+    if (this.hasOutcomes) this.#owner.onChange()
+  }
+
   /** Tries once to release the remaining claims. */
   async leave(): Promise<void> {
     assert(this.#isClosed, 'a session that leaves must claim nothing more')
@@ -247,6 +266,9 @@ export class ClaimSession implements Disposable {
     for (const { held } of [...this.#unanswered, ...reported]) if (this.#holds(held)) kept -= 1
     const delayMs = isWaiting && reported.length > 0 ? this.#delayOf(reported) : undefined
     const confirmsLate = Boolean(delayMs) && !this.#owner.needsConfirmations()
+    if (delayMs && confirmsLate && this.#failingSinceMs === undefined) {
+      for (const { held } of reported) held.appliedByMs ??= this.#clock.monotonicMs() + delayMs
+    }
     const body: ClaimJobsBody = {
       worker: this.#owner.id,
       sequence: ++this.#sequence,
@@ -255,7 +277,7 @@ export class ClaimSession implements Disposable {
       build: this.#owner.build(),
       since: this.#owner.since(),
       outcomes: reported.length === 0 ? undefined : reported.map(({ outcome }) => outcome),
-      outcomeWaitMs: delayMs || undefined,
+      outcomeWaitMs: delayMs,
       capacity: ask === 0 ? 0 : Math.min(kept + ask, jobLimits.capacity),
       held: this.#claimsToList(reported, isWaiting && reported.length === 0),
       maxSuspicion: maxSuspicion < suspicions.alone ? maxSuspicion : undefined,
@@ -285,7 +307,15 @@ export class ClaimSession implements Disposable {
   #delayOf(reported: readonly Reported[]): number | undefined {
     const isAwaited =
       this.#owner.followers() !== undefined || reported.some(({ held }) => held.job.suspicion)
-    return isAwaited ? undefined : this.#owner.completionDelayMs()
+    const delayMs = this.#owner.completionDelayMs()
+    return isAwaited && delayMs !== 0 ? undefined : delayMs
+  }
+
+  /** Keeps the completions that are still within their delay out of `unconfirmed`. */
+  #awaitAnswers(reported: readonly Reported[]): void {
+    const nowMs = this.#clock.monotonicMs()
+    for (const { held } of reported)
+      if ((held.appliedByMs ?? nowMs) > nowMs) held.appliedByMs = undefined
   }
 
   #takeReported(): Reported[] {
@@ -360,6 +390,7 @@ export class ClaimSession implements Disposable {
 
   #onAnswer(reported: Reported, answer: Answer): void {
     const { held } = reported
+    held.appliedByMs &&= undefined
     // The claim of a refused outcome is still valid.
     if (typeof answer === 'string' && this.#holds(held)) this.#held.delete(held.job.claim[0])
     const isDiskFull = typeof answer === 'object' && answer.refused === 'KAFKA_STORAGE_ERROR'
@@ -386,6 +417,7 @@ export class ClaimSession implements Disposable {
 
   #onFailure({ reported }: Request, error: unknown): void {
     const nowMs = this.#clock.monotonicMs()
+    this.#awaitAnswers(reported)
     this.#reported = [...reported, ...this.#reported].sort((a, b) => a.order - b.order)
     this.#listedAtMs = Number.NEGATIVE_INFINITY
     this.#isListenDue = true

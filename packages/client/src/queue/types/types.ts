@@ -364,7 +364,7 @@ export interface WorkerOptions {
   /**
    * How long a completed job may wait to be stored together with other changes, up to 5 s. More
    * saves CPU time and flushes, but a job that completed this long before a crash may run again.
-   * Default: 25 ms, or 0 while the worker has a `completed` listener.
+   * Default: 25 ms; with a `completed` listener, only while the jobs of the queue overlap.
    */
   readonly completionDelay?: number | undefined
 }

@@ -183,6 +183,7 @@ export class Attempt<Data, Result> implements Holder {
     // The last run of an undo reports a cancellation. A failure has been reported before it began.
     if (answer === 'stopped' || (answer === 'dead' && held.job.undo && end.type === 'returned'))
       return
+    if (held.precedesListeners && (answer === 'completed' || answer === 'unknown')) return
     const isLost = typeof answer !== 'string' || answer === 'stale' || answer === 'unknown'
     if (answer === 'cancelled' || (isLost && held.revoked === 'cancelled')) {
       worker.events.emit('cancelled', [job])

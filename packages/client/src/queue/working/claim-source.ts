@@ -2,6 +2,7 @@
 
 import { murmur2 } from '@klamm/base'
 import { once, type Timer } from '@klamm/base/env'
+import { ClaimJobs } from '@klamm/protocol'
 import { jobLimits } from '@klamm/protocol/jobs'
 import { workerIdOn } from '@klamm/protocol/suspicion'
 import { invalid } from '../../errors.ts'
@@ -18,6 +19,9 @@ import type { JobSource, WorkerParts } from './job-source.ts'
 import { PartitionTurns } from './partition-turns.ts'
 import { Slots } from './slots.ts'
 
+/** How often a closing worker checks whether a broker is left to confirm its completions. */
+const brokerCheckMs = 100
+
 export class ClaimSource<Data, Result> implements JobSource {
   readonly #store: Store<Data, Result>
   readonly #worker: WorkerParts<Data, Result>
@@ -32,6 +36,7 @@ export class ClaimSource<Data, Result> implements JobSource {
   #state: 'new' | 'running' | 'stopped' = 'new'
   #subscription: Disposable | undefined
   #closing: { readonly atMs: number; readonly timer: Timer } | undefined
+  #brokerCheck: Timer | undefined
   #failure: unknown
 
   constructor(store: Store<Data, Result>, host: StoreHost, worker: WorkerParts<Data, Result>) {
@@ -41,7 +46,7 @@ export class ClaimSource<Data, Result> implements JobSource {
     const since =
       Math.floor(env.clock.wallMs()) * 1_000 +
       ((murmur2(new TextEncoder().encode(id)) >>> 0) % 1_000)
-    // A listener that a starting program adds must not get the events of jobs from seconds ago.
+    // A starting program may still add listeners, and a short one gains nothing from waiting.
     const listenersDueMs = env.clock.monotonicMs() + confirmationWaitMs
     this.#store = store
     this.#worker = worker
@@ -67,7 +72,9 @@ export class ClaimSource<Data, Result> implements JobSource {
       completionDelayMs: () => {
         if (!store.context.level.has('completionDelay')) return undefined
         // A program may wait for this event before it adds its next job.
-        return worker.completionDelayMs ?? (worker.events.has('completed') ? 0 : outcomeWaitMs)
+        return (
+          worker.completionDelayMs ?? (worker.events.has('completed') ? undefined : outcomeWaitMs)
+        )
       },
       needsConfirmations: () =>
         worker.events.has('completed') ||
@@ -115,7 +122,7 @@ export class ClaimSource<Data, Result> implements JobSource {
   }
 
   listenerAdded(): void {
-    if (this.#sessions.some(each => each.hasOutcomes)) this.#pumpSoon()
+    if (this.#owner.needsConfirmations()) for (const each of this.#sessions) each.listenerAdded()
   }
 
   abortAll(): void {
@@ -130,6 +137,7 @@ export class ClaimSource<Data, Result> implements JobSource {
       this.#closing?.timer.cancel()
       this.#closing = { atMs, timer: clock.setTimer(timeoutMs, this.#stop) }
     }
+    this.#brokerCheck ??= clock.setTimer(brokerCheckMs, this.#stopWithoutBrokers)
     this.setPaused(true)
     if (this.#worker.stopsBetweenSteps) this.#slots.stopBetweenSteps()
     return this.#stopped.promise
@@ -137,6 +145,18 @@ export class ClaimSource<Data, Result> implements JobSource {
 
   async destroy(): Promise<void> {
     void this.#stop()
+  }
+
+  /** Late confirmations are worth waiting for a new leader, but not for a cluster that is gone. */
+  readonly #stopWithoutBrokers = async (): Promise<void> => {
+    const { brokers, env } = this.#store.context.core
+    const { length } = this.#sessions.flatMap(each => each.unconfirmed)
+    if (length > 0 && length === this.#slots.unsettled) {
+      const options = { lane: 'probe', timeoutMs: minBrokerCloseMs } as const
+      await brokers.versionFor('any', ClaimJobs, options).catch(this.#stop)
+    }
+    if (this.#state === 'running' && this.#sessions.some(each => each.hasOutcomes))
+      this.#brokerCheck = env.clock.setTimer(brokerCheckMs, this.#stopWithoutBrokers)
   }
 
   readonly #pumpSoon = (): void => {
@@ -195,6 +215,7 @@ export class ClaimSource<Data, Result> implements JobSource {
     scope.signal.removeEventListener('abort', this.#stop)
     this.#subscription?.[Symbol.dispose]()
     this.#pump?.cancel()
+    this.#brokerCheck?.cancel()
     this.#closing?.timer.cancel()
     this.#slots.close()
     for (const session of this.#sessions) session[Symbol.dispose]()
