@@ -2,7 +2,7 @@ import { seeds } from '@klamm/base/testing'
 import { test } from 'vitest'
 import { corruptWriter, cutOffSurvivor, silentOriginal } from './silence.ts'
 
-test.each(seeds([2, 3]))('disks go on looking for a silent original (seed %i)', seed =>
+test.each(seeds([2, 3, 6]))('disks go on looking for a silent original (seed %i)', seed =>
   silentOriginal(seed),
 )
 

@@ -90,13 +90,14 @@ export async function silentOriginal(seed: number): Promise<void> {
   world.network.partition([originals, copies].map(namesOf))
   startFrom(copies, imagesOf(originals, slots))
   await until('COPY-4', 'the silence is not reported', () => allSay('reasons', 'is unknown'))
-  if (seed % 2 === 0) restart(copies, slots)
   if (seed % 3 === 0) {
     for (const slot of slots) originals.crash(slot, 'process')
     await until('COPY-4', 'a move stays degraded', () => allSay('warnings', 'is unknown'))
-    for (const slot of slots) originals.start(slot)
-    await runFor(5_000)
+    if (seed % 2 === 0) restart(copies, slots)
     world.network.heal()
+    await runFor(30_000)
+    for (const slot of slots) copies.node(slot).setWallOffset(-600_000)
+    for (const slot of slots) originals.start(slot)
     await until('COPY-4', 'two clusters run unreported', () => allSay('reasons', 'may run twice'))
     for (const slot of slots) originals.crash(slot, 'process')
     await until('COPY-4', 'the report stays', () =>

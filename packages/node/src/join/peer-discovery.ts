@@ -10,8 +10,8 @@ import { greet } from '../peers/fence-watch.ts'
 import type { TcpAddress } from '../peers/guest.ts'
 import type { PeerHosts } from '../peers/peer-hosts.ts'
 import type { Identity } from './newcomer.ts'
-import { findOriginal } from './recovered-copy.ts'
-import { addressesOf, type SurveyEnv, survey } from './survey.ts'
+import { servingOriginal } from './recovered-copy.ts'
+import { addressesOf, type Seen, type SurveyEnv, survey } from './survey.ts'
 
 export interface PeerDiscoveryOptions extends SurveyEnv {
   readonly join: readonly TcpAddress[]
@@ -36,6 +36,8 @@ const routine = { firstMs: 2_000, mostMs: 60_000, instances: 3 }
 export class PeerDiscovery {
   readonly #options: PeerDiscoveryOptions
   #strangers: readonly { readonly at: TcpAddress; readonly text: string }[] = []
+  /** Where the broker that this one was recovered from has been seen with a controller. */
+  #original: TcpAddress | undefined
 
   constructor(options: PeerDiscoveryOptions) {
     this.#options = options
@@ -76,6 +78,23 @@ export class PeerDiscovery {
     return [...this.#strangers.map(({ at }) => at), ...some]
   }
 
+  /**
+   * The original of a recovered copy may have been silent at the start. Once it has been seen, its
+   * cluster is not fenced, also if it is silent again.
+   */
+  async #findOriginal(seen: readonly Seen[], signal: AbortSignal): Promise<TcpAddress | undefined> {
+    const { identity, lineage } = this.#options
+    const isOriginal = ({ answer }: Seen): boolean =>
+      answer.kind === 'member' &&
+      answer.clusterId === identity.clusterId &&
+      answer.brokerId === identity.brokerId &&
+      isLater(lineage, answer.lineage ?? '') &&
+      answer.controller !== undefined
+    this.#original ??=
+      seen.find(isOriginal)?.at ?? (await servingOriginal(this.#options, identity, lineage, signal))
+    return this.#original
+  }
+
   async #look(entries: readonly TcpAddress[], signal: AbortSignal): Promise<void> {
     const { advertised, identity, lineage, peers, quorum, log } = this.#options
     const targets = entries.map(entry => ({ entry, source: 'listed' as const }))
@@ -106,10 +125,9 @@ export class PeerDiscovery {
       peers.report(controller.brokerId, controller.address)
       quorum.leaderReported(controller.brokerId)
     }
-    // The original of a recovered copy may have been silent at the start, and must not be fenced.
-    const original = earlier.length > 0 && (await findOriginal(this.#options, identity, lineage))
-    if (original) {
-      const [at, address] = [original.at, addressText(original.at)]
+    const at = earlier.length > 0 && (await this.#findOriginal(seen, signal))
+    if (at) {
+      const address = addressText(at)
       strangers.set(address, { at, text: `the one that this disk was copied from at ${address}` })
     } else rivals.push(...earlier)
     const wasAlone = this.#strangers.length === 0

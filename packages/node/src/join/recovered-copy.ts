@@ -21,22 +21,33 @@ export async function checkOriginalHasEnded(
   { clusterId, brokerId }: Identity,
   lineage: Lineage,
 ): Promise<void> {
-  const look = () => findOriginal(env, { clusterId, brokerId }, lineage)
-  let original = await look()
-  for (let i = 0; i < election.looks && original?.hasController === false; i++) {
-    await env.clock.sleep(election.pauseMs)
-    original = await look()
-  }
-  if (!original?.hasController) return
+  const at = await servingOriginal(env, { clusterId, brokerId }, lineage)
+  if (at === undefined) return
   throw new ConfigError(
     `the data directory was recovered from a copy of broker ${brokerId}, which still runs at ` +
-      `${addressText(original.at)} and has a quorum. This start would fence that cluster: give a ` +
+      `${addressText(at)} and has a quorum. This start would fence that cluster: give a ` +
       'drill its own join, or stop that broker to replace the cluster',
   )
 }
 
+/** Where the broker that was recovered still runs with a controller, if it answers. */
+export async function servingOriginal(
+  env: SurveyEnv & { readonly join: readonly TcpAddress[] },
+  { clusterId, brokerId }: Identity,
+  lineage: Lineage,
+  signal?: AbortSignal,
+): Promise<TcpAddress | undefined> {
+  const look = () => findOriginal(env, { clusterId, brokerId }, lineage)
+  let original = await look()
+  for (let i = 0; i < election.looks && original?.hasController === false; i++) {
+    await env.clock.sleep(election.pauseMs, signal)
+    original = await look()
+  }
+  return original?.hasController ? original.at : undefined
+}
+
 /** Undefined if no process from before the recovery answers with this broker's id. */
-export async function findOriginal(
+async function findOriginal(
   env: SurveyEnv & { readonly join: readonly TcpAddress[] },
   { clusterId, brokerId }: Identity,
   lineage: Lineage,

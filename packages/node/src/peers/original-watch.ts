@@ -1,5 +1,5 @@
-// Goes on looking for the original of a disk that has a new address, if its former address was
-// silent at the start (COPY-4, docs/internals/design/scaling.md#copied-disks). Silence is usual
+// Goes on looking for the original of a disk that has a new address, if its former address gave no
+// answer at first (COPY-4, docs/internals/design/scaling.md#copied-disks). Silence is usual
 // after a move, so it stops nothing, but it does not show that the disk is no copy.
 
 import {
@@ -32,6 +32,8 @@ interface Move {
   readonly atMs: number
   /** Where the other brokers were then, each as `id@address`. */
   readonly others: readonly string[]
+  /** The token of a run that has proved to be the original. */
+  readonly original?: string
 }
 
 const key = 'uncheckedMoves'
@@ -44,6 +46,8 @@ const timesMs = {
   /** The pause between looks is a tenth of the time since the move, within these limits. */
   pause: { least: 1_000, most: 60_000 },
   answer: 3_000,
+  /** How far the wall clock may have been set back since a move of an earlier run. */
+  clockStep: 3_600_000,
   /** A round that ends this late shows a stall of this process, which may hide an answer. */
   stall: 50,
 }
@@ -53,8 +57,10 @@ export class OriginalWatch {
   readonly #options: OriginalWatchOptions
   #facts: DirectoryFacts | undefined
   #moves: readonly Move[] = []
-  /** The moves at whose address a broker with this id runs, which has started since. */
-  readonly #contested = new Set<Move>()
+  /** `contested`: a broker with this id answers, which may have started since the move. */
+  readonly #answers = new Map<Move, 'silent' | 'refused' | 'contested'>()
+  /** The move that this run has made, and its monotonic time. */
+  #own: { readonly move: Move; readonly atMs: number } | undefined
 
   constructor(options: OriginalWatchOptions) {
     this.#options = options
@@ -75,7 +81,8 @@ export class OriginalWatch {
         const address = peerAddressOf(broker)
         return address && broker.id !== brokerId ? placeText({ brokerId: broker.id, address }) : []
       })
-      this.#moves = [...this.#moves, { from, atMs: clock.wallMs(), others }].slice(-maxMoves)
+      this.#own = { move: { from, atMs: clock.wallMs(), others }, atMs: clock.monotonicMs() }
+      this.#moves = [...this.#moves, this.#own.move].slice(-maxMoves)
     }
     if (this.#moves.length === 0) return
     // A peer that has not moved refuses a copy, so whatever it accepts is none.
@@ -93,9 +100,11 @@ export class OriginalWatch {
   }
 
   readonly notices = (): HealthNotice[] =>
-    this.#moves.map(move => {
+    this.#moves.flatMap(move => {
+      // Nothing runs there now, but the original may return.
+      if (this.#answers.get(move) === 'refused') return []
       const where = `its former address ${addressText(move.from)}`
-      if (this.#contested.has(move)) {
+      if (this.#answers.get(move) === 'contested') {
         const message = `another instance with its id runs at ${where}, so one data directory is a copy of the other, and jobs may run twice; stop one of the two clusters`
         return { message, isDegrading: true }
       }
@@ -115,9 +124,11 @@ export class OriginalWatch {
         if (!logged.has(message)) log.warn(message)
         logged.add(message)
       }
-      await this.#look(timesMs.answer, signal)
+      await this.#look(timesMs.answer, signal).finally(() => this.#save())
       signal.throwIfAborted()
-      this.#keep(move => this.#contested.has(move) || this.#ageMs(move) < timesMs.reported)
+      this.#keep(
+        move => this.#answers.get(move) === 'contested' || this.#ageMs(move) < timesMs.reported,
+      )
       await this.#save()
     }
     await this.#save()
@@ -127,14 +138,17 @@ export class OriginalWatch {
     const { brokerId, peers, clock } = this.#options
     const looks = this.#moves.map(async move => {
       using deadline = new Deadline(clock, waitMs, 'the greeting', signal)
-      const sinceMoveMs = this.#ageMs(move)
       const found = await peers.findOwnId(move.from, deadline.signal)
-      this.#contested.delete(move)
-      if (found === 'silent') return
-      if (found === 'absent') return this.#keep(each => each !== move)
+      if (found === 'other') return this.#keep(each => each !== move)
+      this.#answers.set(move, typeof found === 'string' ? found : 'contested')
+      if (typeof found === 'string' || !this.#moves.includes(move)) return
       // A process that has started since may be on the disk that a real move has left behind.
-      if (found.ageMs <= sinceMoveMs) this.#contested.add(move)
-      else if (this.#moves.includes(move)) throw new ConfigError(idTakenText(brokerId, move.from))
+      const marginMs = move === this.#own?.move ? 0 : timesMs.clockStep
+      if (found.token !== move.original && found.ageMs <= this.#ageMs(move) + marginMs) return
+      this.#moves = this.#moves.map(each =>
+        each === move ? { ...move, original: found.token } : each,
+      )
+      throw new ConfigError(idTakenText(brokerId, move.from))
     })
     await Promise.all(looks)
   }
@@ -148,8 +162,11 @@ export class OriginalWatch {
     if (!isSame) await this.#facts?.set(key, this.#moves)
   }
 
-  #ageMs({ atMs }: Move): number {
-    return Math.max(0, this.#options.clock.wallMs() - atMs)
+  #ageMs(move: Move): number {
+    const { clock } = this.#options
+    return move === this.#own?.move
+      ? clock.monotonicMs() - this.#own.atMs
+      : Math.max(0, clock.wallMs() - move.atMs)
   }
 }
 

@@ -357,7 +357,7 @@ export class PeerHosts implements Network {
   async findOwnId(
     address: Address,
     signal: AbortSignal,
-  ): Promise<Pick<Run, 'ageMs'> | 'absent' | 'silent'> {
+  ): Promise<Run | 'other' | 'refused' | 'silent'> {
     const { clusterId, brokerId, fence } = this.#options
     const run = { ...this.#sameId.run, ageMs: 0 }
     try {
@@ -367,12 +367,12 @@ export class PeerHosts implements Network {
         (greeting.lineage ?? '') === (fence?.claim.lineage ?? '') &&
         this.#certificateError(brokerId, stream) === undefined
       stream.destroy()
-      if (!isPeer || !this.#hasOwnId(greeting) || greeting.run?.token === run.token) return 'absent'
+      if (!isPeer || !this.#hasOwnId(greeting) || greeting.run?.token === run.token) return 'other'
       // A copy that waits for its original gives way. An earlier release states no age.
-      return greeting.run?.isRefused ? 'absent' : { ageMs: greeting.run?.ageMs ?? 0 }
+      return greeting.run?.isRefused ? 'other' : (greeting.run ?? { token: '', ageMs: 0 })
     } catch (error) {
       if (!(error instanceof NetworkError) && !signal.aborted) throw error
-      return error instanceof NetworkError && error.code === 'refused' ? 'absent' : 'silent'
+      return error instanceof NetworkError && error.code === 'refused' ? 'refused' : 'silent'
     }
   }
 
