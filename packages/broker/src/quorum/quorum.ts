@@ -282,13 +282,13 @@ export class Quorum implements MetadataService, AsyncDisposable {
     if (last?.brokerId === packet.from.nodeId)
       last.lastContactMs = this.#options.clock.monotonicMs()
     this.#raft.step(packet)
+    const isOfQuorum = this.#lastRole === 'leader' || this.controllerId === packet.from.nodeId
+    if (isOfQuorum && !this.#isStopped) this.#options.lastContact?.heard()
     const { from, to, message } = packet
     if (message.kind !== 'vote' || from.nodeId < to.nodeId || this.#isStopped) return
     // With another live voter, either candidate may still win.
     if (message.term === this.#replacingTerm && this.voterIds.length === 3)
       this.#campaigns.rivalAsked(message.term)
-    const isOfQuorum = this.#lastRole === 'leader' || this.controllerId === packet.from.nodeId
-    if (isOfQuorum && !this.#isStopped) this.#options.lastContact?.heard()
   }
 
   /**
