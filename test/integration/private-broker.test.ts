@@ -25,7 +25,7 @@ async function start(name: string, options: Cluster.BrokerOptions = {}) {
   const broker = await startBroker({ dataDirectory, logLevel: 'silent', ...options })
   onTestFinished(() => broker.close())
   await broker.client().queue('mail')
-  return { dataDirectory, ...(await peerPortOf(dataDirectory, 30_000)) }
+  return { broker, dataDirectory, ...(await peerPortOf(dataDirectory, 30_000)) }
 }
 
 function list(...args: string[]): Promise<{ stdout: string }> {
@@ -53,13 +53,14 @@ test('allowUnauthenticated opens the port', async () => {
 })
 
 test('the port needs no secret until a process of 0.5.0 has closed', async () => {
-  const { dataDirectory, address } = await start('mixed')
+  const { broker, dataDirectory, address } = await start('mixed')
   const { path, token } = readContact(dataDirectory)!
   const link = await new SocketNetwork().connect({ kind: 'unix', path })
   send(link, { kind: 'hello', token })
   await new Promise(onMessage => receive(link, 65_536, { onMessage, onClose() {} }))
   send(link, { kind: 'closing' })
   expect(await queuesAt(address)).toEqual(['mail'])
+  expect(`${(await broker.health()).cluster.warnings}`).toContain('open to all users')
   link.end()
   await expect(list('-b', address)).rejects.toThrow(refusal)
 })

@@ -32,7 +32,7 @@ import type { NodeState } from '../metrics/health.ts'
 import { nodeReport } from '../metrics/node-report.ts'
 import { Fence } from '../peers/fence.ts'
 import { type PeerNetworkOptions, peerNetwork, peerSockets } from '../peers/peer-network.ts'
-import { privateListener } from '../peers/private-port.ts'
+import { openPortWarning, type PrivatePort, privateListener } from '../peers/private-port.ts'
 import { listenError } from '../run/listen-error.ts'
 import type { MemoryPlacement } from '../run/memory-budget.ts'
 import type { NodeOptions } from '../run/node-options.ts'
@@ -88,6 +88,7 @@ export class HostBroker {
   #recovery: RecoveryRestart | undefined
   /** The latest restart for a recovery. Never rejects. */
   #restarted: Promise<void> | undefined
+  #privatePort: PrivatePort | undefined
   #error: Error | undefined
   #waitingLog: Timer | undefined
   #stopping: Promise<LeftBehind | undefined> | undefined
@@ -105,6 +106,7 @@ export class HostBroker {
     checkWritable(settings.dataDirectory)
     if (settings.peers.isPrivate) keepPrivate(settings.dataDirectory, options.log)
     const self = new HostBroker(options.log)
+    self.#privatePort = settings.privatePort
     try {
       if (settings.backup?.restoreIfEmpty)
         await self.#startRestored(settings, settings.backup, options)
@@ -173,7 +175,15 @@ export class HostBroker {
       return { brokerId, report: undefined, trouble: `it crashed: ${this.#error.message}` }
     const warning = this.#warning()
     const refusal = this.#leased?.instance.reason
-    return { brokerId, report, trouble: this.#waitingFor(), refusal, ...(warning && { warning }) }
+    const minorWarning = openPortWarning(this.#privatePort)
+    return {
+      brokerId,
+      report,
+      minorWarning,
+      trouble: this.#waitingFor(),
+      refusal,
+      ...(warning && { warning }),
+    }
   }
 
   readonly #warning = (): string | undefined =>

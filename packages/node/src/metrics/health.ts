@@ -14,6 +14,8 @@ export interface NodeState {
   readonly trouble?: string | undefined
   /** A problem of the cluster that only this broker may know of. */
   readonly warning?: string | undefined
+  /** Like `warning`, but the cluster stays healthy. */
+  readonly minorWarning?: string | undefined
   /** Why a single instance refuses clients although its broker runs. */
   readonly refusal?: string | undefined
   /** Whether the broker's readiness is also that of the application which embeds it. */
@@ -116,7 +118,11 @@ export function clusterHealth(states: readonly NodeState[]): ClusterHealth {
     .flatMap(each => each.notices ?? [])
     .filter(({ message }) => !warnings.some(each => message.endsWith(each)))
   const { status, reasons } = healthOf({ ...facts, notices, noController: latest.noController })
-  const minor = [warningsOf({ ...latest, notices }), ...reports.map(subscriptionWarnings)].flat()
+  const minor = [
+    warningsOf({ ...latest, notices }),
+    ...reports.map(subscriptionWarnings),
+    states.flatMap(({ minorWarning }) => minorWarning ?? []),
+  ].flat()
   return {
     status: status === 'healthy' && warnings.length > 0 ? 'degraded' : status,
     reasons: [...reasons.map(({ message }) => message), ...warnings],
