@@ -70,7 +70,7 @@ function privateBroker(brokers: string): ConfigError {
 function secretNeeded(brokers: string): ConfigError {
   return new ConfigError(
     `${brokers} is a peer port, which needs the cluster's peers.secret: pass a file that holds ` +
-      'it to --peers-secret-file, or set KLAMM_PEERS_SECRET',
+      'it to --peers-secret-file, or set KLAMM_PEERS_SECRET. With peers.tls, pass --broker-config',
   )
 }
 
