@@ -1,6 +1,6 @@
 // Erases jobs on real disks, and searches the files of three brokers for their bytes.
 
-import { readdirSync, readFileSync } from 'node:fs'
+import { mkdirSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { temporaryDirectory } from '@klamm/base/fixture'
 import { systemCode } from '@klamm/base/node'
@@ -167,9 +167,10 @@ test('a dead job that another queue has enqueued stays erased after a deploy', a
         )
         .toMatchObject([{ offset: 2 }])
       await kafka.admin().backUpNow()
+      mkdirSync(join(dataDirectory, '.replaced'))
       expect(await people.erase({ group: gone })).toMatchObject({
         jobs: 1,
-        remaining: [{ kind: 'backup' }],
+        remaining: [{ message: expect.stringContaining('.replaced') }, { kind: 'backup' }],
       })
     }
     expect(filesWith(dataDirectory, gone)).toEqual([])

@@ -33,6 +33,8 @@ export interface PurgeRequest extends Erased {
 }
 
 export interface PurgeProgress {
+  /** Its data directory has the folder `.replaced`, which a purge leaves. */
+  readonly hasReplacedData?: true
   /** Missing once no file of the broker has the data. */
   readonly waitsFor?: string | undefined
 }

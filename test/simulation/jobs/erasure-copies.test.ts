@@ -224,6 +224,8 @@ onSite(
       .deleteTopicRecords({ topic: 'orders', partitions: [{ partition: 0, offset: -1 }] })
     await billing.erase({ key: gone })
     expect(filesWith(gone)).toEqual([])
+    await kafka.admin().deleteTopics({ topics: ['orders'] })
+    expect((await billing.erase({ key: gone })).remaining).toBeUndefined()
   },
 )
 

@@ -130,6 +130,8 @@ export interface StorageEngine {
   keepSpareFiles?(keeps: boolean): void
   /** Removes the files that `drop` has kept for reuse or set aside. Rejects if one stays. */
   removeKeptFiles?(): Promise<void>
+  /** Whether a restore has set earlier data aside. It has writes that exist nowhere else. */
+  hasReplacedData?(): boolean
   /** Whether an append-only store's file may have bytes that none of its commits has written. */
   mayHaveForeignBytes?(name: string): boolean
   /** Makes that true for good, for a store in which a crash may have interrupted a commit. */

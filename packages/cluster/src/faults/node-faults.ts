@@ -62,6 +62,7 @@ export class NodeFaults {
       removeKeptFiles: async () => await engine.removeKeptFiles?.(),
       mayHaveForeignBytes: name => engine.mayHaveForeignBytes?.(name) === true,
       markForeignBytes: name => engine.markForeignBytes?.(name),
+      hasReplacedData: () => engine.hasReplacedData?.() === true,
       keepSpareFiles: keeps => engine.keepSpareFiles?.(keeps),
       ...(engine.allowJournal && { allowJournal: () => engine.allowJournal?.() }),
       checkFiles: () => engine.checkFiles?.(),

@@ -95,7 +95,8 @@ export class Purges implements AsyncDisposable {
     const tiered = this.#assigned(erasure).find(
       ({ partition, endOffset }) => partition?.tier && partition.startOffset < endOffset,
     )
-    if (tiered === undefined) return {}
+    if (tiered === undefined)
+      return this.#options.storage.hasReplacedData?.() ? { hasReplacedData: true } : {}
     const { name, endOffset } = tiered
     return {
       waitsFor: `the deletion of the records before offset ${endOffset} of ${name}, which is tiered`,

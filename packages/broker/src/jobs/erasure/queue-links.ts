@@ -4,6 +4,7 @@
 import { Deadline } from '@klamm/base/env'
 import { KafkaError } from '@klamm/protocol'
 import { erasureStepMs, type QueueLinks } from '@klamm/protocol/job-erasure'
+import { sourceTopicOf } from '@klamm/protocol/subscriptions'
 import { erasureRecordsLevel, klammVersion } from '../../metadata/records/features.ts'
 import { askStore, isUnanswered, type LookupServices, type StorePartition } from './ask-store.ts'
 import { isStore } from './queue-topics.ts'
@@ -65,6 +66,7 @@ export async function linksOf(
     linked: [...linked].sort().map(topic => ({ topic, hasRetention: retained.has(topic) })),
     pending,
     silent: [...silent],
-    isSubscription,
+    // A deleted topic keeps no events.
+    isSubscription: isSubscription && image.topics.byName(sourceTopicOf(queue) ?? '') !== undefined,
   }
 }

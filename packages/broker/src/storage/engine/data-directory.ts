@@ -255,6 +255,11 @@ export class DataDirectory {
     }
   }
 
+  /** See `directory/leased.ts` in the package `node`. */
+  hasReplacedData(): boolean {
+    return existsSync(join(this.path, '.replaced'))
+  }
+
   markForeignBytes(name: string): void {
     if (this.mayHaveForeignBytes(name)) return
     const born = join(this.path, name, createdMarkerFile)

@@ -195,6 +195,10 @@ class Engine implements StorageEngine {
     this.#directory.markForeignBytes(name)
   }
 
+  hasReplacedData(): boolean {
+    return this.#directory.hasReplacedData()
+  }
+
   keepSpareFiles(keeps: boolean): void {
     this.#directory.keepSpareFiles(keeps)
   }

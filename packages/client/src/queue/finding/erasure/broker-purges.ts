@@ -55,7 +55,11 @@ async function poll(
   const who = `broker ${brokerId} (${host}:${port})`
   if (isFenced) return { text: `${who} is down, and its disk may have the data`, isDown: true }
   try {
-    const { waitsFor } = await ask(call, brokerId, topic, { op: 'purge', ...request })
+    const { waitsFor, hasReplacedData } = await ask(call, brokerId, topic, {
+      op: 'purge',
+      ...request,
+    })
+    if (hasReplacedData) call.remaining.add('replaced')
     return waitsFor === undefined
       ? undefined
       : { text: `${who} waits for ${waitsFor}`, isDown: false }

@@ -64,6 +64,10 @@ const reasons = {
     name =>
       `a broker that was removed from the cluster still has replicas of the queue ${name}; destroy its disk, or repeat the erasure when it is back`,
   ],
+  replaced: [
+    'unchecked',
+    () => 'the folder .replaced in the data directory has data from before a restore; delete it',
+  ],
   oldCluster: [
     'unchecked',
     () =>
