@@ -1,7 +1,8 @@
-import { chmodSync, mkdirSync, mkdtempSync, rmSync, statSync } from 'node:fs'
+import { chmodSync, mkdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { silentLogger } from '@klamm/base/env'
-import { expect, onTestFinished, test, vi } from 'vitest'
+import { temporaryDirectory } from '@klamm/base/fixture'
+import { expect, test, vi } from 'vitest'
 import { keepPrivate } from './private-directory.ts'
 
 test.each([
@@ -11,8 +12,7 @@ test.each([
   ['for all users is reported', 0o755, '.lock', 0o1777, 0o1777, 1],
 ])('an open directory %s', (_name, parentMode, entry, before, after, warnings) => {
   // TMPDIR may be private.
-  const parent = mkdtempSync('/tmp/klamm-modes-')
-  onTestFinished(() => rmSync(parent, { recursive: true }))
+  const parent = temporaryDirectory('/tmp')
   const directory = join(parent, 'data')
   mkdirSync(join(directory, entry), { recursive: true })
   chmodSync(parent, parentMode)

@@ -14,15 +14,11 @@ import {
   NetworkError,
 } from '@klamm/base/env'
 import { nodeClock } from '@klamm/base/node'
+import type { PrivatePort } from '../settings/broker-settings.ts'
 import { jsonFrame, receiveFirstFrame, unreadFirstFrame } from './first-frame.ts'
 import { privateFormat, privateReason } from './private-refusal.ts'
 
-/** Plain data, so that it can be sent to the broker's thread. */
-export interface PrivatePort {
-  readonly secret: string
-  /** A shared counter of the directory's users whose release cannot prove the secret. */
-  readonly olderUsers: Int32Array
-}
+export type { PrivatePort }
 
 /** A frame of the exchange, as the other side has sent it. */
 type Frame = Partial<Record<'klamm' | 'nonce' | 'proof', unknown>>

@@ -11,7 +11,6 @@ import { checkedListeners, isLoopback } from '../config/listeners.ts'
 import type { PlatformMarks } from '../config/platform-marks.ts'
 import { defaultRegistryPort, planRegistry, type RegistryPlan } from '../config/registry-option.ts'
 import { validationError } from '../config/yaml/validation-error.ts'
-import type { PrivatePort } from '../peers/private-port.ts'
 import type { Durability } from '../run/node-options.ts'
 import {
   type BrokerValues,
@@ -254,4 +253,11 @@ export function checkMetricsAccess(
     'metrics: without a token, any host could read the names of topics and groups. ' +
       'Listen on 127.0.0.1, set metricsToken, or set allowUnauthenticated: metrics',
   )
+}
+
+/** Plain data, so that it can be sent to the broker's thread. */
+export interface PrivatePort {
+  readonly secret: string
+  /** A shared counter of the directory's users whose release cannot prove the secret. */
+  readonly olderUsers: Int32Array
 }

@@ -48,6 +48,7 @@ export const autopilotConfigs = {
   'klamm.recovery.gap': {
     type: 'string',
     default: '',
+    internal: true,
     update: 'clusterOnly',
     doc: 'The writes that a recovery from one disk may have lost. The recovery sets it, and health checks report it until it is deleted.',
   },

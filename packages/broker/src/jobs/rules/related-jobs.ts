@@ -45,7 +45,7 @@ export function listRelated({ rows }: Store, request: RelatedRequest): RelatedPa
   const from = after(request.after ?? '')
   for (const prefix of new Set(request.values.map(name => prefixOf(request.by, name)).sort())) {
     if (page.length === jobLimits.items || from >= prefix + end) continue
-    rows.tree.scan(from > prefix ? from : prefix, prefix + end, (key, text) => {
+    rows.tree.scan(from.startsWith(prefix) ? from : prefix, prefix + end, (key, text) => {
       return page.push({ ...(JSON.parse(text) as RelatedJob), key }) < jobLimits.items
     })
   }

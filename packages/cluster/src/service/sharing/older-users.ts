@@ -4,7 +4,7 @@
 import type { Logger } from '@klamm/base/env'
 import type { PrivatePort } from '@klamm/node/peers/private-port'
 
-/** For a process that has shown the owner's token. Call the result once it has closed its clients. */
+/** For a process that has shown the owner's token. Call the result when its clients close. */
 export function admitOlderUser({ olderUsers }: PrivatePort, log: Logger): () => void {
   if (Atomics.add(olderUsers, 0, 1) === 0) {
     log.warn(
