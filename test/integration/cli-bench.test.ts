@@ -175,6 +175,12 @@ test('an existing topic is kept, and Ctrl-C prints the result so far', async () 
   expect(await contents()).toEqual(['orders'])
 })
 
+test('the groups of a run are deleted, also if its topic is kept', async () => {
+  const { out } = await bench('latency', '-t', 'orders', '--groups', '2', '--keys', '5', ...briefly)
+  expect(JSON.parse(out)).toMatchObject({ settings: { groups: 2, keys: 5 }, errors: [] })
+  expect(await contents()).toEqual(['orders'])
+})
+
 test.each([
   ['produce --rate 0', 2, 'must be an integer from 1 to'],
   ['produce --rate 1.5', 2, 'must be an integer from 1 to'],
@@ -190,6 +196,10 @@ test.each([
   ['produce --fault kill@1s', 2, '--fault needs --cluster'],
   ['produce --durability os', 2, '--durability needs --cluster'],
   ['produce --threshold 5', 2, '--threshold needs --baseline'],
+  ['produce --cluster-config a=b', 2, '--cluster-config needs --cluster'],
+  ['produce --timeout 5s --backlog 1MB', 2, '--backlog needs --rate'],
+  ['produce --groups 2', 2, '--groups needs --backlog'],
+  ['queue --payload-file /dev/null', 2, '/dev/null is empty'],
   ['produce --cluster 3', 2, 'cannot be used with --brokers'],
   ['produce --rounds 2 -d 24h', 2, 'must take at most 24h'],
   ['produce --baseline /missing.json', 2, 'the file does not exist'],

@@ -148,3 +148,51 @@ test('an interrupted run returns its partial result, even while the broker is st
   expect(result).toMatchObject({ seconds: 2.5, records: 40, errors: [] })
   expectAbout(result.latencyMs?.max, 1_000)
 })
+
+test.each(['produce', 'latency'] as const)(
+  '%s: records have the keys and payload',
+  async workload => {
+    const stored = new Set<string>()
+    const after = async (kafka: Kafka): Promise<void> => {
+      const consumer = kafka.consumer({
+        topics: [usual.name],
+        partitions: 'all',
+        fromBeginning: true,
+      })
+      const running = consumer.run({
+        eachBatch({ messages }) {
+          for (const { key, value } of messages) stored.add(`${key} ${value}`)
+        },
+      })
+      await consumer.caughtUp()
+      await Promise.all([consumer.close(), running])
+    }
+    const payload = new TextEncoder().encode('hi')
+    const settings = { workload, keys: 3, payload, recordBytes: 2, durationMs: 1_000 }
+    expect(await bench(settings, { after })).toMatchObject({ records: 20, errors: [] })
+    expect([...stored]).toEqual(['key-0 hi', 'key-1 hi', 'key-2 hi'])
+  },
+)
+
+test('latency: every group commits, and a record counts once', async () => {
+  const groupIds = ['a', 'b', 'c']
+  const after = async (kafka: Kafka): Promise<void> => {
+    await using admin = kafka.admin()
+    expect((await admin.listGroups()).map(({ groupId }) => groupId)).toEqual(groupIds)
+  }
+  const result = await bench({ workload: 'latency', groupIds, durationMs: 1_000 }, { after })
+  expect(result).toMatchObject({ records: 20, errors: [] })
+})
+
+test('produce: each group drains the backlog after the warm-up, and what is added meanwhile', async () => {
+  const settings = { fillRecords: 200, groupIds: ['a', 'b'], warmUpMs: 1_000 }
+  const { backlog, errors } = await bench(settings, { stall: [990, 7_000] })
+  expect({ backlog, errors }).toMatchObject({ backlog: { isDrained: true }, errors: [] })
+  expectAbout(backlog?.seconds, 6.3)
+  expect(backlog && backlog.seconds * backlog.recordsPerSecond).toBeGreaterThan(2 * 220)
+})
+
+test('produce: a backlog that outlasts the run is reported as not drained', async () => {
+  const { backlog } = await bench({ fillRecords: 200, groupIds: ['a'] }, { stall: [0, 60_000] })
+  expect(backlog).toMatchObject({ isDrained: false, recordsPerSecond: 0 })
+})

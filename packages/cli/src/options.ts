@@ -1,5 +1,6 @@
 // The options shared by all commands that connect to a cluster, and their defaults.
 
+import { durationMs } from '@klamm/base'
 import { collectByAllMemory } from '@klamm/base/collector'
 import { ConfigError, type Network } from '@klamm/base/env'
 import type { Admin, Kafka, KafkaOptions } from '@klamm/client'
@@ -59,7 +60,10 @@ export function addGlobalOptions(program: Command): Command {
         .env('KLAMM_FORMAT'),
     )
     .addOption(
-      new Option('--timeout <seconds>', 'how long to wait for a response from the cluster')
+      new Option(
+        '--timeout <seconds>',
+        'how long to wait for a response from the cluster, such as 15, 5s or 2m',
+      )
         .argParser(seconds)
         .default(15),
     )
@@ -86,9 +90,10 @@ export function nameOf(command: Command): string {
 }
 
 function seconds(text: string): number {
-  const value = Number(text)
+  const value = Number(text) || (durationMs(text) ?? 0) / 1_000
   if (value > 0 && value <= 86_400) return value
-  throw new ConfigError(`--timeout must be a number of seconds up to 86400, got '${text}'`)
+  const expected = 'a number of seconds up to 86400, or a duration such as 5s'
+  throw new ConfigError(`--timeout must be ${expected}, got '${text}'`)
 }
 
 export interface ThrottleOption {

@@ -8,6 +8,7 @@ import { readBaseline } from './baseline-file.ts'
 import { type ComparedRun, minRounds } from './comparison.ts'
 import { checkFaults, type FaultSpec } from './fault-spec.ts'
 import { checkOutputFiles } from './output-files.ts'
+import { readPayload } from './payload-file.ts'
 import { type LoadSettings, maxDurationMs, maxRate, type Workload } from './settings.ts'
 import { minRateFor, type SweepLimits } from './sweep.ts'
 
@@ -20,6 +21,11 @@ export interface BenchFlags {
   readonly rate?: number
   readonly inFlight?: number
   readonly size: number
+  readonly payloadFile?: string
+  readonly keys?: number
+  readonly groups?: number
+  /** In bytes. */
+  readonly backlog?: number
   readonly duration: number
   readonly warmUp: number
   readonly threads: number
@@ -36,6 +42,7 @@ export interface BenchFlags {
   readonly threshold: number
   /** The number of brokers of a temporary cluster. */
   readonly cluster?: number
+  readonly clusterConfig?: Readonly<Record<string, string>>
   readonly durability: Durability
   readonly fault?: readonly FaultSpec[]
   readonly maxP99?: number
@@ -44,6 +51,7 @@ export interface BenchFlags {
 
 export interface BenchOptions extends BenchFlags {
   readonly workload: Workload
+  readonly payload?: Uint8Array | undefined
   readonly inFlight: number
   readonly rounds: number
   readonly fault: readonly FaultSpec[]
@@ -57,9 +65,14 @@ const defaultInFlight = { records: 20_000, waitingJobs: 2_000, bytes: 16 * 2 ** 
 /** Where a sweep starts without --rate. */
 const defaultFirstRate = 1_000
 
-/** Reads the baseline. Throws InvalidArgumentError for flags that contradict each other. */
+/** Reads the input files. Throws InvalidArgumentError for flags that contradict each other. */
 export function benchOptions(workload: Workload, flags: BenchFlags): BenchOptions {
-  const { threads, size, partitions, topic, cluster, replicas, fault = [], concurrency = 0 } = flags
+  const { threads, partitions, topic, cluster, replicas, fault = [], concurrency = 0 } = flags
+  const { payloadFile, groups, backlog } = flags
+  if (workload === 'produce' && groups !== undefined && backlog === undefined)
+    throw new InvalidArgumentError('--groups needs --backlog; or use `klamm bench latency`')
+  const payload = payloadFile === undefined ? undefined : readPayload(payloadFile, workload)
+  const size = payload?.length ?? flags.size
   const { records, waitingJobs, bytes } = defaultInFlight
   const count = workload === 'queue' ? waitingJobs + concurrency : records
   const perThread = Math.min(count, Math.ceil(bytes / size))
@@ -69,7 +82,7 @@ export function benchOptions(workload: Workload, flags: BenchFlags): BenchOption
     throw new InvalidArgumentError(`${flag} must be at least --threads (${threads}), got ${value}`)
   }
   atLeastThreads('--in-flight', inFlight)
-  const splitsPartitions = workload === 'consume' || workload === 'latency'
+  const splitsPartitions = workload === 'consume' || workload === 'latency' || backlog !== undefined
   if (splitsPartitions && topic === undefined) atLeastThreads('--partitions', partitions)
   if (cluster !== undefined) {
     checkFaults(fault, cluster, flags.duration)
@@ -80,10 +93,12 @@ export function benchOptions(workload: Workload, flags: BenchFlags): BenchOption
   }
   const baselineRun =
     flags.baseline === undefined ? undefined : readBaseline(flags.baseline, workload)
-  checkOutputFiles(flags)
+  checkOutputFiles({ ...flags, 'payload-file': payloadFile })
   const rounds = roundsOf(flags, baselineRun)
   return {
     ...flags,
+    size,
+    payload,
     workload,
     inFlight,
     fault,
@@ -122,9 +137,12 @@ function sweepLimitsOf(flags: BenchFlags, rounds: number): SweepLimits | undefin
  */
 export function threadSettings(
   options: BenchOptions,
-  run: Pick<LoadSettings, 'id' | 'timeoutMs'> & { names: readonly string[]; partitions: number },
+  run: Pick<LoadSettings, 'id' | 'timeoutMs' | 'groupIds'> & {
+    names: readonly string[]
+    partitions: number
+  },
 ): LoadSettings[] {
-  const { threads, rate, acks = 'all', fill = 0, age = 0 } = options
+  const { threads, rate, acks = 'all', fill = options.backlog ?? 0, age = 0 } = options
   const fillRecords = options.topic === undefined ? Math.ceil(fill / options.size) : 0
   const partitions = Array.from({ length: run.partitions }, (_, partition) => partition)
   return run.names.map((name, i) => ({
@@ -133,6 +151,9 @@ export function threadSettings(
     partitions: partitions.filter(partition => partition % threads === i),
     id: `${run.id}-${i}`,
     recordBytes: options.size,
+    payload: options.payload,
+    keys: options.keys,
+    groupIds: run.groupIds,
     rate: rate === undefined ? undefined : rate / threads,
     maxInFlight: Math.floor((options.inFlight + i) / threads),
     warmUpMs: options.warmUp,

@@ -14,7 +14,13 @@ import {
 import type { MetricComparison } from './comparison.ts'
 import { formatNumber, rangeText, unitOf } from './figures-text.ts'
 import { minRecordsFor } from './metrics.ts'
-import { endsStalled, type Heading, type RunReport, type SweepReport } from './report.ts'
+import {
+  endsStalled,
+  type Heading,
+  missesRate,
+  type RunReport,
+  type SweepReport,
+} from './report.ts'
 import type { ErrorCount } from './settings.ts'
 import { changeText, lossText, runSummary, sweepSummary, verdictText } from './summary.ts'
 import type { SweepStep } from './sweep.ts'
@@ -97,9 +103,15 @@ function printLoadWarnings(report: RunReport): void {
     printStatus(
       `--rate ${settings.rate} was not reached: ${unsent} ${unit} were never sent; ${effect}`,
     )
+  } else if (missesRate(report)) {
+    const reached = `${formatNumber(report.recordsPerSecond)} ${unit}/s were completed`
+    printStatus(`warning: --rate ${settings.rate} was not reached: only ${reached}`)
   }
+  if (report.backlog?.isDrained === false)
+    printStatus('klamm: the backlog was not drained; raise --duration, or lower --rate')
   // `consume` and a run without a rate go as fast as the slower of cluster and load generator.
-  if (seconds > 0 && (unsent > 0 || settings.rate === undefined)) printBusyWarning(report)
+  if (seconds > 0 && (unsent > 0 || missesRate(report) || settings.rate === undefined))
+    printBusyWarning(report)
 }
 
 function printBusyWarning({ loadThreadUtilization }: Heading): void {

@@ -84,7 +84,7 @@ async function readTopic({ kafka, threads, signal, onProgress, stack }: Search):
     eachBatch({ messages }) {
       onProgress()
       for (const { key, headers } of messages) {
-        const [id = '', sequence] = `${key ?? headers.get(idHeader)}`.split(':')
+        const [id = '', sequence] = `${headers.get(idHeader) ?? key}`.split(':')
         if (sequence !== undefined) ledgers.get(id)?.find(Number(sequence))
       }
     },

@@ -3,7 +3,7 @@
 import { KafkaError } from '@klamm/client'
 import { encodeIntoCompressedBase64, type Histogram } from 'hdr-histogram-js'
 import { histogramOf, newHistogram, recordLatency } from './latencies.ts'
-import type { ErrorCount, Interval, JobStage } from './settings.ts'
+import type { BacklogRead, ErrorCount, Interval, JobStage } from './settings.ts'
 
 export class Meter {
   readonly #latencies = newHistogram()
@@ -12,6 +12,7 @@ export class Meter {
   #records = 0
   #bytes = 0
   #unsent = 0
+  #backlog: BacklogRead | undefined
 
   completed(records: number, bytes: number): void {
     this.#records += records
@@ -30,6 +31,10 @@ export class Meter {
     this.#unsent += records
   }
 
+  backlog(read: BacklogRead | undefined): void {
+    this.#backlog = read
+  }
+
   failed(error: unknown, count: number): void {
     const code = KafkaError.is(error) ? error.code : 'ERR_UNKNOWN'
     const message = error instanceof Error ? error.message : String(error)
@@ -43,6 +48,7 @@ export class Meter {
       records: this.#records,
       bytes: this.#bytes,
       unsent: this.#unsent,
+      backlog: this.#backlog,
       errors: [...this.#errors.values()],
       latencies: encodeIntoCompressedBase64(this.#latencies),
       stages: Object.fromEntries(
@@ -52,6 +58,7 @@ export class Meter {
     this.#records = 0
     this.#bytes = 0
     this.#unsent = 0
+    this.#backlog = undefined
     this.#errors.clear()
     this.#latencies.reset()
     for (const histogram of this.#stages.values()) histogram.reset()

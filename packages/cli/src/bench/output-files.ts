@@ -5,17 +5,19 @@ import { accessSync, constants, fstatSync, type Stats, statSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
 import { InvalidArgumentError } from 'commander'
 
-type FileFlags = Readonly<Partial<Record<'baseline' | 'save' | 'chart', string>>>
+type FileFlags = Readonly<
+  Partial<Record<'payload-file' | 'baseline' | 'save' | 'chart', string | undefined>>
+>
 
 const standardOutput = 1
 
 /** Throws InvalidArgumentError. */
 export function checkOutputFiles(flags: FileFlags): void {
   const names = new Map<string, string>()
-  for (const flag of ['baseline', 'save', 'chart'] as const) {
+  for (const flag of ['payload-file', 'baseline', 'save', 'chart'] as const) {
     const path = flags[flag]
     if (path === undefined) continue
-    if (flag !== 'baseline') checkWritable(`--${flag}`, path)
+    if (flag === 'save' || flag === 'chart') checkWritable(`--${flag}`, path)
     const stats = statSync(path, { throwIfNoEntry: false })
     if (stats?.isFile() === false) continue
     const identity = stats === undefined ? resolve(path) : identityOf(stats)

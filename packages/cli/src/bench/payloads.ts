@@ -1,7 +1,9 @@
-// Record values: JSON-like text that compresses about as well as typical events.
+// Record values: a given payload, or JSON-like text that compresses about as well as typical
+// events.
 
 import { Buffer } from 'node:buffer'
 import { seededRandom } from '@klamm/base'
+import type { LoadSettings } from './settings.ts'
 
 /**
  * The size of the buffer that record values are taken from. It is several times the size of a
@@ -15,7 +17,11 @@ const fields = 'order customer item total paid shipped street city zone price ta
  * Returns a function that gives the record value for a sequence number. All values are views of one
  * shared buffer.
  */
-export function payloads(recordBytes: number): (sequence: number) => Buffer {
+export function payloads({ recordBytes, payload }: LoadSettings): (sequence: number) => Buffer {
+  if (payload !== undefined) {
+    const value = Buffer.from(payload)
+    return () => value
+  }
   const random = seededRandom('bench')
   const count = Math.ceil(poolBytes / recordBytes)
   const pool = Buffer.alloc(count * recordBytes)

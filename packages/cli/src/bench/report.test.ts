@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { exitCodes } from '../exit-codes.ts'
-import { outcomeOfRun, outcomeOfSweep } from './report.ts'
+import { missesRate, outcomeOfRun, outcomeOfSweep } from './report.ts'
 
 const fine = {
   isInterrupted: false,
@@ -33,4 +33,15 @@ test.each([
   ['incomplete', 12],
 ] as const)('a sweep with the status %s exits with %i', (status, code) => {
   expect(exitCodes[outcomeOfSweep({ status, maxP99Ms: 1, rate: null, steps: [] })]).toBe(code)
+})
+
+test.each([
+  [100, 16, true],
+  [100, 96, false],
+  [2, 1, false],
+  [undefined, 16, false],
+])('at a rate of %s, %i records in a second are too few: %s', (rate, records, expected) => {
+  expect(missesRate({ settings: { rate, threads: 1 }, records, seconds: 1, rounds: [{}] })).toBe(
+    expected,
+  )
 })

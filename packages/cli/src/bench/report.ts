@@ -1,8 +1,10 @@
 // The result of `klamm bench` as it is printed and saved, and the exit code that follows from it.
 
+import { createHash } from 'node:crypto'
 import { releaseVersion } from '@klamm/base/version'
 import type { exitCodes } from '../exit-codes.ts'
 import type { BenchOptions } from './bench-options.ts'
+import { describeClusterConfig } from './cluster-config.ts'
 import { type Comparison, compare } from './comparison.ts'
 import type { FaultEvent } from './fault-schedule.ts'
 import { type Loss, lossOf, totalLoss } from './ledger.ts'
@@ -10,7 +12,7 @@ import { currentMachine, type Machine } from './machine.ts'
 import { metrics, valuesOf } from './metrics.ts'
 import type { Measurement } from './rounds.ts'
 import { type Range, rangeOf } from './statistics.ts'
-import type { Sweep } from './sweep.ts'
+import { reachedShare, type Sweep } from './sweep.ts'
 import type { Target } from './target.ts'
 import type { BenchResult } from './totals.ts'
 
@@ -51,6 +53,10 @@ function describeRun(options: BenchOptions, target: Target | undefined) {
     replicas: target?.replicas,
     threads,
     size: isReadOnly ? undefined : options.size,
+    payloadSha256: options.payload && createHash('sha256').update(options.payload).digest('hex'),
+    keys: options.keys,
+    groups: options.groups,
+    backlog: options.backlog,
     rate: options.maxP99 === undefined ? rate : undefined,
     inFlight: workload === 'consume' ? undefined : options.inFlight,
     acks,
@@ -63,6 +69,8 @@ function describeRun(options: BenchOptions, target: Target | undefined) {
     config: configs.length === 0 ? undefined : configs.sort(),
     cluster,
     durability: cluster === undefined ? undefined : options.durability,
+    clusterConfig:
+      cluster === undefined ? undefined : describeClusterConfig(cluster, options.clusterConfig),
     faults: fault.length === 0 ? undefined : fault.map(({ text }) => text),
   }
 }
@@ -119,9 +127,21 @@ export function endsStalled(report: {
   return workload === 'consume' && faults !== undefined && isSilent
 }
 
+/** Whether fewer records were completed than the rate asks for, even if all of them were sent. */
+export function missesRate(
+  report: Pick<RunReport, 'records' | 'seconds'> & {
+    readonly settings: Pick<RunSettings, 'rate' | 'threads'>
+    readonly rounds: readonly unknown[]
+  },
+): boolean {
+  const { rate = 0, threads } = report.settings
+  // The last record of each thread may be due just before a round ends.
+  return report.records + threads * report.rounds.length < reachedShare * rate * report.seconds
+}
+
 /** The most serious finding decides. */
 export function outcomeOfRun(
-  report: Pick<RunReport, 'isInterrupted' | 'errors'> &
+  report: Pick<RunReport, 'isInterrupted' | 'errors' | 'backlog'> &
     Parameters<typeof endsStalled>[0] & {
       readonly rounds: readonly { readonly records: number }[]
       readonly loss?: Pick<Loss, 'status'> | undefined
@@ -133,6 +153,7 @@ export function outcomeOfRun(
   const isEmpty = !isInterrupted && rounds.some(({ records }) => records === 0)
   if (errors.length > 0 || isEmpty) return 'failed'
   if (comparison?.verdict === 'slower') return 'tooSlow'
+  if (report.backlog?.isDrained === false) return 'inconclusive'
   const isOpen = comparison?.verdict === 'inconclusive' || loss?.status === 'unverified'
   return isOpen || endsStalled(report) ? 'inconclusive' : 'done'
 }

@@ -7,6 +7,7 @@ import { type Admin, Kafka } from '@klamm/client'
 import type { Cluster } from '@klamm/cluster'
 import { type ConnectionOptions, clientOptionsOf } from '../options.ts'
 import { type BenchOptions, threadSettings } from './bench-options.ts'
+import { clusterConfigOf } from './cluster-config.ts'
 import { type FaultEvent, FaultSchedule } from './fault-schedule.ts'
 import { Ledger, type Loss, lossOf } from './ledger.ts'
 import { checkLoss } from './loss-check.ts'
@@ -150,8 +151,13 @@ export class Rounds {
   async #connect(options: BenchOptions): Promise<Connected & { readonly cluster?: Cluster }> {
     if (this.#given !== undefined) return this.#given
     const { cluster: brokers = 1, durability = 'fsync' } = options
+    const settings = {
+      brokers,
+      durability,
+      config: clusterConfigOf(brokers, options.clusterConfig),
+    }
     const { startTemporaryCluster } = await import('./temporary-cluster.ts')
-    const cluster = await startTemporaryCluster({ brokers, durability }, this.#stack, this.#signal)
+    const cluster = await startTemporaryCluster(settings, this.#stack, this.#signal)
     const connection = { brokers: cluster.bootstrapServers.join(), timeout: this.#timeout }
     const kafka = new Kafka(await clientOptionsOf(connection))
     return { kafka, admin: this.#stack.use(kafka.admin()), connection, cluster }

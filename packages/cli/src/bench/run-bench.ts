@@ -9,6 +9,7 @@ import type { GlobalOptions } from '../options.ts'
 import { jsonText, printStatus } from '../output.ts'
 import type { BenchOptions } from './bench-options.ts'
 import { printRun, printSweep } from './bench-output.ts'
+import { printIgnoredConfigs } from './cluster-config.ts'
 import { type Heading, headingOf, outcomeOfRun, outcomeOfSweep, runReportOf } from './report.ts'
 import { type Connected, Measurement, Rounds } from './rounds.ts'
 import { nextRate, type SweepLimits, type SweepStep, stepOf, sweepOf } from './sweep.ts'
@@ -36,6 +37,7 @@ export async function runBench(
     const reason = `because each thread reads it; got ${commandConfig}`
     throw new InvalidArgumentError(`--command-config must be a regular file, ${reason}`)
   }
+  printIgnoredConfigs(options.clusterConfig)
   const startedMs = nodeClock.wallMs()
   const rounds = new Rounds(given, globals.timeout, signal)
   const run: Run = {

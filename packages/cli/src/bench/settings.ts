@@ -6,8 +6,12 @@ export type Workload = 'produce' | 'consume' | 'latency' | 'queue'
 export const maxDurationMs = 24 * 3_600_000
 export const maxRounds = 100
 export const maxRate = 100_000_000
+export const maxGroups = 32
+export const maxRecordBytes = 16 * 2 ** 20
+/** The maximum size of a job's payload. */
+export const maxJobBytes = 1_000_000
 
-/** The header that identifies a record without a key, as `THREAD:SEQUENCE`. */
+/** The header that identifies a record if its key does not, as `THREAD:SEQUENCE`. */
 export const idHeader = 'id'
 
 /** The latencies of a job other than the one until its handler starts. */
@@ -22,6 +26,12 @@ export interface LoadSettings {
   /** Distinguishes this thread's records from all others. */
   readonly id: string
   readonly recordBytes: number
+  /** The value of every record, `recordBytes` long. By default values are generated. */
+  readonly payload?: Uint8Array | undefined
+  /** The number of different keys, which the records get in turn. */
+  readonly keys?: number | undefined
+  /** The consumer groups, each of which reads every record. */
+  readonly groupIds?: readonly string[] | undefined
   /** The target rate in records per second. If undefined, only `maxInFlight` limits the rate. */
   readonly rate: number | undefined
   readonly maxInFlight: number
@@ -33,7 +43,7 @@ export interface LoadSettings {
   readonly compression: 'none' | 'gzip' | 'snappy' | 'lz4' | 'zstd'
   /** For `queue`: the number of jobs that the worker runs concurrently. */
   readonly concurrency?: number | undefined
-  /** For `consume`: the number of records to write before reading starts. */
+  /** The number of records to write before reading starts. For `produce` they are a backlog. */
   readonly fillRecords?: number
   /** For `queue`: the number of completed jobs, and of delayed ones, that the queue gets first. */
   readonly ageJobs?: number
@@ -46,6 +56,14 @@ export interface ErrorCount {
   readonly count: number
   /** The message of the first error with this code. */
   readonly message: string
+}
+
+/** What one thread's consumers read until they had caught up, or until the run ended. */
+export interface BacklogRead {
+  readonly isDrained: boolean
+  readonly ms: number
+  readonly records: number
+  readonly bytes: number
 }
 
 /** The measurements of one thread over an interval of at most one second. */
@@ -71,4 +89,6 @@ export interface Interval {
   readonly latencies: string
   /** For `queue`: further histograms in that format. */
   readonly stages: Readonly<Partial<Record<JobStage, string>>>
+  /** Only in the last interval of a run with a backlog. */
+  readonly backlog?: BacklogRead | undefined
 }

@@ -8,6 +8,7 @@ import type { Percentiles } from './latencies.ts'
 import type { Loss } from './ledger.ts'
 import { machineText } from './machine.ts'
 import type { Heading, RunReport, SweepReport } from './report.ts'
+import type { BacklogResult } from './totals.ts'
 
 /** Texts by their labels. */
 export type Summary = Record<string, string>
@@ -25,6 +26,7 @@ export function runSummary(report: RunReport): Summary {
     'completion, ms': percentilesText(report.completionLatencyMs),
     [`${unit}/s by round`]: spread?.recordsPerSecond && rangeText(spread.recordsPerSecond),
     'p99 by round, ms': spread?.['latencyMs.p99'] && rangeText(spread['latencyMs.p99']),
+    backlog: report.backlog && backlogText(settings, report.backlog),
     unsent: report.unsent === 0 ? undefined : formatNumber(report.unsent),
     errors: formatNumber(errors.reduce((sum, { count }) => sum + count, 0)),
     faults: faults && (faults.map(faultText).join('; ') || 'none was injected'),
@@ -56,6 +58,11 @@ function headingSummary({
     [workload]: given.map(([name, value]) => `${name}=${[value].flat().join(';')}`).join(' '),
     'run with': `Klamm ${version}, Node ${machine.node}, ${machineText(machine)}`,
   }
+}
+
+function backlogText(settings: Heading['settings'], backlog: BacklogResult): string {
+  const time = `${backlog.isDrained ? 'drained' : 'not drained'} in ${formatNumber(backlog.seconds)} s`
+  return `${time}, read at ${throughputText(settings, backlog)}`
 }
 
 export function faultLabel({ kind, brokerIds }: FaultEvent): string {

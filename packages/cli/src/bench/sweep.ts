@@ -7,7 +7,7 @@ import type { BenchResult } from './totals.ts'
 /** The search ends when a failed rate is at most this many times a passed one. */
 const resolution = 1.1
 /** A rate counts as reached if the throughput is at least this fraction of it. */
-const reachedShare = 0.95
+export const reachedShare = 0.95
 
 export interface SweepLimits {
   readonly maxP99Ms: number

@@ -1,5 +1,5 @@
-// The topic or queues of a benchmark run. Those that the run creates have a random id in their
-// names, and only those are deleted afterwards.
+// The topic, groups or queues of a benchmark run. Those that the run creates have a random id in
+// their names, and only those are deleted afterwards.
 
 import { type Admin, type Kafka, KafkaError } from '@klamm/client'
 import { InvalidArgumentError } from 'commander'
@@ -11,6 +11,7 @@ import type { BenchOptions } from './bench-options.ts'
 export interface Target {
   /** The topic or queue of each thread. */
   readonly names: readonly string[]
+  readonly groupIds?: readonly string[] | undefined
   readonly partitions: number
   readonly replicas: number
   /** The broker that leads the first partition. */
@@ -19,8 +20,8 @@ export interface Target {
 
 /** Keeps a long run from filling the brokers' disks. */
 const defaultConfigs = { 'retention.bytes': `${2 ** 30}` }
-/** The check for lost records needs all of them. */
-const checkedConfigs = { 'retention.bytes': '-1' }
+/** A backlog, and the check for lost records, need all records. */
+const unlimitedConfigs = { 'retention.bytes': '-1' }
 
 export class Targets {
   readonly #kafka: Kafka
@@ -31,6 +32,7 @@ export class Targets {
     close(options?: { timeoutMs: number }): Promise<void>
   }[] = []
   #mayHaveCreated = false
+  #groupIds: readonly string[] | undefined
 
   constructor(kafka: Kafka, admin: Admin, id: string) {
     this.#kafka = kafka
@@ -39,7 +41,7 @@ export class Targets {
   }
 
   async open(options: BenchOptions): Promise<Target> {
-    const { workload, threads, topic } = options
+    const { workload, threads, topic, groups } = options
     if (topic !== undefined && workload !== 'consume')
       await checkTopics(this.#kafka, [topic], { change: 'benchmark' })
     this.#mayHaveCreated = topic === undefined
@@ -53,7 +55,15 @@ export class Targets {
     const { replicas = [], leaderId: current } = partitions[0] ?? {}
     // A new partition may not have its leader yet, which will be its first replica.
     const leaderId = replicas.find(id => id === current) ?? replicas[0] ?? -1
-    return { names, partitions: partitions.length, replicas: replicas.length, leaderId }
+    if (groups !== undefined)
+      this.#groupIds = Array.from({ length: groups }, (_, i) => `${this.#name}-group-${i + 1}`)
+    return {
+      names,
+      groupIds: this.#groupIds,
+      partitions: partitions.length,
+      replicas: replicas.length,
+      leaderId,
+    }
   }
 
   /** Closes the queues without deleting anything. */
@@ -62,12 +72,13 @@ export class Targets {
   }
 
   /**
-   * Deletes the topics and queues that the run created. If that fails, prints how to find the
-   * leftovers and resolves to false.
+   * Deletes the topics, groups and queues that the run created. If that fails, prints how to find
+   * the leftovers and resolves to false.
    */
   async remove(): Promise<boolean> {
-    if (!this.#mayHaveCreated) return true
     try {
+      await this.#deleteGroups()
+      if (!this.#mayHaveCreated) return true
       for (const queue of this.#queues) await queue.delete()
       // A request to create a topic can report a failure even though the topic was created. So list
       // the cluster's topics, and delete every topic whose name marks it as part of this run.
@@ -83,12 +94,23 @@ export class Targets {
     }
   }
 
-  async #createTopic({ partitions, replicas, config, fault }: BenchOptions): Promise<string> {
+  async #deleteGroups(): Promise<void> {
+    for (const groupId of this.#groupIds ?? []) {
+      await this.#admin.deleteGroups([groupId]).catch((error: unknown) => {
+        // A group exists only from its first commit.
+        if (!KafkaError.is(error) || error.code !== 'GROUP_ID_NOT_FOUND') throw error
+      })
+    }
+  }
+
+  async #createTopic(options: BenchOptions): Promise<string> {
+    const { partitions, replicas, config, fault, backlog } = options
+    const keepsAll = fault.length > 0 || backlog !== undefined
     const topic = {
       topic: this.#name,
       numPartitions: partitions,
       ...(replicas === undefined ? {} : { replicationFactor: replicas }),
-      configs: { ...(fault.length === 0 ? defaultConfigs : checkedConfigs), ...config },
+      configs: { ...(keepsAll ? unlimitedConfigs : defaultConfigs), ...config },
     }
     await this.#admin.createTopics({ topics: [topic] })
     return this.#name

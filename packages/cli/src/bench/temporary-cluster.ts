@@ -7,12 +7,18 @@ import { nodeClock } from '@klamm/base/node'
 import { type Cluster, type Durability, startCluster } from '@klamm/cluster'
 import { TemporaryDirectory } from '@klamm/node/directory/temporary-directory'
 
+interface ClusterSettings {
+  readonly brokers: number
+  readonly durability: Durability
+  readonly config: Readonly<Record<string, string>>
+}
+
 /** How long the brokers have to become ready. */
 const readyMs = 120_000
 
 /** Resolves when the cluster is ready. Disposing of `stack` ends it and deletes its data. */
 export async function startTemporaryCluster(
-  { brokers, durability }: { readonly brokers: number; readonly durability: Durability },
+  { brokers, durability, config }: ClusterSettings,
   stack: AsyncDisposableStack,
   signal: AbortSignal,
 ): Promise<Cluster> {
@@ -22,6 +28,7 @@ export async function startTemporaryCluster(
     mode: 'process',
     zones: brokers,
     durability,
+    config,
     // The cluster locks its directory, and the temporary one is locked already.
     dataDirectory: join(directory.path, 'data'),
     logLevel: 'silent',

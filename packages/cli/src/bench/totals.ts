@@ -13,7 +13,7 @@ import {
   percentilesOf,
 } from './latencies.ts'
 import { addErrors } from './meter.ts'
-import type { ErrorCount, Interval } from './settings.ts'
+import type { BacklogRead, ErrorCount, Interval } from './settings.ts'
 
 /** The combined measurements of all threads for one interval. */
 export interface TimelinePoint {
@@ -24,6 +24,16 @@ export interface TimelinePoint {
   readonly mbPerSecond: number
   readonly errors: number
   readonly latencyMs: Percentiles | undefined
+}
+
+/** How the consumers of `produce --backlog` caught up. */
+export interface BacklogResult {
+  readonly isDrained: boolean
+  /** The longest time that any thread took, in any round. */
+  readonly seconds: number
+  /** What all groups together read while they were catching up. */
+  readonly recordsPerSecond: number
+  readonly mbPerSecond: number
 }
 
 export interface BenchResult {
@@ -41,6 +51,7 @@ export interface BenchResult {
    * Records that should have been sent at the configured rate, but were not before the run ended.
    */
   readonly unsent: number
+  readonly backlog?: BacklogResult | undefined
   /** Includes the errors during the warm-up. */
   readonly errors: readonly ErrorCount[]
   readonly timeline: readonly TimelinePoint[]
@@ -54,6 +65,7 @@ export class Totals {
   readonly #stages = new Map<string, Histogram>()
   readonly #errors = new Map<string, ErrorCount>()
   readonly #timeline: TimelinePoint[] = []
+  readonly #backlogs: BacklogRead[] = []
   /**
    * Holds the measurements of a time interval until every thread has reported that interval. The
    * map key is the interval's end time.
@@ -79,6 +91,7 @@ export class Totals {
     const { phase, endMs } = interval
     const measured = this.#measured
     for (const error of interval.errors) addErrors(this.#errors, error)
+    if (interval.backlog !== undefined) this.#backlogs.push(interval.backlog)
     if (phase === 'measured') {
       measured.ms += interval.lengthMs
       measured.records += interval.records
@@ -111,6 +124,7 @@ export class Totals {
       addLatencyMs: percentilesOf(histogramOf(this.#stages, 'add')),
       completionLatencyMs: percentilesOf(histogramOf(this.#stages, 'completion')),
       unsent,
+      backlog: backlogOf(this.#backlogs, this.#threads),
       errors: [...this.#errors.values()],
       timeline: this.#timeline,
       histogram: encodeIntoCompressedBase64(this.#latencies),
@@ -136,6 +150,17 @@ function pointOf({ phase, endMs }: Interval, intervals: readonly Interval[]): Ti
     ...throughputOf(records, bytes, seconds),
     errors: sum(({ errors }) => errors.reduce((total, { count }) => total + count, 0)),
     latencyMs: percentilesOf(latencies),
+  }
+}
+
+function backlogOf(reads: readonly BacklogRead[], threads: number): BacklogResult | undefined {
+  if (reads.length === 0) return undefined
+  const sum = (field: 'ms' | 'records' | 'bytes'): number =>
+    reads.reduce((total, each) => total + each[field], 0)
+  return {
+    isDrained: reads.every(({ isDrained }) => isDrained),
+    seconds: rounded(Math.max(...reads.map(({ ms }) => ms)) / 1_000),
+    ...throughputOf(sum('records'), sum('bytes'), sum('ms') / threads / 1_000),
   }
 }
 

@@ -3,11 +3,13 @@
 
 import type { Buffer } from 'node:buffer'
 import { type Clock, Deadline, TimeoutError, untilAborted } from '@klamm/base/env'
-import { bytes, type Kafka, KafkaError, type Queue } from '@klamm/client'
+import { bytes, type Consumer, type Kafka, KafkaError, type Queue } from '@klamm/client'
+import { Backlog } from './backlog.ts'
 import type { Ledger } from './ledger.ts'
 import type { Meter } from './meter.ts'
 import { Pacer } from './pacer.ts'
 import { payloads } from './payloads.ts'
+import { Receipts } from './receipts.ts'
 import { idHeader, type LoadSettings, type Workload } from './settings.ts'
 
 export interface LoadContext {
@@ -42,19 +44,47 @@ const ageing = { jobs: 1_000, bytes: 2 ** 20, delay: 7 * 86_400_000 }
 
 async function produce(context: LoadContext): Promise<Load> {
   const { clock, settings, meter } = context
+  const { fillRecords = 0 } = settings
   const producer = openProducer(context)
-  const value = payloads(settings.recordBytes)
-  const send = (first: number, count: number) => {
+  const value = payloads(settings)
+  const send = (sent: number, count: number) => {
+    const first = fillRecords + sent
     const messages = range(first, count).map(sequence => ({
+      key: keyOf(settings, sequence),
       value: value(sequence),
       headers: headersOf(context, sequence),
     }))
     return tracked(context, first, count, producer.send({ topic: settings.name, messages }))
   }
   await runWithTimeout(context, 'sending the first record', signal =>
-    producer.send({ topic: settings.name, messages: [{ value: value(0) }] }, { signal }),
+    producer.send(
+      { topic: settings.name, messages: [{ key: keyOf(settings, 0), value: value(0) }] },
+      { signal },
+    ),
   )
-  return new Pacer(clock, settings, meter, { isEndToEnd: false, send })
+  const pacer = new Pacer(clock, settings, meter, { isEndToEnd: false, send })
+  if (fillRecords === 0) return pacer
+  await fill(context, fillRecords)
+  return withBacklog(context, pacer)
+}
+
+/** Adds consumers that read the topic from its beginning when the warm-up ends. */
+function withBacklog(context: LoadContext, pacer: Pacer): Load {
+  const backlog = new Backlog(context, openConsumers(context, { fromBeginning: true }))
+  return {
+    get isIdle() {
+      return pacer.isIdle
+    },
+    abandon: message => pacer.abandon(message),
+    start() {
+      pacer.start()
+      backlog.startAfter(context.settings.warmUpMs)
+    },
+    stop() {
+      pacer.stop()
+      context.meter.backlog(backlog.stop())
+    },
+  }
 }
 
 /** Reads this thread's partitions to their end, again and again. */
@@ -90,14 +120,15 @@ async function consume(context: LoadContext): Promise<Load> {
 }
 
 async function fill(context: LoadContext, fillRecords: number): Promise<void> {
-  const { name: topic, partitions, recordBytes } = context.settings
+  const { name: topic, partitions, recordBytes, keys } = context.settings
   const producer = openProducer(context)
-  const value = payloads(recordBytes)
+  const value = payloads(context.settings)
   const perBatch = Math.min(Math.ceil(fillBatchBytes / recordBytes), 1_000)
   const perSend = recordBytes > fillBatchBytes ? 1 : fillBatchesPerSend * perBatch
   for (let first = 0; first < fillRecords; first += perSend) {
     const messages = range(first, Math.min(perSend, fillRecords - first)).map(sequence => ({
-      partition: partitions[Math.floor(sequence / perBatch) % partitions.length],
+      key: keyOf(context.settings, sequence),
+      partition: keys ? undefined : partitions[Math.floor(sequence / perBatch) % partitions.length],
       value: value(sequence),
       headers: headersOf(context, sequence),
     }))
@@ -108,35 +139,50 @@ async function fill(context: LoadContext, fillRecords: number): Promise<void> {
 }
 
 /**
- * Measures the time from `producer.send` until a consumer's handler receives the record. Each
- * record is identified by its key.
+ * Measures the time from `producer.send` until the handler of every group has received the record.
+ * Each record is identified by its key, or by a header if the settings have `keys`.
  */
 async function latency(context: LoadContext): Promise<Load> {
   const { clock, settings, meter, fail } = context
-  const { name: topic, partitions } = settings
+  const { name: topic, partitions, keys } = settings
   const producer = openProducer(context)
-  const consumer = openConsumer(context, {})
-  const value = payloads(settings.recordBytes)
+  const consumers = openConsumers(context, {})
+  const receipts = consumers.length > 1 ? new Receipts(consumers.length) : undefined
+  const value = payloads(settings)
   const prefix = `${settings.id}:`
   const send = (first: number, count: number) => {
     const messages = range(first, count).map(sequence => ({
-      key: `${prefix}${sequence}`,
+      key: keyOf(settings, sequence) ?? `${prefix}${sequence}`,
+      headers: keys ? { [idHeader]: `${prefix}${sequence}` } : undefined,
       value: value(sequence),
-      partition: partitions[sequence % partitions.length],
+      partition: partitions[(keys ? sequence % keys : sequence) % partitions.length],
     }))
-    return tracked(context, first, count, producer.send({ topic, messages }))
+    const sending = producer.send({ topic, messages })
+    if (receipts !== undefined) {
+      receipts.expect(first, count)
+      sending.catch(() => receipts.forget(first, count))
+    }
+    return tracked(context, first, count, sending)
   }
   const pacer = new Pacer(clock, settings, meter, { isEndToEnd: true, send })
-  const eachBatch = ({ messages }: { messages: readonly { key: Buffer | null }[] }): void => {
-    for (const message of messages) {
-      const key = message.key?.toString('latin1')
-      if (key?.startsWith(prefix)) pacer.markComplete(Number(key.slice(prefix.length)))
-    }
+  for (const [group, consumer] of consumers.entries()) {
+    const running = consumer.run({
+      eachBatch({ messages }) {
+        for (const message of messages) {
+          const id = keys ? `${message.headers.get(idHeader)}` : message.key?.toString('latin1')
+          if (!id?.startsWith(prefix)) continue
+          const sequence = Number(id.slice(prefix.length))
+          if (receipts?.receive(sequence, group) ?? true) pacer.markComplete(sequence)
+        }
+      },
+    })
+    running.catch(fail)
   }
-  consumer.run({ eachBatch }).catch(fail)
   await runWithTimeout(context, 'sending the first record', async signal => {
-    await consumer.joined({ signal })
-    const messages = [{ key: settings.id, value: value(0), partition: partitions[0] }]
+    await Promise.all(consumers.map(consumer => consumer.joined({ signal })))
+    const messages = [
+      { key: keyOf(settings, 0) ?? settings.id, value: value(0), partition: partitions[0] },
+    ]
     await producer.send({ topic, messages }, { signal })
   })
   return pacer
@@ -150,7 +196,7 @@ async function queue(context: LoadContext): Promise<Load> {
   const { kafka, clock, settings, meter, ledger, stack, signal, fail } = context
   const jobs = await kafka.queue(settings.name, { create: false, data: bytes(), signal })
   stack.defer(() => jobs.close(immediately))
-  const value = payloads(settings.recordBytes)
+  const value = payloads(settings)
   await age(context, jobs, value(0))
   const send = (first: number, count: number) => {
     const added = range(first, count).map(each => ({ name: `${each}`, data: value(each) }))
@@ -208,6 +254,10 @@ async function age(context: LoadContext, jobs: Queue<Uint8Array>, data: Buffer):
   await worker.close({ timeoutMs: context.settings.timeoutMs })
 }
 
+function keyOf({ keys }: LoadSettings, sequence: number): string | null {
+  return keys === undefined ? null : `key-${sequence % keys}`
+}
+
 /** Identifies a record for the ledger. A key would change how records are batched. */
 function headersOf({ ledger, settings }: LoadContext, sequence: number) {
   return ledger && { [idHeader]: `${settings.id}:${sequence}` }
@@ -229,11 +279,30 @@ function openProducer({ kafka, settings: { acks, compression }, stack }: LoadCon
   return producer
 }
 
-/** Opens a consumer without a group, so that the run leaves no committed offsets in the cluster. */
+/** One consumer for each group, or a single one without a group. */
+function openConsumers(
+  context: LoadContext,
+  options: { readonly fromBeginning?: boolean },
+): Consumer[] {
+  const { groupIds } = context.settings
+  if (groupIds === undefined) return [openConsumer(context, options)]
+  const consumers = groupIds.map(groupId => openConsumer(context, { ...options, groupId }))
+  // Wait for the last commits, which would otherwise create a group again after its deletion.
+  context.stack.defer(async () => {
+    await Promise.allSettled(consumers.map(consumer => consumer.close({ timeoutMs: 1_000 })))
+  })
+  return consumers
+}
+
+/** The partitions are assigned manually, so that a thread receives the records that it has sent. */
 function openConsumer(
   { kafka, settings, stack }: LoadContext,
-  options: { readonly fromBeginning?: boolean; readonly maxWaitMs?: number },
-) {
+  options: {
+    readonly fromBeginning?: boolean
+    readonly maxWaitMs?: number
+    readonly groupId?: string
+  },
+): Consumer {
   const partitions = settings.partitions.map(partition => ({ topic: settings.name, partition }))
   const consumer = kafka.consumer({ ...options, partitions })
   stack.defer(() => consumer.close(immediately))

@@ -6,15 +6,26 @@ import { Command, InvalidArgumentError, Option } from 'commander'
 import { parseNameValue } from '../arguments.ts'
 import { type BenchFlags, benchOptions } from '../bench/bench-options.ts'
 import { faultKinds, parseFault } from '../bench/fault-spec.ts'
-import { maxDurationMs, maxRate, maxRounds, type Workload } from '../bench/settings.ts'
+import {
+  maxDurationMs,
+  maxGroups,
+  maxJobBytes,
+  maxRate,
+  maxRecordBytes,
+  maxRounds,
+  type Workload,
+} from '../bench/settings.ts'
 import { type GlobalOptions, withAdmin } from '../options.ts'
 
-const maxRecordBytes = 16 * 2 ** 20
-/** The maximum size of a job's payload. */
-const maxJobBytes = 1_000_000
-
 /** Flags that have no effect without another one. */
-const needs = { durability: 'cluster', fault: 'cluster', threshold: 'baseline', maxRate: 'maxP99' }
+const needs = {
+  backlog: 'rate',
+  clusterConfig: 'cluster',
+  durability: 'cluster',
+  fault: 'cluster',
+  threshold: 'baseline',
+  maxRate: 'maxP99',
+}
 /** The global flags that name an existing cluster. */
 const connectionFlags = [
   'brokers',
@@ -49,6 +60,8 @@ export function benchCommand(stopped: () => AbortSignal): Command {
     subcommand('produce', 'produce records and measure throughput and acknowledgement latency', [
       ...paceOptions(),
       ...producerOptions(),
+      backlogOption(),
+      groupsOption('the backlog'),
       ...topicOptions('write to this existing topic'),
     ]),
     subcommand('consume', 'read a topic repeatedly from the start and measure throughput', [
@@ -57,17 +70,20 @@ export function benchCommand(stopped: () => AbortSignal): Command {
         .default(100e6, '100MB')
         .conflicts('topic'),
       sizeOption(maxRecordBytes).conflicts('topic'),
+      payloadOption().conflicts('topic'),
       compressionOption().conflicts('topic'),
       ...topicOptions('read this existing topic'),
     ]),
     subcommand('latency', 'measure the end-to-end latency from producer to consumer', [
       ...paceOptions(1_000),
       ...producerOptions(),
+      groupsOption('every record'),
       ...topicOptions('write to and read this existing topic'),
     ]),
     subcommand('queue', 'add and run jobs, and measure throughput and end-to-end latency', [
       ...paceOptions(),
       sizeOption(maxJobBytes),
+      payloadOption(),
       new Option('--concurrency <jobs>', 'maximum number of concurrent jobs per thread')
         .argParser(upTo(100_000))
         .default(100),
@@ -138,6 +154,10 @@ function clusterOptions(): Option[] {
       .argParser(upTo(26))
       .conflicts('topic'),
     new Option(
+      '--cluster-config <name=value>',
+      'a broker config of the temporary cluster; may be repeated',
+    ).argParser(parseNameValue),
+    new Option(
       '--durability <level>',
       'whether the temporary cluster flushes a record before it is acknowledged (fsync), or leaves it in the page cache (os)',
     )
@@ -177,6 +197,10 @@ function paceOptions(defaultRate?: number): Option[] {
 function producerOptions(): Option[] {
   return [
     sizeOption(maxRecordBytes),
+    payloadOption(),
+    new Option('--keys <count>', 'give the records this many different keys, in turn').argParser(
+      upTo(1_000_000_000),
+    ),
     new Option('--acks <acks>', 'wait for all in-sync replicas (all), the leader (1) or none (0)')
       .choices(['all', '-1', '1', '0'])
       .default('all'),
@@ -188,6 +212,29 @@ function sizeOption(maxBytes: number): Option {
   return new Option('-s, --size <bytes>', 'the size of each record value, such as 100 or 10KiB')
     .argParser(byteSize(maxBytes))
     .default(1_024)
+}
+
+function payloadOption(): Option {
+  return new Option(
+    '--payload-file <file>',
+    'use the whole content of this file as the value of every record',
+  ).conflicts('size')
+}
+
+function groupsOption(what: string): Option {
+  return new Option(
+    '--groups <count>',
+    `number of consumer groups, each of which reads ${what} and commits its offsets`,
+  ).argParser(upTo(maxGroups))
+}
+
+function backlogOption(): Option {
+  return new Option(
+    '--backlog <bytes>',
+    'first write this much, and measure how consumers catch up while --rate continues',
+  )
+    .argParser(byteSize(2 ** 40))
+    .conflicts(['topic', 'maxP99'])
 }
 
 function compressionOption(): Option {
