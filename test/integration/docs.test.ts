@@ -14,7 +14,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { filesBelow, readFile, repositoryRoot } from '../../scripts/repository.ts'
 import { Program as Process } from '../runtimes/program.ts'
 import { linkPackages } from './package/cached-directory.ts'
-import { buildTimeoutMs, installedApplication } from './package/installed.ts'
+import { buildTimeoutMs, installedApplication, installedCommand } from './package/installed.ts'
 import { nodeOf, oldestNode } from './package/workplace.ts'
 import { testCluster } from './test-cluster.ts'
 
@@ -90,6 +90,18 @@ test.each(programs.map(each => [each.name, each] as const))('%s runs', async (na
   const { stderr } = await execute(node, args, { cwd: emptyWorkspace(), env, timeout: 240_000 })
   // Embedded brokers log warnings to stderr, for example when the program has killed a broker.
   expect(stderr.replaceAll(/^\{"level":"warn".*\n/gm, '')).toBe('')
+})
+
+test('the benchmarks of README.md run', async () => {
+  const commands = [...readFile('README.md').matchAll(/^npx klamm (bench .*)$/gm)]
+  expect(commands).not.toEqual([])
+  const lightLoad = ['--rate', '100', '--warm-up', '0']
+  for (const [, command = ''] of commands) {
+    const args = [await installedCommand(), ...command.split(' '), ...lightLoad]
+    // An error, a lost record or a run without records gives an exit code other than 0.
+    const { stdout } = await execute(oldNode, args, { cwd: emptyWorkspace(), timeout: 240_000 })
+    expect(stdout).toContain('p99')
+  }
 })
 
 test('the first pages have no `using` declaration, also in fragments that do not run', () => {
