@@ -114,7 +114,7 @@ export function diagnose(states: PeerStates): string {
     return (
       `${peerName(self)} gets no messages from the controller, ${peerName(controller)}, although ` +
       'the cluster has a quorum; check that each can connect to the address of the other: ' +
-      'firewall rules, DNS, and peers.advertised'
+      'firewall rules, DNS, and peers.advertise'
     )
   }
   const missing = others.filter(each => !isRunning(each))
