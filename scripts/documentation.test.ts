@@ -93,7 +93,7 @@ const optionTables: readonly OptionTable[] = [
     resolve: resolveConsumerOptions,
   },
   {
-    page: 'queues/share-consumer',
+    page: 'reference/share-consumer',
     heading: 'Options',
     names: [
       ...membersOf('packages/client/src/share/share-options.ts', 'ShareConsumerOptions'),
