@@ -1,32 +1,33 @@
-// Reads the JSON result of an earlier run as a baseline.
+// Reads the JSON result of an earlier run for a comparison.
 
 import { ConfigError } from '@klamm/base/env'
 import { readTextFile } from '@klamm/base/node'
 import { InvalidArgumentError } from 'commander'
 import type { ComparedRun } from './comparison.ts'
 import { latencyFields, type RoundFigures } from './metrics.ts'
-import { maxRounds, type Workload } from './settings.ts'
+import { maxRounds } from './settings.ts'
 
 /** The result of the longest run, with a point for each of its seconds, is smaller. */
 const maxBytes = 128 * 2 ** 20
 
 type Fields = Readonly<Record<string, unknown>>
 
-/** Throws InvalidArgumentError unless the file has a result of this workload. */
-export function readBaseline(path: string, workload: Workload): ComparedRun {
+/** Throws InvalidArgumentError unless the file has a result (of `workload`, if given). */
+export function readResult(name: string, path: string, workload?: string): ComparedRun {
   try {
     return parseBaseline(readTextFile(path, { maxBytes }), workload)
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error
-    throw new InvalidArgumentError(`--baseline ${path}: ${error.message}`)
+    throw new InvalidArgumentError(`${name} ${path}: ${error.message}`)
   }
 }
 
 /** Throws ConfigError. */
-export function parseBaseline(text: string, workload: Workload): ComparedRun {
+export function parseBaseline(text: string, workload?: string): ComparedRun {
   const result = fieldsOf(parseJson(text), 'the content')
   const settings = fieldsOf(result.settings, 'settings')
-  if (settings.workload !== workload) {
+  if (typeof settings.workload !== 'string') throw malformed('settings.workload', 'a string')
+  if (workload !== undefined && settings.workload !== workload) {
     const found = JSON.stringify(settings.workload)
     throw new ConfigError(`its workload must be "${workload}", like this run's, got ${found}`)
   }

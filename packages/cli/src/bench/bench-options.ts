@@ -4,7 +4,7 @@
 import type { Durability } from '@klamm/cluster'
 import { InvalidArgumentError } from 'commander'
 import { printStatus } from '../output.ts'
-import { readBaseline } from './baseline-file.ts'
+import { readResult } from './baseline-file.ts'
 import { type ComparedRun, minRounds } from './comparison.ts'
 import { checkFaults, type FaultSpec } from './fault-spec.ts'
 import { checkOutputFiles } from './output-files.ts'
@@ -40,6 +40,7 @@ export interface BenchFlags {
   readonly baseline?: string
   /** In percent. */
   readonly threshold: number
+  readonly strict?: boolean
   /** The number of brokers of a temporary cluster. */
   readonly cluster?: number
   readonly clusterConfig?: Readonly<Record<string, string>>
@@ -92,7 +93,7 @@ export function benchOptions(workload: Workload, flags: BenchFlags): BenchOption
       )
   }
   const baselineRun =
-    flags.baseline === undefined ? undefined : readBaseline(flags.baseline, workload)
+    flags.baseline === undefined ? undefined : readResult('--baseline', flags.baseline, workload)
   checkOutputFiles({ ...flags, 'payload-file': payloadFile })
   const rounds = roundsOf(flags, baselineRun)
   return {

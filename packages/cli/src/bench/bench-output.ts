@@ -11,7 +11,7 @@ import {
   printStatus,
   write,
 } from '../output.ts'
-import type { MetricComparison } from './comparison.ts'
+import type { Comparison, MetricComparison } from './comparison.ts'
 import { formatNumber, rangeText, unitOf } from './figures-text.ts'
 import { minRecordsFor } from './metrics.ts'
 import {
@@ -53,11 +53,24 @@ export function printRun(output: OutputOptions, report: RunReport): void {
   }
   printLoadWarnings(report)
   printErrors(report.errors)
-  for (const warning of comparison?.warnings ?? []) printStatus(`warning: ${warning}`)
-  if (comparison?.verdict === 'slower' || comparison?.verdict === 'inconclusive')
-    printStatus(`klamm: compared with the baseline: ${verdictText(comparison)}`)
+  if (comparison !== undefined) printFindings(comparison)
   if (loss !== undefined && loss.status !== 'none')
     printStatus(`klamm: lost: ${lossText(loss, unitOf(settings))}`)
+}
+
+export function printComparison(output: OutputOptions, comparison: Comparison): void {
+  if (!isHumanReadable(output)) printJson(comparison)
+  else {
+    printFields(output, { verdict: verdictText(comparison) })
+    printTable(output, comparison.metrics, comparisonColumns)
+  }
+  printFindings(comparison)
+}
+
+function printFindings(comparison: Comparison): void {
+  for (const warning of comparison.warnings) printStatus(`warning: ${warning}`)
+  if (comparison.verdict === 'slower' || comparison.verdict === 'inconclusive')
+    printStatus(`klamm: compared with the baseline: ${verdictText(comparison)}`)
 }
 
 export function printSweep(output: OutputOptions, report: SweepReport): void {

@@ -22,8 +22,8 @@ function metric(current: ComparedRun, baseline: ComparedRun, name: string) {
 
 test.each([
   ['the same rounds', [900, 1_000, 1_100], 'none'],
-  ['a much lower median with one round inside the spread', [300, 400, 950], 'none'],
-  ['rounds below the spread, but within the threshold', [700, 750, 810], 'none'],
+  ['a much lower median with one round inside the spread', [300, 400, 950], 'inconclusive'],
+  ['rounds below the spread, but within the threshold', [700, 750, 810], 'inconclusive'],
   ['rounds below the spread and the threshold', [700, 750, 809], 'slower'],
   ['no throughput', [0, 0, 0], 'slower'],
   ['rounds above the spread and the threshold', [1_211, 1_300, 1_400], 'faster'],
@@ -33,7 +33,7 @@ test.each([
 
 test('the threshold decides how far apart the rounds must be', () => {
   const lower = speeds(700, 750, 800)
-  expect([0, 20].map(each => compare(lower, usual, each).verdict)).toEqual(['slower', 'none'])
+  expect([0, 30].map(each => compare(lower, usual, each).verdict)).toEqual(['slower', 'none'])
 })
 
 test('a higher latency is slower, and a lower one faster', () => {
@@ -63,6 +63,16 @@ test.each([
     reason: expect.stringContaining(reason),
     changePercent: expect.any(Number),
   })
+})
+
+test('noise is told from the other reasons for no verdict', () => {
+  const noisy = speeds(300, 400, 950)
+  const few = run(noisy.rounds.map(each => ({ ...each, records: 999 })))
+  expect([noisy, few, usual].map(each => compare(each, usual, 10).isNoisy)).toEqual([
+    true,
+    false,
+    false,
+  ])
 })
 
 test('a p99 of few records is not compared, but their p50 is', () => {

@@ -2,10 +2,12 @@
 
 import type { Machine } from './machine.ts'
 import { type Metric, metrics, type RoundFigures, valuesOf } from './metrics.ts'
-import { differenceOf, type Range, rangeOf } from './statistics.ts'
+import { changeOf, type Range, rangeOf } from './statistics.ts'
 
 /** The spread of fewer rounds says too little about the noise. */
 export const minRounds = 3
+
+const noiseReason = 'too much noise for this many rounds; raise --rounds or --duration'
 
 export type Verdict = 'slower' | 'inconclusive' | 'faster' | 'none'
 
@@ -36,6 +38,8 @@ export interface MetricComparison {
 
 export interface Comparison {
   readonly verdict: Verdict
+  /** Whether the verdict is `inconclusive` for no other reason than noise. */
+  readonly isNoisy: boolean
   readonly thresholdPercent: number
   readonly baselineVersion: string | undefined
   readonly metrics: readonly MetricComparison[]
@@ -50,9 +54,11 @@ export function compare(
   const compared = metrics
     .filter(metric => valuesOf(metric, [...current.rounds, ...baseline.rounds]).length > 0)
     .map(metric => compareMetric(metric, current, baseline, thresholdPercent / 100))
+  const reasons = compared.flatMap(({ reason }) => reason ?? [])
   const verdict = precedence.find(each => compared.some(metric => metric.verdict === each))
   return {
     verdict: verdict ?? 'inconclusive',
+    isNoisy: verdict === 'inconclusive' && reasons.every(reason => reason === noiseReason),
     thresholdPercent,
     baselineVersion: baseline.version,
     metrics: compared,
@@ -77,7 +83,12 @@ function compareMetric(
   const figures = { name: metric.name, baseline: before, current: now, changePercent }
   const reason = doubtOf(metric, baseline, 'the baseline') ?? doubtOf(metric, current, 'this run')
   if (reason !== undefined) return { ...figures, verdict: 'inconclusive', reason }
-  const difference = differenceOf(now as Range, before as Range, threshold)
+  const difference = changeOf(
+    valuesOf(metric, current.rounds),
+    valuesOf(metric, baseline.rounds),
+    threshold,
+  )
+  if (difference === 'noisy') return { ...figures, verdict: 'inconclusive', reason: noiseReason }
   if (difference === 'none') return { ...figures, verdict: 'none' }
   return {
     ...figures,
@@ -101,7 +112,9 @@ function doubtOf(metric: Metric, run: ComparedRun, name: string): string | undef
 const settingsSinceVersions: readonly string[] = ['durationSeconds', 'config', 'fill']
 
 function warningsOf(current: ComparedRun, baseline: ComparedRun): string[] {
-  const unknown = baseline.version === undefined ? settingsSinceVersions : []
+  const unknown = [baseline.version, current.version].includes(undefined)
+    ? settingsSinceVersions
+    : []
   const settings = differences(normal(current.settings), normal(baseline.settings), unknown)
   const machine = differences(current.machine ?? {}, baseline.machine ?? {}, [])
   const warnings: string[] = []

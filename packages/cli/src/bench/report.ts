@@ -113,6 +113,7 @@ export function runReportOf(
 }
 
 type Outcome = keyof typeof exitCodes
+type Compared = Pick<Comparison, 'verdict'> & { readonly isNoisy?: boolean }
 
 /**
  * Whether reading has not resumed after a fault. A consumer retries without an error, and has no
@@ -145,17 +146,25 @@ export function outcomeOfRun(
     Parameters<typeof endsStalled>[0] & {
       readonly rounds: readonly { readonly records: number }[]
       readonly loss?: Pick<Loss, 'status'> | undefined
-      readonly comparison?: Pick<Comparison, 'verdict'> | undefined
+      readonly comparison?: Compared | undefined
     },
+  isStrict = false,
 ): Outcome {
   const { loss, comparison, errors, rounds, isInterrupted } = report
   if (loss?.status === 'lost') return 'unhealthy'
   const isEmpty = !isInterrupted && rounds.some(({ records }) => records === 0)
   if (errors.length > 0 || isEmpty) return 'failed'
-  if (comparison?.verdict === 'slower') return 'tooSlow'
+  const compared = comparison && outcomeOfComparison(comparison, isStrict)
+  if (compared === 'tooSlow') return compared
   if (report.backlog?.isDrained === false) return 'inconclusive'
-  const isOpen = comparison?.verdict === 'inconclusive' || loss?.status === 'unverified'
+  const isOpen = compared === 'inconclusive' || loss?.status === 'unverified'
   return isOpen || endsStalled(report) ? 'inconclusive' : 'done'
+}
+
+/** Noise fails a run only on request, because it is common on the shared machines of CI. */
+export function outcomeOfComparison({ verdict, isNoisy }: Compared, isStrict = false): Outcome {
+  if (verdict === 'slower') return 'tooSlow'
+  return verdict === 'inconclusive' && (isStrict || !isNoisy) ? 'inconclusive' : 'done'
 }
 
 export function outcomeOfSweep({ status }: Sweep): Outcome {

@@ -68,8 +68,11 @@ async function measureRounds(run: Run): Promise<void> {
   printRun(run.globals, report)
   save(options, report)
   if (options.chart !== undefined)
-    writeFileSync(options.chart, (await import('./chart.ts')).runPage(report, totals))
-  const outcome = outcomeOfRun(report)
+    writeFileSync(
+      options.chart,
+      (await import('./chart.ts')).runPage(report, totals, options.baselineRun),
+    )
+  const outcome = outcomeOfRun(report, options.strict)
   if (failure !== undefined) {
     if (outcome !== 'unhealthy') throw failure
     printStatus(`klamm: ${(failure as Error).message}`)

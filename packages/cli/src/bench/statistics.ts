@@ -1,5 +1,7 @@
 // Statistics over the rounds of a benchmark, and the rule that tells a difference from noise.
 
+import { ranksHigher } from './rank-test.ts'
+
 /** At least half of the rounds lie between `low` and `high`. */
 export interface Spread {
   readonly median: number
@@ -44,4 +46,36 @@ export function differenceOf(
 ): 'lower' | 'higher' | 'none' {
   if (now.max < (1 - threshold) * before.min) return 'lower'
   return now.min > (1 + threshold) * before.max ? 'higher' : 'none'
+}
+
+/** Rounds that typically deviate from their median by more than this share can hide a change. */
+const maxDeviation = 0.2
+
+/**
+ * How the rounds of `now` differ from those of `before`. `threshold` is the fraction by which the
+ * median may change. `noisy` means that the rounds show neither a change nor its absence.
+ */
+export function changeOf(
+  now: readonly number[],
+  before: readonly number[],
+  threshold: number,
+): 'lower' | 'higher' | 'none' | 'noisy' {
+  // Three rounds are too few for the rank test, but their ranges can be far apart.
+  const ofRanges = differenceOf(rangeOf(now), rangeOf(before), threshold)
+  if (ofRanges !== 'none') return ofRanges
+  const [median, former] = [medianOf(now), medianOf(before)]
+  if (median > (1 + threshold) * former) return isAbove(now, before) ? 'higher' : 'noisy'
+  if (median < (1 - threshold) * former) return isAbove(before, now) ? 'lower' : 'noisy'
+  const limit = Math.max(threshold, maxDeviation)
+  return deviates(now, limit) || deviates(before, limit) ? 'noisy' : 'none'
+}
+
+function isAbove(values: readonly number[], others: readonly number[]): boolean {
+  // One stalled round of five defeats the rank test, however large the change is.
+  return ranksHigher(values, others) || spreadOf(values).low > 2 * spreadOf(others).high
+}
+
+function deviates(values: readonly number[], share: number): boolean {
+  const median = medianOf(values)
+  return medianOf(values.map(value => Math.abs(value - median))) > share * median
 }

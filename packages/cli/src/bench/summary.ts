@@ -83,7 +83,7 @@ export function lossText({ lost, acknowledged, duplicates, reason }: Loss, unit:
 }
 
 export function verdictText({ verdict, metrics, thresholdPercent }: Comparison): string {
-  if (verdict === 'none') return `no difference beyond the spread and ${thresholdPercent} %`
+  if (verdict === 'none') return `no difference beyond ${thresholdPercent} %`
   const deciding = metrics.filter(metric => metric.verdict === verdict)
   const details = deciding.map(
     each => each.reason ?? `${each.name} ${changeText(each) ?? ''}`.trim(),

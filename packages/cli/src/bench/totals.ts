@@ -131,6 +131,10 @@ export class Totals {
     }
   }
 
+  get latencyCount(): number {
+    return this.#latencies.totalCount
+  }
+
   /** The latency at each of the percentiles. */
   latenciesMs(percentiles: readonly number[]): number[] {
     return percentiles.map(percentile => latencyMs(this.#latencies, percentile))

@@ -5,6 +5,7 @@ import { sizeBytes } from '@klamm/node/config/size'
 import { Command, InvalidArgumentError, Option } from 'commander'
 import { parseNameValue } from '../arguments.ts'
 import { type BenchFlags, benchOptions } from '../bench/bench-options.ts'
+import type { CompareFlags } from '../bench/compare-files.ts'
 import { faultKinds, parseFault } from '../bench/fault-spec.ts'
 import {
   maxDurationMs,
@@ -24,6 +25,7 @@ const needs = {
   durability: 'cluster',
   fault: 'cluster',
   threshold: 'baseline',
+  strict: 'baseline',
   maxRate: 'maxP99',
 }
 /** The global flags that name an existing cluster. */
@@ -96,7 +98,19 @@ export function benchCommand(stopped: () => AbortSignal): Command {
   ]
   const bench = new Command('bench').description('measure the throughput and latency of a cluster')
   for (const command of commands) bench.addCommand(command)
-  return bench
+  return bench.addCommand(compareCommand())
+}
+
+function compareCommand(): Command {
+  const command = new Command('compare')
+    .description('compare two saved results, and exit with 11 if the second is slower')
+    .argument('<baseline>', 'the JSON result of the earlier run')
+    .argument('<result>', 'the JSON result of the later run')
+  for (const option of verdictOptions()) command.addOption(option)
+  return command.action(async (baseline: string, result: string) => {
+    const { compareFiles } = await import('../bench/compare-files.ts')
+    compareFiles(baseline, result, command.optsWithGlobals<CompareFlags>())
+  })
 }
 
 function checkCombination(command: Command): void {
@@ -139,12 +153,16 @@ function comparisonOptions(): Option[] {
       '--baseline <file>',
       'compare with this JSON result, and exit with 11 if the run is slower',
     ),
-    new Option(
-      '--threshold <percent>',
-      'how far all rounds must be from all rounds of the baseline to differ',
-    )
+    ...verdictOptions(),
+  ]
+}
+
+function verdictOptions(): Option[] {
+  return [
+    new Option('--threshold <percent>', "how far a median must be from the baseline's to differ")
       .argParser(percent)
       .default(10),
+    new Option('--strict', 'exit with 12 if the rounds are too noisy for a verdict'),
   ]
 }
 

@@ -1,0 +1,30 @@
+import { expect, test } from 'vitest'
+import { percentileCharts, roundCharts, sweepCharts } from './chart-data.ts'
+import type { SweepStep } from './sweep.ts'
+
+test.each([
+  [0, undefined],
+  [989, 2.95],
+  [1e7, 5],
+])('the percentiles of %i samples end at %s nines', (latencyCount, nines) => {
+  expect(percentileCharts({ latencyCount, latenciesMs: () => [] })[0]?.x.at(-1)).toBe(nines)
+})
+
+test('the rounds are drawn beside those of the baseline', () => {
+  const rounds = (...all: number[]) => all.map(each => ({ records: 1, recordsPerSecond: each }))
+  expect(roundCharts(rounds(5), rounds(7, 8))).toMatchObject([
+    { lines: [{ label: 'baseline', values: [7, 8] }, { values: [5, null] }] },
+  ])
+  expect(roundCharts(rounds(5), [])).toEqual([])
+})
+
+test('a sweep is in the order of its rates, and shows a step that completed nothing', () => {
+  const steps: SweepStep[] = [
+    { rate: 200, recordsPerSecond: 0, outcome: 'errors', latencyMs: undefined, errors: [] },
+    { rate: 100, recordsPerSecond: 99, outcome: 'passed', latencyMs: undefined, errors: [] },
+  ]
+  expect(sweepCharts({ maxP99Ms: 5, rate: 100, status: 'found', steps }, '')[1]).toMatchObject({
+    x: [100, 200],
+    lines: [{ values: [99, 0] }, {}, { label: 'errors', values: [null, 0] }],
+  })
+})
