@@ -197,6 +197,10 @@ const nodeImporters: readonly Permission[] = [
     files: ['packages/testing/src/simulation/{node-globals,virtual-timers}.ts'],
     why: "Node's timers and random numbers in users' simulated programs",
   },
+  {
+    files: ['packages/testing/src/test-cluster/token-issuer.ts'],
+    why: 'the signing key of OAuth tokens, and the file from which brokers read it',
+  },
   { files: ['packages/http/src/*', 'packages/console/src/server/**'], why: 'HTTP servers' },
   {
     files: ['packages/node/src/registry-listener/*'],

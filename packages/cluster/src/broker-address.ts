@@ -1,5 +1,6 @@
 // The addresses at which clients reach one broker.
 
+import { ConfigError } from '@klamm/base/env'
 import type { NodeOptions } from '@klamm/node/run/node-options'
 
 /** A broker's id and zone, and where clients reach it. */
@@ -14,6 +15,17 @@ export interface BrokerAddress {
     readonly host: string
     readonly port: number
   }[]
+}
+
+/** Lets the system choose the port of each listener. Throws ConfigError if one is advertised. */
+export function withFreePorts(options: NodeOptions): NodeOptions {
+  const { brokerId, listeners } = options
+  if (listeners.some(({ advertised }) => advertised !== undefined)) {
+    throw new ConfigError(
+      `cannot change the address of broker ${brokerId}: remove advertised.listeners, which sets it`,
+    )
+  }
+  return { ...options, listeners: listeners.map(plan => ({ ...plan, port: 0 })) }
 }
 
 /** Returns the advertised addresses of a broker's client listeners. */

@@ -16,7 +16,7 @@ import type { NodeState } from '@klamm/node/metrics/health'
 import type { ObserveServer } from '@klamm/node/metrics/http'
 import type { NodeOptions } from '@klamm/node/run/node-options'
 import { Supervisor, type SupervisorOptions } from './auto-restart/supervisor.ts'
-import { type BrokerAddress, brokerAddressOf } from './broker-address.ts'
+import { type BrokerAddress, brokerAddressOf, withFreePorts } from './broker-address.ts'
 import { InProcessNetwork } from './clients/in-process.ts'
 import { type LocalAccess, localAccessOf } from './clients/local-access.ts'
 import { OpenClients } from './clients/open-clients.ts'
@@ -88,6 +88,7 @@ export class Cluster implements AsyncDisposable {
     isRunning: brokerId => this.#isResponsive(brokerId),
     isInline: () => this.#launcher.time !== undefined,
     disks: { whileStopped: (brokerId, use) => this.#whileStopped(brokerId, use) },
+    restartOnNewPorts: brokerIds => this.#restartOnNewPorts(brokerIds),
     apply: async (brokerId, faults) => {
       const applied = this.#nodes.get(brokerId)?.setFaults(faults)
       // Do not wait for a paused broker: it applies the faults when it resumes.
@@ -272,8 +273,7 @@ export class Cluster implements AsyncDisposable {
 
   /** Shuts one broker down gracefully, after transferring its partition leaderships. */
   async stop(brokerId: number): Promise<void> {
-    const node = await this.#removeForStop(brokerId)
-    if (node !== undefined) await this.#stopped(brokerId, node.stop('alone'))
+    await this.#stop(brokerId, 'alone')
   }
 
   /** Kills one broker immediately, like a crash. It is not restarted automatically. */
@@ -475,9 +475,7 @@ export class Cluster implements AsyncDisposable {
     const data = this.#optionsOf(brokerId).dataDirectory ?? this.#launcher.memory?.engine(brokerId)
     if (data === undefined) throw new ConfigError(`broker ${brokerId} has not started yet`)
     const isUp = this.#nodes.has(brokerId)
-    if (isUp && !this.#isResponsive(brokerId)) {
-      throw new ConfigError(`broker ${brokerId} is paused: resume or kill it first`)
-    }
+    this.#assertNotPaused(brokerId)
     const wasRestarting = await this.#supervisor?.release(brokerId)
     if (this.#nodes.has(brokerId)) await this.stop(brokerId)
     await Promise.allSettled([...this.#stopping, this.#cleanups.get(brokerId)])
@@ -486,6 +484,30 @@ export class Cluster implements AsyncDisposable {
     } finally {
       if (isUp || wasRestarting) await this.restart(brokerId)
     }
+  }
+
+  async #restartOnNewPorts(brokerIds: readonly number[]): Promise<void> {
+    this.#assertOpen('change an address')
+    await Promise.allSettled([...this.#starting, ...this.#stopping])
+    const moved = brokerIds.map(id => {
+      this.#assertNotPaused(id)
+      return withFreePorts(this.#nextOptions.get(id) ?? this.#optionsOf(id))
+    })
+    await Promise.all(brokerIds.map(id => this.#supervisor?.release(id)))
+    const running = brokerIds.filter(id => this.#nodes.has(id))
+    const isAll = running.length === this.#nodes.size
+    if (isAll) await Promise.all(running.map(id => this.#nodes.get(id)?.announceStop?.('all')))
+    await Promise.all(running.map(id => this.#stop(id, isAll ? 'all' : 'alone')))
+    for (const [address, id] of this.#brokerIdsByAddress) {
+      if (brokerIds.includes(id)) this.#brokerIdsByAddress.delete(address)
+    }
+    for (const options of moved) this.#nextOptions.set(options.brokerId, options)
+    await Promise.all(brokerIds.map(id => this.restart(id)))
+  }
+
+  async #stop(brokerId: number, scope: 'alone' | 'all'): Promise<void> {
+    const node = await this.#removeForStop(brokerId)
+    if (node !== undefined) await this.#stopped(brokerId, node.stop(scope))
   }
 
   /** Keeps automatically chosen ports, because clients already know them. */
@@ -623,6 +645,11 @@ export class Cluster implements AsyncDisposable {
   #isResponsive(brokerId: number): boolean {
     const node = this.#nodes.get(brokerId)
     return node !== undefined && !this.#paused.has(node)
+  }
+
+  #assertNotPaused(brokerId: number): void {
+    if (!this.#nodes.has(brokerId) || this.#isResponsive(brokerId)) return
+    throw new ConfigError(`broker ${brokerId} is paused: resume or kill it first`)
   }
 
   #assertOpen(action: string): void {

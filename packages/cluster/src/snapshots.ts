@@ -52,6 +52,11 @@ export class Snapshots {
     this.#spec = members.save().spec
   }
 
+  /** The brokers' static configs, which a snapshot replaces when it is loaded. */
+  get config(): ReadonlyMap<string, string> {
+    return this.#members.save().spec.config
+  }
+
   get obstacle(): string | undefined {
     return obstacleToSnapshots(this.#spec)
   }

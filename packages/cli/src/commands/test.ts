@@ -12,6 +12,7 @@ interface TestOptions
   readonly topic?: SeededTopics
   readonly seed?: string
   readonly schemaRegistry?: true
+  readonly oauth?: true
 }
 
 export function testCommand(): Command {
@@ -35,6 +36,7 @@ export function testCommand(): Command {
     .option('-c, --config <name=value>', 'a Kafka broker config; may be repeated', parseNameValue)
     .option('--topic <name[:partitions]>', 'a topic to create; may be repeated', parseTopic)
     .option('--schema-registry', 'serve a schema registry, and set SCHEMA_REGISTRY_URL')
+    .option('--oauth', 'make clients authenticate with tokens from POST /v1/oauth-tokens')
     .option('--seed <file>', 'a JSON file with topics and their records, as for POST /v1/seed')
     .addOption(
       new Option('--log-level <level>', 'the minimum level logged to standard error')

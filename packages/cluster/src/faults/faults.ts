@@ -2,7 +2,7 @@
 
 import { type Clock, ConfigError } from '@klamm/base/env'
 import type { Admin } from '@klamm/client'
-import { checkBrokerId, checkText } from './checks.ts'
+import { checkBrokerId, checkedOptions, checkText } from './checks.ts'
 import { type BrokerDisks, corruptDisk, type DiskCorruption } from './corrupt-disk.ts'
 import { checkExpiry, expireMember, type MemberExpiry } from './expire-member.ts'
 import type { FaultQuestion, NodeFaultList } from './fault.ts'
@@ -40,6 +40,8 @@ interface FaultsOptions {
   readonly isInline?: () => boolean
   /** Undefined if the brokers' data is out of reach. */
   readonly disks?: BrokerDisks
+  /** Undefined if the brokers have no ports. */
+  readonly restartOnNewPorts?: (brokerIds: readonly number[]) => Promise<void>
   /** Resolves once the broker has applied the faults, or immediately if it is not running. */
   readonly apply: (brokerId: number, faults: NodeFaultList) => Promise<void>
 }
@@ -62,6 +64,8 @@ export class Faults {
   readonly #options: FaultsOptions
   /** By id, oldest first. */
   readonly #faults = new Map<number, InjectedFault>()
+  /** The ids of the brokers that `changeAddress` is restarting. */
+  readonly #moving = new Set<number>()
   #lastId = 0
   #isClosed = false
 
@@ -209,6 +213,28 @@ export class Faults {
     const { disks, brokerIds } = this.#options
     if (disks === undefined) throw new ConfigError("this cluster's disks cannot be corrupted")
     return await corruptDisk(disks, brokerIds(), corruption)
+  }
+
+  /**
+   * Restarts one broker, or all at once, on new ports and with the same data, and resolves when
+   * they are ready. The old addresses refuse connections. A stopped or killed broker is started.
+   * Throws ConfigError if a broker is paused, or `advertised.listeners` is set.
+   */
+  async changeAddress(options: { readonly brokerId?: number | undefined } = {}): Promise<void> {
+    const { restartOnNewPorts, brokerIds } = this.#options
+    if (restartOnNewPorts === undefined) throw new ConfigError("this cluster's addresses are fixed")
+    checkedOptions('faults.changeAddress()', options, ['brokerId'])
+    const { brokerId } = options
+    if (brokerId !== undefined) checkBrokerId('brokerId', brokerId, brokerIds())
+    const ids = brokerId === undefined ? brokerIds() : [brokerId]
+    const busy = ids.find(id => this.#moving.has(id))
+    if (busy !== undefined) throw new ConfigError(`broker ${busy} is already changing its address`)
+    for (const id of ids) this.#moving.add(id)
+    try {
+      await restartOnNewPorts(ids)
+    } finally {
+      for (const id of ids) this.#moving.delete(id)
+    }
   }
 
   /** Heals all faults. */

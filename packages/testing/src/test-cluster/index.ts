@@ -7,6 +7,7 @@ export {
 } from '../check-handler/check-handler.ts'
 export type { ControlAccess, ControlOptions } from './control-options.ts'
 export { type FixtureSpec, type TestHooks, useTestCluster } from './fixture.ts'
+export type { OauthToken, OauthTokenOptions } from './oauth.ts'
 export type { SeededTopic, SeededTopics } from './seed.ts'
 export type { ClusterSnapshot } from './snapshots.ts'
 export type { AdvanceOptions, TestClock } from './test-clock.ts'

@@ -33,6 +33,8 @@ interface Resettable {
   /** The state of `uniqueName`. A snapshot may hold names that it has returned. */
   readonly names: { count: number }
   readonly helpers: SnapshotHelpers
+  /** The brokers' current static configs. */
+  configNow(): ReadonlyMap<string, string>
   /** Makes the present state the default of `reset`. */
   markSeeded(): void
 }
@@ -78,7 +80,7 @@ export async function startResettable(
   const markSeeded = (): void => {
     if (snapshots.obstacle === undefined) seeded = snapshots.copy()
   }
-  return { cluster, names, helpers, markSeeded }
+  return { cluster, names, helpers, markSeeded, configNow: () => snapshots.config }
 }
 
 function specOfCopy(given: ClusterSpec, { inherited }: Contents): ClusterSpec {

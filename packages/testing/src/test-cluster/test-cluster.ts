@@ -8,6 +8,7 @@ import { helperClientId } from '@klamm/cluster/internal/faults/fault'
 import type { ClusterSpec } from '@klamm/cluster/internal/spec'
 import { type ControlHelpers, type ControlOptions, withControl } from './control-options.ts'
 import { waitForIdle, waitForJob } from './job-waits.ts'
+import { type OauthHelpers, oauthConfig, oauthHelpers } from './oauth.ts'
 import { offerToDefinitions } from './offer.ts'
 import { type SeededTopics, seedTopics } from './seed.ts'
 import { type ClusterSnapshot, type SnapshotHelpers, startResettable } from './snapshots.ts'
@@ -25,6 +26,8 @@ export interface TestClusterSpec extends ClusterSpec {
   readonly from?: ClusterSnapshot | undefined
   /** Serves the control API, for tests in other processes and languages. Default: false. */
   readonly control?: boolean | ControlOptions | undefined
+  /** Makes TCP clients authenticate with the tokens of `oauthToken`. Default: false. */
+  readonly oauth?: boolean | undefined
 }
 
 /** @inline */
@@ -77,7 +80,7 @@ export interface TestHelpers {
 }
 
 /** A cluster with helpers for tests. */
-export type TestCluster = Cluster & TestHelpers & SnapshotHelpers & ControlHelpers
+export type TestCluster = Cluster & TestHelpers & SnapshotHelpers & ControlHelpers & OauthHelpers
 
 /**
  * Overrides the Kafka defaults that would slow tests down: they make rebalances take seconds, and
@@ -100,13 +103,19 @@ const autoCommitIntervalMs = 50
  * they are ready and the topics are seeded. Rejects with ConfigError for an invalid option.
  */
 export async function startTestCluster(spec: TestClusterSpec = {}): Promise<TestCluster> {
-  const { topics = {}, from, control, ...given } = spec
+  const { topics = {}, from, control, oauth = false, ...given } = spec
   const { mode = 'inline', logLevel = 'error', config } = given
-  const defaults = { mode, logLevel, config: { ...testConfig, ...config } }
+  const login = oauth === false ? {} : await oauthConfig(given, { oauth, from })
+  const defaults = { mode, logLevel, config: { ...testConfig, ...login, ...config } }
   await using stack = new AsyncDisposableStack()
-  const { cluster, names, helpers, markSeeded } = await startResettable(given, defaults, from)
+  const { cluster, names, helpers, markSeeded, configNow } = await startResettable(
+    given,
+    defaults,
+    from,
+  )
   stack.use(cluster)
   const testCluster = Object.assign(cluster, helpersOf(cluster, names), helpers) as TestCluster
+  Object.assign(cluster, oauthHelpers(cluster, configNow))
   await cluster.ready()
   await testCluster.seed(topics)
   markSeeded()

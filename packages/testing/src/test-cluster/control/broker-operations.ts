@@ -1,4 +1,4 @@
-// The operations on brokers, leaders, coordinators and the clock.
+// The operations on brokers, leaders, coordinators, the clock and OAuth tokens.
 
 import { durationMs } from '@klamm/base'
 import { corruptionKinds, corruptionTargets } from '@klamm/cluster/internal/faults/corrupt-disk'
@@ -87,6 +87,19 @@ const corruptDisk = operation({
   },
 })
 
+const changeAddress = operation({
+  name: 'changeAddress',
+  method: 'post',
+  path: '/change-address',
+  summary: 'Restarts one broker or all on new ports. The old addresses refuse connections.',
+  body: z.strictObject({ brokerId: brokerId.optional().describe('Default: all brokers at once.') }),
+  result: z.object({ bootstrapServers: z.array(z.string()) }),
+  async run({ cluster }, options) {
+    await cluster.faults.changeAddress(options)
+    return { bootstrapServers: [...cluster.bootstrapServers] }
+  },
+})
+
 const scaling = 'adding or removing a broker'
 
 const addBroker = operation({
@@ -167,13 +180,37 @@ const advanceClock = operation({
   },
 })
 
+const createOauthToken = operation({
+  name: 'createOauthToken',
+  method: 'post',
+  path: '/oauth-tokens',
+  summary: 'Issues a token for SASL/OAUTHBEARER. Needs a cluster with the option oauth.',
+  body: z.strictObject({
+    user: name.optional().describe('The name of the principal. Default: test.'),
+    lifetimeMs: z.int32().min(0).optional().describe('With 0 it has expired. Default: 1 hour.'),
+  }),
+  result: z.object({
+    value: z.string(),
+    expiresAt: z.int().describe("In ms since the epoch, on the cluster's clock."),
+  }),
+  async run({ helpers }, options) {
+    if (helpers.oauthToken !== undefined) return await helpers.oauthToken(options)
+    throw new ApiError(
+      'CONFLICT',
+      'the cluster of klamm up issues no tokens: use klamm test --oauth',
+    )
+  },
+})
+
 export const brokerOperations: readonly Operation[] = [
   describeCluster,
   ...(['kill', 'stop', 'restart', 'pause', 'resume'] as const).map(brokerAction),
   corruptDisk,
+  changeAddress,
   addBroker,
   removeBroker,
   moveLeader,
   moveCoordinator,
   advanceClock,
+  createOauthToken,
 ]

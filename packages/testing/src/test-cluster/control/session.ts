@@ -3,6 +3,7 @@
 
 import type { Cluster, Fault } from '@klamm/cluster'
 import { ApiError } from '@klamm/http/errors'
+import type { OauthHelpers } from '../oauth.ts'
 import type { ClusterSnapshot, SnapshotHelpers } from '../snapshots.ts'
 import type { TestHelpers } from '../test-cluster.ts'
 import { maxHealedFaults, maxSnapshots } from './limits.ts'
@@ -10,7 +11,7 @@ import { maxHealedFaults, maxSnapshots } from './limits.ts'
 /** A cluster and the test helpers for it. In a test cluster they are one object. */
 export interface Controlled {
   readonly cluster: Cluster
-  readonly helpers: Omit<TestHelpers, 'clock'> & Partial<SnapshotHelpers>
+  readonly helpers: Omit<TestHelpers, 'clock'> & Partial<SnapshotHelpers & OauthHelpers>
 }
 
 export class Session {
