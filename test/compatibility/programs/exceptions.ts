@@ -367,7 +367,7 @@ export const exceptions: readonly Exception[] = [
     now: "expect(others).toEqual([...new Set([...shownElsewhere, 'klamm.autopilot.deploy.window.ms', 'klamm.demotion.enable', 'klamm.interrupted.job.hold.ms', 'klamm.queue.purge.interval.ms', 'klamm.upgrade.after.ms'])].sort())",
   },
   {
-    releases: ['0.3.0', '0.4.0'],
+    releases: ['0.3.0', '0.4.0', '0.5.0'],
     file: 'test/integration/cli-test.test.ts',
     corrected: 'The test takes its copy for complete, but faults were added to the control API.',
     was: "expect(requireBundled('klamm/control-api.json'))",
