@@ -481,3 +481,30 @@ test(
     expect(seen).toEqual(['charge', 'refund'])
   }),
 )
+
+test.for(['awaits a stored step', 'wins a race'])('an added step %s in each replay', how =>
+  onStore(async (kafka, { clock }) => {
+    const queue = await kafka.queue('q')
+    const seen: unknown[] = []
+    let isNew = false
+    queue.worker(
+      async (_, { step }) => {
+        const slow = step.run('a', () => clock.sleep(100).then(() => 'x'))
+        await step.run('b', () => 1)
+        if (isNew && how === 'wins a race') {
+          const rival = () => clock.sleep(50).then(() => 'y')
+          seen.push(await Promise.race([step.run('new-x', () => 'x'), step.run('new-y', rival)]))
+        } else if (isNew) seen.push(await step.run('new', async () => await slow))
+        await slow
+        await step.sleep('nap', 2_000)
+        await step.sleep('last', 2_000)
+      },
+      { ...exact, addedSteps: [/^new/] },
+    )
+    await queue.add('a', 1)
+    await clock.sleep(1_000)
+    isNew = true
+    await clock.sleep(10_000)
+    expect(seen).toEqual(['x', 'x'])
+  })(),
+)

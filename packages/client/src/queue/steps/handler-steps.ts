@@ -278,7 +278,12 @@ export class HandlerSteps implements Run {
     mode.observe({ type: 'called', call })
     if (call.kind === 'invoke' || (this.history.replay === 'exact' && !call.isInner)) {
       this.unobserved.add(call)
-      onObserved(call.answer.promise, () => this.unobserved.delete(call))
+      onObserved(call.answer.promise, () => {
+        this.unobserved.delete(call)
+        if (call.isInner || call.isSettled || runningStep(this) === undefined) return
+        machine.awaitedInside()
+        this.turns.next()
+      })
     }
     if (!this.onActivity()) return mode.refusal(call.name)
     if (machine.phase === 'running') this.turns.begun()

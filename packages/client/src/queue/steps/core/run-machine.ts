@@ -202,6 +202,11 @@ export class RunMachine<C extends Call> {
     return this.answers(call.isInner)
   }
 
+  /** A step's function awaits another step, whose end therefore cannot wait for that function. */
+  awaitedInside(): void {
+    this.#leading = undefined
+  }
+
   /** The handler has a promise that will never settle. */
   ignored(): void {
     this.#hasIgnored = true

@@ -122,10 +122,7 @@ export class StepReplay<Call> {
 
   /** The next end, unless the handler has yet to begin a step that comes before it. */
   take(): readonly [JobStep, Call] | undefined {
-    if (!this.#isSorted && this.#ready.length > 1)
-      this.#ready.reverse().sort(([a], [b]) => rankOf(b) - rankOf(a))
-    this.#isSorted = true
-    const { order = 0 } = this.#ready.at(-1)?.[0] ?? {}
+    const { order = 0 } = this.#sorted().at(-1)?.[0] ?? {}
     if (order > (this.missing?.after ?? order)) return undefined
     this.#position = Math.max(this.#position, order)
     return this.#ready.pop()
@@ -133,8 +130,15 @@ export class StepReplay<Call> {
 
   /** The first end of an inserted or inner step. It has no place, so the position stays. */
   takeInserted(): readonly [JobStep, Call] | undefined {
-    const index = this.#ready.findLastIndex(([step]) => step.after === undefined)
+    const index = this.#sorted().findLastIndex(([step]) => step.after === undefined)
     return index < 0 ? undefined : this.#ready.splice(index, 1)[0]
+  }
+
+  #sorted(): (readonly [JobStep, Call])[] {
+    if (!this.#isSorted && this.#ready.length > 1)
+      this.#ready.reverse().sort(([a], [b]) => rankOf(b) - rankOf(a))
+    this.#isSorted = true
+    return this.#ready
   }
 
   /** All ends that are ready, for a handler whose path no longer matters. */
