@@ -58,7 +58,7 @@ async function settle(
     const isGone = jobs?.length === 0
     // A child that is gone may have left a dead letter, or children of its own.
     const isShared = isGone ? row.hasChosenId : jobs?.some(job => !isOwn(row, job, call.erased))
-    if (isGone && (is === 'result' || isShared)) gone.push(row)
+    if (isGone && is === 'result') gone.push(row)
     if (is === 'result') {
       if (!isGone) remaining.add('results', topic, id)
     } else if (jobs === undefined) remaining.add('refused', topic, id)
