@@ -32,6 +32,8 @@ test.each<[number[], string[], string, number]>([
 })
 
 test.each<[object, number, string]>([
+  [{ loss: { status: 'lost' } }, 10, 'has lost records'],
+  [{ backlog: { isDrained: false } }, 12, 'did not drain'],
   [{ errors: [{}] }, 1, 'had errors'],
   [{ settings: { workload: 'queue' } }, 2, 'its workload must be "queue"'],
   [{ settings: {} }, 2, 'settings.workload must be a string'],

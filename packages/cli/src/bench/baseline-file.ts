@@ -47,6 +47,8 @@ export function parseBaseline(text: string, workload?: string): ComparedRun {
     isInterrupted,
     errors: Array.isArray(errors) ? errors : [],
     rounds: figures,
+    loss: result.loss ? Object(result.loss) : undefined,
+    backlog: result.backlog ? Object(result.backlog) : undefined,
   }
 }
 

@@ -5,8 +5,8 @@ import type { OutputOptions } from '../output.ts'
 import { readResult } from './baseline-file.ts'
 import type { BenchFlags } from './bench-options.ts'
 import { printComparison } from './bench-output.ts'
-import { compare } from './comparison.ts'
-import { outcomeOfComparison } from './report.ts'
+import { type ComparedRun, compare } from './comparison.ts'
+import { type Outcome, outcomeOfComparison } from './report.ts'
 
 export type CompareFlags = OutputOptions & Pick<BenchFlags, 'threshold' | 'strict'>
 
@@ -15,9 +15,17 @@ export function compareFiles(baselinePath: string, resultPath: string, flags: Co
   const result = readResult('the result', resultPath)
   const baseline = readResult('the baseline', baselinePath, String(result.settings.workload))
   const comparison = compare(result, baseline, flags.threshold)
-  const hasFailed = result.errors.length > 0 || result.rounds.some(({ records }) => records === 0)
-  const failures = hasFailed ? ['the run of the result had errors, or a round without records'] : []
-  printComparison(flags, { ...comparison, warnings: [...comparison.warnings, ...failures] })
-  const outcome = hasFailed ? 'failed' : outcomeOfComparison(comparison, flags.strict)
+  const [own, ...problems] = problemOf(result)
+  const warnings = problems.map(problem => `the run of the result ${problem}`)
+  printComparison(flags, { ...comparison, warnings: [...comparison.warnings, ...warnings] })
+  const outcome = own === 'done' ? outcomeOfComparison(comparison, flags.strict) : own
   if (outcome !== 'done') throw new Exit(outcome)
+}
+
+function problemOf({ loss, errors, rounds, backlog }: ComparedRun): [Outcome, ...string[]] {
+  if (loss?.status === 'lost') return ['unhealthy', 'has lost records']
+  if (errors.length > 0 || rounds.some(({ records }) => records === 0))
+    return ['failed', 'had errors, or a round without records']
+  if (loss?.status === 'unverified') return ['inconclusive', 'could not check for lost records']
+  return backlog?.isDrained === false ? ['inconclusive', 'did not drain its backlog'] : ['done']
 }

@@ -23,6 +23,8 @@ export interface ComparedRun {
   readonly isInterrupted: boolean
   readonly errors: readonly unknown[]
   readonly rounds: readonly RoundFigures[]
+  readonly loss?: { readonly status?: unknown } | undefined
+  readonly backlog?: { readonly isDrained?: unknown } | undefined
 }
 
 export interface MetricComparison {

@@ -112,7 +112,7 @@ export function runReportOf(
   return { ...run, comparison: baselineRun && compare(run, baselineRun, threshold) }
 }
 
-type Outcome = keyof typeof exitCodes
+export type Outcome = keyof typeof exitCodes
 type Compared = Pick<Comparison, 'verdict'> & { readonly isNoisy?: boolean }
 
 /**
