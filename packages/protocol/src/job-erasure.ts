@@ -95,5 +95,7 @@ export type RelatedPage = readonly (RelatedJob & { readonly key: string })[]
 
 /** Stands for an erased name in stored rows. */
 export function hashOfName(name: string): number {
-  return murmur2(new TextEncoder().encode(name)) >>> 0
+  // UTF-16, because the rules that import this file have no TextEncoder.
+  const byteAt = (_: unknown, i: number): number => name.charCodeAt(i >> 1) >> (8 * (i & 1))
+  return murmur2(Uint8Array.from({ length: 2 * name.length }, byteAt)) >>> 0
 }
