@@ -12,7 +12,7 @@ import {
   expiryNotices,
   type LoadedCertificates,
 } from '../../packages/node/src/security/tls/expiry.ts'
-import { authority, type Certificate, signed } from './certificates.ts'
+import { authority, type Certificate, dated } from './certificates.ts'
 import { freePorts } from './free-ports.ts'
 
 const inDays = (days: number): Date => new Date(Date.now() + days * 86_400_000)
@@ -29,9 +29,9 @@ function stores(own: Certificate, trusted: readonly Certificate[], path = tempor
 }
 
 test('a listener warns of its certificate and its CAs, until they are reloaded', async () => {
-  const [ca, old] = [await authority(valid(-900, 20)), await authority(valid(-900, -1), 'old')]
+  const [ca, old] = [await dated('authority', valid(-900, 20)), await dated('old', valid(-900, -1))]
   const path = temporaryDirectory()
-  const { keystore, truststore } = stores(await signed(ca, 'b', valid(-80, 10)), [ca, old], path)
+  const { keystore, truststore } = stores(await dated('b', valid(-80, 10), ca), [ca, old], path)
   const config = new Map([
     ['ssl.keystore.location', keystore],
     ['ssl.truststore.location', truststore],
@@ -55,14 +55,14 @@ test('a listener warns of its certificate and its CAs, until they are reloaded',
     [true, true, false],
   ])
   const next = await authority()
-  stores(await signed(next, 'b', valid(0, 1)), [next], path)
+  stores(await dated('b', valid(0, 1), next), [next], path)
   await expect.poll(() => degrading(0), { timeout: 30_000 }).toEqual([])
   expect([-1, 0.7, 0.8].map(degrading)).toEqual([[true], [], [false]])
 })
 
 test("a peer certificate is in the broker's health and metrics, and in a client's view", async () => {
   const ca = await authority()
-  const tls = stores(await signed(ca, 'b', valid(-80, 10)), [ca])
+  const tls = stores(await dated('b', valid(-80, 10), ca), [ca])
   const listen = `127.0.0.1:${await freePorts(1)}`
   await using broker = await startBroker({
     ...{ mode: 'inline', env: {}, logLevel: 'silent', dataDirectory: temporaryDirectory() },

@@ -7,28 +7,18 @@ export interface Certificate {
   readonly key: string
 }
 
-/** Default: a year from now. */
-interface Validity {
-  readonly notBeforeDate?: Date
-  readonly notAfterDate?: Date
-}
-
 /** Creates a self-signed CA certificate. */
-export async function authority(validity: Validity = {}, name = 'authority'): Promise<Certificate> {
+export async function authority(): Promise<Certificate> {
   const extensions = [
     { name: 'basicConstraints' as const, cA: true, critical: true },
     { name: 'keyUsage' as const, keyCertSign: true, digitalSignature: true, critical: true },
   ]
-  return certificate(name, { extensions, ...validity })
+  return certificate('authority', { extensions })
 }
 
 /** A certificate signed by `ca`: for `localhost` and 127.0.0.1, or for a client called `name`. */
-export async function signed(
-  ca: Certificate,
-  name: string,
-  validity: Validity = {},
-): Promise<Certificate> {
-  return certificate(name, { ca, ...validity })
+export async function signed(ca: Certificate, name: string): Promise<Certificate> {
+  return certificate(name, { ca })
 }
 
 async function certificate(
@@ -41,4 +31,14 @@ async function certificate(
     ...options,
   })
   return { cert: made.cert, key: made.private }
+}
+
+/** A certificate with these dates. Without `ca`, it is that of a new CA. */
+export async function dated(
+  name: string,
+  dates: { readonly notBeforeDate: Date; readonly notAfterDate: Date },
+  ca?: Certificate,
+): Promise<Certificate> {
+  const extensions = [{ name: 'basicConstraints' as const, cA: true, critical: true }]
+  return certificate(name, { ...dates, ...(ca ? { ca } : { extensions }) })
 }
