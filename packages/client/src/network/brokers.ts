@@ -1,7 +1,7 @@
 // The client's connection pool, through which all requests go. It tracks broker addresses and API
 // versions, and holds one connection per broker and traffic type (`Lane`).
 
-import type { BackoffOptions, Random, TransientSet } from '@klamm/base'
+import type { BackoffOptions, Random } from '@klamm/base'
 import { type Address, addressText } from '@klamm/base/env'
 import type { ApiSchema, RequestOf, ResponseOf } from '@klamm/protocol'
 import { diagnostics } from '../diagnostics.ts'
@@ -76,7 +76,7 @@ export type BrokerAccess = Pick<
 /** One of several users of a pool; see `SharedBrokers`. */
 export interface PoolUser {
   /** The user's unfinished requests. */
-  readonly calls: TransientSet<Call>
+  readonly calls: Set<Call>
   /**
    * The connection for the user's fetches, to a broker that sends responses when they are ready.
    */
@@ -240,7 +240,7 @@ export class Brokers implements AsyncDisposable {
   /** Rejects the user's pending requests with ERR_CLOSED, and closes its own connections. */
   remove({ calls, ownLane }: PoolUser): void {
     const error = new KafkaError('ERR_CLOSED', 'the client was closed')
-    for (const call of calls.values()) call.fail(error)
+    for (const call of calls) call.fail(error)
     for (const [key, channel] of this.#channels) {
       if (channel.lane !== ownLane) continue
       this.#channels.delete(key)

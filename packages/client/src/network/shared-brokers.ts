@@ -2,7 +2,6 @@
 // docs/internals/design/job-store.md#shared-connections. To each of them, the pool behaves like
 // one of its own: its fetches are answered in order, and closing it rejects only its own requests.
 
-import { TransientSet } from '@klamm/base'
 import { KafkaError } from '../errors.ts'
 import { fetchersPerConnection } from '../limits.ts'
 import { type BrokerAccess, Brokers, type BrokersOptions, type PoolUser } from './brokers.ts'
@@ -33,7 +32,7 @@ export class SharedBrokers {
     })
     const pool = this.#pool
     const sharedLane = `fetch-${Math.floor(number / fetchersPerConnection)}`
-    const user: PoolUser = { calls: new TransientSet(), sharedLane, ownLane: `fetch-of-${number}` }
+    const user: PoolUser = { calls: new Set(), sharedLane, ownLane: `fetch-of-${number}` }
     return accessOf(pool, user, async () => {
       users.delete(number)
       if (users.size > 0) return
