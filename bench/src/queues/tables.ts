@@ -57,10 +57,14 @@ export function tableOf(lines: readonly Line[]): string {
     const cells = systems.map(name => valueText(values[name]))
     return [title, ...cells, ...others.map(name => ratioText(ratios[name])), `${rounds}`]
   })
-  return markdownTable(
-    ['row', ...systems, ...others.map(name => `klamm ÷ ${name}`), 'rounds'],
-    rows,
-  )
+  const head = ['row', ...systems, ...others.map(name => `klamm ÷ ${name}`), 'rounds']
+  if (systems.length <= 4) return markdownTable(head, rows)
+  // One table would be wider than a page.
+  const parts = [
+    (cells: string[]) => cells.slice(0, 1 + systems.length),
+    (cells: string[]) => cells.toSpliced(1, systems.length),
+  ]
+  return parts.map(part => markdownTable(part(head), rows.map(part))).join('\n\n')
 }
 
 export function valueText(value: number | undefined): string {
