@@ -111,7 +111,7 @@ export function healthCommand(): Command {
     )
     .option(
       '--wait',
-      'wait up to --timeout for the cluster to start and get in sync; too few replicas or little disk space then do not fail it',
+      'wait up to --timeout for the cluster to start and get in sync; problems that let a rolling restart go on, such as little disk space or a failing backup, then do not fail it',
     )
     .option(
       '--page <url>',
