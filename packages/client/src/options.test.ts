@@ -83,3 +83,8 @@ test.each<[Partial<KafkaOptions>, string]>([
   expect(resolve).toThrow(message)
   expect(resolve).toThrow(KafkaError)
 })
+
+test('a function is not taken for a host name', () => {
+  const list = ['127.0.0.1:1']
+  expect(() => resolveOptions({ brokers: (() => list) as never })).toThrow('got a function')
+})

@@ -106,6 +106,9 @@ export function resolveOptions(options: KafkaOptions): ResolvedOptions {
  */
 function entriesOf(brokers: unknown): readonly unknown[] {
   if (Array.isArray(brokers)) return brokers
+  if (typeof brokers === 'function') {
+    throw invalid('brokers must be a string or an array of strings, got a function: call it first')
+  }
   if (typeof brokers !== 'object' || brokers === null) return `${brokers ?? ''}`.split(',')
   throw invalid('brokers must be a string or an array of strings, got an object')
 }

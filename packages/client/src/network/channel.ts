@@ -325,7 +325,7 @@ export class Channel {
       return call.promise as Promise<ResponseOf<typeof schema>>
     }
     if (login === undefined) return authProbe.check(connection.versions, ask)
-    const lifetimeMs = await login.run(ask)
+    const lifetimeMs = await login.run(ask, signal)
     if (lifetimeMs === 0) return
     // Jitter keeps connections from all re-authenticating at the same time.
     const waitMs = lifetimeMs * (earliestRenewal + 0.1 * env.random.float())
@@ -409,7 +409,13 @@ export class Channel {
     const what = reason.includes(this.address) ? reason : `connecting to ${this.address}: ${reason}`
     const code = cause instanceof NetworkError ? cause.code : undefined
     const hint = code === 'closed' ? '; the broker might not use TLS (check the option `ssl`)' : ''
+    const late = this.#options.login?.isAwaitingToken
+      ? '; `oauthBearerProvider` has not returned a token yet'
+      : ''
     // TLS failures, such as an untrusted certificate, do not go away on retry.
-    return new KafkaError('ERR_CONNECTION', what + hint, { cause, retriable: code !== 'tls' })
+    return new KafkaError('ERR_CONNECTION', what + hint + late, {
+      cause,
+      retriable: code !== 'tls',
+    })
   }
 }

@@ -197,3 +197,34 @@ test('keeps using a broker whose disconnect was unrelated to SASL', async () => 
   }
   expect(fake.requests(SaslHandshake)).toHaveLength(1)
 })
+
+test.each([
+  ['oauthbearer', 1],
+  ['oauthbearer', 2],
+  ['custom', 1],
+  ['custom', 2],
+])('recovers if the callback of %s never settles in call %i', async (mechanism, hanging) => {
+  await using fake = clusterWith([mechanism.toUpperCase()])
+  fake.on(SaslAuthenticate, () => ({ ...fine, sessionLifetimeMs: 10_000 }))
+  let calls = 0
+  const token = async () => (++calls === hanging ? new Promise(() => {}) : { value: 'token' })
+  const authenticate = send => token().then(() => send(Uint8Array.of(1)))
+  const callback = mechanism === 'custom' ? { authenticate } : { oauthBearerProvider: token }
+  const { core, ask } = asked(fake, { mechanism, ...callback })
+  await using _ = core
+  ask().catch(() => {})
+  await fake.run(60_000)
+  expect(calls).toBeGreaterThanOrEqual(hanging)
+  expect((await fake.settle(ask())).brokers).toHaveLength(1)
+})
+
+test('a connection timeout names the token provider that it waited for', async () => {
+  await using fake = clusterWith(['OAUTHBEARER'])
+  const oauthBearerProvider = () => new Promise<never>(() => {})
+  const { core, ask } = asked(fake, { mechanism: 'oauthbearer', oauthBearerProvider })
+  await using _ = core
+  expect(await fake.rejection(ask())).toMatchObject({
+    retriable: true,
+    message: expect.stringContaining('`oauthBearerProvider` has not returned'),
+  })
+})

@@ -1,6 +1,7 @@
 // SASL authentication with the configured mechanism (KIP-43, KIP-152). This code does not use the
 // connection directly: it sends requests through a `SendRequest` function.
 
+import { untilAborted } from '@klamm/base/env'
 import {
   type ApiSchema,
   bearerMessage,
@@ -18,7 +19,7 @@ import {
 } from '@klamm/protocol'
 import type { ClientEnv } from '../env.ts'
 import { KafkaError } from '../errors.ts'
-import type { SaslOptions } from './sasl-options.ts'
+import type { BearerSasl, BearerToken, SaslOptions } from './sasl-options.ts'
 
 export type SendRequest = <S extends ApiSchema>(
   schema: S,
@@ -39,17 +40,24 @@ export class SaslAuthenticator {
    * connection needs the same result.
    */
   #salted: { readonly how: string; readonly password: Promise<Uint8Array> } | undefined
+  /** The calls of `oauthBearerProvider` that a connection is waiting for. */
+  #awaitedTokens = 0
 
   constructor(options: SaslOptions, { secrets }: Pick<ClientEnv, 'secrets'>) {
     this.#options = options
     this.#secrets = secrets
   }
 
+  get isAwaitingToken(): boolean {
+    return this.#awaitedTokens > 0
+  }
+
   /**
    * Authenticates and resolves with the session lifetime in ms; 0 means unlimited. Rejects with
    * KafkaError: SASL_AUTHENTICATION_FAILED, UNSUPPORTED_SASL_MECHANISM, or the error from `ask`.
+   * The signal ends the wait for the application's callback, which may never settle.
    */
-  async run(ask: SendRequest): Promise<number> {
+  async run(ask: SendRequest, signal: AbortSignal): Promise<number> {
     const mechanism = this.#options.mechanism.toUpperCase()
     const { errorCode, mechanisms } = await ask(SaslHandshake, { mechanism })
     if (errorCode === errorCodes.ILLEGAL_SASL_STATE && mechanisms.length === 0) {
@@ -74,7 +82,7 @@ export class SaslAuthenticator {
       return answer.authBytes
     }
     try {
-      await this.#exchange(send)
+      await this.#exchange(send, signal)
     } catch (error) {
       if (!(error instanceof DecodeError)) throw error
       throw new KafkaError('SASL_AUTHENTICATION_FAILED', error.message, { cause: error })
@@ -82,13 +90,14 @@ export class SaslAuthenticator {
     return lifetimeMs
   }
 
-  async #exchange(send: SendToken): Promise<void> {
+  async #exchange(send: SendToken, signal: AbortSignal): Promise<void> {
     const options = this.#options
-    if ('authenticate' in options) await options.authenticate(send)
-    else if (options.mechanism === 'plain') {
+    if ('authenticate' in options) {
+      await untilAborted(Promise.resolve(options.authenticate(send)), signal)
+    } else if (options.mechanism === 'plain') {
       await send(plainMessage({ user: options.username, password: options.password }))
     } else if (options.mechanism === 'oauthbearer') {
-      const { value, extensions } = await options.oauthBearerProvider()
+      const { value, extensions } = await this.#token(options, signal)
       const problem = await send(bearerMessage(value, extensions))
       if (problem.byteLength === 0) return
       // A non-empty reply describes an error. RFC 7628 section 3.2.3 requires the client to
@@ -98,6 +107,15 @@ export class SaslAuthenticator {
     } else {
       const mechanism = options.mechanism === 'scram-sha-256' ? 'SCRAM-SHA-256' : 'SCRAM-SHA-512'
       await this.#scramExchange(mechanism, options, send)
+    }
+  }
+
+  async #token(options: BearerSasl, signal: AbortSignal): Promise<BearerToken> {
+    this.#awaitedTokens += 1
+    try {
+      return await untilAborted(Promise.resolve(options.oauthBearerProvider()), signal)
+    } finally {
+      this.#awaitedTokens -= 1
     }
   }
 
