@@ -3,7 +3,7 @@
 import { once } from 'node:events'
 import { connect } from 'node:net'
 import { Kafka as KafkaJs, logLevel } from 'kafkajs'
-import { Kafka } from 'klamm'
+import { defineQueue, Kafka } from 'klamm'
 import { startTestCluster } from 'klamm/testing'
 import { expect, onTestFinished, test } from 'vitest'
 
@@ -57,4 +57,18 @@ test('bad input is refused, and a reset keeps the new address', async () => {
   expect(cluster.bootstrapServers).toEqual(moved)
   cluster.reconfigure({ zones: 1, config: { 'advertised.listeners': `PLAINTEXT://${moved[0]}` } })
   await expect(faults.changeAddress()).rejects.toThrow('remove advertised.listeners')
+})
+
+test("the cluster's own client follows all brokers, and a socket factory does not", async () => {
+  await using cluster = await startTestCluster({ zones: 1 })
+  const brokers = [...cluster.bootstrapServers]
+  const mail = defineQueue('moved-mail', { jobs: { welcome: {} } })
+  await mail.worker({ welcome: async () => 'sent' })
+  await cluster.faults.changeAddress()
+  const job = await mail.add('welcome')
+  expect(await job.waitUntilFinished()).toBe('sent')
+
+  const socketFactory = cluster.socketFactory()
+  const options = { brokers, socketFactory, retry: { retries: 0 }, logLevel: logLevel.NOTHING }
+  await expect(new KafkaJs(options).admin().connect()).rejects.toThrow('no broker at')
 })

@@ -59,6 +59,11 @@ export class Cluster implements AsyncDisposable {
   readonly #nodes = new Map<number, NodeHandle>()
   /** Broker ids by `host:port`, including old addresses that clients may still have cached. */
   readonly #brokerIdsByAddress = new Map<string, number>()
+  /**
+   * The addresses that `faults.changeAddress` has ended. Only `client()` still reaches them: the
+   * application gave that client no addresses, and so cannot give it new ones.
+   */
+  readonly #formerAddresses = new Set<string>()
   readonly #failures: Error[] = []
   /** The cleanup of each failed node, by broker id. These promises never reject. */
   readonly #cleanups = new Map<number, Promise<void>>()
@@ -173,7 +178,7 @@ export class Cluster implements AsyncDisposable {
     const brokers =
       this.#nodes.size > 0 ? this.bootstrapServers : [...this.#brokerIdsByAddress.keys()]
     const { clock } = this.#clients
-    const env = { network: this.#inProcessNetwork, ...(clock && { clock }), ...options.env }
+    const env = { network: this.#inProcessNetwork(), ...(clock && { clock }), ...options.env }
     // Without a logger, a client would still warn of dead jobs.
     const [first] = this.#options.values()
     const quiet = first?.logLevel === 'silent' && ({ logger: 'silent' } as const)
@@ -186,7 +191,8 @@ export class Cluster implements AsyncDisposable {
    * comes from `@klamm/client/kafkajs`, closing the cluster also closes the client.
    */
   socketFactory(): SocketFactory {
-    return Object.assign(socketFactoryOn(this.#inProcessNetwork), { clientOwner: this.#clients })
+    const network = this.#inProcessNetwork(this.#formerAddresses)
+    return Object.assign(socketFactoryOn(network), { clientOwner: this.#clients })
   }
 
   /**
@@ -499,7 +505,7 @@ export class Cluster implements AsyncDisposable {
     if (isAll) await Promise.all(running.map(id => this.#nodes.get(id)?.announceStop?.('all')))
     await Promise.all(running.map(id => this.#stop(id, isAll ? 'all' : 'alone')))
     for (const [address, id] of this.#brokerIdsByAddress) {
-      if (brokerIds.includes(id)) this.#brokerIdsByAddress.delete(address)
+      if (brokerIds.includes(id)) this.#formerAddresses.add(address)
     }
     for (const options of moved) this.#nextOptions.set(options.brokerId, options)
     await Promise.all(brokerIds.map(id => this.restart(id)))
@@ -559,7 +565,9 @@ export class Cluster implements AsyncDisposable {
     this.#options.set(brokerId, { ...options, listeners, schemaRegistry })
     this.#lastPorts.set(brokerId, { listeners, schemaRegistry })
     const advertised = this.brokers.find(each => each.brokerId === brokerId)
-    this.#brokerIdsByAddress.set(`${advertised?.host}:${advertised?.port}`, brokerId)
+    const address = `${advertised?.host}:${advertised?.port}`
+    this.#brokerIdsByAddress.set(address, brokerId)
+    this.#formerAddresses.delete(address)
     if (this.#nextOptions.get(brokerId) === options) this.#nextOptions.delete(brokerId)
     if (this.faults.areAny) await node.setFaults(this.faults.of(brokerId))
     this.#supervisor?.started(brokerId)
@@ -612,14 +620,13 @@ export class Cluster implements AsyncDisposable {
     return this.client({ clientId: helperClientId }).admin()
   }
 
-  get #inProcessNetwork(): Network {
-    return new InProcessNetwork(this.#launcher.clients, address => this.#brokerIdAt(address))
-  }
-
-  #brokerIdAt(address: Address): number | undefined {
-    if (address.kind !== 'tcp') return undefined
-    const brokerId = this.#brokerIdsByAddress.get(`${address.host}:${address.port}`)
-    return brokerId !== undefined && this.#nodes.has(brokerId) ? brokerId : undefined
+  #inProcessNetwork(refused?: ReadonlySet<string>): Network {
+    return new InProcessNetwork(this.#launcher.clients, (address: Address) => {
+      if (address.kind !== 'tcp') return undefined
+      const text = `${address.host}:${address.port}`
+      const brokerId = refused?.has(text) ? undefined : this.#brokerIdsByAddress.get(text)
+      return brokerId !== undefined && this.#nodes.has(brokerId) ? brokerId : undefined
+    })
   }
 
   /**
