@@ -208,9 +208,10 @@ test.each([
   fake.on(SaslAuthenticate, () => ({ ...fine, sessionLifetimeMs: 10_000 }))
   let calls = 0
   const token = async () => (++calls === hanging ? new Promise(() => {}) : { value: 'token' })
-  const authenticate = send => token().then(() => send(Uint8Array.of(1)))
+  const authenticate = (send: (token: Uint8Array) => unknown) =>
+    token().then(() => send(Uint8Array.of(1)))
   const callback = mechanism === 'custom' ? { authenticate } : { oauthBearerProvider: token }
-  const { core, ask } = asked(fake, { mechanism, ...callback })
+  const { core, ask } = asked(fake, { mechanism, ...callback } as SaslOptions)
   await using _ = core
   ask().catch(() => {})
   await fake.run(60_000)
