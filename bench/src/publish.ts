@@ -16,9 +16,10 @@ const parts: Readonly<Record<string, () => string[]>> = {
   service: () => ['queues/main.ts', '--loads', 'service'],
   streams: () => [
     'against/main.ts',
-    ...['--rows', 'produce-1k,floor,consume-1k,kill,start,idle', '--rounds', '1'],
-    ...['--klamm-warm-up', '60'],
+    ...['--rows', 'produce-1k,floor,consume-1k,produce-100,produce-small,latency,kill,start,idle'],
+    ...['--rounds', '3', '--klamm-warm-up', '60'],
   ],
+  clients: () => ['clients/main.ts'],
   release: () => [
     'against/main.ts',
     ...['--checkout', checkOut(releaseCommits().get(streamsRelease.version) ?? '')],

@@ -9,7 +9,7 @@ export const publishedDirectory = resolve(import.meta.dirname, '..')
 /** Does nothing unless `directory` is that of the published results. */
 export function updateReadme(
   directory: string,
-  section: 'queues' | 'service' | 'streams',
+  section: 'clients' | 'queues' | 'service' | 'streams',
   text: string,
 ): void {
   if (resolve(directory) !== publishedDirectory) return

@@ -22,8 +22,10 @@ export async function writePages(directory: string): Promise<string[]> {
   if (runs.length === 0)
     throw new Error(`${directory} has no results*.json; run the benchmark with --out first`)
   const checkout = runs.find(({ other }) => other === 'checkout')
-  const files = new Map(runs.map(run => [`RESULTS${suffixOf(run)}.md`, resultsPage(run, checkout)]))
   const main = runs.find(({ other }) => other === 'kafka')
+  // The main page includes the run against a checkout.
+  const own = runs.filter(run => main === undefined || run !== checkout)
+  const files = new Map(own.map(run => [`RESULTS${suffixOf(run)}.md`, resultsPage(run, checkout)]))
   if (main !== undefined) {
     // Loaded late: the more memory this process has, the slower it spawns another.
     const { ratioChart, warmUpChart } = await import('./charts.ts')

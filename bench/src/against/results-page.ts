@@ -14,29 +14,39 @@ export function resultsPage(run: Run, checkout?: Run): string {
   const isMain = run.other === 'kafka'
   const paragraphs = [
     '# Results',
-    run.isQuick && '**A smoke test with `--quick`: these figures say nothing about performance.**',
-    `${run.versions.join(', ')}; ${run.date}; ${run.machine}. To repeat the run:`,
-    `    ${run.command}`,
+    ...originOf(run),
     `Figures are medians over the rounds. A ratio is Klamm's figure divided by the other within a
 round; the brackets contain at least the middle half of the rounds.
 [Method and rows](README.md#against-other-systems).`,
     isMain && !wasWarm(run, 'kafka') && notWarmWarning,
     ...(isMain ? ['## Targets', markdownTable(targetColumns, targetRows(run, checkout))] : []),
-    isMain &&
-      checkout &&
-      'The comparison with the release is [a separate run](RESULTS-checkout.md).',
     '## All rows',
+    'Rows named `-cold`, `start` and `idle` are from a new cluster, all others from a warm one.',
     ...allRows(run),
     isMain && '![The ratios as bars](results.svg)',
     ...(run.warmUps.length === 0 ? [] : ['## Warm-up', warmUps(run)]),
     isMain && run.warmUps.length > 0 && '![Throughput during the warm-up](warm-up.svg)',
+    ...(isMain && checkout
+      ? ['## Against another version of Klamm', ...originOf(checkout), ...allRows(checkout)]
+      : []),
   ]
   return `${paragraphs.filter(Boolean).join('\n\n')}\n`
 }
 
+function originOf(run: Run): string[] {
+  const warning = '**A smoke test with `--quick`: these figures say nothing about performance.**'
+  return [
+    run.isQuick ? warning : '',
+    `${run.versions.join(', ')}; ${run.date}; ${run.machine}. To repeat the run:`,
+    `    ${run.command}`,
+  ]
+}
+
 const headlines = [
   ['produce-1k', 'CPU s/GB', "produce: the brokers' CPU seconds per GB"],
+  ['produce-100', 'CPU s/GB', 'the same with 100 bytes'],
   ['consume-1k', 'CPU s/GB', "consume: the brokers' CPU seconds per GB"],
+  ['latency', 'p99 ms', 'p99 latency, ms'],
   ['idle', 'MB idle', 'anonymous memory when idle, MB'],
   ['start', 'start s', 'from the start to the first acknowledged record, s'],
 ] as const
@@ -73,7 +83,6 @@ function allRows({ results, rows, other }: Run): string[] {
     return [row, metric, ...medians, spreadText(ratio), `${rounds}`]
   })
   return [
-    'Rows named `-cold`, `start` and `idle` are from a new cluster, all others from a warm one.',
     lost.length === 0
       ? `Klamm was better in every ${failed.length === 0 ? '' : 'completed '}row.`
       : `Klamm was worse in: ${losses}.`,

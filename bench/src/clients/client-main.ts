@@ -1,6 +1,7 @@
 // The process of one client. It produces or consumes on request, and reports the elapsed time and
 // its CPU time, including garbage collection and compilation.
 
+import { randomUUID } from 'node:crypto'
 import type { Contestant, Sender } from './contestant.ts'
 import { type BenchRecord, benchRecords, type Load, type ProduceLoad } from './load.ts'
 import { serve } from './peer.ts'
@@ -27,24 +28,27 @@ const client = contestant(brokers)
 
 /** Set-up and teardown, especially connecting, are not measured. */
 async function turn({ load, topic }: Task): Promise<Turn> {
-  if (load.kind === 'consume') {
-    const reader = await client.reader(topic)
-    const result = await measured(async () => {
-      const bytes = await reader.read(load.records)
-      if (bytes !== load.records * load.valueBytes)
-        throw new Error(
-          `the consumer read ${bytes} bytes, expected ${load.records * load.valueBytes}`,
-        )
-    })
-    await reader.close()
-    return result
-  }
+  if (load.kind === 'consume') return consume(load, topic)
   const records = benchRecords(distinctRecords, load.valueBytes)
   const sender = await client.sender(load.codec)
   // After this the client has the metadata of all partitions.
   await sender.send(topic, records.slice(0, 100))
   const result = await measured(() => produce(sender, topic, load, records))
   await sender.close()
+  return result
+}
+
+async function consume({ records, valueBytes }: Load, topic: string): Promise<Turn> {
+  const reader = await client.reader(topic, `${name}-${randomUUID()}`)
+  const read = async (): Promise<void> => {
+    const bytes = await reader.read(records)
+    if (bytes !== records * valueBytes)
+      throw new Error(`the consumer read ${bytes} bytes, expected ${records * valueBytes}`)
+  }
+  // After this the consumer has joined its group, and has adapted its buffers.
+  await read()
+  const result = await measured(read)
+  await reader.close()
   return result
 }
 

@@ -3,11 +3,14 @@
 
 import type { BenchRecord, Codec } from './load.ts'
 
+/** A read after a seek may have to wait this long for the idle fetch before it. */
+export const fetchWaitMs = 5
+
 export interface Contestant {
   /** A connected producer. */
   sender(codec: Codec): Promise<Sender>
-  /** A consumer that has joined and owns all partitions of the topic. */
-  reader(topic: string): Promise<Reader>
+  /** The only consumer of a new group. It joins during its first read at the latest. */
+  reader(topic: string, groupId: string): Promise<Reader>
 }
 
 export interface Sender {

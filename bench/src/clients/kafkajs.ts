@@ -3,7 +3,7 @@
 
 import kafkajs, { CompressionTypes, Kafka, logLevel } from 'kafkajs'
 import { compressFrameSync, decompressFrameSync } from 'lz4-napi'
-import { type Contestant, Countdown } from './contestant.ts'
+import { type Contestant, Countdown, fetchWaitMs } from './contestant.ts'
 import { partitions } from './load.ts'
 
 kafkajs.CompressionCodecs[CompressionTypes.LZ4] = () => ({
@@ -24,8 +24,8 @@ export function contestant(brokers: readonly string[]): Contestant {
         close: () => producer.disconnect(),
       }
     },
-    async reader(topic) {
-      const consumer = kafka.consumer({ groupId: `kafkajs-${topic}`, maxWaitTimeInMs: 100 })
+    async reader(topic, groupId) {
+      const consumer = kafka.consumer({ groupId, maxWaitTimeInMs: fetchWaitMs })
       const countdown = new Countdown()
       const joined = Promise.withResolvers<void>()
       consumer.on(consumer.events.GROUP_JOIN, () => joined.resolve())

@@ -1,8 +1,12 @@
-// @klamm/client with default options: idempotent, and consuming one message at a time.
+// Klamm's client from the built package. Its producer has the default options, so it is idempotent.
 
-import { Kafka } from '@klamm/client'
-import { type Contestant, Countdown } from './contestant.ts'
+import { createRequire } from 'node:module'
+import type * as Client from '@klamm/client'
+import { installationOf } from '../against/systems/klamm.ts'
+import { type Contestant, Countdown, fetchWaitMs } from './contestant.ts'
 import { partitions } from './load.ts'
+
+const { Kafka }: typeof Client = createRequire(`${installationOf('klamm')}/`)('klamm')
 
 export function contestant(brokers: readonly string[]): Contestant {
   const kafka = new Kafka({ brokers })
@@ -15,8 +19,8 @@ export function contestant(brokers: readonly string[]): Contestant {
         close: () => producer.close(),
       }
     },
-    async reader(topic) {
-      const consumer = kafka.consumer({ groupId: `klamm-${topic}`, topics: [topic] })
+    async reader(topic, groupId) {
+      const consumer = kafka.consumer({ groupId, topics: [topic], maxWaitMs: fetchWaitMs })
       const countdown = new Countdown()
       const running = consumer.run({
         eachBatch: ({ messages }) => {

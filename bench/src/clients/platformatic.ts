@@ -2,7 +2,7 @@
 // beginning. `data` events are its fastest way to receive messages.
 
 import { Consumer, ProduceAcks, Producer } from '@platformatic/kafka'
-import { type Contestant, Countdown } from './contestant.ts'
+import { type Contestant, Countdown, fetchWaitMs } from './contestant.ts'
 import { partitions } from './load.ts'
 
 export function contestant(brokers: readonly string[]): Contestant {
@@ -19,8 +19,8 @@ export function contestant(brokers: readonly string[]): Contestant {
         close: () => producer.close(),
       }
     },
-    async reader(topic) {
-      const consumer = new Consumer({ ...common, groupId: `platformatic-${topic}` })
+    async reader(topic, groupId) {
+      const consumer = new Consumer({ ...common, groupId, maxWaitTime: fetchWaitMs })
       const offsets = Array.from({ length: partitions }, (_, partition) => {
         return { topic, partition, offset: 0n }
       })
@@ -32,7 +32,7 @@ export function contestant(brokers: readonly string[]): Contestant {
           const stream = await consumer.consume({ topics: [topic], ...from })
           stream.on('data', ({ value }) => countdown.count(value))
           const bytes = await done
-          void stream.close()
+          await stream.close()
           return bytes
         },
         close: () => consumer.close(true),

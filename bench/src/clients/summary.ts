@@ -1,6 +1,5 @@
-// Formats a run as text and JSON: each client's throughput, and the ratio of Klamm's client to it.
+// Summarizes a run: each client's throughput, and the ratio of Klamm's client to it.
 
-import { textTable } from '@klamm/base'
 import { medianOf, numberText, ratiosOf, type Spread, spreadOf, spreadText } from '../report.ts'
 import type { Load } from './load.ts'
 import { type ClientName, clients, type LoadResult } from './matrix.ts'
@@ -38,35 +37,34 @@ export function summaryOf({ load, clients: results }: LoadResult): LoadSummary {
   }
 }
 
-/** Two tables, per core and in total: each client, then the ratio of Klamm's client to it. */
-export function clientTable(summaries: readonly LoadSummary[]): string {
-  const perCore = tableOf(
-    'thousand records per CPU second',
-    summaries,
-    ({ recordsPerCpuSecond }) => recordsPerCpuSecond / 1_000,
-    ({ cpuRatio }) => cpuRatio,
-  )
-  const inAll = tableOf(
-    'MB/s',
-    summaries,
-    ({ mbPerSecond }) => mbPerSecond,
-    ({ throughputRatio }) => throughputRatio,
-  )
-  return `${perCore}\n\n${inAll}`
+export interface Table {
+  readonly columns: readonly string[]
+  readonly rows: readonly (readonly string[])[]
 }
 
-function tableOf(
-  title: string,
+/** Two tables, in total and per core: each client, then the ratio of Klamm's client to it. */
+export function tablesOf(
   summaries: readonly LoadSummary[],
-  numberOf: (client: ClientSummary) => number,
-  ratioOf: (client: ClientSummary) => Spread,
-): string {
-  const rows = summaries.map(({ load, clients: results }) => [
-    titleOf(load),
-    ...results.map(client => numberText(numberOf(client))),
-    ...results.slice(1).map(client => spreadText(ratioOf(client))),
-  ])
-  return textTable(rows, [title, ...clients, ...clients.slice(1).map(name => `× ${name}`)])
+  markLoss: (ratio: string) => string = text => text,
+): Table[] {
+  const ratioText = (ratio: Spread): string =>
+    ratio.median < 1 ? markLoss(spreadText(ratio)) : spreadText(ratio)
+  const tableOf = (
+    title: string,
+    numberOf: (client: ClientSummary) => number,
+    ratio: 'throughputRatio' | 'cpuRatio',
+  ): Table => ({
+    columns: [title, ...clients, ...clients.slice(1).map(name => `klamm ÷ ${name}`)],
+    rows: summaries.map(({ load, clients: results }) => [
+      titleOf(load),
+      ...results.map(client => numberText(numberOf(client))),
+      ...results.slice(1).map(client => ratioText(client[ratio])),
+    ]),
+  })
+  return [
+    tableOf('MB/s', each => each.mbPerSecond, 'throughputRatio'),
+    tableOf('thousand records per CPU second', each => each.recordsPerCpuSecond / 1e3, 'cpuRatio'),
+  ]
 }
 
 function titleOf(load: Load): string {
