@@ -138,7 +138,7 @@ function sweepLimitsOf(flags: BenchFlags, rounds: number): SweepLimits | undefin
  */
 export function threadSettings(
   options: BenchOptions,
-  run: Pick<LoadSettings, 'id' | 'timeoutMs' | 'groupIds'> & {
+  run: Pick<LoadSettings, 'id' | 'timeoutMs' | 'groupIds' | 'mayCompact'> & {
     names: readonly string[]
     partitions: number
   },
@@ -154,6 +154,7 @@ export function threadSettings(
     recordBytes: options.size,
     payload: options.payload,
     keys: options.keys,
+    mayCompact: run.mayCompact,
     groupIds: run.groupIds,
     rate: rate === undefined ? undefined : rate / threads,
     maxInFlight: Math.floor((options.inFlight + i) / threads),

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { Ledger, lossOf, totalLoss } from './ledger.ts'
+import { cleanupDoubtOf, Ledger, lossOf, totalLoss } from './ledger.ts'
 
 /** A ledger of `count` acknowledged records, of which all but `missing` were found. */
 function checked(count: number, missing: readonly number[] = []): Ledger {
@@ -49,4 +49,13 @@ test('over several rounds, a loss outweighs an incomplete check, and that a comp
   expect(totalLoss([none, none])).toMatchObject({ status: 'none', acknowledged: 20 })
   expect(totalLoss([none, open])).toMatchObject({ status: 'unverified', lost: null })
   expect(totalLoss([open, lost, lost])).toMatchObject({ status: 'lost', lost: 2, reason: 'why' })
+})
+
+test.each([
+  [0, 4, true, expect.stringContaining('compaction')],
+  [6, 4, true, expect.stringContaining('retention')],
+  [0, 10, true, undefined],
+  [0, 4, false, undefined],
+])('only a cleanup that has happened puts a loss in doubt (%#)', (low, read, mayCompact, doubt) => {
+  expect(cleanupDoubtOf([{ low, high: 10 }], read, mayCompact)).toEqual(doubt)
 })

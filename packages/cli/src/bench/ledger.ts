@@ -61,6 +61,20 @@ export function lossOf(counts: readonly LedgerData['counts'][], doubt?: string):
   return { status: lost > 0 ? 'lost' : 'none', acknowledged, lost, duplicates }
 }
 
+/** Why records may be missing from a topic without being lost, after `read` were found in it. */
+export function cleanupDoubtOf(
+  offsets: readonly { readonly low: number; readonly high: number }[],
+  read: number,
+  mayCompact = false,
+): string | undefined {
+  // Compaction leaves offsets without a record, whereas a truncated log reuses its offsets.
+  const span = offsets.reduce((sum, { low, high }) => sum + high - low, 0)
+  if (mayCompact && read < span) return "the topic's compaction has deleted records"
+  return offsets.some(({ low }) => low > 0)
+    ? "the topic's retention has deleted records"
+    : undefined
+}
+
 /** A loss in one round is certain, even if another round is unverified. */
 export function totalLoss(rounds: readonly Loss[]): Loss {
   const counts = rounds.map(each => ({ ...each, missing: each.lost ?? 0 }))

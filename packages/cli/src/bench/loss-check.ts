@@ -4,13 +4,13 @@
 import { untilAborted } from '@klamm/base/env'
 import { nodeClock } from '@klamm/base/node'
 import { bytes, type Kafka } from '@klamm/client'
-import { type Ledger, type LedgerData, type Loss, lossOf } from './ledger.ts'
+import { cleanupDoubtOf, type Ledger, type LedgerData, type Loss, lossOf } from './ledger.ts'
 import { idHeader, type LoadSettings } from './settings.ts'
 
 export interface CheckedThread {
   readonly settings: Pick<
     LoadSettings,
-    'workload' | 'name' | 'id' | 'partitions' | 'concurrency' | 'ageJobs'
+    'workload' | 'name' | 'id' | 'partitions' | 'concurrency' | 'ageJobs' | 'mayCompact'
   >
   readonly ledger: Ledger
 }
@@ -80,9 +80,11 @@ async function readTopic({ kafka, threads, signal, onProgress, stack }: Search):
   const admin = stack.use(kafka.admin())
   const consumer = kafka.consumer({ partitions, fromBeginning: true })
   stack.defer(() => consumer.close(immediately))
+  let read = 0
   const running = consumer.run({
     eachBatch({ messages }) {
       onProgress()
+      read += messages.length
       for (const { key, headers } of messages) {
         const [id = '', sequence] = `${headers.get(idHeader) ?? key}`.split(':')
         if (sequence !== undefined) ledgers.get(id)?.find(Number(sequence))
@@ -94,8 +96,9 @@ async function readTopic({ kafka, threads, signal, onProgress, stack }: Search):
     await Promise.race([running, consumer.caughtUp({ signal })])
     if (threads.every(({ ledger }) => ledger.data.counts.missing === 0)) return
   }
-  if ((await admin.fetchTopicOffsets(topic)).some(({ low }) => low > 0))
-    throw new Error("the topic's retention has deleted records")
+  const offsets = await admin.fetchTopicOffsets(topic)
+  const doubt = cleanupDoubtOf(offsets, read, threads[0]?.settings.mayCompact)
+  if (doubt !== undefined) throw new Error(doubt)
 }
 
 /** Resolves with the counts of the delayed jobs that aged the queue, which never run. */

@@ -50,7 +50,7 @@ export async function runLoad(settings: LoadSettings, host: LoadHost): Promise<v
 async function measure(
   load: Load,
   meter: Meter,
-  { warmUpMs, durationMs, timeoutMs }: LoadSettings,
+  { warmUpMs, durationMs, timeoutMs, workload, mayCompact }: LoadSettings,
   { clock, signal, onInterval }: LoadHost,
 ): Promise<void> {
   const startMs = clock.monotonicMs()
@@ -73,6 +73,10 @@ async function measure(
   const limitMs = (): number => takenMs + (signal.aborted ? interruptedDrainMs : timeoutMs)
   while (!load.isIdle && elapsedMs() < limitMs()) await clock.sleep(drainPollMs)
   const late = `still incomplete ${timeoutMs / 1_000} s after the end of the run (see --timeout)`
-  load.abandon(signal.aborted ? undefined : late)
+  const hint =
+    workload === 'latency' && mayCompact
+      ? '; compaction may have deleted it before it was read'
+      : ''
+  load.abandon(signal.aborted ? undefined : `${late}${hint}`)
   take('drain')
 }

@@ -30,6 +30,8 @@ export interface LoadSettings {
   readonly payload?: Uint8Array | undefined
   /** The number of different keys, which the records get in turn. */
   readonly keys?: number | undefined
+  /** Whether keys repeat on a topic that is compacted, or whose policy is unknown. */
+  readonly mayCompact?: boolean | undefined
   /** The consumer groups, each of which reads every record. */
   readonly groupIds?: readonly string[] | undefined
   /** The target rate in records per second. If undefined, only `maxInFlight` limits the rate. */

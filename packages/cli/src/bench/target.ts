@@ -12,6 +12,7 @@ export interface Target {
   /** The topic or queue of each thread. */
   readonly names: readonly string[]
   readonly groupIds?: readonly string[] | undefined
+  readonly mayCompact?: boolean
   readonly partitions: number
   readonly replicas: number
   /** The broker that leads the first partition. */
@@ -60,6 +61,7 @@ export class Targets {
     return {
       names,
       groupIds: this.#groupIds,
+      mayCompact: options.keys !== undefined && (await this.#mayCompact(topic ?? this.#name)),
       partitions: partitions.length,
       replicas: replicas.length,
       leaderId,
@@ -92,6 +94,13 @@ export class Targets {
       printStatus(`klamm: manually delete the topics and groups whose names contain ${this.#name}`)
       return false
     }
+  }
+
+  /** Asks the cluster, because the policy may be the brokers' default. An ACL can hide it. */
+  async #mayCompact(name: string): Promise<boolean> {
+    const resources = [{ type: 'topic', name } as const]
+    const [outcome] = await this.#admin.describeConfigs({ resources }, { failures: 'return' })
+    return outcome?.value?.configs.get('cleanup.policy')?.value?.includes('compact') ?? true
   }
 
   async #deleteGroups(): Promise<void> {
