@@ -35,3 +35,8 @@ test.each([
 ])('a malformed baseline is rejected with its cause (%#)', (content, message) => {
   expect(() => parseBaseline(content, 'produce')).toThrow(message)
 })
+
+test('the speed at which each round read its backlog is kept', () => {
+  const rounds = [{ ...figures, backlog: { recordsPerSecond: 30 } }]
+  expect(parseBaseline(text({ rounds })).rounds).toEqual(rounds)
+})

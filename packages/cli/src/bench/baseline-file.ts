@@ -79,7 +79,13 @@ function roundOf(value: unknown, path: string): RoundFigures {
     records: figureOf(round.records, `${prefix}records`),
     recordsPerSecond: figureOf(round.recordsPerSecond, `${prefix}recordsPerSecond`),
     ...Object.fromEntries(latencies),
+    backlog: round.backlog === undefined ? undefined : backlogOf(round.backlog, `${prefix}backlog`),
   }
+}
+
+function backlogOf(value: unknown, name: string): RoundFigures['backlog'] {
+  const { recordsPerSecond } = fieldsOf(value, name)
+  return { recordsPerSecond: figureOf(recordsPerSecond, `${name}.recordsPerSecond`) }
 }
 
 function fieldsOf(value: unknown, name: string): Fields {

@@ -115,3 +115,23 @@ test('a setting that a result of 0.4.0 does not state is not reported as differe
   const baseline = { ...usual, version: undefined, machine: undefined, settings }
   expect(compare(usual, baseline, 10).warnings).toEqual(['the baseline does not name its machine'])
 })
+
+function draining(recordsPerSecond: number, isDrained = true): ComparedRun {
+  const backlog = { recordsPerSecond, isDrained }
+  return run(
+    usual.rounds.map(each => ({ ...each, backlog })),
+    { backlog },
+  )
+}
+
+test('a backlog that is read more slowly makes the run slower', () => {
+  expect(compare(draining(30), draining(3_000), 10).verdict).toBe('slower')
+})
+
+test('a baseline that did not drain its backlog gives a warning and no verdict', () => {
+  expect(compare(draining(30), draining(30, false), 10)).toMatchObject({
+    verdict: 'inconclusive',
+    isNoisy: false,
+    warnings: ['the run of the baseline did not drain its backlog'],
+  })
+})

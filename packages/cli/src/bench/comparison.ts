@@ -1,7 +1,7 @@
 // Compares the rounds of a run with those of a baseline.
 
 import type { Machine } from './machine.ts'
-import { type Metric, metrics, type RoundFigures, valuesOf } from './metrics.ts'
+import { drainSpeed, type Metric, metrics, type RoundFigures, valuesOf } from './metrics.ts'
 import { changeOf, type Range, rangeOf } from './statistics.ts'
 
 /** The spread of fewer rounds says too little about the noise. */
@@ -105,6 +105,8 @@ function doubtOf(metric: Metric, run: ComparedRun, name: string): string | undef
   if (rounds.length < minRounds)
     return `${name} has fewer than ${minRounds} rounds, so its spread is unknown`
   if (valuesOf(metric, rounds).length < rounds.length) return `${name} lacks this figure`
+  if (metric === drainSpeed && run.backlog?.isDrained === false)
+    return `${name} did not drain its backlog`
   if (rounds.some(({ records }) => records < metric.minRecords))
     return `${name} has a round with fewer than ${metric.minRecords} records`
   return undefined
@@ -124,6 +126,8 @@ function warningsOf(current: ComparedRun, baseline: ComparedRun): string[] {
   if (baseline.machine === undefined) warnings.push('the baseline does not name its machine')
   else if (machine !== '') warnings.push(`the baseline is from another machine: ${machine}`)
   if (baseline.errors.length > 0) warnings.push('the run of the baseline had errors')
+  if (baseline.backlog?.isDrained === false)
+    warnings.push('the run of the baseline did not drain its backlog')
   return warnings
 }
 

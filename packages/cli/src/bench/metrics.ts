@@ -11,6 +11,7 @@ export interface RoundFigures {
   readonly latencyMs?: Compared
   readonly addLatencyMs?: Compared
   readonly completionLatencyMs?: Compared
+  readonly backlog?: { readonly recordsPerSecond: number } | undefined
 }
 
 export interface Metric {
@@ -27,6 +28,13 @@ export const minRecordsFor = { p50: 20, p99: 1_000 } as const
 
 export const latencyFields = ['latencyMs', 'addLatencyMs', 'completionLatencyMs'] as const
 
+export const drainSpeed: Metric = {
+  name: 'backlog.recordsPerSecond',
+  isLatency: false,
+  minRecords: 0,
+  of: each => each.backlog?.recordsPerSecond,
+}
+
 export const metrics: readonly Metric[] = [
   { name: 'recordsPerSecond', isLatency: false, minRecords: 0, of: each => each.recordsPerSecond },
   ...latencyFields.flatMap(field =>
@@ -37,6 +45,7 @@ export const metrics: readonly Metric[] = [
       of: (round: RoundFigures) => round[field]?.[percentile],
     })),
   ),
+  drainSpeed,
 ]
 
 /** The metric's value in each round that has one. */
