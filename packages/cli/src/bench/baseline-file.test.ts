@@ -40,3 +40,7 @@ test('the speed at which each round read its backlog is kept', () => {
   const rounds = [{ ...figures, backlog: { recordsPerSecond: 30 } }]
   expect(parseBaseline(text({ rounds })).rounds).toEqual(rounds)
 })
+
+test('a saved result of another workload is not called this run', () => {
+  expect(() => parseBaseline(text({}), 'queue', 'the result')).toThrow("like the result's")
+})

@@ -13,23 +13,32 @@ const maxBytes = 128 * 2 ** 20
 type Fields = Readonly<Record<string, unknown>>
 
 /** Throws InvalidArgumentError unless the file has a result (of `workload`, if given). */
-export function readResult(name: string, path: string, workload?: string): ComparedRun {
+export function readResult(
+  name: string,
+  path: string,
+  workload?: string,
+  currentName?: string,
+): ComparedRun {
   try {
-    return parseBaseline(readTextFile(path, { maxBytes }), workload)
+    return parseBaseline(readTextFile(path, { maxBytes }), workload, currentName)
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error
     throw new InvalidArgumentError(`${name} ${path}: ${error.message}`)
   }
 }
 
-/** Throws ConfigError. */
-export function parseBaseline(text: string, workload?: string): ComparedRun {
+/** Throws ConfigError, which calls the other side of the comparison `currentName`. */
+export function parseBaseline(
+  text: string,
+  workload?: string,
+  currentName = 'this run',
+): ComparedRun {
   const result = fieldsOf(parseJson(text), 'the content')
   const settings = fieldsOf(result.settings, 'settings')
   if (typeof settings.workload !== 'string') throw malformed('settings.workload', 'a string')
   if (workload !== undefined && settings.workload !== workload) {
     const found = JSON.stringify(settings.workload)
-    throw new ConfigError(`its workload must be "${workload}", like this run's, got ${found}`)
+    throw new ConfigError(`its workload must be "${workload}", like ${currentName}'s, got ${found}`)
   }
   if (result.sweep !== undefined) throw new ConfigError('a sweep of rates cannot be a baseline')
   const { version, machine, errors, rounds, isInterrupted } = result

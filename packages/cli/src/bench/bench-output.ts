@@ -28,10 +28,10 @@ import type { SweepStep } from './sweep.ts'
 /** A load thread that is busy for this share of its time may limit the throughput. */
 const busyUtilization = 0.9
 
-const comparisonColumns: readonly Column<MetricComparison>[] = [
+const comparisonColumns = (currentTitle: string): Column<MetricComparison>[] => [
   { title: 'median (range)', cell: ({ name }) => name },
   { title: 'baseline', cell: ({ baseline }) => baseline && rangeText(baseline) },
-  { title: 'this run', cell: ({ current }) => current && rangeText(current) },
+  { title: currentTitle, cell: ({ current }) => current && rangeText(current) },
   { title: 'change', cell: changeText },
   { title: 'difference', cell: ({ verdict }) => verdict },
 ]
@@ -49,7 +49,8 @@ export function printRun(output: OutputOptions, report: RunReport): void {
   if (!isHumanReadable(output)) printJson(report)
   else {
     printFields(output, runSummary(report))
-    if (comparison !== undefined) printTable(output, comparison.metrics, comparisonColumns)
+    if (comparison !== undefined)
+      printTable(output, comparison.metrics, comparisonColumns('this run'))
   }
   printLoadWarnings(report)
   printErrors(report.errors)
@@ -62,7 +63,7 @@ export function printComparison(output: OutputOptions, comparison: Comparison): 
   if (!isHumanReadable(output)) printJson(comparison)
   else {
     printFields(output, { verdict: verdictText(comparison) })
-    printTable(output, comparison.metrics, comparisonColumns)
+    printTable(output, comparison.metrics, comparisonColumns('result'))
   }
   printFindings(comparison)
 }

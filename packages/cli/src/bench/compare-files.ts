@@ -12,9 +12,10 @@ export type CompareFlags = OutputOptions & Pick<BenchFlags, 'threshold' | 'stric
 
 /** Throws `Exit` unless the exit code is 0. */
 export function compareFiles(baselinePath: string, resultPath: string, flags: CompareFlags): void {
-  const result = readResult('the result', resultPath)
-  const baseline = readResult('the baseline', baselinePath, String(result.settings.workload))
-  const comparison = compare(result, baseline, flags.threshold)
+  const name = 'the result'
+  const result = readResult(name, resultPath)
+  const baseline = readResult('the baseline', baselinePath, String(result.settings.workload), name)
+  const comparison = compare(result, baseline, flags.threshold, name)
   const [own, ...problems] = problemOf(result)
   const warnings = problems.map(problem => `the run of the result ${problem}`)
   printComparison(flags, { ...comparison, warnings: [...comparison.warnings, ...warnings] })

@@ -52,10 +52,11 @@ export function compare(
   current: ComparedRun,
   baseline: ComparedRun,
   thresholdPercent: number,
+  currentName = 'this run',
 ): Comparison {
   const compared = metrics
     .filter(metric => valuesOf(metric, [...current.rounds, ...baseline.rounds]).length > 0)
-    .map(metric => compareMetric(metric, current, baseline, thresholdPercent / 100))
+    .map(metric => compareMetric(metric, current, baseline, thresholdPercent / 100, currentName))
   const reasons = compared.flatMap(({ reason }) => reason ?? [])
   const verdict = precedence.find(each => compared.some(metric => metric.verdict === each))
   return {
@@ -73,6 +74,7 @@ function compareMetric(
   current: ComparedRun,
   baseline: ComparedRun,
   threshold: number,
+  currentName: string,
 ): MetricComparison {
   const [now, before] = [current, baseline].map(({ rounds }) => {
     const values = valuesOf(metric, rounds)
@@ -83,7 +85,7 @@ function compareMetric(
       ? Math.round(1_000 * (now.median / before.median - 1)) / 10
       : undefined
   const figures = { name: metric.name, baseline: before, current: now, changePercent }
-  const reason = doubtOf(metric, baseline, 'the baseline') ?? doubtOf(metric, current, 'this run')
+  const reason = doubtOf(metric, baseline, 'the baseline') ?? doubtOf(metric, current, currentName)
   if (reason !== undefined) return { ...figures, verdict: 'inconclusive', reason }
   const difference = changeOf(
     valuesOf(metric, current.rounds),
