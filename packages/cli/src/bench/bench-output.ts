@@ -110,7 +110,9 @@ function printLoadWarnings(report: RunReport): void {
       `klamm: no ${unit} were completed during ${records === 0 ? 'the measurement' : 'a round'}`,
     )
   else if (report.latencyMs !== undefined && records < minRecordsFor.p99)
-    printStatus(`warning: a reliable p99 needs ${minRecordsFor.p99} ${unit}, got ${records}`)
+    printStatus(
+      `warning: a reliable p99 needs ${minRecordsFor.p99} ${unit}, got ${records} within the measured time`,
+    )
   if (endsStalled(report)) printStatus('reading did not resume between the fault and the end')
   if (unsent > 0) {
     const effect = 'their waiting time until the end of the run is counted as latency'

@@ -1,6 +1,9 @@
 import { expect, test } from 'vitest'
-import { percentileCharts, roundCharts, sweepCharts } from './chart-data.ts'
+import { percentileCharts, roundCharts, sweepCharts, timeCharts } from './chart-data.ts'
+import { Meter } from './meter.ts'
+import type { RunReport } from './report.ts'
 import type { SweepStep } from './sweep.ts'
+import { Totals } from './totals.ts'
 
 test.each([
   [0, undefined],
@@ -27,4 +30,17 @@ test('a sweep is in the order of its rates, and shows a step that completed noth
     x: [100, 200],
     lines: [{ values: [99, 0] }, {}, { label: 'errors', values: [null, 0] }],
   })
+})
+
+test('the charts show the records that were incomplete at the end', () => {
+  const [meter, totals] = [new Meter(), new Totals(2)]
+  for (const lateMs of [2, 1.5]) {
+    meter.latency(1, 5)
+    totals.add(meter.take({ phase: 'measured', endMs: 1_000, lengthMs: 1_000 }))
+    meter.latency(lateMs, 3)
+    totals.add(meter.take({ phase: 'drain', endMs: 1_000, lengthMs: 2 }))
+  }
+  const report = { ...totals.result(), settings: {}, rounds: [] } as unknown as RunReport
+  expect(timeCharts(report, '', totals.lateMaxMs)[1]?.lines.at(-1)?.values).toEqual([2])
+  expect(percentileCharts(totals, 10)[0]?.title).toContain('16 samples (6 incomplete at the end)')
 })

@@ -11,7 +11,11 @@ import type { Totals } from './totals.ts'
 const colors = { p50: '#2a7f62', p99: '#3b6fb6', max: '#c0562f', run: '#2a7f62', reference: '#777' }
 const failureColors = { 'p99 too high': '#d01818', 'rate not reached': '#e09000', errors: '#000' }
 
-export function timeCharts(report: RunReport, unit: string): Chart[] {
+export function timeCharts(
+  report: RunReport,
+  unit: string,
+  lateMaxMs: Totals['lateMaxMs'],
+): Chart[] {
   const { settings, timeline, comparison, faults = [] } = report
   const x = timeline.map(({ seconds }) => seconds)
   const marks = faults.flatMap(fault => [
@@ -45,17 +49,24 @@ export function timeCharts(report: RunReport, unit: string): Chart[] {
     { label: name, color: colors[name], values: timeline.map(at => at.latencyMs?.[name] ?? null) },
     ...baseline(`latencyMs.${name}`, `baseline ${name}`, colors[name]),
   ])
+  const late = x.map(seconds => lateMaxMs.get(seconds) ?? null)
+  lines.push(...dots('max of those incomplete at the end', '#000', late))
   return [throughput, { title: `Latency in ms${note}`, ...byTime, lines, isLogarithmic: true }]
 }
 
 /** Ends at the highest percentile that has a sample above it, and at most at 99.999 %. */
-export function percentileCharts(totals: Pick<Totals, 'latencyCount' | 'latenciesMs'>): Chart[] {
+export function percentileCharts(
+  totals: Pick<Totals, 'latencyCount' | 'latenciesMs'>,
+  completed = totals.latencyCount,
+): Chart[] {
   const count = totals.latencyCount
   if (count === 0) return []
   const length = 1 + Math.floor(20 * Math.min(5, Math.log10(count)))
   const x = Array.from({ length }, (_, i) => i / 20)
   const values = totals.latenciesMs(x.map(nines => 100 - 100 / 10 ** nines))
-  const title = `Latency in ms by percentile, of ${formatNumber(count)} samples`
+  const late =
+    count > completed ? ` (${formatNumber(count - completed)} incomplete at the end)` : ''
+  const title = `Latency in ms by percentile, of ${formatNumber(count)} samples${late}`
   const lines = [{ label: 'ms', color: colors.run, values }]
   return [{ title, xLabel: 'percentile', x, lines, isLogarithmic: true }]
 }

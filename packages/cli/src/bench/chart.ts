@@ -13,8 +13,8 @@ import type { Totals } from './totals.ts'
 
 export function runPage(report: RunReport, totals: Totals, baseline?: ComparedRun): string {
   return page(report, runSummary(report), [
-    ...timeCharts(report, `${unitOf(report.settings)}/s`),
-    ...percentileCharts(totals),
+    ...timeCharts(report, `${unitOf(report.settings)}/s`, totals.lateMaxMs),
+    ...percentileCharts(totals, report.records),
     ...roundCharts(report.rounds, baseline?.rounds ?? []),
   ])
 }
@@ -36,6 +36,7 @@ function page({ settings }: Heading, summary: Summary, charts: readonly Chart[])
 ${uPlot('uPlot.min.css')}
 body { font: 15px system-ui, sans-serif; width: 900px; margin: 2em auto }
 th { text-align: left; vertical-align: top; padding-right: 1em; white-space: nowrap }
+td { overflow-wrap: anywhere }
 .uplot { margin-top: 2em }
 </style>
 <h1>klamm bench ${settings.workload}</h1>

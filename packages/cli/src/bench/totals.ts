@@ -65,6 +65,7 @@ export class Totals {
   readonly #stages = new Map<string, Histogram>()
   readonly #errors = new Map<string, ErrorCount>()
   readonly #timeline: TimelinePoint[] = []
+  readonly #lateMaxMs = new Map<number, number>()
   readonly #backlogs: BacklogRead[] = []
   /**
    * Holds the measurements of a time interval until every thread has reported that interval. The
@@ -99,7 +100,12 @@ export class Totals {
     }
     if (phase !== 'warm-up' && this.hasMeasured) {
       measured.unsent += interval.unsent
-      this.#latencies.add(decode(interval.latencies))
+      const latencies = decode(interval.latencies)
+      this.#latencies.add(latencies)
+      if (phase === 'drain' && latencies.totalCount > 0) {
+        const ofOthers = this.#lateMaxMs.get(endMs / 1_000) ?? 0
+        this.#lateMaxMs.set(endMs / 1_000, Math.max(ofOthers, latencyMs(latencies, 100)))
+      }
       for (const [stage, encoded] of Object.entries(interval.stages))
         histogramOf(this.#stages, stage).add(decode(encoded))
     }
@@ -129,6 +135,14 @@ export class Totals {
       timeline: this.#timeline,
       histogram: encodeIntoCompressedBase64(this.#latencies),
     }
+  }
+
+  /**
+   * The highest latency of the records that were incomplete at the end of a round, by that end in
+   * seconds. These records are in the percentiles, but in no point of the timeline.
+   */
+  get lateMaxMs(): ReadonlyMap<number, number> {
+    return this.#lateMaxMs
   }
 
   get latencyCount(): number {
