@@ -2,6 +2,7 @@
 
 import type { Clock, Timer } from '@klamm/base/env'
 import type { Consumer } from '@klamm/client'
+import { Gaps, type LogStart } from './gaps.ts'
 import type { BacklogRead } from './settings.ts'
 
 /** A consumer that is at most this far behind the producer has drained the backlog. */
@@ -11,12 +12,17 @@ interface Host {
   readonly clock: Clock
   readonly signal: AbortSignal
   readonly fail: (error: unknown) => void
+  /** Where the consumers' partitions begin now. */
+  readonly logStarts: () => Promise<readonly LogStart[]>
 }
+
+type Progress = Pick<BacklogRead, 'ms' | 'records' | 'bytes'>
 
 export class Backlog {
   readonly #host: Host
   readonly #consumers: readonly Consumer[]
   readonly #read = { records: 0, bytes: 0 }
+  readonly #gaps: Gaps[] = []
   #timer: Timer | undefined
   #startMs: number | undefined
   #result: BacklogRead | undefined
@@ -30,34 +36,51 @@ export class Backlog {
     const { clock, signal, fail } = this.#host
     this.#timer = clock.setTimer(delayMs, () => {
       this.#startMs = clock.monotonicMs()
-      Promise.all(this.#consumers.map(consumer => this.#drain(consumer))).then(
-        () => this.#end(true),
-        (error: unknown) => {
-          if (this.#result === undefined && !signal.aborted) fail(error)
-        },
-      )
+      this.#drainAll().catch((error: unknown) => {
+        if (this.#result === undefined && !signal.aborted) fail(error)
+      })
     })
   }
 
   /** Returns undefined if reading has not started. */
   stop(): BacklogRead | undefined {
     this.#timer?.cancel()
-    this.#end(false)
+    this.#result ??= this.#resultOf(this.#progress(), undefined)
     return this.#result
   }
 
-  #end(isDrained: boolean): void {
-    if (this.#startMs === undefined) return
-    const ms = this.#host.clock.monotonicMs() - this.#startMs
-    this.#result ??= { ...this.#read, ms, isDrained }
+  #progress(): Progress | undefined {
+    if (this.#startMs === undefined) return undefined
+    return { ...this.#read, ms: this.#host.clock.monotonicMs() - this.#startMs }
+  }
+
+  /** `starts` is undefined unless the consumers have caught up. */
+  #resultOf(
+    progress: Progress | undefined,
+    starts: readonly LogStart[] | undefined,
+  ): BacklogRead | undefined {
+    const deleted = Math.max(0, ...this.#gaps.map(gaps => gaps.count(starts ?? [])))
+    return progress && { ...progress, deleted, isDrained: starts !== undefined && deleted === 0 }
+  }
+
+  async #drainAll(): Promise<void> {
+    await Promise.all(this.#consumers.map(consumer => this.#drain(consumer)))
+    const progress = this.#progress()
+    const starts = await this.#host.logStarts()
+    this.#result ??= this.#resultOf(progress, starts)
   }
 
   async #drain(consumer: Consumer): Promise<void> {
     const { clock, signal, fail } = this.#host
+    const gaps = new Gaps()
+    this.#gaps.push(gaps)
     const running = consumer.run({
-      eachBatch: ({ messages }) => {
+      eachBatch: ({ partition, messages }) => {
         this.#read.records += messages.length
-        for (const { value } of messages) this.#read.bytes += value?.length ?? 0
+        for (const { offset, value } of messages) {
+          gaps.read(partition, offset)
+          this.#read.bytes += value?.length ?? 0
+        }
       },
     })
     running.catch(fail)

@@ -22,7 +22,14 @@ import {
   type SweepReport,
 } from './report.ts'
 import type { ErrorCount } from './settings.ts'
-import { changeText, lossText, runSummary, sweepSummary, verdictText } from './summary.ts'
+import {
+  backlogAdvice,
+  changeText,
+  lossText,
+  runSummary,
+  sweepSummary,
+  verdictText,
+} from './summary.ts'
 import type { SweepStep } from './sweep.ts'
 
 /** A load thread that is busy for this share of its time may limit the throughput. */
@@ -124,7 +131,9 @@ function printLoadWarnings(report: RunReport): void {
     printStatus(`warning: --rate ${settings.rate} was not reached: only ${reached}`)
   }
   if (report.backlog?.isDrained === false)
-    printStatus('klamm: the backlog was not drained; raise --duration, or lower --rate')
+    printStatus(
+      `klamm: the backlog was not drained: ${backlogAdvice(report.backlog.deleted, report.faults)}`,
+    )
   // `consume` and a run without a rate go as fast as the slower of cluster and load generator.
   if (seconds > 0 && (unsent > 0 || missesRate(report) || settings.rate === undefined))
     printBusyWarning(report)

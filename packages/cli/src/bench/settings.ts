@@ -63,6 +63,8 @@ export interface ErrorCount {
 /** What one thread's consumers read until they had caught up, or until the run ended. */
 export interface BacklogRead {
   readonly isDrained: boolean
+  /** The records that were deleted unread, for the group that missed most. */
+  readonly deleted: number
   readonly ms: number
   readonly records: number
   readonly bytes: number

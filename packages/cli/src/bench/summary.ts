@@ -62,7 +62,20 @@ function headingSummary({
 
 function backlogText(settings: Heading['settings'], backlog: BacklogResult): string {
   const time = `${backlog.isDrained ? 'drained' : 'not drained'} in ${formatNumber(backlog.seconds)} s`
-  return `${time}, read at ${throughputText(settings, backlog)}`
+  const deleted = backlog.deleted > 0 ? `; ${formatNumber(backlog.deleted)} deleted unread` : ''
+  return `${time}, read at ${throughputText(settings, backlog)}${deleted}`
+}
+
+/** Why a backlog was not drained, and what to do. */
+export function backlogAdvice(deleted: number, faults: readonly FaultEvent[] = []): string {
+  if (deleted > 0) {
+    const advice = "raise the topic's retention, or set -c cleanup.policy=delete if it is compacted"
+    return `the topic deleted ${formatNumber(deleted)} of its records unread; ${advice}`
+  }
+  const lasting = faults.find(({ healedSeconds }) => healedSeconds === undefined)
+  if (lasting !== undefined)
+    return `the fault "${faultLabel(lasting)}" lasted until the end; heal it earlier with for=`
+  return `raise --duration, ${faults.length > 0 ? 'shorten the --fault, ' : ''}or lower --rate`
 }
 
 export function faultLabel({ kind, brokerIds }: FaultEvent): string {

@@ -29,6 +29,8 @@ export interface TimelinePoint {
 /** How the consumers of `produce --backlog` caught up. */
 export interface BacklogResult {
   readonly isDrained: boolean
+  /** The records that retention or compaction deleted before they were read. */
+  readonly deleted: number
   /** The longest time that any thread took, in any round. */
   readonly seconds: number
   /** What all groups together read while they were catching up. */
@@ -173,10 +175,11 @@ function pointOf({ phase, endMs }: Interval, intervals: readonly Interval[]): Ti
 
 function backlogOf(reads: readonly BacklogRead[], threads: number): BacklogResult | undefined {
   if (reads.length === 0) return undefined
-  const sum = (field: 'ms' | 'records' | 'bytes'): number =>
+  const sum = (field: 'ms' | 'records' | 'bytes' | 'deleted'): number =>
     reads.reduce((total, each) => total + each[field], 0)
   return {
     isDrained: reads.every(({ isDrained }) => isDrained),
+    deleted: sum('deleted'),
     seconds: rounded(Math.max(...reads.map(({ ms }) => ms)) / 1_000),
     ...throughputOf(sum('records'), sum('bytes'), sum('ms') / threads / 1_000),
   }

@@ -70,7 +70,14 @@ async function produce(context: LoadContext): Promise<Load> {
 
 /** Adds consumers that read the topic from its beginning when the warm-up ends. */
 function withBacklog(context: LoadContext, pacer: Pacer): Load {
-  const backlog = new Backlog(context, openConsumers(context, { fromBeginning: true }))
+  const { name, partitions } = context.settings
+  const admin = context.stack.use(context.kafka.admin())
+  const logStarts = async () =>
+    (await admin.fetchTopicOffsets(name)).filter(each => partitions.includes(each.partition))
+  const backlog = new Backlog(
+    { ...context, logStarts },
+    openConsumers(context, { fromBeginning: true }),
+  )
   return {
     get isIdle() {
       return pacer.isIdle
