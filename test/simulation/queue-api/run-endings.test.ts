@@ -79,7 +79,11 @@ describe.for([undefined, 'exact'] as const)('with replay: %s', replay => {
       deploy(true)
       await queue.cancel(job.id)
       await clock.sleep(2_000)
-      expect((await queue.getJob(job.id))?.held).toEqual({ step: 'check', reason: 'added' })
+      expect((await queue.getJob(job.id))?.held).toEqual(
+        replay === 'exact'
+          ? { step: 'charge', reason: 'missing', newStep: 'check' }
+          : { step: 'check', reason: 'added' },
+      )
       deploy(false)
       await expect(job.waitUntilFinished({ timeoutMs: 20_000 })).rejects.toThrow('cancelled')
       expect(seen).toEqual(['refund'])

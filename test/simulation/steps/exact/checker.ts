@@ -64,11 +64,26 @@ function checkWinners(history: History): void {
   }
 }
 
+/** A retry need not call such a step again: it may belong to the `catch` of that failure. */
+function followsRepeatedFailure(history: History, name: string): boolean {
+  if (history.program.onError !== 'retry') return false
+  return eventsOf(history, 'begin', name).some(
+    ({ run, index }) =>
+      eventsOf(run, 'rejected').some(each => each.index < index) &&
+      eventsOf(history, 'threw').some(each => each.index > index),
+  )
+}
+
 /** No run gets past a step that was removed without being listed, and waiting uses no attempt. */
 function checkRemovals(history: History): void {
   const behind = new Set<string>()
   for (const { events } of history.runs) {
-    const at = events.findIndex(event => isEnd(event) && changeOf(event.name) === 'unlisted')
+    const at = events.findIndex(
+      event =>
+        isEnd(event) &&
+        changeOf(event.name) === 'unlisted' &&
+        !followsRepeatedFailure(history, event.name),
+    )
     const later = at < 0 ? [] : events.slice(at).filter(({ is }) => is === 'resolved')
     for (const { name, run } of later) {
       const passes = eventsOf(history, 'resolved', name).filter(each => each.run.lacksSteps)

@@ -185,7 +185,9 @@ class Site implements Surroundings {
       const isAdded = history.runs.at(-1)?.events.some(({ name }) => changeOf(name) === 'added')
       const isRight = isAdded || (reason === 'missing' && changeOf(step) === 'unlisted')
       history.must('EXACT-6', isRight, `the job is held for the ${reason} step ${step}`)
-      const isNamed = summary.held?.steps.some(each => each.step === step) === true
+      const { jobs = 0, steps = [] } = summary.held ?? {}
+      const isCut = steps.length === 10 && steps.reduce((sum, each) => sum + each.jobs, 0) < jobs
+      const isNamed = isCut || steps.some(each => each.step === step)
       history.must('EXACT-2', isNamed, `the summary lacks ${step}: ${JSON.stringify(summary.held)}`)
       const hasEnded = eventsOf(history.runs.at(-1) as Run, 'runEnd').length > 0
       history.must('EXACT-3', hasEnded, 'the run of a held job has not ended')

@@ -71,7 +71,11 @@ function input(machine: RunMachine<Call>, command: ScriptCommand): string | unde
     drain: () => machine.drain(),
     drop: () => machine.drop(),
     continue: () => (machine.continued() ? 'wake' : 'no wake'),
-    timeout: () => Object.values(machine.timedOut() ?? ['not yet']).join(' is '),
+    timeout: () => {
+      const hold = machine.timedOut()
+      if (hold === undefined) return 'not yet'
+      return `${hold.step} is ${hold.reason}${hold.newStep ? `, and ${hold.newStep} is new` : ''}`
+    },
   }
   const answer = (inputs[command.name] ?? (() => command.unknown()))()
   return answer === undefined ? undefined : `${command.name}: ${answer}`
