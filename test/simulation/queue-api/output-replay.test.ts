@@ -249,3 +249,24 @@ test.each([false, true])('what the handler writes beside a step outlasts its ret
     expect(await textOf(queue, (await queue.add('job', {})).id)).toBe('header body')
   })(),
 )
+
+test(
+  "a retry does not repeat a value that was written while a step's result was being stored",
+  onStore(async (kafka, { clock }) => {
+    const queue = await kafka.queue('q', quick)
+    const job = await queue.add('job', {})
+    let calls = 0
+    queue.worker(async ({ write }, { step }) => {
+      const done = Promise.withResolvers<void>()
+      const first = step.run('first', () => clock.sleep(100).then(done.resolve))
+      await Promise.race([done.promise, first])
+      await clock.sleep(0.001)
+      void write('once')
+      await step.run('second', async () => {
+        await clock.sleep(100)
+        if (++calls === 1) throw new Error('again')
+      })
+    })
+    expect(await textOf(queue, job.id)).toBe('once')
+  }),
+)

@@ -111,8 +111,8 @@ export class LegacyMode implements ReplayMode {
   }
 
   report(place: WritePlace, send: (place: WritePlace) => Promise<void>): Promise<void> {
-    const { waiting, replay } = this.#run.machine
-    const isConcurrent = waiting.size > 0 || this.#places.hasRunning || replay.hasReady
+    // A step is also open while its result is on the way to the store.
+    const isConcurrent = this.#run.machine.hasOpenCalls || this.#places.hasRunning
     return this.#places.call(turn => send({ ...place, isConcurrent, ...turn }))
   }
 
