@@ -41,6 +41,8 @@ interface Before {
 
 interface LastSequence {
   readonly producerEpoch: number
+  /** The base sequence of the first batch of that epoch. */
+  readonly first: number
   /** The expected base sequence of the next batch. */
   readonly next: number
   /** The end offset of the producer's last batch. */
@@ -370,8 +372,7 @@ export class PartitionChecker {
     this.transactions.add(committed)
     this.#options.coordinators.committed(this.#options.name, batch.bytes)
     if (!this.#options.hasSentRecords || isControlBatch(header)) return
-    this.#checkSequence(batch)
-    this.#checkRecords(committed)
+    this.#checkRecords(committed, this.#checkSequence(batch))
   }
 
   /**
@@ -379,11 +380,12 @@ export class PartitionChecker {
    * (docs/internals/design/replication.md#unknown-producers). A producer's first batch may have any
    * sequence, unless the partition is empty and the producer is known to be new. So may the batch
    * of a producer whose records have all been deleted, because a replica whose log starts after
-   * them has no state for that producer.
+   * them has no state for that producer. Returns whether a batch has needed both: a later one had
+   * overtaken it as the producer's first, and was then deleted.
    */
-  #checkSequence({ header, baseOffset, endOffset }: ReadBatch): void {
+  #checkSequence({ header, baseOffset, endOffset }: ReadBatch): boolean {
     const { producerId, producerEpoch, baseSequence, lastOffsetDelta } = header
-    if (producerId < 0) return
+    if (producerId < 0) return false
     const last = this.#lastSequences.get(producerId)
     const expected = last?.producerEpoch === producerEpoch ? last.next : 0
     const isNext = baseSequence === expected && producerEpoch >= (last?.producerEpoch ?? 0)
@@ -399,10 +401,12 @@ export class PartitionChecker {
       )
     })
     const next = addToSequence(baseSequence, lastOffsetDelta + 1)
-    this.#lastSequences.set(producerId, { producerEpoch, next, endOffset })
+    const first = last?.producerEpoch === producerEpoch ? last.first : baseSequence
+    this.#lastSequences.set(producerId, { producerEpoch, first, next, endOffset })
+    return !isNext && baseSequence < first
   }
 
-  #checkRecords({ records }: CommittedBatch): void {
+  #checkRecords({ records }: CommittedBatch, wasOvertaken: boolean): void {
     const { ghost, topicId, partitionIndex } = this.#options
     for (const { offset, id: value } of records) {
       const twice = this.#offsetOf.get(value)
@@ -420,7 +424,7 @@ export class PartitionChecker {
       const last = this.#lastOrder.get(sent.producer) ?? 0
       // A retry that is stored again, after the original was deleted along with its producer's
       // state, may be out of order.
-      const isInOrder = sent.order > last || twice !== undefined
+      const isInOrder = sent.order > last || twice !== undefined || wasOvertaken
       demand('IDEM-4', isInOrder, () => `${value} comes after a later record`)
       this.#lastOrder.set(sent.producer, sent.order)
     }
