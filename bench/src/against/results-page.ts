@@ -48,7 +48,7 @@ const headlines = [
   ['consume-1k', 'CPU s/GB', "consume: the brokers' CPU seconds per GB"],
   ['latency', 'p99 ms', 'p99 latency, ms'],
   ['idle', 'MB idle', 'anonymous memory when idle, MB'],
-  ['start', 'start s', 'from the start to the first acknowledged record, s'],
+  ['start', 'start s', 'start-up to the first record, s'],
 ] as const
 
 /** The table of the repository's README. It has the same rows whoever wins them. */

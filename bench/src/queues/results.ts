@@ -76,7 +76,7 @@ const serviceSystems = {
 const headlines = [
   /^embedded, 30 .*CPU/,
   /^embedded, 300 .*(CPU|p99|memory)/,
-  /^aged queue: (p99|written in|anonymous)/,
+  /^aged queue: (p99 of add,|written in|anonymous)/,
   /^(process, concurrency 100|add, one at a time), jobs\/s$/,
 ]
 
