@@ -64,30 +64,26 @@ function checkWinners(history: History): void {
   }
 }
 
-/** A retry need not call such a step again: it may belong to the `catch` of that failure. */
-function followsRepeatedFailure(history: History, name: string): boolean {
-  if (history.program.onError !== 'retry') return false
+/** A retry need not call a step that has followed a failure: it may belong to its `catch`. */
+function isOptionalIn(retry: Run, history: History, name: string): boolean {
   return eventsOf(history, 'begin', name).some(
     ({ run, index }) =>
-      eventsOf(run, 'rejected').some(each => each.index < index) &&
-      eventsOf(history, 'threw').some(each => each.index > index),
+      history.program.onError === 'retry' &&
+      run.attemptsMade < retry.attemptsMade &&
+      eventsOf(run, 'rejected').some(each => each.index < index),
   )
 }
 
 /** No run gets past a step that was removed without being listed, and waiting uses no attempt. */
 function checkRemovals(history: History): void {
   const behind = new Set<string>()
-  for (const { events } of history.runs) {
-    const at = events.findIndex(
-      event =>
-        isEnd(event) &&
-        changeOf(event.name) === 'unlisted' &&
-        !followsRepeatedFailure(history, event.name),
-    )
-    const later = at < 0 ? [] : events.slice(at).filter(({ is }) => is === 'resolved')
-    for (const { name, run } of later) {
-      const passes = eventsOf(history, 'resolved', name).filter(each => each.run.lacksSteps)
-      if (passes.some(each => each.run.number > run.number)) behind.add(name)
+  for (const run of history.runs.filter(({ lacksSteps }) => lacksSteps)) {
+    const isRequired = (event: Event): boolean =>
+      isEnd(event) && changeOf(event.name) === 'unlisted' && !isOptionalIn(run, history, event.name)
+    for (const { events } of history.runs.filter(({ number }) => number < run.number)) {
+      const at = events.findIndex(isRequired)
+      const later = at < 0 ? [] : eventsOf({ events: events.slice(at) }, 'resolved')
+      for (const { name } of later) if (eventsOf(run, 'resolved', name).length > 0) behind.add(name)
     }
   }
   history.must('EXACT-2', behind.size === 0, `${[...behind]} ended without the unlisted step`)
