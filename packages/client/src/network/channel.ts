@@ -409,9 +409,10 @@ export class Channel {
     const what = reason.includes(this.address) ? reason : `connecting to ${this.address}: ${reason}`
     const code = cause instanceof NetworkError ? cause.code : undefined
     const hint = code === 'closed' ? '; the broker might not use TLS (check the option `ssl`)' : ''
-    const late = this.#options.login?.isAwaitingToken
-      ? '; `oauthBearerProvider` has not returned a token yet'
-      : ''
+    const late =
+      code === undefined && this.#options.login?.isAwaitingToken
+        ? '; `oauthBearerProvider` has not returned a token yet'
+        : ''
     // TLS failures, such as an untrusted certificate, do not go away on retry.
     return new KafkaError('ERR_CONNECTION', what + hint + late, {
       cause,
