@@ -236,6 +236,14 @@ export const exceptions: readonly Exception[] = [
     now: "expect(await root.get('/groups', { pageSize: 2, page: 2 })).toMatchObject({ total: 3, page: 2, pageSize: 2, hidden: 0, items: [{ groupId: 'billing', type: 'classic', state: 'Empty', members: 0, topics: 1, lag: 1, error: null, verdict: { kind: 'stopped' } }] })",
   },
   {
+    releases: ['0.3.0', '0.4.0'],
+    file: 'test/integration/monorepo.test.ts',
+    corrected: 'A job that had killed one of three instances could kill a second, and the quorum.',
+    admittedAs: 'wait up to 10 minutes for its replacement',
+    was: "await until('an invoice for every order'",
+    now: "expect(startWorker(0) && (await until('an invoice for every order', () => issuers.size === load.statuses.length))).toBe(true)",
+  },
+  {
     releases: ['0.4.0'],
     file: 'test/integration/small-volume.test.ts',
     corrected: 'A volume that 0.3.0 had accepted was refused.',

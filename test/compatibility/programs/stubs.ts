@@ -10,6 +10,9 @@ export const otherInternalUsers: readonly string[] = [
   'failed jobs are logged with their stack at a bounded rate',
   // It spies on the broker's `Recovery` while a call is open, which then rejects unhandled.
   'klamm recover reaches a restarted survivor',
+  // These two of 0.3.0 depend on the console's layout. Their forms of 0.4.0 run.
+  'a dead job shows its payload and error and is redriven',
+  'a job store pages and searches its jobs, and pauses and limits its groups',
 ]
 
 const declarations =
