@@ -35,7 +35,7 @@ export function contestant(brokers: readonly string[]): Contestant {
           const stream = await consumer.consume({ topics: [topic], ...from })
           stream.on('data', ({ value }) => countdown.count(value))
           const bytes = await done
-          // The first stream must be gone before the measured read, which does not wait for its own.
+          // The measured read must include the closing of neither stream.
           const closed = stream.close()
           if (++reads === 1) await closed
           return bytes

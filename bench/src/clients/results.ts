@@ -29,8 +29,9 @@ function pageOf(run: Run): string {
     ...warningsOf(run),
     `${run.versions.join(', ')}; ${run.date}; ${run.machine}. To repeat the run:`,
     `    ${run.command}`,
-    `Figures are medians over ${run.rounds} rounds. A ratio is Klamm's figure divided by the other within a round, and is bold where
-Klamm is worse. The brackets contain at least the middle half of the rounds. [Method](README.md#clients).`,
+    `Figures are medians over ${run.rounds} rounds.
+A ratio is Klamm's figure divided by the other within a round, and is bold where Klamm is worse.
+The brackets contain at least the middle half of the rounds. [Method](README.md#clients).`,
     ...tablesOf(run.summaries, text => `**${text}**`).map(({ columns, rows }) =>
       markdownTable(columns, rows),
     ),

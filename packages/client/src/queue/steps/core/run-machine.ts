@@ -334,7 +334,7 @@ export class RunMachine<C extends Call> {
     assert(this.#waiting.size === 0, 'a run that is held has started no wait')
     if (this.isBusy) return undefined
     const newStep = this.#addedStep
-    // If a stored step is missing too, the call may be no new step: an abort can leave one unstored.
+    // If a stored step is missing too, the call need not be new: an abort can leave it unstored.
     if (newStep && this.replay.missing === undefined) return { step: newStep, reason: 'added' }
     return { step: missing.name, reason: 'missing', ...(newStep && { newStep }) }
   }
