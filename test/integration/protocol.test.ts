@@ -130,7 +130,7 @@ test('a new cluster finalizes every feature at its highest level', async () => {
   const { finalizedFeatures } = await client.ask(ApiVersions, 4, software)
   const levels = finalizedFeatures.map(({ name, maxVersionLevel }) => [name, maxVersionLevel])
   expect(Object.fromEntries(levels)).toEqual({
-    'klamm.version': 7,
+    'klamm.version': 8,
     'share.version': 2,
     'transaction.version': 2,
     'group.version': 1,

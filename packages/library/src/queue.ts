@@ -3,6 +3,7 @@
 import { definitionOf } from '@klamm/client/internal/define'
 import { topicDefinitionOf } from '@klamm/client/internal/define-topic'
 import type {
+  Defaults,
   DefineQueueOptions,
   DefineTopicOptions,
   JobSchemas,
@@ -29,10 +30,11 @@ export function defineQueue<
   State extends JobSchemas['data'] = undefined,
   Output extends JobSchemas['data'] = undefined,
   Replay extends 'exact' | undefined = undefined,
+  Release extends Defaults | undefined = undefined,
 >(
   name: string,
-  options: DefineQueueOptions<Jobs, State, Output, Replay>,
-): QueueDefinition<JobsIn<Jobs, Replay>, State, Output> {
+  options: DefineQueueOptions<Jobs, State, Output, Replay, Release>,
+): QueueDefinition<JobsIn<Jobs, Replay, Release>, State, Output> {
   const definition = definitionOf(name, options, defaultClient)
   if (options.client === undefined) joinAtStart()
   return definition

@@ -4,6 +4,7 @@ import type { StandardSchemaV1 } from '@standard-schema/spec'
 import { invalid } from '../errors.ts'
 import type { Kafka } from '../kafka.ts'
 import { mustBe } from '../option-checks.ts'
+import { type Defaults, defaultsOf } from '../queue/common/defaults.ts'
 import { registerSerde } from '../queue/common/defined-serdes.ts'
 import { jobLink, linkOf } from '../queue/common/definitions.ts'
 import { inMs } from '../queue/common/durations.ts'
@@ -33,6 +34,7 @@ import { definedJob, writesOf } from './writes.ts'
 type Schema = StandardSchemaV1 | undefined
 
 const optionNames = [
+  'defaults',
   'jobs',
   'schedulers',
   'state',
@@ -84,10 +86,11 @@ export function defineQueue<
   State extends StandardSchemaV1 | undefined = undefined,
   Output extends StandardSchemaV1 | undefined = undefined,
   Replay extends 'exact' | undefined = undefined,
+  Release extends Defaults | undefined = undefined,
 >(
   name: string,
-  options: DefineQueueOptions<Jobs, State, Output, Replay>,
-): QueueDefinition<JobsIn<Jobs, Replay>, State, Output> {
+  options: DefineQueueOptions<Jobs, State, Output, Replay, Release>,
+): QueueDefinition<JobsIn<Jobs, Replay, Release>, State, Output> {
   return definitionOf(name, options, async () => {
     throw invalid(`queue ${name} has no client; set the option client, or import from klamm/queue`)
   })
@@ -110,11 +113,12 @@ export function definitionOf<
   State extends Schema,
   Output extends Schema,
   Replay extends 'exact' | undefined,
+  Release extends Defaults | undefined,
 >(
   name: string,
-  given: DefineQueueOptions<Jobs, State, Output, Replay>,
+  given: DefineQueueOptions<Jobs, State, Output, Replay, Release>,
   defaultClient: () => Promise<Client>,
-): QueueDefinition<JobsIn<Jobs, Replay>, State, Output>
+): QueueDefinition<JobsIn<Jobs, Replay, Release>, State, Output>
 export function definitionOf(
   name: string,
   given: AnyOptions,
@@ -122,8 +126,9 @@ export function definitionOf(
 ): AnyDefinition & { readonly [jobLink]: never } {
   checkQueueName(name)
   checkNames('defineQueue', given, [...optionNames, ...settingNames])
-  const { jobs, schedulers: _, state, output, serializer, client: own, ...rest } = given
-  const { replay: mode, removedSteps, addedSteps, errors, ...settings } = rest
+  const { jobs, schedulers: _, state, output, serializer, client: own, defaults, ...rest } = given
+  const filled = defaultsOf(defaults)
+  const { replay: mode = filled.replay, removedSteps, addedSteps, errors, ...settings } = rest
   const replay = { replay: mode, removedSteps, addedSteps, errors }
   checkReplayOptions(replay)
   const options = inMs<QueueOptions>(settings)

@@ -3,6 +3,7 @@
 import type { StandardSchemaV1 } from '@standard-schema/spec'
 import type { Kafka } from '../kafka.ts'
 import type { DeadLetters } from '../queue/common/dead-letters.ts'
+import type { Defaults } from '../queue/common/defaults.ts'
 import type { Queue } from '../queue/queue.ts'
 import type { Duration, WithDurations } from '../queue/types/duration-types.ts'
 import type {
@@ -56,12 +57,19 @@ export interface JobSchemas {
 export type QueueClient = Pick<Kafka, 'queue' | 'addFlow'> | (() => Kafka | PromiseLike<Kafka>)
 
 /** Options of `defineQueue`. */
-export interface DefineQueueOptions<Jobs, State = undefined, Output = undefined, Replay = undefined>
-  extends WithDurations<SettingOptions>,
+export interface DefineQueueOptions<
+  Jobs,
+  State = undefined,
+  Output = undefined,
+  Replay = undefined,
+  Release = undefined,
+> extends WithDurations<SettingOptions>,
     Omit<ReplayOptions, 'replay'>,
     Pick<QueueOptions, 'version' | 'outboxTable' | 'create'> {
   /** The queue's jobs, by name. */
   readonly jobs: Jobs
+  /** With `'0.7'`, the better defaults of that release apply, such as `replay: 'exact'`. */
+  readonly defaults?: Release
   /** As `ReplayOptions.replay`. With `exact`, the values of steps also keep types such as Date. */
   readonly replay?: Replay
   /** The queue's schedulers, by id. One that is deleted here is removed from the cluster. */
@@ -257,8 +265,10 @@ export interface DefinedSteps<Schemas = unknown>
   ): Promise<ResultOut<TypesOf<J>['schemas']>>
 }
 
-/** The jobs of a definition, marked with its option `replay`. */
-export type JobsIn<Jobs, Replay> = [Replay] extends ['exact']
+/** The jobs of a definition, marked with its options `replay` and `defaults`. */
+export type JobsIn<Jobs, Replay, Release = undefined> = [Replay, Release] extends
+  | ['exact', unknown]
+  | [undefined, Defaults]
   ? { readonly [Name in keyof Jobs]: Jobs[Name] & { readonly '~replay': 'exact' } }
   : Jobs
 
@@ -527,4 +537,10 @@ type AnyJobs = Record<string, { data: AnySchema; signals: Record<string, AnySche
  * `unknown`. At run time, the schemas narrow both.
  */
 export type AnyDefinition = QueueDefinition<AnyJobs, AnySchema, AnySchema>
-export type AnyOptions = DefineQueueOptions<AnyJobs, AnySchema, AnySchema, 'exact' | undefined>
+export type AnyOptions = DefineQueueOptions<
+  AnyJobs,
+  AnySchema,
+  AnySchema,
+  'exact' | undefined,
+  Defaults | undefined
+>

@@ -139,6 +139,9 @@ export const subscriptionsLevel = 7
 /** The minimum `klammVersion` level at which a job keeps its worker's validations. */
 export const validationsLevel = 7
 
+/** The level of release 0.7.0, from which job stores keep what two builds of a service need. */
+export const deploysLevel = 8
+
 /**
  * Level 1 enables transactions, and level 2 the newer transaction protocol (KIP-890), which clients
  * then use. Unlike in Kafka, level 0 disables transactions: brokers without the feature do not
@@ -164,7 +167,7 @@ const metadataVersion = { name: 'metadata.version', minLevel: 25, maxLevel: 25 }
 
 /** The levels that this release supports. New clusters start at the highest. */
 export const supportedFeatures: readonly FeatureRange[] = [
-  { name: klammVersion, minLevel: 0, maxLevel: 7 },
+  { name: klammVersion, minLevel: 0, maxLevel: deploysLevel },
   { name: transactionVersion, minLevel: 0, maxLevel: 2 },
   { name: groupVersion, minLevel: 0, maxLevel: 1 },
   { name: shareVersion, minLevel: 0, maxLevel: 2 },

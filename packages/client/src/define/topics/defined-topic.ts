@@ -3,6 +3,7 @@
 import { invalid } from '../../errors.ts'
 import type { Kafka } from '../../kafka.ts'
 import { checkOneOf, mustBe } from '../../option-checks.ts'
+import { type DefaultSettings, defaultsOf } from '../../queue/common/defaults.ts'
 import { msOf } from '../../queue/common/durations.ts'
 import { type TopicSettings, topicsOfClient } from '../../queue/common/events.ts'
 import { checkLabel, checkNames, quotedTable } from '../../queue/common/options.ts'
@@ -17,11 +18,20 @@ import type { AnyEvents, DefineTopicOptions } from './types.ts'
 type Options = DefineTopicOptions<AnyEvents>
 
 const settingNames = ['retention', 'partitions', 'replicationFactor'] as const
-const optionNames = ['events', 'defaultEvent', ...settingNames, 'create', 'outboxTable', 'client']
+const optionNames = [
+  'defaults',
+  'events',
+  'defaultEvent',
+  ...settingNames,
+  'create',
+  'outboxTable',
+  'client',
+]
 
 export class DefinedTopic {
   readonly name: string
   readonly options: Options
+  readonly defaults: DefaultSettings
   readonly client: () => Promise<Client>
   readonly #starting = new Set<Promise<unknown>>()
   readonly #events = new Map<string, Values>()
@@ -52,6 +62,7 @@ export class DefinedTopic {
     if (outboxTable !== undefined) quotedTable('outboxTable', outboxTable)
     this.name = name
     this.options = options
+    this.defaults = defaultsOf(options.defaults)
     this.client = client === undefined ? defaultClient : clientFrom(client)
     this.#settings = settingsOf(options)
   }

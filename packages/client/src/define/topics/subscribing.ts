@@ -105,7 +105,8 @@ function queueFor(topic: DefinedTopic, name: string, events: readonly string[], 
     },
   })
   const jobs = Object.fromEntries(events.map(event => [event, jobOf(event)]))
-  return definitionOf(name, { ...settings, jobs, ordered: true, replay: 'exact' }, topic.client)
+  const own = { jobs, defaults: topic.options.defaults, ordered: true, replay: 'exact' } as const
+  return definitionOf(name, { ...settings, ...own }, topic.client)
 }
 
 /** A tombstone and the JSON `null` are null, or undefined for a schema that accepts only that. */

@@ -2,6 +2,7 @@
 
 import type { CloseOptions } from '../../producer/producer.ts'
 import type { DeadLetters } from '../../queue/common/dead-letters.ts'
+import type { Defaults } from '../../queue/common/defaults.ts'
 import type { Queue } from '../../queue/queue.ts'
 import type { SubscriptionInfo } from '../../queue/setup/subscriptions.ts'
 import type { Duration, WithDurations } from '../../queue/types/duration-types.ts'
@@ -37,6 +38,8 @@ import type {
 export interface DefineTopicOptions<Events> {
   /** The schema of each event, by name: a Standard Schema, or `typed<T>()`. */
   readonly events: Events
+  /** With `'0.7'`, the better defaults of that release apply to the topic's subscriptions. */
+  readonly defaults?: Defaults | undefined
   /** The event of a record without the header `klamm.event`. Default: it is a dead letter. */
   readonly defaultEvent?: (keyof NoInfer<Events> & string) | undefined
   /** How long events are kept. A definition never shortens it. Default: the cluster's, 7 days. */

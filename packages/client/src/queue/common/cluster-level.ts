@@ -58,6 +58,8 @@ export const levels = {
   subscriptions: 7,
   /** A worker states how long its completions may wait for a commit. */
   completionDelay: 7,
+  /** Stores keep what two builds of a service need; see docs/reference/formats.md. */
+  deploys: 8,
 } as const
 
 /** The highest level that changes what a client does. At that level nothing is polled. */

@@ -1,0 +1,37 @@
+// The option `defaults`: the one table of the settings that it fills in. Other code reads those
+// settings, and never the option. docs/reference/defaults.md has the same rows.
+
+import { checkOneOf } from '../../option-checks.ts'
+
+/** The release whose defaults a program opts in to. Later releases do not change what it means. */
+export type Defaults = '0.7'
+
+interface Row<T> {
+  /** The value without the option. */
+  readonly before: T
+  readonly '0.7': T
+}
+
+const row = <T>(before: T, since: T): Row<T> => ({ before, '0.7': since })
+
+const table = {
+  // Queues.
+  /** Only a process with a worker replaces or removes what such a process has declared. */
+  workersOwnDeclarations: row(false, true),
+
+  // Steps.
+  replay: row<'exact' | undefined>(undefined, 'exact'),
+
+  // Subscriptions.
+
+  // Starting and stopping.
+}
+
+export type DefaultSettings = { readonly [Name in keyof typeof table]: (typeof table)[Name]['0.7'] }
+
+/** Throws ERR_INVALID_ARGUMENT. */
+export function defaultsOf(defaults: Defaults | undefined): DefaultSettings {
+  checkOneOf('defaults', defaults, ['0.7'])
+  const values = Object.entries(table).map(([name, each]) => [name, each[defaults ?? 'before']])
+  return Object.fromEntries(values)
+}
