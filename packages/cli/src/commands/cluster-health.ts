@@ -3,9 +3,10 @@
 import { Deadline, waitAtMost } from '@klamm/base/env'
 import { nodeClock } from '@klamm/base/node'
 import type { Admin, AdminCallOptions, Kafka } from '@klamm/client'
-import { describeSubscription, listQueues, QueueInspector } from '@klamm/client/internal'
+import { listQueues } from '@klamm/client/internal'
 import type { HealthPage } from '@klamm/cluster'
-import { describeStuck, readHealthFacts, readReplicaSettings } from '@klamm/inspect'
+import { readHealthFacts, readReplicaSettings } from '@klamm/inspect'
+import { readQueueWarnings } from '@klamm/inspect/health/queues'
 import {
   type HealthProblem,
   type HealthReason,
@@ -13,14 +14,11 @@ import {
   type Wording,
   warningsOf,
 } from '@klamm/inspect/health/rule'
-import { subscriptionProblems } from '@klamm/inspect/health/subscriptions'
 import { concurrently } from '@klamm/inspect/state/concurrently'
 import { counted } from '@klamm/inspect/state/core/counts'
 import { orError } from '@klamm/inspect/state/or-error'
 import { noControllerRemedy, recoveryGapConfig } from '@klamm/protocol/cluster-health'
-import { stuckInReplay, stuckWithoutHandler } from '@klamm/protocol/job-holds'
 import { replicaConfigs } from '@klamm/protocol/replica-health'
-import { parseSubscriptionQueue } from '@klamm/protocol/subscriptions'
 import { Command, InvalidArgumentError } from 'commander'
 import { Exit } from '../exit-codes.ts'
 import { noticeLimitedView } from '../inspect.ts'
@@ -62,34 +60,12 @@ async function queueWarnings(kafka: Kafka): Promise<string[]> {
   await using core = kafka.core()
   const warnings: string[] = []
   let [unread, isListed, isLate] = [0, false, false]
-  const look = async (name: string): Promise<void> => {
-    const queue = await QueueInspector.open(core, name)
-    if (!queue.isStore) return
-    const { stuck, unhandled, held } = await queue.summary()
-    if (stuck?.reason === 'version') warnings.push(`queue ${name}: ${describeStuck(stuck).text}`)
-    for (const each of [stuckWithoutHandler([{ unhandled }]), stuckInReplay([{ held }])]) {
-      if (each === undefined) continue
-      const { text, remedy } = describeStuck(each)
-      warnings.push(`queue ${name}: ${text} ${remedy}`)
-    }
-    const named = parseSubscriptionQueue(name)
-    if (named === undefined) return
-    const subscription = await orError(describeSubscription(core, named.topic, named.name))
-    if (subscription instanceof Error) {
-      // An ordinary queue may have such a name.
-      if (!['UNKNOWN_TOPIC_OR_PARTITION', 'TOPIC_AUTHORIZATION_FAILED'].includes(subscription.code))
-        warnings.push(`subscription ${name} could not be checked: ${subscription.message}`)
-      return
-    }
-    for (const text of subscriptionProblems(subscription, nodeClock.wallMs()))
-      warnings.push(`subscription ${name}: ${text}`)
-  }
   const all = listQueues(core).then(names => {
     unread = names.length
     isListed = true
     return concurrently(names, parallelQueues, async name => {
       // The user may not have access to the queue, and the health of the brokers does not need it.
-      const error = isLate ? undefined : await orError(look(name))
+      const error = isLate ? undefined : await orError(readQueueWarnings(core, name, warnings))
       if (!error?.retriable || error.code === 'UNKNOWN_TOPIC_OR_PARTITION') unread -= 1
     })
   })

@@ -74,6 +74,8 @@ export interface StoreRules {
   readonly hasUndoLevel: boolean
   /** Whether schedulers may be declared and overridden. */
   readonly hasDeclarationsLevel: boolean
+  /** Whether the formats of `klamm.version` 8 may be written. */
+  readonly hasDeploysLevel: boolean
   /** Of the group config `klamm.declared`; 0 without it. */
   readonly settingsRevision: number
   /** Whether it has reached `voidOutputLevel`. */
