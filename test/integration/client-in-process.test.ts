@@ -31,6 +31,7 @@ const body = {
   endpointType: 1,
   includeFencedBrokers: false,
   klammIncludeAutopilot: false,
+  klammLevelWait: null,
 }
 
 test.each(['inline', 'worker'] as const)(

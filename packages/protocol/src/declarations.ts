@@ -13,6 +13,8 @@ export const declarationLimits = {
   schedulers: 100,
   /** A start that is further in the future was recorded by a wrong clock. */
   clockToleranceMs: 60_000,
+  /** How long a removed scheduler's pending tick is kept, and health names its removal. */
+  removedMs: 7 * 86_400_000,
 } as const
 
 /** The process that has declared something. */
@@ -22,6 +24,13 @@ export interface Declarer {
   readonly since: number
   /** A hash of its definition. Missing for `kafka.queue`, which sends no heartbeats. */
   readonly build?: string | undefined
+  /** From `klamm.version` 8, if the process has a worker: its start, in place of `since`. */
+  readonly workerSince?: number | undefined
+  /**
+   * Whether only a process with a worker may replace this. Clients of 0.6.0 do not know that, so
+   * `since` is then the time of the declaration, to which those that already run give way.
+   */
+  readonly isOwner?: boolean | undefined
 }
 
 /** The builds that are running, as the leader of partition 0 knows them. */
@@ -51,6 +60,8 @@ export interface SchedulerDeclaration {
   readonly hadWorker?: boolean | undefined
   /** When a newer definition was opened that has no `schedulers`. */
   readonly omittedAt?: number | undefined
+  /** The schedulers of a worker that a process without one has changed or removed, and when. */
+  readonly replaced?: { readonly ids: readonly string[]; readonly at: number } | undefined
   /** The schedulers that were replaced or removed have added no job for a later tick. */
   readonly tickedAt: number
 }
@@ -64,6 +75,21 @@ export interface SettingsHead {
   readonly revision: number
   /** The configs of overridden settings, which change only together with the revision. */
   readonly overridden: readonly string[]
+}
+
+/** What processes without a worker have replaced of a worker's declarations. */
+export interface Replaced {
+  readonly settings: readonly string[]
+  readonly schedulers: readonly string[]
+}
+
+/** The settings whose declared value is not the one that a process with a worker has declared. */
+export function replacedSettings(head: SettingsHead | undefined): string[] {
+  // Any user who may configure the group can have written these fields.
+  const { declared, ofWorkers } = Object(head)
+  return Object.keys(ofWorkers ?? {}).filter(
+    name => JSON.stringify(ofWorkers[name]) !== JSON.stringify(declared?.[name]?.value),
+  )
 }
 
 export const declaredConfig = 'klamm.declared'
@@ -86,13 +112,20 @@ export function mayReplace(
   next: Declarer,
   running: RunningBuilds,
 ): boolean {
+  if (stored === undefined || stored.process === next.process) return true
+  if (outranks(stored, next)) return false
+  const since = stored.workerSince ?? stored.since
   return (
-    stored === undefined ||
-    stored.process === next.process ||
-    stored.since < next.since ||
-    stored.since > running.now + declarationLimits.clockToleranceMs ||
+    outranks(next, stored) ||
+    since < (next.workerSince ?? next.since) ||
+    since > running.now + declarationLimits.clockToleranceMs ||
     hasEnded(stored, running)
   )
+}
+
+/** Whether `owner` decides whenever the two have started, and also while it is down. */
+export function outranks(owner: Declarer | undefined, other: Declarer): boolean {
+  return owner?.isOwner === true && other.workerSince === undefined
 }
 
 /** Whether no process is left of the declarer's build. False where that is unknown. */

@@ -3,7 +3,13 @@
 // fields are left out, never null.
 
 import type { BullmqCommand, BullmqQuery, BullmqWait } from './bullmq.ts'
-import type { Declarations, Declarer, SchedulerChange, SchedulerProblem } from './declarations.ts'
+import type {
+  Declarations,
+  Declarer,
+  Replaced,
+  SchedulerChange,
+  SchedulerProblem,
+} from './declarations.ts'
 import type {
   EraseProgress,
   EraseRequest,
@@ -1119,6 +1125,8 @@ export interface StoreSummary {
   /** With workers: the waiting jobs that none of them has a handler for. */
   readonly unhandled?: UnhandledJobs | undefined
   readonly held?: HeldJobs | undefined
+  /** Only in partition 0. */
+  readonly replaced?: Replaced | undefined
   /** Set in partition 0 of a queue that a topic feeds. */
   readonly subscription?: SubscriptionSummary | undefined
   readonly schedulers: number

@@ -91,8 +91,8 @@ test(
   }),
 )
 
-test.for(['run', 'sleep'])('below klamm.version 7, step.%s fails the attempt', kind =>
-  onStore(async client => {
+test.for(['run', 'sleep'])('below klamm.version 7, step.%s waits', kind =>
+  onStore(async (client, world) => {
     using _current = vi.spyOn(ClusterLevel.prototype, 'current', 'get').mockReturnValue(6)
     using _reaches = vi
       .spyOn(ClusterLevel.prototype, 'reaches')
@@ -103,7 +103,8 @@ test.for(['run', 'sleep'])('below klamm.version 7, step.%s fails the attempt', k
       { replay },
     )
     const job = await queue.add('order', 1)
-    await expect(job.waitUntilFinished()).rejects.toThrow("replay: 'exact' needs klamm.version 7")
+    await world.clock.sleep(40_000)
+    expect(await queue.getJob(job.id)).toMatchObject({ state: 'delayed', attemptsMade: 0 })
     expect(work).not.toHaveBeenCalled()
   })(),
 )

@@ -41,6 +41,7 @@ function jobsOf(store: Store): NonNullable<JobStoreReport['jobs']> {
     workers: summary.workers.length,
     stuck: stuck && { reason: stuck.reason, jobs: stuck.jobs },
     overdue: summary.overdue,
+    ...(summary.replaced && { replaced: summary.replaced }),
     ...(summary.subscription && { subscription }),
     byName: [...store.statistics.counted].map(([name, figures]) => [name, cellsOf(figures)]),
     deliveries: { ...store.tally },

@@ -173,6 +173,8 @@ export interface JobStoreReport {
     readonly oldestWaitingMs: number
     /** How long the first delayed job has been due. */
     readonly overdueMs: number
+    /** @private */
+    readonly replaced?: StoreSummary['replaced']
     /** See `SubscriptionSummary`. `nowMs` is the time of the report. */
     readonly subscription?: SubscriptionNotices & {
       readonly missed: number

@@ -15,6 +15,7 @@ import {
   supportedFeatures,
   upgradeWarning,
 } from '../metadata/index.ts'
+import { LevelWaits } from '../metrics/level-waits.ts'
 import { MemoryRefusals } from '../metrics/memory-refusals.ts'
 import type { BrokerReport } from '../metrics/report.ts'
 import type { PartitionManager } from '../partition/partition-manager.ts'
@@ -123,6 +124,7 @@ export class Broker implements AsyncDisposable {
   readonly #env: Env
   readonly #options: BrokerOptions
   readonly #memory: MemoryRefusals
+  readonly #levelWaits: LevelWaits
   readonly #guardedClock: GuardedClock | undefined
   readonly #components: BrokerComponents
   /** The running components. */
@@ -141,10 +143,12 @@ export class Broker implements AsyncDisposable {
     this.#guardedClock = guardedClockOf(given, options)
     const env = { ...given, clock: this.#guardedClock ?? given.clock }
     this.#memory = new MemoryRefusals(limits, env)
+    this.#levelWaits = new LevelWaits(env.clock)
     this.#env = env
     this.#options = options
     const context = {
       memory: this.#memory,
+      levelWaits: this.#levelWaits,
       brokerEpoch: this.#brokerEpoch,
       confirmNotFenced: async (signal: AbortSignal) =>
         (await this.#registration?.confirmNotFenced(signal)) === true,
@@ -298,7 +302,7 @@ export class Broker implements AsyncDisposable {
       demoted: demotionReport(quorum.image, { stuckId }),
       staysReady: this.#components.demotionWatch.staysReady,
       upgradeWarning: upgradeWarning(quorum.image),
-      notices: healthNotices(this.#options, quorum.image),
+      notices: healthNotices(this.#options, quorum.image, this.#levelWaits),
       certificates: this.#options.certificates?.() ?? [],
       ...(backups && { backup: backups.status() }),
       ...(autopilot && { autopilot: { ...autopilot, notReady: readiness.reason } }),

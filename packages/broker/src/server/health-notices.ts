@@ -2,17 +2,21 @@
 
 import { type HealthNotice, recoveryGapConfig } from '@klamm/protocol/cluster-health'
 import type { MetadataImage } from '../metadata/index.ts'
+import { klammVersion } from '../metadata/records/features.ts'
+import type { LevelWaits } from '../metrics/level-waits.ts'
 import type { BrokerOptions } from './broker-options.ts'
 
 export function healthNotices(
   { brokerId, notices }: Pick<BrokerOptions, 'brokerId' | 'notices'>,
-  { configs }: MetadataImage,
+  image: MetadataImage,
+  levelWaits: LevelWaits,
 ): HealthNotice[] {
   const own = (notices?.() ?? []).map(each => ({
     ...each,
     message: `broker ${brokerId}: ${each.message}`,
   }))
-  const gap = configs.of('broker', '').get(recoveryGapConfig)
+  own.push(...levelWaits.notices(image.featureLevel(klammVersion)))
+  const gap = image.configs.of('broker', '').get(recoveryGapConfig)
   if (!gap) return own
   const remedy = 'Restore or repeat what is missing, then run `klamm cluster accept-loss --yes`'
   return [

@@ -9,6 +9,7 @@ import { withAdmin } from '../options.ts'
 import { isHumanReadable, printFields, printRows, printStatus, write } from '../output.ts'
 import { autopilotCommand } from './cluster-autopilot.ts'
 import { acceptLossCommand, healthCommand } from './cluster-health.ts'
+import { upgradeCommand } from './cluster-upgrade.ts'
 
 export function clusterCommand(): Command {
   return new Command('cluster')
@@ -18,7 +19,7 @@ export function clusterCommand(): Command {
     .addCommand(acceptLossCommand())
     .addCommand(quorum())
     .addCommand(autopilotCommand())
-    .addCommand(upgrade())
+    .addCommand(upgradeCommand())
     .addCommand(newId())
 }
 
@@ -69,23 +70,6 @@ function quorum(): Command {
         ])
         if (isHumanReadable(globals))
           printStatus(`leader epoch ${leaderEpoch}, high watermark ${highWatermark}`)
-      }),
-    )
-}
-
-function upgrade(): Command {
-  return new Command('upgrade')
-    .description('finalize feature levels after a rolling upgrade; cannot be undone')
-    .action((_options: object, command: Command) =>
-      withAdmin(command, async admin => {
-        const updates = (await admin.describeFeatures()).flatMap(({ name, level, supported }) => {
-          return supported !== undefined && supported.max > level
-            ? [{ name, level: supported.max }]
-            : []
-        })
-        if (updates.length > 0) await admin.updateFeatures({ updates })
-        const changes = updates.map(({ name, level }) => `${name} upgraded to ${level}`)
-        printStatus(changes.length === 0 ? 'all features are up to date' : changes.join(', '))
       }),
     )
 }

@@ -97,6 +97,7 @@ export async function describeClusterOnce(
     endpointType: 1,
     includeFencedBrokers: includeFenced,
     klammIncludeAutopilot: includeAutopilot,
+    klammLevelWait: null,
   }
   const response = await core.brokers.request(askedBrokerId ?? 'any', DescribeCluster, body, {
     signal,

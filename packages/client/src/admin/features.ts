@@ -26,6 +26,7 @@ export interface FeatureDescription {
 export function describeFeatures(
   core: ClientCore,
   options?: AdminCallOptions,
+  asked: number | 'any' = 'any',
 ): Promise<FeatureDescription[]> {
   const name = 'describing features'
   return settleOne(core, name, options, async ({ signal, remainingMs }) => {
@@ -36,7 +37,7 @@ export function describeFeatures(
     }
     const body = { ...software, clusterId: null, nodeId: -1 }
     const sent = { signal, timeoutMs: remainingMs() }
-    const response = await core.brokers.request('any', ApiVersions, body, sent)
+    const response = await core.brokers.request(asked, ApiVersions, body, sent)
     const error = errorOf(response.errorCode, null, name)
     if (error !== undefined) throw error
     const levels = new Map(

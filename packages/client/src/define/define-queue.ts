@@ -160,6 +160,7 @@ export function definitionOf(
     state: values.state?.schema,
     output: values.output?.schema,
     schedulers: definedSchedulers(name, given, kinds),
+    isOwner: filled.workersOwnDeclarations,
   })
   const open = async (): Promise<Queue> => await opener.open(await client())
   return {

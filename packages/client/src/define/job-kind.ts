@@ -1,7 +1,7 @@
 // One job name of a definition, with its schemas.
 
 import { invalid } from '../errors.ts'
-import { formatValue } from '../option-checks.ts'
+import { checkOneOf, formatValue } from '../option-checks.ts'
 import type { DefinedTarget, JobLink, RunLink } from '../queue/common/definitions.ts'
 import { checkLabel, checkNames } from '../queue/common/options.ts'
 import { checkReplayOptions, type ReplaySettings } from '../queue/common/replay-options.ts'
@@ -52,10 +52,12 @@ export class JobKind implements JobLink {
       'result',
       'signals',
       'options',
+      'revalidate',
       'removedSteps',
       'addedSteps',
     ])
     checkReplayOptions(schemas)
+    checkOneOf('revalidate', schemas.revalidate, [true, false])
     const removedSteps = [...(replay.removedSteps ?? []), ...(schemas.removedSteps ?? [])]
     const addedSteps = [...(replay.addedSteps ?? []), ...(schemas.addedSteps ?? [])]
     this.replay = { ...replay, removedSteps, addedSteps, values: stepValues }
@@ -64,7 +66,7 @@ export class JobKind implements JobLink {
     this.target = target
     this.client = client
     this.beforeRun = schemas[beforeRun]
-    this.data = new Values(`the data of ${job}`, schemas.data)
+    this.data = new Values(`the data of ${job}`, schemas.data, { revalidates: schemas.revalidate })
     this.#dataNow = new Values(this.data.subject, schemas.data, { canAwait: false })
     this.result = schemas.result && new Values(`the result of ${job}`, schemas.result)
     for (const [signal, schema] of Object.entries(schemas.signals ?? {})) {

@@ -6,6 +6,7 @@ import type { Kafka } from '../kafka.ts'
 import { mustBe } from '../option-checks.ts'
 import { bindSerde, definedSerde } from '../queue/common/defined-serdes.ts'
 import {
+  beforeWorker,
   buildOption,
   type DefinedSchedulers,
   type DefinedTarget,
@@ -25,6 +26,8 @@ interface Schemas {
   readonly state: StandardSchemaV1 | undefined
   readonly output: StandardSchemaV1 | undefined
   readonly schedulers: DefinedSchedulers | undefined
+  /** Whether only workers replace what its worker declares. */
+  readonly isOwner: boolean
 }
 
 interface Opened {
@@ -113,6 +116,16 @@ export class Opener {
     opened.schemas = this.#schemas
     this.#last = { client, shared, opened }
     return opened.opening
+  }
+
+  /** Also declares the settings and schedulers that only a process with a worker may. */
+  async openForWorker(client: Client): Promise<Queue> {
+    const { closeCount } = this
+    const queue = await this.open(client)
+    // A queue of 0.6.0 lacks this method.
+    await queue[beforeWorker]?.(this.#schemas.isOwner)
+    // If the client has closed meanwhile, this rejects as the first call would have.
+    return queue[isOpen] === false && this.closeCount === closeCount ? this.open(client) : queue
   }
 
   /** A queue that no other call gets, and that the caller closes. */

@@ -46,15 +46,21 @@ export function readInRun(
     return whenValidated(validateParsed(values.schema, value), result =>
       keep(values.outputOf(result)),
     )
-  return whenValidated(validateAgain(values.schema, value), result => {
-    if (result.issues !== undefined) {
-      const hasOtherShape = result.issues.some(issue => isAboutShape(issue, value))
-      return hasOtherShape && !run?.undoes ? values.outputOf(result) : fromText(keptText)
-    }
-    if (textIfStorable(result.value) === keptText) return result.value
-    const output = values.run(asBefore(text, fromText(keptText), result.value))
-    return output instanceof Promise ? output.then(keep) : keep(output)
-  })
+  // An undo must run whatever the schema says.
+  const mustPass = values.revalidates && !run?.undoes
+  return whenValidated(
+    (mustPass ? validateParsed : validateAgain)(values.schema, value),
+    result => {
+      if (mustPass) values.outputOf(result)
+      if (result.issues !== undefined) {
+        const hasOtherShape = result.issues.some(issue => isAboutShape(issue, value))
+        return hasOtherShape && !run?.undoes ? values.outputOf(result) : fromText(keptText)
+      }
+      if (textIfStorable(result.value) === keptText) return result.value
+      const output = values.run(asBefore(text, fromText(keptText), result.value))
+      return output instanceof Promise ? output.then(keep) : keep(output)
+    },
+  )
 }
 
 /** A schema that throws, as for an expired token, counts as a check that has failed. */

@@ -47,6 +47,11 @@ export interface JobSchemas {
   readonly signals?: Readonly<Record<string, StandardSchemaV1>> | undefined
   /** Defaults for each way of adding the job. `dedupFor` applies if it has a `jobId`. */
   readonly options?: WithDurations<Omit<JobOptions, 'runAt'>> | undefined
+  /**
+   * With true, a retry or replay fails for good if the schema no longer accepts the data, as for an
+   * address that has unsubscribed. Default: a job that has started continues.
+   */
+  readonly revalidate?: boolean | undefined
   /** Adds to the `removedSteps` of the queue, for this job only. */
   readonly removedSteps?: ReplayOptions['removedSteps']
   /** Adds to the `addedSteps` of the queue, for this job only. */

@@ -28,13 +28,23 @@ export class Values {
   readonly subject: string
   /** False for `typed`. */
   readonly validates: boolean
+  /** The option `revalidate` of a job. */
+  readonly revalidates: boolean
 
   /** Unless `canAwait`, the methods return no promise for a synchronous schema. */
-  constructor(subject: string, schema: StandardSchemaV1 = typed(), { canAwait = true } = {}) {
+  constructor(
+    subject: string,
+    schema: StandardSchemaV1 = typed(),
+    {
+      canAwait = true,
+      revalidates = false,
+    }: { canAwait?: boolean; revalidates?: boolean | undefined } = {},
+  ) {
     if (typeof schema?.['~standard']?.validate !== 'function') {
       throw mustBe(subject, "a Standard Schema, such as one of zod's, or typed<T>()", schema)
     }
     this.subject = subject
+    this.revalidates = revalidates
     this.schema = withAsyncParsing(schema, canAwait)
     this.validates = schema['~standard'].validate !== accept
   }

@@ -53,7 +53,8 @@ export function workersOf(
   ): Promise<Worker> => {
     const { closeCount } = opener
     const kafka = await client()
-    const shared = opener.closeCount === closeCount && (await unlessExiting(opener.open(kafka)))
+    const shared =
+      opener.closeCount === closeCount && (await unlessExiting(opener.openForWorker(kafka)))
     if (!shared || opener.closeCount !== closeCount) {
       // The caller gets a closed worker, because it may not handle a rejection.
       await using queue = await unlessExiting(opener.openUnshared(kafka))

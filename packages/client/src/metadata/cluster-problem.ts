@@ -113,6 +113,7 @@ export class ClusterProblem {
       endpointType: 1,
       includeFencedBrokers: false,
       klammIncludeAutopilot: false,
+      klammLevelWait: null,
     }
     try {
       // Rejects unless the cluster is a Klamm cluster.

@@ -12,9 +12,15 @@ import { unlimitedCloseOf } from '../unlimited-close.ts'
 import type { StoreHost } from './adding/store-host.ts'
 import type { JobReceipt, QueueParts } from './common/backend.ts'
 import { DeadLetters } from './common/dead-letters.ts'
-import { type DefinedSchedulers, declareSchedulers, isOpen } from './common/definitions.ts'
+import {
+  beforeWorker,
+  type DefinedSchedulers,
+  declareSchedulers,
+  isOpen,
+} from './common/definitions.ts'
 import { inMs } from './common/durations.ts'
 import { closedError, hasCode, needsStore } from './common/errors.ts'
+import { reportLevelWait } from './common/level-waits.ts'
 import { deliveryMs, maxBatchSize, maxTimerMs, minFlushMs } from './common/limits.ts'
 import {
   checkJobId,
@@ -692,6 +698,7 @@ export class Queue<
         ? 'they start after klamm cluster upgrade'
         : needsStore(this.#context, feature).message
       warnOf(this.#context, `the declared schedulers are not running: ${problem}`)
+      reportLevelWait(this.#context, 'declarations', 'the declared schedulers do not run')
     }
     if (declaring?.build === undefined) return
     const { build, isRestart } = declaring
@@ -700,9 +707,15 @@ export class Queue<
         build,
         isRestart,
         schedulers,
-        workers: this.#workers,
       }),
     )
+  }
+
+  /** @private A definition calls it before it starts a worker. */
+  async [beforeWorker](isOwner: boolean): Promise<void> {
+    if (isOwner)
+      reportLevelWait(this.#context, 'deploys', "a part of defaults: '0.7' has no effect")
+    await this.#opened.declaring?.onWorker(isOwner)
   }
 
   /** @private Returns the store, or throws that `feature` needs one. */
@@ -782,7 +795,7 @@ export class Queue<
       destroy: () => worker[destroy](),
     })
     this.#workers.add(worker)
-    if (this.#workers.size === 1) this.#opened.declaring?.onWorker()
+    void this.#opened.declaring?.onWorker()
     void worker[start]().finally(() => {
       this.#workers.delete(worker)
       closed.abort()

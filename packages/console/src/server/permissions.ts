@@ -33,6 +33,7 @@ export function permissionsOf(user: UserContext): Promise<Permissions> {
       endpointType: 1,
       includeFencedBrokers: false,
       klammIncludeAutopilot: false,
+      klammLevelWait: null,
     }
     try {
       const options = { timeoutMs: optionalTimeoutMs }

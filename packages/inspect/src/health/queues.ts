@@ -5,6 +5,7 @@ import { stuckInReplay, stuckWithoutHandler } from '@klamm/protocol/job-holds'
 import { parseSubscriptionQueue } from '@klamm/protocol/subscriptions'
 import { describeStuck } from '../state/core/stuck-text.ts'
 import { orError } from '../state/or-error.ts'
+import { replacedWarnings } from './declarations.ts'
 import { subscriptionProblems } from './subscriptions.ts'
 
 /** Appends to `warnings`, so that a caller which stops waiting has those found until then. */
@@ -15,7 +16,8 @@ export async function readQueueWarnings(
 ): Promise<void> {
   const queue = await QueueInspector.open(core, name)
   if (!queue.isStore) return
-  const { stuck, unhandled, held } = await queue.summary()
+  const { stuck, unhandled, held, replaced } = await queue.summary()
+  warnings.push(...replacedWarnings(name, replaced))
   if (stuck?.reason === 'version') warnings.push(`queue ${name}: ${describeStuck(stuck).text}`)
   for (const each of [stuckWithoutHandler([{ unhandled }]), stuckInReplay([{ held }])]) {
     if (each === undefined) continue

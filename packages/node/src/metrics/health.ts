@@ -1,5 +1,6 @@
 // Derives the health of a cluster, with readable reasons, from the brokers' reports.
 
+import { replacedWarnings } from '@klamm/inspect/health/declarations'
 import { type BrokerFacts, healthOf, listed, warningsOf } from '@klamm/inspect/health/rule'
 import { subscriptionProblems } from '@klamm/inspect/health/subscriptions'
 import { demotionProblem } from '@klamm/protocol/cluster-health'
@@ -121,6 +122,9 @@ export function clusterHealth(states: readonly NodeState[]): ClusterHealth {
   const minor = [
     warningsOf({ ...latest, notices }),
     ...reports.map(subscriptionWarnings),
+    reports.flatMap(({ jobStores = [] }) =>
+      jobStores.flatMap(({ topic, jobs }) => replacedWarnings(queueNameOf(topic), jobs?.replaced)),
+    ),
     states.flatMap(({ minorWarning }) => minorWarning ?? []),
   ].flat()
   return {

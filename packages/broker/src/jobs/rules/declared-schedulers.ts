@@ -7,6 +7,7 @@ import {
   declarationLimits,
   hasEnded,
   mayReplace,
+  type Replaced,
   runsAfter,
   type SchedulerChange,
   type SchedulerDeclaration,
@@ -25,6 +26,7 @@ import {
   checkScheduler,
   keepScheduler,
   readScheduler,
+  rememberScheduler,
   removeScheduler,
   type Scheduler,
 } from './schedulers.ts'
@@ -63,18 +65,24 @@ export function declareSchedulers(
   const { by, schedulers, hasWorker } = request
   const stored = readDeclaration(store)
   const running = runningBuilds(store, by.build)
-  if (!mayReplace(stored?.by, by, running)) return { changes: [], problems: [] }
+  const holder = stored && withWorker(stored.by, stored.hadWorker)
+  if (!mayReplace(holder, withWorker(by, hasWorker), running)) return { changes: [], problems: [] }
   if (schedulers !== undefined) return replaceAll(store, stored, request)
   // A definition without `schedulers` may be that of a service which knows a part of the queue.
   // Only a worker's build succeeds a worker's: an API may be silent because it is idle.
   if (stored?.hadWorker && hasWorker && hasEnded(stored.by, running)) {
-    const earliest: Declarer = { ...by, since: 0 }
-    return replaceAll(store, stored, { by: earliest })
+    const earliest: Declarer = { process: by.process, since: 0, build: by.build }
+    return replaceAll(store, stored, { by: earliest, hasWorker })
   }
   if (stored !== undefined && stored.omittedAt === undefined) {
     store.rows.write(kinds.declaration, { ...stored, omittedAt: store.nowMs })
   }
   return { changes: [], problems: [] }
+}
+
+/** Clients of 0.6.0, and all clients below `klamm.version` 8, send no `workerSince`. */
+function withWorker(by: Declarer, hasWorker: boolean | undefined): Declarer {
+  return hasWorker ? { ...by, workerSince: by.workerSince ?? by.since } : by
 }
 
 function replaceAll(
@@ -93,6 +101,7 @@ function replaceAll(
     tickedAt = Math.max(tickedAt, scheduler.writtenMs)
     if (ids.includes(id) && !elsewhere.includes(id)) continue
     removeScheduler(store, id)
+    if (!ids.includes(id)) rememberScheduler(store, scheduler)
     changes.push([id, 'removed'])
   }
   if (tickedAt > nowMs + declarationLimits.clockToleranceMs) tickedAt = 0
@@ -111,11 +120,35 @@ function replaceAll(
     }
   }
   const hadWorker = hasWorker || (stored?.by.build === by.build && stored?.hadWorker) || undefined
-  const next: SchedulerDeclaration = { by, ids, problems, hadWorker, tickedAt }
+  const replaced = hadWorker ? undefined : replacedBy(store, stored, changes)
+  const next: SchedulerDeclaration = { by, ids, problems, hadWorker, replaced, tickedAt }
   if (changes.length > 0 || stored === undefined || textOf(stored) !== textOf(next)) {
     store.rows.write(kinds.declaration, next)
   }
   return { changes, problems }
+}
+
+/** For the changes of a process without a worker. */
+function replacedBy(
+  { rules, nowMs }: Store,
+  stored: SchedulerDeclaration | undefined,
+  changes: readonly SchedulerChange[],
+): SchedulerDeclaration['replaced'] {
+  const added = changes.flatMap(([id, change]) => (change === 'added' ? id : []))
+  const { ids: all = [], at = nowMs } = stored?.hadWorker
+    ? { ids: changes.map(([id]) => id) }
+    : (stored?.replaced ?? {})
+  const ids = all.filter(id => !added.includes(id))
+  return ids.length > 0 && rules.hasDeploysLevel ? { ids, at } : undefined
+}
+
+/** Undefined if there is nothing to warn of. */
+export function replacedIn(store: Store): Replaced | undefined {
+  if (store.address.partition !== 0) return undefined
+  const { ids = [], at = 0 } = readDeclaration(store)?.replaced ?? {}
+  const schedulers = store.nowMs - at < declarationLimits.removedMs ? ids : []
+  const settings = store.rules.replacedSettings
+  return schedulers.length + settings.length > 0 ? { settings, schedulers } : undefined
 }
 
 function textOf({ by, ids, problems, hadWorker }: SchedulerDeclaration): string {

@@ -34,7 +34,7 @@ import { connectedVersion, jobsAbove, rowUpTo } from '../state/versions.ts'
 import type { Watcher } from '../state/watchers.ts'
 import { after, end, numberAt, quoted } from '../table/core/key-parts.ts'
 import { agreesOnState, queueHeldBy } from './claiming.ts'
-import { declarationsOf, describeSchedulers } from './declared-schedulers.ts'
+import { declarationsOf, describeSchedulers, replacedIn } from './declared-schedulers.ts'
 import { areRetriesReported } from './dependencies.ts'
 import { errorOf, eventOf } from './endings.ts'
 import { describeMessages } from './erasing.ts'
@@ -136,6 +136,7 @@ export function judgedSummaryOf(store: Store): StoreSummary {
     ...judge(store, summary),
     unhandled: unhandledJobs(store),
     held: heldJobs(store),
+    replaced: replacedIn(store),
   }
 }
 

@@ -1,5 +1,6 @@
 // Schedulers, which add a job at each tick of a cron pattern or an interval.
 
+import { declarationLimits } from '@klamm/protocol/declarations'
 import type { JobRefusal, NewJob, SchedulerDefinition } from '@klamm/protocol/jobs'
 import {
   clockToleranceMs,
@@ -127,31 +128,50 @@ export function keepScheduler(
   isDeclared?: true,
 ): true {
   const { rows, nowMs } = store
-  const { id, pattern, timeZone, everyMs } = definition
+  const { id } = definition
   const key = kinds.scheduler + quoted(id)
   const before = rows.read<Scheduler>(key)
-  const old = before?.definition
   // Declaring a scheduler again, as each process does at its start, keeps its pending tick.
-  if (
-    before &&
-    old?.pattern === pattern &&
-    old?.timeZone === timeZone &&
-    old?.everyMs === everyMs
-  ) {
+  if (before && timesOf(before.definition) === timesOf(definition)) {
     rows.write(key, { ...before, definition, isDeclared })
     return true
   }
-  const job = before?.job ?? readFact(store, 'tick', id) ?? 0
+  const [times, tick, writtenMs = 0, last] = readFact(store, 'undeclared', id) ?? []
+  const job = before?.job ?? last ?? readFact(store, 'tick', id) ?? 0
+  const continues =
+    isDeclared && tick && times === timesOf(definition) && writtenMs <= nowMs + clockToleranceMs
+  const pending = continues ? { tick, writtenMs } : { tick: firstTick(tickMs, 0), writtenMs: nowMs }
   removeScheduler(store, id)
-  save(store, key, { definition, tick: firstTick(tickMs, 0), writtenMs: nowMs, job, isDeclared })
+  save(store, key, { definition, ...pending, job, isDeclared })
   countSchedulers(store, 1)
   return true
+}
+
+function timesOf({ pattern, timeZone, everyMs }: SchedulerDefinition): string {
+  return JSON.stringify([pattern, timeZone, everyMs])
+}
+
+/** If it is declared again, its option `missed` applies to the ticks in between. */
+export function rememberScheduler(
+  store: Store,
+  { definition, tick, writtenMs, job }: Scheduler,
+): void {
+  if (!store.rules.hasDeploysLevel) return
+  const untilMs = Math.max(store.nowMs, tick.tickMs) + declarationLimits.removedMs
+  writeFact(
+    store,
+    'undeclared',
+    definition.id,
+    [timesOf(definition), tick, writtenMs, job],
+    untilMs,
+  )
 }
 
 export function removeScheduler(store: Store, id: string): boolean {
   const key = kinds.scheduler + quoted(id)
   const scheduler = store.rows.read<Scheduler>(key)
   deleteFact(store, 'tick', id)
+  deleteFact(store, 'undeclared', id)
   if (scheduler === undefined) return false
   clearTimer(store, Math.min(scheduler.tick.tickMs, never), key)
   store.rows.delete(key)

@@ -1,6 +1,6 @@
 // Reads the settings of a store from the configs of its topic, group and dead letter topic.
 
-import { declaredConfig, parseSettingsHead } from '@klamm/protocol/declarations'
+import { declaredConfig, parseSettingsHead, replacedSettings } from '@klamm/protocol/declarations'
 import type { JobRate, SchedulerDefinition } from '@klamm/protocol/jobs'
 import { defaultDeadLetterRetentionMs } from '@klamm/protocol/jobs'
 import { sourceTopicOf } from '@klamm/protocol/subscriptions'
@@ -62,6 +62,7 @@ export function storeRules(
   const retention = ofDead && topicValue('retention.ms', ofDead, layers)
   const deadMs = retention ? numberOf(retention) : defaultDeadLetterRetentionMs
   const keepsDead = hasSkippedTime && (!ofDead || hasDefaultRetention(ofDead, layers))
+  const declared = parseSettingsHead(values.get(declaredConfig))
   return {
     attempts: group.deliveryLimit,
     backoff: group.backoff,
@@ -98,7 +99,8 @@ export function storeRules(
     hasUndoLevel: image.featureLevel(klammVersion) >= undoLevel,
     hasDeclarationsLevel: image.featureLevel(klammVersion) >= declarationsLevel,
     hasDeploysLevel: image.featureLevel(klammVersion) >= deploysLevel,
-    settingsRevision: parseSettingsHead(values.get(declaredConfig))?.revision ?? 0,
+    settingsRevision: declared?.revision ?? 0,
+    replacedSettings: replacedSettings(declared),
     hasAdmissionLevel: image.featureLevel(klammVersion) >= admissionLevel,
     ownsIds: image.featureLevel(klammVersion) >= storeOwnsIdsLevel,
     tracksVoidOutput: image.featureLevel(klammVersion) >= voidOutputLevel,

@@ -2,6 +2,7 @@
 // requests reach it through several topics, and so in no fixed order.
 
 import { assert } from '@klamm/base'
+import type { PendingTick } from '../../cron/core/cron-ticks.ts'
 import { quoted } from '../table/core/key-parts.ts'
 import { never } from './job.ts'
 import { facts, kinds } from './keys.ts'
@@ -44,6 +45,8 @@ interface Facts {
   override: 'paused' | 'removed'
   /** Under a scheduler's id, in partition 0: it was sent to another partition. */
   placed: true
+  /** Under a scheduler's id: its state when a deploy removed it, with its times as JSON. */
+  undeclared: readonly [times: string, tick: PendingTick, writtenMs: number, job: number]
 }
 
 function keyOf(fact: keyof Facts, id: string): string {

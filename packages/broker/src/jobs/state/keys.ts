@@ -222,6 +222,7 @@ export const details = {
 /** Described in `id-facts.ts`. */
 export const facts = {
   cancelled: 'c',
+  undeclared: 'd',
   earlier: 'e',
   hold: 'h',
   intent: 'i',

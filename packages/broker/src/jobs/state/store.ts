@@ -78,6 +78,8 @@ export interface StoreRules {
   readonly hasDeploysLevel: boolean
   /** Of the group config `klamm.declared`; 0 without it. */
   readonly settingsRevision: number
+  /** See `Replaced`. */
+  readonly replacedSettings: readonly string[]
   /** Whether it has reached `voidOutputLevel`. */
   readonly tracksVoidOutput: boolean
   /** Whether all brokers can read a payload whose row refers to a record. */

@@ -222,7 +222,8 @@ function createServices(
     hasCaughtUp: () => hasCaughtUp({ brokerEpoch, image }),
     controller: quorum.controller,
     quorumStatus: () => quorum.status,
-    notices: () => healthNotices(options, image()),
+    notices: () => healthNotices(options, image(), context.levelWaits),
+    levelWaits: context.levelWaits,
     changeVoters: (change, signal) => quorum.changeVoters(change, signal),
     partitions: new PartitionLookup({
       image,

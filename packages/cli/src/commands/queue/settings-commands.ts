@@ -48,6 +48,7 @@ interface AlterOptions {
   readonly attempts?: number
   readonly concurrency?: number | 'none'
   readonly rate?: ReturnType<typeof rate>
+  readonly untilDeploy?: true
   readonly clear?: SettingName[]
   readonly unset?: SettingName[]
 }
@@ -72,13 +73,14 @@ export function alterCommand(): Command {
     .option('--concurrency <jobs>', 'how many jobs run at the same time, or none', concurrency)
     .option('--rate <rate>', 'the limiter: jobs per duration, such as 100/1m, or none', rate)
     .option('--attempts <number>', 'how often each job is tried', positive)
+    .option('--until-deploy', 'no override: the next process that declares a setting replaces it')
     .option('--clear <settings>', 'end these overrides, separated by commas', names)
     .option(
       '--unset <settings>',
       'restore the defaults of settings that are no longer declared',
       names,
     )
-    .action((name: string, options: AlterOptions, command: Command) => {
+    .action((name: string, { untilDeploy, ...options }: AlterOptions, command: Command) => {
       if (Object.keys(options).length === 0) {
         const flags = '--concurrency, --partitions, --retention or --dead-letter-retention'
         throw new InvalidArgumentError(
@@ -103,7 +105,8 @@ export function alterCommand(): Command {
         if (unset.length > 0) report(unset, await queue.removeSettings(unset), 'stored value')
         if (clear.length > 0) report(clear, await queue.clearOverrides(clear), 'override')
         if (given.length === 0) return
-        await using _altered = await kafka.queue(name, { ...settings, isOverride: true })
+        if (untilDeploy) await endOverrides(queue, given)
+        await using _altered = await kafka.queue(name, { ...settings, isOverride: !untilDeploy })
         printStatus(`updated queue ${name}`)
         if (options.attempts !== undefined)
           printStatus(
@@ -111,6 +114,13 @@ export function alterCommand(): Command {
           )
       })
     })
+}
+
+async function endOverrides(queue: RawQueue, given: readonly string[]): Promise<void> {
+  const overridden = (await queue.describeSettings()).filter(
+    ({ name, source }) => source === 'override' && given.includes(name),
+  )
+  if (overridden.length > 0) await queue.clearOverrides(overridden.map(({ name }) => name))
 }
 
 async function checkBullmq(

@@ -4,6 +4,7 @@ import {
   type Declarer,
   hasEnded,
   mayReplace,
+  outranks,
   type SchedulerProblem,
 } from '@klamm/protocol/declarations'
 import { type JobOperations, jobLimits, type SchedulerDefinition } from '@klamm/protocol/jobs'
@@ -23,7 +24,6 @@ export interface SchedulersToDeclare {
   /** Whether another process of the build has opened the queue, and so declared them. */
   readonly isRestart: boolean
   readonly schedulers: DefinedSchedulers | undefined
-  readonly workers: ReadonlySet<unknown>
 }
 
 interface Options extends SchedulersToDeclare {
@@ -35,9 +35,11 @@ export class DeclaredSchedulers implements DeclaredPart {
   readonly values: ReadonlyMap<string, string>
   readonly schedulerIds: readonly string[]
   readonly urgency: DeclaredPart['urgency']
+  needsWorker = false
   readonly #store: Store
   readonly #options: Options
   #isDenied = false
+  #isOpening = true
   /** The stored problems as JSON, and the heartbeats that have seen them unchanged. */
   #lasting: { readonly text: string; count: number } | undefined
 
@@ -82,11 +84,10 @@ export class DeclaredSchedulers implements DeclaredPart {
       round.warn(`the declared scheduler ${id} was not set: ${problem}`)
   }
 
-  #omission({ running, declarerOf }: Round): Request | undefined {
-    const { build, workers } = this.#options
+  #omission({ running, hasWorker, declarerOf }: Round): Request | undefined {
+    const { build } = this.#options
     const [stored, by] = [running.schedulers, declarerOf(definitionName, build)]
     if (!stored?.ids.length || !by || !mayReplace(stored.by, by, running)) return undefined
-    const hasWorker = workers.size > 0
     if (stored.omittedAt !== undefined)
       return hasWorker && stored.hadWorker && hasEnded(stored.by, running)
         ? { by, hasWorker }
@@ -119,17 +120,32 @@ export class DeclaredSchedulers implements DeclaredPart {
       }
     }
     const elsewhere = await this.#elsewhere()
-    return { by, schedulers, invalid, elsewhere, hasWorker: this.#options.workers.size > 0 }
+    return { by, schedulers, invalid, elsewhere, hasWorker: round.hasWorker }
   }
 
   /** Undefined if there is nothing to send. */
-  #declarer({ running, declarerOf }: Round): Declarer | undefined {
+  #declarer({ running, hasWorker, declarerOf, warn }: Round): Declarer | undefined {
     const [stored, by] = [running.schedulers, declarerOf(this.what, this.#options.build)]
     if (by === undefined) return undefined
     const replaces = mayReplace(stored?.by, by, running)
+    const needsWorker = outranks(stored?.by, by) && stored?.by.build !== by.build
+    // A definition is also opened just before its worker starts, so the first round is silent.
+    if (needsWorker && this.needsWorker)
+      warn(
+        'the schedulers of this definition do not apply, because a worker of another build has declared them, and this process has none',
+      )
+    this.needsWorker = needsWorker && (this.#isOpening || this.needsWorker)
+    this.#isOpening = false
     if (stored === undefined || stored.by.build !== by.build) return replaces ? by : undefined
-    if (replaces && stored.by.process !== by.process) return by
-    if (!stored.hadWorker && this.#options.workers.size > 0) return stored.by
+    // The later start stays, so that no worker of a build that was rolled back wins against it.
+    if (by.isOwner && !stored.by.isOwner && stored.hadWorker)
+      return {
+        ...by,
+        process: stored.by.process,
+        workerSince: Math.max(by.workerSince ?? 0, stored.by.since),
+      }
+    if (outranks(by, stored.by) || (replaces && stored.by.process !== by.process)) return by
+    if (!stored.hadWorker && hasWorker) return stored.by
     // Any process of the build sets those that are missing, as after a conflicting one was removed.
     const count = running.existing.filter(([, isDeclared]) => isDeclared).length
     const isDue = this.#isRetryDue(JSON.stringify([stored.problems, running.existing]))

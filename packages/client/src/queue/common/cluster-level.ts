@@ -63,7 +63,7 @@ export const levels = {
 } as const
 
 /** The highest level that changes what a client does. At that level nothing is polled. */
-const newestLevel = Math.max(...Object.values(levels))
+export const newestLevel: number = Math.max(...Object.values(levels))
 
 const pollMs = 5_000
 

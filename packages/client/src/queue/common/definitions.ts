@@ -12,6 +12,7 @@ export const runLink: unique symbol = Symbol.for('klamm.runLink')
 export const retire: unique symbol = Symbol.for('klamm.retire')
 export const handleOnly: unique symbol = Symbol.for('klamm.handleOnly')
 export const declareSchedulers: unique symbol = Symbol.for('klamm.declareSchedulers')
+export const beforeWorker: unique symbol = Symbol.for('klamm.beforeWorker')
 export const whenLoaded: unique symbol = Symbol.for('klamm.whenLoaded')
 /** The queue option `build`, in a form that a client of 0.5.0 ignores. */
 export const buildOption: unique symbol = Symbol.for('klamm.build')

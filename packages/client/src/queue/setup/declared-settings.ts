@@ -1,6 +1,7 @@
 // Applies the rule for settings to those of one open queue, and logs where the result differs.
 
 import { queueGroupConfigs as klamm } from '@klamm/protocol'
+import { outranks } from '@klamm/protocol/declarations'
 import { isDenied } from '../common/errors.ts'
 import type { QueueOrder } from '../common/settings.ts'
 import type { QueueContext, TopicStates } from '../common/stored-queue.ts'
@@ -33,6 +34,7 @@ export class DeclaredSettings implements DeclaredPart {
   readonly what = 'settings'
   readonly values: Options['values']
   readonly urgency: DeclaredPart['urgency']
+  needsWorker = false
   readonly #context: QueueContext
   readonly #definition: Options['definition']
   readonly #order: QueueOrder
@@ -63,11 +65,14 @@ export class DeclaredSettings implements DeclaredPart {
 
   async apply(round: Round): Promise<void> {
     const { revision, builds, isComplete } = round.running
-    const inputs = JSON.stringify([revision, builds.map(([build]) => build), isComplete])
+    const by = round.declarerOf(definitionName, this.#definition?.build)
+    const hasWorker = by?.workerSince !== undefined
+    const running = builds.map(([build]) => build)
+    const inputs = JSON.stringify([revision, running, isComplete, hasWorker, this.needsWorker])
     if (inputs === this.#decidedOn || this.#isDenied) return
     // The record is gone, so the queue is being deleted.
     if (revision === 0 && this.#decidedOn !== undefined) return
-    const isOpening = this.#decidedOn === undefined
+    const isOpening = this.#decidedOn === undefined || (this.needsWorker && hasWorker)
     this.#decidedOn = undefined
     try {
       await this.#update(round, isOpening)
@@ -169,9 +174,22 @@ export class DeclaredSettings implements DeclaredPart {
     const stored = { ...before.stored, ...Object.fromEntries(writes) }
     if (stored.ordered === true) this.#order.isOrdered = true
     else if (!isOpening || this.values.has('ordered')) this.#order.isOrdered = false
+    const mayNeedWorker = isOpening || this.needsWorker
+    this.needsWorker = false
     for (const [name, value] of this.values) {
+      const [by, declared] = [declarerOf(name, value), sources.declared[name]]
+      if (by && mayNeedWorker && outranks(declared?.by, by) && !isSame(value, declared?.value)) {
+        this.needsWorker = true
+        // A definition is also opened just before its worker starts.
+        if (isOpening && this.#definition) continue
+        const values = `${JSON.stringify(declared?.value)} and not ${JSON.stringify(value)}`
+        warn(
+          `${name} is ${values}, because a worker has declared that, and this process has none; deploy the workers, or override it with ${alter}`,
+        )
+        continue
+      }
       const wanted = wantedValue(sources, name)
-      if (wanted === undefined || isSame(value, wanted) || !declarerOf(name, value)) continue
+      if (wanted === undefined || isSame(value, wanted) || !by) continue
       if (this.#skipsTopics && name in topicDefaults) continue
       // Every deploy replaces the values of the running processes.
       if (!isOpening && name !== 'ordered') continue

@@ -25,11 +25,15 @@ export interface DeclaredPart {
   readonly schedulerIds?: readonly string[] | undefined
   /** How long opening waits for it. `required`: until it is applied, and it rejects otherwise. */
   readonly urgency: keyof typeof declareWaitMs | 'required'
+  /** Whether a value of it does not apply until this process has a worker. */
+  readonly needsWorker: boolean
   apply(round: Round): Promise<void>
 }
 
 export interface Round {
   readonly running: Declarations
+  /** Whether this open queue has started a worker. */
+  readonly hasWorker: boolean
   /** Undefined if this process has declared another value since. */
   declarerOf(name: string, value: unknown): Declarer | undefined
   /** Logs each text once. */
@@ -60,7 +64,10 @@ export class Declaring {
   readonly #own: OwnDeclarations
   /** Those that heartbeats apply. */
   readonly #parts = new Set<DeclaredPart>()
+  /** The settings of `kafka.queue`, which has no heartbeats. */
+  #ofCall: DeclaredPart | undefined
   #isBeating = false
+  #withWorker: Promise<unknown> | undefined
 
   constructor(context: QueueContext, build: string | undefined, newestBuild: string | undefined) {
     const { core, topics } = context
@@ -77,23 +84,26 @@ export class Declaring {
   }
 
   async add(part: DeclaredPart, signal?: AbortSignal): Promise<void> {
-    const { core, level } = this.#context
+    const { level } = this.#context
     for (const [name, value] of part.values) {
       noteDeclaration(this.#own, name, value, this.#process.ageMs())
     }
     if (!level.has('declarations')) return this.#keep(part)
+    await unlessAborted(this.#applyNow(part), signal)
+  }
+
+  #applyNow(part: DeclaredPart): Promise<unknown> {
+    const { core } = this.#context
     const { urgency } = part
     const first = this.#first(part)
-    const waited =
-      urgency === 'required'
-        ? first
-        : waitAtMost(first, core.env.clock, declareWaitMs[urgency], () => {
-            if (urgency === 'changed')
-              this.#warn(
-                `the declared ${part.what} are not applied yet; the cluster is slow or unavailable`,
-              )
-          })
-    await unlessAborted(waited, signal)
+    return urgency === 'required'
+      ? first
+      : waitAtMost(first, core.env.clock, declareWaitMs[urgency], () => {
+          if (urgency === 'changed')
+            this.#warn(
+              `the declared ${part.what} are not applied yet; the cluster is slow or unavailable`,
+            )
+        })
   }
 
   /** Applies the parts without waiting for the next heartbeat. */
@@ -111,12 +121,28 @@ export class Declaring {
     }
   }
 
-  /** Partition 0 records whether the build that declares schedulers has a worker. */
-  onWorker(): void {
-    if (![...this.#parts].some(({ schedulerIds }) => schedulerIds?.length)) return
-    this.#context.core.scope.spawn('declaring the schedulers of a queue', signal =>
-      unlessAborted(this.refresh(), signal),
+  /**
+   * Declares again, as a process with a worker. Resolves when the values that had waited for that
+   * apply, so that the worker does not start with the earlier rate. The rest is only recorded.
+   */
+  onWorker(isOwner = false): Promise<unknown> {
+    if (this.#withWorker !== undefined) return this.#withWorker
+    const { core, level } = this.#context
+    if (this.build !== undefined || this.#own.worker === undefined) this.#own.worker = { isOwner }
+    const parts = [...this.#parts].concat(this.#ofCall ?? [])
+    const waiting = parts.filter(({ needsWorker }) => needsWorker)
+    const applied = Promise.all(
+      waiting.map(part => this.#applyNow(part).catch(error => this.#failed(part, error))),
     )
+    const isRecorded = (part: DeclaredPart): boolean =>
+      level.has('deploys') ? part.values.size > 0 : !!part.schedulerIds?.length
+    if (parts.some(isRecorded)) {
+      const recorded = applied.then(() => this.refresh())
+      // An owner must be recorded before it works: it may be gone by its first heartbeat.
+      if (isOwner) this.#withWorker = waitAtMost(recorded, core.env.clock, declareWaitMs.changed)
+    }
+    this.#withWorker ??= applied
+    return this.#withWorker
   }
 
   async #first(part: DeclaredPart): Promise<void> {
@@ -129,6 +155,7 @@ export class Declaring {
       if (part.urgency === 'changed') this.#failed(part, error)
     }
     if (this.build !== undefined) this.#keep(part)
+    else if (part.needsWorker) this.#ofCall = part
   }
 
   #failed(part: DeclaredPart, error: unknown): void {
@@ -160,8 +187,13 @@ export class Declaring {
     const asked = this.#round(undefined).catch(() => undefined)
     const answer = await waitAtMost(asked, this.#context.core.env.clock, declareWaitMs.unchanged)
     const running = answer?.running ?? noDeclarations
-    const by = { process: this.#process.id, since: running.now }
-    return { running, declarerOf: () => by, warn: text => this.#warn(text) }
+    const by = this.#declarer(running.now, running.now)
+    return {
+      running,
+      hasWorker: this.#withWorker !== undefined,
+      declarerOf: () => by,
+      warn: text => this.#warn(text),
+    }
   }
 
   /** Hosts' clocks differ, so a process's start is its age before the time of one broker. */
@@ -180,14 +212,21 @@ export class Declaring {
       const declarerOf = (name: string, value: unknown): Declarer | undefined => {
         const atMs = declaredAtAge(this.#own, name, value)
         if (atMs === undefined) return undefined
-        return {
-          process: process.id,
-          since: Math.max(1, Math.round(running.now - ageMs + atMs)),
-          build,
-        }
+        return this.#declarer(Math.max(1, Math.round(running.now - ageMs + atMs)), running.now)
       }
-      return { running, declarerOf, warn: text => this.#warn(text) }
+      return {
+        running,
+        hasWorker: this.#withWorker !== undefined,
+        declarerOf,
+        warn: text => this.#warn(text),
+      }
     }
+  }
+
+  #declarer(since: number, now: number): Declarer {
+    const [{ worker }, by] = [this.#own, { process: this.#process.id, since, build: this.build }]
+    if (worker === undefined || !this.#context.level.has('deploys')) return by
+    return { ...by, workerSince: since, ...(worker.isOwner && { since: now, isOwner: true }) }
   }
 
   #warn(text: string): void {

@@ -81,6 +81,8 @@ export async function declareSettings(
   if (build === undefined && !context.level.has('declarations')) return undefined
   const state = usesRule ? stateOf(stored.configs) : undefined
   const declaring = new Declaring(context, build, state?.sources.newest?.by.build)
+  // An operator may replace whatever a worker may.
+  if (options.isOverride === false) await declaring.onWorker()
   const values = valuesOf(options, context.topics)
   const irreversible = { partitions: asked.partitions, priorities: asked.priorities }
   const names = [...valuesOf(asked, context.topics).keys()]
@@ -92,5 +94,5 @@ export async function declareSettings(
       signal,
     )
   }
-  return build === undefined ? undefined : declaring
+  return declaring
 }

@@ -9,6 +9,8 @@ export interface OwnDeclarations {
   readonly values: Map<string, { readonly text: string; readonly ageMs: number }>
   /** Those that were logged, so that opening the queue for each request does not repeat them. */
   readonly warnings: Set<string>
+  /** Set once the process starts a worker. `isOwner` is that of its `Declarer`. */
+  worker?: { readonly isOwner: boolean } | undefined
 }
 
 /** On the process's object, where the copies of this module in other bundles find it. */

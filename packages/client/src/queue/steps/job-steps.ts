@@ -16,7 +16,7 @@ import {
 import type { StepEvent } from '../../diagnostics.ts'
 import { KafkaError } from '../../errors.ts'
 import type { StoreHost } from '../adding/store-host.ts'
-import { hasCode, requireUndoLevel, UnrecoverableError } from '../common/errors.ts'
+import { hasCode, UnrecoverableError } from '../common/errors.ts'
 import { maxTimerMs } from '../common/limits.ts'
 import type { ReplaySettings } from '../common/replay-options.ts'
 import { stackText } from '../common/thrown.ts'
@@ -156,7 +156,7 @@ export class JobSteps extends StepClaim implements AttemptSteps {
   }
 
   async registerUndo(name: string): Promise<void> {
-    await requireUndoLevel(this.store.context, 'the undo of a step').catch(this.failed)
+    await this.requireLevel('undo', 'the undo of a step')
     await this.send({
       op: 'registerUndo',
       claim: this.held.job.claim,

@@ -140,7 +140,7 @@ export interface QueueOptions<
   readonly legacy?: boolean | undefined
   /** @private Set by `defineQueue`: a hash of the definition's settings and schedulers. */
   readonly build?: string | undefined
-  /** @private For `klamm queue alter`: the settings are overrides, if the queue can have them. */
+  /** @private For `klamm queue alter`: whether the settings are overrides, where that can be. */
   readonly isOverride?: boolean | undefined
 }
 

@@ -17,6 +17,8 @@ import type { Batching } from './job-source.ts'
 
 /** The delay of a held job, if its store cannot keep it waiting. */
 const heldDelayMs = 60_000
+/** The delay of a job that needs a higher `klamm.version`. */
+const levelDelayMs = 15_000
 
 export interface PreparedRun<Data, Result> {
   readonly run: JobRun<Data, Result>
@@ -44,6 +46,7 @@ export function singleRun<Data, Result>(
       suspend: () => run.suspend(),
       stop: () => abortFor(run, job.id, 'cancelled'),
       release: () => run.release(workerClosedError()),
+      postpone: reason => run.release(reason, levelDelayMs),
       hold: held =>
         run.release(
           heldError(job.id, held),

@@ -232,7 +232,13 @@ export const operationShapeWith = (command: Shape<BullmqCommand>): Shape<JobOper
     placeScheduler: { scheduler },
     removeScheduler: { id: name, force: optional(boolean) },
     declareSchedulers: {
-      by: object<Declarer>({ process: name, since: time, build: optional(name) }),
+      by: object<Declarer>({
+        process: name,
+        since: time,
+        build: optional(name),
+        workerSince: optional(time),
+        isOwner: optional(boolean),
+      }),
       schedulers: optional(list(scheduler, declarationLimits.schedulers)),
       invalid: optional(list(pair(name, label), declarationLimits.schedulers)),
       elsewhere: schedulerIds,

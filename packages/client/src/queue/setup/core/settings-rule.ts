@@ -5,6 +5,7 @@ import {
   type Declarer,
   hasEnded,
   mayReplace,
+  outranks,
   type RunningBuilds,
   runsAfter,
 } from '@klamm/protocol/declarations'
@@ -17,6 +18,8 @@ export interface Sources<Value> {
   readonly declared: ByName<Declared<Value>>
   /** `replaced` is the stored value that applies again afterwards, unless one is declared. */
   readonly overrides: ByName<{ readonly value: Value; readonly replaced?: Value | undefined }>
+  /** What processes with a worker have declared. Health warns where `declared` differs. */
+  readonly ofWorkers?: ByName<Value> | undefined
   /** The definition of the process that started last, and when it was recorded. */
   readonly newest?: (Definition & { readonly at: number }) | undefined
 }
@@ -80,7 +83,7 @@ export function declare<Value>(
   // the withdrawn build that opens the queue late.
   const replaces = (old: Declarer | undefined, by: Declarer, isUnchanged: boolean): boolean =>
     isUnchanged && old?.process === by.process
-      ? hasEnded(old, running)
+      ? outranks(by, old) || hasEnded(old, running)
       : mayReplace(old, by, running)
   const declared = { ...before.declared }
   const sources = { ...before, declared }
@@ -90,13 +93,16 @@ export function declare<Value>(
     const old = declared[name]
     if (old === undefined) return next
     const isUnchanged = isSame(old.value, next.value)
+    // Jobs with keys cannot be added without the order, so any process may turn it on.
+    if (outranks(old.by, next.by))
+      return name === 'ordered' && `${next.value}` === 'true' ? { ...old, value: next.value } : old
     if (next.by.build === undefined) {
       // Without an answer of partition 0, the call has no time of its own.
       return isUnchanged
         ? old
         : { ...next, by: { ...next.by, since: next.by.since || old.by.since } }
     }
-    if (old.by.build === undefined && !isOpening) return old
+    if (old.by.build === undefined && !isOpening && !outranks(next.by, old.by)) return old
     if (!replaces(old.by, next.by, isUnchanged)) return old
     if (name !== 'ordered' || `${next.value}` === 'true' || isUnchanged) return next
     if (isOpening && mayReplace(old.by, next.by, { ...running, isComplete: false })) return next
@@ -105,6 +111,8 @@ export function declare<Value>(
   }
   for (const [name, next] of settings) {
     declared[name] = afterDeclaring(name, next)
+    if (next.by.workerSince !== undefined && isSame(declared[name].value, next.value))
+      sources.ofWorkers = { ...sources.ofWorkers, [name]: next.value }
     const [was, wanted] = [wantedValue(before, name), wantedValue(sources, name)]
     const isChanged = !isSame(was ?? stored[name], wanted)
     if (isChanged || (isOpening && !isSame(stored[name], wanted))) writes.set(name, wanted)
@@ -148,14 +156,16 @@ export function remove<Value>(
   names: readonly string[],
 ): Decision<Value> {
   const [declared, overrides] = [{ ...sources.declared }, { ...sources.overrides }]
+  const ofWorkers = sources.ofWorkers && { ...sources.ofWorkers }
   const writes = new Map<string, Value | undefined>()
   for (const name of names.filter(each => (stored[each] ?? sources.declared[each]) !== undefined)) {
     const kept = overrides[name]
     declared[name] = undefined
+    if (ofWorkers) ofWorkers[name] = undefined
     overrides[name] = kept && { value: kept.value }
     writes.set(name, kept?.value)
   }
-  return { sources: { ...sources, declared, overrides }, writes }
+  return { sources: { ...sources, declared, overrides, ofWorkers }, writes }
 }
 
 export interface Provenance {

@@ -12,6 +12,7 @@ import {
 import type { StoreHost } from '../../adding/store-host.ts'
 import { levels } from '../../common/cluster-level.ts'
 import { hasCode, isDenied, lockLostError, needsLevel } from '../../common/errors.ts'
+import { reportLevelWait } from '../../common/level-waits.ts'
 import type { ReplaySettings } from '../../common/replay-options.ts'
 import { asError } from '../../common/thrown.ts'
 import type { JobReports } from '../../output/job-reports.ts'
@@ -29,6 +30,8 @@ export interface StepRun {
   /** Aborts the handler, because the job is to be undone. */
   stop(): void
   release(): void
+  /** Releases the job with a delay. Does nothing if the store cannot delay it. */
+  postpone(reason: Error): void
   hold(held: StepHold): void
   extendTimeout(ms: number): void
   /** Aborts the handler, and fails the attempt. */
@@ -89,10 +92,22 @@ export class StepClaim {
 
   /** Undefined if the store is known to keep the job's mode. */
   checkMode(): Promise<void> | undefined {
-    const { level } = this.store.context
-    if (this.replay === undefined || level.has('exactReplay')) return undefined
-    return level.reaches(levels.exactReplay).then(isReached => {
-      if (!isReached) this.failed(needsLevel('exactReplay', "replay: 'exact'"))
+    return this.replay && this.requireLevel('exactReplay', "replay: 'exact'")
+  }
+
+  /**
+   * Undefined if the cluster is known to have the level. If it lacks it, the job waits without
+   * using an attempt, because the level is raised only after a deploy has ended.
+   */
+  requireLevel(needed: keyof typeof levels, feature: string): Promise<void> | undefined {
+    const { context } = this.store
+    if (context.level.has(needed)) return undefined
+    return context.level.reaches(levels[needed]).then(isReached => {
+      if (isReached) return
+      const error = needsLevel(needed, feature)
+      reportLevelWait(context, needed, `jobs that use ${feature} wait`)
+      this.run?.postpone(new Error(`job ${this.held.job.id} waits: ${error.message}`))
+      this.failed(error)
     }, this.failed)
   }
 

@@ -7,9 +7,7 @@ import { KafkaError } from '../../../errors.ts'
 import { pause } from '../../../network/retry.ts'
 import { within } from '../../../network/with-timeout.ts'
 import { withHeaders } from '../../adding/job-adder.ts'
-import { levels } from '../../common/cluster-level.ts'
 import { checkedDataOf } from '../../common/definitions.ts'
-import { needsLevel, requireReplayLevel } from '../../common/errors.ts'
 import { fullDiskBackoff, lateInvokeMs, stepPollMs } from '../../common/limits.ts'
 import { markOversize } from '../../common/thrown.ts'
 import { maxOperationsLength } from '../../store/operations.ts'
@@ -138,10 +136,10 @@ export class StepWaits {
     if (checking !== undefined) await checking
     const { level } = this.#claim.store.context
     if (request.kind === 'event' && request.options?.event !== undefined && !level.has('replay')) {
-      await requireReplayLevel(level, 'the option event of step.waitForEvent')
+      await this.#claim.requireLevel('replay', 'the option event of step.waitForEvent')
     }
-    if ('events' in request && !level.has('anyEvent') && !(await level.reaches(levels.anyEvent))) {
-      throw needsLevel('anyEvent', 'step.waitForAnyEvent')
+    if ('events' in request && !level.has('anyEvent')) {
+      await this.#claim.requireLevel('anyEvent', 'step.waitForAnyEvent')
     }
     if (!this.#ends.get(name) || !this.#claim.isNumbered) {
       const wait =
