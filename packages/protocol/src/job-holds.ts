@@ -67,17 +67,25 @@ export interface StepHold {
   readonly reason: HoldReason
   /** With `missing`: the first step that the handler waits for, and the job has not stored. */
   readonly newStep?: string | undefined
+  /** With `missing`, from `klamm.version` 8: the replay has failed with this error. */
+  readonly error?: string | undefined
 }
+
+export const holdErrorLength = 200
 
 /** `old_workers`: the job is exact, and no connected worker has that mode. */
 export interface JobHold {
   readonly step?: string | undefined
   readonly reason: HoldReason | 'old_workers'
   readonly newStep?: string | undefined
+  readonly error?: string | undefined
 }
 
 /** `cause` is a clause, and `remedy` a sentence. */
-export function holdText({ step, reason, newStep }: JobHold): { cause: string; remedy: string } {
+export function holdText({ step, reason, newStep, error }: JobHold): {
+  cause: string
+  remedy: string
+} {
   if (reason === 'old_workers') {
     return {
       cause: "no connected worker supports replay: 'exact'",
@@ -85,6 +93,15 @@ export function holdText({ step, reason, newStep }: JobHold): { cause: string; r
     }
   }
   const name = JSON.stringify(step)
+  if (error !== undefined) {
+    return {
+      cause: `the replay fails at the stored step ${name} with ${JSON.stringify(error)}`,
+      remedy:
+        'Deploy a correction, or the build that has stored the step. If the error has passed, ' +
+        'retry the job or restart a worker. To give the job up, cancel it; ' +
+        'to skip an undo, retry it with force.',
+    }
+  }
   if (reason === 'added') {
     return {
       cause: `the new step ${name} keeps the handler from reaching an undo`,
@@ -113,7 +130,7 @@ export function mergedHeld(all: readonly (HeldJobs | undefined)[]): HeldJobs | u
   if (jobs === 0) return undefined
   const steps = new Map<string, HeldJobs['steps'][number]>()
   for (const each of all.flatMap(part => part?.steps ?? [])) {
-    const key = JSON.stringify([each.name, each.step, each.reason, each.newStep])
+    const key = JSON.stringify([each.name, each.step, each.reason, each.newStep, each.error])
     steps.set(key, { ...each, jobs: each.jobs + (steps.get(key)?.jobs ?? 0) })
   }
   return { jobs, steps: [...steps.values()].sort((a, b) => b.jobs - a.jobs).slice(0, maxListed) }

@@ -960,6 +960,8 @@ export interface ClaimedJob extends JobPayload<JobData> {
   readonly follows?: number | undefined
   /** A failure would make the job a dead letter. Brokers before 0.4.0 do not tell. */
   readonly isLastAttempt?: boolean | undefined
+  /** The job is held with an `error`, so another failure of its replay holds it at once. */
+  readonly hasFailedReplay?: boolean | undefined
   /** The job runs again after a lost attempt, although its limit is one attempt. */
   readonly hasOneAttempt?: boolean | undefined
   /** The values of `keepValidation`, the oldest first. */

@@ -172,7 +172,7 @@ export function definitionOf(
     async *output(...args) {
       yield* (await open()).output(...args)
     },
-    ...workersOf(target, kinds, values, client, opener, replay),
+    ...workersOf(target, kinds, values, client, opener, replay, filled),
     open,
     close: opener.close.bind(opener),
     using: other => definitionOf(name, { ...given, client: other }, defaultClient),

@@ -104,7 +104,7 @@ export function handlerOf(
     } catch (error) {
       // A schema that has thrown, as for a failed query, may pass in the next attempt.
       const isInvalid = hasCode(error, 'ERR_SERIALIZATION')
-      const failure = isInvalid ? new UnrecoverableError(error.message) : asError(error)
+      const failure = isInvalid ? schemaMismatch(error.message) : asError(error)
       // An undo ignores what the handler throws, and would blame its code for the missing steps.
       if (runOf(base)?.undoes) runOf(base)?.abort('failed', failure)
       throw failure
@@ -126,6 +126,11 @@ export function handlerOf(
     }
   }
   return withSource(run, [handler, ...use])
+}
+
+/** A schema rejects a stored value. Another attempt would not help, but another build may. */
+function schemaMismatch(message: string): UnrecoverableError {
+  return Object.assign(new UnrecoverableError(message), { isFromSchema: true })
 }
 
 /** The worker may not have the definitions of the other jobs, so their schemas are not applied. */
@@ -258,7 +263,7 @@ async function readSignal(
   } catch (error) {
     if (!hasCode(error, 'ERR_SERIALIZATION')) throw error
     const advice = 'make the schema accept the stored signal and retry the job, or add a new job'
-    const failure = new UnrecoverableError(`${error.message}; ${advice}`)
+    const failure = schemaMismatch(`${error.message}; ${advice}`)
     if (stored !== true) throw failure
     const withoutValue = async (): Promise<unknown> => (await values.read(undefined)) ?? true
     return await withoutValue().catch(() => Promise.reject(failure))

@@ -2,6 +2,7 @@
 
 import { exiting } from '../diagnostics.ts'
 import { invalid } from '../errors.ts'
+import type { DefaultSettings } from '../queue/common/defaults.ts'
 import {
   type DefinedTarget,
   handleOnly,
@@ -10,7 +11,7 @@ import {
 } from '../queue/common/definitions.ts'
 import { hasCode } from '../queue/common/errors.ts'
 import { checkNames } from '../queue/common/options.ts'
-import { replayLink, withErrors } from '../queue/common/replay-options.ts'
+import { type ReplayLink, replayLink, withErrors } from '../queue/common/replay-options.ts'
 import type { Queue } from '../queue/queue.ts'
 import type { WithDurations } from '../queue/types/duration-types.ts'
 import type { ReplayOptions } from '../queue/types/replay-types.ts'
@@ -44,9 +45,10 @@ export function workersOf(
   client: () => Promise<Client>,
   opener: Opener,
   { replay, errors: definedErrors }: ReplayOptions,
+  defaults: DefaultSettings,
 ): Pick<AnyDefinition, 'worker' | 'batchWorker' | 'threadHandler'> {
   const { name } = target
-  const changesOf = (job: string) => kinds.get(job)?.replay
+  const link = replayLinkOf(kinds, defaults)
   const started = async (
     options: Pick<WorkerOptions, 'name'>,
     start: (queue: Queue) => Worker,
@@ -76,7 +78,7 @@ export function workersOf(
         const linked = {
           ...options,
           errors: withErrors(definedErrors, errors),
-          [replayLink]: { changesOf, values: stepValues },
+          [replayLink]: { ...link, values: stepValues },
         }
         return await started(options, queue => {
           if (!isOlder(queue)) return queue.worker(handler, linked)
@@ -90,10 +92,7 @@ export function workersOf(
           'middleware cannot be sent to a thread; pass use to threadHandler in the module',
         )
       }
-      const links = {
-        [replayLink]: { changesOf },
-        [threadLink]: threadLinkOf(target, [...kinds.keys()]),
-      }
+      const links = { [replayLink]: link, [threadLink]: threadLinkOf(target, [...kinds.keys()]) }
       const linked = { ...options, errors, ...links }
       return await started(options, queue =>
         current(queue, 'a worker with threads').worker(handlers, linked),
@@ -114,6 +113,11 @@ export function workersOf(
       return Object.assign(handler, { [replayLink]: { errors, values: stepValues } })
     },
   }
+}
+
+function replayLinkOf(kinds: ReadonlyMap<string, JobKind>, defaults: DefaultSettings): ReplayLink {
+  const { holdsProgrammingErrors } = defaults
+  return { changesOf: job => kinds.get(job)?.replay, holdsProgrammingErrors }
 }
 
 function checkForOlderWorker(options: WithDurations<WorkerOptions>): void {

@@ -32,13 +32,15 @@ export function replayOptionsOf({
   addedSteps,
   errors,
 }: Options): ReplayOptions {
-  if (job === undefined) return { replay, removedSteps, addedSteps, errors }
+  const link = { endsFailedReplays: true }
+  const given = { replay, removedSteps, addedSteps, errors, [replayLink]: link }
+  if (job === undefined) return given
   if ((replay ?? removedSteps ?? addedSteps) !== undefined)
     throw new ConfigError(
       'checkHandler: addedSteps, replay and removedSteps come from the definition of job',
     )
   const { values, ...defined } = (linkOf(job) as JobKind).replay ?? {}
-  const linked = { ...defined, [replayLink]: { values } }
+  const linked = { ...defined, [replayLink]: { ...link, values } }
   return { ...linked, errors: withErrors(defined.errors, errors) }
 }
 

@@ -316,6 +316,7 @@ function claimedJobOf(store: Store, job: Job, groups?: number): Writable<Claimed
     logLines: job.extras?.logLines,
     hasDependencies: job.extras?.pending === undefined ? undefined : true,
     isLastAttempt: job.attemptsMade + 1 >= attemptsOf(store, job) || undefined,
+    hasFailedReplay: job.extras?.stepHold?.error !== undefined || undefined,
     hasOneAttempt: (job.attemptsMade > 0 && attemptsOf(store, job) === 1) || undefined,
     validations: validationsOf(store, job),
     groups,

@@ -122,6 +122,8 @@ function release(
     // As after a suspension, the attempt goes on.
     setSuspicion(store, job, suspicions.none)
     extrasOf(job).hasSuspended = true
+    // The code has used up the attempts, and its correction needs them for the job's steps.
+    if (held.error !== undefined) job.attemptsMade = 0
     if (!isWoken && holdAtStep(store, worker, job, held)) return
   }
   if (delayMs === undefined || isWoken) moveJob(store, job, 'waiting')

@@ -3,10 +3,11 @@
 
 import type { JobRefusal } from '@klamm/protocol/jobs'
 import { findJob } from '../state/ids.ts'
-import { isFinal, type Job } from '../state/job.ts'
+import { isFinal, type Job, saveJob } from '../state/job.ts'
 import { deleteResult } from '../state/payloads.ts'
 import { endStepHold, listAsEarlier, listJob, unlistJob } from '../state/states.ts'
 import type { Store } from '../state/store.ts'
+import { isUndoing } from '../state/undo-rows.ts'
 import { quoted } from '../table/core/key-parts.ts'
 import { compensationOf } from './compensations.ts'
 import { deletedDependency, reopenDependencies, reportRetry } from './dependencies.ts'
@@ -22,7 +23,12 @@ export function retryJob(
 ): boolean | JobRefusal {
   if (job.state === 'waiting' && job.extras?.stepHold !== undefined) {
     if (from !== undefined) return wrongState(job, 'retried from a step; cancel it first')
+    const skipsUndo = force && isUndoing(job) && job.extras.stepHold.error !== undefined
     endStepHold(store, job)
+    if (skipsUndo) {
+      resumeUndoing(store, job, true)
+      saveJob(store, job)
+    }
     return true
   }
   if (!isFinal(job.state)) return false

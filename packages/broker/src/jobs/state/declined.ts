@@ -79,8 +79,10 @@ export function partsFor(store: Store, reader?: Reader): string[] {
 export function countDeclined({ meta, rows }: Store, job: Job, by: Decliners, step: 1 | -1): void {
   const keys = [countsPrefix(by) + digits(versionOf(job)) + quoted(job.name)]
   const hold = job.extras?.stepHold
-  if (hold)
-    keys.push(`${holdsPrefix}${[job.name, hold.step, hold.reason, hold.newStep ?? ''].map(quoted)}`)
+  if (hold) {
+    const parts = [job.name, hold.step, hold.reason, hold.newStep ?? ''].concat(hold.error ?? [])
+    keys.push(`${holdsPrefix}${parts.map(quoted)}`)
+  }
   for (const key of keys) {
     const count = (rows.read<number>(key) ?? 0) + step
     if (count > 0) rows.write(key, count)
@@ -90,6 +92,8 @@ export function countDeclined({ meta, rows }: Store, job: Job, by: Decliners, st
   if (before + step > 0) all[by] = before + step
   meta.declined = Object.keys(all).length > 0 ? all : undefined
 }
+
+type HoldParts = [name: string, step: string, reason: HoldReason, newStep: string, error?: string]
 
 const holdsPrefix = `${kinds.declined}h`
 
@@ -161,8 +165,15 @@ export function heldJobs(store: Store): HeldJobs | undefined {
   if (sections.length === 0) return undefined
   const steps = store.rows.under(holdsPrefix, jobLimits.items).map(([key, count]) => {
     const parts = `[${key.slice(holdsPrefix.length)}]`
-    const [name, step, reason, newStep] = JSON.parse(parts) as [string, string, HoldReason, string]
-    return { name, step, reason, ...(newStep && { newStep }), jobs: Number(count) }
+    const [name, step, reason, newStep, error] = JSON.parse(parts) as HoldParts
+    return {
+      name,
+      step,
+      reason,
+      ...(newStep && { newStep }),
+      ...(error && { error }),
+      jobs: Number(count),
+    }
   })
   const counted = sections.map(([by, jobs]): HeldJobs | undefined => {
     if (entriesOf(by).some(isHolder)) return { jobs, steps: [] }

@@ -21,6 +21,8 @@ const table = {
 
   // Steps.
   replay: row<'exact' | undefined>(undefined, 'exact'),
+  /** A `TypeError` or the like outside steps, or an undo that the code lacks, holds the job. */
+  holdsProgrammingErrors: row(false, true),
 
   // Subscriptions.
 

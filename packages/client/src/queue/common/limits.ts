@@ -191,3 +191,6 @@ export const maxClockReadMs = 250
 
 /** The queues for which a process remembers its own declarations. */
 export const maxRememberedQueues = 10_000
+
+/** The delay of a held job, if its store cannot keep it waiting. */
+export const heldDelayMs = 60_000

@@ -13,6 +13,10 @@ export const replayLink: unique symbol = Symbol.for('klamm.replayLink')
 
 /** What a definition adds to `ReplayOptions`. */
 export interface ReplayLink {
+  /** See the table in `defaults.ts`. */
+  readonly holdsProgrammingErrors?: boolean | undefined
+  /** For `checkHandler`, which reports a failed replay: that ends the job, and does not hold it. */
+  readonly endsFailedReplays?: boolean | undefined
   /** In place of `removedSteps` and `addedSteps`. */
   changesOf?(jobName: string): ReplayOptions | undefined
   /** Converts the values of an exact job's steps to JSON values and back. */

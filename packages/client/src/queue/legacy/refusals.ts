@@ -22,6 +22,7 @@ export function refusedSteps(error: () => Error): AttemptSteps {
     rerun: refuse,
     release: ignore,
     hold: ignore,
+    setUnreached: ignore,
     extendTimeout: ignore,
     open: () => ({ steps: [], patienceMs: 0 }),
     token: [0, 0, 0],

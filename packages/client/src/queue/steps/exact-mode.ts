@@ -33,7 +33,7 @@ export class ExactMode implements ReplayMode {
     if (turns.waitsUntil(sinceMs + waitMs, true) || turns.waitsForSlot(name)) return
     const hold = machine.timedOut()
     if (hold === undefined) return
-    // No deploy would help. The undos that were found run, and the missing one fails its attempt.
+    // Waiting would not help. The undos that were found run, and the missing one fails its attempt.
     if (undo?.hasThrownOutsideSteps || (undo?.mayBeUnreachable && !machine.replay.missing))
       undo.endReplay()
     else this.#run.hold(hold)

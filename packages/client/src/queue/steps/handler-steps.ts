@@ -47,6 +47,8 @@ export class HandlerSteps implements Run {
   #inUse: PromiseWithResolvers<unknown> | undefined
   /** Resolves when this run has been suspended for one that replaces it. */
   #replaced: Promise<void> | undefined
+  /** Whether the host takes the replay to be behind. */
+  #isBehind: boolean
 
   constructor(
     host: StepHost,
@@ -65,6 +67,7 @@ export class HandlerSteps implements Run {
     const isExact = replay === 'exact'
     const [isRemoved, isAdded] = isExact ? [matcherOf(removedSteps), matcherOf(addedSteps)] : []
     this.machine = new RunMachine({ steps, undo, isExact, isRemoved, isAdded })
+    this.#isBehind = this.machine.unreached !== undefined
     this.undo = undo && new UndoRun(this)
     this.turns = new StepTurns(this, startedAtMs)
     this.mode = isExact ? new ExactMode(this) : new LegacyMode(this, code, classes)
@@ -125,6 +128,7 @@ export class HandlerSteps implements Run {
   /** No step starts from now on. */
   abort(reason: unknown): void {
     const parked = this.machine.abort(reason)
+    this.#setUnreached(this.machine.unreached)
     if (parked.length > 0) this.mode.observe({ type: 'unparked' })
     for (const call of parked) call.reject(reason)
     for (const call of this.machine.calls.values()) call.abort(reason)
@@ -161,9 +165,12 @@ export class HandlerSteps implements Run {
     if (!this.#isRunning()) return await this.#replaced
     this.mode.observe({ type: 'finished' })
     const { passed } = this.machine.replay
+    this.#setUnreached(this.failures.isFromInserted(error) ? undefined : this.machine.unreached)
     if (this.machine.isBusy) await this.turns.drain()
     this.close()
-    this.host.judge(this.failures.verdictOn(error, passed))
+    const verdict = this.failures.verdictOn(error, passed)
+    // The stored steps may rest on the failures before them, so a failed replay repeats none.
+    this.host.judge(this.#isBehind ? { ...verdict, repeats: [] } : verdict)
   }
 
   /** Whether no retry can help if the handler throws this. */
@@ -234,6 +241,13 @@ export class HandlerSteps implements Run {
     if (this.#inUse === undefined) cleanUpAll()
     else void this.#inUse.promise.then(cleanUpAll)
     this.#slots?.close(this.#inUse?.promise)
+  }
+
+  /** Not called for each step, because that would be a message between threads. */
+  #setUnreached(step: string | undefined): void {
+    if (this.undo !== undefined || (step === undefined && !this.#isBehind)) return
+    this.#isBehind = step !== undefined
+    this.host.setUnreached(step)
   }
 
   get #waitingNames(): string[] {
@@ -328,11 +342,12 @@ export class HandlerSteps implements Run {
     const stored = machine.replay.begin(name, outer?.isRetry ?? false)
     if (stored !== undefined && stored.kind !== kind) {
       const problem = `was step.${methodOf[stored.kind]} before, and is step.${methodOf[kind]} now`
-      machine.replay.putBack(stored)
+      machine.mismatched(stored)
       throw this.#misuse(`the step ${name} ${problem}; give it a new name`)
     }
     if (machine.hasDueUndo(call, stored)) this.undo?.found(call.request)
     const admission = machine.begin(call, stored)
+    if (machine.unreached === undefined) this.#setUnreached(undefined)
     call.matched(stored)
     this.mode.observe({ type: 'admitted', call, admission })
     if (machine.isUndoing) this.undo?.endReplay()

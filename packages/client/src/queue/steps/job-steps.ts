@@ -18,12 +18,14 @@ import { KafkaError } from '../../errors.ts'
 import type { StoreHost } from '../adding/store-host.ts'
 import { hasCode, UnrecoverableError } from '../common/errors.ts'
 import { maxTimerMs } from '../common/limits.ts'
-import type { ReplaySettings } from '../common/replay-options.ts'
-import { stackText } from '../common/thrown.ts'
+import { matcherOf, type ReplaySettings } from '../common/replay-options.ts'
+import { type ErrorFields, errorText, isUnrecoverable, stackText } from '../common/thrown.ts'
 import type { HeldJob } from '../store/claim-session.ts'
 import { base64Of } from '../store/job-format.ts'
 import type { Store } from '../store/store.ts'
 import type { QueueReference } from '../types/flow-types.ts'
+import { type FailedRun, holdOfFailure, programmingErrors } from './core/failed-runs.ts'
+import { StepReplay } from './core/step-replay.ts'
 import { type Begun, StepClaim } from './host/step-claim.ts'
 import { StepEnds } from './host/step-ends.ts'
 import { readValue } from './host/step-values.ts'
@@ -76,6 +78,8 @@ export class JobSteps extends StepClaim implements AttemptSteps {
   readonly #undoable = new Set<string>()
   /** The delay of each step that has ended with a `RetryAfterError`, by its `order`. */
   #askedDelays: Map<number, number> | undefined
+  /** Undefined until the run has reported it. */
+  #unreached: { readonly step: string | undefined } | undefined
 
   constructor(
     store: Store,
@@ -118,12 +122,13 @@ export class JobSteps extends StepClaim implements AttemptSteps {
     const format = this.store.format.steps
     const stored = this.#ends.withoutValues
     const steps = this.orFail(() => stored.map(step => format.withThrown(step, this.held.job.id)))
-    const changes = this.#settings.changesOf?.(this.held.job.name) ?? this.#settings
+    const changes = this.#changes
     return {
       steps,
       replay: this.replay,
       removedSteps: changes.removedSteps,
       addedSteps: changes.addedSteps,
+      holdsProgrammingErrors: this.#settings.holdsProgrammingErrors,
       hasSerializer: format.serde !== undefined,
       patienceMs,
       undo,
@@ -276,6 +281,28 @@ export class JobSteps extends StepClaim implements AttemptSteps {
     this.run?.hold(this.heldAt)
   }
 
+  setUnreached(step: string | undefined): void {
+    this.#unreached = { step }
+  }
+
+  /** The hold that takes the place of the job's end, if the attempt fails with this error. */
+  holdFor(fields: ErrorFields): StepHold | undefined {
+    if (this.replay === undefined || this.#settings.endsFailedReplays) return undefined
+    const { steps = [], undo } = this.held.job
+    // A schema, a middleware or a thread may fail before the handler has called any step.
+    const first = undo
+      ? undo[0]
+      : new StepReplay(steps, matcherOf(this.#changes.removedSteps)).missing
+    return holdOfFailure({
+      unreached: this.#unreached ? this.#unreached.step : first?.name,
+      lastStep: this.#ends.last?.name,
+      undoes: undo !== undefined,
+      cause: this.#causeOf(fields),
+      holdsProgrammingErrors: this.#settings.holdsProgrammingErrors === true,
+      error: errorText(fields),
+    })
+  }
+
   extendTimeout(ms: number): void {
     this.run?.extendTimeout(ms)
   }
@@ -301,6 +328,17 @@ export class JobSteps extends StepClaim implements AttemptSteps {
   override close(): void {
     this.#waits?.close()
     super.close()
+  }
+
+  get #changes(): ReplaySettings {
+    return this.#settings.changesOf?.(this.held.job.name) ?? this.#settings
+  }
+
+  #causeOf(fields: ErrorFields): FailedRun['cause'] {
+    if (this.verdict?.isFromStep) return isUnrecoverable(fields) ? 'unrecoverable' : 'other'
+    if (fields.properties.isFromSchema === true) return 'schema'
+    if (isUnrecoverable(fields)) return 'unrecoverable'
+    return programmingErrors.includes(fields.name) ? 'programming' : 'other'
   }
 
   async #backOff(begun: Begun, { delayMs, maxDelayMs }: JobBackoff): Promise<0> {

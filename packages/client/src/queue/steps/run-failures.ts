@@ -67,7 +67,7 @@ export class RunFailures {
     const { failure, stored } = refused[0]
     const thrown = failure ? failure.thrown : this.#run.mode.restoreError(stored?.thrown ?? '{}')
     const repeats = refused.flatMap(({ stored }) => stored?.order ?? [])
-    return { thrown, verdict: { repeats, isFinal: this.isMisuse(thrown) } }
+    return { thrown, verdict: { repeats, isFinal: this.isMisuse(thrown), isFromStep: true } }
   }
 
   /** For a handler that has thrown. It has begun a step after the ends up to `passed`. */
@@ -80,7 +80,13 @@ export class RunFailures {
     return {
       repeats: [...(this.#steps ?? [])].filter(isRepeated).flatMap(({ order }) => order ?? []),
       isFinal: causes.length > 0 && causes.every(isLasting),
+      isFromStep: causes.length > 0,
     }
+  }
+
+  /** Whether the error is the failure of a step in `addedSteps`, which runs in a replay. */
+  isFromInserted(error: unknown): boolean {
+    return this.#causesOf(error).some(cause => cause !== 'misuse' && cause.after === undefined)
   }
 
   #causesOf(error: unknown): Cause[] {

@@ -40,6 +40,8 @@ export interface StepHistory {
   readonly replay?: ReplayOptions['replay']
   readonly removedSteps?: ReplayOptions['removedSteps']
   readonly addedSteps?: ReplayOptions['addedSteps']
+  /** See the table in `defaults.ts`. */
+  readonly holdsProgrammingErrors?: boolean | undefined
   /** Without their values. */
   readonly steps: readonly JobStep[]
   /** How long a handler that seems to wait may be busy with something else. */
@@ -68,6 +70,8 @@ export interface Verdict {
   readonly repeats: readonly number[]
   /** No retry can change the error. */
   readonly isFinal: boolean
+  /** The error comes from a call of `step`. */
+  readonly isFromStep?: boolean | undefined
 }
 
 /** The methods of a job, as the `step` object of the handler calls them. */
@@ -107,6 +111,8 @@ export interface StepHost {
   release(): void
   /** Like `release`, but the job waits for another worker, or for `wake`. */
   hold(hold: StepHold): void
+  /** Names the step or undo that a failure of an exact run would now leave unreached, if any. */
+  setUnreached(step: string | undefined): void
   /** Moves the job's timeout, also back. */
   extendTimeout(ms: number): void
   /** The handler has gone on after `suspend` or `hold`. */

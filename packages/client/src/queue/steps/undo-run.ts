@@ -4,6 +4,8 @@
 
 import { undoLabel } from '@klamm/protocol/job-output'
 import type { StepUndo } from '@klamm/protocol/jobs'
+import { matcherOf } from '../common/replay-options.ts'
+import { errorFields, errorText } from '../common/thrown.ts'
 import type { StepContext, StepOptions } from '../types/flow-types.ts'
 import { awaitJobHandler } from './legacy/await-handler.ts'
 import type { Run } from './run-parts.ts'
@@ -77,18 +79,32 @@ export class UndoRun {
     else turns.next()
   }
 
+  /** Whether a missing undo holds the job, in place of failing for good. */
+  #isHeldFor(name: string): boolean {
+    const { history, machine } = this.#run
+    if (history.replay !== 'exact') return false
+    if (history.holdsProgrammingErrors) return true
+    if (matcherOf(history.removedSteps)?.(name)) return false
+    return !this.mayBeUnreachable || machine.unreached !== undefined
+  }
+
   async #undo({ name, rank, attempt }: StepUndo, signal: AbortSignal): Promise<void> {
     const { host, clock, machine } = this.#run
     const options = this.#found.get(name)
+    host.setUnreached(name)
     const result = options && Number.isInteger(rank) ? await host.read(name, undefined) : undefined
     signal.throwIfAborted()
     const undo = options?.undo
     if (typeof undo !== 'function') {
+      if (!this.#isHeldFor(name)) host.setUnreached(undefined)
       const added = machine.addedStep ? `, but the new step ${machine.addedStep}` : ''
       const problem = `a replay of the handler did not call the step ${name} with an undo${added}`
       const remedy = 'restore its code, or skip it with the retry option force'
-      throw new Error(`${problem}; ${remedy}`, this.#thrown)
+      const isCause = this.hasThrownOutsideSteps && !options && this.#isHeldFor(name)
+      const cause = isCause ? `${errorText(errorFields(this.#thrown?.cause))}; ` : ''
+      throw new Error(`${cause}${problem}; ${remedy}`, this.#thrown)
     }
+    host.setUnreached(undefined)
     const work = (context: StepContext): unknown => undo(result, context)
     const settings = { owner: this, name: undoLabel(name), attempt, isRetry: false, options, clock }
     this.#controller = new AbortController()

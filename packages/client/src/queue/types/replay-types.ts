@@ -37,4 +37,6 @@ export interface JobHold {
   readonly step?: string | undefined
   /** With `missing`: the first step that the handler waits for, and the job has not stored. */
   readonly newStep?: string | undefined
+  /** With `missing`: the replay has failed there with this error. Needs `klamm.version` 8. */
+  readonly error?: string | undefined
 }

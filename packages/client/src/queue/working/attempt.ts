@@ -12,10 +12,12 @@ import { invalid, KafkaError } from '../../errors.ts'
 import { formatValue } from '../../option-checks.ts'
 import { dependenciesOf } from '../adding/flows.ts'
 import type { StoreHost } from '../adding/store-host.ts'
-import { hasCode, lockLostError } from '../common/errors.ts'
+import { hasCode, heldError, lockLostError } from '../common/errors.ts'
 import { headersField, noHeaders } from '../common/job-headers.ts'
+import { heldDelayMs } from '../common/limits.ts'
 import {
   asError,
+  type ErrorFields,
   errorFields,
   errorText,
   isUnrecoverable,
@@ -362,14 +364,28 @@ export class Attempt<Data, Result> implements Holder {
         : undefined,
       repeats: verdict?.repeats.length ? verdict.repeats : undefined,
     }
-    if (verdict?.isFinal) Reflect.set(this.job ?? {}, 'isLastAttempt', true)
     const mayDie = outcome.isFinal || this.held.job.isLastAttempt
+    if ((mayDie || this.held.job.hasFailedReplay) && this.#holds(fields)) return
+    if (verdict?.isFinal) Reflect.set(this.job ?? {}, 'isLastAttempt', true)
     if (mayDie && level.has('replay')) {
       outcome.thrown = storeForParent(
         this.#context.store.format.steps.serde ? withCodeOnly(fields) : fields,
       )
     }
     this.#send({ claim, is: 'failed', ...outcome }, JSON.stringify(outcome).length)
+  }
+
+  /** Returns true if the job is held, because its replay has failed. */
+  #holds(fields: ErrorFields): boolean {
+    const { store, worker } = this.#context
+    const { id, claim, replay } = this.held.job
+    const hold = this.#wasRefused ? undefined : (replay ? this.steps : this.#steps)?.holdFor(fields)
+    if (hold === undefined) return false
+    worker.warnings.postponed(heldError(id, hold))
+    Reflect.set(this.job ?? {}, 'isLastAttempt', false)
+    const held = store.context.level.has('deploys') ? hold : { ...hold, error: undefined }
+    this.#send({ claim, is: 'released', delayMs: heldDelayMs, held }, JSON.stringify(held).length)
+    return true
   }
 
   #send(outcome: JobOutcome, length: number): void {

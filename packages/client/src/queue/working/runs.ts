@@ -5,6 +5,7 @@ import type { ProcessEvent } from '../../diagnostics.ts'
 import { Headers } from '../../headers.ts'
 import { type BatchLink, runLink } from '../common/definitions.ts'
 import { cancelledError, heldError, lockLostError, workerClosedError } from '../common/errors.ts'
+import { heldDelayMs } from '../common/limits.ts'
 import { asError } from '../common/thrown.ts'
 import type { JobSteps } from '../steps/job-steps.ts'
 import type { HeldJob } from '../store/claim-session.ts'
@@ -15,8 +16,6 @@ import { MissingResult } from './job-result.ts'
 import { JobRun, type RunEnd, type Runner } from './job-run.ts'
 import type { Batching } from './job-source.ts'
 
-/** The delay of a held job, if its store cannot keep it waiting. */
-const heldDelayMs = 60_000
 /** The delay of a job that needs a higher `klamm.version`. */
 const levelDelayMs = 15_000
 

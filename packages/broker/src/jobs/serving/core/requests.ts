@@ -3,7 +3,7 @@
 
 import type { BullmqCommand, BullmqQuery, BullmqWait } from '@klamm/protocol/bullmq'
 import { type Declarer, declarationLimits } from '@klamm/protocol/declarations'
-import { holdReasons, type StepHold } from '@klamm/protocol/job-holds'
+import { holdErrorLength, holdReasons, type StepHold } from '@klamm/protocol/job-holds'
 import { type OutputRead, outputLimits } from '@klamm/protocol/job-output'
 import {
   type AlterJobsBody,
@@ -325,7 +325,12 @@ export const outcomeShape = tagged<JobOutcome, 'is'>('is', {
     delayMs: optional(integer(1, 86_400_000)),
     lacks: optional(oneOf(['handler'])),
     held: optional(
-      object<StepHold>({ step: name, reason: oneOf(holdReasons), newStep: optional(name) }),
+      object<StepHold>({
+        step: name,
+        reason: oneOf(holdReasons),
+        newStep: optional(name),
+        error: optional(text(holdErrorLength)),
+      }),
     ),
   },
   suspended: { claim, waits: list(wait, limits.steps, 1) },

@@ -83,6 +83,8 @@ export class RunMachine<C extends Call> {
   #leading: Set<C> | undefined
   #isUndoing = false
   #addedStep: string | undefined
+  /** A stored step that the handler has called as another kind of step. */
+  #mismatched: string | undefined
 
   constructor({ steps, isExact, isRemoved, isAdded, undo }: RunSettings) {
     this.replay = new StepReplay(steps, isRemoved)
@@ -138,6 +140,17 @@ export class RunMachine<C extends Call> {
   /** The first call that cannot start, and of which the store knows nothing. */
   get addedStep(): string | undefined {
     return this.#addedStep
+  }
+
+  /** The first stored step that an exact run has yet to replay. */
+  get unreached(): string | undefined {
+    return this.#isExact ? (this.#mismatched ?? this.replay.missing?.name) : undefined
+  }
+
+  /** The handler's call is refused, because this step has its name and another kind. */
+  mismatched(stored: JobStep): void {
+    this.replay.putBack(stored)
+    if (!this.#isRemoved?.(stored.name)) this.#mismatched ??= stored.name
   }
 
   /** Whether the promise of such a call may settle now. */

@@ -37,6 +37,12 @@ export class StepEnds {
     return [...this.#failures, ...this.#steps.values()].map(withoutValue)
   }
 
+  /** The step that has ended last, apart from failures. */
+  get last(): JobStep | undefined {
+    const ended = [...this.#steps.values()].filter(({ order }) => order !== undefined)
+    return ended.sort((a, b) => (b.order ?? 0) - (a.order ?? 0))[0]
+  }
+
   get(name: string): JobStep | undefined {
     return this.#steps.get(name)
   }

@@ -72,6 +72,7 @@ export interface ThreadMethods
       | 'endUndo'
       | 'release'
       | 'hold'
+      | 'setUnreached'
       | 'extendTimeout'
     > {
   /** Gets the value as JSON, because a copy between threads would ignore `toJSON`. */
@@ -375,6 +376,7 @@ function hostOver(
     watch: () => void ask('watch'),
     rerun: patienceMs => ask('rerun', patienceMs),
     extendTimeout: ms => void ask('extendTimeout', ms),
+    setUnreached: step => void ask('setUnreached', step),
     halt: message => void ask('halt', message),
     judge: verdict => void ask('judge', verdict),
     wake: patienceMs => parentPort?.postMessage({ wakesJob: token, patienceMs } as WakeMessage),

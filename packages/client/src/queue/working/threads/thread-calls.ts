@@ -47,6 +47,7 @@ export class ThreadCalls {
       release: () => run.steps.release(),
       hold: hold => run.steps.hold(hold),
       extendTimeout: ms => run.steps.extendTimeout(ms),
+      setUnreached: step => run.steps.setUnreached(step),
       halt: message => run.steps.halt(message),
       judge: verdict => run.steps.judge(verdict),
       enter: name => {
