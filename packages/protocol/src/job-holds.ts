@@ -55,6 +55,17 @@ export interface Stuck {
   readonly steps?: HeldJobs['steps'] | undefined
 }
 
+/** A job that may have killed an instance, and waits for one that the cluster can lose. */
+export interface CrashHold {
+  readonly id: string
+  readonly name: string
+  /** When it runs on any instance, in ms since the epoch. */
+  readonly until: number
+}
+
+/** How many of them a summary names. */
+export const maxCrashHolds = 5
+
 /**
  * - `missing`: the job has stored the step, but its handler has not begun it again.
  * - `added`: the job has not stored the step, and its handler does not reach an undo without it.

@@ -22,7 +22,15 @@ import type {
   StoreMessages,
 } from './job-erasure.ts'
 import type { ErrorGroup } from './job-errors.ts'
-import type { HeldJobs, JobHold, QueueHold, StepHold, Stuck, UnhandledJobs } from './job-holds.ts'
+import type {
+  CrashHold,
+  HeldJobs,
+  JobHold,
+  QueueHold,
+  StepHold,
+  Stuck,
+  UnhandledJobs,
+} from './job-holds.ts'
 import type { OutputAnswer, OutputRead, OutputWrite, WrittenOutput } from './job-output.ts'
 import type { StatisticsSpan, StoreStatistics } from './job-statistics.ts'
 import type { EventHandlers, SubscriptionSummary, TopicPosition } from './subscriptions.ts'
@@ -1129,6 +1137,8 @@ export interface StoreSummary {
   readonly held?: HeldJobs | undefined
   /** Only in partition 0. */
   readonly replaced?: Replaced | undefined
+  /** The first of them, while no instance may run them. Brokers before 0.7.0 do not say. */
+  readonly heldAfterCrash?: readonly CrashHold[] | undefined
   /** Set in partition 0 of a queue that a topic feeds. */
   readonly subscription?: SubscriptionSummary | undefined
   readonly schedulers: number

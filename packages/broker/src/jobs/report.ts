@@ -42,6 +42,7 @@ function jobsOf(store: Store): NonNullable<JobStoreReport['jobs']> {
     stuck: stuck && { reason: stuck.reason, jobs: stuck.jobs },
     overdue: summary.overdue,
     ...(summary.replaced && { replaced: summary.replaced }),
+    heldAfterCrash: summary.heldAfterCrash,
     ...(summary.subscription && { subscription }),
     byName: [...store.statistics.counted].map(([name, figures]) => [name, cellsOf(figures)]),
     deliveries: { ...store.tally },

@@ -15,6 +15,7 @@ import { ForwardingProgress } from './old-clients/forwarding-progress.ts'
 import { klammQueue } from './rules/klamm-queue.ts'
 import { ArrivalWaits } from './serving/arrival-waits.ts'
 import { ClaimRequests } from './serving/claim-requests.ts'
+import { CrashHoldLog } from './serving/crash-hold-log.ts'
 import { InboxBarrier } from './serving/inbox-barrier.ts'
 import { OutboxSender, type SenderServices } from './serving/outbox-sender.ts'
 import { type LeaderOptions, notLeading, StoreLeader } from './serving/store-leader.ts'
@@ -198,6 +199,7 @@ export class StoreReplica {
     leader.parts.push(arrivals, claims, watches, shares, forwarding, sender)
     const bullmq = isBullmq(leader.store) ? new BullmqWaits(leader) : undefined
     if (bullmq !== undefined) leader.parts.push(bullmq)
+    leader.parts.push(new CrashHoldLog(leader.store, options.log))
     const inbox = new InboxBarrier(leader, this.#options)
     this.#leading = { leader, inbox, arrivals, claims, watches, shares, bullmq }
   }

@@ -165,6 +165,7 @@ export interface JobStoreReport {
     | 'isPaused'
     | 'heldBy'
     | 'stuck'
+    | 'heldAfterCrash'
     | 'overdue'
     | 'outbox'
     | 'totals'

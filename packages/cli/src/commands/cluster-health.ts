@@ -114,7 +114,9 @@ export function healthCommand(): Command {
         }
         const messages = reasons.map(({ message }) => message)
         const warnings = warningsOf(found)
-        if (isAtRisk && !wait) warnings.push(...(await queueWarnings(kafka)))
+        // Also while a broker is down, because that is when jobs are held after a crash.
+        const isServing = reasons.every(({ severity }) => severity === 'degraded')
+        if (isServing && !wait) warnings.push(...(await queueWarnings(kafka)))
         printFields(globals, {
           status,
           reasons: messages,

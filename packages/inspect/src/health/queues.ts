@@ -3,7 +3,7 @@
 import { type ClientCore, describeSubscription, QueueInspector } from '@klamm/client/internal'
 import { stuckInReplay, stuckWithoutHandler } from '@klamm/protocol/job-holds'
 import { parseSubscriptionQueue } from '@klamm/protocol/subscriptions'
-import { describeStuck } from '../state/core/stuck-text.ts'
+import { crashHoldWarnings, describeStuck } from '../state/core/stuck-text.ts'
 import { orError } from '../state/or-error.ts'
 import { replacedWarnings } from './declarations.ts'
 import { subscriptionProblems } from './subscriptions.ts'
@@ -16,8 +16,9 @@ export async function readQueueWarnings(
 ): Promise<void> {
   const queue = await QueueInspector.open(core, name)
   if (!queue.isStore) return
-  const { stuck, unhandled, held, replaced } = await queue.summary()
+  const { stuck, unhandled, held, replaced, heldAfterCrash } = await queue.summary()
   warnings.push(...replacedWarnings(name, replaced))
+  warnings.push(...crashHoldWarnings(name, { stuck, heldAfterCrash }))
   if (stuck?.reason === 'version') warnings.push(`queue ${name}: ${describeStuck(stuck).text}`)
   for (const each of [stuckWithoutHandler([{ unhandled }]), stuckInReplay([{ held }])]) {
     if (each === undefined) continue

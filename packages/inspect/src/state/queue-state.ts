@@ -38,7 +38,7 @@ export async function readQueueState(
   if (KafkaError.is(summary)) return { counts: summary, workers: summary }
   const { waiting, active, delayed, dead } = summary.counts
   const counts = { waiting, active, delayed, dead, oldestWaitingAt: summary.oldestWaitingAt }
-  const stuck = summary.stuck && describeStuck(summary.stuck)
+  const stuck = summary.stuck && describeStuck(summary.stuck, summary.heldAfterCrash)
   return {
     counts,
     workers: summary.workers.length,

@@ -3,6 +3,7 @@
 import { replacedWarnings } from '@klamm/inspect/health/declarations'
 import { type BrokerFacts, healthOf, listed, warningsOf } from '@klamm/inspect/health/rule'
 import { subscriptionProblems } from '@klamm/inspect/health/subscriptions'
+import { crashHoldWarnings } from '@klamm/inspect/state/core/stuck-text'
 import { demotionProblem } from '@klamm/protocol/cluster-health'
 import { queueNameOf } from '@klamm/protocol/queue-name'
 import type { NodeReport } from './node-report.ts'
@@ -38,8 +39,8 @@ export interface ClusterHealth {
   readonly reasons: readonly string[]
   /**
    * What needs attention but leaves `status` as it is: an unfinished upgrade; and of a local
-   * broker, a certificate that expires soon, a check without an answer, or a subscription that is
-   * full or has missed events. Absent if empty.
+   * broker, a certificate that expires soon, a check without an answer, a job that is held after
+   * a crash, or a subscription that is full or has missed events. Absent if empty.
    */
   readonly warnings?: readonly string[]
   /**
@@ -123,7 +124,10 @@ export function clusterHealth(states: readonly NodeState[]): ClusterHealth {
     warningsOf({ ...latest, notices }),
     ...reports.map(subscriptionWarnings),
     reports.flatMap(({ jobStores = [] }) =>
-      jobStores.flatMap(({ topic, jobs }) => replacedWarnings(queueNameOf(topic), jobs?.replaced)),
+      jobStores.flatMap(({ topic, jobs }) => [
+        ...replacedWarnings(queueNameOf(topic), jobs?.replaced),
+        ...crashHoldWarnings(queueNameOf(topic), jobs ?? {}),
+      ]),
     ),
     states.flatMap(({ minorWarning }) => minorWarning ?? []),
   ].flat()

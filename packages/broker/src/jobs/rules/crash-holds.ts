@@ -2,6 +2,7 @@
 // (invariant JOB-30, docs/internals/design/job-store.md#jobs-that-crash-their-process). Such a job
 // is held: it is delayed, so that others pass it, until a worker that may run it asks for jobs.
 
+import { type CrashHold, maxCrashHolds } from '@klamm/protocol/job-holds'
 import { openGroup } from '../state/groups.ts'
 import { type Instances, mayLose } from '../state/instances.ts'
 import {
@@ -92,9 +93,27 @@ export function releaseHeld(store: Store, worker: Worker): void {
 /** The number of held jobs, unless they only wait for a free slot on an instance. */
 export function heldWithoutInstance(store: Store): number {
   const { meta, workers } = store
-  const held = meta.held ?? Math.min(workers.heldStalled, meta.counts.waiting)
+  const held = meta.held ?? Math.min(workers.heldStalled.length, meta.counts.waiting)
   const instances = held === 0 ? undefined : store.instances()
   return instances === undefined || chosenInstance(store, instances) !== undefined ? 0 : held
+}
+
+/** The first of those jobs; undefined if there are none. */
+export function heldAfterCrash(store: Store): CrashHold[] | undefined {
+  if (heldWithoutInstance(store) === 0) return undefined
+  const holdMs = store.instances()?.holdMs ?? 0
+  const delayed = store.rows.under(kinds.held, maxCrashHolds).map(([key]) => numberAt(key))
+  return [...delayed, ...store.workers.heldStalled.slice(0, maxCrashHolds)].flatMap(number => {
+    // A stalled job may have been removed since the last claim.
+    const job = readJob(store, number)
+    if (job === undefined) return []
+    return { id: job.id, name: job.name, until: job.extras?.heldUntil ?? stalledAt(job) + holdMs }
+  })
+}
+
+/** For a job of BullMQ. */
+export function stalledAt(job: Job): number {
+  return job.extras?.leftAt?.active ?? job.at
 }
 
 /**

@@ -34,6 +34,7 @@ import { connectedVersion, jobsAbove, rowUpTo } from '../state/versions.ts'
 import type { Watcher } from '../state/watchers.ts'
 import { after, end, numberAt, quoted } from '../table/core/key-parts.ts'
 import { agreesOnState, queueHeldBy } from './claiming.ts'
+import { heldAfterCrash } from './crash-holds.ts'
 import { declarationsOf, describeSchedulers, replacedIn } from './declared-schedulers.ts'
 import { areRetriesReported } from './dependencies.ts'
 import { errorOf, eventOf } from './endings.ts'
@@ -137,6 +138,7 @@ export function judgedSummaryOf(store: Store): StoreSummary {
     unhandled: unhandledJobs(store),
     held: heldJobs(store),
     replaced: replacedIn(store),
+    heldAfterCrash: heldAfterCrash(store),
   }
 }
 
@@ -146,6 +148,7 @@ export function briefSummaryOf(store: Store): StoreSummary {
   return {
     ...summary,
     lastError: undefined,
+    heldAfterCrash: undefined,
     unhandled: unhandled && { ...unhandled, names: [] },
     held: held && { ...held, steps: [] },
     stuck: stuck && { ...stuck, group: undefined, jobId: undefined },

@@ -81,8 +81,8 @@ export class Workers {
   readonly needSpace = new Set<number>()
   /** The last instances on which a worker has closed properly, with the wall time. */
   closed: readonly (readonly [brokerId: number, atMs: number])[] = []
-  /** How many stalled jobs of BullMQ the last claim had to pass over. */
-  heldStalled = 0
+  /** The numbers of the stalled jobs of BullMQ that the last claim had to pass over. */
+  readonly heldStalled: number[] = []
   readonly #byJob = new Map<number, Worker>()
 
   open(id: string, label: string, expiresMs: number, version = 0): Worker {

@@ -22,6 +22,7 @@ import { type FilterOptions, tenantOption, withFilters } from './filters.ts'
 import { concurrency, limitOf, orDefault, priority, rate } from './job-arguments.ts'
 import { printFlow, printGroups, printJob, printJobPage } from './job-output.ts'
 import { type RawQueue, withQueue } from './open-queue.ts'
+import { releaseCommand } from './release-command.ts'
 import { stateCommand } from './state-command.ts'
 
 export function storeCommands(): Command[] {
@@ -31,6 +32,7 @@ export function storeCommands(): Command[] {
       .option('--from <step>', 'repeat this step and the later ones, and keep the earlier ones')
       .option('--force', 'skip a failed undo, or go on although a step has followed the failure'),
     byIds('promote', 'make delayed jobs due now'),
+    releaseCommand(),
     byIds('remove', 'delete jobs that are not running').option('--yes', confirmation),
     ...[update(), signal(), drain(), pausing(true), pausing(false), groups(), setGroup()],
     stateCommand(),

@@ -1,6 +1,6 @@
 // Looks up, lists and counts the jobs of a job store, across its partitions.
 
-import { mergedHeld, mergedUnhandled, stuckAcross } from '@klamm/protocol/job-holds'
+import { maxCrashHolds, mergedHeld, mergedUnhandled, stuckAcross } from '@klamm/protocol/job-holds'
 import {
   type DescribedJob,
   type JobCriteria,
@@ -238,6 +238,7 @@ export async function summarize(
   const stuck = stuckAcross(all, context.core.env.clock.wallMs())
   const unhandled = mergedUnhandled(all.map(each => each.unhandled))
   const held = mergedHeld(all.map(each => each.held))
+  const heldAfterCrash = all.flatMap(each => each.heldAfterCrash ?? []).slice(0, maxCrashHolds)
   const withWaiting = all.filter(each => each.counts.waiting > 0)
   return {
     counts: { ...counts, delayed: counts.delayed + (scheduled?.jobs ?? 0) },
@@ -251,6 +252,7 @@ export async function summarize(
     ...tooNewIn(all),
     ...(unhandled && { unhandled }),
     ...(held && { held }),
+    ...(heldAfterCrash.length > 0 && { heldAfterCrash }),
     ...(stuck && { stuck }),
     ...(all[0]?.replaced && { replaced: all[0].replaced }),
     ...(all.some(each => each.overdue) && sums(all.map(({ overdue = 0 }) => ({ overdue })))),

@@ -275,6 +275,13 @@ export interface QueueSummary {
         readonly steps: readonly (JobHold & { readonly name: string; readonly jobs: number })[]
       }
     | undefined
+  /**
+   * Up to five jobs that may have killed an instance, while no other instance may run them.
+   * `promote` releases one. From `until`, in ms since the epoch, it runs on any instance.
+   */
+  readonly heldAfterCrash?:
+    | readonly { readonly id: string; readonly name: string; readonly until: number }[]
+    | undefined
   /** Since the queue was created or upgraded. `failed` counts attempts. */
   readonly totals: Readonly<Record<'added' | 'completed' | 'failed' | 'dead', number>>
   readonly lastError: { readonly at: number; readonly error: string } | undefined

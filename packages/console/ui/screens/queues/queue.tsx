@@ -22,7 +22,7 @@ import { QueueCharts } from './queue-charts.tsx'
 import { lacksWorkers } from './queues.tsx'
 import { Schedulers } from './schedulers.tsx'
 import { Settings } from './settings.tsx'
-import { OverdueNotice, StuckNotice, UnhandledNotice } from './stuck.tsx'
+import { HeldJobLinks, OverdueNotice, StuckNotice, UnhandledNotice } from './stuck.tsx'
 import { SubscriptionNotices } from './subscription.tsx'
 
 const commonTabs = { schedulers: 'Schedulers', workers: 'Workers', settings: 'Settings' }
@@ -129,7 +129,9 @@ function Summary({ queue }: { queue: QueueDetail }) {
         </Notice>
       )}
       {queue.stuck && !['no_handler', 'replay'].includes(queue.stuck.reason) && (
-        <StuckNotice stuck={queue.stuck} />
+        <StuckNotice stuck={queue.stuck}>
+          <HeldJobLinks queue={queue.name} stuck={queue.stuck} />
+        </StuckNotice>
       )}
       {store?.unhandled && <UnhandledNotice queue={queue.name} stuck={store.unhandled} />}
       {store?.held && <StuckNotice stuck={store.held} />}

@@ -40,6 +40,20 @@ export function StuckNotice({
   )
 }
 
+/** The page of a held job can promote it. */
+export function HeldJobLinks({ queue, stuck }: { queue: string; stuck: StuckQueue }) {
+  if (stuck.heldAfterCrash === undefined) return null
+  return (
+    <span class="row">
+      {stuck.heldAfterCrash.map(({ id }) => (
+        <a key={id} href={href(['queues', queue, 'jobs', id])}>
+          Show "<Plain text={id} maxLength={60} />"
+        </a>
+      ))}
+    </span>
+  )
+}
+
 export function UnhandledNotice({ queue, stuck }: { queue: string; stuck: StuckQueue }) {
   return (
     <StuckNotice stuck={stuck}>

@@ -126,7 +126,8 @@ export function stuckJobs(observed: Observations, store: ObservedStore): Finding
   const stuck = stuckAcross(last(store.samples), observed.nowMs)
   const code = stuck && stuckCodes[stuck.reason]
   if (stuck === undefined || code === undefined) return undefined
-  const { label, text, remedy } = describeStuck(stuck)
+  const held = last(store.samples).find(each => each.heldAfterCrash)?.heldAfterCrash
+  const { label, text, remedy } = describeStuck(stuck, held)
   const running = stuck.reason === 'hanging' ? longestRunningText(observed, store) : []
   return {
     code,

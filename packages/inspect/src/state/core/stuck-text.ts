@@ -1,6 +1,13 @@
 // Puts the verdict that a queue is stuck into words, which the console and the CLI share.
 
-import { holdText, type Stuck, type StuckReason, stuckAfterMs } from '@klamm/protocol/job-holds'
+import {
+  type CrashHold,
+  holdText,
+  type Stuck,
+  type StuckReason,
+  stuckAfterMs,
+} from '@klamm/protocol/job-holds'
+import type { StoreSummary } from '@klamm/protocol/jobs'
 import { counted } from './counts.ts'
 
 /** The verdict that jobs of a queue wait until somebody acts. */
@@ -10,6 +17,8 @@ export interface StuckQueue extends Stuck {
   /** Sentences. The first may quote the name of a tenant or key. */
   readonly text: string
   readonly remedy: string
+  /** For `quorum`: the first of the jobs. */
+  readonly heldAfterCrash?: readonly CrashHold[]
 }
 
 const long = `${stuckAfterMs / 60_000} minutes`
@@ -39,7 +48,7 @@ const texts: Readonly<
   quorum: () => [
     'held after a crash',
     'a job that may have killed an instance must not run on one that the cluster needs',
-    'Start an instance in place of the lost one. To run such a delayed job at once, promote it.',
+    'Start an instance in place of the lost one. To run such a job at once, promote it; `klamm queue release` promotes them all.',
   ],
   outbox: () => [
     'outbox full',
@@ -95,7 +104,7 @@ function namesText({ jobs, names = [] }: Stuck): string {
   return `${listed.join(', ')}${isAll ? '' : ' and other names'}`
 }
 
-export function describeStuck(stuck: Stuck): StuckQueue {
+export function describeStuck(stuck: Stuck, heldAfterCrash: readonly CrashHold[] = []): StuckQueue {
   const { reason, jobs, group, jobId } = stuck
   const [label, cause, remedy] = texts[reason](
     group === undefined ? 'a tenant or key' : JSON.stringify(group),
@@ -104,7 +113,22 @@ export function describeStuck(stuck: Stuck): StuckQueue {
   const verb = reason === 'full_disk' ? 'complete' : 'start'
   const oldest = jobId === undefined ? '' : ` Job ${JSON.stringify(jobId)} is waiting.`
   const text = `${counted(jobs, 'job')} cannot ${verb}: ${cause}.${oldest}`
-  return { ...stuck, label, text, remedy }
+  if (reason !== 'quorum' || heldAfterCrash.length === 0) return { ...stuck, label, text, remedy }
+  const named = heldAfterCrash.map(
+    ({ id, name }) => `${JSON.stringify(id)} (${JSON.stringify(name)})`,
+  )
+  const held = `Held: ${named.join(', ')}${jobs > named.length ? ', and others' : ''}.`
+  return { ...stuck, label, text: `${text} ${held}`, remedy, heldAfterCrash }
+}
+
+/** The warning of health about a queue whose jobs are held after a crash, if they are. */
+export function crashHoldWarnings(
+  queue: string,
+  { stuck, heldAfterCrash }: Pick<StoreSummary, 'stuck' | 'heldAfterCrash'>,
+): string[] {
+  if (stuck?.reason !== 'quorum') return []
+  const { text, remedy } = describeStuck(stuck, heldAfterCrash)
+  return [`queue ${queue}: ${text} ${remedy}`]
 }
 
 /** Active jobs that seem to hang, whether or not other jobs wait for them. */

@@ -9,7 +9,7 @@ import {
 } from '@klamm/protocol/bullmq'
 import { brokerOfWorker, suspicions } from '@klamm/protocol/suspicion'
 import { queueHeldBy } from '../../rules/claiming.ts'
-import { chosenInstance, heldCheckMs, isComplete } from '../../rules/crash-holds.ts'
+import { chosenInstance, heldCheckMs, isComplete, stalledAt } from '../../rules/crash-holds.ts'
 import { findJob } from '../../state/ids.ts'
 import { type Job, listedJob, saveJob } from '../../state/job.ts'
 import { kinds } from '../../state/keys.ts'
@@ -70,7 +70,7 @@ export function claimNext(store: Store, claimer: Claimer, now: number): Claimed<
   const state = meta.counts.waiting > metaOf(store).prioritized ? 'wait' : 'prioritized'
   const [first] = meta.counts.waiting === 0 ? [] : jobsIn(store, { state }, 1)
   if (first === undefined) return { dueAt: nextDueAt(store) }
-  store.workers.heldStalled = 0
+  store.workers.heldStalled.length = 0
   const next = listedJob(store, first.number)
   const job = mayRun(store, next, claimer) ? next : firstBehindStalled(store, claimer)
   if (job === undefined) return { limitedMs: heldCheckMs }
@@ -87,8 +87,7 @@ function mayRun(store: Store, job: Job, { worker }: Claimer): boolean {
   const { stalls, deferredFailure } = fieldsOf(job)
   const instance = stalls && deferredFailure === undefined ? brokerOfWorker(worker) : undefined
   const instances = instance === undefined ? undefined : store.instances()
-  const stalledAt = job.extras?.leftAt?.active ?? job.at
-  if (instances === undefined || store.nowMs - stalledAt >= instances.holdMs) return true
+  if (instances === undefined || store.nowMs - stalledAt(job) >= instances.holdMs) return true
   const chosen = chosenInstance(store, instances)
   // If no broker is missing, waiting brings no better instance.
   return chosen === undefined ? isComplete(instances) : chosen === instance
@@ -100,7 +99,7 @@ function firstBehindStalled(store: Store, claimer: Claimer): Job | undefined {
     for (const { number } of jobsIn(store, { state }, jobsPerCommand)) {
       const job = listedJob(store, number)
       if (mayRun(store, job, claimer)) return job
-      store.workers.heldStalled += 1
+      store.workers.heldStalled.push(number)
     }
   }
   return undefined
