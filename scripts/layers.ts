@@ -182,11 +182,11 @@ const nodeImporters: readonly Permission[] = [
     why: 'the supervisor process, its state file and its control socket',
   },
   {
-    files: ['packages/cluster/src/service/{service-broker,stop-signals,sharing/*}.ts'],
+    files: ['packages/cluster/src/service/{service-broker,host-member,process/*,sharing/*}.ts'],
     why: 'signals, and the processes of a host that share a broker',
   },
   {
-    files: ['packages/cluster/src/service/{close-with-process,join-at-start,threads/*}.ts'],
+    files: ['packages/cluster/src/service/{legacy/*,join-at-start,threads/*}.ts'],
     why: "the default broker follows the application's servers and threads",
   },
   {

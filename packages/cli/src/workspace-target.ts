@@ -31,7 +31,8 @@ export async function workspaceTarget(
   if (named) return { dataDirectory }
   // As one more process of the workspace, the command works while the others stop and restart.
   const { startMember } = await import('@klamm/cluster/internal/service/start-broker')
-  const starting = startMember({ dataDirectory, env, logger: silentLogger }, { isOnDemand: false })
+  const settings = { dataDirectory, env, logger: silentLogger, handleSignals: false }
+  const starting = startMember(settings, { isOnDemand: false })
   const broker = cleanup.use(await starting)
   await broker.ready({ timeoutMs: timeout * 1_000 })
   const { options } = broker.client().origin()

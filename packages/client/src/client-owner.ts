@@ -10,6 +10,8 @@ import type { UnlimitedClose } from './unlimited-close.ts'
 export interface OwnedClient {
   /** Consumers are closed first, because their handlers may use the other clients. */
   readonly isConsumer: boolean
+  /** @private Set for the consumers that a service's shutdown treats apart. */
+  readonly kind?: 'worker' | 'outbox'
   /** This signal is aborted when the client has been closed, by its owner or by the application. */
   readonly closed: AbortSignal
   /**

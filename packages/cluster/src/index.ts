@@ -28,8 +28,9 @@ export {
   defaultClient,
 } from './service/default-client.ts'
 export type { ServiceHealth } from './service/member.ts'
+export type { Probes } from './service/probes.ts'
+export type { ClosableServer, CloseOnSignalOptions } from './service/process/close-options.ts'
 export type { ReadyOptions, ServiceBroker, ServiceCloseOptions } from './service/service-broker.ts'
 export { type BrokerOptions, startBroker } from './service/start-broker.ts'
-export type { CloseOnSignalOptions } from './service/stop-signals.ts'
 export type { ClusterMode, ClusterSpec, Durability } from './spec.ts'
 export { startCluster } from './start-cluster.ts'

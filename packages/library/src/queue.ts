@@ -36,7 +36,7 @@ export function defineQueue<
   options: DefineQueueOptions<Jobs, State, Output, Replay, Release>,
 ): QueueDefinition<JobsIn<Jobs, Replay, Release>, State, Output> {
   const definition = definitionOf(name, options, defaultClient)
-  if (options.client === undefined) joinAtStart()
+  if (options.client === undefined) joinAtStart(options.defaults)
   return definition
 }
 
@@ -48,6 +48,6 @@ export function defineTopic<
   Events extends Readonly<Record<string, NonNullable<JobSchemas['data']>>>,
 >(name: string, options: DefineTopicOptions<Events>): TopicDefinition<Events> {
   const definition = topicDefinitionOf(name, options, defaultClient)
-  if (options.client === undefined) joinAtStart()
+  if (options.client === undefined) joinAtStart(options.defaults)
   return definition
 }

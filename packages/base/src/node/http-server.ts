@@ -47,6 +47,8 @@ export async function listenHttp(
   const http = nodeModule('http')
     .createServer({ ...timeouts, connectionsCheckingInterval }, handle)
     .setTimeout(silenceMs)
+  // Tells it from the application's servers, which `closeOnSignal` closes first.
+  Reflect.set(http, Symbol.for('klamm.server'), true)
   const server: Server =
     tls === undefined
       ? http

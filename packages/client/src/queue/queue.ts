@@ -787,6 +787,7 @@ export class Queue<
     const close = (timeoutMs: number): Promise<void> => worker.close({ timeoutMs })
     this.#host.owner?.adopt({
       isConsumer: true,
+      kind: 'worker',
       closed: closed.signal,
       close,
       unlimitedClose: unlimitedCloseOf(worker, close),

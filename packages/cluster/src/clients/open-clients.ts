@@ -16,6 +16,7 @@ export class OpenClients implements ClientOwner {
   readonly #clock: Clock
   readonly #clients = new Set<OwnedClient>()
   #isClosed = false
+  #closesNewWorkers = false
 
   constructor(clock: Clock) {
     this.#clock = clock
@@ -33,6 +34,9 @@ export class OpenClients implements ClientOwner {
     if (client.closed.aborted) return
     this.#clients.add(client)
     client.closed.addEventListener('abort', () => this.#clients.delete(client), { once: true })
+    // Not at once, because a worker starts after it has been adopted.
+    if (this.#closesNewWorkers && client.kind === 'worker')
+      void Promise.resolve().then(() => this.#closeOne(client, 0))
   }
 
   /**
@@ -45,9 +49,20 @@ export class OpenClients implements ClientOwner {
    * able to tell that the call came from the handler.
    */
   async close(timeoutMs?: number, othersMs = timeoutMs): Promise<void> {
-    await Promise.all(this.#consumers.map(client => this.#closeOne(client, timeoutMs)))
+    await this.closeConsumers(timeoutMs)
     this.#isClosed = true
     await Promise.all([...this.#clients].map(client => this.#closeOne(client, othersMs)))
+  }
+
+  async closeConsumers(timeoutMs: number | undefined): Promise<void> {
+    await Promise.all(this.#consumers.map(client => this.#closeOne(client, timeoutMs)))
+  }
+
+  /** Closes the consumers that run the application's handlers, and any worker that starts later. */
+  async closeHandlers(timeoutMs: number | undefined): Promise<void> {
+    this.#closesNewWorkers = true
+    const handling = this.#consumers.filter(({ kind }) => kind !== 'outbox')
+    await Promise.all(handling.map(client => this.#closeOne(client, timeoutMs)))
   }
 
   get hasConsumers(): boolean {

@@ -6,6 +6,7 @@ import { nodeClock } from '@klamm/base/node'
 import { ClusterWatch } from './cluster-watch.ts'
 import { defaultLog } from './default-log.ts'
 import { onDemandEnv } from './keep-alive.ts'
+import { LifecycleRunner } from './lifecycle-runner.ts'
 import type { Member, Route } from './member.ts'
 import { ServiceBroker } from './service-broker.ts'
 import { serviceClient } from './service-client.ts'
@@ -36,5 +37,6 @@ export function brokerOver(
     stop: async () => void (await watch[Symbol.asyncDispose]()),
     ...facts,
   }
-  return ServiceBroker.start(Promise.resolve(member), { log: defaultLog(), isOnDemand: true })
+  const runner = new LifecycleRunner(defaultLog(), { isOnDemand: true })
+  return ServiceBroker.start(Promise.resolve(member), runner)
 }

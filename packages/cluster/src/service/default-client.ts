@@ -3,8 +3,11 @@
 
 import { nodeClock } from '@klamm/base/clock'
 import { ConfigError } from '@klamm/base/env'
+import type { ApplicationLogger } from '@klamm/base/node'
 import type { Kafka } from '@klamm/client'
+import type { Defaults } from '@klamm/client/queue'
 import {
+  declareForProcess,
   forbidDevelopmentDirectory,
   newestTestCluster,
   offerBroker,
@@ -12,9 +15,16 @@ import {
   takeUnusedBroker,
 } from './process-defaults.ts'
 import type { ServiceBroker } from './service-broker.ts'
+import { serviceSettings } from './service-settings.ts'
 
-/** Options of `defaultBroker`. */
+/** Options of `defaultBroker`. They hold for the process, also if its broker already runs. */
 export interface DefaultBrokerOptions {
+  /** Opts in to the better defaults of a release. Default: `KLAMM_BROKER_DEFAULTS`. */
+  readonly defaults?: Defaults | undefined
+  /** A logger such as pino, winston or `console`. Default: lines of JSON on standard error. */
+  readonly logger?: ApplicationLogger | undefined
+  /** With false, Klamm listens to SIGTERM and SIGINT only after `closeOnSignal`. Default: true. */
+  readonly handleSignals?: boolean | undefined
   /**
    * With false, this process never stores jobs in `.klamm-dev`: without `KLAMM_BROKER_*` variables,
    * this call and those of all queue definitions reject with ConfigError. Default: true.
@@ -33,7 +43,7 @@ export async function defaultClient(): Promise<Kafka> {
   return newestTestCluster()?.() ?? (await defaultBroker()).definitionsClient()
 }
 
-/** Like `defaultBroker()`, and can forbid the development directory. */
+/** Like `defaultBroker()`, with options. */
 export function defaultBroker(options: DefaultBrokerOptions): Promise<ServiceBroker>
 /**
  * Resolves with the broker that queue definitions use, for `health()`, `closeOnSignal()` or the
@@ -49,6 +59,23 @@ export async function defaultBroker(options?: DefaultBrokerOptions): Promise<Ser
   if (typeof isAllowed !== 'boolean')
     throw new ConfigError(`allowDevelopmentDirectory must be a boolean, got ${typeof isAllowed}`)
   if (!isAllowed) forbidDevelopmentDirectory()
+  const hasChanged = options ? declare(options) : false
+  const broker = await findBroker()
+  // The broker may be of another copy of Klamm, and so of an earlier release.
+  if (hasChanged) broker.reconfigure?.()
+  return broker
+}
+
+function declare({ defaults, handleSignals, logger }: DefaultBrokerOptions): boolean {
+  serviceSettings({ defaults, handleSignals }, {})
+  const methods = ['debug', 'info', 'warn', 'error'] as const
+  const isUsable = methods.every(name => typeof logger?.[name] === 'function')
+  if (logger !== undefined && !isUsable)
+    process.emitWarning(`defaultBroker ignores a logger without the methods ${methods.join(', ')}`)
+  return declareForProcess({ defaults, handleSignals, logger: isUsable ? logger : undefined })
+}
+
+async function findBroker(): Promise<ServiceBroker> {
   if (processDefaults().brokers.size === 0) await afterImports()
   if (processDefaults().closing !== undefined) await processDefaults().closing
   const defaults = processDefaults()

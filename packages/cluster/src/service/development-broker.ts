@@ -5,17 +5,18 @@ import { closeSync, existsSync, fstatSync, openSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { backgroundClock } from '@klamm/base/clock'
 import { ConfigError, type Timer } from '@klamm/base/env'
-import { skipStopAtExit } from '../launch/exit-stop.ts'
 import { defaultLog } from './default-log.ts'
 import {
   createIgnored,
   developmentDoubt,
   findDevelopmentDirectory,
+  isTest,
   productionSign,
   turborepoHint,
 } from './development-directory.ts'
 import { isInTestRunner, processDefaults } from './process-defaults.ts'
 import type { ServiceBroker } from './service-broker.ts'
+import { emptyDirectoryProblem, serviceSettings } from './service-settings.ts'
 import { startMember } from './start-broker.ts'
 
 /** How often a process checks that the directory still exists, in ms. */
@@ -27,7 +28,7 @@ export async function startInDevelopment(): Promise<ServiceBroker> {
   const log = defaultLog()
   const dataDirectory = findDevelopmentDirectory(process.cwd(), text => log.warn(text))
   createIgnored(dataDirectory)
-  const doubt = developmentDoubt(process.env)
+  const doubt = emptyDirectoryProblem(process.env) ?? developmentDoubt(process.env)
   if (doubt !== undefined)
     log.warn(`jobs are stored in the development directory ${dataDirectory}: ${doubt}`)
   using stack = new DisposableStack()
@@ -37,15 +38,17 @@ export async function startInDevelopment(): Promise<ServiceBroker> {
     defaults.developmentDirectory = undefined
   })
   const isDeleted = deletionCheck(dataDirectory, stack)
-  const development = { isDeleted }
-  const broker = await startMember({ dataDirectory }, { isOnDemand: true, development })
-  let timer: Timer | undefined
+  let broker: ServiceBroker | undefined
   const check = (): void => {
-    if (broker.isClosed) return
-    if (isDeleted()) onDeleted(broker, dataDirectory)
-    else timer = backgroundClock.setTimer(checkEveryMs, check)
+    if (broker !== undefined && isDeleted()) onDeleted(broker, dataDirectory)
   }
-  check()
+  broker = await startMember({ dataDirectory }, { isOnDemand: true, development: { check } })
+  let timer: Timer | undefined
+  const poll = (): void => {
+    timer = backgroundClock.setTimer(checkEveryMs, poll)
+    check()
+  }
+  poll()
   stack.defer(() => timer?.cancel())
   const owned = stack.move()
   void broker.stopped.then(() => owned.dispose())
@@ -66,7 +69,11 @@ function checkAllowed(): void {
         'development, set NODE_ENV=development',
     )
   }
-  if (isInTestRunner()) {
+  const { ofDefinition, defaults = ofDefinition } = processDefaults().declared ?? {}
+  const { refusesDoubtfulDirectory } = serviceSettings({ defaults }, process.env)
+  const problem = refusesDoubtfulDirectory && emptyDirectoryProblem(process.env)
+  if (problem) throw new ConfigError(problem)
+  if (isInTestRunner() || (refusesDoubtfulDirectory && isTest(process.env))) {
     throw new ConfigError(
       'a test must not use the jobs of development: call useTestCluster of klamm/testing, and ' +
         'add jobs and start workers inside a test or hook',
@@ -88,19 +95,11 @@ function deletionCheck(directory: string, stack: DisposableStack): () => boolean
   }
 }
 
-/** Workers cannot move to a new cluster, and only the program's start adds its schedulers again. */
 function onDeleted(broker: ServiceBroker, directory: string): void {
-  const problem = `the development directory ${directory} was deleted`
-  if (broker.isWorking) {
-    defaultLog().error(`exiting, because ${problem}: start this process again`)
-    skipStopAtExit()
-    process.exit(1)
-  }
-  defaultLog().warn(`${problem}: the next call of a queue creates it again`)
+  broker.onDirectoryLost(directory)
+  if (!broker.isClosed) return
   const defaults = processDefaults()
-  defaults.closing = broker.stopped.then(() => {
+  defaults.closing ??= broker.stopped.then(() => {
     defaults.closing = undefined
   })
-  // Nothing is left that a failed stop could lose.
-  broker.close({ timeoutMs: 0 }).catch(() => {})
 }

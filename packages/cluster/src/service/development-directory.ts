@@ -33,9 +33,14 @@ export function productionSign(env: Variables): string | undefined {
   return name && `${name} is set`
 }
 
+/** `node --test` sets the second variable. */
+export function isTest(env: Variables): boolean {
+  return env.NODE_ENV === 'test' || Boolean(env.NODE_TEST_CONTEXT)
+}
+
 /** Why a process that uses the directory may not be meant to. Undefined if NODE_ENV says so. */
 export function developmentDoubt(env: Variables): string | undefined {
-  if (env.NODE_ENV === 'test' || env.NODE_TEST_CONTEXT) return 'in a test, call useTestCluster'
+  if (isTest(env)) return 'in a test, call useTestCluster'
   if (env.NODE_ENV) return undefined
   const advice = 'set KLAMM_BROKER_DATA_DIRECTORY, or NODE_ENV=development'
   return `a deploy may delete it; ${advice}${turborepoHint(env)}`

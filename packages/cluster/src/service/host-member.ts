@@ -1,17 +1,20 @@
-// An instance with a data directory. Of the processes that use the directory, one is the owner and
-// runs the broker. The others are connected to the owner, and one of them takes over when it exits.
+// An instance with a data directory, and the state machine's driver for that directory: its lock,
+// the broker of the process that has the lock, and the connections between the host's processes.
 
-import { backgroundClock } from '@klamm/base/clock'
+import { existsSync } from 'node:fs'
+import { join } from 'node:path'
+import { present } from '@klamm/base/assert'
 import { ConfigError, Deadline, Notifier } from '@klamm/base/env'
 import { nodeClock } from '@klamm/base/node'
 import type { LeftBehind } from '@klamm/broker'
 import { brokerName } from '@klamm/node/metrics/health'
 import { newPrivatePort } from '@klamm/node/peers/private-port'
+import type { Intent } from './core/events.ts'
+import type { Handlers, LifecycleRunner } from './lifecycle-runner.ts'
 import {
   type BrokerStatus,
   type Member,
   type RegistryUrls,
-  type Replacement,
   type Route,
   type ServiceHealth,
   type StopOptions,
@@ -19,32 +22,13 @@ import {
 } from './member.ts'
 import { type HostOptions, OwnBroker } from './own-broker.ts'
 import { hostRoute } from './routes.ts'
-import type { Intent } from './sharing/messages.ts'
+import { findRole } from './sharing/find-role.ts'
 import type { OwnerLink } from './sharing/owner-link.ts'
 import { isEmptyDirectory, readContact, useDirectory, usedTwice } from './sharing/owner-lock.ts'
 import { OwnerServer } from './sharing/owner-server.ts'
-import { findRole, type Role } from './sharing/ownership.ts'
 import { differenceOf, digestOf, type SettingsDigest } from './sharing/settings-digest.ts'
 
-/** How long a closing owner waits for other closing processes, as long as for a worker, in ms. */
-const defaultDrainMs = 30_000
-
-/** How long a broker may take to leave its cluster, in ms. */
-const defaultLeaveMs = 60_000
-
-/**
- * A process that is closing, or older than `youngMs`, lets others try first for `yieldMs`. During a
- * reload it is about to exit too, and the broker should move only once.
- */
-const takeover = { youngMs: 30_000, yieldMs: 100, retryMs: 1_000 }
-
-/** How long unused processes leave the directory to one that has called `startBroker`, in ms. */
-const replacementMs = 10_000
-
-/** How often they look for its contact file meanwhile, in ms. */
-const contactPollMs = 50
-
-interface Ownership {
+interface Owned {
   readonly lock: Disposable
   readonly broker: OwnBroker
   readonly server: OwnerServer
@@ -57,40 +41,39 @@ export class HostMember implements Member {
   readonly #use: Disposable
   readonly #changed = new Notifier(nodeClock)
   readonly #loss = Promise.withResolvers<Error>()
-  readonly #stopped = new AbortController()
-  /** Aborts at the first use. */
-  readonly #used = new AbortController()
+  readonly #runner: LifecycleRunner
+  readonly #started = Promise.withResolvers<void>()
+  readonly #seeking = new AbortController()
+  /** The lock that the last search has taken. */
+  #lock: Disposable | undefined
   #route: Route | undefined
-  #owned: Ownership | undefined
+  #owned: Owned | undefined
   #link: OwnerLink | undefined
   /** The last that is known, also while no process is the owner. */
   #status: BrokerStatus = { phase: 'opening', hasBeenReady: false }
   /** That of the owner from which `#status` is. */
   #portSecret: string | undefined
-  /** Why no process runs the broker. */
-  #vacancy = 'it is starting'
-  #following: Promise<void> | undefined
-  #closingSinceMs: number | undefined
 
-  private constructor(options: HostOptions) {
+  private constructor(options: HostOptions, runner: LifecycleRunner) {
     const { settings } = options
     this.#options = options
+    this.#runner = runner
     this.#digest = digestOf(settings)
     const wasEmpty = isEmptyDirectory(settings.dataDirectory)
-    this.host = { settings, wasEmpty, use: () => this.#onUse() }
+    this.host = { settings, wasEmpty, use: () => runner.send({ kind: 'used' }) }
     this.#use = useDirectory(settings.dataDirectory)
   }
 
   /** Resolves when the host's broker listens. Rejects with ConfigError. */
-  static async start(options: HostOptions): Promise<HostMember> {
-    const member = new HostMember(options)
+  static async start(options: HostOptions, runner: LifecycleRunner): Promise<HostMember> {
+    const member = new HostMember(options, runner)
+    runner.handle(member.#handlers())
+    runner.send({ kind: 'start', isUnused: options.isUnused === true })
     try {
-      await member.#start()
+      await member.#started.promise
       return member
     } catch (error) {
-      member.#stopped.abort()
-      await member.#following
-      await member.#release()
+      await member.stop()
       throw error
     }
   }
@@ -144,7 +127,8 @@ export class HostMember implements Member {
   }
 
   async health(): Promise<ServiceHealth> {
-    return await ((this.#owned?.broker ?? this.#link)?.health() ?? unknownHealth(this.#vacancy))
+    const { vacancy } = this.#runner.machine.ownership
+    return await ((this.#owned?.broker ?? this.#link)?.health() ?? unknownHealth(vacancy))
   }
 
   async metrics(): Promise<string> {
@@ -152,201 +136,120 @@ export class HostMember implements Member {
   }
 
   announceClosing(): void {
-    this.#closingSinceMs ??= nodeClock.monotonicMs()
     this.#link?.announceClosing()
     // Other processes of the host may need the broker for as long as this one takes to close.
     if (this.#owned?.server.isNeeded === false) this.#owned.broker.beginHandOver()
   }
 
-  async stop(options: StopOptions): Promise<LeftBehind | undefined> {
-    let left: LeftBehind | undefined
-    try {
-      await this.#prepareStop(options)
-    } finally {
-      left = await this.#release(options)
-    }
-    return left
-  }
-
-  async #prepareStop(options: StopOptions): Promise<void> {
-    const { leave, replacement, timeoutMs, signal } = options
-    const { log } = this.#options
-    if (leave && !replacement) await this.#untilSettled(options)
-    this.#stopped.abort()
-    if (replacement) await this.#vacateHost(replacement)
+  async stop(options?: StopOptions): Promise<LeftBehind | undefined> {
+    using _use = this.#use
     this.#link?.close()
-    await this.#following
-    const owned = this.#owned
-    if (owned === undefined) {
-      if (leave && !this.#status.isAbandoned)
-        log.info('the broker does not leave yet: another process of this host runs it')
-      return
-    }
-    using drain = new Deadline(nodeClock, timeoutMs ?? defaultDrainMs, 'draining', signal)
-    if (!owned.broker.status.isUnused)
-      await owned.server.drain(this.#closingSinceMs ?? 0, drain.signal)
-    owned.broker.announceStop()
-    if (leave && owned.server.isNeeded && !owned.broker.status.isYielding)
-      log.info('the broker does not leave yet: another process of this host takes it over')
-    else if (leave) {
-      using limit = new Deadline(nodeClock, timeoutMs ?? defaultLeaveMs, 'leaving', signal)
-      await owned.broker.leave(limit.signal)
-    }
-    await owned.broker.letGroupsRebalance(options)
+    if (options !== undefined) await this.#owned?.broker.letGroupsRebalance(options)
+    return this.#owned && (await stopOwning(this.#owned, options))
   }
 
-  get #isUnused(): boolean {
-    return this.#options.isUnused === true && !this.#used.signal.aborted
+  get #isStarting(): boolean {
+    return this.#runner.machine.ownership.isStarting
   }
 
-  get #intent(): Intent {
-    if (!this.#options.isOnDemand && this.#closingSinceMs === undefined) return 'replace'
-    return this.#isUnused ? 'none' : 'use'
-  }
-
-  #onUse(): void {
-    this.#used.abort()
-    this.#owned?.broker.use()
-    this.#link?.announceIntent('use')
-  }
-
-  #onIntent(intent: Intent): void {
-    const owned = this.#owned
-    if (!owned?.broker.status.isUnused) return
-    if (intent === 'use') owned.broker.use()
-    if (intent !== 'replace' && intent !== 'move' && intent !== 'leave') return
-    const opened = owned.broker.announceYield(intent !== 'replace')
-    if (this.#stopped.signal.aborted) return
-    const { log } = this.#options
-    this.#vacancy = 'another process restarts the broker with the options of startBroker'
-    log.info(this.#vacancy)
-    this.#owned = undefined
-    this.#following = opened
-      .then(async () => {
-        using limit = new Deadline(nodeClock, replacementMs, 'leaving')
-        if (intent === 'leave') await owned.broker.leave(limit.signal)
-        await stopOwning(owned, { timeoutMs: replacementMs })
-      })
-      .catch((error: unknown) => log.error('the graceful shutdown failed', { error }))
-      .then(() => this.#follow())
-  }
-
-  /** The next broker needs the ports of an unused one, even if it has another directory. */
-  async #vacateHost(replacement: Replacement): Promise<void> {
-    this.#onIntent(replacement)
-    // The owner has `replacementMs` to leave and again to hand over, and then closes its files.
-    using limit = new Deadline(nodeClock, 3 * replacementMs, 'the replacement')
-    this.#link?.announceIntent(replacement)
-    while (this.#link?.status.isUnused && !limit.signal.aborted)
-      await this.#changed.wait(undefined, limit.signal).catch(() => undefined)
-  }
-
-  async #start(): Promise<void> {
+  #handlers(): Handlers {
+    const { send, log } = this.#runner
     const { dataDirectory } = this.#options.settings
-    for (;;) {
-      const { lock, link, isThisProcess } = await this.#findRole()
-      if (lock !== undefined) return await this.#own(lock).start()
-      if (link.status.isYielding) {
-        await link.closed
-        continue
-      }
-      this.#link = link
-      // Threads that start their brokers on demand share one, as processes do.
-      if (isThisProcess && !this.#options.isOnDemand) throw usedTwice(dataDirectory)
-      this.#checkSettings(link)
-      // If the owner cannot start the broker, it lets go, and this process meets the same error.
-      const isOpen = async (): Promise<boolean> => {
-        while (link.status.phase === 'opening') await this.#changed.wait(undefined)
-        return true
-      }
-      if (await Promise.race([isOpen(), link.closed])) break
+    const owned = (): Owned => present(this.#owned, 'this process is the owner')
+    const leave = async ({ broker }: Owned, timeoutMs: number): Promise<void> => {
+      using limit = new Deadline(nodeClock, timeoutMs, 'leaving')
+      await broker.leave(limit.signal)
     }
-    this.#onStatus()
-    this.#following = this.#follow()
-  }
-
-  /** Runs until this process is the owner, or stops. Never rejects. */
-  async #follow(): Promise<void> {
-    const { log } = this.#options
-    const { signal } = this.#stopped
-    while (!signal.aborted) {
-      const pid = this.#link?.pid
-      if (pid !== undefined) {
-        log.info('using the broker of another process', { pid })
-        await this.#link?.closed
-        this.#link = undefined
-        this.#changed.notify()
-        this.#vacancy = `process ${pid} has stopped running the broker: another is taking over`
-      }
-      try {
-        if (this.#isUnused && this.#status.isYielding) await this.#untilReplaced()
-        const isYoung = process.uptime() * 1_000 < takeover.youngMs
-        if (!isYoung || this.#closingSinceMs !== undefined)
-          await nodeClock.sleep(takeover.yieldMs, signal)
-        if (this.#options.development?.isDeleted()) return
-        const { lock, link } = await this.#findRole()
-        if (lock !== undefined) {
-          log.info('taking over the broker from another process', { pid })
-          return await this.#own(lock).takeOver()
-        }
-        this.#link = link
-        if (signal.aborted) return link.close()
-        if (this.#closingSinceMs !== undefined) link.announceClosing()
-        this.#onStatus()
-      } catch (error) {
-        if (signal.aborted) return
-        const vacancy = `no process can take over the broker: ${(error as Error).message}`
-        if (vacancy !== this.#vacancy) log.error('cannot take over the broker', { error })
-        this.#vacancy = vacancy
-        await nodeClock.sleep(takeover.retryMs, signal).catch(() => undefined)
-      }
+    return {
+      seek: ({ intent }) =>
+        this.#seek(intent).catch((error: Error) => send({ kind: 'seekFailed', error })),
+      cancelSeek: () => this.#seeking.abort(),
+      lookForOwner: () => readContact(dataDirectory) && send({ kind: 'ownerAppeared' }),
+      launch: ({ isUnused }) => {
+        const broker = this.#own(present(this.#lock, 'a launch has the lock'), isUnused)
+        return (this.#isStarting ? broker.start() : broker.takeOver()).then(
+          () => send({ kind: 'launched' }),
+          (error: Error) => send({ kind: 'launched', error }),
+        )
+      },
+      started: ({ error }) => (error ? this.#started.reject(error) : this.#started.resolve()),
+      markUsed: () => owned().broker.use(),
+      sendIntent: ({ intent }) => this.#link?.announceIntent(intent),
+      announceYield: ({ isAbandoned }) => owned().broker.announceYield(isAbandoned),
+      yield: async ({ leave: leaves, timeoutMs }) => {
+        const former = owned()
+        this.#owned = undefined
+        if (leaves) await leave(former, timeoutMs)
+        await stopOwning(former, { timeoutMs }).catch((error: unknown) =>
+          log.error('the graceful shutdown failed', { error }),
+        )
+        send({ kind: 'yielded' })
+      },
+      drain: async ({ sinceMs, timeoutMs }) => {
+        using limit = new Deadline(nodeClock, timeoutMs, 'draining')
+        await owned().server.drain(sinceMs, limit.signal)
+        owned().broker.announceStop()
+        send({ kind: 'drained', isNeeded: owned().server.isNeeded })
+      },
+      leave: ({ timeoutMs }) => leave(owned(), timeoutMs).then(() => send({ kind: 'left' })),
     }
   }
 
-  /** Waits for the next owner. A broker in an abandoned directory would find its ports taken. */
-  async #untilReplaced(): Promise<void> {
-    const ended = AbortSignal.any([this.#stopped.signal, this.#used.signal])
-    const { isAbandoned } = this.#status
-    const pauseMs = isAbandoned ? takeover.retryMs : contactPollMs
-    for (let waitedMs = 0; isAbandoned || waitedMs < replacementMs; waitedMs += pauseMs) {
-      if (ended.aborted || readContact(this.#options.settings.dataDirectory)) return
-      await backgroundClock.sleep(pauseMs, ended).catch(() => undefined)
+  async #seek(intent: Intent): Promise<void> {
+    const { settings, log, development, isOnDemand } = this.#options
+    const { dataDirectory: directory } = settings
+    const { send } = this.#runner
+    if (!this.#isStarting) {
+      if (development) development.check()
+      else if (!existsSync(directory)) send({ kind: 'directoryLost', directory })
+      // The machine may cancel the search for that.
+      await undefined
     }
-  }
-
-  async #findRole(): Promise<Role> {
-    const { settings, log, development } = this.#options
-    const role = await findRole(settings.dataDirectory, {
+    const { lock, link, isThisProcess } = await findRole(directory, {
       log,
-      intent: this.#intent,
+      intent,
       onStatus: () => this.#onStatus(),
-      signal: this.#stopped.signal,
+      signal: this.#seeking.signal,
       waitsForOwner: development !== undefined,
     })
-    if (this.#used.signal.aborted) role.link?.announceIntent('use')
-    if (this.#options.isOnDemand) role.link?.unref()
-    return role
+    this.#lock = lock
+    if (link === undefined) return send({ kind: 'locked' })
+    if (isOnDemand) link.unref()
+    // A new process inherits nothing from a broker that makes way for it.
+    if (!(this.#isStarting && link.status.isYielding)) this.#link = link
+    if (this.#isStarting && this.#link) {
+      // Threads that start their brokers on demand share one, as processes do.
+      if (isThisProcess && !isOnDemand) throw usedTwice(directory)
+      this.#checkSettings(link)
+    }
+    send({ kind: 'linked', pid: link.pid, status: link.status })
+    this.#onStatus()
+    void link.closed.then(() => {
+      this.#link = undefined
+      send({ kind: 'unlinked' })
+    })
   }
 
-  #own(lock: Disposable): OwnBroker {
+  #own(lock: Disposable, isUnused: boolean): OwnBroker {
     const { settings, log } = this.#options
+    const { send, machine } = this.#runner
     const privatePort = settings.peers.isPrivate && newPrivatePort()
     const broker: OwnBroker = new OwnBroker({
       ...this.#options,
       settings: { ...settings, privatePort },
-      isUnused: this.#isUnused,
+      isUnused,
       inherited: this.#status,
-      isHostClosing: () => this.#closingSinceMs !== undefined && !server.isNeeded,
+      isHostClosing: () => machine.ownership.closingSinceMs !== undefined && !server.isNeeded,
       onStatus: () => this.#onStatus(),
+      onUnfinishedExit: () => server.isNeeded || send({ kind: 'exitLeftData' }),
       onLost: this.#loss.resolve,
     })
     const server: OwnerServer = new OwnerServer(broker, {
       settings: this.#digest,
       privatePort,
       log,
-      onIntent: intent => this.#onIntent(intent),
+      onIntent: intent => send({ kind: 'intent', intent }),
     })
-    this.#link = undefined
     this.#owned = { lock, broker, server }
     server.open(settings.dataDirectory, this.#options.isOnDemand).catch((error: unknown) => {
       log.warn('other processes of this host cannot use this broker', { error })
@@ -385,26 +288,20 @@ export class HostMember implements Member {
       this.#loss.resolve(new Error(status.error))
     this.#owned?.server.announce()
     this.#changed.notify()
+    this.#runner.send({ kind: 'status', status })
+    if (status.phase === 'crashed' && status.hasBeenReady) this.#checkDirectory()
   }
 
-  /** Waits while the broker changes hands: if this process gets it, it is the one to leave. */
-  async #untilSettled({ timeoutMs = defaultLeaveMs, signal }: StopOptions): Promise<void> {
-    using limit = new Deadline(nodeClock, timeoutMs, 'the takeover', signal)
-    const isMoving = (): boolean =>
-      this.#owned === undefined && (this.#link?.status.phase ?? 'stopping') === 'stopping'
-    while (isMoving() && !this.#status.isAbandoned && !limit.signal.aborted)
-      await this.#changed.wait(undefined, limit.signal).catch(() => undefined)
-  }
-
-  async #release(options?: StopOptions): Promise<LeftBehind | undefined> {
-    using _use = this.#use
-    this.#link?.close()
-    return this.#owned && (await stopOwning(this.#owned, options))
+  /** A broker crashes when its files are gone. Its restart would wait for a cluster to copy. */
+  #checkDirectory(): void {
+    const { dataDirectory: directory } = this.#options.settings
+    if (this.#options.development || existsSync(join(directory, 'meta'))) return
+    this.#runner.send({ kind: 'directoryLost', directory })
   }
 }
 
 async function stopOwning(
-  { lock, broker, server }: Ownership,
+  { lock, broker, server }: Owned,
   options?: Partial<StopOptions>,
 ): Promise<LeftBehind | undefined> {
   // In reverse order: the others must find the lock free when their connections close.

@@ -1,45 +1,38 @@
 // Starts the broker of an instance that has defined a queue and not used it yet. A deploy would
-// otherwise replace the instances that have the jobs by instances that store nothing. Scripts and
-// builds get the same variables and definitions, so only a server counts as an instance
-// (docs/internals/design/scaling.md#joining-at-the-start).
+// otherwise replace the instances that have the jobs by instances that store nothing.
 
-import { subscribe, unsubscribe } from 'node:diagnostics_channel'
-import type { Server } from 'node:net'
 import { isMainThread } from 'node:worker_threads'
 import { backgroundClock } from '@klamm/base/clock'
 import { platformMarks } from '@klamm/node/config/platform-marks'
 import type { Variables } from '@klamm/node/settings/broker-environment'
 import { startDefaultBroker } from './default-client.ts'
-import { isInTestRunner, keepUnusedBroker, processDefaults } from './process-defaults.ts'
+import { detection } from './legacy/detection.ts'
+import {
+  declareForProcess,
+  isInTestRunner,
+  keepUnusedBroker,
+  processDefaults,
+} from './process-defaults.ts'
+import { type Declared, serviceSettings } from './service-settings.ts'
 
-/** The second is for a worker of `node:cluster` that already listens, which Node does not list. */
-const serverEvents = ['tracing:net.server.listen:asyncEnd', 'net.server.socket']
-
-/** When a process that is no server logs that it has not joined, in ms. */
+/** When a process logs that it has not joined, in ms. */
 const warnAfterMs = 10_000
 
 let isWatching = false
 
 /** Call this when a queue is defined without a client. It does not keep the process running. */
-export function joinAtStart(): void {
+export function joinAtStart(defaults?: Declared['defaults']): void {
+  declareForProcess({ ofDefinition: defaults })
   if (isWatching || !isMainThread || isInTestRunner() || 'Deno' in globalThis) return
   isWatching = true
-  let isServer = process.getActiveResourcesInfo?.().includes('TCPServerWrap') === true
-  // Not at once: the rest of the program may load the variables, or call `startBroker`.
-  const onServer = (event: unknown): void => {
-    backgroundClock.setTimer(0, () => {
-      // A search for a free port has closed its server by now.
-      if ((event as { server?: Server }).server?.listening === false) return
-      for (const name of serverEvents) unsubscribe(name, onServer)
-      isServer = true
-      join()
-    })
-  }
-  if (isServer) backgroundClock.setTimer(0, join)
-  else for (const name of serverEvents) subscribe(name, onServer)
+  detection.watchServers(start => {
+    // Not fatal, because a later `startBroker` may have the missing options.
+    join(start).catch((error: Error) =>
+      warn(`this instance could not join its cluster at its start: ${error.message}`),
+    )
+  })
   backgroundClock.setTimer(warnAfterMs, () => {
-    if (isServer) join()
-    else if (lacksBroker()) void warnOfNotJoining()
+    if (lacksBroker() && !detection.isBuild()) void warnOfNotJoining()
   })
 }
 
@@ -48,8 +41,8 @@ async function warnOfNotJoining(): Promise<void> {
   const { default: cluster } = await import('node:cluster')
   if (Object.keys(cluster.workers ?? {}).length > 0) return
   await warn(
-    'this process has not joined its cluster, because it has neither used a queue nor listened ' +
-      'on a port. If it is an instance of the service, a deploy can LOSE ALL JOBS: call ' +
+    'this process has not joined its cluster, because it has neither used a queue nor started ' +
+      'its broker. If it is an instance of the service, a deploy can LOSE ALL JOBS: call ' +
       'defaultBroker() at its start',
   )
 }
@@ -58,9 +51,7 @@ async function warnOfNotJoining(): Promise<void> {
 function describesInstance(env: Variables): boolean {
   const has = (name: string): boolean =>
     Boolean(env[`KLAMM_BROKER_${name}`] || env[`KLAMM_BROKER_${name}_FILE`])
-  // A build may listen, to render pages.
-  const isBuild = env.NEXT_PHASE === 'phase-production-build' || env.npm_lifecycle_event === 'build'
-  if (isBuild || platformMarks(env).oneOff) return false
+  if (platformMarks(env).oneOff) return false
   return (has('JOIN') || has('VOTERS')) && (has('DATA_DIRECTORY') || has('DATA'))
 }
 
@@ -68,12 +59,10 @@ function lacksBroker(): boolean {
   return !processDefaults().hasStarted && describesInstance(process.env)
 }
 
-function join(): void {
-  if (!lacksBroker()) return
-  // Not fatal, because a later `startBroker` may have the missing options.
-  keepUnusedBroker(startDefaultBroker({ isUnused: true })).catch((error: Error) =>
-    warn(`this instance could not join its cluster at its start: ${error.message}`),
-  )
+async function join(start: { readonly isUnused: boolean }): Promise<void> {
+  const { declared = {} } = processDefaults()
+  if (lacksBroker() && serviceSettings(declared, process.env).infersLifecycle)
+    await keepUnusedBroker(startDefaultBroker(start))
 }
 
 async function warn(message: string): Promise<void> {

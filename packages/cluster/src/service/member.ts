@@ -7,6 +7,7 @@ import type { HostIds } from '@klamm/node/host/host-broker'
 import type { ClusterHealth } from '@klamm/node/metrics/health'
 import type { BrokerSettings } from '@klamm/node/settings/broker-settings'
 import type { PeerAddresses } from '@klamm/node/settings/peer-addresses'
+import type { CloseLimits, OwnerStatus } from './core/events.ts'
 
 /** The result of `ServiceBroker.health`, for liveness and readiness probes. */
 export interface ServiceHealth {
@@ -27,26 +28,6 @@ export interface ServiceHealth {
 export function unknownHealth(reason: string): ServiceHealth {
   const cluster = { status: 'unavailable', reasons: ['no broker responds', reason] } as const
   return { isLive: true, isReady: false, reasons: [reason], cluster }
-}
-
-/**
- * How an unused broker makes way. With `replace`, the next one has its directory. Otherwise its
- * data moves to another one, or it leaves its cluster.
- */
-export type Replacement = 'replace' | 'move' | 'leave'
-
-export interface CloseLimits {
-  readonly leave: boolean
-  /** The limit of each wait, in ms, in place of its default. */
-  readonly timeoutMs: number | undefined
-  /** How long running handlers may take, in ms. Default: `timeoutMs`. */
-  readonly handlersMs?: number
-  /** Ends all waiting. The broker still stops in order. */
-  readonly signal?: AbortSignal
-  /** When the stopping broker gives up its hand-over, on the monotonic clock. */
-  readonly handOverUntilMs?: number
-  /** Set if the process goes on with another broker, so that its exit code must not change. */
-  readonly replacement?: Replacement
 }
 
 export interface StopOptions extends CloseLimits {
@@ -73,8 +54,8 @@ export interface MemberOptions {
   readonly isOnDemand?: boolean | undefined
   /** Whether it starts before any call needs it. That lasts until `host.use`. */
   readonly isUnused?: boolean | undefined
-  /** Set on the development directory. */
-  readonly development?: { readonly isDeleted: () => boolean } | undefined
+  /** Set on the development directory. `check` reports to the broker if that was deleted. */
+  readonly development?: { readonly check: () => void } | undefined
 }
 
 export interface Member {
@@ -102,16 +83,8 @@ export interface Member {
 }
 
 /** What the processes of a host know about their broker. Plain data. */
-export interface BrokerStatus {
-  /** `opening` lasts until the broker listens for the first time in its process. */
-  readonly phase: 'opening' | 'starting' | 'ready' | 'crashed' | 'lost' | 'stopping'
+export interface BrokerStatus extends OwnerStatus {
   readonly hasBeenReady: boolean
-  /** No process of the host has used the broker since it joined at the start. */
-  readonly isUnused?: boolean | undefined
-  /** Such a broker stops, so that a process can run it with the options of `startBroker`. */
-  readonly isYielding?: boolean | undefined
-  /** Whether it yields to a broker that has another data directory, or none. */
-  readonly isAbandoned?: boolean | undefined
   /** Why it crashed or is lost. */
   readonly error?: string | undefined
   /** Undefined until the broker has its ids. */

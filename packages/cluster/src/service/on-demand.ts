@@ -1,6 +1,5 @@
 // Starts the broker of a process that uses a queue definition without calling `startBroker`.
 
-import { closeWithProcess } from './close-with-process.ts'
 import { keepAlive } from './keep-alive.ts'
 import type { ServiceBroker } from './service-broker.ts'
 import { parentChannelName } from './threads/thread-offer.ts'
@@ -11,7 +10,9 @@ const placing = ['dataDirectory', 'data', 'join', 'voters', 'id', 'cluster', 'ba
 export async function startOnDemand(isUnused: boolean): Promise<ServiceBroker> {
   using _alive = keepAlive()
   const broker = await start(isUnused)
-  closeWithProcess(broker)
+  const onIdle = (): void => void broker.close()
+  process.once('beforeExit', onIdle)
+  void broker.stopped.then(() => process.off('beforeExit', onIdle))
   return broker
 }
 

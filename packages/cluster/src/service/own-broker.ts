@@ -13,11 +13,11 @@ import { markUsed, newUseFlag, type UseFlag } from '@klamm/node/settings/first-u
 import { Supervisor } from '../auto-restart/supervisor.ts'
 import { localRegistryUrls } from '../clients/local-access.ts'
 import { reportTimeoutMs } from '../launch/node-state.ts'
+import type { CloseLimits } from './core/events.ts'
 import type { BrokerMode, HostEvents, HostHandle } from './host-launch.ts'
 import type {
   BrokerStatus,
   BrokerView,
-  CloseLimits,
   MemberOptions,
   ServiceHealth,
   StopOptions,
@@ -36,6 +36,7 @@ interface OwnBrokerOptions extends HostOptions {
   /** Whether the broker is about to stop, and no other process of the host goes on. */
   readonly isHostClosing: () => boolean
   readonly onStatus: () => void
+  readonly onUnfinishedExit: () => void
   readonly onLost: (error: Error) => void
 }
 
@@ -151,10 +152,8 @@ export class OwnBroker implements BrokerView {
     this.#update({ isUnused: false })
   }
 
-  /** Resolves when the broker can be stopped. */
-  async announceYield(isAbandoned: boolean): Promise<void> {
+  announceYield(isAbandoned: boolean): void {
     this.#update({ phase: 'stopping', isYielding: true, isAbandoned })
-    await this.#opened
   }
 
   announceStop(): void {
@@ -176,11 +175,16 @@ export class OwnBroker implements BrokerView {
     }
   }
 
-  async letGroupsRebalance({ consumerClosedMs, timeoutMs, signal }: StopOptions): Promise<void> {
+  async letGroupsRebalance({
+    consumerClosedMs,
+    timeoutMs,
+    waitUntilMs,
+  }: StopOptions): Promise<void> {
     const { voters, join = [] } = this.#options.settings
-    const leftMs = consumerClosedMs + rebalanceGraceMs - nodeClock.monotonicMs()
+    const untilMs = consumerClosedMs + rebalanceGraceMs
+    const leftMs = Math.min(untilMs, waitUntilMs ?? untilMs) - nodeClock.monotonicMs()
     if (leftMs <= 0 || (voters.size <= 1 && join.length === 0)) return
-    await nodeClock.sleep(Math.min(leftMs, timeoutMs ?? leftMs), signal).catch(() => undefined)
+    await nodeClock.sleep(Math.min(leftMs, timeoutMs ?? leftMs))
   }
 
   async stop(limits: Partial<CloseLimits> = {}): Promise<LeftBehind | undefined> {
@@ -230,6 +234,7 @@ export class OwnBroker implements BrokerView {
       onUnfinishedExit: () => {
         const problem = 'data that the other instances or its backup may lack'
         this.#options.log.error(`the process exits with ${problem}: keep its data directory`)
+        this.#options.onUnfinishedExit()
       },
       onFailure: error => this.#crashed(error),
     })

@@ -2,9 +2,11 @@
 // the global object, because bundlers and hot reloading load this module more than once.
 
 import { ConfigError } from '@klamm/base/env'
+import type { ApplicationLogger } from '@klamm/base/node'
 import type { Kafka } from '@klamm/client'
 import type { ServiceBroker } from './service-broker.ts'
 import type { ServiceClientOptions } from './service-client.ts'
+import type { Declared } from './service-settings.ts'
 import { type OfferedCluster, offerToThreads } from './threads/thread-offer.ts'
 
 interface OpenTestCluster {
@@ -15,7 +17,15 @@ interface OpenTestCluster {
   readonly broker: () => Promise<ServiceBroker>
 }
 
+/** The options that `defaultBroker` has got. */
+interface ProcessOptions extends Declared {
+  readonly logger?: ApplicationLogger | undefined
+  /** The `defaults` of a definition. They count only for the development directory. */
+  readonly ofDefinition?: Declared['defaults']
+}
+
 interface ProcessDefaults {
+  declared?: ProcessOptions
   /** The newest is last. */
   readonly testClusters: Set<OpenTestCluster>
   /** The brokers that are starting or open. The oldest is first. */
@@ -66,7 +76,19 @@ export function forbidDevelopmentDirectory(): void {
   )
 }
 
-/** Once all brokers and clusters have closed, only a prohibition stays on the global object. */
+/** An undefined option keeps its value. Returns whether any has changed. */
+export function declareForProcess(options: ProcessOptions): boolean {
+  const defaults = processDefaults()
+  const changes = Object.entries(options).filter(
+    ([name, value]) => value !== undefined && value !== Reflect.get(defaults.declared ?? {}, name),
+  )
+  if (changes.length === 0) return false
+  defaults.declared = { ...defaults.declared, ...Object.fromEntries(changes) }
+  publish(defaults)
+  return true
+}
+
+/** Once all brokers and clusters have closed, only the options stay on the global object. */
 function publish(defaults: ProcessDefaults): void {
   const hasCluster = defaults.testClusters.size + defaults.brokers.size > 0 || !!defaults.unused
   if (hasCluster) {
@@ -77,7 +99,7 @@ function publish(defaults: ProcessDefaults): void {
     defaults.endOfferToThreads?.()
     defaults.endOfferToThreads = undefined
   }
-  if (hasCluster || defaults.forbidsDevelopmentDirectory)
+  if (hasCluster || defaults.declared || defaults.forbidsDevelopmentDirectory)
     Object.defineProperty(globalThis, key, { value: defaults, configurable: true })
   else if (processDefaults() === defaults) Reflect.deleteProperty(globalThis, key)
 }

@@ -1,22 +1,20 @@
-// The result of `startBroker`. It creates clients, reports health and metrics, and shuts down in
-// order, whichever kind of member stands behind it.
+// The result of `startBroker`. It creates clients, reports health and metrics, and passes the
+// application's calls to the state machine, whichever kind of member stands behind it.
 
-import { channel } from 'node:diagnostics_channel'
 import { isMainThread } from 'node:worker_threads'
 import { ConfigError, Deadline, type Logger, TimeoutError } from '@klamm/base/env'
 import { nodeClock } from '@klamm/base/node'
 import type { ClientOwner, Kafka } from '@klamm/client'
 import { OpenClients } from '../clients/open-clients.ts'
 import { checkPositive } from '../faults/checks.ts'
+import type { CloseLimits, Replacement } from './core/events.ts'
+import { replacementMs } from './core/ownership.ts'
 import { keepAlive, onDemandEnv } from './keep-alive.ts'
-import {
-  type CloseLimits,
-  type Member,
-  type MemberOptions,
-  type Replacement,
-  type ServiceHealth,
-  unknownHealth,
-} from './member.ts'
+import type { Handlers, LifecycleRunner } from './lifecycle-runner.ts'
+import { type Member, type ServiceHealth, unknownHealth } from './member.ts'
+import { type Probes, probesOf } from './probes.ts'
+import type { CloseOnSignalOptions } from './process/close-options.ts'
+import { ProcessDriver } from './process/process-driver.ts'
 import { newestTestCluster } from './process-defaults.ts'
 import {
   areSameOptions,
@@ -24,7 +22,7 @@ import {
   serviceClient,
   withConsumerHook,
 } from './service-client.ts'
-import { type CloseOnSignalOptions, closeOnSignal } from './stop-signals.ts'
+import { type ServiceSettings, serviceSettings } from './service-settings.ts'
 
 /** Options of `ServiceBroker.ready`. */
 export interface ReadyOptions {
@@ -51,40 +49,53 @@ export interface ServiceCloseOptions {
 /** How many clients with different options `client` remembers. */
 const maxRememberedClients = 32
 
-/** How long a broker that `startBroker` replaces may take to leave its cluster, in ms. */
-const replaceMs = 10_000
+/** The result changes when `defaultBroker` gets options. */
+type SettingsFor = () => ServiceSettings
 
 /** An instance of a service as one member of a cluster, with or without a broker of its own. */
 export class ServiceBroker implements AsyncDisposable {
   readonly #member: Member
   readonly #log: Logger
   readonly #isOnDemand: boolean
-  readonly #stopped = Promise.withResolvers<void>()
+  readonly #runner: LifecycleRunner
+  readonly #process: ProcessDriver
+  readonly #settingsFor: SettingsFor
+  /** Resolves with the error of the stop, if it had one. */
+  readonly #stopped = Promise.withResolvers<Error | undefined>()
   readonly #remembered: { readonly options: ServiceClientOptions; readonly owner: ClientOwner }[] =
     []
   #definitionsClient: Kafka | undefined
   readonly #clients = new OpenClients(nodeClock)
   /** The pending calls of `ready`. Undefined once they can no longer succeed. */
   #waits: Set<AbortController> | undefined = new Set()
-  #signalHandlers: Disposable | undefined
   #consumerClosedMs = Number.NEGATIVE_INFINITY
-  /** Whether a signal has arrived, after which the process exits. */
-  #isExiting = false
-  #isLost = false
-  #closed: Promise<void> | undefined
+  #hasBeenReady = false
 
-  private constructor(member: Member, { log, isOnDemand = false }: MemberOptions) {
-    this.#isOnDemand = isOnDemand
+  /** Answers `/livez`, `/readyz` and `/startupz` in your server: `app.use(broker.probes)`. */
+  readonly probes: Probes = probesOf({
+    health: () => this.health(),
+    isLive: () => !this.#runner.machine.isLost,
+    isClosing: () => this.isClosed || this.#isExiting,
+    hasBeenReady: () => this.#hasBeenReady,
+  })
+
+  private constructor(member: Member, runner: LifecycleRunner, settingsFor: SettingsFor) {
+    this.#isOnDemand = runner.facts.isOnDemand
     this.#member = member
-    this.#log = log
-    void member.lost.then(() => {
-      this.#isLost = true
-    })
+    this.#log = runner.log
+    this.#runner = runner
+    this.#settingsFor = settingsFor
+    runner.handle(this.#handlers())
+    this.#process = new ProcessDriver(process, runner, this.#clients, this.#settings)
   }
 
   /** @private Applications call `startBroker` instead of this method. */
-  static async start(starting: Promise<Member>, options: MemberOptions): Promise<ServiceBroker> {
-    return new ServiceBroker(await starting, options)
+  static async start(
+    starting: Promise<Member>,
+    runner: LifecycleRunner,
+    settingsFor: SettingsFor = () => serviceSettings({}, {}),
+  ): Promise<ServiceBroker> {
+    return new ServiceBroker(await starting, runner, settingsFor)
   }
 
   /**
@@ -129,11 +140,11 @@ export class ServiceBroker implements AsyncDisposable {
    * @private
    */
   get isClosed(): boolean {
-    return this.#closed !== undefined
+    return this.#runner.machine.broker !== 'open'
   }
 
   /** @private Resolves when `close` has ended, also with an error. */
-  get stopped(): Promise<void> {
+  get stopped(): Promise<Error | undefined> {
     return this.#stopped.promise
   }
 
@@ -143,14 +154,14 @@ export class ServiceBroker implements AsyncDisposable {
     return this.#definitionsClient
   }
 
-  /** @private Closes the workers and consumers, unless `closeOnSignal` will. Never rejects. */
-  async stopWorking(): Promise<void> {
-    if (this.#signalHandlers === undefined) await this.#clients.stopConsumers()
+  /** @private Applies the options that `defaultBroker` has got since the start. */
+  reconfigure(): void {
+    this.#process.configure(this.#settings)
   }
 
-  /** @private Whether a worker or a consumer is open. */
-  get isWorking(): boolean {
-    return this.#clients.hasConsumers
+  /** @private */
+  onDirectoryLost(directory: string): void {
+    this.#runner.send({ kind: 'directoryLost', directory, isWorking: this.#clients.hasConsumers })
   }
 
   /** @private */
@@ -161,7 +172,7 @@ export class ServiceBroker implements AsyncDisposable {
   /** @private Like `close`, in a process that goes on with another broker. */
   async closeToReplace(replacement: Replacement): Promise<void> {
     this.#log.info('restarting the broker with the options of startBroker')
-    await this.#close({ timeoutMs: replaceMs, leave: replacement === 'leave', replacement })
+    await this.#close({ timeoutMs: replacementMs, leave: replacement === 'leave', replacement })
   }
 
   /** Resolves with the last error if the broker has crashed and cannot be restarted. */
@@ -210,8 +221,7 @@ export class ServiceBroker implements AsyncDisposable {
   async ready({ timeoutMs, signal }: ReadyOptions = {}): Promise<void> {
     if (timeoutMs !== undefined) checkPositive('timeoutMs', timeoutMs)
     signal?.throwIfAborted()
-    if (this.#closed !== undefined && !this.#isExiting)
-      throw this.#closedError('wait for the broker')
+    if (this.isClosed && !this.#isExiting) throw this.#closedError('wait for the broker')
     using _alive = this.#keepAlive()
     using deadline =
       timeoutMs === undefined ? undefined : new Deadline(nodeClock, timeoutMs, 'ready', signal)
@@ -219,7 +229,7 @@ export class ServiceBroker implements AsyncDisposable {
     signal?.throwIfAborted()
     if (this.#waits === undefined) {
       // A rejection would crash an application that awaits this, in the middle of its shutdown.
-      await (this.#isExiting ? new Promise(() => {}) : this.#closed)
+      await (this.#isExiting ? new Promise(() => {}) : this.stopped)
       throw this.#closedError('wait for the broker')
     }
     const { reasons } = await this.health()
@@ -229,8 +239,11 @@ export class ServiceBroker implements AsyncDisposable {
 
   /** Never rejects, and takes at most 2 s. */
   async health(): Promise<ServiceHealth> {
-    if (this.#closed === undefined && !this.#isExiting) return await this.#member.health()
-    return { ...unknownHealth('it is shutting down'), isLive: !this.#isLost }
+    if (this.isClosed || this.#isExiting)
+      return { ...unknownHealth('it is shutting down'), isLive: !this.#runner.machine.isLost }
+    const health = await this.#member.health()
+    this.#hasBeenReady ||= health.isReady
+    return health
   }
 
   /** The broker's metrics in Prometheus' text format, to serve from your own HTTP server. */
@@ -246,7 +259,8 @@ export class ServiceBroker implements AsyncDisposable {
    * from inside a consumer's handler.
    *
    * If the cluster goes on, and the broker must stop with the last complete copy of a partition, it
-   * logs an error and sets `process.exitCode` to 1. Keep its data directory then.
+   * logs an error and sets `process.exitCode` to 1, or with `defaults` to 75. Keep its data
+   * directory then.
    */
   async close(options: ServiceCloseOptions = {}): Promise<void> {
     const { timeoutMs, leave = false } = options
@@ -257,60 +271,61 @@ export class ServiceBroker implements AsyncDisposable {
   }
 
   /**
-   * Shuts the process down on SIGTERM or SIGINT. `health()` stops being ready; then `before`,
-   * `close` and `after` run, in this order, and the process exits. The exit code is 1 if a step
-   * failed, `timeoutMs` has passed, or the broker could not hand its data over. A second signal
-   * exits at once, with 130 or 143. A later call, as after a hot reload, replaces the options.
+   * Shuts the process down on SIGTERM or SIGINT: the instance stops being ready, the requests of
+   * `server` and the running jobs finish, `resources` runs, the broker hands over, and the process
+   * exits. The exit code is 1 if a step failed or `timeoutMs` has passed, and as for `close` if
+   * data was left behind. Without `defaults`, a second signal exits after a short hand-over, with
+   * 130 or 143. A later call, as after a hot reload, replaces the options.
    */
   closeOnSignal(options: CloseOnSignalOptions = {}): void {
     // The signal may have arrived while the application was starting.
     if (this.#isExiting) return
-    if (this.#closed !== undefined) throw this.#closedError('wait for a signal')
+    if (this.isClosed) throw this.#closedError('wait for a signal')
     if (!isMainThread)
       throw new ConfigError('closeOnSignal needs the main thread: other threads get no signals')
-    const onSignal = (): void => {
-      this.#isExiting = true
-      // Ends the event streams of every queue in the process, for which a server would wait.
-      channel('klamm:exiting').publish({})
-      this.#member.announceClosing()
-    }
-    const handlers = closeOnSignal(
-      process,
-      { clock: nodeClock, log: this.#log, onSignal, close: limits => this.#close(limits) },
-      options,
-    )
-    if (this.#signalHandlers !== undefined)
-      this.#log.info('closeOnSignal was called again, and replaces the steps of the earlier call')
-    this.#signalHandlers?.[Symbol.dispose]()
-    this.#signalHandlers = handlers
+    this.#process.closeOnSignal(options)
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.close()
   }
 
-  #close(limits: CloseLimits): Promise<void> {
-    const clientsClosed = this.#clients.close(
-      limits.handlersMs ?? limits.timeoutMs,
-      limits.timeoutMs,
-    )
-    this.#closed ??= this.#shutDown(clientsClosed, limits)
-    return this.#closed
+  get #isExiting(): boolean {
+    return this.#runner.machine.isExiting
   }
 
-  async #shutDown(clientsClosed: Promise<void>, limits: CloseLimits): Promise<void> {
-    using _stopped = { [Symbol.dispose]: this.#stopped.resolve }
-    using _alive = this.#keepAlive()
-    using _handlers = this.#signalHandlers
-    this.#member.announceClosing()
-    await clientsClosed
-    for (const wait of this.#waits ?? []) wait.abort()
-    this.#waits = undefined
-    const left = await this.#member.stop({ ...limits, consumerClosedMs: this.#consumerClosedMs })
-    if (limits.replacement) return
-    // Not a rejection, which would skip the rest of the caller's shutdown. A program that goes on
-    // after closing the last broker of its cluster, such as a test, has not failed.
-    if (left !== undefined && (left.hasSurvivors || this.#isExiting)) process.exitCode ||= 1
+  get #settings(): ServiceSettings {
+    return { ...this.#settingsFor(), ...(!isMainThread && { handlesSignals: false }) }
+  }
+
+  async #close(limits: CloseLimits): Promise<void> {
+    this.#runner.send({ kind: 'close', limits })
+    const error = await this.stopped
+    if (error !== undefined) throw error
+  }
+
+  #handlers(): Handlers {
+    const { send } = this.#runner
+    return {
+      announceClosing: () => this.#member.announceClosing(),
+      closeClients: async ({ timeoutMs }) => {
+        using _alive = this.#keepAlive()
+        await this.#clients.close(timeoutMs)
+        for (const wait of this.#waits ?? []) wait.abort()
+        this.#waits = undefined
+        send({ kind: 'clientsClosed' })
+        await this.stopped
+      },
+      release: ({ limits }) =>
+        this.#member.stop({ ...limits, consumerClosedMs: this.#consumerClosedMs }).then(
+          left => send({ kind: 'released', left }),
+          (error: Error) => send({ kind: 'released', error }),
+        ),
+      closed: ({ error }) => {
+        this.#process[Symbol.dispose]()
+        this.#stopped.resolve(error)
+      },
+    }
   }
 
   /** Resolves with false if `limit` aborts or the broker closes first. */

@@ -5,6 +5,7 @@ import { inspect } from 'node:util'
 import { ConfigError, type Logger } from '@klamm/base/env'
 import { type ApplicationLogger, checkRuntime, createLogger, type LogLevel } from '@klamm/base/node'
 import type { OptionalTuning } from '@klamm/broker/config'
+import type { Defaults } from '@klamm/client/queue'
 import { levelOf, logWriter } from '@klamm/node/config/application-logger'
 import type { BackupOptions } from '@klamm/node/config/backup-option'
 import { warnOfJoin } from '@klamm/node/config/platform-marks'
@@ -12,23 +13,26 @@ import type { SchemaRegistryOptions } from '@klamm/node/config/registry-option'
 import { readEnvironment, type Variables } from '@klamm/node/settings/broker-environment'
 import { type BrokerSettings, brokerSettings } from '@klamm/node/settings/broker-settings'
 import { disklessSettings } from '@klamm/node/settings/diskless-settings'
+import { writeDefaultLog } from './default-log.ts'
 import { developmentName } from './development-directory.ts'
 import { directoryWarning } from './directory-warnings.ts'
 import type { BrokerMode } from './host-launch.ts'
+import { LifecycleRunner } from './lifecycle-runner.ts'
 import type { MemberOptions } from './member.ts'
 import { offerBroker, processDefaults } from './process-defaults.ts'
 import { replaceUnusedBroker } from './replace-unused.ts'
 import { isInNext, reusedBroker } from './reused-brokers.ts'
 import { ServiceBroker } from './service-broker.ts'
+import { emptyDirectoryProblem, type ServiceSettings, serviceSettings } from './service-settings.ts'
 
 /** Each option may be undefined; its environment variable or its default then applies. */
 type Optional<T> = { readonly [K in keyof T]?: T[K] | undefined }
 
 /**
  * The options are the keys of a broker's config file (docs/reference/broker-file.md), plus `mode`,
- * `logger`, `reuse`, `beforeTakeOver` and `env`. Each key may also come from an environment
- * variable. With only `dataDirectory`, the instance is a cluster of its own. Instances find each
- * other through `join`, or through `id`, `cluster` and `voters`.
+ * `defaults`, `handleSignals`, `logger`, `reuse`, `beforeTakeOver` and `env`. Each key may also
+ * come from an environment variable. With only `dataDirectory`, the instance is a cluster of its
+ * own. Instances find each other through `join`, or through `id`, `cluster` and `voters`.
  * @interface
  */
 export type BrokerOptions = Optional<{
@@ -123,6 +127,13 @@ export type BrokerOptions = Optional<{
   config: Readonly<Record<string, string | number | boolean>>
   /** `worker` (default): the broker runs in a worker thread. `inline`: on this event loop. */
   mode: BrokerMode
+  /** Opts in to the better defaults of a release. Default: `KLAMM_BROKER_DEFAULTS`. */
+  defaults: Defaults
+  /**
+   * Whether SIGTERM and SIGINT shut the process down even without `closeOnSignal`. Default: true
+   * with `defaults`, otherwise false.
+   */
+  handleSignals: boolean
   /** A logger such as pino, winston or `console`. Default: lines of JSON on standard error. */
   logger: ApplicationLogger
   /**
@@ -169,21 +180,21 @@ const routineOfCluster = /"message":"(?:registered|(?:no longer the )?active con
 /** Unlike `startBroker`, this does not offer the broker to queue definitions. */
 export async function startMember(
   given: Omit<BrokerOptions, 'reuse'>,
-  { isOnDemand, isUnused, development }: Omit<MemberOptions, 'log'>,
+  { isOnDemand = false, isUnused, development }: Omit<MemberOptions, 'log'>,
 ): Promise<ServiceBroker> {
-  const { mode = 'worker', logger, env = process.env, beforeTakeOver: hook, ...options } = given
-  if (hook !== undefined && typeof hook !== 'function')
-    throw new ConfigError(`beforeTakeOver must be a function, got ${typeof hook}`)
-  if (mode !== 'worker' && mode !== 'inline')
-    throw new ConfigError(`mode must be 'worker' or 'inline', got '${mode}'`)
-  const onLog = logWriter(logger)
+  const { mode = 'worker', logger, env = process.env, beforeTakeOver: hook, ...rest } = given
+  const { defaults: _, handleSignals: _handles, ...options } = rest
+  checkOptions(given)
+  const declared = (): ServiceSettings => settingsOf(given, isOnDemand)
+  const { refusesDoubtfulDirectory } = declared()
+  const onLog = logger === undefined ? writeDefaultLog : logWriter(logger)
   const quietLevels: unknown[] = ['error', 'silent']
   const isQuiet = quietLevels.includes(options.logLevel ?? env.KLAMM_BROKER_LOG_LEVEL)
   const environment = readEnvironment(env, warning => {
     if (!isQuiet) createLogger({ destination: { write: onLog } }).warn(warning)
   })
-  const logLevel =
-    options.logLevel ?? ('logLevel' in environment.values ? undefined : levelOf(logger))
+  const level = levelOf(logger ?? processDefaults().declared?.logger)
+  const logLevel = options.logLevel ?? ('logLevel' in environment.values ? undefined : level)
   const sources = { environment, options: { ...options, logLevel } }
   const logging = { destination: { write: onLog } }
   if (!isOnDemand && !isQuiet && processDefaults().onDemand !== undefined) {
@@ -194,15 +205,15 @@ export async function startMember(
   }
   const diskless = disklessSettings(sources)
   if (diskless !== undefined) {
+    const problem = refusesDoubtfulDirectory && emptyDirectoryProblem(env)
+    if (problem) throw new ConfigError(`${problem} for an instance without a disk`)
     if (diskless.peers.secrets !== undefined) checkRuntime('secret')
     const log = createLogger({ ...logging, level: diskless.logLevel })
     warnOfJoin(environment.marks, false, log)
     if (!isOnDemand) await replaceUnusedBroker(undefined)
     const { DisklessMember } = await import('./diskless-member.ts')
-    return await ServiceBroker.start(DisklessMember.start(diskless, { log, isOnDemand }), {
-      log,
-      isOnDemand,
-    })
+    const starting = DisklessMember.start(diskless, { log, isOnDemand })
+    return await ServiceBroker.start(starting, new LifecycleRunner(log, { isOnDemand }), declared)
   }
   const checked = brokerSettings(sources)
   checkRuntime('broker')
@@ -224,17 +235,25 @@ export async function startMember(
   const beforeTakeOver = hook && (() => (asked ??= problemOf(hook)))
   if (!isOnDemand) await replaceUnusedBroker(settings)
   const { HostMember } = await import('./host-member.ts')
-  const starting = HostMember.start({
-    mode,
-    settings,
-    onLog: withoutRoutine(onLog, settings),
-    log,
-    beforeTakeOver,
-    isOnDemand,
-    isUnused,
-    development,
-  })
-  return await ServiceBroker.start(starting, { log, isOnDemand })
+  const facts = { isOnDemand, isDevelopment: !!development, isInline: mode === 'inline' }
+  const runner = new LifecycleRunner(log, facts)
+  const host = { mode, settings, log, beforeTakeOver, isOnDemand, isUnused, development }
+  const starting = HostMember.start({ ...host, onLog: withoutRoutine(onLog, settings) }, runner)
+  return await ServiceBroker.start(starting, runner, declared)
+}
+
+function checkOptions({ mode = 'worker', beforeTakeOver: hook }: BrokerOptions): void {
+  if (hook !== undefined && typeof hook !== 'function')
+    throw new ConfigError(`beforeTakeOver must be a function, got ${typeof hook}`)
+  if (mode !== 'worker' && mode !== 'inline')
+    throw new ConfigError(`mode must be 'worker' or 'inline', got '${mode}'`)
+}
+
+/** The options of `startBroker` precede those of `defaultBroker`. */
+function settingsOf(given: BrokerOptions, isOnDemand: boolean): ServiceSettings {
+  const { declared } = processDefaults()
+  const { defaults = declared?.defaults, handleSignals = declared?.handleSignals } = given
+  return serviceSettings({ defaults, handleSignals }, given.env ?? process.env, isOnDemand)
 }
 
 /** Resolves with the message of the error, if `hook` fails. */

@@ -89,7 +89,8 @@ export function readEnvironment(
 
 function isBrokerVariable(name: string, text: string): boolean {
   const isLink = serviceLink.test(name) || (name.endsWith('_PORT') && /^[a-z]+:\/\//.test(text))
-  return name.startsWith(prefix) && !isLink
+  // A service reads this one itself: it is no key of a broker's config file.
+  return name.startsWith(prefix) && !isLink && name !== `${prefix}DEFAULTS`
 }
 
 function settingsIn(schema: JsonSchema, path: readonly string[]): [string, Setting][] {

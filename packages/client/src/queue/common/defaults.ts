@@ -27,6 +27,16 @@ const table = {
   // Subscriptions.
 
   // Starting and stopping.
+  /** Listening sockets, signal listeners and the time between signals decide what a broker does. */
+  infersLifecycle: row(true, false),
+  /** The broker of `startBroker` shuts its process down on a signal. */
+  handleSignals: row(false, true),
+  /** Data that was left behind has an exit code of its own. */
+  hasDataExitCode: row(false, true),
+  /** A process exits if its data directory is gone, or its broker cannot be restarted. */
+  exitsWhenLost: row(false, true),
+  /** An empty variable for the directory is an error, and so is `.klamm-dev` in any test. */
+  refusesDoubtfulDirectory: row(false, true),
 }
 
 export type DefaultSettings = { readonly [Name in keyof typeof table]: (typeof table)[Name]['0.7'] }

@@ -88,7 +88,9 @@ export async function openOutbox(
   const destroy = (): Promise<void> => core[Symbol.asyncDispose]()
   const close = (timeoutMs: number): Promise<void> => outbox?.close({ timeoutMs }) ?? destroy()
   const unlimitedClose = unlimitedCloseOf(core, close)
-  queues.owner?.adopt(ownedClient(core, { isConsumer: true, close, unlimitedClose }))
+  queues.owner?.adopt(
+    ownedClient(core, { isConsumer: true, kind: 'outbox', close, unlimitedClose }),
+  )
   try {
     checkOutboxOptions(options)
     const database = databaseOf('pool', options.pool)

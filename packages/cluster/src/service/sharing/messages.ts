@@ -5,11 +5,9 @@
 import { Buffer } from 'node:buffer'
 import type { ByteStream } from '@klamm/base/env'
 import { FrameReader } from '@klamm/protocol'
-import type { BrokerStatus, Replacement, ServiceHealth } from '../member.ts'
+import type { Intent } from '../core/events.ts'
+import type { BrokerStatus, ServiceHealth } from '../member.ts'
 import type { SettingsDigest } from './settings-digest.ts'
-
-/** What a process wants of a broker that is still unused: to use it, to replace it, or neither. */
-export type Intent = 'use' | Replacement | 'none'
 
 export type ToOwner =
   /** The first message. The token proves that the sender can read the data directory. */

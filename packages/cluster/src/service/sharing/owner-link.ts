@@ -2,8 +2,9 @@
 
 import type { ByteStream } from '@klamm/base/env'
 import { nodeClock, SocketNetwork } from '@klamm/base/node'
+import type { Intent } from '../core/events.ts'
 import { type BrokerStatus, type BrokerView, type ServiceHealth, unknownHealth } from '../member.ts'
-import { type FromOwner, type Intent, receive, send } from './messages.ts'
+import { type FromOwner, receive, send } from './messages.ts'
 import type { OwnerContact } from './owner-lock.ts'
 import type { SettingsDigest } from './settings-digest.ts'
 

@@ -2,7 +2,7 @@
 
 import { ConfigError, Deadline, type Logger } from '@klamm/base/env'
 import { nodeClock } from '@klamm/base/node'
-import type { Intent } from './messages.ts'
+import type { Intent } from '../core/events.ts'
 import { OwnerLink } from './owner-link.ts'
 import { isThisProcess, readContact, tryLockAsOwner } from './owner-lock.ts'
 
@@ -15,7 +15,7 @@ const warnAfterMs = 3_000
 /** The pause between attempts, in ms. */
 const retryMs = 50
 
-export type Role =
+type Role =
   | { readonly lock: Disposable; readonly link?: undefined; readonly isThisProcess?: undefined }
   | { readonly lock?: undefined; readonly link: OwnerLink; readonly isThisProcess: boolean }
 
@@ -57,7 +57,9 @@ export async function findRole(
     if (attempt * retryMs >= patienceMs.absent) {
       throw new ConfigError(
         `${inUse} another process, which cannot be reached: only processes of the same user, ` +
-          'host and container share a broker; give each instance its own directory',
+          'host and container share a broker. To share jobs between containers, give all the ' +
+          'same KLAMM_BROKER_JOIN and KLAMM_BROKER_PEERS_SECRET, and this one no data directory. ' +
+          'A directory of its own without KLAMM_BROKER_JOIN is a second cluster, with other jobs',
       )
     }
     await nodeClock.sleep(retryMs, signal)

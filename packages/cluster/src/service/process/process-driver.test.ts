@@ -2,8 +2,11 @@ import { EventEmitter } from 'node:events'
 import { silentLogger } from '@klamm/base/env'
 import { TestClock } from '@klamm/base/testing'
 import { expect, test } from 'vitest'
-import type { CloseLimits } from './member.ts'
-import { type CloseOnSignalOptions, closeOnSignal } from './stop-signals.ts'
+import { OpenClients } from '../../clients/open-clients.ts'
+import { LifecycleRunner } from '../lifecycle-runner.ts'
+import { serviceSettings } from '../service-settings.ts'
+import type { CloseOnSignalOptions } from './close-options.ts'
+import { ProcessDriver } from './process-driver.ts'
 
 const never = (): Promise<void> => new Promise(() => {})
 
@@ -16,9 +19,11 @@ function fakeProcess(env = {}) {
     }
   }
   const steps: string[] = []
-  const limits: CloseLimits[] = []
+  const limits: object[] = []
   const target = Object.assign(new EventEmitter(), {
     env,
+    pid: 7,
+    kill: (_pid: number, name: string) => steps.push(`killed by ${name}`),
     exitCode: undefined as number | undefined,
     exit: (code?: number) => void steps.push(`exit ${code ?? target.exitCode ?? 0}`),
   })
@@ -26,9 +31,26 @@ function fakeProcess(env = {}) {
     await clock.sleep(ms)
     steps.push(name)
   }
-  const install = (options: CloseOnSignalOptions, run = step('close', 10)) => {
-    const close = (given: CloseLimits) => run().finally(() => limits.push(given))
-    return closeOnSignal(target, { clock, log: silentLogger, onSignal() {}, close }, options)
+  const install = (options: CloseOnSignalOptions | undefined, run = step('close', 10)) => {
+    const runner = new LifecycleRunner(silentLogger, {}, clock)
+    const clients = new OpenClients(clock)
+    let handlersMs: number | undefined
+    clients.closeHandlers = async ms => {
+      handlersMs = ms
+    }
+    runner.handle({
+      announceClosing() {},
+      closeClients: () => runner.send({ kind: 'clientsClosed' }),
+      async release(effect) {
+        await run()
+        limits.push({ ...effect.limits, handlersMs })
+        runner.send({ kind: 'released' })
+      },
+      closed() {},
+    })
+    const driver = new ProcessDriver(target, runner, clients, serviceSettings({}, env, true))
+    if (options !== undefined) driver.closeOnSignal(options)
+    return driver
   }
   const signal = (name: string, thenMs: number) => {
     target.emit(name)
@@ -51,7 +73,7 @@ test.each([
 ])('the broker closes in time if `before` %s, and the exit code is 1', async (_, before) => {
   const { steps, install, signal } = fakeProcess()
   install({ before, timeoutMs: 3_000 })
-  await signal('SIGTERM', 1_100)
+  await signal('SIGTERM', 1_300)
   expect(steps).toEqual(['close', 'exit 1'])
 })
 
@@ -104,7 +126,22 @@ test.each([
   [() => {}, 'closeOnSignal takes an object with before, after'],
   [{ befor() {} }, 'has no option befor'],
   [{ before: Promise.resolve() }, 'before must be a function, got object'],
+  [{ server: Object.assign(() => {}, { listen() {} }) }, 'got an application'],
+  [{ server: [Promise.resolve()] }, 'server must be a server of Node.js'],
+  [{ server: null }, 'server must be a server of Node.js'],
+  [{ drainDelayMs: -1 }, 'drainDelayMs must be a number'],
   [{ timeoutMs: 0 }, 'timeoutMs must be a number greater than 0'],
 ])('invalid options are rejected: %o', (options, message) => {
   expect(() => fakeProcess().install(options as never)).toThrow(message)
+})
+
+test.each([
+  [{}, 0],
+  [undefined, 143],
+])('with defaults and %o, other listeners and signals change nothing', async (options, code) => {
+  const { target, steps, step, install, signal } = fakeProcess({ KLAMM_BROKER_DEFAULTS: '0.7' })
+  target.once('SIGTERM', () => {})
+  install(options, step('close', 2_500))
+  for (const name of ['SIGTERM', 'SIGTERM', 'SIGINT']) await signal(name, 1_000)
+  expect(steps).toEqual(['close', `exit ${code}`])
 })

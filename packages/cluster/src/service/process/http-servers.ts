@@ -1,0 +1,133 @@
+// Closes the application's servers, and cuts the connections that outlast their time. It learns of
+// connections and requests from Node's diagnostics channels.
+
+import { subscribe, unsubscribe } from 'node:diagnostics_channel'
+import type { Server as HttpServer, ServerResponse } from 'node:http'
+import { Server, type Socket } from 'node:net'
+import type { Clock } from '@klamm/base/env'
+import type { CloseOnSignalOptions } from './close-options.ts'
+
+type AnyServer = Server & Partial<Pick<HttpServer, 'closeIdleConnections' | 'closeAllConnections'>>
+type Accepted = Socket & { readonly server?: AnyServer }
+
+/** How often a closing HTTP server drops its idle keep-alive connections, in ms. */
+const idleCheckMs = 50
+
+/** `listenHttp` marks Klamm's servers. Jobs may need the schema registry until they end. */
+const ownMark = Symbol.for('klamm.server')
+
+export class HttpServers implements Disposable {
+  /** Once set, each response ends its connection, so that a busy client moves on. */
+  isExiting = false
+  readonly #clock: Clock
+  /** In development, a browser tab with a stream must not delay each restart. */
+  readonly #waitsForStreams: boolean
+  /** Those that have had a request, or are being closed. */
+  readonly #servers = new Set<AnyServer>()
+  readonly #sockets = new Set<Accepted>()
+  readonly #responses = new Map<ServerResponse, AnyServer>()
+  readonly #listeners = Object.entries({
+    'net.server.socket': (event: unknown) => this.#onSocket((event as { socket: Socket }).socket),
+    'http.server.request.start': (event: unknown) => this.#onRequest(event as never),
+    // Next.js accepts requests before it runs the application's code.
+    'http.server.response.finish': (event: unknown) => this.#add(Object(event).server),
+  })
+
+  constructor(clock: Clock, waitsForStreams: boolean) {
+    this.#clock = clock
+    this.#waitsForStreams = waitsForStreams
+    for (const [name, listener] of this.#listeners) subscribe(name, listener)
+  }
+
+  /** Resolves when the servers have no connection left. Rejects only when all have ended. */
+  async close(given: CloseOnSignalOptions['server'] = []): Promise<void> {
+    for (const response of this.#responses.keys()) response.shouldKeepAlive = false
+    const closing = (given === 'all' ? [...this.#servers] : [given].flat()).map(each =>
+      typeof each === 'function'
+        ? runStep(each, this.#clock)
+        : this.#closeOne(each as AnyServer),
+    )
+    await pollUntil(Promise.allSettled(closing), this.#clock, () => {
+      for (const server of this.#servers) if (!server.listening) server.closeIdleConnections?.()
+      if (!this.#waitsForStreams && this.#open().requests === 0) this.cut()
+    })
+    await Promise.all(closing)
+    // A server may have had its first request meanwhile.
+    if (given === 'all' && [...this.#servers].some(each => each.listening)) await this.close(given)
+  }
+
+  /** Destroys the connections of the servers that no longer listen. */
+  cut(): { requests: number; streams: number } {
+    const { sockets, requests, streams } = this.#open()
+    for (const socket of sockets) socket.destroy()
+    return { requests, streams }
+  }
+
+  [Symbol.dispose](): void {
+    for (const [name, listener] of this.#listeners) unsubscribe(name, listener)
+  }
+
+  /** A stream is a response that has begun and has no length, or a connection without a request. */
+  #open(): { sockets: Socket[]; requests: number; streams: number } {
+    const isClosing = (server: AnyServer | undefined): boolean =>
+      server !== undefined && this.#servers.has(server) && !server.listening
+    const sockets = [...this.#sockets].filter(({ server }) => isClosing(server))
+    const responses = [...this.#responses].flatMap(([each, of]) => (isClosing(of) ? [each] : []))
+    const streaming = responses.filter(each => each.headersSent && !hasLength(each)).length
+    // Nothing is known of the requests of other protocols, such as HTTP/2.
+    const unknown = sockets.filter(({ server }) => !server?.closeAllConnections).length
+    const requests = responses.length - streaming + unknown
+    const streams = Math.max(streaming, sockets.length - requests)
+    // A connection may be older than this object.
+    sockets.push(...responses.flatMap(({ socket }) => socket ?? []))
+    return { sockets, requests, streams }
+  }
+
+  #closeOne(server: AnyServer): Promise<unknown> {
+    this.#add(server)
+    // If its framework has closed it already, the callback still waits, and then gets an error.
+    return new Promise(resolve => server.close(resolve))
+  }
+
+  #add(server: AnyServer): void {
+    if (this.#servers.has(server) || ownMark in server) return
+    this.#servers.add(server)
+    server.once('close', () => this.#servers.delete(server))
+  }
+
+  #onSocket(socket: Accepted): void {
+    this.#sockets.add(socket)
+    socket.once('close', () => this.#sockets.delete(socket))
+  }
+
+  #onRequest({ server, response }: { server: AnyServer; response: ServerResponse }): void {
+    this.#add(server)
+    if (this.isExiting) response.shouldKeepAlive = false
+    // A pipelined response that never gets its socket emits no `close`.
+    response.once('socket', () => this.#responses.set(response, server))
+    response.once('close', () => this.#responses.delete(response))
+  }
+}
+
+/** `hasHeader` misses the headers of `writeHead`. A client of HTTP/1.0 never gets chunks. */
+function hasLength(response: ServerResponse): boolean {
+  if (response.useChunkedEncodingByDefault) return !response.chunkedEncoding
+  return response.hasHeader('content-length')
+}
+
+/** Awaits a function of the application, and the requests of a closing server that it returns. */
+export async function runStep(step: (() => unknown) | undefined, clock: Clock): Promise<void> {
+  // From here on this function runs as a microtask, so it listens before a server without
+  // connections emits `close` on the next tick.
+  await undefined
+  const server = await step?.()
+  if (!(server instanceof Server) || server.listening) return
+  const closed = new Promise(resolve => server.once('close', resolve))
+  // An HTTP server keeps a connection open after its last response, for `keepAliveTimeout`.
+  await pollUntil(closed, clock, () => (server as AnyServer).closeIdleConnections?.())
+}
+
+async function pollUntil(end: Promise<unknown>, clock: Clock, poll: () => void): Promise<void> {
+  const ended = end.then(() => true)
+  while (!(await Promise.race([ended, clock.sleep(idleCheckMs)]))) poll()
+}

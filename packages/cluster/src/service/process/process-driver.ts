@@ -1,0 +1,155 @@
+// The state machine's driver for the process: signals, the application's steps, and the exit.
+
+import { channel } from 'node:diagnostics_channel'
+import type { Variables } from '@klamm/node/settings/broker-environment'
+import type { OpenClients } from '../../clients/open-clients.ts'
+import { skipStopAtExit, stopThreads } from '../../launch/exit-stop.ts'
+import type { Effect, Step, StopSignal } from '../core/events.ts'
+import { dataExitCode } from '../core/lifecycle.ts'
+import { detection } from '../legacy/detection.ts'
+import type { LifecycleRunner } from '../lifecycle-runner.ts'
+import type { ServiceSettings } from '../service-settings.ts'
+import { type CloseOnSignalOptions, checkCloseOptions, planOf } from './close-options.ts'
+import { HttpServers, runStep } from './http-servers.ts'
+
+/** The part of `process` that is used here. */
+export interface ProcessTarget extends NodeJS.EventEmitter {
+  readonly env: Variables
+  readonly pid: number
+  exitCode: number | string | null | undefined
+  exit(code?: number): void
+  kill(pid: number, signal: StopSignal): unknown
+}
+
+/** A process with several brokers exits when the last one has closed. */
+const shutdownsOf = new WeakMap<ProcessTarget, Set<object>>()
+
+export class ProcessDriver implements Disposable {
+  readonly #target: ProcessTarget
+  readonly #runner: LifecycleRunner
+  readonly #clients: OpenClients
+  #settings: ServiceSettings
+  /** Undefined until `closeOnSignal` is called. */
+  #options: CloseOnSignalOptions | undefined
+  #servers: HttpServers | undefined
+  #listeners: Disposable | undefined
+
+  constructor(
+    target: ProcessTarget,
+    runner: LifecycleRunner,
+    clients: OpenClients,
+    settings: ServiceSettings,
+  ) {
+    this.#target = target
+    this.#runner = runner
+    this.#clients = clients
+    this.#settings = settings
+    const shutdowns = shutdownsOf.get(target) ?? new Set()
+    shutdownsOf.set(target, shutdowns)
+    runner.handle({
+      announceExit: () => {
+        shutdowns.add(this)
+        target.once('exit', () => runner.send({ kind: 'exit' }))
+        if (this.#servers) this.#servers.isExiting = true
+        // Ends the event streams of every queue in the process, for which a server would wait.
+        channel('klamm:exiting').publish({})
+      },
+      run: ({ step, timeoutMs }) =>
+        this.#run(step, timeoutMs).then(
+          () => runner.send({ kind: 'stepEnded', step }),
+          (error: unknown) => runner.send({ kind: 'stepEnded', step, failure: { error } }),
+        ),
+      cutConnections: () =>
+        runner.send({ kind: 'connectionsCut', requests: 0, streams: 0, ...this.#servers?.cut() }),
+      exitCode: ({ code, replaces }) => {
+        if (replaces === 'unset') target.exitCode ??= code
+        // Another broker of the process may have left data behind.
+        else if (replaces === 'success' || target.exitCode === dataExitCode)
+          target.exitCode ||= code
+        else target.exitCode = code
+      },
+      exit: () => {
+        shutdowns.delete(this)
+        // In a later turn, so that the callers of `close` continue first.
+        if (shutdowns.size === 0) runner.clock.setTimer(0, () => target.exit())
+      },
+      exitNow: effect => this.#exitNow(effect),
+    })
+    this.#apply()
+  }
+
+  configure(settings: ServiceSettings): void {
+    const { isExiting, broker } = this.#runner.machine
+    if (isExiting || broker !== 'open') return
+    this.#settings = settings
+    this.#apply()
+  }
+
+  /** Throws ConfigError. */
+  closeOnSignal(options: CloseOnSignalOptions): void {
+    checkCloseOptions(options)
+    const message = 'closeOnSignal was called again, and replaces the steps of the earlier call'
+    if (this.#options !== undefined) this.#runner.log.info(message)
+    this.#options = options
+    this.#apply()
+  }
+
+  /** Removes the listeners, unless the process is exiting, which a signal would then cut short. */
+  [Symbol.dispose](): void {
+    if (this.#runner.machine.isExiting) return
+    this.#listeners?.[Symbol.dispose]()
+    this.#servers?.[Symbol.dispose]()
+  }
+
+  get #steps(): CloseOnSignalOptions {
+    const { infersLifecycle, handlesSignals } = this.#settings
+    return this.#options ?? (handlesSignals && !infersLifecycle ? { server: 'all' } : {})
+  }
+
+  #apply(): void {
+    const { send, clock, facts } = this.#runner
+    const { handlesSignals, exitsWhenLost, hasDataExitCode } = this.#settings
+    const expectsSignal = this.#options !== undefined
+    if (this.#steps.server ?? this.#steps.before)
+      this.#servers ??= new HttpServers(clock, !facts.isDevelopment)
+    // The earlier listeners go last: without any, a signal would kill the process.
+    using _earlier = this.#listeners
+    this.#listeners = expectsSignal || handlesSignals ? this.#listen(expectsSignal) : undefined
+    const plan = planOf(this.#steps, this.#target.env)
+    send({ kind: 'plan', plan: { ...plan, expectsSignal, exitsWhenLost, hasDataExitCode } })
+  }
+
+  #listen(isExpected: boolean): Disposable {
+    const { send, clock } = this.#runner
+    const target = this.#target
+    if (this.#settings.infersLifecycle)
+      return detection.watchSignals({ target, clock, isExpected }, send)
+    const listeners = new DisposableStack()
+    for (const signal of ['SIGINT', 'SIGTERM'] as const) {
+      const listener = (): void => send({ kind: 'signal', signal })
+      target.on(signal, listener)
+      listeners.defer(() => target.off(signal, listener))
+    }
+    return listeners
+  }
+
+  async #run(step: Step, timeoutMs: number | undefined): Promise<void> {
+    if (step === 'jobs' && timeoutMs === undefined) return await this.#clients.stopConsumers()
+    if (step === 'jobs') return await this.#clients.closeHandlers(timeoutMs)
+    if (step === 'relays') return await this.#clients.closeConsumers(timeoutMs)
+    if (step !== 'requests') return await runStep(this.#steps[step], this.#runner.clock)
+    // A framework that listens to the signal too expects to be the first to close its server.
+    await undefined
+    await this.#servers?.close(this.#steps.server)
+  }
+
+  #exitNow({ code, handsOver, signal }: Effect & { kind: 'exitNow' }): void {
+    if (handsOver) stopThreads()
+    else skipStopAtExit()
+    if (signal !== undefined) {
+      this.#listeners?.[Symbol.dispose]()
+      this.#target.kill(this.#target.pid, signal)
+    }
+    this.#target.exit(code)
+  }
+}
