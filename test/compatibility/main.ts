@@ -48,6 +48,7 @@ try {
     service: writeService(),
     workflows: runUntilKilled('workflow-contents.ts', join(scratch, 'workflows')),
     definitions: runUntilKilled('definition-contents.ts', join(scratch, 'workspace')),
+    deploys: runUntilKilled('deploy-contents.ts', join(scratch, 'deployed')),
     benchmark: writeBaseline(),
     backup: await writeBackup(join(scratch, 'backup')),
     outbox: await outboxStatements(),

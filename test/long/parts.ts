@@ -90,14 +90,15 @@ function files(name: string, project: string): Part {
   return { name, args: [...vitest, '--project', project], runsAlone: true }
 }
 
-/** Both tiers compile them all. */
+/** Both tiers compile them all. CI runs files of the oldest release and the last two. */
 function releasedPrograms(full: boolean): Part[] {
   const releases = [...judgedReleases()].reverse()
   // Today's tests include the last release's, except those that were edited.
   const ofLast = ['--edited', 'integration/examples']
   const ofEarlier = ['queue-api/steps', 'server/jobs', 'outbox', 'cli-job-store', 'tools-agree']
   return releases.map(([release, commit], i) => {
-    const selection = full ? [] : [...(i === 0 ? ofLast : ofEarlier), '--workers', '2']
+    const ofOther = i === 1 || i === releases.length - 1 ? ofEarlier : ['--only', 'types']
+    const selection = full ? [] : [...(i === 0 ? ofLast : ofOther), '--workers', '2']
     return {
       name: `released-${release}`,
       args: ['test/compatibility/programs/main.ts', ...selection, '--from', release],

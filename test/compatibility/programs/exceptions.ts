@@ -192,11 +192,11 @@ export const exceptions: readonly Exception[] = [
     now: "expect(unanswered.filter(text => !/version for this schema|'request' of 'undefined'/.test(text))).toEqual([])",
   },
   {
-    releases: ['0.3.0', '0.4.0', '0.5.0'],
+    releases: ['0.3.0', '0.4.0', '0.5.0', '0.6.0'],
     file: 'test/integration/protocol.test.ts',
     corrected: 'The highest level was written as a number, and each release adds one.',
     was: 'expect(Object.fromEntries(levels))',
-    now: "expect(Object.fromEntries(levels)).toEqual({ 'klamm.version': 7, 'share.version': 2, 'transaction.version': 2, 'group.version': 1, 'metadata.version': 25 })",
+    now: "expect(Object.fromEntries(levels)).toEqual({ 'klamm.version': 8, 'share.version': 2, 'transaction.version': 2, 'group.version': 1, 'metadata.version': 25 })",
   },
   ...following(
     {
