@@ -32,9 +32,10 @@ export async function waitForIdle(
   const seen = { text: 'the queue could not be read' }
   const describe = (): string => `for queue '${name}' to be idle: ${seen.text}`
   await withClient(tools, options, describe, async (kafka, sleep) => {
-    const isMeant = (each: string): boolean =>
-      each === name || parseSubscriptionQueue(each)?.topic === name
-    const names = await queuesWith(kafka, isMeant, seen, sleep)
+    const core = kafka.core()
+    const subscribed = async (): Promise<string[]> =>
+      (await listSubscriptions(core, name)).map(each => each.queue)
+    const names = await queuesNamed(kafka, name, seen, sleep, subscribed)
     const readers = await Promise.all(names.map(each => readerOf(kafka, each, tools.now)))
     // Partitions are read one by one. Two equal readings show that no job has slipped between them.
     for (let before: string | undefined; ; ) {
@@ -66,7 +67,7 @@ export async function waitForJob<In, ResultIn, Data, Result>(
   const describe = (): string =>
     `for job '${jobId}' of queue '${name}' to be ${state}: ${seen.text}`
   return await withClient(tools, options, describe, async (kafka, sleep) => {
-    if (typeof queue === 'string') await queuesWith(kafka, each => each === name, seen, sleep)
+    if (typeof queue === 'string') await queuesNamed(kafka, name, seen, sleep)
     // The caller's object has the serializers.
     const opened =
       typeof queue === 'string' ? await kafka.queue<Data, Result>(name, { create: false }) : queue
@@ -107,15 +108,17 @@ async function withClient<T>(
 }
 
 /** The program under test may be about to create the queue. */
-async function queuesWith(
+async function queuesNamed(
   kafka: Kafka,
-  isMeant: (name: string) => boolean,
+  name: string,
   seen: { text: string },
   sleep: () => Promise<void>,
+  further?: () => Promise<string[]>,
 ): Promise<string[]> {
   for (; ; await sleep()) {
     const names = await kafka.listQueues()
-    if (names.some(isMeant)) return names.filter(isMeant)
+    const found = [...names.filter(each => each === name), ...((await further?.()) ?? [])]
+    if (found.length > 0) return found
     const shown =
       names.slice(0, maxShownJobs).join(', ') + (names.length > maxShownJobs ? ', …' : '')
     seen.text = `there is no such queue; the cluster has ${shown || 'none'}`
@@ -140,7 +143,7 @@ async function readerOf(
   return async () => {
     // An ordinary queue may have such a name too.
     const info = (await listSubscriptions(core, of.topic)).find(each => each.queue === name)
-    const { isIdle, text } = await read(queue, inspector, now)
+    const { isIdle, text } = await read(queue, inspector, now, info !== undefined)
     if (info === undefined) return { isIdle, text }
     const workers = isIdle && info.workers === 0 ? 'no worker is connected' : undefined
     const unread = `${info.unread} event(s) of subscription '${of.name}' are not jobs yet`
@@ -150,7 +153,12 @@ async function readerOf(
   }
 }
 
-async function read(queue: Queue, inspector: QueueInspector, now: () => number): Promise<Reading> {
+async function read(
+  queue: Queue,
+  inspector: QueueInspector,
+  now: () => number,
+  isSubscription = false,
+): Promise<Reading> {
   if (!queue.isStore) {
     const { waiting, active } = await queue.getJobCounts()
     return { isIdle: waiting + active === 0, text: `${waiting} waiting, ${active} active` }
@@ -159,7 +167,9 @@ async function read(queue: Queue, inspector: QueueInspector, now: () => number):
   const undelivered = await inspector.undelivered()
   const { counts, totals, nextDueAt = Number.POSITIVE_INFINITY, bullmq } = summary
   const isDue = nextDueAt <= (bullmq === undefined ? now() : nodeClock.wallMs())
-  if (counts.waiting + counts.active + undelivered === 0 && !isDue) {
+  // A job without a handler waits for a deploy, as a delayed one waits for its time.
+  const unhandled = isSubscription ? 0 : (summary.unhandled?.jobs ?? 0)
+  if (counts.waiting - unhandled + counts.active + undelivered === 0 && !isDue) {
     return { isIdle: true, text: JSON.stringify([counts, totals]) }
   }
   const lines = [`${counts.waiting} waiting, ${counts.active} active`]
