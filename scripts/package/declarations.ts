@@ -25,6 +25,12 @@ const references = ['types="node"', 'lib="es2022"', 'lib="esnext.disposable"']
  */
 const privateMember = /^( +)\/\*\*(?:(?!\*\/)[\s\S])*@private\b.*(?:\n.*)*?\n\1\S.*;\n/gm
 
+/**
+ * These files share helper types, so they stay in one chunk. A user's declaration file can expand a
+ * type that no file exports, but cannot name one that a chunk exports for another.
+ */
+const definitionTypes = { name: 'definitions.d', test: /client[\\/]src[\\/]define[\\/]/ }
+
 /** Writes a declaration file for each source file of packages/ to `directory`. */
 export function emitDeclarations(directory: string): void {
   const compiler = join(repositoryRoot, 'node_modules', '.bin', 'tsc')
@@ -58,8 +64,14 @@ export async function bundleDeclarations(
     plugins: [emittedFiles(emitted), dts({ dtsInput: true, emitDtsOnly: true, tsconfig: false })],
     treeshake: { moduleSideEffects: false },
     checks: { pluginTimings: false },
+    // The group below needs the first option. The second keeps shared types out of the entry points.
+    preserveEntrySignatures: 'allow-extension',
+    experimental: { chunkOptimization: false },
   })
-  const { output } = await build.generate({ chunkFileNames: 'types-[hash].d.ts' })
+  const { output } = await build.generate({
+    chunkFileNames: 'types-[hash].d.ts',
+    codeSplitting: { groups: [definitionTypes], includeDependenciesRecursively: false },
+  })
   const head = references.map(reference => `/// <reference ${reference} />\n`).join('')
   for (const file of output) {
     if (file.type !== 'chunk') continue

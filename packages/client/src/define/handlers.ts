@@ -19,7 +19,13 @@ import type { Job, JobContext, JobHandler } from '../queue/types/types.ts'
 import type { JobKind } from './job-kind.ts'
 import { readInRun } from './replayed-values.ts'
 import { fromStored, storedText } from './stored-values.ts'
-import type { DefinedContext, JobMiddleware, RunOutcome, WorkerMiddleware } from './types.ts'
+import type {
+  CallableMiddleware,
+  DefinedContext,
+  JobMiddleware,
+  RunOutcome,
+  WorkerMiddleware,
+} from './types.ts'
 import { restoredFrom, type Values } from './values.ts'
 
 /** The delay of a job with an unknown name, if its store cannot keep it waiting. */
@@ -28,8 +34,13 @@ const unknownJobDelayMs = 5_000
 /** Returns `middleware`, with the type of the context that it passes to `next`. */
 export function defineMiddleware<Added = unknown, Needed = unknown>(
   middleware: WorkerMiddleware<Added, Needed>,
-): JobMiddleware<Added, Needed> {
-  return middleware as JobMiddleware<Added, Needed>
+): JobMiddleware<Added, Needed>
+/** The same as `Parameters` reads it: a test can call the middleware with any `Job`. */
+export function defineMiddleware<Added = unknown, Needed = unknown>(
+  middleware: CallableMiddleware<Added, Needed>,
+): JobMiddleware<Added, Needed>
+export function defineMiddleware(middleware: unknown): unknown {
+  return middleware
 }
 
 type AnyFunction = (...args: never[]) => unknown

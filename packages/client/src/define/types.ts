@@ -161,13 +161,21 @@ type Unmatched<Jobs, Name extends keyof Jobs, Data, All = Name> = Name extends u
  * The data in `add(item.name, item.data)`, where `item` is a union. The compiler forgets which name
  * goes with which data, so each name must have its data, and each data its name.
  */
-type DataOfUnion<Jobs, Name extends keyof Jobs, Data> = [Unmatched<Jobs, Name, Data>] extends [
-  never,
+type GivenUnion<Jobs, Name extends keyof Jobs, Data, Options> = [Data] extends [
+  DataOfEach<Jobs, Name>,
 ]
-  ? [Data] extends [{ [Each in Name]: DataIn<Jobs[Each]> }[Name]]
-    ? Data
+  ? never
+  : [Unmatched<Jobs, Name, Data>, Data] extends [
+        never,
+        { [Each in Name]: DataIn<Jobs[Each]> }[Name],
+      ]
+    ? [value: Data, options?: Options]
     : never
-  : never
+
+/** It is one tuple unless the data is such a union, because a wrapper cannot spread two. */
+type AddArguments<Jobs, Name extends keyof Jobs, Data, Options> = [Data] extends [never]
+  ? Given<DataOfEach<Jobs, Name>, Options>
+  : Given<DataOfEach<Jobs, Name>, Options> | GivenUnion<Jobs, Name, Data, Options>
 
 type Named<Jobs, Options> = {
   [Name in keyof Jobs]: { readonly name: Name; readonly opts?: Options | undefined } & WithData<
@@ -325,6 +333,15 @@ type Handler<Schemas, State, Output, Added, More = unknown> = (
   context: IfExact<Schemas> & DefinedContext<Schemas, State> & Added,
 ) => In<Member<Schemas, 'result'>, unknown> | PromiseLike<In<Member<Schemas, 'result'>, unknown>>
 
+/** A function's body reads `Side` as its constraint, and a call as its default. */
+type RunningIn = { readonly body: Running; readonly [call: string]: unknown }
+
+// biome-ignore lint/suspicious/noExplicitAny: no other default may lie outside its constraint
+type CallableHandler<Schemas, State, Output, Added> = <Side extends 'body' = any>(
+  job: Job<DataOut<Schemas>, In<Output, unknown>> & RunningIn[Side],
+  context: IfExact<Schemas> & DefinedContext<Schemas, State> & Added,
+) => ResultIn<Schemas> | PromiseLike<ResultIn<Schemas>>
+
 /** The handler of a job, as in `HandlerOf<typeof mail.jobs.welcome>`. Middleware gives `Added`. */
 export type HandlerOf<J extends AnyDefinedJob, Added = unknown> = Handler<
   TypesOf<J>['schemas'],
@@ -369,6 +386,9 @@ type Handlers<Jobs, State, Output, Added> = {
   readonly [Name in keyof Jobs]: Handler<Jobs[Name], State, Output, Added, Running>
 }
 
+/** Otherwise a function would pass for the handlers of jobs named `call` or `apply`. */
+type NoFunction = { readonly [Symbol.hasInstance]?: never }
+
 /** A job's `context` has what the middleware has added for it. */
 type BatchHandlerOf<Jobs, Names extends keyof Jobs, Added> = (
   jobs: readonly {
@@ -406,6 +426,13 @@ export type WorkerMiddleware<Added = unknown, Needed = unknown> = (
   next: Parameters<JobMiddleware>[2],
 ) => PromiseLike<RunOutcome<Added>>
 
+// biome-ignore lint/suspicious/noExplicitAny: as in `CallableHandler`
+export type CallableMiddleware<Added = unknown, Needed = unknown> = <Side extends 'body' = any>(
+  job: Job & RunningIn[Side],
+  context: DefinedContext & Needed,
+  next: Parameters<JobMiddleware>[2],
+) => PromiseLike<RunOutcome<Added>>
+
 /** What a list of middleware adds to the context. */
 export type AddedBy<Use> = Use extends readonly [
   WorkerMiddleware<infer Added, never>,
@@ -415,14 +442,19 @@ export type AddedBy<Use> = Use extends readonly [
   : unknown
 
 /** The list, if each middleware comes after those that it needs. */
-type InOrder<Use, Before = unknown> = Use extends readonly [infer First, ...infer Rest]
+type InOrder<Use, Before, Other = WorkerMiddleware<unknown, Before>> = Use extends readonly [
+  infer First,
+  ...infer Rest,
+]
   ? readonly [WorkerMiddleware<unknown, Before>, ...InOrder<Rest, Before & AddedBy<[First]>>]
-  : readonly WorkerMiddleware<unknown, Before>[]
+  : readonly Other[]
 
 /** For the classes that the definition cannot import. */
 type MoreErrors = Pick<ReplayOptions, 'errors'>
 
-export type Using<Use> = { readonly use?: (Use & InOrder<Use>) | undefined }
+export type Using<Use, Other = WorkerMiddleware> = {
+  readonly use?: (Use & InOrder<Use, unknown, Other>) | undefined
+}
 
 /** The methods that a definition passes on to its `Queue`. */
 export type ForwardedMethod =
@@ -478,9 +510,7 @@ export interface QueueDefinition<Jobs, State = undefined, Output = undefined>
   /** Adds a job. Rejects with ERR_SERIALIZATION, which names the field, for invalid data. */
   add<Name extends keyof Jobs & string, Data = never>(
     name: Name,
-    ...data:
-      | Given<DataOfEach<Jobs, Name>, WithDurations<JobOptions> & AddOptions>
-      | [value: DataOfUnion<Jobs, Name, Data>, options?: WithDurations<JobOptions> & AddOptions]
+    ...data: [...AddArguments<Jobs, Name, Data, WithDurations<JobOptions> & AddOptions>]
   ): Promise<AddedJob<ResultOut<Jobs[Name]>>>
   /** As `Queue.addBulk`. */
   addBulk<Name extends keyof Jobs>(
@@ -496,20 +526,36 @@ export interface QueueDefinition<Jobs, State = undefined, Output = undefined>
   /** As `Queue.signal`. */
   signal(id: string, ...signal: SignalArguments<Jobs[keyof Jobs]>): Promise<boolean>
   /**
-   * Starts a worker with one handler for all jobs. Given the URL or absolute path of a module, it
-   * runs the module's `threadHandler` in worker threads.
-   */
-  worker<const Use extends readonly unknown[] = readonly WorkerMiddleware[]>(
-    handler: HandlerOfAll<Jobs, State, Output, NoInfer<AddedBy<Use>>> | URL | string,
-    options?: WithDurations<WorkerOptions> & Using<Use> & MoreErrors,
-  ): Promise<Worker>
-  /**
    * Starts a worker with a handler for each job. It replaces this client's earlier worker of this
    * queue with the same `name`, as a hot reload needs.
    */
   worker<const Use extends readonly unknown[] = readonly WorkerMiddleware[]>(
-    handlers: Handlers<Jobs, State, Output, NoInfer<AddedBy<Use>>>,
+    handlers: Handlers<Jobs, State, Output, NoInfer<AddedBy<Use>>> & NoFunction,
     options?: WithDurations<WorkerOptions> & Using<Use> & MoreErrors,
+  ): Promise<Worker>
+  /**
+   * Starts a worker with one handler for all jobs. Given the URL or absolute path of a module, it
+   * runs the module's `threadHandler` in worker threads.
+   */
+  worker<const Use extends readonly unknown[] = readonly WorkerMiddleware[]>(
+    handler:
+      | HandlerOfAll<Jobs, State, Output, NoInfer<AddedBy<Use>>>
+      | Handlers<Jobs, State, Output, NoInfer<AddedBy<Use>>>
+      | URL
+      | string,
+    options?: WithDurations<WorkerOptions> & Using<Use> & MoreErrors,
+  ): Promise<Worker>
+  /** The first form as `Parameters` reads it: a test can call its handlers with any `Job`. */
+  worker<const Use extends readonly unknown[] = readonly WorkerMiddleware[]>(
+    handlers: {
+      readonly [Name in keyof Jobs]: CallableHandler<
+        Jobs[Name],
+        State,
+        Output,
+        NoInfer<AddedBy<Use>>
+      >
+    },
+    options?: WithDurations<WorkerOptions> & Using<Use, CallableMiddleware> & MoreErrors,
   ): Promise<Worker>
   /** Returns the default export for the module of a worker with threads. */
   threadHandler<const Use extends readonly unknown[] = readonly WorkerMiddleware[]>(
