@@ -110,6 +110,14 @@ export const programs: Readonly<Record<string, Readonly<Record<string, Program>>
       'test/compatibility/programs/main.ts',
       "the examples, manual programs and tests of releases, on today's package",
     ],
+    'released-behaviour': [
+      'test/compatibility/behaviour/main.ts',
+      'what generated handlers and programs see, on a release and today',
+    ],
+    'released-types': [
+      'test/compatibility/wrappers/main.ts',
+      "generated wrappers of all functions, with a release's types and today's",
+    ],
     'upgrade-test': [
       'test/compatibility/upgrade/main.ts',
       'a rolling upgrade from each release, under load',

@@ -5,13 +5,14 @@
 import assert from 'node:assert/strict'
 import { execFileSync, spawnSync } from 'node:child_process'
 import { existsSync, globSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { removeDirectory, temporaryDirectory } from '@klamm/base/fixture'
 import { Kafka } from '@klamm/client'
 import { startCluster } from '@klamm/cluster'
 import { ProvisionedCluster } from '@klamm/cluster/provision'
 import { repositoryRoot } from '../../scripts/repository.ts'
 import { freePorts } from '../integration/free-ports.ts'
+import { installedCommand } from '../integration/package/installed.ts'
 import { writeBackup, writeRecovered } from './backup-contents.ts'
 import { clusterSpec, contentsOf, fill, provisionSpec, users } from './contents.ts'
 import { coordinatorConfig, coordinatorContents, fillCoordinators } from './coordinator-contents.ts'
@@ -21,6 +22,7 @@ import { outboxStatements } from './outbox-contents.ts'
 import { fillQueues, queueContents } from './queue-contents.ts'
 import { instanceNames } from './service-contents.ts'
 import { surfaceText } from './surface.ts'
+import { packDeclarations } from './wrappers/application.ts'
 
 const [name = ''] = process.argv.slice(2)
 const release = join(import.meta.dirname, 'releases', name)
@@ -57,6 +59,7 @@ try {
   mkdirSync(release, { recursive: true })
   writeFileSync(join(release, 'surface.txt'), surfaceText(await currentSurface()))
   writeFileSync(join(release, 'contents.json'), `${JSON.stringify(contents, null, 2)}\n`)
+  packDeclarations(dirname(await installedCommand()), join(release, 'types.tar.gz'))
   const options = [
     '--exclude=*.log',
     '--exclude=*.pem',

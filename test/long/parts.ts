@@ -75,6 +75,7 @@ export function partsOf(sizing: Sizing): Part[] {
     files('files', 'long:*'),
     ...releasedPrograms(full),
     deploys(full),
+    ...comparisons(sizing),
     ...bugs(sizing),
     ...upgrades(full),
     ...(full ? platforms() : []),
@@ -106,6 +107,28 @@ function releasedPrograms(full: boolean): Part[] {
       obstacle: missingHistory(commit),
     }
   })
+}
+
+/** The full tier also shows that both suites find the breaks of 0.6.0. */
+function comparisons(sizing: Sizing): Part[] {
+  const [versions, commits] = [[...releaseCommits().keys()], releaseCommits()]
+  const { first, count } = seedsOf([1, 2, 20], sizing)
+  const part = (name: string, folder: string, ...flags: string[]): Part => ({
+    name,
+    args: [`test/compatibility/${folder}/main.ts`, ...flags],
+    obstacle: folder === 'behaviour' ? missingHistory(commits.get('0.5.0') as string) : undefined,
+  })
+  const known = ['--from', '0.5.0', '--to', '0.6.0', '--expect']
+  const ofTypes = ['add: parameters', 'add: generic', 'worker: destructured', 'welcome: called']
+  const proofs = [
+    part('behaviour-breaks', 'behaviour', ...known, ' - undoing: finally', '--seeds', '1'),
+    part('types-breaks', 'wrappers', ...known, ...ofTypes, '--entry', 'klamm/queue'),
+  ]
+  return [
+    part('behaviour', 'behaviour', '--first', `${first}`, '--seeds', `${count}`),
+    part('types', 'wrappers', ...(sizing.full ? [] : ['--from', ...versions.slice(-2)])),
+    ...(sizing.full ? proofs : []),
+  ]
 }
 
 function deploys(full: boolean): Part {
