@@ -34,7 +34,10 @@ for (const from of options.from) {
   const generators = urlOf(isBeforeExact ? '0.6.0' : from)
   const start = (version: string): Worker => {
     const workerData = { product: urlOf(version), generators }
-    return new Worker(new URL('./worker-main.ts', import.meta.url), { workerData })
+    return new Worker(new URL('./worker-main.ts', import.meta.url), {
+      workerData,
+      execArgv: ['--no-warnings'],
+    })
   }
   await using earlier = start(from)
   await using later = start(options.to)

@@ -21,6 +21,7 @@ const privateMembers = `import 'klamm'
 import 'klamm/provision'
 declare module 'klamm' { interface QueueOptions { readonly legacy?: boolean | undefined } }
 declare module 'klamm' { interface QueueSummary { readonly stuck?: any } }
+declare module 'klamm' { interface Kafka { origin: any } }
 declare module 'klamm/provision' { interface ProvisionedCluster { brokerIdUsage(): any } }`
 
 /** With the release's own compiler options. Errors in files that `files` import count too. */
