@@ -1,5 +1,5 @@
-// The wrappers that a release up to 0.6.0 has broken, and that still do not compile. The upgrade
-// notes list them. The list cannot excuse a new break: it never applies to 0.6.0 or a later release.
+// The wrappers that a release up to 0.6.0 has broken, and that still do not compile. The list
+// cannot excuse a new break: it never applies to the wrappers of 0.6.0 or a later release.
 
 /** By the last release with which they compile. */
 const breaks: Readonly<Record<'0.2.0' | '0.3.0' | '0.4.0' | '0.5.0', readonly RegExp[]>> = {
