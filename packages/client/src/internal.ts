@@ -54,9 +54,11 @@ export {
   describeSubscription,
   listSubscriptions,
   positionOf as subscriptionPositionAt,
+  redriveWarning,
   replaySubscription,
   type SubscriptionInfo,
   type SubscriptionStart,
+  settlePassedOver,
 } from './queue/setup/subscriptions.ts'
 export { runEndedError } from './queue/steps/legacy/ended-runs.ts'
 export type { FailedTry, StepRequest } from './queue/steps/step-host.ts'

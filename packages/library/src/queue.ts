@@ -10,6 +10,7 @@ import type {
   JobsIn,
   QueueDefinition,
   TopicDefinition,
+  TopicSubscription,
 } from '@klamm/client/queue'
 import { defaultClient } from '@klamm/cluster/internal/service/default-client'
 import { joinAtStart } from '@klamm/cluster/internal/service/join-at-start'
@@ -46,7 +47,10 @@ export function defineQueue<
  */
 export function defineTopic<
   Events extends Readonly<Record<string, NonNullable<JobSchemas['data']>>>,
->(name: string, options: DefineTopicOptions<Events>): TopicDefinition<Events> {
+>(
+  name: string,
+  options: DefineTopicOptions<Events>,
+): TopicDefinition<Events, Required<TopicSubscription>> {
   const definition = topicDefinitionOf(name, options, defaultClient)
   if (options.client === undefined) joinAtStart(options.defaults)
   return definition

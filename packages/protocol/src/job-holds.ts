@@ -159,6 +159,9 @@ export interface UnhandledJobs {
   readonly names: readonly { readonly name: string; readonly jobs: number }[]
 }
 
+/** The jobs that a schema has rejected: those that wait for another one, and the dead letters. */
+export type InvalidJobs = Readonly<Record<'waiting' | 'dead', number>>
+
 const maxListed = 10
 
 /** Undefined if there is no such job. */

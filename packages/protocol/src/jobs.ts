@@ -25,6 +25,7 @@ import type { ErrorGroup } from './job-errors.ts'
 import type {
   CrashHold,
   HeldJobs,
+  InvalidJobs,
   JobHold,
   QueueHold,
   StepHold,
@@ -485,11 +486,21 @@ export interface JobOperations {
    * with INVALID_PARTITIONS if the leader knows the topic with another id or partition count.
    */
   subscribe: [
-    { readonly handlers: EventHandlers; readonly from?: TopicPosition | undefined },
+    {
+      readonly handlers: EventHandlers
+      readonly from?: TopicPosition | undefined
+      /** From level 8: it only completes the declaration of a known build. */
+      readonly amends?: boolean | undefined
+    },
     boolean,
   ]
   /** Moves a subscription in its topic. False if the queue is none. */
   replay: [{ readonly from: TopicPosition }, boolean]
+  /** From level 8. Without `events`, it delivers all that have a handler, or drops all. */
+  passedOver: [
+    { readonly action: 'deliver' | 'drop'; readonly events?: readonly string[] | undefined },
+    { readonly count: number },
+  ]
   pause: [{ readonly isPaused: boolean }, true]
   /** Replaces the group's rules, apart from those in `keeps`. */
   setGroup: [
@@ -790,6 +801,8 @@ export type JobOutcome = { readonly claim: Claim } & (
       readonly thrown?: string | undefined
       /** No further attempt. */
       readonly isFinal?: boolean | undefined
+      /** From level 8: a schema has rejected the job, which waits this long for another one. */
+      readonly schemaWaitMs?: number | undefined
       /** From level 7: replaces the back-off before the next attempt. */
       readonly retryAfterMs?: number | undefined
       /** The `order` of each failed step that a retry repeats. */
@@ -976,6 +989,8 @@ export interface ClaimedJob extends JobPayload<JobData> {
   readonly validations?: readonly Base64[] | undefined
   /** About how many groups took turns, if there were several in one of several partitions. */
   readonly groups?: number | undefined
+  /** An event that was passed over, so later ones with its key may have run. */
+  readonly isLate?: true | undefined
 }
 
 export interface ClaimJobsResult {
@@ -1134,6 +1149,7 @@ export interface StoreSummary {
   readonly tooNew?: { readonly jobs: number; readonly version: number } | undefined
   /** With workers: the waiting jobs that none of them has a handler for. */
   readonly unhandled?: UnhandledJobs | undefined
+  readonly invalid?: InvalidJobs | undefined
   readonly held?: HeldJobs | undefined
   /** Only in partition 0. */
   readonly replaced?: Replaced | undefined

@@ -7,6 +7,15 @@ import { queueNameOf } from './queue-name.ts'
 export const eventHeader = 'klamm.event'
 
 /**
+ * The id of an event, and optionally a space and the only topic in which it counts: several events
+ * of another topic may derive from one. A job has the id alone.
+ */
+export const eventIdHeader = 'klamm.event.id'
+
+/** The `version` of the publisher's definition. */
+export const eventVersionHeader = 'klamm.event.version'
+
+/**
  * On an event from an outbox: its row's token, how many ms to remember that, and its topic, with
  * spaces between. It has no effect in another topic, where several events may derive from one.
  */
@@ -47,6 +56,11 @@ export function eventJobId(
   return `${topic}-${partition}-${offset}${generation === 0 ? '' : `.${generation}`}`
 }
 
+/** For a record without an id. The time tells it from a lost one that had the same offset. */
+export function foreignEventId(position: EventPosition, timestamp: number): string {
+  return `${eventJobId(position, 0)}-${timestamp}`
+}
+
 export function eventPositionOf(jobId: string): EventPosition | undefined {
   const [, topic, partition, offset] = /^(.+)-(\d+)-(\d+)(?:\.\d+)?$/.exec(jobId) ?? []
   if (topic === undefined) return undefined
@@ -66,6 +80,22 @@ export interface EventHandlers {
   readonly events?: readonly string[] | undefined
   /** The name of a record without `eventHeader`. */
   readonly unnamed?: string | undefined
+  /** The other events of its definition. This and the following need `klamm.version` 8. */
+  readonly known?: readonly string[] | undefined
+  /** The names to skip, even if they have had a handler. */
+  readonly skips?: readonly string[] | undefined
+  /** It gets the passed-over events of its handlers without an operator's request. */
+  readonly deliversLate?: boolean | undefined
+  readonly deadHoldsKey?: boolean | undefined
+}
+
+/** The events that wait for a handler or an operator, outside the order of their keys. */
+export interface PassedOver {
+  readonly count: number
+  /** Those among them that are being delivered. */
+  readonly due: number
+  /** The most frequent names. Empty for a user who may not read the topic. */
+  readonly names: readonly { readonly name: string; readonly count: number }[]
 }
 
 /** What an operator should know about a subscription. A replay clears the first two. */
@@ -77,6 +107,11 @@ export interface SubscriptionNotices {
   readonly skipped?: Readonly<Record<'count' | 'since' | 'at', number>> | undefined
   /** When its topic last lost records, of which an unknown number were unread. */
   readonly reset?: { readonly reason: 'recreated' | 'truncated'; readonly at: number } | undefined
+  readonly passedOver?: PassedOver | undefined
+  /** The passed-over events whose offsets it had no room to keep, and when that last happened. */
+  readonly forgotten?: Readonly<Record<'count' | 'at', number>> | undefined
+  /** The dead letters that hold up their keys. */
+  readonly heldKeys?: number | undefined
   /** The partitions that it has failed to read for a while. */
   readonly unreadable?: readonly number[] | undefined
   /** So many records in a row had no event name that it waits at the next one. */

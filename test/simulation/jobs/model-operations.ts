@@ -58,6 +58,7 @@ export function predict(model: Model, operation: JobOperation): unknown {
     case 'pauseScheduler':
     case 'subscribe':
     case 'replay':
+    case 'passedOver':
     case 'runScheduler':
     case 'bullmq':
     case 'deliver':

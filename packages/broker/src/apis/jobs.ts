@@ -152,7 +152,7 @@ export const alterJobs = handler({
       audit('TOPIC_AUTHORIZATION_FAILED')
       throw denied(request)
     }
-    const subscribes = valid.some(({ op }) => op === 'subscribe' || op === 'replay')
+    const subscribes = valid.some(({ op }) => ['subscribe', 'replay', 'passedOver'].includes(op))
     const denial = subscribes && (sourceDenial(access, request) ?? groupDenial(access, request))
     if (denial) {
       audit(denial.errorName)

@@ -43,6 +43,7 @@ function jobsOf(store: Store): NonNullable<JobStoreReport['jobs']> {
     overdue: summary.overdue,
     ...(summary.replaced && { replaced: summary.replaced }),
     heldAfterCrash: summary.heldAfterCrash,
+    invalid: summary.invalid,
     ...(summary.subscription && { subscription }),
     byName: [...store.statistics.counted].map(([name, figures]) => [name, cellsOf(figures)]),
     deliveries: { ...store.tally },

@@ -167,6 +167,7 @@ export interface JobStoreReport {
     | 'stuck'
     | 'heldAfterCrash'
     | 'overdue'
+    | 'invalid'
     | 'outbox'
     | 'totals'
     | 'bytes'

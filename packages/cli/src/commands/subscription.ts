@@ -6,11 +6,12 @@ import {
   describeSubscription,
   replaySubscription,
   type SubscriptionInfo,
+  settlePassedOver,
   subscriptionPositionAt,
 } from '@klamm/client/internal'
 import { readSubscriptions } from '@klamm/inspect/state/subscriptions'
 import { parseSubscriptionQueue } from '@klamm/protocol/subscriptions'
-import { Argument, Command, InvalidArgumentError } from 'commander'
+import { Argument, Command, InvalidArgumentError, Option } from 'commander'
 import { offsetSpecHelp, parseOffsetSpec } from '../arguments.ts'
 import { noticeLimitedView } from '../inspect.ts'
 import { withAdmin } from '../options.ts'
@@ -32,6 +33,7 @@ export function subscriptionCommand(nowMs: () => number): Command {
     .addCommand(list())
     .addCommand(describe())
     .addCommand(replay(nowMs))
+    .addCommand(passedOver())
     .addCommand(remove())
 }
 
@@ -99,6 +101,8 @@ function describe(): Command {
           lag: `${info.lag} (${info.unread} unread, ${info.lag - info.unread} unfinished)`,
           ...(info.isFull && { full: 'it reads no further event until some of its jobs finish' }),
           missed: missedAt ? `${missed}, last noticed at ${timeText(missedAt)}` : missed,
+          ...(info.passedOver && { 'passed over': info.passedOver.count }),
+          ...(info.heldKeys && { 'keys held by dead letters': info.heldKeys }),
           'dead letters': info.deadLetters,
           workers: info.workers,
         })
@@ -150,6 +154,38 @@ function replay(nowMs: () => number): Command {
           rows.reduce((sum, row) => sum + Math.max(0, sign * (row.offset - row.previous)), 0)
         const effect = `go back by ${counted(moved(-1), 'record')} and skip ${moved(1)}`
         printStatus(`${topic}:${name} ${dryRun ? 'would' : 'will'} ${effect}`)
+      })
+    })
+}
+
+function passedOver(): Command {
+  type Options = Partial<Record<'deliver' | 'drop' | 'yes', true>>
+  return new Command('passed-over')
+    .description('list, deliver or drop the events that had no handler')
+    .addArgument(subscriptionArgument())
+    .argument('[events...]', 'only the events with these names')
+    .option('--deliver', 'deliver those that have a handler now, each once')
+    .addOption(new Option('--drop', 'forget them; the topic keeps them').conflicts('deliver'))
+    .option('--yes', 'confirm --drop')
+    .action(({ topic, name }: Named, names: string[], options: Options, command: Command) => {
+      const { deliver, drop, yes } = options
+      if (drop && !yes) throw new InvalidArgumentError("required option '--yes' not specified")
+      const events = names.length > 0 ? names : undefined
+      return withCore(command, async (core, globals) => {
+        const action = drop ? 'drop' : 'deliver'
+        const count =
+          (deliver || drop) && (await settlePassedOver(core, topic, name, { action, events }))
+        const left = (await describeSubscription(core, topic, name)).passedOver
+        const waiting = left ? left.count - left.due : 0
+        if (count === undefined) {
+          printRows(globals, left?.names.filter(row => events?.includes(row.name) ?? true) ?? [], [
+            { title: 'EVENT', cell: row => row.name },
+            { title: 'COUNT', cell: row => row.count },
+          ])
+        } else if (!isHumanReadable(globals)) printJson({ count, waiting })
+        else write(`${drop ? 'dropped' : 'delivering'} ${counted(count, 'event')}`)
+        if (waiting > 0)
+          printStatus(`${counted(waiting, 'event')} left, waiting for a handler or for --deliver`)
       })
     })
 }

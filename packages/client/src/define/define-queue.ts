@@ -7,7 +7,8 @@ import { mustBe } from '../option-checks.ts'
 import { type Defaults, defaultsOf } from '../queue/common/defaults.ts'
 import { registerSerde } from '../queue/common/defined-serdes.ts'
 import { jobLink, linkOf } from '../queue/common/definitions.ts'
-import { inMs } from '../queue/common/durations.ts'
+import { inMs, msOf } from '../queue/common/durations.ts'
+import { maxTimerMs } from '../queue/common/limits.ts'
 import { checkNames, checkQueueOptions } from '../queue/common/options.ts'
 import { checkReplayOptions, replayOptionNames } from '../queue/common/replay-options.ts'
 import { settingNames } from '../queue/common/settings.ts'
@@ -42,6 +43,7 @@ const optionNames = [
   'serializer',
   'client',
   'version',
+  'schemaWait',
   'outboxTable',
   'create',
   ...replayOptionNames,
@@ -128,7 +130,14 @@ export function definitionOf(
   checkNames('defineQueue', given, [...optionNames, ...settingNames])
   const { jobs, schedulers: _, state, output, serializer, client: own, defaults, ...rest } = given
   const filled = defaultsOf(defaults)
-  const { replay: mode = filled.replay, removedSteps, addedSteps, errors, ...settings } = rest
+  const {
+    replay: mode = filled.replay,
+    removedSteps,
+    addedSteps,
+    errors,
+    schemaWait = filled.schemaWait,
+    ...settings
+  } = rest
   const replay = { replay: mode, removedSteps, addedSteps, errors }
   checkReplayOptions(replay)
   const options = inMs<QueueOptions>(settings)
@@ -172,7 +181,7 @@ export function definitionOf(
     async *output(...args) {
       yield* (await open()).output(...args)
     },
-    ...workersOf(target, kinds, values, client, opener, replay, filled),
+    ...workersOf(target, kinds, values, client, opener, replay, filled, schemaWaitMsOf(schemaWait)),
     open,
     close: opener.close.bind(opener),
     using: other => definitionOf(name, { ...given, client: other }, defaultClient),
@@ -181,6 +190,13 @@ export function definitionOf(
       throw invalid(`pass a job of queue ${name}, such as its ${example}, and not its definition`)
     },
   }
+}
+
+function schemaWaitMsOf(given: unknown): number | undefined {
+  if (given === false) return undefined
+  const ms = msOf('schemaWait', given)
+  if (Number.isInteger(ms) && ms >= 0 && ms <= maxTimerMs) return ms
+  throw mustBe('schemaWait', "false, or a duration of at most 24 days, such as '1h'", given)
 }
 
 /** These asynchronous methods of an object that has to be awaited first. */

@@ -10,9 +10,9 @@ export function isOlder(queue: Queue): boolean {
   return queue[declareSchedulers] === undefined
 }
 
-export function needsNewerClient(feature: string): Error {
+export function needsNewerClient(feature: string, release = '0.6.0'): Error {
   const problem = 'the client is from an older copy of the package in this process'
-  return invalid(`${feature} needs Klamm 0.6.0, but ${problem}; upgrade it (see npm ls klamm)`)
+  return invalid(`${feature} needs Klamm ${release}, but ${problem}; upgrade it (see npm ls klamm)`)
 }
 
 /** Adds the members that the jobs of an older worker lack. */

@@ -75,6 +75,11 @@ export interface DefineQueueOptions<
   readonly jobs: Jobs
   /** With `'0.7'`, the better defaults of that release apply, such as `replay: 'exact'`. */
   readonly defaults?: Release
+  /**
+   * How long a job that a worker's schema rejects waits for a worker that accepts it. With false,
+   * it is a dead letter immediately. Default: false, or 1 hour with `defaults: '0.7'`.
+   */
+  readonly schemaWait?: Duration | false | undefined
   /** As `ReplayOptions.replay`. With `exact`, the values of steps also keep types such as Date. */
   readonly replay?: Replay
   /** The queue's schedulers, by id. One that is deleted here is removed from the cluster. */

@@ -46,6 +46,7 @@ export function workersOf(
   opener: Opener,
   { replay, errors: definedErrors }: ReplayOptions,
   defaults: DefaultSettings,
+  schemaWaitMs: number | undefined,
 ): Pick<AnyDefinition, 'worker' | 'batchWorker' | 'threadHandler'> {
   const { name } = target
   const link = replayLinkOf(kinds, defaults)
@@ -64,7 +65,7 @@ export function workersOf(
     }
     const worker = start(shared)
     // A worker of 0.5.0 has neither method.
-    worker[handleOnly]?.([...kinds.keys()])
+    worker[handleOnly]?.([...kinds.keys()], Reflect.get(options, handleOnly), schemaWaitMs)
     await replaceWorker(kafka, name, options.name, worker, worker[whenLoaded]?.())
     return worker
   }

@@ -6,7 +6,7 @@ import { parseSubscriptionQueue } from '@klamm/protocol/subscriptions'
 import { crashHoldWarnings, describeStuck } from '../state/core/stuck-text.ts'
 import { orError } from '../state/or-error.ts'
 import { replacedWarnings } from './declarations.ts'
-import { subscriptionProblems } from './subscriptions.ts'
+import { invalidJobProblems, subscriptionProblems } from './subscriptions.ts'
 
 /** Appends to `warnings`, so that a caller which stops waiting has those found until then. */
 export async function readQueueWarnings(
@@ -16,9 +16,10 @@ export async function readQueueWarnings(
 ): Promise<void> {
   const queue = await QueueInspector.open(core, name)
   if (!queue.isStore) return
-  const { stuck, unhandled, held, replaced, heldAfterCrash } = await queue.summary()
+  const { stuck, unhandled, held, replaced, heldAfterCrash, invalid } = await queue.summary()
   warnings.push(...replacedWarnings(name, replaced))
   warnings.push(...crashHoldWarnings(name, { stuck, heldAfterCrash }))
+  for (const text of invalidJobProblems(invalid)) warnings.push(`queue ${name}: ${text}`)
   if (stuck?.reason === 'version') warnings.push(`queue ${name}: ${describeStuck(stuck).text}`)
   for (const each of [stuckWithoutHandler([{ unhandled }]), stuckInReplay([{ held }])]) {
     if (each === undefined) continue

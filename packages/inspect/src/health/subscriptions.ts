@@ -1,7 +1,8 @@
 // The warnings about a subscription that the state of its queue does not show.
 
 import type { SubscriptionInfo } from '@klamm/client/internal'
-import { subscriptionNoticeMs } from '@klamm/protocol/subscriptions'
+import type { InvalidJobs } from '@klamm/protocol/job-holds'
+import { type PassedOver, subscriptionNoticeMs } from '@klamm/protocol/subscriptions'
 import { counted } from '../state/core/counts.ts'
 
 /** A broker's report has only the required fields. */
@@ -10,7 +11,7 @@ type Facts = Pick<SubscriptionInfo, 'missed' | 'missedAt' | 'isFull'> & Partial<
 /** Each text continues after the subscription's name and a colon. */
 export function subscriptionProblems(facts: Facts, nowMs: number): string[] {
   const { missed, missedAt = nowMs, isFull, lag, unread, workers, partitions } = facts
-  const { skipped, reset, unreadable, lacksNames } = facts
+  const { skipped, reset, unreadable, lacksNames, passedOver, forgotten, heldKeys } = facts
   const isRecent = (at: number): boolean => nowMs - at < subscriptionNoticeMs
   const problems: string[] = []
   if (missed > 0 && isRecent(missedAt)) {
@@ -20,10 +21,19 @@ export function subscriptionProblems(facts: Facts, nowMs: number): string[] {
   }
   if (skipped && isRecent(skipped.at)) {
     const minutes = Math.max(1, Math.ceil((nowMs - skipped.since) / 60_000))
+    const advice = ` Unless that was removed on purpose, deploy it, and replay the last ${counted(minutes, 'minute')}.`
     problems.push(
-      `it has skipped ${counted(skipped.count, 'event')} whose handler is gone. Unless that was removed on purpose, deploy it, and replay the last ${counted(minutes, 'minute')}.`,
+      `it has skipped ${counted(skipped.count, 'event')} whose handler is gone.${passedOver ? '' : advice}`,
     )
   }
+  if (passedOver) problems.push(passedOverProblem(passedOver))
+  if (forgotten && isRecent(forgotten.at)) {
+    problems.push(
+      `it had no room to remember ${counted(forgotten.count, 'passed-over event')}, which only a replay delivers.`,
+    )
+  }
+  if (heldKeys)
+    problems.push(`dead letters hold up ${counted(heldKeys, 'key')}. Redrive or discard them.`)
   if (reset && isRecent(reset.at))
     problems.push(
       `its topic was ${reset.reason}, so it may have missed an unknown number of events.`,
@@ -43,4 +53,27 @@ export function subscriptionProblems(facts: Facts, nowMs: number): string[] {
     problems.push(`no worker is connected, and it has ${counted(unread, 'unread event')}.`)
   if (partitions?.length === 0) problems.push('its topic does not exist.')
   return problems
+}
+
+function passedOverProblem({ count, due, names }: PassedOver): string {
+  const listed = names.slice(0, 10).map(each => `${JSON.stringify(each.name)}: ${each.count}`)
+  const advice =
+    due === count
+      ? 'They are being delivered.'
+      : 'Deploy a handler, or list their names in the option skip. klamm subscription passed-over delivers or drops them.'
+  const which = listed.length > 0 ? ` (${listed.join(', ')})` : ''
+  return `it has passed over ${counted(count, 'event')} without a handler${which}. ${advice}`
+}
+
+/** For any queue. Each text continues after its name and a colon. */
+export function invalidJobProblems(invalid: InvalidJobs | undefined): string[] {
+  const texts = {
+    waiting: 'waiting for a worker that accepts the data. Deploy one before schemaWait ends.',
+    dead: 'now among the dead letters. Deploy a schema that accepts the data and redrive, or discard.',
+  }
+  return (['waiting', 'dead'] as const).flatMap(state =>
+    invalid?.[state]
+      ? `a schema has rejected ${counted(invalid[state], 'job')}, ${texts[state]}`
+      : [],
+  )
 }

@@ -2,7 +2,7 @@
 
 import { replacedWarnings } from '@klamm/inspect/health/declarations'
 import { type BrokerFacts, healthOf, listed, warningsOf } from '@klamm/inspect/health/rule'
-import { subscriptionProblems } from '@klamm/inspect/health/subscriptions'
+import { invalidJobProblems, subscriptionProblems } from '@klamm/inspect/health/subscriptions'
 import { crashHoldWarnings } from '@klamm/inspect/state/core/stuck-text'
 import { demotionProblem } from '@klamm/protocol/cluster-health'
 import { queueNameOf } from '@klamm/protocol/queue-name'
@@ -129,6 +129,7 @@ export function clusterHealth(states: readonly NodeState[]): ClusterHealth {
         ...crashHoldWarnings(queueNameOf(topic), jobs ?? {}),
       ]),
     ),
+    ...reports.map(schemaWarnings),
     states.flatMap(({ minorWarning }) => minorWarning ?? []),
   ].flat()
   return {
@@ -139,6 +140,12 @@ export function clusterHealth(states: readonly NodeState[]): ClusterHealth {
       backupVerifiedMs: Math.max(...backups.map(each => each.verifiedMs ?? 0)) || null,
     }),
   }
+}
+
+function schemaWarnings({ jobStores = [] }: NodeReport): string[] {
+  return jobStores.flatMap(({ topic, jobs }) =>
+    invalidJobProblems(jobs?.invalid).map(text => `queue ${queueNameOf(topic)}: ${text}`),
+  )
 }
 
 /** Of the subscriptions that this broker leads. */

@@ -21,10 +21,13 @@ function perPartition(type: Metric['type'], help: string, of: (jobs: Jobs) => nu
   )
 }
 
-function perSubscription(help: string, field: 'missed' | 'isFull'): Metric {
+function perSubscription(
+  help: string,
+  valueIn: (subscription: NonNullable<Jobs['subscription']>) => number,
+): Metric {
   return perBroker('gauge', help, ({ jobStores = [] }) =>
     jobStores.flatMap(({ topic, jobs }) =>
-      jobs?.subscription ? { labels: { topic }, value: Number(jobs.subscription[field]) } : [],
+      jobs?.subscription ? { labels: { topic }, value: valueIn(jobs.subscription) } : [],
     ),
   )
 }
@@ -129,13 +132,23 @@ export const queueMetrics: Metrics = {
     'Active jobs that show no sign of progress, and are not known to take so long',
     ({ overdue = 0 }) => overdue,
   ),
+  klamm_queue_invalid_jobs: perPartitionBy(
+    'state',
+    'gauge',
+    'Jobs that a schema has rejected, and that wait for another build or are dead letters',
+    ({ invalid }) => invalid ?? {},
+  ),
   klamm_subscription_missed_events: perSubscription(
     'Events that the topic deleted before the subscription read them',
-    'missed',
+    ({ missed }) => missed,
+  ),
+  klamm_subscription_passed_over_events: perSubscription(
+    'Events that had no handler, and that are neither delivered nor dropped yet',
+    ({ passedOver }) => passedOver?.count ?? 0,
   ),
   klamm_subscription_full: perSubscription(
     '1 while the subscription has too many unfinished jobs to read further events',
-    'isFull',
+    ({ isFull }) => Number(isFull),
   ),
   klamm_queue_oldest_waiting_seconds: perPartition(
     'gauge',

@@ -311,6 +311,7 @@ function claimedJobOf(store: Store, job: Job, groups?: number): Writable<Claimed
     steps: stepsOf(store, job),
     stepEnds: job.extras?.stepEnds,
     replay: job.extras?.replay,
+    isLate: job.extras?.isLate,
     patienceMs: job.extras?.wake?.[0] === job.start - 1 ? job.extras.wake[1] : undefined,
     output: writtenOutputOf(store, job),
     logLines: job.extras?.logLines,

@@ -85,7 +85,13 @@ export function holdAtStep(store: Store, { since }: Worker, job: Job, hold: Step
   return moveTo(store, job, [...entries.filter(each => !isHolder(each)), ...next], hold)
 }
 
-function moveTo(store: Store, job: Job, entries: string[], hold: StepHold | undefined): boolean {
+/** Returns false if the store has no room for another section. */
+export function moveTo(
+  store: Store,
+  job: Job,
+  entries: string[],
+  hold: StepHold | undefined,
+): boolean {
   const [by = '', sections] = [declinersOf(entries), Object.keys(store.meta.declined ?? {})]
   const hasRoom = sections.length < maxSections || sections.includes(by)
   if (!hasRoom || !store.rules.declinesJobs) return false

@@ -43,6 +43,7 @@ import { takeIntent } from './id-checks.ts'
 import { receive } from './inbox.ts'
 import { cancelById, signalById } from './kept-changes.ts'
 import { keepRemoval } from './kept-removals.ts'
+import { settlePassedOver } from './late-events.ts'
 import { claimedJob } from './outcomes.ts'
 import { addLogLine, setProgress } from './progress.ts'
 import { retryJob, wrongState } from './redriving.ts'
@@ -177,6 +178,7 @@ const appliers: {
   setGroup: setGroupRules,
   subscribe,
   replay,
+  passedOver: settlePassedOver,
   setScheduler(store, { scheduler }) {
     if (scheduler.pattern !== undefined) store.rows.charge(patternCost)
     return setScheduler(store, scheduler)

@@ -13,7 +13,7 @@ import { suspicions } from '@klamm/protocol/suspicion'
 import { deleteDetail, extrasOf, isFinal, type Job, readJob, writeDetail } from '../state/job.ts'
 import { detailKey, kinds } from '../state/keys.ts'
 import { suspendOutput } from '../state/output.ts'
-import { endStepHold, moveJob } from '../state/states.ts'
+import { endStepHold, moveJob, setInvalid } from '../state/states.ts'
 import { countEvent, countRun } from '../state/statistics.ts'
 import { hasRoom, type Store } from '../state/store.ts'
 import { isStopping, isUndoing, pendingUndos } from '../state/undo-rows.ts'
@@ -24,6 +24,7 @@ import { noteInstance } from './crash-holds.ts'
 import { declineJob, holdAtStep, noteUnknownName } from './declining.ts'
 import { applyEffects, effectsRefusal } from './effects.ts'
 import { completeJob, type JobError, killJob, setError } from './endings.ts'
+import { offerToOthers } from './invalid-jobs.ts'
 import { hasTurn, loseRun, passTurn } from './key-runs.ts'
 import { noteFailure } from './last-error.ts'
 import { attemptsOf, backOff, postpone } from './retries.ts'
@@ -71,6 +72,7 @@ export function applyOutcome(
   if (noSpace !== undefined && refusal === noSpace) store.workers.needSpace.add(number)
   if (refusal !== undefined) return refusal
   job.settled = start
+  if (awaitsOtherSchema(store, worker, job, outcome)) return job.state
   if (outcome.is === 'released') {
     release(store, worker, job, outcome)
     return job.state
@@ -99,6 +101,16 @@ export function applyOutcome(
   else if (job.attemptsMade >= attemptsOf(store, job)) killJob(store, job, 'released', outcome)
   else if (!endIfReplaced(store, job)) backOff(store, job, outcome.retryAfterMs)
   return job.state
+}
+
+function awaitsOtherSchema(store: Store, worker: Worker, job: Job, outcome: JobOutcome): boolean {
+  if (outcome.is === 'failed' && outcome.schemaWaitMs !== undefined && store.rules.hasDeploysLevel)
+    return offerToOthers(store, worker, job, outcome, outcome.schemaWaitMs)
+  // A worker without the option reports a rejection as any other final failure.
+  const isUndecided =
+    outcome.is === 'released' ? !outcome.held : outcome.is === 'failed' && outcome.isFinal
+  if (job.extras?.invalid !== undefined && !isUndecided) setInvalid(store, job, undefined)
+  return false
 }
 
 function release(

@@ -8,6 +8,7 @@ import { nextFreeMs } from '../state/rate-window.ts'
 import type { Store } from '../state/store.ts'
 import { digitCount, numberAt } from '../table/core/key-parts.ts'
 import { agreesOnState, hasClaimable, queueHeldBy } from './claiming.ts'
+import { nextLateRead } from './late-events.ts'
 import { awaitedPosition } from './subscribing.ts'
 
 export interface PendingWork {
@@ -64,6 +65,9 @@ function underWay(store: Store): string[] {
   ) {
     phrases.push(`a free worker has not taken any of ${meta.counts.waiting} waiting job(s)`)
   }
+  const late = meta.subscription && awaitedPosition(store) && nextLateRead(store, meta.subscription)
+  if (late)
+    phrases.push(`late events are read at offset ${late.offset} of partition ${late.partition}`)
   if (meta.outbox > 0) {
     phrases.push(`${meta.outbox} of ${meta.message} message(s) to other queues are not delivered`)
   }

@@ -55,7 +55,7 @@ import {
   maxRead,
 } from './selection.ts'
 import { judge } from './stuck.ts'
-import { subscriptionSummary } from './subscribing.ts'
+import { subscriptionSummary, withoutEventNames } from './subscribing.ts'
 import { undoersOf } from './undoing.ts'
 
 export type ImmediateQuery = Exclude<
@@ -147,6 +147,7 @@ export function briefSummaryOf(store: Store): StoreSummary {
   const { stuck, unhandled, held, ...summary } = judgedSummaryOf(store)
   return {
     ...summary,
+    subscription: summary.subscription && withoutEventNames(summary.subscription),
     lastError: undefined,
     heldAfterCrash: undefined,
     unhandled: unhandled && { ...unhandled, names: [] },
@@ -178,6 +179,7 @@ export function summaryOf(store: Store): StoreSummary {
     isPaused: meta.isPaused,
     heldBy: heldBy ?? (isHeldByGroups ? 'groups' : isHeldByVersion ? 'version' : undefined),
     tooNew,
+    invalid: meta.invalid,
     ...(meta.subscription && { subscription: subscriptionSummary(store, meta.subscription) }),
     schedulers: meta.schedulers,
     states: store.rules.hasState ? (meta.states ?? 0) : undefined,

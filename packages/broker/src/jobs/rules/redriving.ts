@@ -32,6 +32,8 @@ export function retryJob(
     return true
   }
   if (!isFinal(job.state)) return false
+  // A dead letter that has held up its key runs before the key's later jobs.
+  const sequence = job.extras?.holdsKey ? job.sequence : 0
   if (job.extras?.undo?.state === 'failed') {
     if (from !== undefined) {
       return wrongState(
@@ -41,7 +43,7 @@ export function retryJob(
     }
     unlistJob(store, job)
     resumeUndoing(store, job, force)
-    return requeue(store, job, 'waiting')
+    return requeue(store, job, sequence, 'waiting')
   }
   const refusal = retryRefusal(store, job, from, force)
   if (refusal !== undefined) return refusal
@@ -56,7 +58,7 @@ export function retryJob(
   reopenFrom(store, job, from)
   if (job.extras !== undefined)
     job.extras.isReplaced = job.extras.supersededBy = job.extras.attemptsBefore = undefined
-  return requeue(store, job, reopenDependencies(store, job) > 0 ? 'blocked' : 'waiting')
+  return requeue(store, job, sequence, reopenDependencies(store, job) > 0 ? 'blocked' : 'waiting')
 }
 
 export function wrongState({ id, state }: Job, what: string): JobRefusal {
@@ -97,8 +99,8 @@ function retryRefusal(
   return outdatedRefusal(store, job)
 }
 
-function requeue(store: Store, job: Job, state: 'waiting' | 'blocked'): true {
-  Object.assign(job, { state, at: store.nowMs, sequence: 0, attemptsMade: 0, suspicion: 0 })
+function requeue(store: Store, job: Job, sequence: number, state: 'waiting' | 'blocked'): true {
+  Object.assign(job, { state, at: store.nowMs, sequence, attemptsMade: 0, suspicion: 0 })
   job.timestamp = Math.min(job.hasRecord ? job.timestamp : job.addedAt, store.nowMs)
   listJob(store, job)
   reportRetry(store, job)

@@ -36,6 +36,7 @@ const derived: readonly string[] = [
   kinds.priority,
   kinds.version,
   kinds.declined,
+  kinds.setAside,
 ]
 /** The kinds that are useless without their job's row. */
 const owned: readonly string[] = [kinds.payload, kinds.result, kinds.detail, kinds.output]
@@ -56,7 +57,12 @@ export function startRepair(store: Store, builtFrom: number): void {
   Object.assign(meta, { counts: noCounts(), retrying: 0, schedulers: 0, outbox: 0 })
   Object.assign(meta, { historyLength: 0, keptLength: 0, relog: undefined, repair: passes.clear })
   meta.referencedBytes = undefined
-  Object.assign(meta, { states: undefined, held: undefined, declined: undefined })
+  Object.assign(meta, {
+    states: undefined,
+    held: undefined,
+    declined: undefined,
+    invalid: undefined,
+  })
   const { subscription } = meta
   if (subscription) Object.assign(subscription, noEvents(subscription.unfinished.length))
   store.kind.resetCounts(store)

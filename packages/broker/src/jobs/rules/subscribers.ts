@@ -4,10 +4,17 @@
 import { declarationLimits } from '@klamm/protocol/declarations'
 import { type EventHandlers, subscriptionNoticeMs } from '@klamm/protocol/subscriptions'
 import { unhandledJobs } from '../state/declined.ts'
-import { listedJob } from '../state/job.ts'
+import { extrasOf, listedJob } from '../state/job.ts'
 import { listed } from '../state/listing.ts'
+import { moveJob } from '../state/states.ts'
 import type { Store } from '../state/store.ts'
-import { type SubscribedBuild, saveBuilds, subscribedBuilds } from '../state/subscription.ts'
+import {
+  everHandledNames,
+  type SubscribedBuild,
+  saveBuilds,
+  saveEverHandled,
+  subscribedBuilds,
+} from '../state/subscription.ts'
 import type { Worker } from '../state/workers.ts'
 import { quoted } from '../table/core/key-parts.ts'
 import { killJob } from './endings.ts'
@@ -27,6 +34,10 @@ export interface Subscribers {
   /** Those whose end is recent enough to report their skipped events. */
   readonly former: readonly SubscribedBuild[]
   readonly hasWorker: boolean
+  /** The name of a record without one, or the empty string. */
+  readonly unnamed: string
+  /** Undefined below `klamm.version` 8, where no event is passed over. */
+  readonly everHandled: readonly string[] | undefined
 }
 
 export function connectedWorkers({ workers }: Store): Worker[] {
@@ -41,22 +52,43 @@ export function subscribersOf(store: Store): Subscribers {
   const [builds, connected] = [subscribedBuilds(store), connectedBuilds(store)]
   const endedWithin = (ms: number) =>
     builds.filter(({ endedAt }) => endedAt !== undefined && store.nowMs - endedAt < ms)
+  const current = builds.filter(each => each.endedAt === undefined || connected.has(each.build))
   return {
-    current: builds.filter(({ build, endedAt }) => endedAt === undefined || connected.has(build)),
+    current,
+    unnamed: current.findLast(each => each.unnamed)?.unnamed ?? '',
+    everHandled: store.rules.hasDeploysLevel ? everHandledNames(store, builds) : undefined,
     lost: endedWithin(lostMs).filter(({ hasClosed }) => !hasClosed),
     former: endedWithin(subscriptionNoticeMs),
     hasWorker: builds.some(({ build }) => connected.has(build)),
   }
 }
 
-/** `wait`: the service is down, and its next build may have a handler. */
-export function verdictOn(
-  name: string,
-  { current, lost, hasWorker }: Subscribers,
-): 'job' | 'wait' | 'dead' | 'skip' {
+/**
+ * - `wait`: the service is down, and its next build may have a handler.
+ * - `pass`: the event gets no job now, but is remembered.
+ */
+type Verdict = 'job' | 'wait' | 'dead' | 'skip' | 'pass'
+
+export function verdictOn(name: string, subscribers: Subscribers): Verdict {
+  const { current, lost, hasWorker, everHandled } = subscribers
   if (current.some(handles(name))) return 'job'
   if (!hasWorker) return 'wait'
-  return lost.some(handles(name)) ? 'dead' : 'skip'
+  const skipsIt = ({ skips, known }: EventHandlers): boolean | undefined =>
+    skips?.includes(name) || (known?.includes(name) && !everHandled?.includes(name))
+  if (current.every(skipsIt)) return 'skip'
+  if (lost.some(handles(name)) && !awaitsHandler(name, subscribers)) return 'dead'
+  return everHandled === undefined ? 'skip' : 'pass'
+}
+
+/** Whether an event whose handler has gone waits for its return, and is no dead letter. */
+function awaitsHandler(name: string, { current, former }: Subscribers): boolean {
+  return [...current, ...former.filter(handles(name))].some(each => each.deliversLate)
+}
+
+/** Only these can have another verdict than a name that no build knows. */
+export function declaredNames({ current, lost }: Subscribers): string[] {
+  const lists = [...current, ...lost].flatMap(({ events, known, skips }) => [events, known, skips])
+  return [...new Set(lists.flatMap(names => names ?? []))]
 }
 
 export function handles(name: string): (build: EventHandlers) => boolean {
@@ -67,14 +99,23 @@ export function noHandlerError(name: string): string {
   return `the workers with a handler for the event ${quoted(name)} are gone; retry this job once one runs again`
 }
 
-export function addBuild(store: Store, { build, events, unnamed }: EventHandlers): void {
+export function addBuild(store: Store, handlers: EventHandlers): void {
+  const { build } = handlers
   const before = subscribedBuilds(store)
   const sequence = Math.max(0, ...before.map(each => each.sequence)) + 1
   const place = before.findIndex(each => each.build === build && each.endedAt === undefined)
   const builds = before.filter(each => each.build !== build)
-  builds.splice(place < 0 ? builds.length : place, 0, { sequence, build, events, unnamed })
+  builds.splice(place < 0 ? builds.length : place, 0, { sequence, ...handlers })
   const oldest = builds.findIndex(({ endedAt }) => endedAt !== undefined)
+  if (builds.length > maxBuilds && store.rules.hasDeploysLevel) saveEverHandled(store, builds)
   if (builds.length > maxBuilds) builds.splice(Math.max(0, oldest), 1)
+  saveBuilds(store, builds)
+}
+
+/** Completes a declaration from before an upgrade. The build stays as current as it is. */
+export function amendBuild(store: Store, handlers: EventHandlers): void {
+  const builds = subscribedBuilds(store)
+  for (const each of builds) if (each.build === handlers.build) Object.assign(each, handlers)
   saveBuilds(store, builds)
 }
 
@@ -109,18 +150,26 @@ export function endAbsentBuilds(store: Store, before: Absences, atMs: number): A
 }
 
 /**
- * Makes dead letters of some waiting jobs that only ended builds could run, to free their keys.
+ * Sets aside or kills some waiting jobs that only ended builds could run, to free their keys.
  * Returns the cursor for the next call, if there are more to look at.
  */
 export function sweepUnhandled(store: Store, cursor: string | undefined): string | undefined {
   const subscribers = subscribersOf(store)
   const isOrphan = ({ name }: { readonly name: string }): boolean =>
     subscribers.hasWorker && verdictOn(name, subscribers) !== 'job'
-  if (cursor === undefined && !unhandledJobs(store)?.names.some(isOrphan)) return undefined
+  // No worker declines a job whose version is too high for it.
+  const mayHideOrphan =
+    subscribers.former.some(({ endedAt }) => endedAt === store.nowMs) && store.meta.hasVersions
+  if (mayHideOrphan) cursor = undefined
+  else if (cursor === undefined && !unhandledJobs(store)?.names.some(isOrphan)) return undefined
   const page = listed(store, { state: 'waiting', cursor }, jobsPerSweep)
   for (const { number } of page) {
     const job = listedJob(store, number)
-    if (isOrphan(job)) killJob(store, job, 'rejected', { error: noHandlerError(job.name) })
+    if (!isOrphan(job)) continue
+    if (job.extras?.event && awaitsHandler(job.name, subscribers)) {
+      extrasOf(job).isSetAside = true
+      moveJob(store, job, 'blocked')
+    } else killJob(store, job, 'rejected', { error: noHandlerError(job.name) })
   }
   return page.length < jobsPerSweep ? undefined : page.at(-1)?.cursor
 }

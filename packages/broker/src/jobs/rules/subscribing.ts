@@ -18,8 +18,10 @@ import { seek } from '../state/subscription.ts'
 import { newJob } from './adding.ts'
 import { hasClaimable, queueHeldBy } from './claiming.ts'
 import { killJob } from './endings.ts'
+import { clipPeriods, dueNames, PassingOver, passedOverOf } from './passing-over.ts'
 import {
   addBuild,
+  amendBuild,
   connectedWorkers,
   handles,
   noHandlerError,
@@ -44,6 +46,8 @@ export interface TopicEntry {
   readonly partition: number
   readonly nextOffset: number
   readonly leaderEpoch: number
+  /** The log starts at `nextOffset`. */
+  readonly isDeleted?: true
   /** Missing for markers, and aborted or compacted records. The job's name may be empty. */
   readonly event?:
     | (Pick<ProducedJob, 'job' | 'timestamp' | 'error'> & Pick<NewJob, 'once'>)
@@ -52,19 +56,25 @@ export interface TopicEntry {
 
 export function subscribe(
   store: Store,
-  { handlers, from }: JobOperations['subscribe'][0],
+  { handlers, from, amends }: JobOperations['subscribe'][0],
 ): boolean | JobRefusal {
   const { meta, rules } = store
-  if (meta.subscription === undefined) {
+  const { known, skips, deliversLate, deadHoldsKey } = handlers
+  if (!rules.hasDeploysLevel && (known ?? skips ?? deliversLate ?? deadHoldsKey) !== undefined)
+    return invalid('this declaration needs klamm.version 8')
+  let own = meta.subscription
+  if (own === undefined) {
     if (!rules.hasSubscriptionsLevel) return invalid('a subscription needs klamm.version 7')
     if (meta.totals.added > 0)
       return invalid('it is in use as an ordinary queue; give the subscription another name')
     if (from === undefined) return false
     const refusal = positionRefusal(store, from)
     if (refusal !== undefined) return refusal
-    seek(store, from)
+    own = seek(store, from)
   }
-  addBuild(store, handlers)
+  if (amends) amendBuild(store, handlers)
+  else addBuild(store, handlers)
+  own.deadHoldsKey = deadHoldsKey
   return true
 }
 
@@ -75,8 +85,9 @@ export function replay(store: Store, { from }: JobOperations['replay'][0]): bool
   if (refusal !== undefined) return refusal
   if (from.offsets.some((offset, i) => offset < (own.offsets[i] ?? 0)))
     own.rewinds = (own.rewinds ?? 0) + 1
-  own.missed = own.skipped = own.reset = own.nameless = undefined
+  own.missed = own.skipped = own.reset = own.nameless = own.forgotten = undefined
   seek(store, from)
+  clipPeriods(store, own)
   return true
 }
 
@@ -88,7 +99,7 @@ function positionRefusal({ rules }: Store, from: TopicPosition): JobRefusal | un
   return { refused: 'INVALID_PARTITIONS', message }
 }
 
-function invalid(message: string): JobRefusal {
+export function invalid(message: string): JobRefusal {
   return { refused: 'INVALID_REQUEST', message }
 }
 
@@ -97,12 +108,22 @@ function reaches(own: Subscription, limit: keyof typeof subscriptionLimits): boo
   return own.jobs >= jobs || own.length >= length
 }
 
+export function roomForJobs(own: Subscription): number {
+  return reaches(own, 'most') ? 0 : subscriptionLimits.most.jobs - own.jobs
+}
+
 /** Whether to call `addEvents` with entries that begin with this one. */
-export function wantsEntry(store: Store, own: Subscription, { event }: TopicEntry): boolean {
+export function wantsEntry(
+  store: Store,
+  own: Subscription,
+  { event }: Partial<TopicEntry>,
+): boolean {
   // Malformed events end at once, but their copies wait in the outbox.
   if (reaches(own, 'most') || store.meta.outbox >= subscriptionLimits.readAhead.jobs) return false
   if (reaches(own, 'readAhead') && !hasIdleWorker(store)) return false
-  return event === undefined || judge(own, event, subscribersOf(store)) !== 'wait'
+  if (event === undefined) return true
+  const subscribers = subscribersOf(store)
+  return judge(own, event, subscribers, dueNames(store, own, subscribers)) !== 'wait'
 }
 
 /** Where it reads on, if a further event would run now. */
@@ -121,9 +142,11 @@ function hasIdleWorker(store: Store): boolean {
 /** Returns the number of entries that it has taken. */
 export function addEvents(store: Store, own: Subscription, entries: readonly TopicEntry[]): number {
   const subscribers = subscribersOf(store)
+  const due = dueNames(store, own, subscribers)
+  const passing = new PassingOver(store, own, subscribers)
   let count = 0
   for (const { partition, nextOffset, leaderEpoch, event } of entries) {
-    const verdict = event && judge(own, event, subscribers)
+    const verdict = event && judge(own, event, subscribers, due)
     if (verdict === 'wait' || reaches(own, 'most')) break
     assert(nextOffset > (own.offsets[partition] ?? nextOffset), 'an event must be read once')
     own.offsets[partition] = nextOffset
@@ -131,29 +154,50 @@ export function addEvents(store: Store, own: Subscription, entries: readonly Top
     count += 1
     if (event === undefined || verdict === undefined) continue
     own.nameless = verdict.name === '' && verdict.error ? (own.nameless ?? 0) + 1 : undefined
-    if (verdict.isSkipped) {
-      const at = subscribers.former.findLast(handles(verdict.name))?.endedAt
-      if (at !== undefined) countSkipped(own, at, Math.max(0, event.timestamp))
+    const { name, omission } = verdict
+    if (omission !== 'pass') passing.settled(name)
+    // The relay of an outbox may write a row again. A replay runs it once more.
+    const once = omission === 'skip' ? undefined : event.once
+    if (once && !takeToken(store, `${own.rewinds ?? 0} ${once[0]}`, once[1])) {
+      if (omission === 'pass') passing.repeated(partition)
       continue
     }
-    // The relay of an outbox may write a row again. A replay runs it once more.
-    if (event.once && !takeToken(store, `${own.rewinds ?? 0} ${event.once[0]}`, event.once[1]))
-      continue
-    // An event has none of the options that `admit` is for, and its id is new.
-    const job = newJob(store, { ...event.job, name: verdict.name })
-    // A record in the queue's topic would show the event to those who may not read its own.
-    job.hasRecord = true
-    if (event.timestamp >= 0) job.timestamp = Math.min(event.timestamp, store.nowMs)
-    job.extras = { event: [partition, job.length] }
-    listJob(store, job)
-    if (verdict.error !== undefined) killJob(store, job, 'rejected', { error: verdict.error })
+    if (omission === undefined) addEventJob(store, partition, event, verdict)
+    else if (omission === 'pass' || !store.rules.hasDeploysLevel) {
+      const at = subscribers.former.findLast(handles(name))?.endedAt
+      if (at !== undefined) countSkipped(own, at, Math.max(0, event.timestamp), omission === 'pass')
+    }
+    if (omission === 'pass') passing.passed(name, partition, nextOffset - 1)
   }
+  passing.save()
   saveMeta(store)
   return count
 }
 
-function countSkipped(own: Subscription, endedAt: number, timestamp: number): void {
+export function addEventJob(
+  store: Store,
+  partition: number,
+  event: NonNullable<TopicEntry['event']>,
+  { name, error, isLate }: Judged & { readonly isLate?: true },
+): void {
+  // An event has none of the options that `admit` is for, and its id is new.
+  const job = newJob(store, { ...event.job, name })
+  // A record in the queue's topic would show the event to those who may not read its own.
+  job.hasRecord = true
+  if (event.timestamp >= 0) job.timestamp = Math.min(event.timestamp, store.nowMs)
+  job.extras = { event: [partition, job.length], isLate }
+  listJob(store, job)
+  if (error !== undefined) killJob(store, job, 'rejected', { error })
+}
+
+function countSkipped(
+  own: Subscription,
+  endedAt: number,
+  timestamp: number,
+  isRemembered: boolean,
+): void {
   const isRecent = own.skipped !== undefined && endedAt - own.skipped.at < subscriptionNoticeMs
+  if (!isRecent) own.remembersSkipped = isRemembered || undefined
   const { count = 0, since = timestamp, at = 0 } = (isRecent && own.skipped) || {}
   own.skipped = { count: count + 1, since: Math.min(since, timestamp), at: Math.max(at, endedAt) }
 }
@@ -162,13 +206,22 @@ function lacksNames({ nameless = 0 }: Subscription): boolean {
   return nameless >= subscriptionLimits.readAhead.jobs
 }
 
-/** The name of the event's job, and why that is a dead letter. */
+interface Judged {
+  readonly name: string
+  /** Why its job is a dead letter. */
+  readonly error?: string | undefined
+  /** Set if it gets no job. */
+  readonly omission?: 'skip' | 'pass'
+}
+
 function judge(
   own: Subscription,
   { job, error }: NonNullable<TopicEntry['event']>,
   subscribers: Subscribers,
-): 'wait' | Readonly<{ name: string; error?: string | undefined; isSkipped?: true }> {
-  const name = job.name || (subscribers.current.findLast(each => each.unnamed)?.unnamed ?? '')
+  due: readonly string[],
+): 'wait' | Judged {
+  const name = job.name || subscribers.unnamed
+  if (due.includes(name)) return 'wait'
   const verdict = verdictOn(name, subscribers)
   if (verdict === 'job') return { name, error }
   // Otherwise a whole topic without names would be copied into dead letters.
@@ -178,11 +231,12 @@ function judge(
       name,
       error: error ?? `the record must have the event's name in the header ${eventHeader}`,
     }
-  return verdict === 'dead' ? { name, error: noHandlerError(name) } : { name, isSkipped: true }
+  return verdict === 'dead' ? { name, error: noHandlerError(name) } : { name, omission: verdict }
 }
 
 export function subscriptionSummary(store: Store, own: Subscription): SubscriptionSummary {
-  const { current } = subscribersOf(store)
+  const subscribers = subscribersOf(store)
+  const { current } = subscribers
   const names = new Set(current.flatMap(({ events }) => events ?? []))
   const unreadable = [...(store.readFailures ?? [])].flatMap(([partition, sinceMs]) =>
     store.monotonicMs - sinceMs >= unreadableMs ? partition : [],
@@ -195,10 +249,19 @@ export function subscriptionSummary(store: Store, own: Subscription): Subscripti
     missed: own.missed,
     notices: {
       skipped: own.skipped,
+      passedOver: passedOverOf(store, own, subscribers),
+      forgotten: own.forgotten,
+      heldKeys: own.heldKeys,
       reset: own.reset,
       unreadable: unreadable.length > 0 ? unreadable : undefined,
       lacksNames: lacksNames(own) || undefined,
     },
     isFull: reaches(own, 'most'),
   }
+}
+
+/** The names of passed-over events come from the topic's records. */
+export function withoutEventNames({ notices, ...rest }: SubscriptionSummary): SubscriptionSummary {
+  const passedOver = notices.passedOver && { ...notices.passedOver, names: [] }
+  return { ...rest, notices: { ...notices, passedOver } }
 }

@@ -23,13 +23,14 @@ import type { Worker } from './workers.ts'
  * - `old`: those without `Worker.since`, because the job is exact.
  * - `=123`: the one with this `since`, which has held it.
  * - `<123`: the same and, while that one is connected, all that have started before it.
+ * - `@123`: all but the one with this `Worker.hash`, while that is connected.
  */
 export type Decliners = string
 
 export const oldWorkers = 'old'
 
 /** What decides the sections that a worker reads. */
-export type Reader = Partial<Pick<Worker, 'build' | 'since'>>
+export type Reader = Partial<Pick<Worker, 'build' | 'since' | 'hash'>>
 
 export function declinersOf(entries: readonly string[]): Decliners | undefined {
   return entries.length === 0 ? undefined : `,${[...new Set(entries)].sort()},`
@@ -43,9 +44,25 @@ export function isHolder(entry: string): boolean {
   return entry[0] === '=' || entry[0] === '<'
 }
 
-export function excludes(store: Store, decliners: Decliners, { build, since }: Reader): boolean {
+export function offerTo({ hash }: Worker): string {
+  return `@${hash}`
+}
+
+export function isOffer(entry: string): boolean {
+  return entry[0] === '@'
+}
+
+export function excludes(
+  store: Store,
+  decliners: Decliners,
+  { build, since, hash }: Reader,
+): boolean {
   return entriesOf(decliners).some(entry => {
     if (entry === oldWorkers) return since === undefined
+    if (isOffer(entry)) {
+      const chosen = [...store.workers.byId.values()].find(each => offerTo(each) === entry)
+      return chosen?.isDisconnected === false && chosen.hash !== hash
+    }
     if (!isHolder(entry)) return Number(entry) === build
     const holder = Number(entry.slice(1))
     if (since === undefined || since >= holder || entry[0] === '=') return since === holder

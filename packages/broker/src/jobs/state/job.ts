@@ -83,6 +83,12 @@ export interface Extras {
   isProduced?: boolean | undefined
   /** In a subscription: the partition of its event, and what it counts towards the size limit. */
   event?: readonly [partition: number, length: number] | undefined
+  /** Set while an event is blocked, outside its key's order, because its handler has gone. */
+  isSetAside?: true | undefined
+  /** See `ClaimedJob.isLate`. */
+  isLate?: true | undefined
+  /** When a schema first rejected it, and the `Worker.hash` of the workers whose schemas have. */
+  invalid?: { readonly at: number; readonly by: readonly number[] } | undefined
   /** The dependencies that the job still waits for; undefined if it has none. */
   pending?: number | undefined
   /** Whether it runs although a dependency is dead or cancelled. */
@@ -132,7 +138,7 @@ export interface Extras {
   heldUntil?: number | undefined
   /** When a waiting job became due, if its `at` is earlier because of its place in the order. */
   dueAt?: number | undefined
-  /** Set while a delayed or suspended job of an ordered queue holds up its key. */
+  /** Set while a delayed, suspended or dead job of an ordered queue holds up its key. */
   holdsKey?: boolean | undefined
   /** It has completed with a change of state or with enqueued jobs, which must not be repeated. */
   hasEffects?: boolean | undefined

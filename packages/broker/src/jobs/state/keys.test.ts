@@ -14,7 +14,8 @@ test('each kind of row has the key that it was released with', () => {
   expect(listed(kinds).sort()).toEqual(
     words(`A=waiter
       B=bullmq Bd=bullmqDeduplication Bm=bullmqMetrics Bn=bullmqNext Bs=bullmqScheduler
-      C=declaration D=declined E=event F=subscribed H=statistics
+      C=declaration D=declined E=event F=subscribed
+      Fh=everHandled Fp=period G=setAside H=statistics
       I=earlier K=skipped M=meta N=version O=output P=priority R=related
       S=keyState T=continuingTurn
       W=continuing Y=held a=active b=blocked c=completed d=delayed e=timer

@@ -137,6 +137,14 @@ export const kinds = {
   // Owner: state/subscription.ts
   /** Nothing. The list of `SubscribedBuild`. */
   subscribed: 'F',
+  /** Nothing. The names for which any build has had a handler. */
+  everHandled: 'Fh',
+  /** Job name, job number. A job with `Extras.isSetAside`. */
+  setAside: 'G',
+
+  // Owner: state/passed-over.ts
+  /** Its number. `Period`. */
+  period: 'Fp',
 
   // Owner: rules/sessions.ts
   /** Session name. The sequence and the results of its last request. */

@@ -2,6 +2,7 @@
 // is stored as JSON, so the names of the fields are a stored format. Only a field's owner assigns
 // it; see `keys.ts`.
 
+import type { InvalidJobs } from '@klamm/protocol/job-holds'
 import type { JobState } from '@klamm/protocol/jobs'
 import type { SubscriptionNotices } from '@klamm/protocol/subscriptions'
 import type { Rows } from '../table/core/rows.ts'
@@ -29,6 +30,8 @@ export interface Meta {
   retrying: number
   /** The number of `held` rows. Missing if there is none. */
   held?: number | undefined
+  /** The jobs with `Extras.invalid`. Missing if there is none. */
+  invalid?: InvalidJobs | undefined
   /** The size of the completed and cancelled jobs. */
   historyLength: number
   /** The last `Job.sequence`. */
@@ -155,6 +158,14 @@ export interface Subscription {
   /** The latest events in a row that were dead letters for lack of a name. */
   nameless?: number | undefined
   skipped?: SubscriptionNotices['skipped']
+  /** All of `skipped` are also passed over, so the notice ends with their delivery. */
+  remembersSkipped?: true | undefined
+  forgotten?: SubscriptionNotices['forgotten']
+  /** The jobs with `Extras.isSetAside`, which do not count as unfinished. */
+  setAside?: { readonly name: string; count: number; isDropped?: true }[] | undefined
+  /** The `EventHandlers.deadHoldsKey` of the last process to subscribe. */
+  deadHoldsKey?: boolean | undefined
+  heldKeys?: SubscriptionNotices['heldKeys']
   reset?: SubscriptionNotices['reset']
   /** See `SubscriptionSummary.missed`. */
   missed?: { readonly count: number; readonly at: number } | undefined

@@ -12,9 +12,11 @@ import {
   declinersOf,
   entriesOf,
   isHolder,
+  isOffer,
 } from './declined.ts'
 import { isOrderKey, openGroup, settleGroup } from './groups.ts'
 import {
+  type Extras,
   extrasOf,
   groupOf,
   isFinal,
@@ -30,7 +32,7 @@ import { kinds, priorityPart, waitingPrefix } from './keys.ts'
 import type { Meta } from './meta.ts'
 import { rawPayloadOf } from './payloads.ts'
 import type { Store } from './store.ts'
-import { countUnfinished } from './subscription.ts'
+import { countInSubscription } from './subscription.ts'
 import { clearTimer, dueAt, setTimer } from './timers.ts'
 import { countVersion, stateVersion, useVersions, versionPart } from './versions.ts'
 
@@ -50,7 +52,8 @@ export function moveJob(store: Store, job: Job, state: JobState, at: number = st
     job.extras.stateHash ??= stateHash(store, groupOf(job))
   }
   // A job that has started must end before the next one with its key starts, however it waits.
-  if (mayHold && (state === 'delayed' || state === 'suspended')) {
+  const deadHolds = state === 'dead' && store.meta.subscription?.deadHoldsKey
+  if (mayHold && (state === 'delayed' || state === 'suspended' || deadHolds)) {
     if (isOrderKey(store, groupOf(job))) job.extras = { ...job.extras, holdsKey: true }
   }
   if (list(store, job) || wasInGroup) settleGroup(store, openGroup(store, groupOf(job)))
@@ -115,6 +118,18 @@ export function endStepHold(store: Store, job: Job): void {
   const declinedBy = declinersOf(entriesOf(job.extras.declinedBy).filter(each => !isHolder(each)))
   if (job.state === 'waiting') listAsDeclined(store, job, declinedBy, undefined)
   else Object.assign(job.extras, { declinedBy, stepHold: undefined })
+}
+
+/** For a listed job, which the caller saves. */
+export function setInvalid(store: Store, job: Job, invalid: Extras['invalid']): void {
+  if (!invalid !== !job.extras?.invalid) countInvalid(store, job, invalid ? 1 : -1)
+  extrasOf(job).invalid = invalid
+}
+
+function countInvalid({ meta }: Store, { state }: Job, step: 1 | -1): void {
+  const counts = { waiting: 0, dead: 0, ...meta.invalid }
+  counts[state === 'dead' ? 'dead' : 'waiting'] += step
+  meta.invalid = counts.waiting + counts.dead > 0 ? counts : undefined
 }
 
 function setMinVersion(job: Job, version: number): void {
@@ -226,6 +241,16 @@ function list(store: Store, job: Job): boolean {
   if (state !== 'waiting' && job.extras?.dueAt !== undefined) job.extras.dueAt = undefined
   if (job.extras?.declinedBy && state !== 'waiting' && state !== 'active')
     job.extras.declinedBy = job.extras.stepHold = undefined
+  if (job.extras?.declinedBy && state === 'active')
+    job.extras.declinedBy = declinersOf(
+      entriesOf(job.extras.declinedBy).filter(each => !isOffer(each)),
+    )
+  if (job.extras?.isSetAside && state !== 'blocked') job.extras.isSetAside = undefined
+  if (
+    job.extras?.invalid &&
+    (isInHistory(state) || (job.unlistedFrom === 'dead' && state !== 'dead'))
+  )
+    job.extras.invalid = undefined
   saveJob(store, job)
   meta.counts[state] += 1
   return count(store, job, 1)
@@ -264,7 +289,8 @@ function count(store: Store, job: Job, step: 1 | -1): boolean {
   const { state } = job
   if (isInHistory(state)) meta.historyLength += step * lengthInHistory(job)
   if (state === 'delayed' && job.attemptsMade > 0) meta.retrying += step
-  if (!isFinal(state)) countUnfinished(store, job, step)
+  if (meta.subscription !== undefined) countInSubscription(store, meta.subscription, job, step)
+  if (job.extras?.invalid !== undefined) countInvalid(store, job, step)
   if (isHeld(job)) countHeld(store, job, step)
   if (state === 'waiting' && job.extras?.hasSuspended === true) countContinuing(store, job, step)
   if (state === 'waiting' && job.priority !== 0) store.kind.countPriority(store, job.priority, step)

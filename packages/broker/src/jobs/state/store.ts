@@ -18,6 +18,7 @@ import type { OldClients, QueueKind } from './adapters.ts'
 import type { Instances } from './instances.ts'
 import type { Meta } from './meta.ts'
 import type { UnloggedPayload } from './payloads.ts'
+import type { Period } from './period.ts'
 import type { Starts } from './rate-window.ts'
 import type { Statistics } from './statistics.ts'
 import { Watchers } from './watchers.ts'
@@ -207,6 +208,8 @@ export interface Store extends Omit<StoreOptions, 'rules'> {
   readonly watchers: Watchers
   /** For a subscription, by partition of its topic: the monotonic time since which reads fail. */
   readFailures?: ReadonlyMap<number, number> | undefined
+  /** For `passed-over.ts`: a copy of its rows, once they were read. */
+  periods?: Period[]
   /** For `builds.ts`: the monotonic times of each build's first and last heartbeat in a row. */
   builds: Map<string, { readonly firstMs: number; readonly lastMs: number }> | undefined
 }

@@ -2,7 +2,8 @@
 // subscribed. Both are JSON, so the names of the fields are a stored format.
 
 import type { EventHandlers, TopicPosition } from '@klamm/protocol/subscriptions'
-import type { Job } from './job.ts'
+import { digits, quoted } from '../table/core/key-parts.ts'
+import { isFinal, type Job } from './job.ts'
 import { kinds } from './keys.ts'
 import { type Subscription, saveMeta } from './meta.ts'
 import type { Store } from './store.ts'
@@ -26,6 +27,23 @@ export function saveBuilds({ rows }: Store, builds: readonly SubscribedBuild[]):
   if (text !== rows.get(kinds.subscribed)) rows.set(kinds.subscribed, text)
 }
 
+/** Beyond this many, the name whose handler has been gone for longest is forgotten. */
+const maxEverHandled = 2_000
+
+export function everHandledNames({ rows }: Store, builds: readonly EventHandlers[]): string[] {
+  const recent = builds.flatMap(({ events }) => events ?? [])
+  return [...new Set([...recent, ...(rows.read<string[]>(kinds.everHandled) ?? [])])]
+}
+
+/** Call before a build leaves the list. */
+export function saveEverHandled(store: Store, builds: readonly EventHandlers[]): void {
+  store.rows.write(kinds.everHandled, everHandledNames(store, builds).slice(0, maxEverHandled))
+}
+
+export function countMissed({ nowMs }: Store, own: Subscription, count: number): void {
+  if (count > 0) own.missed = { count: (own.missed?.count ?? 0) + count, at: nowMs }
+}
+
 /** Creates the subscription, or starts its next generation. */
 export function seek(store: Store, { topicId, offsets }: TopicPosition): Subscription {
   const { meta } = store
@@ -46,7 +64,7 @@ export function addPartitions(store: Store, own: Subscription, offsets: readonly
 /** For a partition whose log no longer has the position: it starts later, or was truncated. */
 export function resetOffset(store: Store, own: Subscription, partition: number, to: number): void {
   const count = to - (own.offsets[partition] ?? 0)
-  if (count > 0) own.missed = { count: (own.missed?.count ?? 0) + count, at: store.nowMs }
+  if (count > 0) countMissed(store, own, count)
   else {
     own.generation += 1
     own.reset = { reason: 'truncated', at: store.nowMs }
@@ -56,17 +74,40 @@ export function resetOffset(store: Store, own: Subscription, partition: number, 
   saveMeta(store)
 }
 
-/** Call when an unfinished job enters or leaves the list of its state. */
-export function countUnfinished({ meta }: Store, { extras }: Job, step: 1 | -1): void {
-  const own = meta.subscription
-  if (own === undefined || extras?.event === undefined) return
+/** Call when a job of a subscription enters or leaves the list of its state. */
+export function countInSubscription(store: Store, own: Subscription, job: Job, step: 1 | -1): void {
+  const { state, extras } = job
+  if (state === 'dead' && extras?.holdsKey) own.heldKeys = (own.heldKeys ?? 0) + step || undefined
+  if (isSetAside(job)) countSetAside(store, own, job, step)
+  if (isFinal(state) || isSetAside(job) || extras?.event === undefined) return
   const [partition, length] = extras.event
   own.unfinished[partition] = (own.unfinished[partition] ?? 0) + step
   own.jobs += step
   own.length += step * length
 }
 
+function isSetAside({ state, extras }: Job): boolean {
+  return state === 'blocked' && extras?.isSetAside === true
+}
+
+export function setAsidePrefix(name: string): string {
+  return kinds.setAside + quoted(name)
+}
+
+function countSetAside({ rows }: Store, own: Subscription, job: Job, step: 1 | -1): void {
+  const { name, number } = job
+  if (step === 1) rows.set(setAsidePrefix(name) + digits(number), '1')
+  else rows.delete(setAsidePrefix(name) + digits(number))
+  const counted = own.setAside?.find(each => each.name === name) ?? { name, count: 0 }
+  counted.count += step
+  const all = [...new Set([...(own.setAside ?? []), counted])].filter(({ count }) => count > 0)
+  own.setAside = all.length > 0 ? all : undefined
+}
+
 /** The counts before any job is listed. */
-export function noEvents(partitions = 0): Pick<Subscription, 'unfinished' | 'jobs' | 'length'> {
-  return { unfinished: Array.from({ length: partitions }, () => 0), jobs: 0, length: 0 }
+export function noEvents(
+  partitions = 0,
+): Pick<Subscription, 'unfinished' | 'jobs' | 'length' | 'setAside' | 'heldKeys'> {
+  const unfinished = Array.from({ length: partitions }, () => 0)
+  return { unfinished, jobs: 0, length: 0, setAside: undefined, heldKeys: undefined }
 }

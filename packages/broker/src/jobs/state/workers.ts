@@ -1,6 +1,7 @@
 // The workers that a leader knows, with their claims. One lease covers all claims of a worker. It
 // is not stored: a new leader starts a full one.
 
+import { murmur2 } from '@klamm/base'
 import type { Claim, ClaimJobsResult } from '@klamm/protocol/jobs'
 import { brokerOfWorker, suspicions } from '@klamm/protocol/suspicion'
 import type { Ending } from './job.ts'
@@ -10,6 +11,8 @@ export const shareWorkerPrefix = 'share-member:'
 
 export interface Worker {
   readonly id: string
+  /** Of its id, for the rows that name many workers. */
+  readonly hash: number
   /** Shown with its jobs. */
   readonly label: string
   /** The broker that ends with the worker's process. */
@@ -90,6 +93,7 @@ export class Workers {
     if (worker === undefined) {
       worker = {
         id,
+        hash: murmur2(Uint8Array.from(id, each => each.charCodeAt(0))) >>> 0,
         label,
         instance: brokerOfWorker(id),
         version,

@@ -3,6 +3,7 @@
 import { Buffer } from 'node:buffer'
 import {
   type BatchHeader,
+  headerInteger,
   headerText,
   isControlBatch,
   isTransactionalBatch,
@@ -11,9 +12,17 @@ import {
   RecordsError,
   readBatchHeader,
   splitBatches,
+  textHeader,
 } from '@klamm/protocol'
 import { jobLimits } from '@klamm/protocol/jobs'
-import { eventHeader, eventJobId, onceHeader } from '@klamm/protocol/subscriptions'
+import {
+  eventHeader,
+  eventIdHeader,
+  eventJobId,
+  eventVersionHeader,
+  foreignEventId,
+  onceHeader,
+} from '@klamm/protocol/subscriptions'
 import type { TopicEntry } from '../rules/subscribing.ts'
 import {
   type ProducedRecord,
@@ -36,7 +45,7 @@ const orderedQueue = { isOrdered: true, hasState: false }
 export function* entriesOf(
   topic: string,
   all: readonly Fetched[],
-  { offsets, generation }: Subscription,
+  { offsets, generation }: Pick<Subscription, 'offsets' | 'generation'>,
 ): Generator<TopicEntry[]> {
   let entries: TopicEntry[] = []
   let bytes = 0
@@ -109,12 +118,26 @@ function eventOf(
   record: ProducedRecord,
 ): TopicEntry['event'] {
   const headers = record.headers.filter(({ key }) => !reservedHeader.test(key))
+  const [position, once] = [{ topic, partition, offset: record.offset }, onceOf(topic, record)]
+  const eventId = ownIdOf(topic, record) ?? once?.[0] ?? foreignEventId(position, record.timestamp)
+  headers.push(textHeader(eventIdHeader, eventId))
   const plain = { ...record, key: record.key?.length ? record.key : null, headers }
   const place = { topicName: topic, partitionIndex: partition }
   const { job, timestamp, error } = producedJobOf(place, plain, orderedQueue)
-  const id = eventJobId({ topic, partition, offset: record.offset }, generation)
+  const id = eventJobId(position, generation)
   const name = headerText(record.headers, eventHeader)?.slice(0, jobLimits.labelLength) ?? ''
-  return { job: { ...job, id, name }, timestamp, error, once: onceOf(topic, record) }
+  const version = headerInteger(record.headers, eventVersionHeader) ?? 0
+  const isValid = version <= jobLimits.version
+  const rules = isValid && version > 0 ? { ...job.rules, version } : job.rules
+  return { job: { ...job, id, name, rules }, timestamp, error: isValid ? error : badVersion, once }
+}
+
+const badVersion = `the header ${eventVersionHeader} must be an integer up to ${jobLimits.version}`
+
+function ownIdOf(topic: string, { headers }: ProducedRecord): string | undefined {
+  const [, id, own] =
+    /^(\S{1,128})(?: (\S+))?$/.exec(headerText(headers, eventIdHeader) ?? '') ?? []
+  return (own ?? topic) === topic ? id : undefined
 }
 
 function onceOf(topic: string, { headers }: ProducedRecord): [string, number] | undefined {

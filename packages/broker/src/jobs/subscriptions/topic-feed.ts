@@ -1,6 +1,8 @@
 // The part of a store's leader that runs a subscription: it keeps a reader on the topic, and ends
 // the builds that are gone. See docs/internals/design/subscriptions.md.
 
+import { reviewPassedOver } from '../rules/late-events.ts'
+import { missPeriods } from '../rules/passing-over.ts'
 import {
   type Absences,
   connectedWorkers,
@@ -35,7 +37,7 @@ export class TopicFeed implements LeaderPart {
     const own = this.#leader.store.meta.subscription
     if (own === undefined) return
     this.#follow(own)
-    this.#review()
+    this.#review(own)
     this.#reader?.storeChanged()
   }
 
@@ -53,6 +55,7 @@ export class TopicFeed implements LeaderPart {
     // A leader's metadata is never older than that of the one before, so the topic is a new one.
     if (source !== undefined && source.topicId !== own.topicId) {
       own.reset = { reason: 'recreated', at: store.nowMs }
+      missPeriods(store, own)
       seek(store, { topicId: source.topicId, offsets: source.leaders.map(() => 0) })
     }
     const inputs = [source, own.generation, own.offsets.length]
@@ -62,7 +65,7 @@ export class TopicFeed implements LeaderPart {
     this.#reader = source && new TopicReader(this.#leader, this.#services, own, source).start()
   }
 
-  #review(): void {
+  #review(own: Subscription): void {
     const { store } = this.#leader
     // A test can skip time at any moment, so it needs each absence noted at once.
     const skippedMs = this.#leader.clock.skippedMs?.() ?? 0
@@ -72,7 +75,8 @@ export class TopicFeed implements LeaderPart {
       this.#reviewed = inputs
       this.#absences = endAbsentBuilds(store, this.#absences, store.monotonicMs + skippedMs)
       this.#sweepCursor = sweepUnhandled(store, this.#sweepCursor)
-      this.#nextReviewMs = store.monotonicMs + (this.#sweepCursor ? 1 : reviewIntervalMs)
+      const hasMore = reviewPassedOver(store, own) || this.#sweepCursor
+      this.#nextReviewMs = store.monotonicMs + (hasMore ? 1 : reviewIntervalMs)
     }
     // The claims of this commit come later, and may decline a waiting job.
     const mayDecline = store.rows.changedLength > 0 || store.meta.declined !== undefined

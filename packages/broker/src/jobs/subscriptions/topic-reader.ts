@@ -7,6 +7,8 @@ import { errorCodes, KafkaError } from '@klamm/protocol'
 import { queueNameOf } from '@klamm/protocol/queue-name'
 import { noLeader } from '../../metadata/index.ts'
 import type { FeedServices } from '../old-clients/forwarders.ts'
+import { addLateEvents, type LateRead, nextLateRead } from '../rules/late-events.ts'
+import { clipPeriods } from '../rules/passing-over.ts'
 import { addEvents, type TopicEntry, unreadableMs, wantsEntry } from '../rules/subscribing.ts'
 import type { SenderServices } from '../serving/outbox-sender.ts'
 import type { StoreLeader } from '../serving/store-leader.ts'
@@ -37,6 +39,7 @@ export class TopicReader implements AsyncDisposable {
   readonly #queue: string
   /** See `Store.readFailures`. */
   readonly #failures = new Map<number, number>()
+  #readsLate = false
 
   constructor(leader: StoreLeader, services: ReaderServices, own: Subscription, from: SourceTopic) {
     this.#leader = leader
@@ -71,6 +74,9 @@ export class TopicReader implements AsyncDisposable {
 
   storeChanged(): void {
     this.#changes.notify()
+    if (this.#readsLate || nextLateRead(this.#leader.store, this.#own) === undefined) return
+    this.#readsLate = true
+    this.#repeat('deliver late events', () => this.#readLate())
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -104,16 +110,48 @@ export class TopicReader implements AsyncDisposable {
   }
 
   async #read(partitions: number[], unchecked: Set<number>): Promise<void> {
-    // An unclean election may have replaced records that were read (KIP-320).
     for (const partition of unchecked) {
-      const end = await this.#requests.endOfEpoch(partition, this.#own.epochs[partition] ?? -1)
-      if (end >= 0 && end < this.#offsetOf(partition)) this.#reset(partition, end)
+      await this.#checkEpoch(partition)
       unchecked.delete(partition)
     }
     // The first partition can fill the response.
     partitions.push(...partitions.splice(0, 1))
     const refused = await this.#fetchAndAdd(partitions)
     if (refused !== undefined) await this.#until(() => this.#wants(refused), refetchMs)
+  }
+
+  /** An unclean election may have replaced records that were read (KIP-320). */
+  async #checkEpoch(partition: number): Promise<void> {
+    const epoch = this.#own.epochs[partition] ?? -1
+    const end = await this.#requests.endOfEpoch(partition, epoch)
+    // Another task may have checked it meanwhile, and read on.
+    if (epoch !== this.#own.epochs[partition]) return
+    if (end >= 0 && end < this.#offsetOf(partition)) this.#reset(partition, end)
+  }
+
+  /** Reads one response of the records that the subscription has passed over. */
+  async #readLate(): Promise<void> {
+    const [own, { signal }] = [this.#own, this.#requests]
+    let read = this.#leader.view(store => nextLateRead(store, own))
+    if (read === undefined || !this.#wants({}))
+      return void (await this.#changes.wait(read ? recheckMs : lagRefreshMs, signal))
+    for (const entries of await this.#fetchLate(read)) {
+      const expected: LateRead | undefined = read
+      if (!expected || !(await this.#until(() => this.#wants({}), recheckMs))) return
+      read = this.#change(store => addLateEvents(store, own, expected, entries))
+      await untilAborted(this.#leader.committed(), signal)
+    }
+  }
+
+  async #fetchLate({ period, partition, offset, to }: LateRead): Promise<Iterable<TopicEntry[]>> {
+    if (offset >= to) return [[]]
+    await this.#checkEpoch(partition)
+    const offsets = this.#own.offsets.with(partition, offset)
+    const [fetched] = await this.#requests.fetch([partition], offsets, true)
+    if (fetched?.errorCode === errorCodes.OFFSET_OUT_OF_RANGE && fetched.logStartOffset > offset)
+      return [[{ partition, nextOffset: fetched.logStartOffset, leaderEpoch: -1, isDeleted: true }]]
+    const { generation } = period
+    return entriesOf(this.#requests.source.topic, [checked(fetched)], { offsets, generation })
   }
 
   /** Returns the entry that the store has not taken in time. The rest is not kept in memory. */
@@ -155,7 +193,10 @@ export class TopicReader implements AsyncDisposable {
   #reset(partition: number, to: number): void {
     const { log, warnings } = this.#services
     const from = this.#offsetOf(partition)
-    this.#change(store => resetOffset(store, this.#own, partition, to))
+    this.#change(store => {
+      resetOffset(store, this.#own, partition, to)
+      if (to < from) clipPeriods(store, this.#own)
+    })
     const message =
       to > from
         ? 'a subscription has missed events that were deleted from its topic'
@@ -195,7 +236,7 @@ export class TopicReader implements AsyncDisposable {
     return this.#own.offsets[partition] ?? 0
   }
 
-  #wants(entry: TopicEntry): boolean {
+  #wants(entry: Partial<TopicEntry>): boolean {
     const leader = this.#leader
     // Asking for a client's space wakes a store on a full disk, and that would wake this reader.
     if (!leader.isReady || leader.writeError() || leader.partition.diskRejection('client'))

@@ -55,6 +55,8 @@ function textOf(operation: JobOperation): string | undefined {
       return operation.from && 'subscribe'
     case 'replay':
       return 'replay'
+    case 'passedOver':
+      return `${operation.action} passed-over events ${JSON.stringify(operation.events ?? 'all')}`
     case 'pauseScheduler':
       return `${operation.isPaused ? 'pause' : 'resume'} scheduler ${operation.id}`
     case 'runScheduler':

@@ -29,7 +29,7 @@ import { barOf, sigintExitCode } from '../../progress.ts'
 import { stopSignal } from '../../stop-signal.ts'
 import { type FilterOptions, filterIn, filterText, withFilters } from './filters.ts'
 import { literalParts } from './literal-search.ts'
-import { type RawQueue, withQueue } from './open-queue.ts'
+import { type RawQueue, warnOfOrder, withQueue } from './open-queue.ts'
 import { timeText } from './queue-output.ts'
 
 export interface BulkOptions extends FilterOptions {
@@ -97,7 +97,8 @@ export function changeAll(command: Command, change: BulkChange): Promise<void> {
   const options = command.opts<BulkOptions>()
   const { action, verb, field = verb } = change
   const selection = { ...filterIn(options), states: statesOf(options, change) }
-  return withQueue(command, async (queue, globals) => {
+  return withQueue(command, async (queue, globals, kafka) => {
+    if (action === 'retry') await warnOfOrder(kafka, queue)
     const report = (done: number, others: Record<string, number> = {}): void => {
       const rest = Object.entries(others).filter(([, jobs]) => jobs > 0)
       const more = rest.map(([label, jobs]) => `, ${jobs} ${label}`).join('')

@@ -3,8 +3,10 @@
 
 import { Buffer } from 'node:buffer'
 import { type Kafka, KafkaError, type Queue, type Serde } from '@klamm/client'
+import { redriveWarning } from '@klamm/client/internal'
 import type { Command } from 'commander'
 import { type GlobalOptions, withAdmin } from '../../options.ts'
+import { printStatus } from '../../output.ts'
 import { suggestion } from '../../similar-name.ts'
 
 export type RawQueue = Queue<Buffer, Buffer, Buffer, Buffer, unknown, Buffer>
@@ -35,6 +37,13 @@ export function withQueue(
     await using queue = await openQueue(kafka, command.processedArgs[0])
     await use(queue, globals, kafka)
   })
+}
+
+/** Call before dead letters run again. */
+export async function warnOfOrder(kafka: Kafka, queue: RawQueue): Promise<void> {
+  await using core = kafka.core()
+  const warning = await redriveWarning(core, queue.name)
+  if (warning !== undefined) printStatus(`klamm: ${warning}`)
 }
 
 export async function isBullmq(queue: RawQueue): Promise<boolean> {

@@ -1,8 +1,9 @@
 // The checked options of a topic's definition, and its way to the client.
 
+import { jobLimits } from '@klamm/protocol/jobs'
 import { invalid } from '../../errors.ts'
 import type { Kafka } from '../../kafka.ts'
-import { checkOneOf, mustBe } from '../../option-checks.ts'
+import { checkInteger, checkOneOf, mustBe } from '../../option-checks.ts'
 import { type DefaultSettings, defaultsOf } from '../../queue/common/defaults.ts'
 import { msOf } from '../../queue/common/durations.ts'
 import { type TopicSettings, topicsOfClient } from '../../queue/common/events.ts'
@@ -22,6 +23,7 @@ const optionNames = [
   'defaults',
   'events',
   'defaultEvent',
+  'version',
   ...settingNames,
   'create',
   'outboxTable',
@@ -59,6 +61,8 @@ export class DefinedTopic {
       this.#events.set(event, new Values(subject, schema))
     }
     checkOneOf('defaultEvent', defaultEvent, Object.keys(events))
+    if (options.version !== undefined)
+      checkInteger('version', options.version, 1, jobLimits.version)
     if (outboxTable !== undefined) quotedTable('outboxTable', outboxTable)
     this.name = name
     this.options = options

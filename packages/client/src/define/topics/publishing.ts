@@ -2,7 +2,7 @@
 
 import { Buffer } from 'node:buffer'
 import { untilAborted } from '@klamm/base/env'
-import { eventHeader } from '@klamm/protocol/subscriptions'
+import { eventHeader, eventVersionHeader } from '@klamm/protocol/subscriptions'
 import { abortedError, KafkaError } from '../../errors.ts'
 import { mustBe } from '../../option-checks.ts'
 import type { EventRecord } from '../../queue/common/events.ts'
@@ -75,7 +75,8 @@ function recordOf(topic: DefinedTopic, event: NewEvent): EventRecord | Promise<E
   const values = topic.event(name)
   if (key !== undefined) checkLabel('key', key)
   if (event.headers !== undefined) checkHeaders(event.headers)
-  const headers = { [eventHeader]: name, ...event.headers }
+  const version = topic.options.version?.toString()
+  const headers = { [eventHeader]: name, ...event.headers, [eventVersionHeader]: version }
   const withValue = (text: string): EventRecord => {
     const bytes = Buffer.byteLength(text)
     const { value, types } = splitTypes(text)

@@ -1,11 +1,12 @@
 // Starts a subscription's worker. That is the worker of a queue definition whose jobs are the
 // events that have a handler.
 
-import { invalid } from '../../errors.ts'
+import { jobLimits } from '@klamm/protocol/jobs'
+import { foreignEventId } from '@klamm/protocol/subscriptions'
+import { invalid, KafkaError } from '../../errors.ts'
 import { checkInteger, checkOneOf, mustBe } from '../../option-checks.ts'
 import { handleOnly } from '../../queue/common/definitions.ts'
 import { inMs } from '../../queue/common/durations.ts'
-import { UnrecoverableError } from '../../queue/common/errors.ts'
 import {
   confirmationWaitMs,
   maxConcurrency,
@@ -13,6 +14,7 @@ import {
   maxTimerMs,
 } from '../../queue/common/limits.ts'
 import { checkLabel } from '../../queue/common/options.ts'
+import type { Declared } from '../../queue/setup/subscriptions.ts'
 import type { Job, WorkerOptions } from '../../queue/types/types.ts'
 import type { Worker } from '../../queue/working/worker.ts'
 import { definitionOf } from '../define-queue.ts'
@@ -23,7 +25,7 @@ import type { Values } from '../values.ts'
 import { isModule, optionNames as ofWorkers, unlessExiting } from '../workers.ts'
 import { checkOptionNames, type DefinedTopic } from './defined-topic.ts'
 import { restoreTypes } from './event-types.ts'
-import { positionOf, queueOf, startOf } from './subscription.ts'
+import { checkEventNames, positionOf, queueOf, startOf } from './subscription.ts'
 import type { AnyTopic, SubscribeOptions } from './types.ts'
 
 const settingNames = [
@@ -34,9 +36,18 @@ const settingNames = [
   'deadLetterRetention',
   'removedSteps',
   'addedSteps',
+  'schemaWait',
 ]
 const workerOptionNames = [...ofWorkers, 'errors']
-const optionNames = ['from', 'events', ...settingNames, ...workerOptionNames]
+const optionNames = [
+  'from',
+  'events',
+  'skip',
+  'deliverLate',
+  'deadLetterHoldsKey',
+  ...settingNames,
+  ...workerOptionNames,
+]
 
 export function subscribingOf(topic: DefinedTopic): Pick<AnyTopic, 'subscribe' | 'threadHandler'> {
   return {
@@ -67,16 +78,46 @@ async function subscribe(
   const events = handledEvents(topic, handlers, options.events)
   const queue = queueFor(topic, queueName, events, part(settingNames))
   checkWorkerOptions(handlers, options)
+  const declared = declaredBy(topic, events, options)
   if (!isModule(handlers)) queue.threadHandler(handlers as never, part(['use', 'errors']))
   const { subscriptions } = await topic.open()
   if (isModule(handlers)) {
     const target = { name: queueName, defined: { options: {}, hasState: false } }
     await subscriptions.checkModule(handlers, threadLinkOf(target, events))
   }
-  await subscriptions.start(queue, { name, from, events, unnamed: topic.options.defaultEvent })
-  const worker = await queue.worker(handlers as never, part(workerOptionNames))
+  await subscriptions.start(queue, {
+    name,
+    from,
+    events,
+    declared,
+    unnamed: topic.options.defaultEvent,
+  })
+  const worker = await queue.worker(
+    handlers as never,
+    { ...part(workerOptionNames), [handleOnly]: declared } as object,
+  )
   subscriptions.noteWorker(name, options.name, events)
   return worker
+}
+
+function declaredBy(
+  topic: DefinedTopic,
+  events: readonly string[],
+  options: SubscribeOptions,
+): Declared {
+  const { skip = [], deliverLate = topic.defaults.deliverLate, deadLetterHoldsKey } = options
+  checkEventNames('skip', skip, 0)
+  checkOneOf('deliverLate', deliverLate, [true, false])
+  checkOneOf('deadLetterHoldsKey', deadLetterHoldsKey, [true, false])
+  const both = skip.find(name => events.includes(name))
+  if (both !== undefined) throw invalid(`the event ${both} has a handler, so skip must not list it`)
+  const known = Object.keys(topic.options.events).filter(name => !events.includes(name))
+  return {
+    known: known.sort().slice(0, jobLimits.items),
+    skips: skip.toSorted(),
+    deliversLate: deliverLate,
+    deadHoldsKey: deadLetterHoldsKey,
+  }
 }
 
 /** The worker would reject them too late, when the brokers count on its handlers already. */
@@ -98,15 +139,23 @@ function checkWorkerOptions(
 function queueFor(topic: DefinedTopic, name: string, events: readonly string[], settings: object) {
   const jobOf = (event: string) => ({
     data: topic.options.events[event],
-    [beforeRun]: (job: Job): Promise<void> | undefined => {
-      Object.assign(job, positionOf(topic, job.id))
+    [beforeRun]: (job: Job & { eventId?: string; isLate?: boolean }): Promise<void> | undefined => {
+      const position = positionOf(topic, job.id)
+      Object.assign(job, position)
+      // A broker of 0.6.0 has made the job, or it was added to the queue directly.
+      job.eventId ??= position.offset < 0 ? job.id : foreignEventId(position, job.timestamp)
+      job.isLate ??= false
       restoreTypes(job)
       return (job.data ?? null) === null ? setEmptyData(job, topic.event(event)) : undefined
     },
   })
   const jobs = Object.fromEntries(events.map(event => [event, jobOf(event)]))
-  const own = { jobs, defaults: topic.options.defaults, ordered: true, replay: 'exact' } as const
-  return definitionOf(name, { ...settings, ...own }, topic.client)
+  const { defaults, version } = topic.options
+  const filled = Object.entries(topic.defaults.subscriptionRetries).filter(
+    ([option]) => Reflect.get(settings, option) === undefined,
+  )
+  const own = { jobs, defaults, version, ordered: true, replay: 'exact' } as const
+  return definitionOf(name, { ...settings, ...Object.fromEntries(filled), ...own }, topic.client)
 }
 
 /** A tombstone and the JSON `null` are null, or undefined for a schema that accepts only that. */
@@ -116,7 +165,7 @@ async function setEmptyData(job: Job, { schema, subject }: Values): Promise<void
     if (issues === undefined) return void Object.assign(job, { data })
   }
   const advice = 'make its schema nullable to handle tombstones'
-  throw new UnrecoverableError(`${subject} has no value; ${advice}`)
+  throw new KafkaError('ERR_SERIALIZATION', `${subject} has no value; ${advice}`)
 }
 
 function handledEvents(

@@ -1,13 +1,16 @@
 // A subscription's names and positions, and the handle with which an operator controls it.
 
 import { Buffer } from 'node:buffer'
+import { jobLimits } from '@klamm/protocol/jobs'
 import { eventPositionOf, subscriptionQueueOf } from '@klamm/protocol/subscriptions'
 import { mustBe } from '../../option-checks.ts'
+import { checkLabel } from '../../queue/common/options.ts'
 import { textOf } from '../../queue/common/records.ts'
 import { checkQueueName } from '../../queue/common/topics.ts'
 import type { Queue } from '../../queue/queue.ts'
 import type { DeadLetter } from '../../queue/types/types.ts'
 import type { Serde } from '../../serde/serde.ts'
+import { needsNewerClient } from '../older-clients.ts'
 import { serdeOf } from '../serdes.ts'
 import { fromText } from '../stored-values.ts'
 import { checkOptionNames, type DefinedTopic } from './defined-topic.ts'
@@ -33,6 +36,12 @@ export function startOf(from: TopicPosition): Exclude<TopicPosition, Date> {
   throw mustBe('from', "'start', 'end', a Date, or a number of ms since the epoch", from)
 }
 
+export function checkEventNames(option: string, names: readonly string[], min: number): void {
+  if (!Array.isArray(names) || names.length < min || names.length > jobLimits.items)
+    throw mustBe(option, `an array of ${min} to ${jobLimits.items} names of events`, names)
+  for (const name of names) checkLabel(`a name in ${option}`, name)
+}
+
 export function positionOf(
   topic: DefinedTopic,
   jobId: string,
@@ -43,7 +52,7 @@ export function positionOf(
     : { topic: topic.name, partition: -1, offset: -1 }
 }
 
-export function subscriptionOf(topic: DefinedTopic, name: string): TopicSubscription {
+export function subscriptionOf(topic: DefinedTopic, name: string): Required<TopicSubscription> {
   const queueName = queueOf(topic, name)
   const open = async <Data>(data: Serde<Data>): Promise<Queue<Data>> =>
     await (await topic.client()).queue<Data>(queueName, { create: false, data })
@@ -52,15 +61,30 @@ export function subscriptionOf(topic: DefinedTopic, name: string): TopicSubscrip
     await using queue = await open(rawBytes)
     return await work(queue)
   }
+  const settling =
+    (action: 'deliver' | 'drop'): Required<TopicSubscription>['dropPassedOver'] =>
+    async (options = {}) => {
+      checkOptionNames(`${action}PassedOver`, options, ['events'])
+      if (options.events !== undefined) checkEventNames('events', options.events, 1)
+      const { subscriptions } = await topic.find()
+      if (!subscriptions.settlePassedOver) throw needsNewerClient(`${action}PassedOver`, '0.7.0')
+      return await subscriptions.settlePassedOver(name, { ...options, action })
+    }
   return {
     name,
     queueName,
+    deliverPassedOver: settling('deliver'),
+    dropPassedOver: settling('drop'),
     deadLetters: {
       async list(options) {
         const letters = await withQueue(queue => queue.deadLetters.list(options))
         return letters.map(letter => deadEventOf(topic, letter))
       },
-      redrive: which => withQueue(queue => queue.deadLetters.redrive(which)),
+      async redrive(which) {
+        const redrive = () => withQueue(queue => queue.deadLetters.redrive(which))
+        // A client of 0.6.0 lacks the method.
+        return await ((await topic.find()).subscriptions.redrive?.(name, redrive) ?? redrive())
+      },
       remove: which => withQueue(queue => queue.deadLetters.remove(which)),
     },
     describe: async () => await (await topic.find()).subscriptions.describe(name),

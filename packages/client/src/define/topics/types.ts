@@ -40,6 +40,8 @@ export interface DefineTopicOptions<Events> {
   readonly events: Events
   /** With `'0.7'`, the better defaults of that release apply to the topic's subscriptions. */
   readonly defaults?: Defaults | undefined
+  /** Its events wait for a subscriber whose definition has this version or a higher one. */
+  readonly version?: number | undefined
   /** The event of a record without the header `klamm.event`. Default: it is a dead letter. */
   readonly defaultEvent?: (keyof NoInfer<Events> & string) | undefined
   /** How long events are kept. A definition never shortens it. Default: the cluster's, 7 days. */
@@ -80,6 +82,10 @@ export interface TopicEvent<Data = unknown, Name = string>
   /** Like `offset`, it is -1 for a job that was added to the subscription's queue directly. */
   readonly partition: number
   readonly offset: number
+  /** The idempotency key: unique, and the same in each delivery. Klamm always sets it. */
+  readonly eventId?: string
+  /** True if it was passed over at first, so that later events with its key may have run. */
+  readonly isLate?: boolean
 }
 
 type EventIn<Events, Name extends keyof Events> = {
@@ -116,6 +122,20 @@ export interface SubscribeOptions<Name = string>
   readonly from?: TopicPosition | undefined
   /** The events that a module or a single function handles. Default: all of the definition. */
   readonly events?: readonly Name[] | undefined
+  /** Events to skip although they have had a handler, or are not in the definition. */
+  readonly skip?: readonly string[] | undefined
+  /**
+   * Whether its handlers get the events that were passed over before they existed, without an
+   * operator's request. Default: false, or true with `defaults: '0.7'`.
+   */
+  readonly deliverLate?: boolean | undefined
+  /** A dead letter holds up its key until it is redriven, removed or expires. Default: false. */
+  readonly deadLetterHoldsKey?: boolean | undefined
+  /**
+   * How long an event that a worker's schema rejects waits for a worker that accepts it. With
+   * false, it is a dead letter immediately. Default: false, or 1 hour with `defaults: '0.7'`.
+   */
+  readonly schemaWait?: Duration | false | undefined
 }
 
 /** An event that has failed for good in one subscription. */
@@ -140,6 +160,10 @@ export interface TopicSubscription {
   resume(): Promise<void>
   /** Continues from an earlier or later place, after the events that are jobs already. */
   replay(options: { readonly from: TopicPosition }): Promise<void>
+  /** Starts to deliver passed-over events, by default all with a handler. Returns their number. */
+  deliverPassedOver?(options?: { readonly events?: readonly string[] | undefined }): Promise<number>
+  /** Forgets passed-over events, and returns their number. Default: all. */
+  dropPassedOver?(options?: { readonly events?: readonly string[] | undefined }): Promise<number>
   /** Deletes it with its dead letters. Rejects with NON_EMPTY_GROUP while it has workers. */
   delete(): Promise<void>
   /** Opens its queue, for `getJobs`, `cancel` and the like. Close it afterwards. */
@@ -147,7 +171,7 @@ export interface TopicSubscription {
 }
 
 /** The result of `defineTopic`. It creates its topic when it is first used. */
-export interface TopicDefinition<Events> {
+export interface TopicDefinition<Events, Subscription = TopicSubscription> {
   readonly name: string
   readonly events: Events
   /** Resolves when the event is stored. Rejects with ERR_SERIALIZATION for invalid data. */
@@ -174,7 +198,7 @@ export interface TopicDefinition<Events> {
   ): Promise<Worker>
   /**
    * Creates the subscription if it is missing, and starts a worker. All workers of a subscription
-   * share its events. It skips the events that have no handler.
+   * share its events. It skips the definition's events that have never had a handler.
    */
   subscribe<const Use extends readonly unknown[] = readonly WorkerMiddleware[]>(
     name: string,
@@ -188,7 +212,7 @@ export interface TopicDefinition<Events> {
     options?: Using<Use> & Pick<ReplayOptions, 'errors'>,
   ): JobHandler
   /** Returns a handle on a subscription, without any I/O. */
-  subscription(name: string): TopicSubscription
+  subscription(name: string): Subscription
   /** Describes the topic's subscriptions, of all services. */
   listSubscriptions(): Promise<SubscriptionInfo[]>
   /** Creates the topic now, instead of at its first use. */
@@ -196,9 +220,9 @@ export interface TopicDefinition<Events> {
   /** Closes its workers, and sends pending events. The subscriptions stay in the cluster. */
   close(options?: WithDurations<CloseOptions>): Promise<void>
   /** Returns the same definition on another client. */
-  using(client: QueueClient): TopicDefinition<Events>
+  using(client: QueueClient): TopicDefinition<Events, Subscription>
 }
 
 /** What the implementation is checked against, as `AnyDefinition` is. */
 export type AnyEvents = Readonly<Record<string, TypeSchema<unknown>>>
-export type AnyTopic = TopicDefinition<AnyEvents>
+export type AnyTopic = TopicDefinition<AnyEvents, Required<TopicSubscription>>

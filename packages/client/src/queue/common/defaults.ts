@@ -2,6 +2,7 @@
 // settings, and never the option. docs/reference/defaults.md has the same rows.
 
 import { checkOneOf } from '../../option-checks.ts'
+import type { SettingOptions } from '../types/types.ts'
 
 /** The release whose defaults a program opts in to. Later releases do not change what it means. */
 export type Defaults = '0.7'
@@ -25,6 +26,14 @@ const table = {
   holdsProgrammingErrors: row(false, true),
 
   // Subscriptions.
+  /** In ms, also for queues: how long a job that a schema rejects waits for another build. */
+  schemaWait: row<number | false>(false, 3_600_000),
+  deliverLate: row(false, true),
+  /** About five hours in all. */
+  subscriptionRetries: row<Pick<SettingOptions, 'attempts' | 'backoff'>>(
+    {},
+    { attempts: 30, backoff: { type: 'exponential', delay: 1_000, maxDelay: 900_000 } },
+  ),
 
   // Starting and stopping.
   /** Listening sockets, signal listeners and the time between signals decide what a broker does. */

@@ -131,7 +131,11 @@ export function checkedDataOf(reference: unknown): Promise<unknown> | undefined 
   return (reference as { readonly checkedData?: Promise<unknown> } | undefined)?.checkedData
 }
 
-/** The `ClaimJobsBody.build` of a worker with handlers for these names. */
-export function buildOf(names: readonly string[]): number {
-  return murmur2(new TextEncoder().encode(JSON.stringify(names.toSorted()))) >>> 0
+/**
+ * The `ClaimJobsBody.build` of a worker with handlers for these names. Subscribers with the same
+ * handlers are different builds if they have `declared` something else.
+ */
+export function buildOf(names: readonly string[], declared?: object): number {
+  const text = JSON.stringify(names.toSorted()) + (JSON.stringify(declared) ?? '')
+  return murmur2(new TextEncoder().encode(text)) >>> 0
 }

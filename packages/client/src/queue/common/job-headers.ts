@@ -1,7 +1,8 @@
 // The headers of a job, as its users give and see them.
 
 import { Buffer } from 'node:buffer'
-import { addedHeader, type JobHeader } from '@klamm/protocol/jobs'
+import { addedHeader, type ClaimedJob, type JobHeader } from '@klamm/protocol/jobs'
+import { eventIdHeader } from '@klamm/protocol/subscriptions'
 import { invalid } from '../../errors.ts'
 import { formatValue, mustBe } from '../../option-checks.ts'
 import type { JobOptions } from '../types/types.ts'
@@ -61,4 +62,11 @@ export function headersField(
 export function addedAtIn(headers: readonly JobHeader[] | undefined): number | undefined {
   const value = headers?.findLast(([name]) => name === addedHeader)?.[1]
   return Number(Buffer.from(value ?? '', 'base64').toString()) || undefined
+}
+
+/** What the job of a subscription has beyond other jobs. */
+export function eventFields({ headers, isLate }: ClaimedJob): object | undefined {
+  const id = headers?.findLast(([name]) => name === eventIdHeader)?.[1]
+  if (!id) return isLate && { isLate }
+  return { eventId: Buffer.from(id, 'base64').toString(), isLate }
 }

@@ -253,6 +253,9 @@ export async function summarize(
     ...(unhandled && { unhandled }),
     ...(held && { held }),
     ...(heldAfterCrash.length > 0 && { heldAfterCrash }),
+    ...(all.some(each => each.invalid) && {
+      invalid: sums(all.flatMap(each => each.invalid ?? [])),
+    }),
     ...(stuck && { stuck }),
     ...(all[0]?.replaced && { replaced: all[0].replaced }),
     ...(all.some(each => each.overdue) && sums(all.map(({ overdue = 0 }) => ({ overdue })))),

@@ -1,8 +1,9 @@
 // Creates, describes, replays and deletes subscriptions: queues that the brokers feed from a topic.
 
 import { Metadata, zeroUuid } from '@klamm/protocol'
-import type { JobOperation, StoreSummary } from '@klamm/protocol/jobs'
+import type { JobOperation, JobOperations, StoreSummary } from '@klamm/protocol/jobs'
 import {
+  type EventHandlers,
   parseSubscriptionQueue,
   subscriptionOffsetMetadata,
   subscriptionQueueOf,
@@ -50,6 +51,23 @@ export interface SubscriptionInfo {
    * from, and when the handler went.
    */
   readonly skipped?: Readonly<Record<'count' | 'since' | 'at', number>> | undefined
+  /**
+   * The events that had no handler, and that no code has skipped, with up to 50 of their names.
+   * `due` of them are being delivered, and count as `unread`. Missing if there is none.
+   */
+  readonly passedOver?:
+    | {
+        readonly count: number
+        readonly due: number
+        readonly names: readonly { readonly name: string; readonly count: number }[]
+      }
+    | undefined
+  /** The passed-over events whose offsets it had no room to keep, and when that last happened. */
+  readonly forgotten?: Readonly<Record<'count' | 'at', number>> | undefined
+  /** The dead letters that hold up their keys. */
+  readonly heldKeys?: number | undefined
+  /** With `schemaWait`: the events that a schema has rejected. */
+  readonly invalid?: { readonly waiting: number; readonly dead: number } | undefined
   /** When its topic last lost records, of which an unknown number were unread. */
   readonly reset?: { readonly reason: 'recreated' | 'truncated'; readonly at: number } | undefined
   /** The partitions that it has failed to read for 30 s. */
@@ -62,6 +80,9 @@ export interface SubscriptionInfo {
   readonly partitions: readonly Readonly<Record<'partition' | 'offset' | 'end' | 'lag', number>>[]
 }
 
+/** What a build declares from `klamm.version` 8 on. */
+export type Declared = Pick<EventHandlers, 'known' | 'skips' | 'deliversLate' | 'deadHoldsKey'>
+
 interface SubscribeRequest {
   readonly topic: string
   readonly name: string
@@ -71,11 +92,15 @@ interface SubscribeRequest {
   readonly events?: readonly string[] | undefined
   /** The name for records without the header. */
   readonly unnamed?: string | undefined
+  readonly declared?: Declared | undefined
+  /** While this holds, `declared` is sent once the cluster has its level. */
+  isOpen?(): boolean
 }
 
 /** The bit of Read in a topic's authorized operations. */
 const readBit = 1 << 3
 const parallelDescriptions = 16
+const amendIntervalMs = 2_000
 
 /** The brokers check the same, but only after the queue has been created. */
 export async function checkMaySubscribe(core: ClientCore, topic: string): Promise<void> {
@@ -93,9 +118,41 @@ export async function checkMaySubscribe(core: ClientCore, topic: string): Promis
 
 /** Call after the queue has been opened, and before its worker starts. */
 export async function subscribe(core: ClientCore, request: SubscribeRequest): Promise<void> {
-  const { topic, name, from, events, unnamed } = request
+  const { topic, name, events, unnamed, declared } = request
   const context = contextOf(core, topic, name)
-  const handlers = { build: events && buildOf(events), events, unnamed }
+  const basic = { build: events && buildOf(events, declared), events, unnamed }
+  const handlers = { ...basic, ...declared }
+  if (declared === undefined || (await context.level.reaches(levels.deploys))) {
+    try {
+      return await declare(context, request, handlers)
+    } catch (error) {
+      // The leader may not know of the upgrade yet. Any other refusal is repeated below.
+      if (!hasCode(error, 'ERR_INVALID_ARGUMENT')) throw error
+    }
+  }
+  await declare(context, request, basic)
+  if (declared?.deadHoldsKey) {
+    const log = core.env.lastResortLog?.() ?? core.env.log
+    log.warn('deadLetterHoldsKey has no effect until klamm.version 8', {
+      topic,
+      subscription: name,
+    })
+  }
+  core.scope.spawn('completing a subscription after an upgrade', async signal => {
+    const amend = async (): Promise<boolean> =>
+      (await context.level.reaches(levels.deploys, signal)) &&
+      (await run(context, { op: 'subscribe', handlers, amends: true }))
+    do await (core.env.clock.background ?? core.env.clock).sleep(amendIntervalMs, signal)
+    while (request.isOpen?.() && !(await amend().catch(() => false)))
+  })
+}
+
+async function declare(
+  context: QueueContext,
+  { topic, name, from }: SubscribeRequest,
+  handlers: EventHandlers,
+): Promise<void> {
+  const { core } = context
   // A restart does not depend on the topic's leaders.
   if (await run(context, { op: 'subscribe', handlers })) return
   const committed = await fetchOffsets(core, { groupId: context.name })
@@ -124,6 +181,32 @@ export async function replaySubscription(
   const context = contextOf(core, topic, name)
   await summaryOf(context)
   await runFrom(context, topic, from, position => ({ op: 'replay', from: position }))
+}
+
+/** Returns the number of events. */
+export async function settlePassedOver(
+  core: ClientCore,
+  topic: string,
+  name: string,
+  request: JobOperations['passedOver'][0],
+): Promise<number> {
+  const context = contextOf(core, topic, name)
+  await summaryOf(context)
+  if (!(await context.level.reaches(levels.deploys)))
+    throw needsLevel('deploys', 'remembering passed-over events')
+  using leaders = await leadersOf(context)
+  return (await new Operations(leaders).run(0, { op: 'passedOver', ...request })).count
+}
+
+/** Call before a redrive. Undefined if it keeps the order, or the queue is no subscription. */
+export async function redriveWarning(core: ClientCore, queue: string): Promise<string | undefined> {
+  const named = parseSubscriptionQueue(queue)
+  // The redrive itself reports any error.
+  const summary =
+    named && (await summaryOf(contextOf(core, named.topic, named.name)).catch(() => {}))
+  if (!summary || summary.counts.dead <= (summary.subscription.notices.heldKeys ?? 0))
+    return undefined
+  return 'a redriven event runs after the later events of its key, and may overwrite their effects; the option deadLetterHoldsKey keeps the order'
 }
 
 /** Rejects with NON_EMPTY_GROUP while workers are connected. */
@@ -155,7 +238,7 @@ export async function describeSubscription(
       offsetsAt(core, topic, found?.count ?? 0, at, 'read_uncommitted'),
     ),
   )
-  const { subscription, counts, workers } = await summaryOf(context)
+  const { subscription, counts, workers, invalid } = await summaryOf(context)
   const { events, isFull, missed, unfinished } = subscription
   const offsets = subscription.topicId === found?.topicId ? subscription.offsets : []
   const partitions = starts.map((start, partition) => {
@@ -163,11 +246,14 @@ export async function describeSubscription(
     const end = Math.max(offset, ends[partition] ?? 0)
     return { partition, offset, end, lag: end - offset + (unfinished[partition] ?? 0) }
   })
-  const unread = sum(partitions.map(({ offset, end }) => end - offset))
+  const unread =
+    sum(partitions.map(({ offset, end }) => end - offset)) +
+    (subscription.notices.passedOver?.due ?? 0)
   const unnoticed = sum(partitions.map(({ offset }, i) => offset - (offsets[i] ?? 0)))
   return {
     ...{ topic, name, queue: context.name, events, lag: unread + sum(unfinished), unread },
     ...subscription.notices,
+    ...(invalid && { invalid }),
     missed: (missed?.count ?? 0) + unnoticed,
     missedAt: unnoticed > 0 ? Math.floor(core.env.clock.wallMs()) : missed?.at,
     ...{ isFull, deadLetters: counts.dead, workers: workers.length, partitions },

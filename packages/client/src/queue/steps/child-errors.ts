@@ -6,8 +6,13 @@ const [maxChildLength, childMessageLength] = [2_000, 500]
 
 /** The error of a dead job, for its parent. It is short, because a parent may have 1,000. */
 export function storeForParent(fields: ErrorFields): string {
-  const short = (each: ErrorFields): ErrorFields => ({
+  // Another build of the parent would not help with its child's schema.
+  const short = ({
+    properties: { isFromSchema: _, ...properties },
+    ...each
+  }: ErrorFields): ErrorFields => ({
     ...each,
+    properties,
     message: each.message.slice(0, childMessageLength),
     frames: [],
     cause: typeof each.cause === 'object' ? short(each.cause) : each.cause,

@@ -1,7 +1,9 @@
 // The topics that definitions use on one client. Each has one producer, which also serves the
 // copies of its definition after a hot reload.
 
+import { uuidFrom } from '@klamm/base'
 import { waitAtMost } from '@klamm/base/env'
+import { eventIdHeader } from '@klamm/protocol/subscriptions'
 import { type ClientOwner, ownedClient, requireOpenOwner } from '../../client-owner.ts'
 import type { ClientCore } from '../../core.ts'
 import { isSerialized, type RecordMetadata } from '../../producer/messages.ts'
@@ -92,12 +94,16 @@ export class OpenTopic {
 
   /** With `db`, the result is empty. */
   async publish(
-    messages: readonly EventRecord[],
+    events: readonly EventRecord[],
     options: AddOptions,
     outboxTable: string | undefined,
   ): Promise<RecordMetadata[]> {
     const { db, transaction, signal } = options
     const topic = this.#name
+    const messages = events.map(({ key, value, headers }) => {
+      const id = `${uuidFrom(this.#core.env.random)} ${topic}`
+      return { key, value, headers: { ...headers, [eventIdHeader]: id } }
+    })
     if (db !== undefined) {
       await insertEvents(this.#core, { topic, table: outboxTable }, messages, options)
       return []

@@ -1,5 +1,7 @@
 // The subscriptions of one open topic, and the queues that this client has opened for them.
 
+import type { JobOperations } from '@klamm/protocol/jobs'
+import { subscriptionQueueOf } from '@klamm/protocol/subscriptions'
 import type { ClientCore } from '../../core.ts'
 import type { CloseOptions } from '../../producer/producer.ts'
 import type { ThreadLink } from '../common/definitions.ts'
@@ -9,9 +11,11 @@ import {
   deleteSubscription,
   describeSubscription,
   listSubscriptions,
+  redriveWarning,
   replaySubscription,
   type SubscriptionInfo,
   type SubscriptionStart,
+  settlePassedOver,
   subscribe,
 } from '../setup/subscriptions.ts'
 import { ThreadPool } from '../working/threads/thread-pool.ts'
@@ -49,7 +53,8 @@ export class TopicSubscriptions {
     await queue.open()
     this.#queues.set(request.name, queue)
     try {
-      await subscribe(this.#core, { ...request, topic: this.#topic })
+      const isOpen = (): boolean => this.#queues.has(request.name)
+      await subscribe(this.#core, { ...request, topic: this.#topic, isOpen })
     } catch (error) {
       if (!wasOpen || !hasCode(error, 'UNKNOWN_TOPIC_OR_PARTITION')) throw error
       // Another process has deleted the subscription since its queue was opened.
@@ -79,6 +84,19 @@ export class TopicSubscriptions {
 
   replay(name: string, from: SubscriptionStart): Promise<void> {
     return replaySubscription(this.#core, this.#topic, name, from)
+  }
+
+  settlePassedOver(name: string, request: JobOperations['passedOver'][0]): Promise<number> {
+    return settlePassedOver(this.#core, this.#topic, name, request)
+  }
+
+  /** Calls `redrive`, and warns if that changes the order of a key. */
+  async redrive(name: string, redrive: () => Promise<number>): Promise<number> {
+    const [{ env }, queue] = [this.#core, subscriptionQueueOf(this.#topic, name)]
+    const warning = await redriveWarning(this.#core, queue)
+    const count = await redrive()
+    if (warning && count > 0) (env.lastResortLog?.() ?? env.log).warn(warning, { queue, count })
+    return count
   }
 
   async delete(name: string): Promise<void> {

@@ -268,6 +268,8 @@ export interface QueueSummary {
         readonly names: readonly { readonly name: string; readonly jobs: number }[]
       }
     | undefined
+  /** With `schemaWait`: the jobs that a schema has rejected. Missing if there is none. */
+  readonly invalid?: { readonly waiting: number; readonly dead: number } | undefined
   /** The jobs that wait for a worker that can replay them, and up to 10 causes, by job name. */
   readonly held?:
     | {

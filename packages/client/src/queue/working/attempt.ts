@@ -13,7 +13,7 @@ import { formatValue } from '../../option-checks.ts'
 import { dependenciesOf } from '../adding/flows.ts'
 import type { StoreHost } from '../adding/store-host.ts'
 import { hasCode, heldError, lockLostError } from '../common/errors.ts'
-import { headersField, noHeaders } from '../common/job-headers.ts'
+import { eventFields, headersField, noHeaders } from '../common/job-headers.ts'
 import { heldDelayMs } from '../common/limits.ts'
 import {
   asError,
@@ -74,6 +74,8 @@ export class Attempt<Data, Result> implements Holder {
   /** A refused outcome is sent again as a failure, but only once. */
   #wasRefused = false
   #hasMetFullDisk = false
+  /** A schema has rejected the job, and the leader decides whether that is a failure. */
+  #isInvalid = false
 
   constructor(context: AttemptContext<Data, Result>, held: HeldJob) {
     this.#context = context
@@ -195,6 +197,9 @@ export class Attempt<Data, Result> implements Holder {
       const why =
         answer === 'unknown' ? 'the broker has not confirmed its end' : 'its claim has ended'
       worker.events.emit('failed', [job, lockLostError(job.id, why)])
+    } else if (this.#isInvalid && 'error' in end && answer !== 'dead') {
+      const message = `job ${job.id} waits for a worker whose schema accepts it: ${end.error.message}`
+      worker.warnings.postponed({ message })
     } else if (end.type !== 'suspended' && end.type !== 'closing') {
       worker.warnings.failed(
         job,
@@ -217,6 +222,7 @@ export class Attempt<Data, Result> implements Holder {
         ? (this.held.data() as Data)
         : store.format.data.decode(bytesOf(claimed.data), id),
       headers: headersField(claimed.headers)?.headers ?? noHeaders,
+      ...eventFields(claimed),
       ...store.format.ruleFields(claimed.rules, claimed),
       attemptsMade: claimed.attemptsBefore ?? attemptsMade,
       isLastAttempt: claimed.isLastAttempt === true,
@@ -362,8 +368,13 @@ export class Attempt<Data, Result> implements Holder {
       retryAfterMs: level.has('retryAfter')
         ? (this.#steps?.retryDelayMs(delayMs) ?? delayMs)
         : undefined,
+      schemaWaitMs:
+        fields.properties.isFromSchema && level.has('deploys')
+          ? this.#context.worker.schemaWaitMs
+          : undefined,
       repeats: verdict?.repeats.length ? verdict.repeats : undefined,
     }
+    this.#isInvalid = outcome.schemaWaitMs !== undefined
     const mayDie = outcome.isFinal || this.held.job.isLastAttempt
     if ((mayDie || this.held.job.hasFailedReplay) && this.#holds(fields)) return
     if (verdict?.isFinal) Reflect.set(this.job ?? {}, 'isLastAttempt', true)

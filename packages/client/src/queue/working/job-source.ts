@@ -31,6 +31,8 @@ export interface WorkerParts<Data, Result> {
   readonly runner: Runner<Data, Result>
   /** For the worker of a definition: the job names that it has handlers for, and their hash. */
   handled?: { readonly names: ReadonlySet<string>; readonly build: number }
+  /** The option `schemaWait` of its definition. */
+  schemaWaitMs?: number | undefined
   readonly inScope: JobScope
   /** If set, its handler runs instead of `runner`. */
   readonly batching: Batching<Data, Result> | undefined

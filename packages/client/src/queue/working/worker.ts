@@ -270,8 +270,9 @@ export class Worker<Data = unknown, Result = unknown> implements AsyncDisposable
   }
 
   /** @private Declares the names of the jobs that its handler does not release. Call it at once. */
-  [handleOnly](names: readonly string[]): void {
-    const build = buildOf(names)
+  [handleOnly](names: readonly string[], declared?: object, schemaWaitMs?: number): void {
+    this.#parts.schemaWaitMs = schemaWaitMs
+    const build = buildOf(names, declared)
     this.#parts.handled = { names: new Set(names), build }
   }
 

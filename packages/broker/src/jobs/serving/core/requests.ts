@@ -65,6 +65,10 @@ const handlers = object<EventHandlers>({
   build: optional(counter),
   events: optional(list(name, limits.items)),
   unnamed: optional(name),
+  known: optional(list(name, limits.items)),
+  skips: optional(list(name, limits.items)),
+  deliversLate: optional(boolean),
+  deadHoldsKey: optional(boolean),
 })
 const claim = pair(counter, count)
 const state = oneOf(jobStates)
@@ -244,7 +248,11 @@ export const operationShapeWith = (command: Shape<BullmqCommand>): Shape<JobOper
       elsewhere: schedulerIds,
       hasWorker: optional(boolean),
     },
-    subscribe: { handlers, from: optional(position) },
+    subscribe: { handlers, from: optional(position), amends: optional(boolean) },
+    passedOver: {
+      action: oneOf(['deliver', 'drop']),
+      events: optional(list(name, limits.items, 1)),
+    },
     replay: { from: position },
     pauseScheduler: { id: name, isPaused: boolean },
     runScheduler: { id: name, jobId: id },
@@ -317,6 +325,7 @@ export const outcomeShape = tagged<JobOutcome, 'is'>('is', {
     isFinal: optional(boolean),
     thrown: optional(text(limits.thrownLength)),
     retryAfterMs: optional(duration),
+    schemaWaitMs: optional(duration),
     repeats: optional(list(count, limits.steps)),
   },
   released: {
