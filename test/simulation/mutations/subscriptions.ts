@@ -1,5 +1,6 @@
 // Bugs in how a topic feeds a subscription.
 
+import { PassingOver } from '../../../packages/broker/src/jobs/rules/passing-over.ts'
 import { StoreLeader } from '../../../packages/broker/src/jobs/serving/store-leader.ts'
 import { kinds } from '../../../packages/broker/src/jobs/state/keys.ts'
 import type { Meta } from '../../../packages/broker/src/jobs/state/meta.ts'
@@ -10,13 +11,16 @@ import {
 } from '../../../packages/broker/src/jobs/state/subscription.ts'
 import { TopicRequests } from '../../../packages/broker/src/jobs/subscriptions/topic-requests.ts'
 import { Rows } from '../../../packages/broker/src/jobs/table/core/rows.ts'
+import { handleOnly } from '../../../packages/client/src/queue/common/definitions.ts'
+import { Worker } from '../../../packages/client/src/queue/working/worker.ts'
 import { simulateSubscriptions } from '../subscriptions/simulation.ts'
 import { Violation } from '../violation.ts'
 import { type Mutation, method, type Undo } from './mutation.ts'
 
 function bug(invariant: string, name: string, what: string, apply: () => Undo): Mutation {
   const hunt = async (seed: number): Promise<Error | undefined> => {
-    const { failure } = await simulateSubscriptions(seed)
+    const needsDeploys = invariant === 'SUB-5' || invariant === 'SUB-6'
+    const { failure } = await simulateSubscriptions(needsDeploys ? 3 * seed : seed)
     return failure instanceof Violation && failure.invariant === invariant ? failure : undefined
   }
   return { name: `subscription-${name}`, what, apply, hunt }
@@ -60,5 +64,19 @@ export const subscriptionMutations: readonly Mutation[] = [
   ),
   bug('SUB-4', 'bound-per-commit', 'The limit counts only the jobs of one commit.', () =>
     inEachChange(({ meta }) => void Object.assign(meta.subscription ?? {}, { jobs: 0 })),
+  ),
+  bug('SUB-5', 'range-ends-early', 'The last passed-over event is outside its range.', () =>
+    method(PassingOver.prototype, 'passed', original => {
+      return function (name, partition, offset) {
+        original.call(this, name, partition, Math.max(0, offset - 1))
+      }
+    }),
+  ),
+  bug('SUB-6', 'first-schema-decides', 'A rejected event is not offered to other builds.', () =>
+    method(Worker.prototype, handleOnly, original => {
+      return function (names, declared) {
+        original.call(this, names, declared)
+      }
+    }),
   ),
 ]

@@ -47,3 +47,15 @@ export function checkCalls(
   }
   demand('SUB-1', added === byId.size, () => `${name} has ${added} jobs for ${byId.size} events`)
 }
+
+/** For a service whose last build has all handlers, and accepts all values. */
+export function checkDeploys(
+  published: readonly Published[],
+  calls: readonly Call[],
+  deadLetters: number,
+): void {
+  demand('SUB-6', deadLetters === 0, () => `${deadLetters} valid events are dead letters`)
+  const handled = new Set(calls.flatMap(({ id, success }) => (success ? id : [])))
+  for (const { id, event } of published)
+    demand('SUB-5', handled.has(id), () => `${event} ${id} was never delivered`)
+}

@@ -30,4 +30,8 @@ export const orders = defineQueue('orders', {
   jobs: { checkout: { data: Order, signals: { paid: Payment }, result: z.string() } },
 })
 
-export const reviews = defineTopic('reviews', { events: { posted: Review }, retention: '30d' })
+export const reviews = defineTopic('reviews', {
+  defaults: '0.7',
+  events: { posted: Review },
+  retention: '30d',
+})

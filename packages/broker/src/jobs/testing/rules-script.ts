@@ -78,6 +78,10 @@ export class RulesScript {
       this.#storeOf(command).failOver(
         lost.map(([kind, number]) => kinds[kind as keyof typeof kinds] + digits(Number(number))),
       )
+    } else if (command.name === 'read') {
+      const [names, compacts] = [command.list('events', []), command.list('compacts', [])]
+      const late = command.number('late', 100)
+      this.#storeOf(command).change(store => cluster.topic.read(store, names, late, compacts))
     } else return false
     return true
   }

@@ -22,6 +22,7 @@ import {
 import type { StoreRules } from '../state/store.ts'
 import { ScriptStore } from './script-store.ts'
 import { format, startMs } from './script-text.ts'
+import { ScriptTopic, source } from './script-topic.ts'
 
 /** The store of the commands without `on`. */
 export const defaultStore = 'q/0'
@@ -38,6 +39,7 @@ export class ScriptCluster {
     pendingJumpMs: 0,
   }
   readonly stores = new Map<string, ScriptStore>()
+  readonly topic: ScriptTopic = new ScriptTopic()
   instances: Instances | undefined
   /** While this is false, messages stay in their outboxes. */
   isConnected = true
@@ -80,7 +82,8 @@ export class ScriptCluster {
   }
 
   rulesOf(address: Target): StoreRules {
-    return storeRules(this.partitionOf(address), this.#metadata.image, this.#layers, false)
+    const rules = storeRules(this.partitionOf(address), this.#metadata.image, this.#layers, false)
+    return { ...rules, source }
   }
 
   /** Lets time pass, and stops at each moment at which a store has work. */

@@ -11,9 +11,12 @@ export const startMs = Date.UTC(2030, 0, 7)
 
 const units = { d: 86_400_000, h: 3_600_000, m: 60_000, s: 1_000, ms: 1 }
 const base64Fields = new Set(['data', 'value', 'values', 'result', 'progress', 'validations'])
-const listFields = new Set(
-  'ids parts states values dependsOn repeats keeps numbers serving voters isr demoted'.split(' '),
-)
+const listFields = new Set([
+  ...'ids parts states values dependsOn repeats keeps numbers serving voters isr demoted'.split(
+    ' ',
+  ),
+  ...'offsets events known'.split(' '),
+])
 
 /** Parses `true`, `null`, a number, a duration such as `1h30m`, a time such as `@5s`, or text. */
 export function parseValue(text: string): unknown {
