@@ -58,6 +58,10 @@ export const programs: Readonly<Record<string, Readonly<Record<string, Program>>
       'test/simulation/definitions/main.ts',
       'deploys and rollbacks of a queue definition, beside an operator',
     ],
+    'sim:builds': [
+      'test/simulation/builds/main.ts',
+      'three services deploy and roll back a series of builds',
+    ],
     'sim:subscriptions': [
       'test/simulation/subscriptions/main.ts',
       'a topic and its subscriptions under faults',

@@ -22,7 +22,7 @@ export function reportOf({ partition, leading }: StoreReplica): JobStoreReport {
 function jobsOf(store: Store): NonNullable<JobStoreReport['jobs']> {
   const { nowMs } = store
   const { oldestWaitingAt = nowMs, nextDueAt = nowMs, ...summary } = judgedSummaryOf(store)
-  const { counts, retrying, isPaused, heldBy, outbox, totals, bytes } = summary
+  const { counts, retrying, isPaused, held, heldBy, outbox, totals, bytes } = summary
   const stuck = summary.stuck ?? stuckWithoutHandler([summary]) ?? stuckInReplay([summary])
   const { missed, isFull = false, notices } = summary.subscription ?? {}
   const subscription = {
@@ -41,7 +41,13 @@ function jobsOf(store: Store): NonNullable<JobStoreReport['jobs']> {
     workers: summary.workers.length,
     stuck: stuck && { reason: stuck.reason, jobs: stuck.jobs },
     overdue: summary.overdue,
-    ...(summary.replaced && { replaced: summary.replaced }),
+    replaced: summary.replaced,
+    unhandled: summary.unhandled,
+    // An error's message may quote a job's data, and the health port needs no login.
+    held: held && {
+      ...held,
+      steps: held.steps.map(each => ({ ...each, error: each.error && '…' })),
+    },
     heldAfterCrash: summary.heldAfterCrash,
     invalid: summary.invalid,
     ...(summary.subscription && { subscription }),

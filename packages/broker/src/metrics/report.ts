@@ -168,6 +168,9 @@ export interface JobStoreReport {
     | 'heldAfterCrash'
     | 'overdue'
     | 'invalid'
+    | 'unhandled'
+    | 'held'
+    | 'replaced'
     | 'outbox'
     | 'totals'
     | 'bytes'
@@ -175,8 +178,6 @@ export interface JobStoreReport {
     readonly oldestWaitingMs: number
     /** How long the first delayed job has been due. */
     readonly overdueMs: number
-    /** @private */
-    readonly replaced?: StoreSummary['replaced']
     /** See `SubscriptionSummary`. `nowMs` is the time of the report. */
     readonly subscription?: SubscriptionNotices & {
       readonly missed: number

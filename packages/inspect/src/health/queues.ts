@@ -1,12 +1,11 @@
-// The health warnings about one queue: work that a deploy has left behind, and missed events.
+// Reads the health warnings about one queue, and about its subscription, through the client.
 
 import { type ClientCore, describeSubscription, QueueInspector } from '@klamm/client/internal'
-import { stuckInReplay, stuckWithoutHandler } from '@klamm/protocol/job-holds'
 import { parseSubscriptionQueue } from '@klamm/protocol/subscriptions'
-import { crashHoldWarnings, describeStuck } from '../state/core/stuck-text.ts'
+import { counted } from '../state/core/counts.ts'
 import { orError } from '../state/or-error.ts'
-import { replacedWarnings } from './declarations.ts'
-import { invalidJobProblems, subscriptionProblems } from './subscriptions.ts'
+import { queueWarnings } from './queue-warnings.ts'
+import { subscriptionProblems } from './subscriptions.ts'
 
 /** Appends to `warnings`, so that a caller which stops waiting has those found until then. */
 export async function readQueueWarnings(
@@ -16,16 +15,13 @@ export async function readQueueWarnings(
 ): Promise<void> {
   const queue = await QueueInspector.open(core, name)
   if (!queue.isStore) return
-  const { stuck, unhandled, held, replaced, heldAfterCrash, invalid } = await queue.summary()
-  warnings.push(...replacedWarnings(name, replaced))
-  warnings.push(...crashHoldWarnings(name, { stuck, heldAfterCrash }))
-  for (const text of invalidJobProblems(invalid)) warnings.push(`queue ${name}: ${text}`)
-  if (stuck?.reason === 'version') warnings.push(`queue ${name}: ${describeStuck(stuck).text}`)
-  for (const each of [stuckWithoutHandler([{ unhandled }]), stuckInReplay([{ held }])]) {
-    if (each === undefined) continue
-    const { text, remedy } = describeStuck(each)
-    warnings.push(`queue ${name}: ${text} ${remedy}`)
-  }
+  const summary = await queue.summary()
+  const nowMs = core.env.clock.wallMs()
+  const oldestWaitingMs = nowMs - (summary.oldestWaitingAt ?? nowMs)
+  warnings.push(...queueWarnings(name, { ...summary, oldestWaitingMs }))
+  const dead = summary.bullmq ? 0 : summary.counts.dead - (summary.invalid?.dead ?? 0)
+  if (dead > 0)
+    warnings.push(`queue ${name}: it has ${counted(dead, 'dead letter')} to redrive or discard.`)
   const named = parseSubscriptionQueue(name)
   if (named === undefined) return
   const subscription = await orError(describeSubscription(core, named.topic, named.name))
@@ -35,6 +31,6 @@ export async function readQueueWarnings(
       warnings.push(`subscription ${name} could not be checked: ${subscription.message}`)
     return
   }
-  for (const text of subscriptionProblems(subscription, core.env.clock.wallMs()))
+  for (const text of subscriptionProblems(subscription, nowMs))
     warnings.push(`subscription ${name}: ${text}`)
 }

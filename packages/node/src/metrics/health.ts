@@ -1,9 +1,8 @@
 // Derives the health of a cluster, with readable reasons, from the brokers' reports.
 
-import { replacedWarnings } from '@klamm/inspect/health/declarations'
+import { queueWarnings } from '@klamm/inspect/health/queue-warnings'
 import { type BrokerFacts, healthOf, listed, warningsOf } from '@klamm/inspect/health/rule'
-import { invalidJobProblems, subscriptionProblems } from '@klamm/inspect/health/subscriptions'
-import { crashHoldWarnings } from '@klamm/inspect/state/core/stuck-text'
+import { subscriptionProblems } from '@klamm/inspect/health/subscriptions'
 import { demotionProblem } from '@klamm/protocol/cluster-health'
 import { queueNameOf } from '@klamm/protocol/queue-name'
 import type { NodeReport } from './node-report.ts'
@@ -122,14 +121,7 @@ export function clusterHealth(states: readonly NodeState[]): ClusterHealth {
   const { status, reasons } = healthOf({ ...facts, notices, noController: latest.noController })
   const minor = [
     warningsOf({ ...latest, notices }),
-    ...reports.map(subscriptionWarnings),
-    reports.flatMap(({ jobStores = [] }) =>
-      jobStores.flatMap(({ topic, jobs }) => [
-        ...replacedWarnings(queueNameOf(topic), jobs?.replaced),
-        ...crashHoldWarnings(queueNameOf(topic), jobs ?? {}),
-      ]),
-    ),
-    ...reports.map(schemaWarnings),
+    ...reports.map(storeWarnings),
     states.flatMap(({ minorWarning }) => minorWarning ?? []),
   ].flat()
   return {
@@ -142,17 +134,12 @@ export function clusterHealth(states: readonly NodeState[]): ClusterHealth {
   }
 }
 
-function schemaWarnings({ jobStores = [] }: NodeReport): string[] {
-  return jobStores.flatMap(({ topic, jobs }) =>
-    invalidJobProblems(jobs?.invalid).map(text => `queue ${queueNameOf(topic)}: ${text}`),
-  )
-}
-
-/** Of the subscriptions that this broker leads. */
-function subscriptionWarnings({ jobStores = [] }: NodeReport): string[] {
+/** Of the queues and subscriptions that this broker leads. */
+function storeWarnings({ jobStores = [] }: NodeReport): string[] {
   return jobStores.flatMap(({ topic, jobs }) => {
-    if (jobs?.subscription === undefined) return []
-    const problems = subscriptionProblems(jobs.subscription, jobs.subscription.nowMs)
-    return problems.map(text => `subscription ${queueNameOf(topic)}: ${text}`)
+    if (jobs === undefined) return []
+    const [name, { subscription }] = [queueNameOf(topic), jobs]
+    const problems = subscription ? subscriptionProblems(subscription, subscription.nowMs) : []
+    return [...problems.map(text => `subscription ${name}: ${text}`), ...queueWarnings(name, jobs)]
   })
 }

@@ -90,6 +90,7 @@ async function subscribe(
     from,
     events,
     declared,
+    waitsForLevel: topic.defaults.subscribeWaitsForLevel,
     unnamed: topic.options.defaultEvent,
   })
   const worker = await queue.worker(

@@ -26,6 +26,8 @@ const table = {
   holdsProgrammingErrors: row(false, true),
 
   // Subscriptions.
+  /** Below its feature level, `subscribe` resolves and its events wait. */
+  subscribeWaitsForLevel: row(false, true),
   /** In ms, also for queues: how long a job that a schema rejects waits for another build. */
   schemaWait: row<number | false>(false, 3_600_000),
   deliverLate: row(false, true),

@@ -13,6 +13,7 @@ export function reportLevelWait(
   { core, level, topics }: Pick<QueueContext, 'core' | 'level' | 'topics'>,
   needed: keyof typeof levels,
   effect: string,
+  isOpen: () => boolean = () => true,
 ): void {
   if (level.current === 0 || level.has(needed) || core.scope.signal.aborted) return
   const effects = reported.get(level) ?? new Set()
@@ -30,7 +31,7 @@ export function reportLevelWait(
     // A broker that misses a report gets the next one.
     const send = (to: number | 'any') =>
       core.brokers.request(to, DescribeCluster, body, { signal }).catch(() => undefined)
-    while (!level.has(needed)) {
+    while (isOpen() && !level.has(needed)) {
       const brokers = (await send('any'))?.brokers ?? []
       await Promise.all(brokers.map(({ brokerId }) => send(brokerId)))
       await (clock.background ?? clock).sleep(levelWaitRepeatMs, signal)

@@ -83,7 +83,7 @@ export interface SubscriptionInfo {
 /** What a build declares from `klamm.version` 8 on. */
 export type Declared = Pick<EventHandlers, 'known' | 'skips' | 'deliversLate' | 'deadHoldsKey'>
 
-interface SubscribeRequest {
+export interface SubscribeRequest {
   readonly topic: string
   readonly name: string
   /** Applies only if the subscription is new. */
@@ -93,6 +93,8 @@ interface SubscribeRequest {
   /** The name for records without the header. */
   readonly unnamed?: string | undefined
   readonly declared?: Declared | undefined
+  /** Whether it waits for a cluster whose level is too low, instead of rejecting. */
+  readonly waitsForLevel?: boolean | undefined
   /** While this holds, `declared` is sent once the cluster has its level. */
   isOpen?(): boolean
 }
@@ -102,16 +104,27 @@ const readBit = 1 << 3
 const parallelDescriptions = 16
 const amendIntervalMs = 2_000
 
-/** The brokers check the same, but only after the queue has been created. */
-export async function checkMaySubscribe(core: ClientCore, topic: string): Promise<void> {
+/** Marks the group's offsets as the start of a subscription that waits for its level. */
+export const keptStartMetadata = 'klamm.subscription.start'
+
+/**
+ * The brokers check the same, but only after the queue has been created. Resolves with false if the
+ * subscription has to wait for its level.
+ */
+export async function checkMaySubscribe(
+  core: ClientCore,
+  topic: string,
+  mayWait = false,
+): Promise<boolean> {
   const { mayRead } = await requireTopic(core, topic)
   const level = new ClusterLevel(core, 0)
-  if (!(await level.reaches(levels.subscriptions))) {
+  const hasLevel = await level.reaches(levels.subscriptions)
+  if (!hasLevel && !(mayWait && level.has('stores'))) {
     if (level.current > 0) throw needsLevel('subscriptions', `subscribing to the topic ${topic}`)
     const message = `subscribing to the topic ${topic} needs a Klamm cluster; use a consumer`
     throw new KafkaError('ERR_UNSUPPORTED_VERSION', message)
   }
-  if (mayRead) return
+  if (mayRead) return hasLevel
   const message = `not authorized to subscribe: it needs Read on the topic ${topic}`
   throw new KafkaError('TOPIC_AUTHORIZATION_FAILED', message, { topic })
 }
@@ -155,20 +168,30 @@ async function declare(
   const { core } = context
   // A restart does not depend on the topic's leaders.
   if (await run(context, { op: 'subscribe', handlers })) return
-  const committed = await fetchOffsets(core, { groupId: context.name })
-  const partitions = committed.flatMap(each => each.partitions)
-  if (partitions.some(({ metadata }) => metadata !== subscriptionOffsetMetadata)) {
-    const problem = `the consumer group ${context.name} has offsets, which it would overwrite`
-    throw invalid(`cannot create the subscription: ${problem}; choose another name`)
-  }
+  const kept = await keptStartOf(context)
   let earlier = 0
-  await runFrom(context, topic, from, position => {
-    earlier = sum(position.offsets)
-    return { op: 'subscribe', handlers, from: position }
+  await runFrom(context, topic, kept ? 'end' : from, position => {
+    const offsets = position.offsets.map((end, i) => (kept ? Math.min(end, kept[i] ?? 0) : end))
+    earlier = sum(offsets)
+    return { op: 'subscribe', handlers, from: { ...position, offsets } }
   })
   if (from !== 'end' || earlier === 0) return
   const message = "the new subscription starts after its topic's earlier events; a replay gets them"
   core.env.log.info(message, { topic, subscription: name, earlier })
+}
+
+/** By partition; undefined if none is kept. Rejects if a consumer has committed to the group. */
+export async function keptStartOf({ core, name }: QueueContext): Promise<number[] | undefined> {
+  const partitions = (await fetchOffsets(core, { groupId: name })).flatMap(each => each.partitions)
+  const kept: number[] = []
+  for (const { partition, offset, metadata } of partitions) {
+    if (metadata === keptStartMetadata) kept[partition] = offset ?? 0
+    else if (metadata !== subscriptionOffsetMetadata) {
+      const problem = `the consumer group ${name} has offsets, which it would overwrite`
+      throw invalid(`cannot create the subscription: ${problem}; choose another name`)
+    }
+  }
+  return kept.length > 0 ? Array.from(kept, offset => offset ?? 0) : undefined
 }
 
 /** The jobs that exist stay, and run before the replayed events with their keys. */
@@ -280,7 +303,7 @@ export async function listSubscriptions(
   return all
 }
 
-function contextOf(core: ClientCore, topic: string, subscription: string): QueueContext {
+export function contextOf(core: ClientCore, topic: string, subscription: string): QueueContext {
   const name = subscriptionQueueOf(topic, subscription)
   checkQueueName(name)
   const [topics, level] = [topicsOf(escapedTopicOf(name)), new ClusterLevel(core, levels.stores)]

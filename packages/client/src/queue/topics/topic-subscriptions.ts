@@ -18,6 +18,7 @@ import {
   settlePassedOver,
   subscribe,
 } from '../setup/subscriptions.ts'
+import { subscribeLater } from '../setup/waiting-subscription.ts'
 import { ThreadPool } from '../working/threads/thread-pool.ts'
 
 /** The definition of a subscription's queue. It also closes those of earlier hot reloads. */
@@ -49,12 +50,16 @@ export class TopicSubscriptions {
   /** Call before each worker starts. */
   async start(queue: Definition, request: Request): Promise<void> {
     const wasOpen = this.#queues.has(request.name)
-    await checkMaySubscribe(this.#core, this.#topic)
+    const hasLevel = await checkMaySubscribe(this.#core, this.#topic, request.waitsForLevel)
     await queue.open()
     this.#queues.set(request.name, queue)
     try {
       const isOpen = (): boolean => this.#queues.has(request.name)
-      await subscribe(this.#core, { ...request, topic: this.#topic, isOpen })
+      await (hasLevel ? subscribe : subscribeLater)(this.#core, {
+        ...request,
+        topic: this.#topic,
+        isOpen,
+      })
     } catch (error) {
       if (!wasOpen || !hasCode(error, 'UNKNOWN_TOPIC_OR_PARTITION')) throw error
       // Another process has deleted the subscription since its queue was opened.

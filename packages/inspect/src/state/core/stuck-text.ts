@@ -7,7 +7,6 @@ import {
   type StuckReason,
   stuckAfterMs,
 } from '@klamm/protocol/job-holds'
-import type { StoreSummary } from '@klamm/protocol/jobs'
 import { counted } from './counts.ts'
 
 /** The verdict that jobs of a queue wait until somebody acts. */
@@ -119,16 +118,6 @@ export function describeStuck(stuck: Stuck, heldAfterCrash: readonly CrashHold[]
   )
   const held = `Held: ${named.join(', ')}${jobs > named.length ? ', and others' : ''}.`
   return { ...stuck, label, text: `${text} ${held}`, remedy, heldAfterCrash }
-}
-
-/** The warning of health about a queue whose jobs are held after a crash, if they are. */
-export function crashHoldWarnings(
-  queue: string,
-  { stuck, heldAfterCrash }: Pick<StoreSummary, 'stuck' | 'heldAfterCrash'>,
-): string[] {
-  if (stuck?.reason !== 'quorum') return []
-  const { text, remedy } = describeStuck(stuck, heldAfterCrash)
-  return [`queue ${queue}: ${text} ${remedy}`]
 }
 
 /** Active jobs that seem to hang, whether or not other jobs wait for them. */
