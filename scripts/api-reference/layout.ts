@@ -13,7 +13,7 @@ const subjects: Readonly<Record<string, Readonly<Record<string, RegExp | undefin
     Queue: /^(?:QueueOptions|JobOptions)$/,
     Worker: /^(?:Batch)?WorkerOptions$/,
     Job: /^(?:AddedJob|BatchJob|JobContext|JobHandler|BatchHandler)$/,
-    Steps: /^(?:ReplayOptions|ErrorList|JobHold)$/,
+    Steps: /^(?:ReplayOptions|ErrorList|JobHold|PatchOptions)$/,
     KeyState: undefined,
     DeadLetters: undefined,
     Outbox: /^(?:outboxTableSql|OutboxOptions)$/,

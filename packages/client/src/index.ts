@@ -241,6 +241,7 @@ export type {
   SqlClient,
 } from './queue/types/outbox-types.ts'
 export type { OutputEntry, OutputOptions, OutputRequest } from './queue/types/output-types.ts'
+export type { PatchOptions } from './queue/types/patch-types.ts'
 export type { ErrorList, JobHold, ReplayOptions } from './queue/types/replay-types.ts'
 export type {
   SettingInfo,

@@ -116,15 +116,16 @@ export function holdText({ step, reason, newStep, error }: JobHold): {
   if (reason === 'added') {
     return {
       cause: `the new step ${name} keeps the handler from reaching an undo`,
-      remedy: 'List the new step in addedSteps and deploy, or roll back.',
+      remedy:
+        'Put the new step behind step.patched, or start a worker of the build that has run the job.',
     }
   }
   const waits = newStep ? `, and waits for the new step ${JSON.stringify(newStep)}` : ''
   return {
     cause: `the handler has not called the stored step ${name} again${waits}`,
     remedy:
-      'If the step was removed, list it in removedSteps. ' +
-      'If one was added before it, list that in addedSteps. Then deploy, or roll back.',
+      'Start a worker of the build that has stored the step, or keep both paths with step.patched. ' +
+      'List the step in removedSteps only if it is gone: a renamed one would run again.',
   }
 }
 

@@ -799,6 +799,7 @@ export type JobOutcome = { readonly claim: Claim } & (
       readonly stack?: string | undefined
       /** From level 6: as in `StepFailure`, for the parent of a job that dies. */
       readonly thrown?: string | undefined
+      readonly passed?: ClaimedJob['passed']
       /** No further attempt. */
       readonly isFinal?: boolean | undefined
       /** From level 8: a schema has rejected the job, which waits this long for another one. */
@@ -823,6 +824,7 @@ export type JobOutcome = { readonly claim: Claim } & (
       readonly lacks?: 'handler' | undefined
       /** Like `lacks`, but the job waits for another worker of any build. Needs `since`. */
       readonly held?: StepHold | undefined
+      readonly passed?: ClaimedJob['passed']
     }
   /** The job is waiting again as soon as one of `waits` has ended. */
   | { readonly is: 'suspended'; readonly waits: readonly StepWait[] }
@@ -966,6 +968,13 @@ export interface ClaimedJob extends JobPayload<JobData> {
   readonly replay?: 'exact' | undefined
   /** If set, no step may start. The worker undoes these in order, and then reports `completed`. */
   readonly undo?: readonly StepUndo[] | undefined
+  /** The steps that have an undo but no result, as after a crash in their functions. */
+  readonly interrupted?: readonly string[] | undefined
+  /**
+   * From level 8, for the undos of a job that is not exact: the `order` of the last end after which
+   * its handler has called a step or has thrown at once. An outcome sets it.
+   */
+  readonly passed?: number | undefined
   /** From the `wake` that has led to this claim. */
   readonly patienceMs?: number | undefined
   readonly output?: WrittenOutput | undefined

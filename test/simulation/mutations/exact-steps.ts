@@ -1,18 +1,28 @@
 // Bugs that break a rule of `replay: 'exact'`. Each must be found by the invariant of its rule.
 
 import { RunMachine } from '../../../packages/client/src/queue/steps/core/run-machine.ts'
+import { StepReplay } from '../../../packages/client/src/queue/steps/core/step-replay.ts'
 import { ExactMode } from '../../../packages/client/src/queue/steps/exact-mode.ts'
 import { HandlerSteps } from '../../../packages/client/src/queue/steps/handler-steps.ts'
 import { JobSteps } from '../../../packages/client/src/queue/steps/job-steps.ts'
-import { scenarioOf } from '../steps/exact/scenario.ts'
+import { type Edit, scenarioOf, scenarioWith } from '../steps/exact/scenario.ts'
 import { simulateExact } from '../steps/exact/simulation.ts'
 import { type Mutation, method, type Undo, violationOf } from './mutation.ts'
 
-function bug(name: string, invariant: string, what: string, apply: () => Undo): Mutation {
+function bug(
+  name: string,
+  invariant: string,
+  what: string,
+  apply: () => Undo,
+  edit?: Edit,
+): Mutation {
   const hunt = async (seed: number): Promise<Error | undefined> => {
     const { programs, ...rest } = scenarioOf(seed)
     const small = { ...rest, programs: programs.slice(0, 10), longestMs: 20_000 }
-    const failure = await simulateExact(small).then(() => undefined, violationOf)
+    const failure = await simulateExact(edit ? scenarioWith(edit, seed, 10) : small).then(
+      () => undefined,
+      violationOf,
+    )
     return failure?.message.startsWith(invariant) ? failure : undefined
   }
   return { name: `step-exact-${name}`, what, apply, hunt }
@@ -59,5 +69,26 @@ export const exactStepMutations: readonly Mutation[] = [
   }),
   bug('sleeps-on', 'EXACT-6', 'a handler that was only slow does not wake its job', () =>
     method(RunMachine.prototype, 'continued', () => () => false),
+  ),
+  bug(
+    'dies-in-replay',
+    'EXACT-7',
+    'a failed replay ends its job',
+    () => method(JobSteps.prototype, 'holdFor', () => () => undefined),
+    'bug',
+  ),
+  bug(
+    'forgets-patch',
+    'EXACT-8',
+    'a job does not store its new branch',
+    () => method(JobSteps.prototype, 'savePatch', () => async () => {}),
+    'patch',
+  ),
+  bug(
+    'repeats-renamed',
+    'EXACT-2',
+    'a replay does not wait for a step that may be renamed',
+    () => method(StepReplay.prototype, 'expect', () => () => {}),
+    'rename',
   ),
 ]

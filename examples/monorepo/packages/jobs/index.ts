@@ -26,7 +26,7 @@ export const mail = defineQueue('mail', {
 })
 
 export const orders = defineQueue('orders', {
-  replay: 'exact',
+  defaults: '0.7',
   jobs: { checkout: { data: Order, signals: { paid: Payment }, result: z.string() } },
 })
 

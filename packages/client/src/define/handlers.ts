@@ -202,10 +202,15 @@ function contextOf(kind: JobKind, base: JobContext): JobContext & Pick<Steps, 'o
         waitForEvent: waitForSignal(kind, base),
         waitForAnyEvent: waitForAnySignal(kind, base),
         invoke: invokeIn(base),
+        patched: base.step.patched ?? refusePatch,
       }
       return step
     },
   }
+}
+
+function refusePatch(): never {
+  throw invalid('step.patched needs a client of klamm 0.7.0 or later')
 }
 
 /** Reads the result of a definition's job with the validations of this run. */

@@ -19,6 +19,7 @@ export type {
   QueueSummary,
 } from '../queue/types/lookup-types.ts'
 export type { OutputEntry } from '../queue/types/output-types.ts'
+export type { PatchOptions } from '../queue/types/patch-types.ts'
 export type { ErrorList, JobHold, ReplayOptions } from '../queue/types/replay-types.ts'
 export type {
   SettingInfo,

@@ -15,6 +15,7 @@ import type {
 } from '../queue/types/flow-types.ts'
 import type { DataOf, Provided, ResultOf } from '../queue/types/inferred-types.ts'
 import type { JobDetails } from '../queue/types/lookup-types.ts'
+import type { PatchStep } from '../queue/types/patch-types.ts'
 import type { ReplayOptions } from '../queue/types/replay-types.ts'
 import type {
   AddedJob,
@@ -252,6 +253,7 @@ type DefinedAnyEventStep<Schemas> = {
 export interface DefinedSteps<Schemas = unknown>
   extends FurtherSteps,
     Provided<DefinedAnyEventStep<Schemas>>,
+    Provided<PatchStep>,
     Provided<RunEndHook>,
     Pick<Steps, 'run' | 'sleep'> {
   /** Waits for the signal with this name. */

@@ -117,8 +117,8 @@ export function workersOf(
 }
 
 function replayLinkOf(kinds: ReadonlyMap<string, JobKind>, defaults: DefaultSettings): ReplayLink {
-  const { holdsProgrammingErrors } = defaults
-  return { changesOf: job => kinds.get(job)?.replay, holdsProgrammingErrors }
+  const { holdsProgrammingErrors, holdsRenamedSteps } = defaults
+  return { changesOf: job => kinds.get(job)?.replay, holdsProgrammingErrors, holdsRenamedSteps }
 }
 
 function checkForOlderWorker(options: WithDurations<WorkerOptions>): void {

@@ -7,6 +7,7 @@ import type { JobDetails, Steps } from '@klamm/client'
 import { errorClasses, interpret } from './handler.ts'
 import { type Event, eventsOf, type History, isEnd, type Run } from './history.ts'
 import { changeOf, type ErrorKind, partsIn } from './programs.ts'
+import type { Edit } from './scenario.ts'
 
 /** `output` has the values that are not void. */
 export async function checkJob(
@@ -25,6 +26,27 @@ export async function checkJob(
   checkUndos(history, job)
   checkOutput(history, job, output)
   await checkResult(history, job)
+}
+
+/** For a job that has come to rest under the edited build (invariants EXACT-2, -7 and -8). */
+export function checkEdited(history: History, job: JobDetails, edit: Edit): void {
+  const { state, finishedAt, held, error, undo } = job
+  const now = `the job is ${state}: ${JSON.stringify({ held, error, undo })}`
+  if (edit === 'bug') {
+    const isHeld = held?.error?.includes('the bug') === true
+    const hasOwnEnd =
+      finishedAt !== undefined && !error?.includes('the bug') && undo?.state !== 'failed'
+    history.must('EXACT-7', isHeld || hasOwnEnd, now)
+  } else if (edit === 'rename') {
+    const hasBoth = history.firsts.has('resolved unlisted') && history.firsts.has('call added')
+    history.must('EXACT-2', !hasBoth, 'a finished step has run again under a new name')
+    history.must('EXACT-6', finishedAt !== undefined || held?.step === 'unlisted', now)
+  } else history.must('EXACT-8', finishedAt !== undefined, now)
+  for (const { name, text, index } of eventsOf(history, 'patched')) {
+    const hasEnded = eventsOf(history, 'resolved', name).some(each => each.index < index)
+    const isTaken = text === `${changeOf(name) === 'added'}`
+    history.must('EXACT-8', isTaken || !hasEnded, `the job has left the branch with ${name}`)
+  }
 }
 
 /** The ends of the steps that every build has. */
@@ -66,6 +88,7 @@ function checkWinners(history: History): void {
 
 /** A retry need not call a step that has followed a failure: it may belong to its `catch`. */
 function isOptionalIn(retry: Run, history: History, name: string): boolean {
+  if (retry.renames) return false
   return eventsOf(history, 'begin', name).some(
     ({ run, index }) =>
       history.program.onError === 'retry' &&
@@ -88,7 +111,7 @@ function checkRemovals(history: History): void {
   }
   history.must('EXACT-2', behind.size === 0, `${[...behind]} ended without the unlisted step`)
   if (history.isInterrupted) return
-  const throws = eventsOf(history, 'threw')
+  const throws = [...eventsOf(history, 'threw'), ...eventsOf(history, 'bug')]
   for (const { number, attemptsMade } of history.runs) {
     const allowed = throws.filter(({ run }) => run.number < number).length
     history.must('EXACT-2', attemptsMade <= allowed, `run ${number} follows a used attempt`)

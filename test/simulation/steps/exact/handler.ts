@@ -21,6 +21,8 @@ export interface World {
   readonly limit: ReturnType<typeof limiter>
   /** Whether this build has a step that a deploy removes or adds. */
   has(name: string): boolean
+  /** Whether it has such a step under another name. */
+  readonly renames?: boolean
   note(note: Note): void
   /** How often the function of this step has been called, in any run. */
   calls(name: string): number
@@ -79,6 +81,7 @@ async function join({ is, parts }: Group, world: World): Promise<string> {
       return await world.step.withLimit(world.limit, () => each(0))
     case 'changed':
       if (world.has(parts[0]?.name ?? '')) await each(0)
+      else if (world.renames) await take({ ...(parts[0] as Step), name: 'added' }, world)
       return await each(1)
     case 'allSettled': {
       const ends = await Promise.allSettled([each(0), each(1)])

@@ -23,6 +23,9 @@ export interface Note {
     | 'done'
     | 'failed'
     | 'undo'
+    /** The build's bug throws; `step.patched` returns. */
+    | 'bug'
+    | 'patched'
     /** Output outside steps. */
     | 'write'
   readonly name?: string
@@ -36,6 +39,8 @@ export interface Run {
   readonly attemptsMade: number
   /** Its build lacks steps that `removedSteps` does not list. */
   readonly lacksSteps: boolean
+  /** It has them under other names, and has `defaults: '0.7'`. */
+  readonly renames?: boolean
   readonly events: Event[]
 }
 

@@ -116,6 +116,32 @@ export function programOf(random: Random): Program {
   return { parts, onError, dies: random.chance(0.2), cancelAt }
 }
 
+/** One branch has an unlisted step, and another one fails the attempt some time after its failure. */
+export function programBesideFailure(random: Random): Program {
+  let count = 0
+  const group = (is: Group['is'], ...parts: Part[]): Group => ({
+    is,
+    name: `${is}${++count}`,
+    parts,
+  })
+  const run = (name = `s${++count}`, fails = 0): Step => ({
+    is: 'run',
+    name,
+    fails,
+    ms: random.pick([0, 5, 30, 120]),
+  })
+  const rest = (): Step => ({
+    is: 'sleep',
+    name: `s${++count}`,
+    ms: random.pick([5, 2_000, 300_000]),
+  })
+  const failing = group('finally', run(undefined, 1), { is: 'sleep', name: 'cleanup', ms: 3_000 })
+  const before = random.pick([run(), group('all', run(), run()), group('race', run(), rest())])
+  const changed = group('changed', run('unlisted'), random.pick([run(), rest()]))
+  const parts = [run('first'), group('all', failing, group('sequence', before, changed))]
+  return { parts, onError: 'retry', dies: false, cancelAt: undefined }
+}
+
 function stepOf(
   random: Random,
   number: number,

@@ -1,11 +1,15 @@
 // The jobs and the interruptions of one seed, and the search for a smaller one that still fails.
 
 import { seededRandom } from '@klamm/base'
-import { type Part, type Program, programOf } from './programs.ts'
+import { type Part, type Program, programBesideFailure, programOf } from './programs.ts'
 
 /** `close` does not wait for running jobs. `switch` deploys a build with the other mode. */
 const interruptions = ['deploy', 'switch', 'kill', 'close', 'broker'] as const
 export type Interruption = (typeof interruptions)[number]
+
+/** A deploy changes steps behind `step.patched`, throws in replays, or renames steps. */
+export const edits = ['patch', 'bug', 'rename'] as const
+export type Edit = (typeof edits)[number]
 
 export interface Scenario {
   readonly seed: number
@@ -21,6 +25,8 @@ export interface Scenario {
   readonly changeMs: number
   /** Whether the last deploy brings the unlisted steps back, in place of listing them. */
   readonly rollsBack: boolean
+  /** If set, the builds have `defaults: '0.7'`, and this takes the place of the changed steps. */
+  readonly edit?: Edit | undefined
 }
 
 export function scenarioOf(seed: number): Scenario {
@@ -39,6 +45,15 @@ export function scenarioOf(seed: number): Scenario {
     changeMs: random.pick([500, 5_000, 150_000]),
     rollsBack: random.chance(0.3),
   }
+}
+
+export function scenarioWith(edit: Edit, seed: number, jobs: number): Scenario {
+  const { programs, ...rest } = scenarioOf(seed)
+  const scenario = { ...rest, edit, programs: programs.slice(0, jobs), longestMs: 20_000 }
+  if (edit !== 'rename') return scenario
+  const random = seededRandom(`${seed} rename`)
+  const renamed = scenario.programs.map(([id]) => [id, programBesideFailure(random)] as const)
+  return { ...scenario, programs: renamed, changeMs: 60_000 }
 }
 
 /** Removes jobs, interruptions and parts of handlers for as long as the scenario fails. */

@@ -9,7 +9,7 @@ import { limiter } from '../limiter.ts'
 import { errorClasses, interpret } from './handler.ts'
 import { eventsOf, type History, type Note, type Run } from './history.ts'
 import { type Change, changeOf, partsIn } from './programs.ts'
-import type { Scenario } from './scenario.ts'
+import type { Edit, Scenario } from './scenario.ts'
 
 export const queueName = 'orders'
 
@@ -21,11 +21,15 @@ export interface Build {
   /** The kinds of steps that its handlers have, and those that `removedSteps` lists. */
   readonly has: readonly Change[]
   readonly lists: readonly Change[]
+  /** `disabled` has the patches, but begins none. */
+  readonly edit?: Edit | 'disabled' | undefined
 }
 
 export interface Surroundings {
   readonly scenario: Scenario
   readonly histories: ReadonlyMap<string, History>
+  /** The random jobs have been added. */
+  readonly isUnderWay: boolean
   note(history: History, run: Run, note: Note): void
   /** An ordinary await begins. Returns its length, which may have been shortened. */
   awaiting(ms: number): number
@@ -65,7 +69,9 @@ export class Service {
       backoff: false,
       jobs: { program: job, dates: job },
       ...(this.#build.isExact && { replay: 'exact' }),
+      ...(this.#outside.scenario.edit && this.#outside.isUnderWay && { defaults: '0.7' }),
       errors: { Declined, Expired },
+      addedSteps: this.#build.edit === 'rename' && this.#build.lists.length > 0 ? ['added'] : [],
       removedSteps: this.#build.lists.map(change => new RegExp(`^${change}`)),
     })
     const worker = await orders.worker(
@@ -100,10 +106,11 @@ export class Service {
     job: Pick<Job, 'id' | 'attemptsMade' | 'write'>,
     { step, signal }: JobContext,
   ): Promise<unknown> {
-    const { has, lists } = this.#build
+    const { has, lists, edit } = this.#build
     const history = present(this.#outside.histories.get(job.id), 'a known job')
     const lacksSteps = ![...has, ...lists].includes('unlisted')
-    const run = history.start({ attemptsMade: job.attemptsMade, lacksSteps })
+    const renames = edit === 'rename'
+    const run = history.start({ attemptsMade: job.attemptsMade, lacksSteps, renames })
     const note = (note: Note): void => {
       if (!this.#isKilled) this.#outside.note(history, run, note)
     }
@@ -117,12 +124,27 @@ export class Service {
       note({ is: 'runEnd' })
     })
     const random = seededRandom(`${this.#outside.scenario.seed} ${job.id} ${run.number}`)
+    // Only in a replay that has at least two steps ahead of it.
+    if (edit === 'bug' && eventsOf(history, 'resolved').some(({ name }) => name !== 'first')) {
+      note({ is: 'bug' })
+      const [first] = history.program.parts
+      const before =
+        first?.is === 'run' && !first.undo && random.chance(0.5) && step.run('first', () => 0)
+      return Promise.resolve(before).then(() => Promise.reject(new Error('the bug')))
+    }
+    const isOnBranch = (name: string): boolean => {
+      const isNew = step.patched(name, { enabled: edit === 'patch' })
+      note({ is: 'patched', name, text: `${isNew}` })
+      return isNew === (changeOf(name) === 'added')
+    }
+    const hasPatches = edit === 'patch' || edit === 'disabled'
     return interpret(history.program, {
       step,
+      renames,
       note,
       classes: this.#classes,
       limit: this.#limit,
-      has: name => has.some(change => change === changeOf(name)),
+      has: name => (hasPatches ? isOnBranch(name) : has.some(change => change === changeOf(name))),
       calls: name => eventsOf(history, 'call', name).length,
       pause: how => this.#pause(how === 'slow' ? slowMs : this.#lengthOfAwait(random), random),
       sleep: ms => this.#clock.sleep(ms),

@@ -8,10 +8,10 @@ import { SimCluster } from '../../../../packages/testing/src/simulation/sim-clus
 import { demand } from '../../violation.ts'
 import { childQueue } from '../programs.ts'
 import { queueOptions, workOnChildren } from '../simulation.ts'
-import { checkJob } from './checker.ts'
+import { checkEdited, checkJob } from './checker.ts'
 import { eventsOf, History, type Note, type Run } from './history.ts'
 import { changeOf, partsIn } from './programs.ts'
-import type { Interruption, Scenario } from './scenario.ts'
+import type { Edit, Interruption, Scenario } from './scenario.ts'
 import { type Build, queueName, Service, type Surroundings, slowMs } from './service.ts'
 
 const dayMs = 86_400_000
@@ -37,6 +37,7 @@ export async function simulateExact(scenario: Scenario): Promise<History[]> {
 class Site implements Surroundings {
   readonly scenario: Scenario
   readonly histories: ReadonlyMap<string, History>
+  isUnderWay = false
   readonly #cluster: SimCluster
   readonly #kafka: Kafka
   readonly #clock: Clock
@@ -72,18 +73,10 @@ class Site implements Surroundings {
     const histories = [...this.histories.values()]
     workOnChildren(await this.#kafka.queue(childQueue, queueOptions))
     await this.#switchModes()
+    this.isUnderWay = true
     await Promise.all(histories.map(history => this.#add(history)))
     await this.#clock.sleep(this.scenario.changeMs)
-    await this.#deploy({ has: ['added'], lists: ['listed'] })
-    void this.#service?.occupyLimiter(slowMs)
-    for (const { id } of histories) await this.#queue.signal(id, 'deployed')
-    await this.#untilQuiet()
-    await this.#checkHeld()
-    await this.#deploy(
-      this.scenario.rollsBack
-        ? { has: ['listed', 'unlisted'], lists: ['added'] }
-        : { has: [], lists: ['listed', 'unlisted', 'added'] },
-    )
+    await (this.scenario.edit ? this.#edit(this.scenario.edit) : this.#changeSteps())
     await this.#untilQuiet()
     await Promise.all(this.#background)
     await this.#checkLimiter()
@@ -108,6 +101,45 @@ class Site implements Surroundings {
     return ms
   }
 
+  async #changeSteps(): Promise<void> {
+    await this.#deploy({ has: ['added'], lists: ['listed'] })
+    void this.#service?.occupyLimiter(slowMs)
+    for (const { id } of this.histories.values()) await this.#queue.signal(id, 'deployed')
+    await this.#untilQuiet()
+    await this.#checkHeld()
+    await this.#deploy(
+      this.scenario.rollsBack
+        ? { has: ['listed', 'unlisted'], lists: ['added'] }
+        : { has: [], lists: ['listed', 'unlisted', 'added'] },
+    )
+  }
+
+  async #edit(edit: Edit): Promise<void> {
+    const histories = [...this.histories.values()]
+    // The order that the guide teaches, with a rollback of each deploy.
+    const order = ['disabled', undefined, 'disabled', 'patch', 'disabled'] as const
+    for (const each of edit === 'patch' ? order : []) {
+      await this.#deploy({ edit: each })
+      if (each === 'patch')
+        for (const { id } of histories.slice(histories.length >> 1))
+          await this.#queue.signal(id, 'deployed')
+      await this.#clock.sleep(200)
+    }
+    const isListed = edit === 'rename' && this.scenario.rollsBack
+    await this.#deploy({
+      edit,
+      ...(edit === 'rename' && { has: [] }),
+      lists: isListed ? ['unlisted'] : [],
+    })
+    for (const { id } of histories) await this.#queue.signal(id, 'deployed')
+    if (edit === 'rename') await this.#clock.sleep(400_000)
+    await this.#untilQuiet()
+    for (const history of histories)
+      checkEdited(history, (await this.#queue.getJob(history.id)) as JobDetails, edit)
+    if (edit !== 'patch')
+      await this.#deploy({ edit: undefined, has: ['listed', 'unlisted'], lists: [] })
+  }
+
   /** A job that has begun under the old rules keeps them on a worker with the option. */
   async #switchModes(): Promise<void> {
     await this.#deploy({})
@@ -121,7 +153,10 @@ class Site implements Surroundings {
   }
 
   async #add({ id, program }: History): Promise<void> {
-    await this.#queue.add('program', null, { jobId: id })
+    // The deploy that renames a step comes during this back-off.
+    const backoff =
+      this.scenario.edit === 'rename' ? ({ type: 'fixed', delay: 100_000 } as const) : undefined
+    await this.#queue.add('program', null, { jobId: id, backoff })
     for (const part of partsIn(program.parts)) {
       if (!('signalMs' in part)) continue
       const send = () => this.#queue.signal(id, part.name, 'the signal')

@@ -25,7 +25,7 @@ import { countClaim } from '../state/statistics.ts'
 import { stepsOf } from '../state/step-rows.ts'
 import type { Group, Store } from '../state/store.ts'
 import { dueAt } from '../state/timers.ts'
-import { isUndoing } from '../state/undo-rows.ts'
+import { interruptedSteps, isUndoing } from '../state/undo-rows.ts'
 import { validationsOf } from '../state/validation-rows.ts'
 import { rowsUpTo, rowUpTo } from '../state/versions.ts'
 import { isShareMember, type Worker } from '../state/workers.ts'
@@ -309,6 +309,8 @@ function claimedJobOf(store: Store, job: Job, groups?: number): Writable<Claimed
     attemptsBefore: job.extras?.attemptsBefore,
     suspicion: job.suspicion || undefined,
     steps: stepsOf(store, job),
+    passed: job.extras?.undo?.passed,
+    interrupted: interruptedSteps(store, job),
     stepEnds: job.extras?.stepEnds,
     replay: job.extras?.replay,
     isLate: job.extras?.isLate,

@@ -58,6 +58,8 @@ export function applyOutcome(
     moveJob(store, job, 'waiting')
     return 'stale'
   }
+  if (job.extras?.undo && 'passed' in outcome && outcome.passed)
+    job.extras.undo.passed = outcome.passed
   if (
     isUndoing(job) &&
     (isStopping(job) || outcome.is === 'completed' || outcome.is === 'suspended')

@@ -59,6 +59,8 @@ export interface Undo {
   stopped?: number | undefined
   /** What the handler has seen in the claim `start`, and must see again to reach its undos. */
   readonly attemptsMade: number
+  /** See `ClaimedJob.passed`. */
+  passed?: number | undefined
   /** These two are missing while the job runs forward. */
   state?: DescribedUndo['state'] | undefined
   cause?: DescribedUndo['cause'] | undefined

@@ -56,6 +56,13 @@ export function pendingUndos(store: Store, job: Job): UndoRow[] {
   return undosOf(store, job).filter(({ state }) => state === 'pending')
 }
 
+/** See `ClaimedJob.interrupted`. */
+export function interruptedSteps(store: Store, job: Job): string[] | undefined {
+  if (job.extras?.undo === undefined) return undefined
+  const rows = pendingUndos(store, job).filter(({ rank }) => !Number.isInteger(rank))
+  return rows.length > 0 ? rows.map(({ name }) => name) : undefined
+}
+
 export function isUndoing({ extras }: Job): boolean {
   return extras?.undo?.state === 'running'
 }

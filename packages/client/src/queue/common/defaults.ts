@@ -24,6 +24,8 @@ const table = {
   replay: row<'exact' | undefined>(undefined, 'exact'),
   /** A `TypeError` or the like outside steps, or an undo that the code lacks, holds the job. */
   holdsProgrammingErrors: row(false, true),
+  /** A new step that may be a finished one under another name holds the job. */
+  holdsRenamedSteps: row(false, true),
 
   // Subscriptions.
   /** Below its feature level, `subscribe` resolves and its events wait. */

@@ -20,6 +20,7 @@ export function refusedSteps(error: () => Error): AttemptSteps {
     },
     ...{ watch: ignore, suspend: ignore, wake: ignore, halt: ignore, judge: ignore },
     rerun: refuse,
+    savePatch: refuse,
     release: ignore,
     hold: ignore,
     setUnreached: ignore,

@@ -16,6 +16,8 @@ const maxGapMs = 60_000
 /** A function that keeps catching the abort gets no further answer, which ends its loop. */
 const maxRefusals = 1_000
 
+let hasWarnedOfRename = false
+
 export class ExactMode implements ReplayMode {
   readonly #run: Run
   /** No ordinary await lies between the current code and the start, a call or an end. */
@@ -32,6 +34,7 @@ export class ExactMode implements ReplayMode {
     const waitMs = holdAfterMs + Math.min(2 * gapMs, maxGapMs) + history.patienceMs
     if (turns.waitsUntil(sinceMs + waitMs, true) || turns.waitsForSlot(name)) return
     const hold = machine.timedOut()
+    if (hold === undefined && !machine.isBusy) this.#run.skipped()
     if (hold === undefined) return
     // Waiting would not help. The undos that were found run, and the missing one fails its attempt.
     if (undo?.hasThrownOutsideSteps || (undo?.mayBeUnreachable && !machine.replay.missing))
@@ -87,5 +90,19 @@ export class ExactMode implements ReplayMode {
     else if (event.type === 'entered') this.#runningFunctions += 1
     else if (event.type === 'left') this.#runningFunctions -= 1
     else if ('call' in event && !event.call.isInner) this.#isAtStep = true
+    if (event.type === 'admitted') this.#warnIfRenamed(event.call)
+  }
+
+  #warnIfRenamed(call: StepCall): void {
+    const { history, machine } = this.#run
+    if (hasWarnedOfRename || history.holdsRenamedSteps || call.stored !== undefined) return
+    const replaced = machine.replacedBy(call)
+    if (replaced === undefined) return
+    hasWarnedOfRename = true
+    process.emitWarning(
+      `the step ${call.name} in addedSteps runs in place of the finished step ${replaced.name}, and ` +
+        "repeats its effect if it was renamed; use step.patched, or defaults: '0.7' to hold such jobs",
+      { code: 'KLAMM_STEP_RENAMED' },
+    )
   }
 }

@@ -4,11 +4,14 @@
 
 import type { Clock } from '@klamm/base/env'
 import type { StepHold } from '@klamm/protocol/job-holds'
+import { formatValue } from '../../option-checks.ts'
 import { inMs, msOf } from '../common/durations.ts'
 import { onObserved } from '../common/observed.ts'
 import { matcherOf, removedWaits } from '../common/replay-options.ts'
 import { errorFields, stackText } from '../common/thrown.ts'
 import type { StepOptions, Steps } from '../types/flow-types.ts'
+import type { PatchOptions } from '../types/patch-types.ts'
+import { markerOf } from './core/patches.ts'
 import { RunMachine } from './core/run-machine.ts'
 import { ExactMode } from './exact-mode.ts'
 import { invocationOf } from './invocations.ts'
@@ -27,6 +30,7 @@ import { UndoRun } from './undo-run.ts'
 const methodOf = { run: 'run', sleep: 'sleep', event: 'waitForEvent', invoke: 'invoke' } as const
 /** `onRunEnd` may abort what the handler awaits. That wakes its job only up to this patience. */
 const cleanupWakes = { withinMs: 100, maxPatienceMs: 60_000 }
+const maxPatchLength = 200
 
 export class HandlerSteps implements Run {
   readonly key: symbol = Symbol()
@@ -63,10 +67,10 @@ export class HandlerSteps implements Run {
       this.machine.ended(step)?.matched(step)
       this.turns.next()
     })
-    const { steps, undo, replay, removedSteps, addedSteps } = this.history
+    const { undo, replay, removedSteps, addedSteps } = this.history
     const isExact = replay === 'exact'
     const [isRemoved, isAdded] = isExact ? [matcherOf(removedSteps), matcherOf(addedSteps)] : []
-    this.machine = new RunMachine({ steps, undo, isExact, isRemoved, isAdded })
+    this.machine = new RunMachine({ ...this.history, isExact, isRemoved, isAdded })
     this.#isBehind = this.machine.unreached !== undefined
     this.undo = undo && new UndoRun(this)
     this.turns = new StepTurns(this, startedAtMs)
@@ -95,6 +99,7 @@ export class HandlerSteps implements Run {
     },
     invoke: (name, queue, data, options) =>
       this.#call(invocationOf({ kind: 'invoke', name, queue, data, options })),
+    patched: (name, options) => this.#patched(name, options),
     withLimit: (limit, work) => this.#withLimit(limit, work),
     onRunEnd: cleanup => {
       if (typeof cleanup !== 'function') throw this.#typeError('onRunEnd needs a function')
@@ -164,11 +169,12 @@ export class HandlerSteps implements Run {
   async threw(error: unknown): Promise<void> {
     if (!this.#isRunning()) return await this.#replaced
     this.mode.observe({ type: 'finished' })
-    const { passed } = this.machine.replay
+    const { passed, position } = this.machine.replay
+    const legacy = !this.history.replay && { passed: this.turns.isReacting ? position : passed }
     this.#setUnreached(this.failures.isFromInserted(error) ? undefined : this.machine.unreached)
     if (this.machine.isBusy) await this.turns.drain()
     this.close()
-    const verdict = this.failures.verdictOn(error, passed)
+    const verdict = { ...this.failures.verdictOn(error, passed), ...legacy }
     // The stored steps may rest on the failures before them, so a failed replay repeats none.
     this.host.judge(this.#isBehind ? { ...verdict, repeats: [] } : verdict)
   }
@@ -198,6 +204,11 @@ export class HandlerSteps implements Run {
     this.machine.drop()
     this.close('suspended')
     this.host.hold(hold)
+  }
+
+  skipped(): void {
+    this.#setUnreached(this.machine.unreached)
+    this.turns.unblocked()
   }
 
   release(): void {
@@ -284,6 +295,25 @@ export class HandlerSteps implements Run {
       () => this.turns.unblocked(),
     )
     return this.#slots.run(limit, work)
+  }
+
+  #patched(patch: string, options: PatchOptions = {}): boolean {
+    const { machine, turns } = this
+    const problem = patchProblem(patch, options)
+    if (problem !== undefined) throw this.#misuse(problem)
+    if (runningStep(this) !== undefined || this.undo?.running)
+      throw this.#misuse(
+        `a replay skips a step's function, so call step.patched('${patch}') before it`,
+      )
+    if (this.#isRunning()) turns.begun()
+    const name = markerOf(patch)
+    const branch = machine.patched(name, options)
+    if (machine.unreached === undefined) this.#setUnreached(undefined)
+    if (branch === 'store') {
+      const gapMs = Math.floor(turns.gapMs) || undefined
+      void turns.track(this.host.savePatch({ name, after: machine.replay.position, gapMs }))
+    }
+    return branch !== 'old'
   }
 
   #call<T>(request: StepRequest, work?: Work): Promise<T> {
@@ -379,6 +409,17 @@ export class HandlerSteps implements Run {
     const around = next === undefined ? undefined : [next, ...rest]
     Object.assign(request, { outer: outer.name, outerAfter, around })
   }
+}
+
+/** The call returns at once, so the host cannot check its arguments. */
+function patchProblem(name: unknown, options: unknown): string | undefined {
+  if (typeof name !== 'string' || name === '' || name.length > maxPatchLength)
+    return `the name of a patch must have 1 to ${maxPatchLength} characters, got ${formatValue(name)}`
+  const { enabled = true, impliedBy = '', ...rest } = Object(options)
+  const hasTypes = typeof enabled === 'boolean' && typeof impliedBy === 'string'
+  if (Object(options) === options && hasTypes && Object.keys(rest).length === 0) return undefined
+  const rule = '{ enabled?: boolean, impliedBy?: string }'
+  return `the options of step.patched must be ${rule}, got ${formatValue(options)}`
 }
 
 /** The outcome of the run is decided, so an error can only be reported. */

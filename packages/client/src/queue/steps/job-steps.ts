@@ -11,6 +11,7 @@ import {
   type JobStep,
   jobBackoffOf,
   jobLimits,
+  type StepStart,
   type StepWait,
 } from '@klamm/protocol/jobs'
 import type { StepEvent } from '../../diagnostics.ts'
@@ -78,6 +79,8 @@ export class JobSteps extends StepClaim implements AttemptSteps {
   readonly #undoable = new Set<string>()
   /** The delay of each step that has ended with a `RetryAfterError`, by its `order`. */
   #askedDelays: Map<number, number> | undefined
+  /** The last marker of a patch that this attempt has sent. It never rejects. */
+  #patching: Promise<void> | undefined
   /** Undefined until the run has reported it. */
   #unreached: { readonly step: string | undefined } | undefined
 
@@ -118,7 +121,7 @@ export class JobSteps extends StepClaim implements AttemptSteps {
   open(onEnd: (step: JobStep) => void): StepHistory {
     if (this.#onEnd !== ignore) this.output?.restart()
     this.#onEnd = onEnd
-    const { patienceMs = 0, undo } = this.held.job
+    const { patienceMs = 0, undo, interrupted, passed } = this.held.job
     const format = this.store.format.steps
     const stored = this.#ends.withoutValues
     const steps = this.orFail(() => stored.map(step => format.withThrown(step, this.held.job.id)))
@@ -129,6 +132,9 @@ export class JobSteps extends StepClaim implements AttemptSteps {
       removedSteps: changes.removedSteps,
       addedSteps: changes.addedSteps,
       holdsProgrammingErrors: this.#settings.holdsProgrammingErrors,
+      holdsRenamedSteps: this.#settings.holdsRenamedSteps,
+      interrupted,
+      passed,
       hasSerializer: format.serde !== undefined,
       patienceMs,
       undo,
@@ -137,6 +143,22 @@ export class JobSteps extends StepClaim implements AttemptSteps {
   }
 
   async begin(request: StepRequest): Promise<void> {
+    const checked = this.#begin(request)
+    return this.#patching ? Promise.all([checked, this.#patching]).then(ignore) : checked
+  }
+
+  savePatch(marker: StepStart): Promise<void> {
+    const save = async (): Promise<void> => {
+      const checked = this.#begin({ ...marker, kind: 'run', options: undefined })
+      // Without a pause, so that the marker precedes the waits that follow it.
+      if (checked !== undefined) await checked
+      await this.#save(marker.name, undefined)
+    }
+    this.#patching = save().catch(this.failed).catch(ignore)
+    return this.#patching
+  }
+
+  #begin(request: StepRequest): Promise<void> | undefined {
     const { name } = request
     this.begun.delete(name)
     if (request.turn !== undefined) this.output?.claim(request.turn)
@@ -175,7 +197,12 @@ export class JobSteps extends StepClaim implements AttemptSteps {
     await this.send({ op: 'endUndo', claim: this.held.job.claim, name })
   }
 
-  async save(name: string, result: unknown): Promise<void> {
+  save(name: string, result: unknown): Promise<void> {
+    return this.#save(name, result)
+  }
+
+  /** `checkHandler` replaces `begin` and `save`, but a marker does not wait for its turn there. */
+  async #save(name: string, result: unknown): Promise<void> {
     const { job } = this.held
     const step = this.stepOf(name)
     const { kind, after, gapMs, code, startedAt } = step

@@ -34,6 +34,8 @@ export interface Run {
   suspend(): void
   release(): void
   hold(hold: StepHold): void
+  /** The machine no longer waits for the step that was missing. */
+  skipped(): void
   /** Ends the run, and has the job replayed at once. `step` is any stored step. */
   rerun(how: RunEnding, step: string, patienceMs: number): void
 }
@@ -54,6 +56,8 @@ export interface ReplayMode {
   /** Completes the place of output, a log line or progress outside steps, and sends it. */
   report(place: WritePlace, send: (place: WritePlace) => Promise<void>): Promise<void>
   observe(event: RunEvent): void
+  /** The undos have run, or one has failed. The run ends when this has resolved. */
+  afterUndos?(): Promise<void> | undefined
   /** What the handler does now does not show that it was dropped too early. */
   readonly isUnwinding?: boolean
 }

@@ -42,8 +42,12 @@ export interface StepHistory {
   readonly addedSteps?: ReplayOptions['addedSteps']
   /** See the table in `defaults.ts`. */
   readonly holdsProgrammingErrors?: boolean | undefined
+  readonly holdsRenamedSteps?: boolean | undefined
   /** Without their values. */
   readonly steps: readonly JobStep[]
+  /** See `ClaimedJob`. */
+  readonly interrupted?: readonly string[] | undefined
+  readonly passed?: number | undefined
   /** How long a handler that seems to wait may be busy with something else. */
   readonly patienceMs: number
   /** Set if this run undoes the job. */
@@ -72,6 +76,8 @@ export interface Verdict {
   readonly isFinal: boolean
   /** The error comes from a call of `step`. */
   readonly isFromStep?: boolean | undefined
+  /** See `ClaimedJob.passed`. */
+  readonly passed?: number | undefined
 }
 
 /** The methods of a job, as the `step` object of the handler calls them. */
@@ -98,6 +104,8 @@ export interface StepHost {
   endUndo(name: string): Promise<void>
   /** Rejects for a value that cannot be stored and, like `fail`, if the attempt is over. */
   save(name: string, value: unknown): Promise<void>
+  /** Stores the marker of a patch before any later step starts, or else fails the attempt. */
+  savePatch(marker: StepStart): Promise<void>
   /** Resolves with the back-off, if the step is retried. */
   fail(name: string, failure: FailedTry): Promise<number | undefined>
   /** The value of a step that has ended. Rejects for a child that has failed. */

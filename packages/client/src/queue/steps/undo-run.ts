@@ -67,7 +67,11 @@ export class UndoRun {
       )
       await this.#replayed.promise
     }
-    for (const undo of history.undo ?? []) await this.#undo(undo, signal)
+    try {
+      for (const undo of history.undo ?? []) await this.#undo(undo, signal)
+    } finally {
+      if (this.#found.size > 0) await this.#run.mode.afterUndos?.()
+    }
   }
 
   /** A branch that the handler has left behind may still come to an undo. */

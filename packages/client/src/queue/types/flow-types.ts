@@ -2,6 +2,7 @@
 
 import type { DurationIn, WithDurations } from './duration-types.ts'
 import type { AsJson, DataOf, NameIfChanged, Provided, ResultOf } from './inferred-types.ts'
+import type { PatchStep } from './patch-types.ts'
 import type { AddedJob, BackoffOptions, JobOptions } from './types.ts'
 
 /**
@@ -132,6 +133,7 @@ export type FurtherSteps = {
 export interface Steps
   extends Provided<FurtherSteps>,
     Provided<AnyEventStep>,
+    Provided<PatchStep>,
     Provided<RunEndHook> {
   /**
    * Calls `work` and stores its result as JSON, or its error. Later runs of the handler get that

@@ -17,7 +17,8 @@ export interface ReplayOptions {
   readonly removedSteps?: readonly (string | RegExp)[] | undefined
   /**
    * The steps that the handler now calls before those that unfinished exact jobs have stored. Such
-   * a job runs them in its next replay. One that is being undone gets `undefined` instead.
+   * a job runs them in its next replay. One that is being undone gets `undefined` instead. Prefer
+   * `step.patched`, which leaves the past of a job as it was.
    */
   readonly addedSteps?: readonly (string | RegExp)[] | undefined
   /** The classes that the error of a step keeps in an exact job, for `instanceof`. */
@@ -27,9 +28,9 @@ export interface ReplayOptions {
 /** Why a waiting job cannot be replayed. It uses no slot and no attempt until a deploy frees it. */
 export interface JobHold {
   /**
-   * - `missing`: the handler has not called this stored step. List it in `removedSteps`, or list
-   *   a new step before it in `addedSteps`.
-   * - `added`: this new step keeps the handler from reaching an undo. List it in `addedSteps`.
+   * - `missing`: the handler has not called this stored step. Keep the job's path with
+   *   `step.patched`, or list a step that is gone in `removedSteps`.
+   * - `added`: this new step keeps the handler from reaching an undo. Use `step.patched`.
    * - `old_workers`: the job is exact, and needs a worker of 0.6.0 or later.
    */
   readonly reason: 'missing' | 'added' | 'old_workers'

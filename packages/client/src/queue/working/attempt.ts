@@ -322,7 +322,7 @@ export class Attempt<Data, Result> implements Holder {
     const { id, claim } = this.held.job
     this.#steps?.close()
     const isStopped = end.type === 'cancelled' && this.held.revoked === undefined
-    if (isStopped) this.#send({ claim, is: 'released' }, 0)
+    if (isStopped) this.#send({ claim, is: 'released', passed: this.#passed }, 0)
     else if (end.type === 'cancelled' || end.type === 'lockLost') this.onAnswer('stale')
     else if (end.type === 'closing' && end.delayMs !== undefined) {
       worker.warnings.postponed(end.error)
@@ -372,6 +372,7 @@ export class Attempt<Data, Result> implements Holder {
         fields.properties.isFromSchema && level.has('deploys')
           ? this.#context.worker.schemaWaitMs
           : undefined,
+      passed: this.#passed,
       repeats: verdict?.repeats.length ? verdict.repeats : undefined,
     }
     this.#isInvalid = outcome.schemaWaitMs !== undefined
@@ -384,6 +385,11 @@ export class Attempt<Data, Result> implements Holder {
       )
     }
     this.#send({ claim, is: 'failed', ...outcome }, JSON.stringify(outcome).length)
+  }
+
+  get #passed(): number | undefined {
+    const { level } = this.#context.store.context
+    return level.has('deploys') ? this.#steps?.verdict?.passed : undefined
   }
 
   /** Returns true if the job is held, because its replay has failed. */

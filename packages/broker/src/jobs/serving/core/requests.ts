@@ -326,11 +326,13 @@ export const outcomeShape = tagged<JobOutcome, 'is'>('is', {
     thrown: optional(text(limits.thrownLength)),
     retryAfterMs: optional(duration),
     schemaWaitMs: optional(duration),
+    passed: optional(count),
     repeats: optional(list(count, limits.steps)),
   },
   released: {
     claim,
     isUnstarted: optional(boolean),
+    passed: optional(count),
     delayMs: optional(integer(1, 86_400_000)),
     lacks: optional(oneOf(['handler'])),
     held: optional(

@@ -4,7 +4,7 @@ import type { JobStep } from '@klamm/protocol/jobs'
 import { test } from 'vitest'
 import { type Call, RunMachine } from './run-machine.ts'
 
-test.for(['order', 'endings', 'undo'])('a run follows the script %s', script => {
+test.for(['order', 'endings', 'undo', 'deploys'])('a run follows the script %s', script => {
   let machine: RunMachine<Call>
   runScript(new URL(`./scripts/${script}.txt`, import.meta.url), command => {
     try {
@@ -47,6 +47,8 @@ function machineOf(command: ScriptCommand): RunMachine<Call> {
     isExact: !command.boolean('legacy'),
     isRemoved: name => removed.includes(name),
     isAdded: name => added.includes(name),
+    holdsRenamedSteps: command.boolean('holds'),
+    interrupted: command.list('interrupted', []),
     undo: undo.length > 0 ? undo : undefined,
   })
 }
@@ -59,6 +61,12 @@ function input(machine: RunMachine<Call>, command: ScriptCommand): string | unde
       return machine.begin({ name, kind: 'run', isInner }, machine.replay.begin(name, false))
     },
     end: () => void machine.ended(stepOf(command.string('step'))),
+    patched: () =>
+      machine.patched(command.string('step'), {
+        enabled: !command.boolean('disabled'),
+        impliedBy: command.string('by', ''),
+      }),
+    unreached: () => machine.unreached ?? 'nothing',
     wait: () => machine.waitStarted(call()),
     park: () => machine.parks(call()),
     fail: () => (machine.failed(call()) ? 'rejects' : 'stays pending'),

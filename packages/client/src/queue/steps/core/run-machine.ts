@@ -1,10 +1,14 @@
 // One run of a handler, from its top, as a state machine. The inputs are the handler's calls, the
 // ends of steps and the worker's orders; `turn` returns what the driver does next. Time has one
-// input, `timedOut`, which can only hold the job (docs/internals/design/steps.md#the-engine).
+// input, `timedOut`, which holds the job or stops waiting for a step that may never be called
+// (docs/internals/design/steps.md#the-engine).
 
 import { assert } from '@klamm/base/assert'
 import type { StepHold } from '@klamm/protocol/job-holds'
 import type { JobStep, StepUndo } from '@klamm/protocol/jobs'
+import type { PatchOptions } from '../../types/patch-types.ts'
+import { type Branch, isMarker, Patches } from './patches.ts'
+import { besideFailures, followersOf, mayReplace } from './renamed-steps.ts'
 import { hasEnded, StepReplay } from './step-replay.ts'
 
 export interface Call {
@@ -19,6 +23,9 @@ export interface RunSettings {
   readonly isExact: boolean
   readonly isRemoved?: ((name: string) => boolean) | undefined
   readonly isAdded?: RunSettings['isRemoved']
+  readonly holdsRenamedSteps?: boolean | undefined
+  /** See `ClaimedJob`. */
+  readonly interrupted?: readonly string[] | undefined
   /** Set if this run undoes the job. */
   readonly undo?: readonly StepUndo[] | undefined
 }
@@ -85,14 +92,25 @@ export class RunMachine<C extends Call> {
   #addedStep: string | undefined
   /** A stored step that the handler has called as another kind of step. */
   #mismatched: string | undefined
+  readonly #settings: RunSettings
+  #patches: Patches | undefined
+  /** The names that the handler has called, and that are not in `#calls`. */
+  #otherNames: Set<string> | undefined
+  #hasRenamed = false
+  /** The deferred calls that have no row, and the position of each. */
+  #newCalls: Map<C, number> | undefined
 
-  constructor({ steps, isExact, isRemoved, isAdded, undo }: RunSettings) {
+  constructor(settings: RunSettings) {
+    const { steps, isExact, isRemoved, isAdded, undo } = settings
+    this.#settings = settings
     this.replay = new StepReplay(steps, isRemoved)
     this.#isExact = isExact
     this.#isRemoved = isRemoved
     this.#isAdded = isAdded
     this.#undos = undo && new Map(undo.map(({ name, rank }) => [name, rank]))
     this.#isUndoing = undo !== undefined && this.missingUndo === undefined
+    if (isExact && settings.holdsRenamedSteps && undo === undefined)
+      this.replay.expect(besideFailures(steps).filter(({ name }) => !isRemoved?.(name)))
   }
 
   get phase(): Phase {
@@ -170,7 +188,10 @@ export class RunMachine<C extends Call> {
     assert(this.answers(call.isInner), 'no step begins in a run that is over')
     assert(this.#abort === undefined, 'no step begins after an abort')
     assert(!this.#calls.has(call.name), 'a name has one call at a time')
-    const isAdded = stored?.after === undefined && this.#isAdded?.(call.name) === true
+    const renamed = this.#settings.holdsRenamedSteps && !stored && this.replacedBy(call)
+    if (renamed) this.replay.expect([renamed])
+    this.#hasRenamed ||= !!renamed
+    const isAdded = !renamed && stored?.after === undefined && this.#isAdded?.(call.name) === true
     if (this.#undos !== undefined && !this.#replaysForUndo(call, stored, isAdded)) return 'ignore'
     this.#calls.set(call.name, call)
     if (isAdded && call.kind === 'run' && !call.isInner && this.replay.isBetweenSteps)
@@ -189,9 +210,42 @@ export class RunMachine<C extends Call> {
       this.#hasInserted = true
       return 'insert'
     }
-    if (stored === undefined && this.#isExact) this.#addedStep ??= call.name
+    if (stored === undefined && this.#isExact) {
+      this.#addedStep ??= call.name
+      this.#newCalls = (this.#newCalls ?? new Map()).set(call, this.replay.position)
+    }
     this.#deferred.push(call)
     return 'defer'
+  }
+
+  /** For a new call in `addedSteps`: the finished step in `removedSteps` whose place it takes. */
+  replacedBy({ name, kind, isInner }: C): JobStep | undefined {
+    if (isInner || this.#undos !== undefined || !this.#isAdded?.(name)) return undefined
+    const { position, missing } = this.replay
+    return this.#settings.steps.find(
+      step =>
+        mayReplace(step, kind, position, missing?.after ?? Number.MAX_SAFE_INTEGER) &&
+        this.#isRemoved?.(step.name) &&
+        !isMarker(step.name) &&
+        !this.#calls.has(step.name),
+    )
+  }
+
+  /** The handler calls `step.patched`. A marker is a stored step whose end is never delivered. */
+  patched(marker: string, options: PatchOptions): Branch {
+    const { steps, interrupted = [] } = this.#settings
+    this.#patches ??= new Patches(steps, interrupted)
+    // A name may be stored more than once, if its step has failed.
+    const mayBegin = this.#undos === undefined && this.replay.missing === undefined
+    const branch = this.#patches.choose(
+      marker,
+      mayBegin ? options : { ...options, enabled: false },
+      name => !!(this.#calls.has(name) || this.#otherNames?.has(name) || this.#isRemoved?.(name)),
+    )
+    if (branch !== 'old' && !this.#otherNames?.has(marker)) this.replay.begin(marker, false)
+    this.#otherNames = (this.#otherNames ?? new Set()).add(marker)
+    const mayStore = this.#phase === 'running' && this.#abort === undefined
+    return branch === 'store' && !mayStore ? 'new' : branch
   }
 
   /** The store has a new end. Returns the call that will get it, if the handler has made that. */
@@ -207,6 +261,7 @@ export class RunMachine<C extends Call> {
   /** The call has failed. Returns whether its promise rejects. */
   failed(call: C): boolean {
     this.#calls.delete(call.name)
+    this.#otherNames = (this.#otherNames ?? new Set()).add(call.name)
     this.#leading?.delete(call)
     if (this.#addedStep === call.name) this.#addedStep = undefined
     if (this.#open.delete(call)) this.#deferred = this.#deferred.filter(each => each !== call)
@@ -340,16 +395,27 @@ export class RunMachine<C extends Call> {
     return { type: isAnswerDue ? 'idle' : 'none' }
   }
 
-  /** The run has been `blocked` for too long. Returns why to hold the job, unless work runs. */
+  /** The run has been `blocked` for too long. Returns why to hold the job, if that is due. */
   timedOut(): StepHold | undefined {
     const missing = this.#missing
     assert(missing !== undefined, 'only a blocked run times out')
-    assert(this.#waiting.size === 0, 'a run that is held has started no wait')
+    assert(this.#waiting.size === 0 || this.#hasRenamed, 'a run that is held has started no wait')
     if (this.isBusy) return undefined
     const newStep = this.#addedStep
+    const stored = this.replay.missing
+    // It may follow the step that is being retried, and no new step stands in its place.
+    if (stored?.mayMove && !this.#hasRenamed && !this.#hasStandIn(stored))
+      return void this.replay.stopExpecting(followersOf(this.#settings.steps, stored))
     // If a stored step is missing too, the call need not be new: an abort can leave it unstored.
     if (newStep && this.replay.missing === undefined) return { step: newStep, reason: 'added' }
     return { step: missing.name, reason: 'missing', ...(newStep && { newStep }) }
+  }
+
+  /** Whether a new call waits where the missing step has begun. An ordinary await can move it. */
+  #hasStandIn({ kind, gapMs }: JobStep): boolean {
+    const isThere = (position: number): boolean => !!gapMs || position === this.replay.position
+    const calls = [...(this.#newCalls ?? [])]
+    return calls.some(([call, at]) => call.kind === kind && this.#open.has(call) && isThere(at))
   }
 
   /** An inserted end follows the stored ones beside it, so that races keep their winners. */

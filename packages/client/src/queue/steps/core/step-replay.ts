@@ -146,6 +146,16 @@ export class StepReplay<Call> {
     return this.#ready.splice(0)
   }
 
+  /** Makes the replay wait for these stored steps too. */
+  expect(steps: readonly JobStep[]): void {
+    this.#expected.push(...steps.filter(step => !this.#expected.includes(step)))
+    this.#expected.sort((a, b) => (b.after ?? 0) - (a.after ?? 0))
+  }
+
+  stopExpecting(steps: Iterable<JobStep>): void {
+    for (const step of steps) this.#begun.add(step)
+  }
+
   /** Stops expecting the steps for which `take` has just held an end back. */
   skipMissing(): void {
     const { order = 0 } = this.#ready.at(-1)?.[0] ?? {}

@@ -9,7 +9,7 @@ import type { Clock, Timer } from '@klamm/base/env'
 import { warnOfGuess } from './guess-warning.ts'
 import { type CallPath, callPath } from './handler-chain.ts'
 import { type HandlerCode, hashOfSource } from './handler-code.ts'
-import type { Answer } from './open-calls.ts'
+import type { Answer } from './undone-steps.ts'
 
 const checkMs = 1_000
 /** How long jobs must be stuck where the dropped run has awaited nothing. */

@@ -94,6 +94,10 @@ export class LegacyMode implements ReplayMode {
     return refusal
   }
 
+  afterUndos(): Promise<void> | undefined {
+    return this.#open.readResults()
+  }
+
   storeError(thrown: unknown): string {
     return storeThrown(thrown, this.#classes)
   }

@@ -13,8 +13,7 @@ import {
   RunContext,
   runEndedError,
 } from './ended-runs.ts'
-
-export type Answer = PromiseWithResolvers<unknown>
+import { type Answer, UndoneSteps } from './undone-steps.ts'
 
 export class OpenCalls {
   readonly context = new RunContext()
@@ -25,15 +24,12 @@ export class OpenCalls {
   readonly #settled = new Set<StepCall>()
   /** The calls of `step.run` that a replay for the undos has not answered. */
   readonly #ignored: StepCall[] = []
-  /** In such a replay: the steps that have succeeded. Their calls stay open until `unwind`. */
-  #succeeded: Set<unknown> | undefined
-  readonly #kept: Answer[] = []
+  /** In such a replay: the calls of steps that have succeeded. Only `unwind` rejects them. */
+  #undone: UndoneSteps | undefined
 
   constructor(run: Run) {
     this.#run = run
-    if (run.undo === undefined) return
-    const succeeded = run.history.steps.filter(step => step.endedAt !== undefined && !step.error)
-    this.#succeeded = new Set(succeeded.map(({ name }) => name))
+    this.#undone = run.undo && new UndoneSteps(run)
   }
 
   get isSilent(): boolean {
@@ -42,7 +38,11 @@ export class OpenCalls {
 
   /** Whether the call of a step that has succeeded is left open. */
   get hasKept(): boolean {
-    return this.#kept.length > 0
+    return this.#undone?.hasKept === true
+  }
+
+  readResults(): Promise<void> | undefined {
+    return this.#undone?.readResults()
   }
 
   silence(): void {
@@ -61,8 +61,7 @@ export class OpenCalls {
     if (this.#isSilent) return refusal
     refusal.catch(noteSettled)
     if (!this.#refusals.allows(name)) this.#run.machine.ignored()
-    else if (this.#succeeded?.has(name)) this.#kept.push(answer)
-    else answer.reject(this.#endError())
+    else if (!this.#undone?.keeps(name, answer)) answer.reject(this.#endError())
     this.context.enter()
     return refusal
   }
@@ -71,8 +70,7 @@ export class OpenCalls {
   settle(): void {
     const { machine, history } = this.#run
     for (const { name, answer } of this.#ignored.splice(0)) {
-      if (this.#succeeded?.has(name)) this.#kept.push(answer)
-      else {
+      if (!this.#undone?.keeps(name, answer)) {
         const error = stepError('the job is being undone, so no step starts', 'ERR_JOB_CANCELLED')
         this.context.rejected()
         answer.reject(neverUnhandled(error))
@@ -82,10 +80,7 @@ export class OpenCalls {
       if (call.isSettled || this.#settled.has(call) || machine.answers(call.isInner)) continue
       if (call.kind !== 'run' && call.outer?.owner === undefined) continue
       this.#settled.add(call)
-      if (this.#succeeded?.has(call.name)) {
-        this.#kept.push(call.answer)
-        continue
-      }
+      if (this.#undone?.keeps(call.name, call.answer)) continue
       const value = call.afterTry(result => {
         noteSettled()
         if (result === undefined || machine.aborted !== undefined) throw new Error('no result')
@@ -98,10 +93,11 @@ export class OpenCalls {
   /** Lets a run that is over leave its limiters: also by these waits. */
   unwind(waits: readonly Answer[]): void {
     this.#isSilent = false
-    this.#succeeded = undefined
+    const kept = this.#undone?.takeKept() ?? []
+    this.#undone = undefined
     this.settle()
     noteSettled()
-    for (const { reject } of [...waits, ...this.#kept.splice(0)]) reject(this.#endError())
+    for (const { reject } of [...waits, ...kept]) reject(this.#endError())
   }
 
   #endError(): unknown {

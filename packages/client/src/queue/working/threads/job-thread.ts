@@ -72,6 +72,7 @@ export interface ThreadMethods
       | 'endUndo'
       | 'release'
       | 'hold'
+      | 'savePatch'
       | 'setUnreached'
       | 'extendTimeout'
     > {
@@ -377,6 +378,7 @@ function hostOver(
     rerun: patienceMs => ask('rerun', patienceMs),
     extendTimeout: ms => void ask('extendTimeout', ms),
     setUnreached: step => void ask('setUnreached', step),
+    savePatch: marker => ask('savePatch', marker),
     halt: message => void ask('halt', message),
     judge: verdict => void ask('judge', verdict),
     wake: patienceMs => parentPort?.postMessage({ wakesJob: token, patienceMs } as WakeMessage),

@@ -1,0 +1,44 @@
+// Finds the finished steps whose effect a new step may repeat under another name, although a
+// replay does not otherwise wait for them (docs/internals/design/steps.md#renamed-steps).
+
+import type { JobStep } from '@klamm/protocol/jobs'
+
+function hasTakenEffect({ kind, endedAt, error }: JobStep): boolean {
+  return error === undefined && (kind === 'invoke' || (kind === 'run' && endedAt !== undefined))
+}
+
+/** The steps for which `isFirst` holds, and all that began after the end of one of them. */
+function chainFrom(steps: readonly JobStep[], isFirst: (step: JobStep) => boolean): Set<JobStep> {
+  const [chain, ends] = [new Set<JobStep>(), new Set<number | undefined>()]
+  for (const step of steps.toSorted((a, b) => (a.after ?? 0) - (b.after ?? 0))) {
+    if (!isFirst(step) && !ends.has(step.after)) continue
+    chain.add(step)
+    ends.add(step.order)
+  }
+  return chain
+}
+
+/**
+ * The steps that began after a failure which a retry repeats, apart from those that the failure
+ * itself has led to, as in a `catch`. Most of them are in other branches.
+ */
+export function besideFailures(steps: readonly JobStep[]): JobStep[] {
+  const movable = steps.filter(({ mayMove }) => mayMove)
+  if (movable.length === 0) return []
+  // A failure that is repeated has lost its number.
+  const ends = new Set(steps.map(({ order }) => order))
+  const caused = chainFrom(movable, ({ after, gapMs }) => !ends.has(after) && gapMs === undefined)
+  return movable.filter(step => step.error === undefined && !caused.has(step))
+}
+
+/** The movable steps that began together with this one, and those that have followed them. */
+export function followersOf(steps: readonly JobStep[], first: JobStep): Set<JobStep> {
+  const movable = steps.filter(({ mayMove }) => mayMove)
+  return chainFrom(movable, ({ after }) => after === first.after)
+}
+
+/** Whether a new call of this kind, between these two ends, may take the place of the step. */
+export function mayReplace(step: JobStep, kind: string, from: number, to: number): boolean {
+  const { after = Number.POSITIVE_INFINITY, order = Number.POSITIVE_INFINITY } = step
+  return step.kind === kind && hasTakenEffect(step) && order > from && after <= to
+}

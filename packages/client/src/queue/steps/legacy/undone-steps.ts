@@ -1,0 +1,80 @@
+// Continues the replay for the undos after they have run, so that the handler comes to a step that
+// rejects, and leaves its `finally` blocks. Job threads import this file.
+
+import type { JobStep } from '@klamm/protocol/jobs'
+import { isMarker } from '../core/patches.ts'
+import { rankOf } from '../core/step-replay.ts'
+import type { Run } from '../run-parts.ts'
+import { noteSettled } from './ended-runs.ts'
+
+export type Answer = PromiseWithResolvers<unknown>
+
+export class UndoneSteps {
+  readonly #run: Run
+  /** The steps that must not reject: those that have succeeded, and later the open waits. */
+  readonly #names: Set<unknown>
+  readonly #kept: (readonly [name: unknown, answer: Answer])[] = []
+  /** The results that the handler gets after the undos. The next one is last. */
+  #results: (readonly [name: string, value: unknown])[] = []
+  #isDue = false
+
+  constructor(run: Run) {
+    this.#run = run
+    this.#names = new Set(run.history.steps.filter(hasSucceeded).map(({ name }) => name))
+  }
+
+  get hasKept(): boolean {
+    return this.#kept.length > 0
+  }
+
+  /** Call before the run ends, because a thread cannot read a value after that. */
+  async readResults(): Promise<void> {
+    const { history, machine, host } = this.#run
+    // The code after a later end may be the job's last effect, which must not follow its undos.
+    const passed = Math.max(history.passed ?? 0, ...history.steps.map(({ after = 0 }) => after))
+    const due = history.steps
+      .filter(step => hasSucceeded(step) && step.outer === undefined && !isMarker(step.name))
+      .filter(({ order = 0 }) => order > machine.replay.position && order <= passed)
+      .sort((a, b) => rankOf(b) - rankOf(a))
+    const open = history.steps.filter(step => step.kind !== 'run' && step.order === undefined)
+    const hasFailed = history.passed ?? history.steps.some(({ error }) => error !== undefined)
+    // A suspension has run no `finally` either, and only its call can decode a child's result.
+    if ((open.length > 0 && !hasFailed) || due.some(({ kind }) => kind === 'invoke')) return
+    for (const { name } of due.length > 0 ? open : []) this.#names.add(name)
+    const read = async ({ name, events, event }: JobStep): Promise<[string, unknown]> => {
+      const value = await host.read(name, undefined)
+      return [name, events && value !== undefined ? { event, value } : value]
+    }
+    this.#results = await Promise.all(due.map(read))
+  }
+
+  /** Returns false if the call may reject. */
+  keeps(name: unknown, answer: Answer): boolean {
+    if (!this.#names.has(name)) return false
+    this.#kept.push([name, answer])
+    this.#deliverSoon()
+    return true
+  }
+
+  takeKept(): Answer[] {
+    return this.#kept.splice(0).map(([, answer]) => answer)
+  }
+
+  /** One result per turn and in their first order, so that races keep their winners. */
+  #deliverSoon(): void {
+    if (this.#isDue || this.#results.length === 0) return
+    this.#isDue = true
+    this.#run.clock.setTimer(0, () => {
+      this.#isDue = false
+      const index = this.#kept.findIndex(([name]) => name === this.#results.at(-1)?.[0])
+      if (index < 0) return
+      noteSettled()
+      this.#kept.splice(index, 1)[0]?.[1].resolve(this.#results.pop()?.[1])
+      this.#deliverSoon()
+    })
+  }
+}
+
+function hasSucceeded({ endedAt, error }: JobStep): boolean {
+  return endedAt !== undefined && !error
+}
