@@ -10,8 +10,9 @@ import type { AddressInfo } from 'node:net'
 import { text } from 'node:stream/consumers'
 import { pipeline } from 'node:stream/promises'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { json, startCluster } from 'klamm'
+import { startCluster } from 'klamm'
 import { readOutput } from 'klamm/browser'
+import { defineQueue, typed } from 'klamm/queue'
 
 let calls = 0
 
@@ -27,15 +28,19 @@ async function* model(messages: readonly string[]): AsyncGenerator<string> {
 
 await using cluster = await startCluster({ zones: 1 })
 await cluster.ready()
-await using chats = await cluster.client().queue('chats', { output: json<string>() })
-const exact = { replay: 'exact' } as const
+const chats = defineQueue('chats', {
+  client: cluster.client(),
+  defaults: '0.7',
+  output: typed<string>(),
+  jobs: { chat: { signals: { message: typed<string>() } } },
+})
 
-chats.worker(async (job, { step }) => {
+await chats.worker(async (job, { step }) => {
   const messages: string[] = []
   for (let n = 0; ; n++) {
     // While it waits, the job needs no worker.
-    const next = { event: 'message', timeout: 3_600_000 }
-    const message = await step.waitForEvent<string>(`message-${n}`, next)
+    const next = { event: 'message', timeout: 3_600_000 } as const
+    const message = await step.waitForEvent(`message-${n}`, next)
     if (message === undefined || message === 'bye') return
     messages.push(message)
     await job.write(`you: ${message}\n`)
@@ -44,7 +49,7 @@ chats.worker(async (job, { step }) => {
     }
     await step.run(`answer-${n}`, answer, { attempts: 3 })
   }
-}, exact)
+})
 
 await using server = createServer(async (request, response) => {
   const id = request.url?.slice(1) ?? ''
@@ -63,7 +68,7 @@ await using server = createServer(async (request, response) => {
 await once(server.listen(0, '127.0.0.1'), 'listening')
 
 // The id gives access to the chat, so it must be hard to guess.
-const { id } = await chats.add('chat', null, { jobId: crypto.randomUUID() })
+const { id } = await chats.add('chat', undefined, { jobId: crypto.randomUUID() })
 const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/${id}`
 
 let shown = ''
@@ -80,3 +85,4 @@ for (const body of ['hello', 'hello', 'where is my parcel?', 'bye']) {
 server.closeAllConnections()
 const { state } = await reading
 console.log(`${shown}${state}, after ${calls} calls of the model`)
+await chats.close()

@@ -2,6 +2,7 @@
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import { startCluster, UnrecoverableError } from 'klamm'
+import { defineQueue, typed } from 'klamm/queue'
 
 /** Stands in for the airline, the bank and the hotel. With a key, each call is safe to repeat. */
 const bookings = new Set<string>()
@@ -16,31 +17,36 @@ function release(key: string): void {
 }
 
 await using cluster = await startCluster({ zones: 1, durability: 'memory' })
-const kafka = cluster.client()
-await using trips = await kafka.queue<{ card: string }>('trips')
-await using hotels = await kafka.queue('hotels')
-const exact = { replay: 'exact' } as const
+const shared = { client: cluster.client(), defaults: '0.7' } as const
+const trips = defineQueue('trips', {
+  ...shared,
+  jobs: { trip: { data: typed<{ card: string }>() } },
+})
+const hotels = defineQueue('hotels', {
+  ...shared,
+  jobs: { hotel: { signals: { confirmed: typed<true>() } } },
+})
 
-hotels.worker(async ({ id }, { step }) => {
+await hotels.worker(async ({ id }, { step }) => {
   await step.run('room', () => book(`${id}/room`), { undo: () => release(`${id}/room`) })
   const isConfirmed = await step.waitForEvent('confirmed', { timeout: 86_400_000 })
   if (!isConfirmed) throw new UnrecoverableError('the hotel did not confirm')
-}, exact)
+})
 
-trips.worker(async ({ id, data }, { step }) => {
+await trips.worker(async ({ id, data }, { step }) => {
   const pay = (): void => {
     if (data.card === 'expired') throw new UnrecoverableError('the card was declined')
     book(`${id}/payment`)
   }
   await step.run('flight', () => book(`${id}/flight`), { undo: () => release(`${id}/flight`) })
   await step.run('payment', pay, { undo: () => release(`${id}/payment`) })
-  await step.invoke('hotel', hotels, {}, { jobId: id })
-}, exact)
+  await step.invoke('hotel', hotels.jobs.hotel, undefined, { jobId: id })
+})
 
 const cards = { rome: 'valid', oslo: 'expired', lima: 'valid' }
 for (const [jobId, card] of Object.entries(cards)) await trips.add('trip', { card }, { jobId })
 while (!bookings.has('rome/room') || !bookings.has('lima/room')) await sleep(50)
-await hotels.signal('rome', 'confirmed')
+await hotels.signal('rome', 'confirmed', true)
 await trips.cancel('lima', { children: true })
 
 // A cancelled trip does not wait for the undo of its hotel.
@@ -50,3 +56,4 @@ for (const id of Object.keys(cards)) {
   console.log(`${id} is ${(await trips.getJob(id))?.state}`)
 }
 console.log(`left: ${[...bookings].join(', ')}`)
+await Promise.all([trips.close(), hotels.close()])

@@ -50,6 +50,7 @@ const damages: readonly Row[] = [
 const seededFiles: readonly Row[] = [
   ['steps', 'test/simulation/steps/simulation', [2, 1, 15]],
   ['steps-exact', 'test/simulation/steps/exact/simulation', [3, 0, 48]],
+  ['steps-edits', 'test/simulation/steps/exact/edits', [2, 0, 24]],
   ['steps-operator', 'test/simulation/steps/operator', [3, 0, 5]],
   ['steps-limiters', 'test/simulation/steps/held-slots', [5, 0, 31]],
   ['unknown-names', 'test/simulation/jobs/unknown-names', [3, 0, 10]],

@@ -116,7 +116,7 @@ export function programOf(random: Random): Program {
   return { parts, onError, dies: random.chance(0.2), cancelAt }
 }
 
-/** One branch has an unlisted step, and another one fails the attempt some time after its failure. */
+/** One branch has an unlisted step, and another fails the attempt some time after its failure. */
 export function programBesideFailure(random: Random): Program {
   let count = 0
   const group = (is: Group['is'], ...parts: Part[]): Group => ({

@@ -6,8 +6,7 @@
 import { assert } from '@klamm/base/assert'
 import type { StepHold } from '@klamm/protocol/job-holds'
 import type { JobStep, StepUndo } from '@klamm/protocol/jobs'
-import type { PatchOptions } from '../../types/patch-types.ts'
-import { type Branch, isMarker, Patches } from './patches.ts'
+import { type Branch, isMarker, Patches, type PatchRules } from './patches.ts'
 import { besideFailures, followersOf, mayReplace } from './renamed-steps.ts'
 import { hasEnded, StepReplay } from './step-replay.ts'
 
@@ -232,7 +231,7 @@ export class RunMachine<C extends Call> {
   }
 
   /** The handler calls `step.patched`. A marker is a stored step whose end is never delivered. */
-  patched(marker: string, options: PatchOptions): Branch {
+  patched(marker: string, options: PatchRules): Branch {
     const { steps, interrupted = [] } = this.#settings
     this.#patches ??= new Patches(steps, interrupted)
     // A name may be stored more than once, if its step has failed.
