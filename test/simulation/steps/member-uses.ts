@@ -178,6 +178,10 @@ export const uses: Record<Member, Use> = {
     await step.sleep(named('nap'), 100)
     workflow.same('EXACT-3', 'the count of early calls of onRunEnd', calls, 0)
   },
+  'step.patched': async ({ step, named, run, sees }) => {
+    const isNew = step.patched(named('patch'))
+    sees('EXACT-8', isNew, await run('branch', () => isNew))
+  },
   'run.attempts': retried({}),
   'run.attempt': retried({ backoff: false }),
   'run.backoff': retried({ backoff: { type: 'fixed', delay: 150 } }),

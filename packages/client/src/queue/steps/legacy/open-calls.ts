@@ -61,7 +61,8 @@ export class OpenCalls {
     if (this.#isSilent) return refusal
     refusal.catch(noteSettled)
     if (!this.#refusals.allows(name)) this.#run.machine.ignored()
-    else if (!this.#undone?.keeps(name, answer)) answer.reject(this.#endError())
+    else if (!this.#undone?.keeps(name, answer))
+      answer.reject(this.#undone?.hasContinued ? this.#undoError() : this.#endError())
     this.context.enter()
     return refusal
   }
@@ -70,11 +71,7 @@ export class OpenCalls {
   settle(): void {
     const { machine, history } = this.#run
     for (const { name, answer } of this.#ignored.splice(0)) {
-      if (!this.#undone?.keeps(name, answer)) {
-        const error = stepError('the job is being undone, so no step starts', 'ERR_JOB_CANCELLED')
-        this.context.rejected()
-        answer.reject(neverUnhandled(error))
-      }
+      if (!this.#undone?.keeps(name, answer)) answer.reject(this.#undoError())
     }
     for (const call of machine.calls.values()) {
       if (call.isSettled || this.#settled.has(call) || machine.answers(call.isInner)) continue
@@ -98,6 +95,12 @@ export class OpenCalls {
     this.settle()
     noteSettled()
     for (const { reject } of [...waits, ...kept]) reject(this.#endError())
+  }
+
+  #undoError(): unknown {
+    const error = stepError('the job is being undone, so no step starts', 'ERR_JOB_CANCELLED')
+    this.context.rejected()
+    return neverUnhandled(error)
   }
 
   #endError(): unknown {

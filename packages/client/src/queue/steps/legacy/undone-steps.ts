@@ -10,6 +10,8 @@ import { noteSettled } from './ended-runs.ts'
 export type Answer = PromiseWithResolvers<unknown>
 
 export class UndoneSteps {
+  /** Whether the handler has got a result since the undos. */
+  hasContinued = false
   readonly #run: Run
   /** The steps that must not reject: those that have succeeded, and later the open waits. */
   readonly #names: Set<unknown>
@@ -68,6 +70,7 @@ export class UndoneSteps {
       this.#isDue = false
       const index = this.#kept.findIndex(([name]) => name === this.#results.at(-1)?.[0])
       if (index < 0) return
+      this.hasContinued = true
       noteSettled()
       this.#kept.splice(index, 1)[0]?.[1].resolve(this.#results.pop()?.[1])
       this.#deliverSoon()
