@@ -1,6 +1,6 @@
 # Brokers as a StatefulSet that may be scaled; see docs/run/scaling.md. The Secret `klamm` is in
-# docs/run/several-machines.md. To run your own service instead, change `image` and `command`:
-# startBroker() reads the same variables.
+# docs/run/several-machines.md. To run your own service instead, change `image` and `command`, and
+# point the probes to its port: the program of docs/run/service.md reads the same variables.
 apiVersion: v1
 kind: Service
 metadata:
@@ -62,12 +62,16 @@ spec:
               valueFrom: { fieldRef: { fieldPath: metadata.namespace } }
             - { name: KLAMM_BROKER_JOIN, value: "klamm:9192" }
             - { name: KLAMM_BROKER_EXPECT, value: "3" }
+            # Change this to "false" after the first deploy, so that no empty cluster can form.
+            - { name: KLAMM_BROKER_BOOTSTRAP, value: "true" }
             - { name: KLAMM_BROKER_DATA_DIRECTORY, value: /var/lib/klamm/data }
             - { name: KLAMM_BROKER_PEERS_SECRET_FILE, value: /etc/klamm/peers-secret }
             - { name: KLAMM_BROKER_METRICS, value: "0.0.0.0:9404" }
             - { name: KLAMM_BROKER_ALLOW_UNAUTHENTICATED, value: metrics }
             # Pods get their disks back, so a pod that scaling adds need not copy the data.
             - { name: KLAMM_BROKER_CONFIG_KLAMM_AUTOPILOT_DEPLOY_WINDOW_MS, value: "0" }
+            # A second crash loses no disk, so the jobs of a crashed pod need not wait long for it.
+            - { name: KLAMM_BROKER_CONFIG_KLAMM_INTERRUPTED_JOB_HOLD_MS, value: "10000" }
             # The next four are only for clients other than broker.client().
             - { name: KLAMM_BROKER_CLIENTS_LISTEN, value: "0.0.0.0:9092" }
             - name: KLAMM_BROKER_CLIENTS_ADVERTISE
@@ -78,7 +82,8 @@ spec:
             - { name: clients, containerPort: 9092 }
             - { name: peers, containerPort: 9192 }
             - { name: metrics, containerPort: 9404 }
-          # Ready means that the data is replicated, so the next pod may be replaced.
+          # Ready means that the data is replicated, so the next pod may be replaced. If the pod
+          # serves your own routes, use /startupz, which keeps them reachable without a quorum.
           readinessProbe:
             httpGet: { path: /readyz, port: metrics }
             periodSeconds: 2

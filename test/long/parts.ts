@@ -1,6 +1,7 @@
 // The parts of the long tier, which CI runs, and of the full tier, which a release and the nightly
 // workflow run. Every kind of check on this platform is in both; the full tier has more of each.
 
+import { spawnSync } from 'node:child_process'
 import { hasCommit, releaseCommits } from '../../scripts/checkout.ts'
 import { computingFlags } from '../../scripts/computing-flags.ts'
 import { judgedReleases } from '../compatibility/programs/release-tree.ts'
@@ -77,6 +78,7 @@ export function partsOf(sizing: Sizing): Part[] {
     ...releasedPrograms(full),
     deploys(full),
     ...comparisons(sizing),
+    ...recipes(full),
     ...bugs(sizing),
     ...upgrades(full),
     ...(full ? platforms() : []),
@@ -142,6 +144,24 @@ function deploys(full: boolean): Part {
     name: 'deploys',
     args: ['test/chaos/deploys/main.ts', '--stored', '16MiB', ...scenarios],
   }
+}
+
+/** The forms of the recipe for a service. Each spends most of its time waiting. */
+function recipes(full: boolean): Part[] {
+  const further = [
+    ...['node-http', 'express', 'fastify', 'nextjs-start'],
+    ...['sveltekit', 'sveltekit-bundled', 'worker', 'compose'],
+  ]
+  return ['nextjs', 'nestjs', ...(full ? further : [])].map(name => ({
+    name: `recipe-${name}`,
+    args: ['test/chaos/deploys/main.ts', name],
+    obstacle: name === 'compose' ? missingNamespaces() : undefined,
+  }))
+}
+
+function missingNamespaces(): string | undefined {
+  const args = ['--net', '--mount', '--map-root-user', 'sh', '-c', 'ip link set lo up && tc qdisc']
+  return spawnSync('unshare', args).status === 0 ? undefined : 'needs network namespaces, ip and tc'
 }
 
 function bugs({ full, record }: Sizing): Part[] {

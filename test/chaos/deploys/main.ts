@@ -1,11 +1,14 @@
 // npm run suite -- chaos:deploys: deploys of a service that has a backlog and is under queue load,
 // with real processes. No acknowledged job may be lost.
 
-import { keptDirectory, removeDirectory } from '@klamm/base/fixture'
+import { join } from 'node:path'
+import { execute, keptDirectory, removeDirectory } from '@klamm/base/fixture'
 import { Argument, Command, InvalidArgumentError } from 'commander'
 import { freePorts } from '../../integration/free-ports.ts'
 import { maxInstances, Platform } from './platform.ts'
 import { deployReadme, readmeVariants } from './readme/deploy.ts'
+import { builders, buildPlain } from './recipe/builds.ts'
+import { deployRecipe } from './recipe/deploy.ts'
 import { scenarios } from './scenarios.ts'
 
 /** Each runs in an empty directory, and resolves with a summary. */
@@ -14,6 +17,13 @@ for (const [name, run] of Object.entries(scenarios))
   runs.set(name, directory => check(run, directory))
 for (const [name, variant] of Object.entries(readmeVariants))
   runs.set(name, directory => deployReadme(variant, directory))
+for (const [name, builder] of Object.entries(builders))
+  runs.set(name, directory => deployRecipe(builder, directory))
+runs.set('compose', async directory => {
+  const { cwd } = await buildPlain(join(directory, 'project'))
+  const program = join(import.meta.dirname, 'recipe/compose-main.ts')
+  return (await execute(process.execPath, [program, directory, cwd])).stdout.trim()
+})
 
 const command = new Command('chaos:deploys')
   .description('deploys a service in several ways, under queue load, and checks every job')

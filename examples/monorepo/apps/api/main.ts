@@ -35,9 +35,10 @@ app.post('/reviews', async (request, reply) => {
   return reply.code(202).send(await reviews.publish('posted', review, { key: review.product }))
 })
 
-const broker = await defaultBroker()
-broker.closeOnSignal({ before: () => app.close() })
-await broker.ready()
+const allowDevelopmentDirectory = process.env.NODE_ENV === 'development'
+const broker = await defaultBroker({ defaults: '0.7', allowDevelopmentDirectory })
+app.addHook('onRequest', (request, reply, done) => broker.probes(request.raw, reply.raw, done))
+broker.closeOnSignal({ server: app.server, resources: () => app.close() })
 
 const { HOST = '127.0.0.1', API_PORT = '8080' } = process.env
 console.log(`the API is listening on ${await app.listen({ host: HOST, port: Number(API_PORT) })}`)

@@ -4,11 +4,10 @@ import { defaultBroker } from 'klamm'
 import { startWorkers } from './handlers.ts'
 import { logger } from './logging.ts'
 
-const broker = await defaultBroker()
+const allowDevelopmentDirectory = process.env.NODE_ENV === 'development'
+const broker = await defaultBroker({ defaults: '0.7', allowDevelopmentDirectory })
 broker.closeOnSignal()
-broker.lost.then(() => process.exit(1))
-// At the first start of a cluster, this waits for the other instances.
-await broker.ready()
 
+// At the first start of a cluster, this waits for the other instances.
 await startWorkers()
 logger.info('the worker is running')

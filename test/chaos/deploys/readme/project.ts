@@ -1,11 +1,8 @@
-// The project of a reader of the README: the tarball, the program and the variables of the section
-// "In production", and an application that writes to the ledger.
+// The project of a reader of release 0.6.0's README, which must go on working: today's tarball,
+// that README's program and variables, and an application that writes to the ledger.
 
 import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { parseEnv } from 'node:util'
-import { present } from '@klamm/base'
-import { readFile } from '../../../../scripts/repository.ts'
 import { installedApplication, tool } from '../../../integration/package/installed.ts'
 
 export interface ProjectOptions {
@@ -20,6 +17,28 @@ export interface Project {
   readonly command: readonly string[]
   readonly variables: NodeJS.Dict<string>
 }
+
+const program = `import { createServer } from 'node:http'
+import { defaultBroker } from 'klamm'
+import { app } from './app.js' // your request handler, queues and workers
+
+const broker = await defaultBroker() // joins the cluster
+const server = createServer(async (request, response) => {
+  if (request.url !== '/ready') return app(request, response)
+  const { isReady, reasons } = await broker.health() // ready once it has its copy of the jobs
+  response.writeHead(isReady ? 200 : 503).end(reasons.join('\\n'))
+}).listen(process.env.PORT ?? 8080)
+broker.closeOnSignal({ before: () => server.close() }) // exits within 25 s`
+
+const variables = {
+  NODE_ENV: 'production',
+  KLAMM_BROKER_DATA_DIRECTORY: '/var/lib/orders',
+  KLAMM_BROKER_JOIN: 'orders:9192',
+  KLAMM_BROKER_EXPECT: '3',
+  KLAMM_BROKER_PEERS_SECRET: '…',
+}
+
+const passThroughEnv = '"passThroughEnv": ["NODE_ENV", "PORT", "KLAMM_*"]'
 
 const plainServer = `import { createServer } from 'node:http'
 import { app } from './app.js'
@@ -70,13 +89,12 @@ export async function createProject(
   mkdirSync(join(directory, 'node_modules'), { recursive: true })
   link('klamm', join(await installedApplication(), 'node_modules', 'klamm'))
   link('execa', await tool('execa', '9.6.0'))
-  write('main.js', omitsProgram ? plainServer : fromReadme(/```js\n(.*?)```/s))
-  write('app.js', application(ledger, usesTurborepo ? fromReadme(/`(detached.*?)`/) : ''))
+  write('main.js', omitsProgram ? plainServer : program)
+  write('app.js', application(ledger, usesTurborepo ? 'detached: true' : ''))
   const manifest = { name: 'shop', type: 'module', packageManager: 'npm@10.9.0' }
   write('package.json', JSON.stringify({ ...manifest, scripts: { start: 'node main.js' } }))
-  const variables = parseEnv(fromReadme(/```sh\n(.*?)```/s))
   if (!usesTurborepo) return { directory, variables, command: [process.execPath, 'main.js'] }
-  const start = `"cache": false, "persistent": true, ${fromReadme(/`("passThroughEnv".*?)`/)}`
+  const start = `"cache": false, "persistent": true, ${passThroughEnv}`
   write('turbo.json', `{ "noUpdateNotifier": true, "tasks": { "start": { ${start} } } }`)
   const turbo = join(await tool('turbo', '2.11.14'), 'bin', 'turbo')
   return {
@@ -84,9 +102,4 @@ export async function createProject(
     variables: { ...variables, TURBO_TELEMETRY_DISABLED: '1' },
     command: [process.execPath, turbo, 'run', 'start', '--'],
   }
-}
-
-function fromReadme(pattern: RegExp): string {
-  const [section = ''] = /\n## In production\n.*?\n## /s.exec(readFile('README.md')) ?? []
-  return present(pattern.exec(section)?.[1], `${pattern} in the README's section on production`)
 }

@@ -1,0 +1,158 @@
+// Deploys one form of the recipe on three instances: first rolling with kept disks, and then
+// blue-green with new ones.
+
+import assert from 'node:assert/strict'
+import { randomBytes } from 'node:crypto'
+import { rmSync } from 'node:fs'
+import { join } from 'node:path'
+import { freePorts } from '../../../integration/free-ports.ts'
+import type { Build, Builder } from './builds.ts'
+import { Instance } from './instance.ts'
+import { Load } from './load.ts'
+import { checkReadme, furtherVariable, guide, variablesIn } from './manual.ts'
+
+/** Each machine has a peer port and an HTTP port. The last one has no disk. */
+const machines = { blue: [0, 1, 2], green: [3, 4, 5], api: 6, count: 7 } as const
+const addEveryMs = 700
+
+/** Resolves with a summary. */
+export async function deployRecipe(builder: Builder, directory: string): Promise<string> {
+  checkReadme()
+  const build = await builder(join(directory, 'project'))
+  const startMs = performance.now()
+  await using service = new Service(build, directory, await freePorts(2 * machines.count))
+  const hold = furtherVariable('HOLD_MS')
+  const later = furtherVariable('BOOTSTRAP')
+
+  await service.startAlone()
+  const first = await Promise.all(machines.blue.map(machine => service.start(machine, hold)))
+  await service.startTraffic()
+  const blue: Instance[] = []
+  for (const [machine, old] of first.entries()) {
+    await service.stop([old])
+    blue.push(await service.start(machine, { ...hold, ...later }))
+  }
+  const green = await Promise.all(machines.green.map(machine => service.start(machine, later)))
+  await service.stop(blue)
+  for (const machine of machines.blue) rmSync(service.diskOf(machine), { recursive: true })
+  await Promise.all(green.map(each => service.passes(each, 'readyz')))
+  return `${await service.check()}; ${((performance.now() - startMs) / 1_000).toFixed(0)} s`
+}
+
+class Service implements AsyncDisposable {
+  readonly #build: Build
+  readonly #directory: string
+  readonly #firstPort: number
+  readonly #load: Load
+  readonly #secret = randomBytes(32).toString('hex')
+  readonly #all: Instance[] = []
+  /** The instances behind the load balancer, with the requests that it has sent them. */
+  readonly #serving = new Map<Instance, Promise<void>[]>()
+  /** Only beside workers without routes. */
+  #api: Instance | undefined
+  #traffic: NodeJS.Timeout | undefined
+
+  constructor(build: Build, directory: string, firstPort: number) {
+    this.#build = build
+    this.#directory = directory
+    this.#firstPort = firstPort
+    this.#load = new Load(directory)
+  }
+
+  diskOf(machine: number): string {
+    return join(this.#directory, `data-${machine}`)
+  }
+
+  /** Without a cluster, an instance answers its probes, and stops cleanly. */
+  async startAlone(): Promise<void> {
+    const instance = this.#launch(0, this.#build.args, {})
+    await this.passes(instance, 'livez')
+    for (const probe of ['readyz', 'startupz'])
+      assert.equal(await this.#probe(instance, probe), 503, `${probe} must fail without a cluster`)
+    await instance.stop()
+  }
+
+  /** Resolves when the instance is ready. */
+  async start(machine: number, variables: NodeJS.Dict<string>): Promise<Instance> {
+    const instance = this.#launch(machine, this.#build.args, variables)
+    await this.passes(instance, 'readyz')
+    await this.passes(instance, 'startupz')
+    if (this.#build.apiArgs === undefined) this.#serving.set(instance, [])
+    return instance
+  }
+
+  passes(instance: Instance, probe: string): Promise<void> {
+    return instance.until(
+      `passes ${probe}`,
+      async () => (await this.#probe(instance, probe)) === 200,
+    )
+  }
+
+  async startTraffic(): Promise<void> {
+    const { apiArgs } = this.#build
+    if (apiArgs !== undefined) {
+      this.#api = this.#launch(machines.api, apiArgs, { KLAMM_BROKER_DATA_DIRECTORY: undefined })
+      await this.passes(this.#api, 'startupz')
+      this.#serving.set(this.#api, [])
+    }
+    let turn = 0
+    this.#traffic = setInterval(() => {
+      const [api, requests] = [...this.#serving][turn++ % this.#serving.size]!
+      requests.push(this.#load.add(api))
+    }, addEveryMs)
+  }
+
+  /** Signals the instances together, each with open work. */
+  async stop(instances: readonly Instance[]): Promise<void> {
+    for (const each of instances) {
+      await this.#load.openJob(each, this.#api ?? each)
+      if (this.#api === undefined) await this.#load.openRequests(each)
+      const requests = this.#serving.get(each) ?? []
+      this.#serving.delete(each)
+      await Promise.all(requests)
+    }
+    await Promise.all(instances.map(each => each.stop()))
+  }
+
+  async check(): Promise<string> {
+    clearInterval(this.#traffic)
+    for (const api of this.#serving.keys()) await this.#load.add(api)
+    return await this.#load.check()
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    clearInterval(this.#traffic)
+    await Promise.all(this.#all.map(each => each[Symbol.asyncDispose]()))
+  }
+
+  #probe(instance: Instance, probe: string): Promise<number | undefined> {
+    return instance.status(`${this.#build.probes ?? ''}/${probe}`)
+  }
+
+  /** The guide's variables get this machine's values. Instances on one host need own ports too. */
+  #launch(machine: number, args: readonly string[], further: NodeJS.Dict<string>): Instance {
+    const peers = [...machines.blue, ...machines.green].map(i => `127.0.0.1:${this.#firstPort + i}`)
+    const port = this.#firstPort + machines.count + machine
+    const own: NodeJS.Dict<string> = {
+      KLAMM_BROKER_DATA_DIRECTORY: this.diskOf(machine),
+      KLAMM_BROKER_JOIN: peers.join(),
+      KLAMM_BROKER_PEERS_SECRET: this.#secret,
+    }
+    const stated = Object.entries(variablesIn(guide, 'Variables'))
+    const instance = new Instance({
+      name: `instance-${this.#all.length}`,
+      directory: this.#directory,
+      cwd: this.#build.cwd,
+      command: [process.execPath, ...args],
+      url: `http://127.0.0.1:${port}`,
+      variables: {
+        ...Object.fromEntries(stated.map(([name, value]) => [name, own[name] ?? value])),
+        ...{ PORT: `${port}`, KLAMM_BROKER_PEERS_LISTEN: peers[machine] },
+        ...this.#build.variables,
+        ...further,
+      },
+    })
+    this.#all.push(instance)
+    return instance
+  }
+}

@@ -1,0 +1,42 @@
+// Reads programs and variables from the manual's own text.
+
+import assert from 'node:assert/strict'
+import { parseEnv } from 'node:util'
+import { present } from '@klamm/base'
+import { readFile } from '../../../../scripts/repository.ts'
+
+/** Texts by their paths. */
+export type Files = Readonly<Record<string, string>>
+
+export const guide = 'docs/run/service.md'
+export const frameworksPage = 'docs/start/frameworks.md'
+
+function sectionOf(page: string, heading: string): string {
+  const section = readFile(page)
+    .split('\n## ')
+    .find(each => each.startsWith(`${heading}\n`))
+  return present(section, `the section "${heading}" of ${page}`)
+}
+
+/** The blocks of code whose first line is a comment with a path. */
+export function filesIn(page: string, heading: string): Files {
+  const blocks = sectionOf(page, heading).matchAll(/```[jt]s\n\/\/ (\S+)\n(.*?)```/gs)
+  return Object.fromEntries(blocks.map(([, path, text]) => [path, text]))
+}
+
+export function variablesIn(page: string, heading: string): NodeJS.Dict<string> {
+  return parseEnv(/```sh\n(.*?)```/s.exec(sectionOf(page, heading))?.[1] ?? '')
+}
+
+/** A row of the guide's table of further variables. */
+export function furtherVariable(suffix: string): NodeJS.Dict<string> {
+  const found = new RegExp(`\`(\\w+${suffix}=.*?)\``).exec(sectionOf(guide, 'Variables'))
+  return parseEnv(present(found?.[1], `a variable that ends with ${suffix} in ${guide}`))
+}
+
+/** The README repeats the guide's recipe, so one test covers both. */
+export function checkReadme(): void {
+  const program = /```js\n(.*?)```/s.exec(sectionOf('README.md', 'In production'))?.[1]
+  assert.equal(program, filesIn(guide, 'The recipe')['main.js'])
+  assert.deepEqual(variablesIn('README.md', 'In production'), variablesIn(guide, 'Variables'))
+}
