@@ -6,6 +6,9 @@ export type Surface = Map<string, Surface>
 /** No entry point exports their symbols, so no program can reach what they take or return. */
 export const privateMethods: readonly string[] = ['[storeFor]', '[selector]', '[moveTo]']
 
+/** Recorded from the source, but marked `@private`, so that no release has declared them. */
+const undeclared = ['type ServiceBroker > isWorking', 'type ServiceBroker > stopWorking']
+
 export function surfaceText(surface: Surface, indent = ''): string {
   return [...surface.keys()]
     .sort()
@@ -30,7 +33,9 @@ export function missingFrom(current: Surface, released: Surface): string[] {
     const found = current.get(name)
     if (found === undefined) return [name]
     if (privateMethods.includes(name)) return []
-    return missingFrom(found, inside).map(path => `${name} > ${path}`)
+    return missingFrom(found, inside)
+      .map(path => `${name} > ${path}`)
+      .filter(path => !undeclared.includes(path))
   })
 }
 

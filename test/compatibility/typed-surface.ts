@@ -144,7 +144,9 @@ class TypeLister {
     // The members of an array, a promise or a map are those of its elements.
     const symbol = type.getSymbol()
     if (type.isTypeReference() && (symbol === undefined || !isOurs(symbol))) {
-      return parts(checker.getTypeArguments(type))
+      const elements = checker.getTypeArguments(type)
+      const isRest = symbol === undefined && elements.length === 1
+      return parts(isRest ? formsOf(elements[0] as Type) : elements)
     }
     const members: Members = checker
       .getPropertiesOfType(type)
@@ -164,6 +166,14 @@ class TypeLister {
     }
     return members
   }
+}
+
+/** The branches of `T` in rest parameters of the type `[...T]`. The depth ends recursive types. */
+function formsOf(type: Type, depth = 4): readonly Type[] {
+  const inner = (types: readonly Type[]) => types.flatMap(each => formsOf(each, depth - 1))
+  if (depth === 0) return [type]
+  if (type.isConditionalType()) return inner([type.getTrueType(), type.getFalseType()])
+  return type.isUnionType() ? inner(type.getTypes()) : [type]
 }
 
 function isOurs({ declarations }: TypeSymbol): boolean {

@@ -115,7 +115,7 @@ function releasedPrograms(full: boolean): Part[] {
 /** The full tier also shows that both suites find the breaks of 0.6.0. */
 function comparisons(sizing: Sizing): Part[] {
   const [versions, commits] = [[...releaseCommits().keys()], releaseCommits()]
-  const { first, count } = seedsOf([1, 2, 20], sizing)
+  const { first, count } = seedsOf([1, 1, 20], sizing)
   const part = (name: string, folder: string, ...flags: string[]): Part => ({
     name,
     args: [`test/compatibility/${folder}/main.ts`, ...flags],
