@@ -64,7 +64,7 @@ export async function bundleDeclarations(
     plugins: [emittedFiles(emitted), dts({ dtsInput: true, emitDtsOnly: true, tsconfig: false })],
     treeshake: { moduleSideEffects: false },
     checks: { pluginTimings: false },
-    // The group below needs the first option. The second keeps shared types out of the entry points.
+    // The group below needs the first option. The second keeps shared types out of the entries.
     preserveEntrySignatures: 'allow-extension',
     experimental: { chunkOptimization: false },
   })

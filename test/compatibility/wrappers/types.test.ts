@@ -1,6 +1,5 @@
 // Programs that wrap a definition, or take their types from it. The compiler checks this file.
 
-import { expectTypeOf, test } from 'vitest'
 import {
   type DefineQueueOptions,
   defineMiddleware,
@@ -12,7 +11,8 @@ import {
   type JobsIn,
   type QueueDefinition,
   typed,
-} from './index.ts'
+} from '@klamm/client/queue'
+import { expectTypeOf, test } from 'vitest'
 
 const jobs = { welcome: { data: typed<{ to: string }>(), result: typed<number>() }, search: {} }
 const mail = defineQueue('mail', { jobs })
