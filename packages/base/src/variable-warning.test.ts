@@ -11,6 +11,14 @@ test.for([
   ["'[{ password: s3cret }]'", 'quotes'],
   ['""', 'quotes'],
   ['s3cret # note', 'the # and the text after it'],
+  ['~/s3cret', 'full path'],
+  ['file://~/s3cret', 'full path'],
+  ['$HOME/s3cret', 'expanded'],
+  [`/data/\${s3cret}`, 'expanded'],
+  ['$(POD_IP):9192', 'expanded'],
+  ['%APPDATA%\\s3cret', 'expanded'],
+  ['{{ .Values.s3cret }}', 'expanded'],
+  ['undefined/s3cret', 'not set'],
   ['s3cret\r', 'carriage return'],
   ['s3cret\n', 'white space'],
   [' s3cret', 'white space'],
@@ -24,3 +32,7 @@ test.for(['', 'zone-a', "it's", 'a#b', 'a, b', '[{ password: "a #b" }]\n', '  - 
   '%j gets no warning',
   value => expect(variableWarning('NAME', value)).toBeUndefined(),
 )
+
+test.for(['pa$WORD', '~pass', '/data/a~b', 'a%2Fb%2F'])('%j is taken literally', value => {
+  expect(variableWarning('NAME', value)).toBeUndefined()
+})

@@ -1,6 +1,10 @@
 // Notices what a shell would have removed from the value of an environment variable. Other tools,
 // such as `docker --env-file`, pass on everything after the `=`.
 
+/** Of a shell, Kubernetes, Windows or a template. A `$` inside a password is none. */
+const placeholder =
+  /\$\{\w[^}]*\}|\$\(\w+\)|(?:^|[/:,@-])\$[A-Z_][A-Z_\d]+(?:$|[/:,.-])|^%[A-Z_]{3,}%|\{\{.+\}\}/
+
 /**
  * Returns a warning if the value has quotes, padding or a comment. The warning never contains the
  * value, which may be a secret.
@@ -14,6 +18,15 @@ export function variableWarning(name: string, value: string): string | undefined
     return `${name}: the quotes are part of the value; ${why} them, docker --env-file does not`
   }
   if (text.startsWith('[')) return undefined
+  if (/^(?:file:\/*)?~(?:$|[a-z]*[/\\])/.test(text)) {
+    return `${name}: the ~ names a folder called ~; only a shell expands it, so write the full path`
+  }
+  if (placeholder.test(text)) {
+    return `${name}: the value has a variable or placeholder that nothing has expanded; write it out`
+  }
+  if (/^(?:undefined|null|<no value>)(?:$|[/:])/.test(text)) {
+    return `${name}: the value seems to come from a variable that was not set; set that one`
+  }
   if (/\s#/.test(text)) {
     return `${name}: the # and the text after it are part of the value; ${why} a comment`
   }

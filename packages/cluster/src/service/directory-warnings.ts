@@ -11,6 +11,8 @@ const usualOutputs = ['dist', 'build', 'out']
 
 export function directoryWarning(given: string, cwd: string): string | undefined {
   const path = resolve(cwd, given)
+  if (/^~($|[/\\])/.test(given))
+    return `the data directory ${given} is ${path}, which a deploy may delete: write the full path`
   const near = relative(resolve(cwd, '..'), path).split(sep)
   const output =
     path.split(sep).find(name => generated.includes(name)) ??

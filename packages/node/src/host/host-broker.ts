@@ -22,6 +22,7 @@ import type { HealthNotice } from '@klamm/protocol/cluster-health'
 import type { BackupOptions } from '../config/backup-option.ts'
 import { warnOfIgnoredConfigs } from '../config/ignored-configs.ts'
 import { isUnused } from '../directory/first-start.ts'
+import { fullDiskAdvice } from '../directory/full-disk.ts'
 import { generationFile, repairGenerationFile } from '../directory/generation.ts'
 import { keepPrivate } from '../directory/private-directory.ts'
 import { adoptRestoredBroker } from '../directory/restored.ts'
@@ -506,7 +507,7 @@ function checkWritable(directory: string): void {
     mkdirSync(directory, { recursive: true, mode: 0o700 })
     accessSync(directory, constants.R_OK | constants.W_OK)
   } catch (error) {
-    const { message } = error as Error
+    const message = (error as Error).message + fullDiskAdvice(error)
     throw new ConfigError(`the data directory ${directory} cannot be used: ${message}`, {
       cause: error,
     })

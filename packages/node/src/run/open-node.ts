@@ -36,6 +36,7 @@ import { type ListenerPlan, listenerValue, memoryLimits, tuningOf } from '@klamm
 import { iamSettingsOf, mechanismsOf } from '../config/iam-listeners.ts'
 import { cleartextMechanisms } from '../config/listeners.ts'
 import { clearFirstStartMarker, isFirstStart } from '../directory/first-start.ts'
+import { fullDiskAdvice } from '../directory/full-disk.ts'
 import { placeOf } from '../directory/place.ts'
 import { expiryNotices, type LoadedCertificates } from '../security/tls/expiry.ts'
 import { listenError } from './listen-error.ts'
@@ -324,8 +325,10 @@ function corruptionAdvice({ brokerId, voters, dataDirectory, findsPeers }: Subje
 export function operatorError(error: unknown, options: Subject): unknown {
   if (error instanceof StorageError) {
     const who = options.brokerId === undefined ? '' : `broker ${options.brokerId}: `
-    const advice = error.code === 'corrupt' ? corruptionAdvice(options) : ''
+    const advice = error.code === 'corrupt' ? corruptionAdvice(options) : fullDiskAdvice(error)
     return new ConfigError(`${who}${error.message}${advice}`, { cause: error })
   }
-  return listenError(error)
+  const advice = error instanceof ConfigError ? '' : fullDiskAdvice(error)
+  if (advice === '') return listenError(error)
+  return new ConfigError(`${(error as Error).message}${advice}`, { cause: error })
 }

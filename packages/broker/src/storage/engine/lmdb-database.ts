@@ -8,8 +8,8 @@
 // - Every asynchronous call runs in libuv's thread pool, so only synchronous ones are used.
 // - Threads that open the same file share one native environment.
 
-import { statSync, truncateSync } from 'node:fs'
-import { join } from 'node:path'
+import { existsSync, rmSync, statfsSync, statSync, truncateSync, writeFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
 import { uninterrupted } from '@klamm/base/safe-worker'
 import * as lmdb from 'lmdb'
 
@@ -46,10 +46,28 @@ export function open(settings: DatabaseSettings, platform = process.platform): D
     mapSize: Math.ceil(expectedBytes * 1.6),
   }
   using _ = uninterrupted()
+  if (!existsSync(join(path, 'data.mdb'))) checkSpace(existsSync(path) ? path : dirname(path))
   if (platform === 'win32' && 'WINECONFIGDIR' in process.env) return openUnderWine(path, options)
   const database = lmdb.open<Uint8Array, Uint8Array>(path, options)
   if (platform === 'darwin' && use === 'flushed') needsFlush.add(database)
   return database
+}
+
+/** More than the lock file and the first pages of a new database need. */
+const newDatabaseBytes = 64 * 1024
+
+/** Throws ENOSPC where lmdb-js would crash the process. */
+function checkSpace(directory: string): void {
+  if (!existsSync(directory)) return
+  const { bavail, bsize } = statfsSync(directory)
+  if (bavail * bsize >= newDatabaseBytes) return
+  // Root may use reserved blocks, and some file systems report no sizes.
+  const probe = join(directory, '.space')
+  try {
+    writeFileSync(probe, new Uint8Array(newDatabaseBytes))
+  } finally {
+    rmSync(probe, { force: true })
+  }
 }
 
 /** The size of every file under Wine, where it is sparse. A write beyond it fails. */

@@ -17,6 +17,7 @@ import { join } from 'node:path'
 import { ConfigError } from '@klamm/base/env'
 import { systemCode, tryLockExclusive } from '@klamm/base/node'
 import { isUnused } from '@klamm/node/directory/first-start'
+import { fullDiskAdvice } from '@klamm/node/directory/full-disk'
 
 const files = { lock: '.klamm.owner.lock', contact: '.klamm.owner' }
 
@@ -125,6 +126,6 @@ function orConfigError<T>(directory: string, run: () => T): T {
     return run()
   } catch (error) {
     const message = `the data directory ${directory} cannot be used: ${(error as Error).message}`
-    throw new ConfigError(message, { cause: error })
+    throw new ConfigError(message + fullDiskAdvice(error), { cause: error })
   }
 }
