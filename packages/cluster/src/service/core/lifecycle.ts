@@ -87,7 +87,7 @@ export class Lifecycle {
     else if (event.kind === 'stepEnded') this.#endStep(event.step, event.failure)
     else if (event.kind === 'connectionsCut') this.#onCut(event.requests, event.streams)
     else if (event.kind === 'clientsClosed' && this.broker === 'closingClients') this.#stop()
-    else if (event.kind === 'drained') this.#owesData = true
+    else if (event.kind === 'drained') this.#owesData = !this.#limits?.replacement
     else if (event.kind === 'released') this.#onReleased(event)
     else if (event.kind === 'directoryLost') this.#onDirectoryLost(event)
     else if (event.kind === 'timer') this.#onTimer(event)
@@ -194,7 +194,7 @@ export class Lifecycle {
     // after closing the last broker of its cluster, such as a test, has not failed.
     const hasLeftData = left !== undefined && (left.hasSurvivors || this.isExiting)
     this.#owesData &&= hasLeftData || (error !== undefined && this.isExiting)
-    if (this.#owesData && !this.#limits?.replacement) this.#onDataLeft()
+    if (this.#owesData) this.#onDataLeft()
     this.#out.add({ kind: 'closed', error })
   }
 
