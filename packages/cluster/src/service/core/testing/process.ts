@@ -73,7 +73,8 @@ export class SimulatedProcess {
       drivers[effect.kind]?.(effect as never)
     }
     this.#pending.length = 0
-    if (hasFaults && random.chance(0.06))
+    // Few processes get as far as leaving.
+    if (hasFaults && random.chance(event.kind === 'drained' ? 0.5 : 0.06))
       this.#host.after(0, () => this.strike(random.pick(faults)))
   }
 
