@@ -7,8 +7,8 @@ import { queueNameOf } from './queue-name.ts'
 export const eventHeader = 'klamm.event'
 
 /**
- * The id of an event, and optionally a space and the only topic in which it counts: several events
- * of another topic may derive from one. A job has the id alone.
+ * The id of an event, and optionally `;topic=` and the only topic in which it counts: several
+ * events of another topic may derive from one. A job has the id alone.
  */
 export const eventIdHeader = 'klamm.event.id'
 

@@ -136,7 +136,7 @@ const badVersion = `the header ${eventVersionHeader} must be an integer up to ${
 
 function ownIdOf(topic: string, { headers }: ProducedRecord): string | undefined {
   const [, id, own] =
-    /^(\S{1,128})(?: (\S+))?$/.exec(headerText(headers, eventIdHeader) ?? '') ?? []
+    /^(\S{1,128}?)(?:;topic=(\S+))?$/.exec(headerText(headers, eventIdHeader) ?? '') ?? []
   return (own ?? topic) === topic ? id : undefined
 }
 

@@ -101,7 +101,7 @@ export class OpenTopic {
     const { db, transaction, signal } = options
     const topic = this.#name
     const messages = events.map(({ key, value, headers }) => {
-      const id = `${uuidFrom(this.#core.env.random)} ${topic}`
+      const id = `${uuidFrom(this.#core.env.random)};topic=${topic}`
       return { key, value, headers: { ...headers, [eventIdHeader]: id } }
     })
     if (db !== undefined) {
