@@ -17,9 +17,6 @@ import type { Ledger } from './ledger.ts'
 export const [topicName, subscriptionName] = ['orders', 'billing']
 export const tickMs = 20_000
 
-/** What a mutation changes. */
-export const code: { defaults: '0.7' | undefined } = { defaults: '0.7' }
-
 interface Data {
   readonly work: number
   readonly currency: string
@@ -36,8 +33,7 @@ export function definitionsOf(build: Build, client: Kafka) {
     tick: { data: z.unknown() },
   }
   const queue = defineQueue(queueName, {
-    ...code,
-    replay: 'exact',
+    defaults: '0.7',
     client,
     jobs,
     attempts: 5,
@@ -47,7 +43,7 @@ export function definitionsOf(build: Build, client: Kafka) {
     removedSteps: build.removedSteps,
   })
   const topic = defineTopic(topicName, {
-    ...code,
+    defaults: '0.7',
     client,
     partitions: 2,
     events: each(build.events, data),

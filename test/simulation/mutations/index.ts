@@ -3,6 +3,7 @@
 import { accessMutations } from './access.ts'
 import { autopilotMutations } from './autopilot.ts'
 import { backupMutations } from './backup.ts'
+import { buildMutations } from './builds.ts'
 import { bullmqMutations } from './bullmq.ts'
 import { cleanupMutations } from './cleanup.ts'
 import { clientMutations } from './clients.ts'
@@ -103,4 +104,5 @@ export const mutations: readonly Mutation[] = [
   ...injectionMutations,
   ...javascriptMutations,
   ...programMutations,
+  ...buildMutations,
 ]

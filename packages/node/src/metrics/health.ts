@@ -38,8 +38,8 @@ export interface ClusterHealth {
   readonly reasons: readonly string[]
   /**
    * What needs attention but leaves `status` as it is: an unfinished upgrade; and of a local
-   * broker, a certificate that expires soon, a check without an answer, a job that is held after
-   * a crash, or a subscription that is full or has missed events. Absent if empty.
+   * broker, a certificate that expires soon, a check without an answer, jobs that wait until
+   * somebody acts, or a subscription that is full or has missed events. Absent if empty.
    */
   readonly warnings?: readonly string[]
   /**

@@ -1,0 +1,67 @@
+// Bugs by which a deploy or a rollback loses work. Release 0.6.0 had each of them.
+
+import { PassingOver } from '../../../packages/broker/src/jobs/rules/passing-over.ts'
+import { handleOnly } from '../../../packages/client/src/queue/common/definitions.ts'
+import { Declaring } from '../../../packages/client/src/queue/setup/declaring.ts'
+import { StepClaim } from '../../../packages/client/src/queue/steps/host/step-claim.ts'
+import { JobSteps } from '../../../packages/client/src/queue/steps/job-steps.ts'
+import { Worker } from '../../../packages/client/src/queue/working/worker.ts'
+import { simulateBuilds } from '../builds/simulation.ts'
+import { Violation } from '../violation.ts'
+import { type Mutation, method, type Undo } from './mutation.ts'
+
+function bug(name: string, what: string, symptom: RegExp, apply: () => Undo): Mutation {
+  const hunt = async (seed: number): Promise<Error | undefined> => {
+    const { failure } = await simulateBuilds(seed)
+    return failure instanceof Violation && symptom.test(failure.message) ? failure : undefined
+  }
+  return { name: `builds-${name}`, what, apply, hunt }
+}
+
+export const buildMutations: readonly Mutation[] = [
+  bug('forgets-events', 'an event without a handler is skipped', /the event .* has not run/, () =>
+    method(PassingOver.prototype, 'passed', () => () => {}),
+  ),
+  bug('api-decides', 'an API of another build replaces the schedulers', /schedulers|the tick/, () =>
+    method(
+      Declaring.prototype,
+      'onWorker',
+      original =>
+        function () {
+          return original.call(this, false)
+        },
+    ),
+  ),
+  bug(
+    'first-schema-decides',
+    'a value that one build rejects is a dead letter',
+    /is invalid|the event/,
+    () =>
+      method(
+        Worker.prototype,
+        handleOnly,
+        original =>
+          function (names, declared) {
+            original.call(this, names, declared)
+          },
+      ),
+  ),
+  bug('replay-kills', 'a bug in a replay ends a paid order', /undone/, () =>
+    method(JobSteps.prototype, 'holdFor', () => () => undefined),
+  ),
+  bug(
+    'level-kills',
+    'a job that needs a higher level uses up its attempts',
+    /needs klamm.version/,
+    () =>
+      method(
+        StepClaim.prototype,
+        'requireLevel',
+        original =>
+          function (...args) {
+            Object.assign(this.run ?? {}, { postpone() {} })
+            return original.apply(this, args)
+          },
+      ),
+  ),
+]
