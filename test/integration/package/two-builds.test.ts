@@ -16,7 +16,7 @@ const cluster = (from: string, then: string): string[] => [
   '--input-type=module',
   '--eval',
   `import { startCluster } from ${JSON.stringify(from)}
-  const cluster = await startCluster({ brokers: 1, mode: 'inline', dataDirectory: 'data' })
+  const cluster = await startCluster({ zones: 1, mode: 'inline', dataDirectory: 'data' })
   ${then}`,
 ]
 
