@@ -104,7 +104,7 @@ class Run {
     await this.#check(kafka, true)
   }
 
-  /** The first build uses what the cluster lacks. At level 7, half of the runs deploy others too. */
+  /** The first build uses what the cluster lacks. At level 7, half of the runs deploy others. */
   async #upgrade(kafka: Kafka, level: number, durationMs: number): Promise<void> {
     const changesCode = level === 7 && this.#random.chance(0.5)
     await this.#live(durationMs, changesCode)
