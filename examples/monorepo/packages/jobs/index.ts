@@ -17,6 +17,7 @@ export const Review = z.object({
 })
 
 export const mail = defineQueue('mail', {
+  defaults: '0.7',
   attempts: 3,
   jobs: {
     welcome: { data: Signup, result: z.string() },
