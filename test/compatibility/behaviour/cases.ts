@@ -10,6 +10,8 @@ export interface Case {
   readonly replay?: 'exact'
   /** Whether the generated programs must do without the features that 0.6.0 has added. */
   readonly isBeforeExact: boolean
+  /** The worker options that give the earlier release's result where two releases conflict. */
+  readonly restoring?: object | undefined
 }
 
 /** Lines in no order, by the name of a job or of a program's step. */

@@ -54,7 +54,7 @@ export async function runHandlers(
     )
     const mode = given.replay && { replay: given.replay, errors: { Declined, Expired } }
     const queue = await kafka.queue('programs', settings)
-    const options = { concurrency: jobCount }
+    const options = { concurrency: jobCount, ...given.restoring }
     if (given.api === 'queue') queue.worker(handler, { ...options, ...mode })
     else {
       const names = jobs.flatMap(job => job.names)

@@ -65,9 +65,11 @@ async function compare(from: string, given: Case, threads: readonly Worker[]): P
       .sort((a, b) => a.length - b.length)
   const differs = (name: string): boolean =>
     !changesIn(name).some(changes => changes.every(line => isAllowed(from, given, line)))
+  const restoring = from === '0.5.0' && options.to === today ? { rejectAfterUndo: true } : {}
+  const cases: Case[] = [given, { ...given, restoring }]
   let names: string[]
   do {
-    for (const thread of threads) thread.postMessage([given, before.length + 1])
+    for (const [i, thread] of threads.entries()) thread.postMessage([cases[i], before.length + 1])
     const [one, other] = (await Promise.all(threads.map(each => once(each, 'message')))).flat()
     before.push(one)
     after.push(other)

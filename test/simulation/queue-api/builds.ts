@@ -25,7 +25,7 @@ function serviceIn(world: Simulation, shared: object) {
   const stop = () => Promise.all(running.splice(0).map(each => each.close()))
   const rest = (): Promise<void> => world.clock.sleep(20_000)
   return {
-    ...{ orders, seen, start, stop, rest, clock: world.clock },
+    ...{ orders, seen, start, stop, rest, world, clock: world.clock },
     async deploy(...build: Parameters<typeof start>): Promise<void> {
       await stop()
       await start(...build)

@@ -114,10 +114,13 @@ test.for<[string, object, Code, string]>([
   ['a TypeError in a step', newest, step => step.run('fetch', bug), 'dead'],
 ])('after the last stored step: %s', ([, options, end, state]) =>
   withBuilds(options, async service => {
+    using warn = vi.spyOn(process, 'emitWarning').mockReturnValue()
     await begin(service)
     await service.deploy(saga(service, { end }))
     await service.wake()
     expect((await service.job())?.state).toBe(state)
+    const warnings = warn.mock.calls.map(([, details]) => details)
+    expect(warnings).toEqual(options === exact ? [{ code: 'KLAMM_JOB_NOT_HELD' }] : [])
     await service.deploy(saga(service))
     expect(service.seen).toEqual(['charge', state === 'dead' ? 'undo charge' : 'ship'])
   }),

@@ -145,6 +145,19 @@ test('a job whose step with an undo was cut off keeps the old branch', () =>
     expect(seen).toEqual(['charge'])
   }))
 
+test('a job keeps the old branch for a step in the finally block of a failure that is retried', () =>
+  withBuilds({ ...newest, backoff: { type: 'fixed', delay: 100_000 } }, async service => {
+    const { deploy, add, wake, act, seen, job } = service
+    const mail = vi.fn().mockRejectedValueOnce(new Error('down'))
+    const code = (isNew: boolean) => (step: Steps) =>
+      step.run('mail', mail).finally(() => act(step, isNew && step.patched('p') ? 'pay' : 'charge'))
+    await deploy(code(false))
+    await add()
+    await deploy(code(true))
+    await wake()
+    expect([seen, (await job())?.state]).toEqual([['charge'], 'completed'])
+  }))
+
 test.for<[Code, string]>([
   [step => step.patched(''), 'the name of a patch must'],
   [step => step.patched('p', false as never), 'the options of step.patched must'],

@@ -1,6 +1,8 @@
 // Without exact replay, the run that undoes a job leaves the handler's `finally` blocks.
 
+import { defineQueue } from '@klamm/client/queue'
 import { expect, test, vi } from 'vitest'
+import { z } from 'zod'
 import { ClusterLevel } from '../../../packages/client/src/queue/common/cluster-level.ts'
 import { type Code, withBuilds } from './builds.ts'
 
@@ -54,3 +56,41 @@ test('I/O after the last step does not follow the undos', () =>
     await add()
     expect(seen).toEqual(['charge', 'ship', 'undo charge'])
   }))
+
+test('the handler gets the result of a later child, and comes to its finally block', () =>
+  withBuilds({ attempts: 1 }, async ({ world, deploy, add, act, seen }) => {
+    const jobs = { print: { result: z.string().transform(text => text.length) } }
+    const labels = defineQueue('labels', { client: world.client(), jobs })
+    await labels.worker({ print: () => 'a label' })
+    await deploy(async step => {
+      try {
+        await act(step, 'charge')
+        const printed = await step.invoke('label', labels.jobs.print, undefined)
+        seen.push(`got ${printed}`)
+        await step.run('ship', fail)
+      } finally {
+        seen.push('release')
+      }
+    })
+    await add()
+    expect(seen).toEqual(['charge', 'got 7', 'release', 'undo charge', 'got 7', 'release'])
+  }))
+
+test.for(['I/O', 'a wait'])('with rejectAfterUndo, finally runs for a job that ended in %s', how =>
+  withBuilds({ attempts: 1 }, async ({ orders, deploy, add, rest, act, nap, seen, clock }) => {
+    const code: Code = async step => {
+      try {
+        await act(step, 'charge')
+        seen.push('ship')
+        await (how === 'I/O' ? clock.sleep(10).then(fail) : nap(step))
+      } finally {
+        seen.push('release')
+      }
+    }
+    await expect(deploy(code, {}, { rejectAfterUndo: 1 })).rejects.toThrow('rejectAfterUndo must')
+    await deploy(code, {}, { rejectAfterUndo: true })
+    await add()
+    if (how === 'a wait') await orders.cancel('a').then(rest)
+    expect(seen.slice(-2)).toEqual(['undo charge', 'release'])
+  }),
+)

@@ -34,6 +34,7 @@ export const optionNames = [
   'timeout',
   'name',
   'stopBetweenSteps',
+  'rejectAfterUndo',
   'completionDelay',
   'use',
 ]

@@ -132,6 +132,7 @@ function checkWorkerOptions(
   checkInteger('timeout', timeout, 1, maxTimerMs)
   checkInteger('completionDelay', completionDelay, 0, confirmationWaitMs)
   checkOneOf('stopBetweenSteps', stopBetweenSteps, [true, false])
+  checkOneOf('rejectAfterUndo', given.rejectAfterUndo, [true, false])
   if (name !== undefined) checkLabel('the name of a worker', name)
   if (isModule(handlers) && (options.use !== undefined || options.errors !== undefined))
     throw invalid('use and errors cannot be sent to a thread; pass them to threadHandler')

@@ -5,6 +5,7 @@ import type { JobStep } from '@klamm/protocol/jobs'
 import { invalid } from '../../errors.ts'
 import { checkOneOf, mustBe } from '../../option-checks.ts'
 import type { ErrorList, ReplayOptions } from '../types/replay-types.ts'
+import type { WorkerOptions } from '../types/types.ts'
 
 export const replayOptionNames = ['replay', 'removedSteps', 'addedSteps', 'errors']
 
@@ -26,7 +27,7 @@ export interface ReplayLink {
     | undefined
 }
 
-export type ReplaySettings = ReplayOptions & ReplayLink
+export type ReplaySettings = ReplayOptions & ReplayLink & Pick<WorkerOptions, 'rejectAfterUndo'>
 
 const maxKeyLength = 100
 

@@ -17,6 +17,17 @@ const maxGapMs = 60_000
 const maxRefusals = 1_000
 
 let hasWarnedOfRename = false
+let hasWarnedOfError = false
+
+export function warnOfProgrammingError(jobName: string, errorName: string): void {
+  if (hasWarnedOfError) return
+  hasWarnedOfError = true
+  process.emitWarning(
+    `a job named ${jobName} has failed with ${errorName} after its stored steps, and outside any ` +
+      "step; a definition with defaults: '0.7' holds such a job until a deploy corrects its code",
+    { code: 'KLAMM_JOB_NOT_HELD' },
+  )
+}
 
 export class ExactMode implements ReplayMode {
   readonly #run: Run

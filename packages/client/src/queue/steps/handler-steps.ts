@@ -329,9 +329,9 @@ export class HandlerSteps implements Run {
         this.turns.next()
       })
     }
-    if (!this.onActivity()) return mode.refusal(call.name)
+    if (!this.onActivity()) return mode.refusal(call)
     if (machine.phase === 'running') this.turns.begun()
-    if (machine.aborted !== undefined) return mode.refusal(call.name)
+    if (machine.aborted !== undefined) return mode.refusal(call)
     try {
       this.#check(call)
       this.#begin(call)

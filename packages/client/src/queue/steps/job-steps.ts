@@ -27,6 +27,7 @@ import type { Store } from '../store/store.ts'
 import type { QueueReference } from '../types/flow-types.ts'
 import { type FailedRun, holdOfFailure, programmingErrors } from './core/failed-runs.ts'
 import { StepReplay } from './core/step-replay.ts'
+import { warnOfProgrammingError } from './exact-mode.ts'
 import { type Begun, StepClaim } from './host/step-claim.ts'
 import { StepEnds } from './host/step-ends.ts'
 import { readValue } from './host/step-values.ts'
@@ -133,6 +134,7 @@ export class JobSteps extends StepClaim implements AttemptSteps {
       addedSteps: changes.addedSteps,
       holdsProgrammingErrors: this.#settings.holdsProgrammingErrors,
       holdsRenamedSteps: this.#settings.holdsRenamedSteps,
+      rejectAfterUndo: this.#settings.rejectAfterUndo,
       interrupted,
       passed,
       hasSerializer: format.serde !== undefined,
@@ -320,14 +322,19 @@ export class JobSteps extends StepClaim implements AttemptSteps {
     const first = undo
       ? undo[0]
       : new StepReplay(steps, matcherOf(this.#changes.removedSteps)).missing
-    return holdOfFailure({
+    const run: FailedRun = {
       unreached: this.#unreached ? this.#unreached.step : first?.name,
       lastStep: this.#ends.last?.name,
       undoes: undo !== undefined,
       cause: this.#causeOf(fields),
       holdsProgrammingErrors: this.#settings.holdsProgrammingErrors === true,
       error: errorText(fields),
-    })
+    }
+    const hold = holdOfFailure(run)
+    // Only a job that has replayed steps can have come from another build.
+    const isAvoidable = steps.length > 0 && holdOfFailure({ ...run, holdsProgrammingErrors: true })
+    if (hold === undefined && isAvoidable) warnOfProgrammingError(this.held.job.name, fields.name)
+    return hold
   }
 
   extendTimeout(ms: number): void {

@@ -48,7 +48,7 @@ export interface ReplayMode {
   /** The replay has been unable to continue without this step since `sinceMs`. */
   blocked(missing: Missing, sinceMs: number): void
   /** The answer to a call after the run was aborted or has ended. */
-  refusal(name?: string): Promise<never>
+  refusal(call?: StepCall): Promise<never>
   storeError(thrown: unknown): string
   restoreError(text: string): unknown
   /** What the handler gets for the stored failure of a call. */

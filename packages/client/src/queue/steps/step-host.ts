@@ -40,6 +40,7 @@ export interface StepHistory {
   readonly replay?: ReplayOptions['replay']
   readonly removedSteps?: ReplayOptions['removedSteps']
   readonly addedSteps?: ReplayOptions['addedSteps']
+  readonly rejectAfterUndo?: boolean | undefined
   /** See the table in `defaults.ts`. */
   readonly holdsProgrammingErrors?: boolean | undefined
   readonly holdsRenamedSteps?: boolean | undefined

@@ -362,6 +362,11 @@ export interface WorkerOptions {
    */
   readonly stopBetweenSteps?: boolean | undefined
   /**
+   * For jobs without exact replay: after the undos, even the call of a finished step rejects, so
+   * that the handler's `finally` blocks always run, and its `catch` blocks too. Default: false.
+   */
+  readonly rejectAfterUndo?: boolean | undefined
+  /**
    * How long a completed job may wait to be stored together with other changes, up to 5 s. More
    * saves CPU time and flushes, but a job that completed this long before a crash may run again.
    * Default: 25 ms; with a `completed` listener, only while the jobs of the queue overlap.

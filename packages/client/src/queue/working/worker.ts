@@ -60,6 +60,7 @@ export const workerOptionNames = [
   'timeout',
   'name',
   'stopBetweenSteps',
+  'rejectAfterUndo',
   'completionDelay',
 ]
 
@@ -103,7 +104,8 @@ export class Worker<Data = unknown, Result = unknown> implements AsyncDisposable
     if (timeoutMs !== undefined) checkInteger('timeout', timeoutMs, 1, maxTimerMs)
     if (name !== undefined) checkLabel('the name of a worker', name)
     checkReplayOptions(options)
-    const { replay, removedSteps, addedSteps, errors, completionDelay } = options
+    const { replay, removedSteps, addedSteps, errors, completionDelay, rejectAfterUndo } = options
+    checkOneOf('rejectAfterUndo', rejectAfterUndo, [true, false])
     if (completionDelay !== undefined)
       checkInteger('completionDelay', completionDelay, 0, confirmationWaitMs)
     if (errors !== undefined && typeof handler !== 'function') {
@@ -139,7 +141,7 @@ export class Worker<Data = unknown, Result = unknown> implements AsyncDisposable
       timeoutMs,
       stopsBetweenSteps: stopBetweenSteps,
       completionDelayMs: completionDelay,
-      replay: { replay, removedSteps, addedSteps, errors, ...options[replayLink] },
+      replay: { replay, removedSteps, addedSteps, errors, rejectAfterUndo, ...options[replayLink] },
       events,
       warnings: new JobWarnings(core, queueName, () => !!this.#listeners.get('failed')?.size),
       onError,

@@ -88,8 +88,8 @@ export class LegacyMode implements ReplayMode {
     slots.skipQueue()
   }
 
-  refusal(name?: string): Promise<never> {
-    const refusal = this.#open.refusal(name)
+  refusal(call?: StepCall): Promise<never> {
+    const refusal = this.#open.refusal(call)
     if (this.#open.hasKept) this.#dropped.keepUndone()
     return refusal
   }

@@ -29,7 +29,7 @@ export class OpenCalls {
 
   constructor(run: Run) {
     this.#run = run
-    this.#undone = run.undo && new UndoneSteps(run)
+    if (run.undo && !run.history.rejectAfterUndo) this.#undone = new UndoneSteps(run)
   }
 
   get isSilent(): boolean {
@@ -54,14 +54,14 @@ export class OpenCalls {
   }
 
   /** The answer to a new call after the run was aborted or has ended. */
-  refusal(name: unknown = Symbol()): Promise<never> {
+  refusal(call: StepCall | undefined): Promise<never> {
     if (isHandOver()) this.#isSilent = false
     const answer: Answer = Promise.withResolvers()
     const refusal = answer.promise as Promise<never>
     if (this.#isSilent) return refusal
     refusal.catch(noteSettled)
-    if (!this.#refusals.allows(name)) this.#run.machine.ignored()
-    else if (!this.#undone?.keeps(name, answer))
+    if (!this.#refusals.allows(call?.name ?? Symbol())) this.#run.machine.ignored()
+    else if (!call || !this.#undone?.keeps(call.request, answer))
       answer.reject(this.#undone?.hasContinued ? this.#undoError() : this.#endError())
     this.context.enter()
     return refusal
@@ -70,14 +70,14 @@ export class OpenCalls {
   /** A wait is left alone unless a function awaits it: it may well have lost a race. */
   settle(): void {
     const { machine, history } = this.#run
-    for (const { name, answer } of this.#ignored.splice(0)) {
-      if (!this.#undone?.keeps(name, answer)) answer.reject(this.#undoError())
+    for (const { request, answer } of this.#ignored.splice(0)) {
+      if (!this.#undone?.keeps(request, answer)) answer.reject(this.#undoError())
     }
     for (const call of machine.calls.values()) {
       if (call.isSettled || this.#settled.has(call) || machine.answers(call.isInner)) continue
       if (call.kind !== 'run' && call.outer?.owner === undefined) continue
       this.#settled.add(call)
-      if (this.#undone?.keeps(call.name, call.answer)) continue
+      if (this.#undone?.keeps(call.request, call.answer)) continue
       const value = call.afterTry(result => {
         noteSettled()
         if (result === undefined || machine.aborted !== undefined) throw new Error('no result')

@@ -4,7 +4,9 @@
 import type { JobStep } from '@klamm/protocol/jobs'
 import { isMarker } from '../core/patches.ts'
 import { rankOf } from '../core/step-replay.ts'
+import { resultOf } from '../invocations.ts'
 import type { Run } from '../run-parts.ts'
+import type { StepRequest } from '../step-host.ts'
 import { noteSettled } from './ended-runs.ts'
 
 export type Answer = PromiseWithResolvers<unknown>
@@ -14,8 +16,8 @@ export class UndoneSteps {
   hasContinued = false
   readonly #run: Run
   /** The steps that must not reject: those that have succeeded, and later the open waits. */
-  readonly #names: Set<unknown>
-  readonly #kept: (readonly [name: unknown, answer: Answer])[] = []
+  readonly #names: Set<string>
+  #kept: (readonly [request: StepRequest, answer: Answer])[] = []
   /** The results that the handler gets after the undos. The next one is last. */
   #results: (readonly [name: string, value: unknown])[] = []
   #isDue = false
@@ -40,20 +42,20 @@ export class UndoneSteps {
       .sort((a, b) => rankOf(b) - rankOf(a))
     const open = history.steps.filter(step => step.kind !== 'run' && step.order === undefined)
     const hasFailed = history.passed ?? history.steps.some(({ error }) => error !== undefined)
-    // A suspension has run no `finally` either, and only its call can decode a child's result.
-    if ((open.length > 0 && !hasFailed) || due.some(({ kind }) => kind === 'invoke')) return
+    // A suspension has run no `finally` either.
+    if (open.length > 0 && !hasFailed) return
     for (const { name } of due.length > 0 ? open : []) this.#names.add(name)
-    const read = async ({ name, events, event }: JobStep): Promise<[string, unknown]> => {
-      const value = await host.read(name, undefined)
+    const read = async ({ name, kind, events, event }: JobStep): Promise<[string, unknown]> => {
+      const value = kind === 'invoke' ? undefined : await host.read(name, undefined)
       return [name, events && value !== undefined ? { event, value } : value]
     }
     this.#results = await Promise.all(due.map(read))
   }
 
   /** Returns false if the call may reject. */
-  keeps(name: unknown, answer: Answer): boolean {
-    if (!this.#names.has(name)) return false
-    this.#kept.push([name, answer])
+  keeps(request: StepRequest, answer: Answer): boolean {
+    if (!this.#names.has(request.name)) return false
+    this.#kept.push([request, answer])
     this.#deliverSoon()
     return true
   }
@@ -66,15 +68,27 @@ export class UndoneSteps {
   #deliverSoon(): void {
     if (this.#isDue || this.#results.length === 0) return
     this.#isDue = true
-    this.#run.clock.setTimer(0, () => {
-      this.#isDue = false
-      const index = this.#kept.findIndex(([name]) => name === this.#results.at(-1)?.[0])
-      if (index < 0) return
-      this.hasContinued = true
-      noteSettled()
-      this.#kept.splice(index, 1)[0]?.[1].resolve(this.#results.pop()?.[1])
-      this.#deliverSoon()
-    })
+    // If a result cannot be read, its call stays open.
+    this.#run.clock.setTimer(0, () => void this.#deliver().catch(() => {}))
+  }
+
+  async #deliver(): Promise<void> {
+    const [name, stored] = this.#results.at(-1) ?? []
+    const kept = this.#kept.find(([request]) => request.name === name)
+    const request = kept?.[0]
+    // Only its call can decode the result of a child.
+    const value =
+      request?.kind === 'invoke'
+        ? await resultOf(request, this.#run.host.read(request.name, request.queue))
+        : stored
+    this.#isDue = false
+    if (kept === undefined) return
+    this.#kept = this.#kept.filter(each => each !== kept)
+    this.#results.pop()
+    this.hasContinued = true
+    noteSettled()
+    kept[1].resolve(value)
+    this.#deliverSoon()
   }
 }
 

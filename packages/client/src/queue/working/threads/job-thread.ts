@@ -357,9 +357,10 @@ function hostOver(
       ),
     fail: (name, failure) => ask('fail', name, failure),
     read: (name, queue) =>
-      ask<WithBuffers>('read', name, queue).then(read =>
-        values && !queue ? values.restore(restoreBuffers(read)) : restoreBuffers(read),
-      ),
+      ask<WithBuffers | undefined>('read', name, queue).then(read => {
+        if (queue && !read) throw stepError(`the run has ended before it could read ${name}`)
+        return values && !queue ? values.restore(restoreBuffers(read)) : restoreBuffers(read)
+      }),
     async trace(name, work) {
       let failure: ErrorFields | undefined
       void ask('enter', name)
