@@ -32,6 +32,9 @@ const command = new Command('chaos:deploys')
   .parse()
 const { stored: storedBytes } = command.opts<{ stored: number }>()
 
+// Exit in the usual way, which ends the instances. They are not in this process group.
+for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => process.exit(1))
+
 for (const [name, run] of runs) {
   if (command.args.length > 0 && !command.args.includes(name)) continue
   process.stdout.write(`${name}\n`)
