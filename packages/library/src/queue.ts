@@ -10,7 +10,6 @@ import type {
   JobsIn,
   QueueDefinition,
   TopicDefinition,
-  TopicSubscription,
 } from '@klamm/client/queue'
 import { defaultClient } from '@klamm/cluster/internal/service/default-client'
 import { joinAtStart } from '@klamm/cluster/internal/service/join-at-start'
@@ -47,10 +46,7 @@ export function defineQueue<
  */
 export function defineTopic<
   Events extends Readonly<Record<string, NonNullable<JobSchemas['data']>>>,
->(
-  name: string,
-  options: DefineTopicOptions<Events>,
-): TopicDefinition<Events, Required<TopicSubscription>> {
+>(name: string, options: DefineTopicOptions<Events>): TopicDefinition<Events> {
   const definition = topicDefinitionOf(name, options, defaultClient)
   if (options.client === undefined) joinAtStart(options.defaults)
   return definition

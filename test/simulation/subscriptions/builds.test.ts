@@ -91,6 +91,15 @@ for (const [name, build, order] of [
   })
 }
 
+scene('the plain queue of a subscription warns of the order once', async s => {
+  const warnings = () => s.lines.filter(line => line.includes('runs after the later')).length
+  await s.deploy({ attempts: 1, handle: () => Promise.reject('down') })
+  await s.publish('placed 0', 'placed 1')
+  const queue = await s.kafka.queue('orders:billing')
+  expect([await queue.retry('orders-0-0'), warnings()]).toEqual([true, 1])
+  expect([await queue.retry('orders-0-1'), warnings()]).toEqual([true, 1])
+})
+
 scene('an id survives a replay, and differs for a new event at the same offset', async s => {
   const publish = async (): Promise<void> => {
     await s.kafka.producer().send({ topic, messages: [event(0)] })

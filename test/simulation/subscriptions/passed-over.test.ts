@@ -84,14 +84,34 @@ scene('events are skipped only once all running builds say so', async s => {
   expect(await s.health()).toContain('2 events')
   await old.stop()
   await s.publish('paid 2', 'refunded 3')
-  expect(await s.health()).toBe('')
+  // Knowing a name skips its new events, but only the option drops the earlier ones.
+  expect(await s.health()).toContain('1 event without a handler ("paid": 1)')
   await s.deploy({ ...all, defaults })
-  expect(s.handled()).toBe('')
+  expect(s.handled()).toBe('0!')
+})
+
+scene('deleted events count as missed without a delivery, unless code skips them', async s => {
+  const deleteUpTo = async (offset: number) => {
+    await s.kafka.admin().deleteTopicRecords({ topic, partitions: [{ partition: 0, offset }] })
+    await s.site.sleep(30_000)
+    const { missed, passedOver } = await s.billing.describe()
+    return [missed, passedOver?.count]
+  }
+  const old = await s.deploy()
+  await s.publish('paid 0', 'paid 1')
+  expect(await deleteUpTo(1)).toEqual([0, 2])
+  await s.publish('paid 2', 'refunded 3')
+  expect(await deleteUpTo(2)).toEqual([2, 2])
+  await s.deploy({ knows: ['paid'] })
+  await old.stop()
+  expect(await deleteUpTo(4)).toEqual([3, undefined])
 })
 
 scene('a subscriber that declares no known names passes over the others', async s => {
   await startSubscriber(s.kafka)
   await s.publish('paid 0')
+  await s.kafka.admin().deleteTopicRecords({ topic, partitions: [{ partition: 0, offset: 1 }] })
+  await s.site.sleep(30_000)
   expect([await s.billing.dropPassedOver(), await s.health()]).toEqual([1, ''])
 })
 

@@ -152,9 +152,14 @@ export function settlePassedOver(
 }
 
 /** Without `events`, it drops all. */
-function drop(store: Store, own: Subscription, events: readonly string[] | undefined): number {
+function drop(
+  store: Store,
+  own: Subscription,
+  events: readonly string[] | undefined,
+  periods: readonly Period[] = periodsOf(store),
+): number {
   let count = 0
-  for (const period of periodsOf(store)) {
+  for (const period of periods) {
     if (events === undefined) {
       count += totalOf(period.counts)
       deletePeriod(store, period)
@@ -184,7 +189,13 @@ export function reviewPassedOver(store: Store, own: Subscription): boolean {
   if (periodsOf(store).length === 0 && !own.setAside && !own.remembersSkipped) return false
   const subscribers = subscribersOf(store)
   const skipped = declaredNames(subscribers).filter(name => verdictOn(name, subscribers) === 'skip')
-  drop(store, own, skipped)
+  // A build that only knows a name leaves its earlier events, because the handler may follow.
+  const listed = skipped.filter(name =>
+    subscribers.current.some(each => each.skips?.includes(name)),
+  )
+  const undeclared = periodsOf(store).filter(({ mayBeKnown }) => mayBeKnown)
+  drop(store, own, listed)
+  drop(store, own, skipped, undeclared)
   const { everHandled = [] } = subscribers
   const left = periodsOf(store).flatMap(period => namesIn(period, everHandled))
   if (own.remembersSkipped && !left.some(name => everHandled.includes(name))) {

@@ -7,7 +7,13 @@ import { deletePeriod, periodsOf, savePeriod, totalOf } from '../state/passed-ov
 import type { EventCounts, Period } from '../state/period.ts'
 import type { Store } from '../state/store.ts'
 import { countMissed } from '../state/subscription.ts'
-import { declaredNames, handles, type Subscribers, verdictOn } from './subscribers.ts'
+import {
+  declaredNames,
+  handles,
+  type Subscribers,
+  subscribersOf,
+  verdictOn,
+} from './subscribers.ts'
 
 /** The others are limits of a period, which may also have a range for each partition. */
 export const passingLimits = { periods: 256, names: 50, ranges: 64 }
@@ -17,6 +23,7 @@ export class PassingOver {
   readonly #store: Store
   readonly #own: Subscription
   readonly #subscribers: Subscribers
+  readonly #mayBeKnown: true | undefined
   #open: Period | undefined
   #hasChanged = false
 
@@ -26,7 +33,8 @@ export class PassingOver {
     this.#own = own
     this.#subscribers = subscribers
     this.#open = last?.isClosed ? undefined : last
-    if (last?.unnamed !== subscribers.unnamed) this.#close()
+    this.#mayBeKnown = subscribers.current.some(({ known }) => known === undefined) || undefined
+    if (last?.unnamed !== subscribers.unnamed || last.mayBeKnown !== this.#mayBeKnown) this.#close()
   }
 
   passed(name: string, partition: number, offset: number): void {
@@ -78,6 +86,7 @@ export class PassingOver {
       number: (periodsOf(store).at(-1)?.number ?? 0) + 1,
       generation: own.generation,
       unnamed: subscribers.unnamed,
+      mayBeKnown: this.#mayBeKnown,
       ranges: [],
       settled: ['', ...names],
       counts: { names: [], others: 0 },
@@ -151,6 +160,31 @@ export function clipPeriods(store: Store, { offsets }: Subscription): void {
 export function missPeriods(store: Store, own: Subscription): void {
   for (const period of periodsOf(store)) {
     countMissed(store, own, totalOf(period.counts))
+    deletePeriod(store, period)
+  }
+}
+
+/** `starts` has the first offset of each partition's log, where that is known. */
+export function expiringPeriods(store: Store, starts: readonly number[]): Period[] {
+  return periodsOf(store).filter(({ ranges, isClosed, recount, mayBeKnown }) => {
+    // A subscriber that cannot declare its names must not miss those that it has always ignored.
+    if (recount || mayBeKnown) return false
+    return isClosed
+      ? ranges.every(({ partition, from, to }) => from === to || to <= (starts[partition] ?? 0))
+      : ranges.some(({ partition, from }) => from < (starts[partition] ?? 0))
+  })
+}
+
+/**
+ * A period closes when retention reaches it, and is missed once all of it is deleted. Counting a
+ * part of it would mean reading the rest again after each deletion.
+ */
+export function expirePeriods(store: Store, own: Subscription, starts: readonly number[]): void {
+  const subscribers = subscribersOf(store)
+  for (const period of expiringPeriods(store, starts)) closePeriod(store, period)
+  for (const period of expiringPeriods(store, starts)) {
+    const names = period.counts.names.filter(({ name }) => verdictOn(name, subscribers) !== 'skip')
+    countMissed(store, own, totalOf({ ...period.counts, names }))
     deletePeriod(store, period)
   }
 }

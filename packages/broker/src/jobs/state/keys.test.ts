@@ -29,7 +29,7 @@ test('each kind of row has the key that it was released with', () => {
   )
   expect(listed(facts)).toEqual(
     words(
-      `c=cancelled e=earlier h=hold i=intent k=keptCancel l=scheduled
+      `c=cancelled d=undeclared e=earlier h=hold i=intent k=keptCancel l=scheduled
       o=override p=placed r=retry s=keptSignals t=tick w=window x=removed`,
     ),
   )

@@ -29,6 +29,8 @@ export interface Period {
   /** The subscription's generation, and the name of a record without one, at that time. */
   readonly generation: number
   readonly unnamed: string
+  /** A build had not declared the names that it knows, as one of 0.6.0, so it may know these. */
+  readonly mayBeKnown?: true | undefined
   readonly ranges: OffsetRange[]
   /** The names that were handled or skipped then, or have been delivered or dropped since. */
   readonly settled: string[]

@@ -8,7 +8,7 @@ import { queueNameOf } from '@klamm/protocol/queue-name'
 import { noLeader } from '../../metadata/index.ts'
 import type { FeedServices } from '../old-clients/forwarders.ts'
 import { addLateEvents, type LateRead, nextLateRead } from '../rules/late-events.ts'
-import { clipPeriods } from '../rules/passing-over.ts'
+import { clipPeriods, expirePeriods, expiringPeriods } from '../rules/passing-over.ts'
 import { addEvents, type TopicEntry, unreadableMs, wantsEntry } from '../rules/subscribing.ts'
 import type { SenderServices } from '../serving/outbox-sender.ts'
 import type { StoreLeader } from '../serving/store-leader.ts'
@@ -39,6 +39,8 @@ export class TopicReader implements AsyncDisposable {
   readonly #queue: string
   /** See `Store.readFailures`. */
   readonly #failures = new Map<number, number>()
+  /** The start of each partition's log, as of its last fetch. */
+  readonly #starts: number[] = []
   #readsLate = false
 
   constructor(leader: StoreLeader, services: ReaderServices, own: Subscription, from: SourceTopic) {
@@ -165,7 +167,11 @@ export class TopicReader implements AsyncDisposable {
       if (each.errorCode === errorCodes.NONE) this.#failures.delete(each.partitionIndex)
       else this.#failed([each.partitionIndex])
       if (each.errorCode === errorCodes.OFFSET_OUT_OF_RANGE) await this.#returnToLog(each)
+      if (each.logStartOffset > 0) this.#starts[each.partitionIndex] = each.logStartOffset
     }
+    const expiring = this.#leader.view(store => expiringPeriods(store, this.#starts))
+    if (expiring.length > 0 && this.#wants({}))
+      this.#change(store => expirePeriods(store, this.#own, this.#starts))
     for (const entries of entriesOf(source.topic, all, this.#own)) {
       isIdle = false
       for (let [next] = entries; next !== undefined; [next] = entries) {

@@ -21,7 +21,7 @@ import {
 import { filterText, tenantOption } from './filters.ts'
 import { grantCommand } from './grant.ts'
 import { priority } from './job-arguments.ts'
-import { isBullmq, openQueue, type RawQueue, warnOfOrder, withQueue } from './open-queue.ts'
+import { isBullmq, openQueue, type RawQueue, withQueue } from './open-queue.ts'
 import { type JobState, printJobs, printQueue, printQueues, printStacks } from './queue-output.ts'
 import { schedulerCommand, schedulersCommand } from './scheduler-commands.ts'
 import { alterCommand, settingsCommand } from './settings-commands.ts'
@@ -191,8 +191,7 @@ function deadLetterAction(method: 'redrive' | 'remove') {
         filterText(options) === '' ? queue.deadLetters[method]({ all: true }) : undefined
       return changeAll(command, { action, states: ['dead'], verb, field, uncounted })
     }
-    return withQueue(command, async (queue, globals, kafka) => {
-      if (method === 'redrive') await warnOfOrder(kafka, queue)
+    return withQueue(command, async (queue, globals) => {
       const count = await queue.deadLetters[method]({ ids })
       if (isHumanReadable(globals)) printStatus(`${verb} ${counted(count, 'job')} in ${name}`)
       else printJson({ [field]: count })

@@ -39,7 +39,7 @@ export function withQueue(
   })
 }
 
-/** Call before dead letters run again. */
+/** Call before a retry by a filter. The client itself warns of other retries. */
 export async function warnOfOrder(kafka: Kafka, queue: RawQueue): Promise<void> {
   await using core = kafka.core()
   const warning = await redriveWarning(core, queue.name)

@@ -21,7 +21,7 @@ import { eraseCommand } from './erase-command.ts'
 import { type FilterOptions, tenantOption, withFilters } from './filters.ts'
 import { concurrency, limitOf, orDefault, priority, rate } from './job-arguments.ts'
 import { printFlow, printGroups, printJob, printJobPage } from './job-output.ts'
-import { type RawQueue, warnOfOrder, withQueue } from './open-queue.ts'
+import { type RawQueue, withQueue } from './open-queue.ts'
 import { releaseCommand } from './release-command.ts'
 import { stateCommand } from './state-command.ts'
 
@@ -151,8 +151,7 @@ function byIds(action: keyof typeof actions, description: string): Command {
         if (force) throw new InvalidArgumentError('--force needs job ids')
         return changeAll(command, { action, states, verb: done })
       }
-      return withQueue(command, async (queue, globals, kafka) => {
-        if (action === 'retry') await warnOfOrder(kafka, queue)
+      return withQueue(command, async (queue, globals) => {
         const changed: string[] = []
         let exit: Exit | undefined
         try {

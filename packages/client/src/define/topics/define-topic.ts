@@ -10,19 +10,13 @@ import { checkOptionNames, DefinedTopic } from './defined-topic.ts'
 import { publishingOf } from './publishing.ts'
 import { subscribingOf } from './subscribing.ts'
 import { subscriptionOf } from './subscription.ts'
-import type {
-  AnyEvents,
-  AnyTopic,
-  DefineTopicOptions,
-  TopicDefinition,
-  TopicSubscription,
-} from './types.ts'
+import type { AnyEvents, AnyTopic, DefineTopicOptions, TopicDefinition } from './types.ts'
 
 /** Defines a topic and its events, without I/O. In this package it needs the option `client`. */
 export function defineTopic<Events extends Readonly<Record<string, StandardSchemaV1>>>(
   name: string,
   options: DefineTopicOptions<Events>,
-): TopicDefinition<Events, Required<TopicSubscription>> {
+): TopicDefinition<Events> {
   return topicDefinitionOf(name, options, async () => {
     throw invalid(`topic ${name} has no client; set the option client, or import from klamm/queue`)
   })
@@ -33,7 +27,7 @@ export function topicDefinitionOf<Events extends Readonly<Record<string, Standar
   name: string,
   options: DefineTopicOptions<Events>,
   defaultClient: () => Promise<Client>,
-): TopicDefinition<Events, Required<TopicSubscription>>
+): TopicDefinition<Events>
 export function topicDefinitionOf(
   name: string,
   options: DefineTopicOptions<AnyEvents>,

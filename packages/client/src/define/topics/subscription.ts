@@ -52,7 +52,7 @@ export function positionOf(
     : { topic: topic.name, partition: -1, offset: -1 }
 }
 
-export function subscriptionOf(topic: DefinedTopic, name: string): Required<TopicSubscription> {
+export function subscriptionOf(topic: DefinedTopic, name: string): TopicSubscription {
   const queueName = queueOf(topic, name)
   const open = async <Data>(data: Serde<Data>): Promise<Queue<Data>> =>
     await (await topic.client()).queue<Data>(queueName, { create: false, data })
@@ -62,8 +62,8 @@ export function subscriptionOf(topic: DefinedTopic, name: string): Required<Topi
     return await work(queue)
   }
   const settling =
-    (action: 'deliver' | 'drop'): Required<TopicSubscription>['dropPassedOver'] =>
-    async (options = {}) => {
+    (action: 'deliver' | 'drop') =>
+    async (options: { readonly events?: readonly string[] | undefined } = {}): Promise<number> => {
       checkOptionNames(`${action}PassedOver`, options, ['events'])
       if (options.events !== undefined) checkEventNames('events', options.events, 1)
       const { subscriptions } = await topic.find()
@@ -80,11 +80,7 @@ export function subscriptionOf(topic: DefinedTopic, name: string): Required<Topi
         const letters = await withQueue(queue => queue.deadLetters.list(options))
         return letters.map(letter => deadEventOf(topic, letter))
       },
-      async redrive(which) {
-        const redrive = () => withQueue(queue => queue.deadLetters.redrive(which))
-        // A client of 0.6.0 lacks the method.
-        return await ((await topic.find()).subscriptions.redrive?.(name, redrive) ?? redrive())
-      },
+      redrive: which => withQueue(queue => queue.deadLetters.redrive(which)),
       remove: which => withQueue(queue => queue.deadLetters.remove(which)),
     },
     describe: async () => await (await topic.find()).subscriptions.describe(name),

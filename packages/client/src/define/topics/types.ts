@@ -6,6 +6,7 @@ import type { Defaults } from '../../queue/common/defaults.ts'
 import type { Queue } from '../../queue/queue.ts'
 import type { SubscriptionInfo } from '../../queue/setup/subscriptions.ts'
 import type { Duration, WithDurations } from '../../queue/types/duration-types.ts'
+import type { Provided } from '../../queue/types/inferred-types.ts'
 import type { ReplayOptions } from '../../queue/types/replay-types.ts'
 import type {
   AddOptions,
@@ -144,8 +145,16 @@ export interface DeadEvent extends DeadLetter, Pick<TopicEvent, 'topic' | 'parti
   readonly bytes: Uint8Array
 }
 
+/** The methods that a test double of a subscription may lack. */
+type FurtherSubscription = {
+  /** Starts to deliver passed-over events, by default all with a handler. Returns their number. */
+  deliverPassedOver(options?: { readonly events?: readonly string[] | undefined }): Promise<number>
+  /** Forgets passed-over events, and returns their number. Default: all. */
+  dropPassedOver(options?: { readonly events?: readonly string[] | undefined }): Promise<number>
+}
+
 /** Operates a subscription, without a worker. Its methods reject if it does not exist. */
-export interface TopicSubscription {
+export interface TopicSubscription extends Provided<FurtherSubscription> {
   readonly name: string
   /** The name of its queue, and of the consumer group that shows its lag. */
   readonly queueName: string
@@ -160,10 +169,6 @@ export interface TopicSubscription {
   resume(): Promise<void>
   /** Continues from an earlier or later place, after the events that are jobs already. */
   replay(options: { readonly from: TopicPosition }): Promise<void>
-  /** Starts to deliver passed-over events, by default all with a handler. Returns their number. */
-  deliverPassedOver?(options?: { readonly events?: readonly string[] | undefined }): Promise<number>
-  /** Forgets passed-over events, and returns their number. Default: all. */
-  dropPassedOver?(options?: { readonly events?: readonly string[] | undefined }): Promise<number>
   /** Deletes it with its dead letters. Rejects with NON_EMPTY_GROUP while it has workers. */
   delete(): Promise<void>
   /** Opens its queue, for `getJobs`, `cancel` and the like. Close it afterwards. */
@@ -171,7 +176,7 @@ export interface TopicSubscription {
 }
 
 /** The result of `defineTopic`. It creates its topic when it is first used. */
-export interface TopicDefinition<Events, Subscription = TopicSubscription> {
+export interface TopicDefinition<Events> {
   readonly name: string
   readonly events: Events
   /** Resolves when the event is stored. Rejects with ERR_SERIALIZATION for invalid data. */
@@ -212,7 +217,7 @@ export interface TopicDefinition<Events, Subscription = TopicSubscription> {
     options?: Using<Use> & Pick<ReplayOptions, 'errors'>,
   ): JobHandler
   /** Returns a handle on a subscription, without any I/O. */
-  subscription(name: string): Subscription
+  subscription(name: string): TopicSubscription
   /** Describes the topic's subscriptions, of all services. */
   listSubscriptions(): Promise<SubscriptionInfo[]>
   /** Creates the topic now, instead of at its first use. */
@@ -220,9 +225,9 @@ export interface TopicDefinition<Events, Subscription = TopicSubscription> {
   /** Closes its workers, and sends pending events. The subscriptions stay in the cluster. */
   close(options?: WithDurations<CloseOptions>): Promise<void>
   /** Returns the same definition on another client. */
-  using(client: QueueClient): TopicDefinition<Events, Subscription>
+  using(client: QueueClient): TopicDefinition<Events>
 }
 
 /** What the implementation is checked against, as `AnyDefinition` is. */
 export type AnyEvents = Readonly<Record<string, TypeSchema<unknown>>>
-export type AnyTopic = TopicDefinition<AnyEvents, Required<TopicSubscription>>
+export type AnyTopic = TopicDefinition<AnyEvents>

@@ -1,6 +1,7 @@
 // Changes the jobs of a job store: by id, by state, or the whole queue.
 
 import { type JobOperation, jobLimits, jobStates } from '@klamm/protocol/jobs'
+import { eventPositionOf, parseSubscriptionQueue } from '@klamm/protocol/subscriptions'
 import { invalid } from '../../errors.ts'
 import { checkOneOf, formatValue } from '../../option-checks.ts'
 import type { JobAdder } from '../adding/job-adder.ts'
@@ -9,6 +10,8 @@ import { requireLevel, requireReplayLevel, requireUndoLevel } from '../common/er
 import { checkJobOptions, checkLabel, checkNames, runOptionNames } from '../common/options.ts'
 import { whenPrepared } from '../common/preparing.ts'
 import { randomId } from '../common/records.ts'
+import { warnOf } from '../setup/declaring.ts'
+import { redriveWarning } from '../setup/subscriptions.ts'
 import { base64Of, rulesOf, runAtOf } from '../store/job-format.ts'
 import type { Store } from '../store/store.ts'
 import type { DrainOptions, JobChanges } from '../types/lookup-types.ts'
@@ -24,6 +27,8 @@ export class JobControl<Data> {
   readonly #store: Store<Data, unknown>
   readonly #reader: JobReader<Data, unknown>
   readonly #adder: JobAdder<Data>
+  /** Shared by concurrent retries, and kept once it has warned. */
+  #orderCheck: Promise<void> | undefined
 
   constructor(
     store: Store<Data, unknown>,
@@ -62,6 +67,7 @@ export class JobControl<Data> {
     const { context, leaders, operations } = this.#store
     if (from !== undefined) requireLevel(context, 'retryFrom', 'the option from')
     if (force) await requireUndoLevel(context, 'the option force')
+    if (parseSubscriptionQueue(context.name) && eventPositionOf(id)) await this.#warnOfOrder()
     let isRetried = false
     return await leaders.withCount(async count => {
       if (isRetried) return true
@@ -153,6 +159,8 @@ export class JobControl<Data> {
 
   /** Redrives or removes dead letters, and resolves with their number. */
   async handleDead(op: 'retry' | 'remove', ids: SelectedIds): Promise<number> {
+    if (op === 'retry' && parseSubscriptionQueue(this.#store.context.name))
+      await this.#warnOfOrder()
     const count = await this.#handleDead(op, ids)
     if (op === 'retry' && count > 0) await this.#store.leaders.each(at => this.retriesReported(at))
     return count
@@ -166,6 +174,15 @@ export class JobControl<Data> {
     const { context, leaders } = this.#store
     if (!context.level.has('earlyChanges')) return
     await leaders.poll(partition, { op: 'retriesReported' }, reportMs).catch(() => {})
+  }
+
+  #warnOfOrder(): Promise<void> {
+    const { context } = this.#store
+    this.#orderCheck ??= redriveWarning(context.core, context.name).then(warning => {
+      if (warning === undefined) this.#orderCheck = undefined
+      else warnOf(context, warning)
+    })
+    return this.#orderCheck
   }
 
   async #handleDead(op: 'retry' | 'remove', ids: SelectedIds): Promise<number> {

@@ -22,6 +22,7 @@ import { hasCode, isDenied, needsLevel } from '../common/errors.ts'
 import type { QueueContext } from '../common/stored-queue.ts'
 import { checkQueueName, escapedTopicOf, topicsOf } from '../common/topics.ts'
 import { Operations } from '../store/operations.ts'
+import { warnOf } from './declaring.ts'
 import { deleteQueue, listQueues } from './setup.ts'
 import { leadersOf, summariesOf } from './upkeep.ts'
 
@@ -144,13 +145,8 @@ export async function subscribe(core: ClientCore, request: SubscribeRequest): Pr
     }
   }
   await declare(context, request, basic)
-  if (declared?.deadHoldsKey) {
-    const log = core.env.lastResortLog?.() ?? core.env.log
-    log.warn('deadLetterHoldsKey has no effect until klamm.version 8', {
-      topic,
-      subscription: name,
-    })
-  }
+  if (declared?.deadHoldsKey)
+    warnOf(context, 'deadLetterHoldsKey has no effect until klamm.version 8')
   core.scope.spawn('completing a subscription after an upgrade', async signal => {
     const amend = async (): Promise<boolean> =>
       (await context.level.reaches(levels.deploys, signal)) &&

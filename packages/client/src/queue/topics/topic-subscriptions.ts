@@ -1,7 +1,6 @@
 // The subscriptions of one open topic, and the queues that this client has opened for them.
 
 import type { JobOperations } from '@klamm/protocol/jobs'
-import { subscriptionQueueOf } from '@klamm/protocol/subscriptions'
 import type { ClientCore } from '../../core.ts'
 import type { CloseOptions } from '../../producer/producer.ts'
 import type { ThreadLink } from '../common/definitions.ts'
@@ -11,7 +10,6 @@ import {
   deleteSubscription,
   describeSubscription,
   listSubscriptions,
-  redriveWarning,
   replaySubscription,
   type SubscriptionInfo,
   type SubscriptionStart,
@@ -93,15 +91,6 @@ export class TopicSubscriptions {
 
   settlePassedOver(name: string, request: JobOperations['passedOver'][0]): Promise<number> {
     return settlePassedOver(this.#core, this.#topic, name, request)
-  }
-
-  /** Calls `redrive`, and warns if that changes the order of a key. */
-  async redrive(name: string, redrive: () => Promise<number>): Promise<number> {
-    const [{ env }, queue] = [this.#core, subscriptionQueueOf(this.#topic, name)]
-    const warning = await redriveWarning(this.#core, queue)
-    const count = await redrive()
-    if (warning && count > 0) (env.lastResortLog?.() ?? env.log).warn(warning, { queue, count })
-    return count
   }
 
   async delete(name: string): Promise<void> {

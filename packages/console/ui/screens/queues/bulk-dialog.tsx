@@ -22,6 +22,7 @@ import type { Resource } from '../../lib/use-api.ts'
 import { Dependents, MatchedErrors } from './bulk-preview.tsx'
 import { filterQuery, useJobCount } from './job-count.ts'
 import { isJobState, jobStates } from './job-parts.tsx'
+import { OrderNotice } from './subscription.tsx'
 
 /** The jobs that a list shows, or those that are selected in it. */
 export interface Shown {
@@ -139,6 +140,7 @@ export function BulkDialog({ shown, action }: { shown: Shown; action: BulkAction
         {action === 'cancel' && shown.isBullmq ? bullmqCancelEffect : effect} Jobs that arrive from
         now on are not affected.
       </Scope>
+      {action === 'retry' && <OrderNotice queue={queue} />}
       {isDestructive && <Dependents needed={counted.data?.needed} />}
       {progress && <Progress {...progress} total={total} doneLabel={done} onStop={stop} />}
     </Dialog>

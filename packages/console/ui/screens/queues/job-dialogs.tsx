@@ -12,6 +12,7 @@ import { count, dateTime } from '../../lib/format.ts'
 import { isJson } from '../../lib/payload-text.ts'
 import { href } from '../../lib/route.ts'
 import { navigate } from '../../lib/router.ts'
+import { OrderNotice } from './subscription.tsx'
 
 interface Named {
   readonly id: string
@@ -95,6 +96,7 @@ export function ActionDialog({
       <p>
         <JobName job={job} /> {text}
       </p>
+      {action === 'retry' && <OrderNotice queue={queue} />}
     </Dialog>
   )
 }
@@ -116,6 +118,7 @@ export function RetryDialog({ queue, job }: JobProps<JobDetail>) {
       <p>
         <JobName job={job} /> {isUndo ? 'goes on undoing its steps.' : jobActions.retry.text}
       </p>
+      {!isUndo && <OrderNotice queue={queue} />}
       {!isUndo && (
         <Input
           name="from"

@@ -1,11 +1,14 @@
 // The parts of a queue's pages that lead to the topic which feeds it.
 
 import type { EventPosition } from '../../../src/api/jobs.ts'
+import type { QueueDetail } from '../../../src/api/queues.ts'
 import type { SubscriptionState } from '../../../src/api/subscriptions.ts'
 import { Notice } from '../../components/states.tsx'
 import { Plain } from '../../components/text.tsx'
+import { queueUrl } from '../../lib/api.ts'
 import { count } from '../../lib/format.ts'
 import { href } from '../../lib/route.ts'
+import { useApi } from '../../lib/use-api.ts'
 
 export function SubscriptionNotices({
   topic,
@@ -39,6 +42,18 @@ export function SubscriptionNotices({
         </Notice>
       )}
     </>
+  )
+}
+
+/** For the dialogs that retry jobs. */
+export function OrderNotice({ queue }: { queue: string }) {
+  const { data } = useApi<QueueDetail>(queue.includes(':') ? queueUrl(queue, '') : undefined, 0)
+  if (!data?.subscription) return null
+  return (
+    <Notice tone="warn">
+      A retried event runs after the later events of its key, and may overwrite their effects,
+      unless it is a dead letter that holds up its key.
+    </Notice>
   )
 }
 
