@@ -19,7 +19,6 @@ function release(key: string): void {
 await using cluster = await startCluster({ zones: 1, durability: 'memory' })
 const shared = { client: cluster.client(), defaults: '0.7' } as const
 const trips = defineQueue('trips', {
-  defaults: '0.7',
   ...shared,
   jobs: { trip: { data: typed<{ card: string }>() } },
 })

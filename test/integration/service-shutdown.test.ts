@@ -143,3 +143,15 @@ test('with defaults, listening starts no broker', async () => {
   const { end, cwd } = await run('await listen(() => {}); await sleep(200); server.close()', env)
   expect([end, existsSync(join(cwd, 'data'))]).toEqual([0, false])
 })
+
+test('a worker that starts after the signal does not crash the shutdown', async () => {
+  const program = `const broker = await defaultBroker()
+    setInterval(() => {}, 1_000)
+    broker.closeOnSignal({ resources: () => events.emit('closed') })
+    terminate()
+    await once(events, 'closed')
+    const work = () => mail.worker({ send() {} })
+    await Promise.all([work(), sleep(1).then(work)])`
+  const { end, stderr } = await run(program, withDefaults)
+  expect(end, stderr).toBe(0)
+})

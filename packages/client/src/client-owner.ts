@@ -38,6 +38,8 @@ export interface ClientOwner {
   readonly clock?: Clock | undefined
   /** @private Set if its `Kafka` objects have the same options, and share connections. */
   readonly isShared?: boolean
+  /** @private Set once its process has begun to shut down. */
+  readonly isExiting?: boolean
   adopt(client: OwnedClient): void
 }
 

@@ -2,6 +2,7 @@
 
 import { exiting } from '../diagnostics.ts'
 import { invalid } from '../errors.ts'
+import type { Kafka } from '../kafka.ts'
 import type { DefaultSettings } from '../queue/common/defaults.ts'
 import {
   type DefinedTarget,
@@ -58,10 +59,10 @@ export function workersOf(
     const { closeCount } = opener
     const kafka = await client()
     const shared =
-      opener.closeCount === closeCount && (await unlessExiting(opener.openForWorker(kafka)))
+      opener.closeCount === closeCount && (await unlessExiting(opener.openForWorker(kafka), client))
     if (!shared || opener.closeCount !== closeCount) {
       // The caller gets a closed worker, because it may not handle a rejection.
-      await using queue = await unlessExiting(opener.openUnshared(kafka))
+      await using queue = await unlessExiting(opener.openUnshared(kafka), client)
       return start(queue)
     }
     const worker = start(shared)
@@ -137,7 +138,10 @@ function checkWorkerOptions(all: object): void {
  * Stays pending if the shutdown after a signal closes the client, until the process exits. A
  * rejection would crash an application that awaits its worker at the top level.
  */
-export async function unlessExiting<T>(opening: Promise<T>): Promise<T> {
+export async function unlessExiting<T>(
+  opening: Promise<T>,
+  client: () => Promise<Client>,
+): Promise<T> {
   let isExiting = false
   const onExiting = (): void => {
     isExiting = true
@@ -146,7 +150,10 @@ export async function unlessExiting<T>(opening: Promise<T>): Promise<T> {
   try {
     return await opening
   } catch (error) {
-    if (isExiting && hasCode(error, 'ERR_CLOSED')) return new Promise(() => {})
+    if (!hasCode(error, 'ERR_CLOSED')) throw error
+    // The signal may have come before this call, while the application was starting.
+    const kafka: Partial<Kafka> = isExiting ? {} : await client().catch(() => ({}))
+    if (isExiting || kafka.origin?.().owner?.isExiting) return new Promise(() => {})
     throw error
   } finally {
     exiting.unsubscribe(onExiting)

@@ -13,6 +13,8 @@ const lastMs = 2_000
 export class OpenClients implements ClientOwner {
   /** The clock that the clients follow. Undefined for real time. */
   clock: Clock | undefined
+  /** @private */
+  isExiting = false
   readonly #clock: Clock
   readonly #clients = new Set<OwnedClient>()
   #isClosed = false

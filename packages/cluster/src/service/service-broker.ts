@@ -150,7 +150,8 @@ export class ServiceBroker implements AsyncDisposable {
 
   /** @private The client of queue definitions. */
   definitionsClient(): Kafka {
-    this.#definitionsClient ??= this.#newClient({})
+    // A worker that starts during the shutdown learns from its client that the process exits.
+    this.#definitionsClient ??= this.#newClient({}, this.#clients.isExiting)
     return this.#definitionsClient
   }
 
@@ -194,8 +195,8 @@ export class ServiceBroker implements AsyncDisposable {
     return tested?.(options) ?? this.#newClient(options)
   }
 
-  #newClient(options: ServiceClientOptions): Kafka {
-    if (this.#clients.isClosed) throw this.#closedError('create a client')
+  #newClient(options: ServiceClientOptions, mayBeClosed = false): Kafka {
+    if (this.#clients.isClosed && !mayBeClosed) throw this.#closedError('create a client')
     const logger = options.logger ?? this.#log
     const owner = this.#ownerFor(options)
     const startProblem = () => this.#member.startProblem()

@@ -55,6 +55,9 @@ export function withConsumerHook(
     get isClosed() {
       return owner.isClosed
     },
+    get isExiting() {
+      return owner.isExiting === true
+    },
     adopt(client) {
       if (client.isConsumer && !client.closed.aborted) onConsumer(client.closed)
       owner.adopt(client)

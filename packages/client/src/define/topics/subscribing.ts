@@ -52,7 +52,7 @@ const optionNames = [
 export function subscribingOf(topic: DefinedTopic): Pick<AnyTopic, 'subscribe' | 'threadHandler'> {
   return {
     subscribe(name: string, handlers: unknown, options: SubscribeOptions = {}) {
-      return unlessExiting(topic.whileOpen(subscribe(topic, name, handlers, options)))
+      return unlessExiting(topic.whileOpen(subscribe(topic, name, handlers, options)), topic.client)
     },
     threadHandler(name, handlers, options) {
       const events = handledEvents(topic, handlers)

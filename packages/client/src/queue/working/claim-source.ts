@@ -126,7 +126,11 @@ export class ClaimSource<Data, Result> implements JobSource {
   }
 
   abortAll(): void {
-    this.#slots.abortAll()
+    const { core, name: queue } = this.#store.context
+    const jobIds = this.#slots.abortAll()
+    if (jobIds.length === 0) return
+    const message = 'jobs were aborted and will run again, because closing reached its timeoutMs'
+    core.env.log.warn(message, { queue, jobs: jobIds.length, jobIds: jobIds.slice(0, 10).join() })
   }
 
   close(timeoutMs: number): Promise<void> {

@@ -160,8 +160,11 @@ export class Slots<Data, Result> {
     for (const run of this.#runs.values()) run.stopBetweenSteps()
   }
 
-  abortAll(): void {
+  /** Returns the ids of the jobs, and of a batch the first. */
+  abortAll(): string[] {
+    const ids = [...this.#runs.values()].map(({ job }) => job.id)
     for (const run of this.#runs.values()) run.abort('closing', workerClosedError())
+    return ids
   }
 
   /** Ends all runs now. */

@@ -2,7 +2,10 @@
 
 import { once } from 'node:events'
 import { createServer, get, type ServerResponse } from 'node:http'
+import http2 from 'node:http2'
 import type { AddressInfo } from 'node:net'
+import { createConnection } from 'node:net'
+import { buffer } from 'node:stream/consumers'
 import { nodeClock } from '@klamm/base/node'
 import { expect, test } from 'vitest'
 import { HttpServers } from './http-servers.ts'
@@ -48,4 +51,90 @@ test('in development, a stream is not awaited', async () => {
   response.write('a')
   await servers.close(server)
   expect(response.socket?.destroyed).not.toBe(false)
+})
+
+/** A clock that passes the grace period only when the test has awaited `pass`. */
+function heldClock() {
+  let [nowMs, polls] = [0, 0]
+  const sleep = () => nodeClock.sleep(1).then(() => void polls++)
+  return {
+    clock: { ...nodeClock, monotonicMs: () => nowMs, sleep },
+    async pass(ms: number) {
+      nowMs += ms
+      await expect.poll(() => polls, { interval: 1 }).toBeGreaterThan(polls + 3)
+    },
+  }
+}
+
+test('a slow reader gets all of a response that has ended', async () => {
+  const { clock, pass } = heldClock()
+  using servers = new HttpServers(clock, true)
+  const { server, client, response } = await openRequest()
+  response.end(Buffer.alloc(30e6))
+  const [body] = await once(client, 'response')
+  const closed = servers.close(server)
+  await pass(1_000)
+  expect((await buffer(body)).length).toBe(30e6)
+  await closed
+})
+
+test('a request that is on its way on an idle connection is answered', async () => {
+  const { clock, pass } = heldClock()
+  using servers = new HttpServers(clock, true)
+  const { server, client, response } = await openRequest()
+  const address = { host: '127.0.0.1', port: (server.address() as AddressInfo).port }
+  const silent = createConnection(address).resume()
+  await once(server, 'connection')
+  response.end()
+  await buffer((await once(client, 'response'))[0])
+  const closed = servers.close(server.on('request', (_, next) => next.end()))
+  servers.isExiting = true
+  await pass(100)
+  expect((await once(get(address), 'response'))[0].resume().headers.connection).toBe('close')
+  clock.monotonicMs = () => 1_000
+  await Promise.all([closed, once(silent, 'close')])
+})
+
+test('a handler whose client has left is awaited', async () => {
+  const { clock, pass } = heldClock()
+  using servers = new HttpServers(clock, true)
+  const { server, client, response } = await openRequest()
+  client.destroy()
+  await once(response, 'close')
+  const closed = servers.close(server).then(() => response.writableEnded)
+  await pass(1_000)
+  response.end()
+  expect(await closed).toBe(true)
+})
+
+test("the close listeners of a WebSocket's connection run before the next step", async () => {
+  using servers = new HttpServers(nodeClock, true)
+  const { server, response: socket } = await openRequest('upgrade')
+  let hasRun = false
+  socket.once('close', () => (hasRun = true))
+  const closed = servers.close(server)
+  servers.cut()
+  await closed
+  expect(hasRun).toBe(true)
+})
+
+test.each([true, false])('an HTTP/2 session gets GOAWAY (its request ends: %s)', async ends => {
+  using servers = new HttpServers(nodeClock, true)
+  const server = http2.createServer().listen(0, '127.0.0.1')
+  servers.watch(server)
+  await once(server, 'listening')
+  const session = http2.connect(`http://127.0.0.1:${(server.address() as AddressInfo).port}`)
+  const request = session
+    .on('error', () => {})
+    .request()
+    .on('error', () => {})
+  const [stream] = await once(server, 'stream')
+  const closed = servers.close(server)
+  await once(session, 'goaway')
+  stream.respond()
+  if (ends) {
+    stream.end('done')
+    expect(`${await buffer(request)}`).toBe('done')
+  } else expect(servers.cut()).toEqual({ requests: 0, streams: 1 })
+  await closed
 })

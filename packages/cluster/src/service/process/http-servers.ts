@@ -3,15 +3,23 @@
 
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import type { Server as HttpServer, ServerResponse } from 'node:http'
+import type { Http2Server } from 'node:http2'
 import { Server, type Socket } from 'node:net'
 import type { Clock } from '@klamm/base/env'
 import type { CloseOnSignalOptions } from './close-options.ts'
+import { Http2Sessions } from './http2-sessions.ts'
 
 type AnyServer = Server & Partial<Pick<HttpServer, 'closeIdleConnections' | 'closeAllConnections'>>
 type Accepted = Socket & { readonly server?: AnyServer }
 
 /** How often a closing HTTP server drops its idle keep-alive connections, in ms. */
 const idleCheckMs = 50
+
+/** How long idle connections stay open, because a request may be on its way, in ms. */
+const idleGraceMs = 500
+
+/** The handlers whose clients have left are awaited up to this number, and for this long. */
+const maxAbandoned = { count: 100, ms: 15_000 }
 
 /** `listenHttp` marks Klamm's servers. Jobs may need the schema registry until they end. */
 const ownMark = Symbol.for('klamm.server')
@@ -26,6 +34,10 @@ export class HttpServers implements Disposable {
   readonly #servers = new Set<AnyServer>()
   readonly #sockets = new Set<Accepted>()
   readonly #responses = new Map<ServerResponse, AnyServer>()
+  /** The responses that had not begun when their clients left, the oldest first. */
+  readonly #abandoned: { readonly response: WeakRef<ServerResponse>; readonly atMs: number }[] = []
+  readonly #sessions = new Map<object | undefined, Http2Sessions>()
+  #wasCut = false
   readonly #listeners = Object.entries({
     'net.server.socket': (event: unknown) => this.#onSocket((event as { socket: Socket }).socket),
     'http.server.request.start': (event: unknown) => this.#onRequest(event as never),
@@ -39,18 +51,29 @@ export class HttpServers implements Disposable {
     for (const [name, listener] of this.#listeners) subscribe(name, listener)
   }
 
+  /** Call it early with what `close` will get. */
+  watch(given: CloseOnSignalOptions['server'] = []): void {
+    for (const each of [given].flat()) {
+      if (typeof each === 'object' && 'updateSettings' in each && !this.#sessions.has(each))
+        this.#sessions.set(each, new Http2Sessions(each as Http2Server))
+    }
+  }
+
   /** Resolves when the servers have no connection left. Rejects only when all have ended. */
   async close(given: CloseOnSignalOptions['server'] = []): Promise<void> {
     for (const response of this.#responses.keys()) response.shouldKeepAlive = false
     const closing = (given === 'all' ? [...this.#servers] : [given].flat()).map(each =>
-      typeof each === 'function'
-        ? runStep(each, this.#clock)
-        : this.#closeOne(each as AnyServer),
+      typeof each === 'function' ? runStep(each, this.#clock) : this.#closeOne(each as AnyServer),
     )
+    const idleAtMs = this.#clock.monotonicMs() + (this.#waitsForStreams ? idleGraceMs : 0)
     await pollUntil(Promise.allSettled(closing), this.#clock, () => {
-      for (const server of this.#servers) if (!server.listening) server.closeIdleConnections?.()
+      for (const sessions of this.#sessions.values()) sessions.close()
+      if (this.#clock.monotonicMs() >= idleAtMs) this.#closeIdle()
       if (!this.#waitsForStreams && this.#open().requests === 0) this.cut()
     })
+    // A server closes before its connections do, and their listeners may need the resources.
+    do await this.#clock.sleep(idleCheckMs)
+    while (this.#abandonedCount > 0)
     await Promise.all(closing)
     // A server may have had its first request meanwhile.
     if (given === 'all' && [...this.#servers].some(each => each.listening)) await this.close(given)
@@ -60,11 +83,37 @@ export class HttpServers implements Disposable {
   cut(): { requests: number; streams: number } {
     const { sockets, requests, streams } = this.#open()
     for (const socket of sockets) socket.destroy()
-    return { requests, streams }
+    // No client waits for those, so they are no failure.
+    const abandoned = this.#abandonedCount
+    this.#wasCut = true
+    return { requests, streams: streams + abandoned }
   }
 
   [Symbol.dispose](): void {
     for (const [name, listener] of this.#listeners) unsubscribe(name, listener)
+    for (const sessions of this.#sessions.values()) sessions[Symbol.dispose]()
+  }
+
+  /** Their handlers may still add a job, or use the database. */
+  get #abandonedCount(): number {
+    if (this.#wasCut || !this.#waitsForStreams) return 0
+    const sinceMs = this.#clock.monotonicMs() - maxAbandoned.ms
+    return this.#abandoned.filter(
+      ({ response, atMs }) => atMs > sinceMs && response.deref()?.writableEnded === false,
+    ).length
+  }
+
+  #closeIdle(): void {
+    const closing = new Set([...this.#servers].filter(each => !each.listening))
+    // Node.js does not take a connection for idle that has never sent anything.
+    for (const socket of this.#sockets) {
+      const { server, bytesRead } = socket
+      if (server?.closeAllConnections && closing.has(server) && bytesRead === 0) socket.destroy()
+    }
+    // But it does so after `end`, while a slow client is still reading.
+    for (const [response, server] of this.#responses)
+      if (response.writableEnded) closing.delete(server)
+    for (const server of closing) server.closeIdleConnections?.()
   }
 
   /** A stream is a response that has begun and has no length, or a connection without a request. */
@@ -74,9 +123,12 @@ export class HttpServers implements Disposable {
     const sockets = [...this.#sockets].filter(({ server }) => isClosing(server))
     const responses = [...this.#responses].flatMap(([each, of]) => (isClosing(of) ? [each] : []))
     const streaming = responses.filter(each => each.headersSent && !hasLength(each)).length
-    // Nothing is known of the requests of other protocols, such as HTTP/2.
-    const unknown = sockets.filter(({ server }) => !server?.closeAllConnections).length
-    const requests = responses.length - streaming + unknown
+    // Nothing is known of the requests of other protocols.
+    const unknown = sockets.filter(
+      ({ server }) => !server?.closeAllConnections && !this.#sessions.has(server),
+    ).length
+    const ofHttp2 = [...this.#sessions.values()].reduce((sum, each) => sum + each.requests, 0)
+    const requests = responses.length - streaming + unknown + ofHttp2
     const streams = Math.max(streaming, sockets.length - requests)
     // A connection may be older than this object.
     sockets.push(...responses.flatMap(({ socket }) => socket ?? []))
@@ -85,8 +137,11 @@ export class HttpServers implements Disposable {
 
   #closeOne(server: AnyServer): Promise<unknown> {
     this.#add(server)
+    // The `close` of an HTTP server would drop its idle connections at once.
+    const isOfNode = server instanceof Server && !('Bun' in globalThis || 'Deno' in globalThis)
+    const { close } = isOfNode && server.closeIdleConnections ? Server.prototype : server
     // If its framework has closed it already, the callback still waits, and then gets an error.
-    return new Promise(resolve => server.close(resolve))
+    return new Promise(resolve => close.call(server, resolve))
   }
 
   #add(server: AnyServer): void {
@@ -105,7 +160,12 @@ export class HttpServers implements Disposable {
     if (this.isExiting) response.shouldKeepAlive = false
     // A pipelined response that never gets its socket emits no `close`.
     response.once('socket', () => this.#responses.set(response, server))
-    response.once('close', () => this.#responses.delete(response))
+    response.once('close', () => {
+      this.#responses.delete(response)
+      if (response.headersSent || !this.#servers.has(server)) return
+      this.#abandoned.push({ response: new WeakRef(response), atMs: this.#clock.monotonicMs() })
+      if (this.#abandoned.length > maxAbandoned.count) this.#abandoned.shift()
+    })
   }
 }
 

@@ -49,6 +49,7 @@ export class ProcessDriver implements Disposable {
     runner.handle({
       announceExit: () => {
         shutdowns.add(this)
+        clients.isExiting = true
         target.once('exit', () => runner.send({ kind: 'exit' }))
         if (this.#servers) this.#servers.isExiting = true
         // Ends the event streams of every queue in the process, for which a server would wait.
@@ -70,6 +71,7 @@ export class ProcessDriver implements Disposable {
       },
       exit: () => {
         shutdowns.delete(this)
+        this.#servers?.[Symbol.dispose]()
         // In a later turn, so that the callers of `close` continue first.
         if (shutdowns.size === 0) runner.clock.setTimer(0, () => target.exit())
       },
@@ -112,6 +114,7 @@ export class ProcessDriver implements Disposable {
     const expectsSignal = this.#options !== undefined
     if (this.#steps.server ?? this.#steps.before)
       this.#servers ??= new HttpServers(clock, !facts.isDevelopment)
+    this.#servers?.watch(this.#steps.server)
     // The earlier listeners go last: without any, a signal would kill the process.
     using _earlier = this.#listeners
     this.#listeners = expectsSignal || handlesSignals ? this.#listen(expectsSignal) : undefined
@@ -144,6 +147,7 @@ export class ProcessDriver implements Disposable {
   }
 
   #exitNow({ code, handsOver, signal }: Effect & { kind: 'exitNow' }): void {
+    this.#servers?.[Symbol.dispose]()
     if (handsOver) stopThreads()
     else skipStopAtExit()
     if (signal !== undefined) {
