@@ -23,7 +23,6 @@ const trips = defineQueue('trips', {
   jobs: { trip: { data: typed<{ card: string }>() } },
 })
 const hotels = defineQueue('hotels', {
-  defaults: '0.7',
   ...shared,
   jobs: { hotel: { signals: { confirmed: typed<true>() } } },
 })
