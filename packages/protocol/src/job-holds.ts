@@ -125,7 +125,8 @@ export function holdText({ step, reason, newStep, error }: JobHold): {
     cause: `the handler has not called the stored step ${name} again${waits}`,
     remedy:
       'Start a worker of the build that has stored the step, or keep both paths with step.patched. ' +
-      'List the step in removedSteps only if it is gone: a renamed one would run again.',
+      'List the step in removedSteps only if it is gone: a renamed one would run again. ' +
+      "If the worker's log says that the replay fails, correct that error instead.",
   }
 }
 

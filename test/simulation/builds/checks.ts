@@ -15,8 +15,8 @@ export async function healthOf(kafka: Kafka, name: string): Promise<string[]> {
   const { notices = [] } = await admin.describeCluster()
   const warnings = notices.map(({ message }) => message).filter(text => text.includes(name))
   await readQueueWarnings(core, name, warnings)
-  // This one names no waiting work.
-  return warnings.filter(text => !text.includes('has no effect'))
+  // These name no waiting work.
+  return warnings.filter(text => !text.includes('until klamm.version is 8'))
 }
 
 /**

@@ -49,7 +49,10 @@ test('jobs, events and schedulers wait through a restart, and health names them'
     await raiseLevel(client, 7)
     await site.sleep(40_000)
     expect(seen).toEqual(new Set(['during the restart', 'send 0', 'tick 0']))
-    expect(await notices()).toEqual([ofDefaults])
+    expect(await notices()).toEqual([
+      ofDefaults,
+      'queue orders:billing: events without a handler are skipped until klamm.version is 8',
+    ])
     await raiseLevel(client, 8)
     expect(await notices()).toBeUndefined()
   })()

@@ -19,6 +19,7 @@ import { mustBe } from '../../option-checks.ts'
 import { ClusterLevel, levels } from '../common/cluster-level.ts'
 import { buildOf } from '../common/definitions.ts'
 import { hasCode, isDenied, needsLevel } from '../common/errors.ts'
+import { reportLevelWait } from '../common/level-waits.ts'
 import type { QueueContext } from '../common/stored-queue.ts'
 import { checkQueueName, escapedTopicOf, topicsOf } from '../common/topics.ts'
 import { Operations } from '../store/operations.ts'
@@ -145,6 +146,8 @@ export async function subscribe(core: ClientCore, request: SubscribeRequest): Pr
     }
   }
   await declare(context, request, basic)
+  if (declared?.deliversLate)
+    reportLevelWait(context, 'deploys', 'events without a handler are skipped', request.isOpen)
   if (declared?.deadHoldsKey)
     warnOf(context, 'deadLetterHoldsKey has no effect until klamm.version 8')
   core.scope.spawn('completing a subscription after an upgrade', async signal => {

@@ -369,6 +369,9 @@ export class JobSteps extends StepClaim implements AttemptSteps {
   }
 
   #causeOf(fields: ErrorFields): FailedRun['cause'] {
+    // A signal or a child's result cannot be read. A step's own failure would have been stored.
+    const isUnreadable = fields.properties.code === 'ERR_SERIALIZATION'
+    if (isUnreadable && this.#ends.last?.failedAt === undefined) return 'schema'
     if (this.verdict?.isFromStep) return isUnrecoverable(fields) ? 'unrecoverable' : 'other'
     if (fields.properties.isFromSchema === true) return 'schema'
     if (isUnrecoverable(fields)) return 'unrecoverable'

@@ -37,7 +37,8 @@ export class StepFormat {
     if (bytes === null || bytes[0] !== marker[0]) return this.#json.decode(bytes, job)
     if (this.serde !== undefined) return this.serde.decode(bytes.subarray(marker.length), job)
     const problem = `a step or signal of job ${job} was stored with a serializer`
-    throw new KafkaError('ERR_SERIALIZATION', `${problem}; open the queue with the option steps`)
+    const advice = 'open the queue with the option steps, or define it with serializer'
+    throw new KafkaError('ERR_SERIALIZATION', `${problem}; ${advice}`)
   }
 
   get prepares(): boolean {

@@ -12,6 +12,7 @@ import { invalid, KafkaError } from '../../errors.ts'
 import { formatValue } from '../../option-checks.ts'
 import { dependenciesOf } from '../adding/flows.ts'
 import type { StoreHost } from '../adding/store-host.ts'
+import { levels } from '../common/cluster-level.ts'
 import { hasCode, heldError, lockLostError } from '../common/errors.ts'
 import { eventFields, headersField, noHeaders } from '../common/job-headers.ts'
 import { heldDelayMs } from '../common/limits.ts'
@@ -352,13 +353,21 @@ export class Attempt<Data, Result> implements Holder {
     }
   }
 
-  #fail(thrown: unknown, isFinal: boolean): void {
+  #fail(thrown: unknown, isFinal: boolean, hasAskedLevel = false): void {
     const fields = errorFields(thrown, this.#context.worker.replay.errors)
     const error = errorText(fields).slice(0, jobLimits.errorLength)
     const stack = stackText(fields)
     const { claim } = this.held.job
     const verdict = this.#steps?.verdict
     const { level, core } = this.#context.store.context
+    const schemaWaitMs = fields.properties.isFromSchema
+      ? this.#context.worker.schemaWaitMs
+      : undefined
+    if (schemaWaitMs !== undefined && !level.has('deploys') && !hasAskedLevel) {
+      // The known level is a few seconds behind an upgrade.
+      const fail = (): void => this.#fail(thrown, isFinal, true)
+      return void level.reaches(levels.deploys).then(fail, fail)
+    }
     const delayMs = askedDelayMs(fields, core.env.clock)
     const outcome = {
       thrown: undefined as string | undefined,
@@ -368,10 +377,7 @@ export class Attempt<Data, Result> implements Holder {
       retryAfterMs: level.has('retryAfter')
         ? (this.#steps?.retryDelayMs(delayMs) ?? delayMs)
         : undefined,
-      schemaWaitMs:
-        fields.properties.isFromSchema && level.has('deploys')
-          ? this.#context.worker.schemaWaitMs
-          : undefined,
+      schemaWaitMs: level.has('deploys') ? schemaWaitMs : undefined,
       passed: this.#passed,
       repeats: verdict?.repeats.length ? verdict.repeats : undefined,
     }

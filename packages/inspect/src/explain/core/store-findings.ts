@@ -14,6 +14,7 @@ import {
   longestRunningText,
   pausedQueue,
   queueLimit,
+  rejectedJobs,
   statelessWorkers,
   stuckJobs,
   throughputText,
@@ -49,6 +50,7 @@ export function storeFindings(
     noWorkers(observed, store) ?? statelessWorkers(observed, store) ?? tooNewJobs(observed, store)
   const unhandled = unhandledJobs(observed, store)
   const held = heldInReplay(observed, store)
+  const rejected = rejectedJobs(observed, store)
   const stuck = stuckJobs(observed, store)
   const limit = fullOutbox(observed, store) ?? queueLimit(observed, store)
   const groups = heldGroups(observed, store)
@@ -56,7 +58,7 @@ export function storeFindings(
   // A paused group explains the backlog only if no other job may start.
   const isOpen = last(store.samples).some(({ counts, heldBy }) => counts.waiting > 0 && !heldBy)
   const isExplained =
-    (paused ?? unattended ?? unhandled ?? held ?? stuck ?? limit) !== undefined ||
+    (paused ?? unattended ?? unhandled ?? held ?? rejected ?? stuck ?? limit) !== undefined ||
     groups.some(({ code }) => code !== 'paused' || !isOpen)
   return [
     stuck,
@@ -68,6 +70,7 @@ export function storeFindings(
     unattended,
     unhandled,
     held,
+    rejected,
     limit,
     ...groups,
     failing,

@@ -82,6 +82,19 @@ export function unhandledJobs(observed: Observations, store: ObservedStore): Fin
   }
 }
 
+/** While a deploy has replaced the producers but no worker, or after a rollback. */
+export function rejectedJobs(observed: Observations, store: ObservedStore): Finding | undefined {
+  const jobs = sum(last(store.samples), ({ invalid }) => invalid?.waiting ?? 0)
+  if (jobs === 0) return undefined
+  return {
+    code: 'no_members',
+    severity: 'problem',
+    summary: `The workers' schemas reject ${counted(jobs, 'job')} of ${subjectText(observed)}.`,
+    evidence: [throughputText(observed, store)],
+    nextStep: 'Deploy a worker that accepts the data before schemaWait ends, or remove the jobs.',
+  }
+}
+
 /** After a deploy that has changed the steps of a handler. */
 export function heldInReplay(observed: Observations, store: ObservedStore): Finding | undefined {
   const stuck = stuckInReplay(last(store.samples))

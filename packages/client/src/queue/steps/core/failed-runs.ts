@@ -11,7 +11,7 @@ export interface FailedRun {
   readonly undoes: boolean
   /**
    * - `unrecoverable`: the handler has asked for the job's end.
-   * - `schema`: a schema has rejected a value that the job has stored.
+   * - `schema`: a schema or serializer has rejected a value that the job has stored.
    * - `programming`: one of `programmingErrors`, thrown outside steps.
    */
   readonly cause: 'unrecoverable' | 'schema' | 'programming' | 'other'
