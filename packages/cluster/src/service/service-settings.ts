@@ -1,7 +1,7 @@
 // What a service has declared about starting and stopping, in options and in its environment.
 
+import { type DefaultSettings, type Defaults, defaultSettings } from '@klamm/base/defaults'
 import { ConfigError } from '@klamm/base/env'
-import { type DefaultSettings, type Defaults, defaultsOf } from '@klamm/client/internal/defaults'
 import type { Variables } from '@klamm/node/settings/broker-environment'
 
 export interface Declared {
@@ -27,7 +27,7 @@ export function serviceSettings(
   }
   if (handleSignals !== undefined && typeof handleSignals !== 'boolean')
     throw new ConfigError(`handleSignals must be a boolean, got ${typeof handleSignals}`)
-  const settings = defaultsOf(release)
+  const settings = defaultSettings(release)
   return { ...settings, handlesSignals: handleSignals ?? (isOnDemand || settings.handleSignals) }
 }
 

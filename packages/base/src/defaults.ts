@@ -1,0 +1,57 @@
+// The option `defaults`: the one table of the settings that it fills in. Other code reads those
+// settings, and never the option. docs/reference/defaults.md has the same rows.
+
+/** The release whose defaults a program opts in to. Later releases do not change what it means. */
+export type Defaults = '0.7'
+
+interface Row<T> {
+  /** The value without the option. */
+  readonly before: T
+  readonly '0.7': T
+}
+
+const row = <T>(before: T, since: T): Row<T> => ({ before, '0.7': since })
+
+const table = {
+  // Queues.
+  /** Only a process with a worker replaces or removes what such a process has declared. */
+  workersOwnDeclarations: row(false, true),
+
+  // Steps.
+  replay: row<'exact' | undefined>(undefined, 'exact'),
+  /** A `TypeError` or the like outside steps, or an undo that the code lacks, holds the job. */
+  holdsProgrammingErrors: row(false, true),
+  /** A new step that may be a finished one under another name holds the job. */
+  holdsRenamedSteps: row(false, true),
+
+  // Subscriptions.
+  /** Below its feature level, `subscribe` resolves and its events wait. */
+  subscribeWaitsForLevel: row(false, true),
+  /** In ms, also for queues: how long a job that a schema rejects waits for another build. */
+  schemaWait: row<number | false>(false, 3_600_000),
+  deliverLate: row(false, true),
+  /** About five hours in all. */
+  subscriptionRetries: row<{ attempts?: number; backoff?: object }>(
+    {},
+    { attempts: 30, backoff: { type: 'exponential', delay: 1_000, maxDelay: 900_000 } },
+  ),
+
+  // Starting and stopping.
+  /** Listening sockets, signal listeners and the time between signals decide what a broker does. */
+  infersLifecycle: row(true, false),
+  /** The broker of `startBroker` shuts its process down on a signal. */
+  handleSignals: row(false, true),
+  /** Data that was left behind has an exit code of its own. */
+  hasDataExitCode: row(false, true),
+  /** A process exits if its data directory is gone, or its broker cannot be restarted. */
+  exitsWhenLost: row(false, true),
+  /** An empty variable for the directory is an error, and so is `.klamm-dev` in any test. */
+  refusesDoubtfulDirectory: row(false, true),
+}
+
+export type DefaultSettings = { readonly [Name in keyof typeof table]: (typeof table)[Name]['0.7'] }
+
+export function defaultSettings(defaults: Defaults | undefined): DefaultSettings {
+  const values = Object.entries(table).map(([name, each]) => [name, each[defaults ?? 'before']])
+  return Object.fromEntries(values)
+}
