@@ -10,7 +10,7 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { execute, temporaryDirectory } from '@klamm/base/fixture'
 import type { Cluster } from '@klamm/cluster'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { afterAll, beforeAll, beforeEach, expect, test, vi } from 'vitest'
 import { filesBelow, readFile, repositoryRoot } from '../../scripts/repository.ts'
 import { Program as Process } from '../runtimes/program.ts'
 import { linkPackages } from './package/cached-directory.ts'
@@ -76,6 +76,12 @@ test('the programs type-check with the usual strict options', async () => {
   const tsc = join(repositoryRoot, 'node_modules/.bin/tsc')
   const found = await execute(tsc, ['-p', config]).catch((error: { stdout: string }) => error)
   expect(found.stdout).toBe('')
+})
+
+// A reader's shell lacks NODE_ENV=test, under which the manual's programs refuse .klamm-dev.
+beforeEach(() => {
+  vi.stubEnv('NODE_ENV', undefined)
+  return () => void vi.unstubAllEnvs()
 })
 
 test.each(programs.map(each => [each.name, each] as const))('%s runs', async (name, program) => {
