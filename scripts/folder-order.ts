@@ -17,10 +17,10 @@ export const folderOrder: Readonly<Record<string, string>> = {
     coordinator schema-registry retry cron log-index schedule share jobs inspect disaster restore
     lease demotion apis server`,
   'broker/src/jobs': `table state rules serving bullmq old-clients share-consumers subscriptions
-    store-replica.ts report.ts job-stores.ts erasure`,
+    store-replica.ts report.ts job-stores.ts erasure deploy-rules.ts`,
   'client/src': `network metadata options.ts default-env.ts core.ts client-owner.ts serde admin
     queue-topic-warning.ts consumer producer pipeline share queue kafka.ts define kafkajs bullmq
-    opentelemetry schema-registry internal.ts`,
+    opentelemetry schema-registry deploy-check internal.ts`,
   'client/src/queue': `types common store setup adding finding output steps working outbox topics
     legacy older-levels.ts store-queue.ts queue-references.ts queue.ts queues.ts
     queue-inspector.ts`,
@@ -31,7 +31,7 @@ export const folderOrder: Readonly<Record<string, string>> = {
     cluster.ts snapshots.ts start-cluster.ts`,
   'provision/src': `plan stored-configs.ts spec.ts state-file.ts state.ts handover supervisor
     control.ts supervisor-main.ts`,
-  'testing/src': 'simulation check-handler test-cluster',
+  'testing/src': 'simulation check-handler check-deploy test-cluster',
   'console/src': 'api server',
   'console/ui': 'lib components screens app.tsx main.tsx',
   'msk/src': 'model home run api server start-msk.ts',

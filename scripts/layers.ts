@@ -131,6 +131,7 @@ const nodeImporters: readonly Permission[] = [
   {
     files: [
       'packages/client/src/queue/steps/{legacy/ended-runs,limiter-slots,signal-readers,step-call}.ts',
+      'packages/client/src/deploy-check/dry-runs.ts',
       'packages/client/src/queue/working/{job-effects,job-scope,threads/thread-calls}.ts',
     ],
     why: 'carrying the asynchronous context of a job does no I/O',
@@ -201,6 +202,7 @@ const nodeImporters: readonly Permission[] = [
     files: ['packages/testing/src/test-cluster/token-issuer.ts'],
     why: 'the signing key of OAuth tokens, and the file from which brokers read it',
   },
+  { files: ['packages/testing/src/check-deploy/sample-file.ts'], why: 'sample files' },
   { files: ['packages/http/src/*', 'packages/console/src/server/**'], why: 'HTTP servers' },
   {
     files: ['packages/node/src/registry-listener/*'],

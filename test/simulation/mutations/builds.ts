@@ -1,11 +1,13 @@
-// Bugs by which a deploy or a rollback loses work. Release 0.6.0 had each of them.
+// Bugs by which a deploy or a rollback loses work, or by which its check misses that.
 
 import { PassingOver } from '../../../packages/broker/src/jobs/rules/passing-over.ts'
+import { DryRuns } from '../../../packages/client/src/deploy-check/dry-runs.ts'
 import { handleOnly } from '../../../packages/client/src/queue/common/definitions.ts'
 import { Declaring } from '../../../packages/client/src/queue/setup/declaring.ts'
 import { StepClaim } from '../../../packages/client/src/queue/steps/host/step-claim.ts'
 import { JobSteps } from '../../../packages/client/src/queue/steps/job-steps.ts'
 import { Worker } from '../../../packages/client/src/queue/working/worker.ts'
+import { simulateForecasts } from '../builds/forecasts.ts'
 import { simulateBuilds } from '../builds/simulation.ts'
 import { Violation } from '../violation.ts'
 import { type Mutation, method, type Undo } from './mutation.ts'
@@ -64,4 +66,23 @@ export const buildMutations: readonly Mutation[] = [
           },
       ),
   ),
+  {
+    name: 'builds-check-ignores-steps',
+    what: 'checkDeploy validates the data of a job, but does not replay its steps',
+    apply: () =>
+      method(
+        DryRuns.prototype,
+        'forecast',
+        original =>
+          function (stored) {
+            const job = { ...stored.job, steps: undefined, undo: undefined, replay: undefined }
+            return original.call(this, { ...stored, job })
+          },
+      ),
+    hunt: seed =>
+      simulateForecasts(seed).then(
+        () => undefined,
+        error => (error instanceof Violation ? error : undefined),
+      ),
+  },
 ]

@@ -1,7 +1,7 @@
 // The handlers of all jobs, and a subscription. They log each mail in place of sending it.
 
 import { mail, orders, reviews } from '@shop/jobs'
-import type { HandlerOf } from 'klamm/queue'
+import type { EventHandlerOf, HandlerOf } from 'klamm/queue'
 import { type Logging, withLogger } from './logging.ts'
 
 const welcome: HandlerOf<typeof mail.jobs.welcome, Logging> = ({ data }, { log }) => {
@@ -27,13 +27,15 @@ const checkout: HandlerOf<typeof orders.jobs.checkout> = async (job, { step }) =
   return await step.invoke('receipt', mail.jobs.receipt, { order: job.data, payment })
 }
 
+const posted: EventHandlerOf<typeof reviews, 'posted'> = ({ data }, { enqueue }) =>
+  enqueue(mail.jobs.thanks, data)
+
+export const mailHandlers = { welcome, receipt, thanks }
+export const orderHandlers = { checkout }
+export const reviewHandlers = { posted }
+
 export async function startWorkers(): Promise<void> {
-  await mail.worker(
-    { welcome, receipt, thanks },
-    { concurrency: 20, timeout: '30s', use: [withLogger] },
-  )
-  await orders.worker({ checkout }, { concurrency: 20, use: [withLogger] })
-  await reviews.subscribe('thanks', {
-    posted: ({ data }, { enqueue }) => enqueue(mail.jobs.thanks, data),
-  })
+  await mail.worker(mailHandlers, { concurrency: 20, timeout: '30s', use: [withLogger] })
+  await orders.worker(orderHandlers, { concurrency: 20, use: [withLogger] })
+  await reviews.subscribe('thanks', reviewHandlers)
 }

@@ -15,6 +15,7 @@ import { settingNames } from '../queue/common/settings.ts'
 import { checkQueueName } from '../queue/common/topics.ts'
 import type { Queue } from '../queue/queue.ts'
 import type { QueueOptions } from '../queue/types/types.ts'
+import { deployLink, pendingInDryRun, type QueueCode, unlessDryRun } from './deploy-link.ts'
 import { JobKind } from './job-kind.ts'
 import { needsNewerClient } from './older-clients.ts'
 import { bindTo, type Client, clientFrom, Opener } from './opening.ts'
@@ -125,7 +126,7 @@ export function definitionOf(
   name: string,
   given: AnyOptions,
   defaultClient: () => Promise<Client>,
-): AnyDefinition & { readonly [jobLink]: never } {
+): AnyDefinition & { readonly [jobLink]: never; readonly [deployLink]: QueueCode } {
   checkQueueName(name)
   checkNames('defineQueue', given, [...optionNames, ...settingNames])
   const { jobs, schedulers: _, state, output, serializer, client: own, defaults, ...rest } = given
@@ -142,10 +143,8 @@ export function definitionOf(
   checkReplayOptions(replay)
   const options = inMs<QueueOptions>(settings)
   checkQueueOptions(options)
-  if (typeof jobs !== 'object' || Array.isArray(jobs) || Object.keys(jobs ?? {}).length === 0) {
-    throw mustBe('jobs', 'an object such as { welcome: { data: schema } }', jobs)
-  }
-  const client = own === undefined ? defaultClient : clientFrom(own)
+  checkJobs(jobs)
+  const client = unlessDryRun(own === undefined ? defaultClient : clientFrom(own))
   const target = {
     name,
     defined: { options, build: buildOf(options, given), hasState: state !== undefined },
@@ -165,10 +164,13 @@ export function definitionOf(
     state: state && new Values('state', state, { canAwait: false }),
     output: output && new Values('output', output, { canAwait: false }),
   }
+  const schedulers = definedSchedulers(name, given, kinds)
+  const schemaWaitMs = schemaWaitMsOf(schemaWait)
+  const code = { target, kinds, values, replay, defaults: filled, schemaWaitMs, schedulers }
   const opener = new Opener(target, {
     state: values.state?.schema,
     output: values.output?.schema,
-    schedulers: definedSchedulers(name, given, kinds),
+    schedulers,
     isOwner: filled.workersOwnDeclarations,
   })
   const open = async (): Promise<Queue> => await opener.open(await client())
@@ -176,12 +178,13 @@ export function definitionOf(
     name,
     jobs: Object.fromEntries([...kinds].map(([job, kind]) => [job, definedJob(kind, open)])),
     ...forward(forwarded, open),
-    ...writesOf(name, kinds, open),
+    ...pendingInDryRun(writesOf(name, kinds, open)),
     deadLetters: forward(['list', 'redrive', 'remove'], async () => (await open()).deadLetters),
     async *output(...args) {
       yield* (await open()).output(...args)
     },
-    ...workersOf(target, kinds, values, client, opener, replay, filled, schemaWaitMsOf(schemaWait)),
+    ...workersOf(target, kinds, values, client, opener, replay, filled, schemaWaitMs),
+    [deployLink]: code,
     open,
     close: opener.close.bind(opener),
     using: other => definitionOf(name, { ...given, client: other }, defaultClient),
@@ -189,6 +192,12 @@ export function definitionOf(
       const example = `jobs.${[...kinds.keys()][0]}`
       throw invalid(`pass a job of queue ${name}, such as its ${example}, and not its definition`)
     },
+  }
+}
+
+function checkJobs(jobs: unknown): void {
+  if (typeof jobs !== 'object' || Array.isArray(jobs) || Object.keys(jobs ?? {}).length === 0) {
+    throw mustBe('jobs', 'an object such as { welcome: { data: schema } }', jobs)
   }
 }
 

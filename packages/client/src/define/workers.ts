@@ -118,7 +118,10 @@ export function workersOf(
   }
 }
 
-function replayLinkOf(kinds: ReadonlyMap<string, JobKind>, defaults: DefaultSettings): ReplayLink {
+export function replayLinkOf(
+  kinds: ReadonlyMap<string, JobKind>,
+  defaults: DefaultSettings,
+): ReplayLink {
   const { holdsProgrammingErrors, holdsRenamedSteps } = defaults
   return { changesOf: job => kinds.get(job)?.replay, holdsProgrammingErrors, holdsRenamedSteps }
 }

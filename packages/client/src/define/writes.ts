@@ -7,6 +7,7 @@ import type { WithDurations } from '../queue/types/duration-types.ts'
 import type { JobDetails } from '../queue/types/lookup-types.ts'
 import type { AddedJob, AddOptions, BulkJob, JobOptions } from '../queue/types/types.ts'
 import { inCallOrder } from './call-order.ts'
+import { pendingInDryRun } from './deploy-link.ts'
 import { type JobKind, named } from './job-kind.ts'
 import { Encoded } from './serdes.ts'
 import type { AnyDefinition } from './types.ts'
@@ -100,7 +101,7 @@ export function definedJob(
     queueName: kind.target.name,
     '~data': undefined,
     [jobLink]: kind,
-    add: (data, options) => add(kind, open, data, options),
+    add: pendingInDryRun({ add: add.bind(undefined, kind, open) }).add,
     waitUntilFinished: async (id, options) =>
       kind.readResult(await (await open()).waitUntilFinished(id, options)),
     async signal(id, name, value, options) {

@@ -1,5 +1,13 @@
 // @klamm/testing: a cluster for an application's tests, under vitest, Jest or node:test.
 
+export { checkDeploy, saveDeploySample } from '../check-deploy/check-deploy.ts'
+export type {
+  CheckDeployOptions,
+  DeployBuild,
+  DeployFinding,
+  DeployReport,
+  DeploySampleOptions,
+} from '../check-deploy/types.ts'
 export {
   type CheckedHandler,
   type CheckHandlerOptions,

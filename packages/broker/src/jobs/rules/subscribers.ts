@@ -81,7 +81,7 @@ export function verdictOn(name: string, subscribers: Subscribers): Verdict {
 }
 
 /** Whether an event whose handler has gone waits for its return, and is no dead letter. */
-function awaitsHandler(name: string, { current, former }: Subscribers): boolean {
+export function awaitsHandler(name: string, { current, former }: Subscribers): boolean {
   return [...current, ...former.filter(handles(name))].some(each => each.deliversLate)
 }
 

@@ -111,7 +111,7 @@ function* recordsOf(
   }
 }
 
-function eventOf(
+export function eventOf(
   topic: string,
   partition: number,
   generation: number,

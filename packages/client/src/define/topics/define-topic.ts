@@ -5,10 +5,11 @@ import { invalid } from '../../errors.ts'
 import { checkInteger } from '../../option-checks.ts'
 import { msOf } from '../../queue/common/durations.ts'
 import { maxTimerMs } from '../../queue/common/limits.ts'
+import { deployLink, pendingInDryRun } from '../deploy-link.ts'
 import type { Client } from '../opening.ts'
 import { checkOptionNames, DefinedTopic } from './defined-topic.ts'
 import { publishingOf } from './publishing.ts'
-import { subscribingOf } from './subscribing.ts'
+import { subscriberCode, subscribingOf } from './subscribing.ts'
 import { subscriptionOf } from './subscription.ts'
 import type { AnyEvents, AnyTopic, DefineTopicOptions, TopicDefinition } from './types.ts'
 
@@ -32,12 +33,13 @@ export function topicDefinitionOf(
   name: string,
   options: DefineTopicOptions<AnyEvents>,
   defaultClient: () => Promise<Client>,
-): AnyTopic {
+): AnyTopic & { readonly [deployLink]: unknown } {
   const topic = new DefinedTopic(name, options, defaultClient)
   return {
     name,
     events: options.events,
-    ...publishingOf(topic),
+    ...pendingInDryRun(publishingOf(topic)),
+    [deployLink]: subscriberCode.bind(undefined, topic),
     ...subscribingOf(topic),
     subscription: subscription => subscriptionOf(topic, subscription),
     listSubscriptions: async () => await (await topic.find()).subscriptions.list(),

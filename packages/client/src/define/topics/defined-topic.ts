@@ -10,6 +10,7 @@ import { type TopicSettings, topicsOfClient } from '../../queue/common/events.ts
 import { checkLabel, checkNames, quotedTable } from '../../queue/common/options.ts'
 import { checkSettings } from '../../queue/common/settings.ts'
 import type { OpenTopic, OpenTopics } from '../../queue/topics/open-topics.ts'
+import { unlessDryRun } from '../deploy-link.ts'
 import { named } from '../job-kind.ts'
 import { needsNewerClient } from '../older-clients.ts'
 import { type Client, clientFrom } from '../opening.ts'
@@ -67,7 +68,7 @@ export class DefinedTopic {
     this.name = name
     this.options = options
     this.defaults = defaultsOf(options.defaults)
-    this.client = client === undefined ? defaultClient : clientFrom(client)
+    this.client = unlessDryRun(client === undefined ? defaultClient : clientFrom(client))
     this.#settings = settingsOf(options)
   }
 

@@ -18,6 +18,7 @@ import type { Declared } from '../../queue/setup/subscriptions.ts'
 import type { Job, WorkerOptions } from '../../queue/types/types.ts'
 import type { Worker } from '../../queue/working/worker.ts'
 import { definitionOf } from '../define-queue.ts'
+import { deployLink, type QueueCode } from '../deploy-link.ts'
 import { beforeRun } from '../job-kind.ts'
 import { isPlain } from '../stored-values.ts'
 import { threadLinkOf } from '../threads.ts'
@@ -64,12 +65,8 @@ export function subscribingOf(topic: DefinedTopic): Pick<AnyTopic, 'subscribe' |
   }
 }
 
-async function subscribe(
-  topic: DefinedTopic,
-  name: string,
-  handlers: unknown,
-  options: SubscribeOptions,
-): Promise<Worker> {
+/** Checks the arguments of `subscribe`, without I/O. */
+function planOf(topic: DefinedTopic, name: string, handlers: unknown, options: SubscribeOptions) {
   const queueName = queueOf(topic, name)
   checkOptionNames('subscribe', options, optionNames)
   const part = (names: readonly string[]): object =>
@@ -80,6 +77,28 @@ async function subscribe(
   checkWorkerOptions(handlers, options)
   const declared = declaredBy(topic, events, options)
   if (!isModule(handlers)) queue.threadHandler(handlers as never, part(['use', 'errors']))
+  return { queueName, part, from, events, queue, declared }
+}
+
+export function subscriberCode(
+  topic: DefinedTopic,
+  name: string,
+  handlers: unknown,
+  options: SubscribeOptions,
+): QueueCode {
+  const events = options.events ?? Object(handlers)[handleOnly]
+  const { queue, declared } = planOf(topic, name, handlers, { ...options, events })
+  const subscriber = { ...declared, unnamed: topic.options.defaultEvent }
+  return { ...Object(queue)[deployLink], subscriber }
+}
+
+async function subscribe(
+  topic: DefinedTopic,
+  name: string,
+  handlers: unknown,
+  options: SubscribeOptions,
+): Promise<Worker> {
+  const { queueName, part, from, events, queue, declared } = planOf(topic, name, handlers, options)
   const { subscriptions } = await topic.open()
   if (isModule(handlers)) {
     const target = { name: queueName, defined: { options: {}, hasState: false } }

@@ -1,0 +1,212 @@
+// Reads what a cluster stores for a queue, page by page and with queries only. The entries are
+// the lines of a sample file, so the names of their fields are a stored format.
+
+import type { StoredRecord } from '@klamm/protocol'
+import {
+  type ClaimedJob,
+  type DescribedJob,
+  type DescribedScheduler,
+  type JobPayload,
+  jobLimits,
+  type NewJob,
+  type Page,
+  type StoreSummary,
+} from '@klamm/protocol/jobs'
+import { eventPositionOf, parseSubscriptionQueue } from '@klamm/protocol/subscriptions'
+import type { ConfigEntry } from '../admin/configs.ts'
+import type { ClientCore } from '../core.ts'
+import { isDenied } from '../queue/common/errors.ts'
+import { readRanges } from '../queue/common/log-reader.ts'
+import {
+  findQueue,
+  type QueueContext,
+  type TopicStates,
+  topicStates,
+} from '../queue/common/stored-queue.ts'
+import { readState } from '../queue/setup/settings-record.ts'
+import { describeSubscription, positionOf } from '../queue/setup/subscriptions.ts'
+import { isJobStore, leadersOf } from '../queue/setup/upkeep.ts'
+import { bytesOf } from '../queue/store/job-format.ts'
+import type { Leaders } from '../queue/store/leaders.ts'
+
+export interface StoredQueue {
+  readonly type: 'queue'
+  readonly topic: string
+  readonly level: number
+  readonly states: TopicStates
+  /** About how many jobs and events follow. */
+  readonly total: number
+  readonly hasState?: boolean
+  readonly subscription?: StoreSummary['subscription']
+  /** By role. Missing if the user may not read them. */
+  readonly configs?: Record<string, [string, ConfigEntry][]> | undefined
+}
+
+export interface StoredJob {
+  readonly type: 'job'
+  /** As a worker would get it. */
+  readonly job: Omit<ClaimedJob, 'claim' | 'data'> & JobPayload
+  /** An `unread` event is still in its topic. */
+  readonly status: DescribedJob['state'] | 'unread'
+  readonly minVersion?: number | undefined
+  /** Why the brokers would make a dead letter of this event. */
+  readonly error?: string | undefined
+}
+
+export type Entry =
+  | StoredQueue
+  | StoredJob
+  | { readonly type: 'scheduler'; readonly scheduler: DescribedScheduler }
+  | { readonly type: 'state'; readonly key: string; readonly value: string }
+  | { readonly type: 'unchecked' | 'note'; readonly message: string; readonly count: number }
+
+/** The brokers' function that makes a job of a record. */
+type EventOf = (
+  topic: string,
+  partition: number,
+  generation: number,
+  record: StoredRecord,
+) => { job: NewJob; timestamp: number; error?: string | undefined } | undefined
+
+const unfinished = ['waiting', 'active', 'delayed', 'blocked', 'suspended'] as const
+
+/** The `queue` comes before its work. What the user may not read becomes an `unchecked` entry. */
+export async function* readWork(
+  core: ClientCore,
+  name: string,
+  eventOf: EventOf,
+): AsyncGenerator<Entry> {
+  try {
+    const context = { ...(await findQueue(core, name)), openCore: () => core }
+    const { topics, level } = context
+    const states = await topicStates(context)
+    const head = { type: 'queue', topic: topics.normal, level: level.current, states } as const
+    if (states.normal === 'missing') yield { ...head, total: 0 }
+    else if (level.has('inbox') && (await isJobStore(context)))
+      yield* readStore(context, head, eventOf)
+    else yield unchecked('the check needs a job store and klamm.version 6')
+  } catch (error) {
+    if (!isDenied(error)) throw error
+    yield unchecked(`the user may not read its work: ${error.message}`)
+  }
+}
+
+function unchecked(message: string, count = 0): Entry {
+  return { type: 'unchecked', message, count }
+}
+
+async function* readStore(
+  context: QueueContext,
+  head: Omit<StoredQueue, 'total'>,
+  eventOf: EventOf,
+): AsyncGenerator<Entry> {
+  const { core, name } = context
+  using leaders = await leadersOf(context)
+  const summaries = await leaders.each(at => leaders.query(at, { op: 'summary' }))
+  const count = (state: DescribedJob['state']): number =>
+    summaries.reduce((sum, { counts }) => sum + counts[state], 0)
+  const { subscription, states, isBullmq } = summaries[0] ?? {}
+  const source = subscription && parseSubscriptionQueue(name)
+  const lag = source && (await describeSubscription(core, source.topic, source.name))
+  const total = unfinished.reduce((sum, state) => sum + count(state), lag?.unread ?? 0)
+  if (isBullmq) return yield unchecked('BullMQ runs this queue', total)
+  const hasState = states !== undefined
+  yield { ...head, total, hasState, subscription, configs: await configsOf(context) }
+  if (count('dead') > 0)
+    yield { type: 'note', message: 'dead letters are not checked', count: count('dead') }
+  for (const partition of summaries.keys()) {
+    for await (const entry of readPartition(leaders, partition, hasState, context)) {
+      // An event that has become a job meanwhile is read from its topic below.
+      const at = entry.type === 'job' && !entry.job.steps && lag && eventPositionOf(entry.job.id)
+      const range = at ? lag?.partitions[at.partition] : undefined
+      if (!(at && range && at.offset >= range.offset && at.offset < range.end)) yield entry
+    }
+  }
+  if (!lag?.partitions.length) return
+  const { topic } = lag
+  const { offsets: stable } = await positionOf(core, topic, 'end')
+  for (const { partition, offset: start, end: last } of lag.partitions) {
+    const end = Math.max(start, Math.min(last, stable[partition] ?? 0))
+    if (end < last) yield unchecked('events are in or behind an open transaction', last - end)
+    if (end === start) continue
+    for await (const records of readRanges(core, { topic, partition }, [{ start, end }])) {
+      for (const event of records.flatMap(record => eventOf(topic, partition, 0, record) ?? [])) {
+        const { id = '', name, rules, key, headers } = event.job
+        const data = bytesOf(event.job.data)?.toString('base64') ?? null
+        const { timestamp, error } = event
+        const job = { id, name, rules, key, headers, data, timestamp, attemptsMade: 0 }
+        yield { type: 'job', status: 'unread', job, error }
+      }
+    }
+  }
+}
+
+async function configsOf(context: QueueContext): Promise<StoredQueue['configs']> {
+  try {
+    const { group, normal, dead } = (await readState(context)).configs
+    if (!group || !normal || !dead) return undefined
+    const isRetention = ([name]: [string, unknown]): boolean => name === 'retention.ms'
+    const [ofJobs, ofDead] = [[...normal].filter(isRetention), [...dead].filter(isRetention)]
+    return { group: [...group], normal: ofJobs, dead: ofDead }
+  } catch (error) {
+    if (isDenied(error)) return undefined
+    throw error
+  }
+}
+
+async function* readPartition(
+  leaders: Leaders,
+  at: number,
+  hasState: boolean,
+  { level }: QueueContext,
+): AsyncGenerator<Entry> {
+  for await (const scheduler of paged(page => leaders.query(at, { op: 'schedulers', ...page })))
+    yield { type: 'scheduler', scheduler }
+  // One list of all states misses no job that changes its state, and new jobs do not prolong it.
+  const list = { op: 'list', order: 'newest', parts: ['data', 'steps'] } as const
+  for await (const described of paged(page => leaders.query(at, { ...list, ...page }))) {
+    const { state: status, minWorkerVersion: minVersion } = described
+    if (!unfinished.some(each => each === status)) continue
+    const job = asClaimed(described, level.has('exactReplay'))
+    const key = hasState && job.replay && job.rules?.group
+    const state = key ? (await leaders.query(at, { op: 'state', key }))?.value : undefined
+    yield { type: 'job', status, minVersion, job: { ...job, state } }
+  }
+  if (!hasState) return
+  for await (const { key, value } of paged(page => leaders.query(at, { op: 'states', ...page })))
+    yield { type: 'state', key, value }
+}
+
+async function* paged<T>(
+  read: (page: { limit: number; cursor: string | undefined }) => Promise<Page<T>>,
+): AsyncGenerator<T> {
+  let cursor: string | undefined
+  do {
+    const page = await read({ limit: jobLimits.items, cursor })
+    yield* page.items
+    cursor = page.cursor
+  } while (cursor !== undefined)
+}
+
+function asClaimed(job: DescribedJob, mayBeExact: boolean): StoredJob['job'] {
+  const { id, name, rules, timestamp, attemptsMade, steps = [], undo } = job
+  const stepEnds = Math.max(0, ...steps.map(({ order = 0 }) => order))
+  const pending = (undo?.steps ?? []).filter(({ state }) => state === 'pending')
+  const rankOf = (name: string): number =>
+    steps.find(step => step.name === name && step.endedAt !== undefined)?.order ?? stepEnds + 0.5
+  // A listing lacks the mode, but only the older rules store a hash of the handler's code.
+  const isExact =
+    mayBeExact &&
+    steps.some(({ after }) => after !== undefined) &&
+    steps.every(({ code }) => code === undefined)
+  return {
+    ...{ id, name, rules, timestamp, attemptsMade, data: null },
+    ...job.payload,
+    ...(steps.length > 0 && { steps, stepEnds }),
+    ...(isExact && { replay: 'exact' }),
+    ...(job.flow && { hasDependencies: true }),
+    ...(undo?.state === 'running' && {
+      undo: pending.map(({ name }) => ({ name, rank: rankOf(name), attempt: 1 })),
+    }),
+  }
+}

@@ -1,0 +1,172 @@
+// `checkDeploy` and `saveDeploySample`: what a build would do to the work that a cluster stores.
+// See docs/internals/design/testing.md#checking-a-deploy.
+
+import { ConfigError } from '@klamm/base/env'
+import { eventOf } from '@klamm/broker/deploy-rules'
+import { Kafka } from '@klamm/client'
+import { type ClientCore, checkNames, listQueues } from '@klamm/client/internal'
+import { deployLink, msOf, readWork, type WorkerCode } from '@klamm/client/internal/deploy-check'
+import { Findings, withProgress } from './findings.ts'
+import { QueueCheck } from './queue-check.ts'
+import { type Line, readSample, sampled, writeSample } from './sample-file.ts'
+import type { CheckDeployOptions, DeployBuild, DeployReport, DeploySampleOptions } from './types.ts'
+
+/** A replay waits a second for a missing step, so many run at once. A job and a step weigh 1. */
+const inFlight = { weight: 2_000, bytesPerWeight: 16 * 1024 }
+/** A replay needs a turn of the event loop for each step, and reading a file takes none. */
+const linesPerTurn = 16
+const maxTimeoutMs = 2 ** 31 - 1
+
+/**
+ * Reports what a build would do to the stored jobs, events, settings and schedulers, and changes
+ * nothing. Rejects if work would be held, rejected, failed or skipped, or could not be checked; the
+ * error has the `report`. No step runs, but the code between the steps of a handler does.
+ */
+export async function checkDeploy(
+  build: DeployBuild,
+  options: CheckDeployOptions,
+): Promise<DeployReport> {
+  checkNames('checkDeploy', options, ['against', 'allow', 'onJob', 'timeout'], false)
+  const { against, allow, onJob, timeout = 10_000 } = options
+  const [workers, timeoutMs] = [workersOf(build), msOf('timeout', timeout)]
+  demand(
+    timeoutMs > 0 && timeoutMs <= maxTimeoutMs,
+    `timeout must be 1 ms to 24 days, got ${timeout}`,
+  )
+  for (const [name, given] of Object.entries({ allow, onJob }))
+    demand(given === undefined || typeof given === 'function', `${name} must be a function`)
+  demand(isFile(against) || isClient(against), 'against must be a client, or the path of a sample')
+  // For a file, the client only supplies a clock, and never connects.
+  await using core = (isFile(against) ? new Kafka({ brokers: ['127.0.0.1:1'] }) : against).core()
+  const lines = isFile(against) ? readSample(against) : readCluster(core, workers)
+  const findings = new Findings(onJob)
+  await checkAll(core, workers, withProgress<Line>(lines), findings, timeoutMs)
+  const report = findings.report()
+  const isSafe = report.findings.every(
+    each => each.outcome === 'change' || each.outcome === 'note' || allow?.(each) === true,
+  )
+  if (isSafe) return report
+  const error = new Error(`the build is not known to be safe for the stored work:\n${report.text}`)
+  throw Object.defineProperty(error, 'report', { value: report })
+}
+
+/** Writes a file for `checkDeploy`, with some jobs of the build's queues. It has users' data. */
+export async function saveDeploySample(
+  build: DeployBuild,
+  options: DeploySampleOptions,
+): Promise<void> {
+  checkNames('saveDeploySample', options, ['from', 'to', 'perPath'], false)
+  const { from, to, perPath = 3 } = options
+  demand(isClient(from), 'from must be a client')
+  demand(isFile(to), 'to must be the path of a file')
+  const isCount = perPath >= 1 && Math.floor(perPath) === perPath
+  demand(isCount, `perPath must be a positive integer or Infinity, got ${perPath}`)
+  const workers = workersOf(build)
+  await using core = from.core()
+  await writeSample(to, sampled(withProgress(readCluster(core, workers)), perPath))
+}
+
+type Workers = ReadonlyMap<string, WorkerCode>
+
+async function* readCluster(core: ClientCore, workers: Workers): AsyncGenerator<Line> {
+  for (const queue of workers.keys())
+    for await (const entry of readWork(core, queue, eventOf)) yield { queue, ...entry }
+  const others = (await listQueues(core)).filter(queue => !workers.has(queue))
+  const message = `other queues are not checked: ${others.join(', ')}`
+  if (others.length > 0) yield { queue: '', type: 'note', message, count: 0 }
+}
+
+async function checkAll(
+  core: ClientCore,
+  workers: Workers,
+  lines: AsyncIterable<Line>,
+  findings: Findings,
+  timeoutMs: number,
+): Promise<void> {
+  const [checks, unseen] = [new Map<string, QueueCheck>(), new Set(workers.keys())]
+  const errors: unknown[] = []
+  let [count, weight, onEnd] = [0, 0, (): void => {}]
+  const nextEnd = (): Promise<void> =>
+    new Promise(resolve => {
+      onEnd = resolve
+    })
+  try {
+    for await (const line of lines) {
+      const { queue } = line
+      const [code, check] = [workers.get(queue), checks.get(queue)]
+      unseen.delete(queue)
+      if (line.type === 'job') findings.countJob()
+      if ('message' in line) findings.add(queue, [line.type, line.message], line.count)
+      else if (line.type === 'queue' && code)
+        checks.set(queue, new QueueCheck(core, code, line, findings, timeoutMs))
+      else if (check !== undefined) {
+        const own = weightOf(line)
+        weight += own
+        const taken = check.take(line).catch(error => errors.push(error))
+        void taken.then(() => {
+          weight -= own
+          onEnd()
+        })
+      } else if (line.type === 'job')
+        findings.add(queue, ['held', 'the build has no worker for it'], line.job.id)
+      if (++count % linesPerTurn === 0) await core.env.clock.sleep(0)
+      while (weight >= inFlight.weight) await nextEnd()
+      if (errors.length > 0) break
+    }
+  } finally {
+    while (weight > 0) await nextEnd()
+  }
+  if (errors.length > 0) throw errors[0]
+  for (const check of checks.values()) await check.finish()
+  for (const queue of unseen) findings.add(queue, ['unchecked', 'it is not in the sample'])
+}
+
+function weightOf(line: Line): number {
+  const { steps = [], data } = line.type === 'job' ? line.job : {}
+  const own = (line.type === 'state' ? line.value : data)?.length ?? 0
+  const bytes = steps.reduce((sum, { value = '' }) => sum + value.length, own)
+  return 1 + steps.length + Math.floor(bytes / inFlight.bytesPerWeight)
+}
+
+function workersOf(build: DeployBuild): Workers {
+  const shape = 'a build must be an array such as [[queue, handlers], [topic, { name: handlers }]]'
+  demand(Array.isArray(build) && build.length > 0 && build.every(Array.isArray), shape)
+  const workers = new Map<string, WorkerCode>()
+  const add = (code: WorkerCode): void => {
+    demand(!workers.has(code.target.name), `a build must list ${code.target.name} only once`)
+    workers.set(code.target.name, code)
+  }
+  for (const [definition, handlers, options] of build) {
+    const link = Reflect.get(Object(definition), deployLink)
+    demand(link !== undefined && !!handlers, `${shape}, with definitions of klamm 0.7.0 or later`)
+    if (typeof link !== 'function') {
+      checkNames(
+        `the check of ${definition.name}`,
+        options ?? {},
+        ['context', 'errors', 'batch'],
+        false,
+      )
+      add({ ...link, ...options, handlers })
+      continue
+    }
+    const rule = 'must be followed only by { name: handlers } or { name: [handlers, options] }'
+    demand(Object.keys(handlers).length > 0 && !options, `the topic ${definition.name} ${rule}`)
+    for (const [name, given] of Object.entries(handlers)) {
+      const [own, { context, ...rest } = Object()] = Array.isArray(given) ? given : [given]
+      add({ ...link(name, own, rest), handlers: own, context, errors: rest.errors })
+    }
+  }
+  return workers
+}
+
+function isFile(given: unknown): given is string | URL {
+  return (typeof given === 'string' && given !== '') || Object(given).protocol === 'file:'
+}
+
+function isClient(given: unknown): boolean {
+  return typeof Object(given).core === 'function'
+}
+
+function demand(isMet: boolean, rule: string): void {
+  if (!isMet) throw new ConfigError(rule)
+}

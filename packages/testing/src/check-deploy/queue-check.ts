@@ -1,0 +1,147 @@
+// Checks the stored work of one queue or subscription: first by the brokers' rules for which worker
+// gets it, and then in a dry run of that worker.
+
+import {
+  awaitsHandler,
+  type Subscribers,
+  schedulerTicks,
+  verdictOn,
+} from '@klamm/broker/deploy-rules'
+import type { ClientCore } from '@klamm/client/internal'
+import {
+  DryRuns,
+  declarationChanges,
+  type Entry,
+  type Forecast,
+  levels,
+  type StoredJob,
+  type StoredQueue,
+  type WorkerCode,
+} from '@klamm/client/internal/deploy-check'
+import type { Findings } from './findings.ts'
+
+type Scheduler = Extract<Entry, { type: 'scheduler' }>['scheduler']
+
+export class QueueCheck {
+  readonly #code: WorkerCode
+  readonly #queue: StoredQueue
+  readonly #runs: DryRuns
+  readonly #add: (forecast: Forecast | undefined, subject?: string | number) => void
+  /** As they are once the deploy has ended. Undefined for a queue. */
+  readonly #subscribers: Subscribers | undefined
+  /** Only those that a definition declares, because there may be any number of others. */
+  readonly #schedulers = new Map<string, Scheduler>()
+
+  constructor(
+    core: ClientCore,
+    code: WorkerCode,
+    queue: StoredQueue,
+    findings: Findings,
+    timeoutMs: number,
+  ) {
+    const { subscriber, kinds, target } = code
+    const hasLevel = queue.level >= levels.deploys
+    this.#code = code
+    this.#queue = queue
+    this.#runs = new DryRuns(core, code, queue, timeoutMs)
+    this.#add = (forecast, subject) => forecast && findings.add(target.name, forecast, subject)
+    const deliversLate = hasLevel && subscriber?.deliversLate
+    this.#subscribers = subscriber && {
+      current: [{ ...subscriber, deliversLate, events: [...kinds.keys()], sequence: 1 }],
+      ...{ lost: [], former: [], hasWorker: true, unnamed: subscriber.unnamed ?? '' },
+      everHandled: queue.subscription?.events ?? subscriber.known ?? [],
+    }
+  }
+
+  async take(entry: Entry): Promise<void> {
+    if (entry.type === 'state')
+      this.#add(await this.#runs.forecastState(entry.key, entry.value), entry.key)
+    else if (entry.type === 'scheduler') await this.#takeScheduler(entry.scheduler)
+    else if (entry.type === 'job') {
+      const forecast = await this.#forecast(entry)
+      this.#add(forecast ?? this.#unreadSignals(entry), entry.job.id)
+    }
+  }
+
+  /** Call after the last entry. */
+  async finish(): Promise<void> {
+    const [code, queue, { store }] = [this.#code, this.#queue, this.#runs]
+    for await (const each of declarationChanges(
+      store,
+      code,
+      queue,
+      this.#schedulers,
+      schedulerTicks,
+    ))
+      this.#add(each)
+    if (this.#lacksState) this.#add(lacksState)
+    const { events = [], notices } = queue.subscription ?? {}
+    for (const name of events) this.#add(this.#withoutHandler(name, true))
+    let others = notices?.passedOver?.count ?? 0
+    for (const { name, count } of notices?.passedOver?.names ?? []) {
+      const what = `the passed-over events "${name}"`
+      others -= count
+      if (code.kinds.has(name)) this.#add(['unchecked', `${what} are not read`], count)
+      else if (code.subscriber?.skips?.includes(name))
+        this.#add(['change', `${what} would be forgotten`], count)
+      else this.#add(['note', `${what} would still have no handler`], count)
+    }
+    if (others > 0) this.#add(['unchecked', 'further passed-over events are not read'], others)
+  }
+
+  get #lacksState(): boolean {
+    return this.#queue.hasState === true && !this.#code.target.defined.hasState
+  }
+
+  async #takeScheduler(scheduler: Scheduler): Promise<void> {
+    const { id, isDeclared, nextAt: timestamp } = scheduler
+    if (isDeclared || this.#code.schedulers?.has(id)) this.#schedulers.set(id, scheduler)
+    if (isDeclared) return
+    const job = { ...scheduler, timestamp, attemptsMade: 0 }
+    const forecast = await this.#forecast({ type: 'job', status: 'delayed', job })
+    this.#add(forecast && [forecast[0], `the jobs of a scheduler: ${forecast[1]}`], id)
+  }
+
+  async #forecast(stored: StoredJob): Promise<Forecast | undefined> {
+    const { job, status, error, minVersion = job.rules?.version ?? 0 } = stored
+    const name = job.name || (this.#subscribers?.unnamed ?? '')
+    const { version = 0 } = this.#code.target.defined.options
+    const unhandled = this.#withoutHandler(name, status === 'unread')
+    if (unhandled !== undefined) return unhandled
+    if (error !== undefined) return ['failed', error]
+    if (this.#lacksState) return lacksState
+    if (minVersion > version)
+      return ['held', `it needs version ${minVersion}, and the build has ${version || 'none'}`]
+    return await this.#runs.forecast({ ...stored, job: { ...job, name } })
+  }
+
+  #withoutHandler(name: string, isUnread: boolean): Forecast | undefined {
+    const subscribers = this.#subscribers
+    if (this.#code.kinds.has(name)) return undefined
+    const problem = `"${name}" would have no handler`
+    if (subscribers === undefined) return ['held', problem]
+    if (name === '') return ['failed', 'a record has no event name; set defaultEvent']
+    if (!isUnread && !awaitsHandler(name, subscribers)) return ['failed', problem]
+    // An event that has become a job has had a handler.
+    const known = isUnread ? subscribers : { ...subscribers, everHandled: [name] }
+    return verdictOn(name, known) === 'skip'
+      ? ['change', `the build ignores "${name}"`]
+      : ['skipped', `${problem}; if that is intended, list it in skip`]
+  }
+
+  /** An open wait takes its signal immediately, but no query returns one that has come early. */
+  #unreadSignals({ job: { name, steps = [], undo } }: StoredJob): Forecast | undefined {
+    for (const [signal, { validates }] of this.#code.kinds.get(name)?.signals ?? []) {
+      const isTaken = steps.some(step =>
+        step.event || step.events
+          ? step.endedAt === undefined && (step.events ?? [step.event]).includes(signal)
+          : step.kind === 'event' && step.name === signal,
+      )
+      if (validates && !isTaken && !undo)
+        return ['note', `signals that a job "${name}" may have got early are not checked`]
+    }
+    return undefined
+  }
+}
+
+const lacksState: Forecast = ['held', 'the queue has state, and the definition has none']
