@@ -30,7 +30,7 @@ test.skipIf(!hasCommit(commit))(
     const run = async (...args: string[]) =>
       (await execute(process.execPath, args, { cwd })).stdout.trim()
     const start = (...args: string[]) => {
-      const child = spawn(process.execPath, args, { cwd, stdio: ['ignore', 'pipe', 'ignore'] })
+      const child = spawn(process.execPath, args, { cwd, stdio: ['ignore', 'pipe', 'inherit'] })
       createInterface(child.stdout).on('line', line => lines.push(line))
       return child
     }

@@ -1,6 +1,6 @@
 // One process of an application in one of its builds: ROLE BUILD BROKER. It prints its effects.
 
-import { Kafka } from 'klamm/client'
+import { Kafka } from 'klamm'
 import { defineQueue, defineTopic, typed } from 'klamm/queue'
 
 const [role, build, broker] = process.argv.slice(2)
