@@ -17,6 +17,7 @@ const cluster = (from: string, then: string): string[] => [
   '--eval',
   `import { startCluster } from ${JSON.stringify(from)}
   const cluster = await startCluster({ zones: 1, mode: 'inline', dataDirectory: 'data' })
+  await cluster.ready()
   ${then}`,
 ]
 
