@@ -146,7 +146,7 @@ test("a serializer, a child's result and a received signal are read as a worker 
   expect(await linesOf([build(z.string()), handler])).toMatch(/^held.*signal paid/)
   expect(await linesOf([define('secret'), handler])).toMatch(/^held.*cannot be deserialized/)
   await queue.add('a', { to: '' })
-  expect(await linesOf([queue, handler])).toMatch(/^note \(1\): signals/)
+  expect(await linesOf([queue, handler])).toBe('')
   expect(effect).not.toHaveBeenCalled()
 })
 
@@ -288,4 +288,46 @@ test('rights to read are enough, and what a user may not read fails the check', 
         .createAcls([{ principal: 'User:ci', operation, resourceType, resourceName: '*' }])
   }
   await expect.poll(check).toBe('jobs and events read: 2')
+})
+
+test('a signal that has come early must fit its schema', async () => {
+  const build = (paid: z.ZodType) => define('early', {}, { signals: { paid } })
+  const queue = await sleeping(build(z.date()))
+  await Object(queue.jobs.a).signal('é0', 'paid', new Date(0))
+  expect(await linesOf([queue, charging('charge')])).toBe('')
+  expect(await linesOf([build(z.number()), charging('charge')])).toMatch(/^rejected.*signal paid/)
+})
+
+test('a replay that cannot go on after its stored steps does not pass', async () => {
+  const queue = await sleeping(define('tail'))
+  const then =
+    (call: (step: DefinedContext['step']) => unknown): Handler =>
+    async (_, { step }) => {
+      await step.run('charge', effect)
+      await Promise.all([step.sleep('delivery', '30d'), call(step)])
+    }
+  const adds = then(() => queue.add('a', { to: '' }))
+  const invokes = then(step => step.invoke('child', queue.jobs.a, 5 as never))
+  expect(await linesOf([queue, adds])).toMatch(/^unchecked.*between steps/)
+  expect(await linesOf([queue, invokes])).toMatch(/^unchecked.*step child would fail/)
+})
+
+test('a job is known to be exact although only an inner step has finished', async () => {
+  const [queue, reached, end] = [define('nested'), Promise.withResolvers(), Promise.withResolvers()]
+  const handler: Handler = (_, { step }) =>
+    step.run('outer', () =>
+      step
+        .run('inner', () => 1)
+        .then(reached.resolve)
+        .then(() => end.promise),
+    )
+  await queue.worker(handler as never)
+  await Promise.all([queue.add('a', { to: '' }), reached.promise])
+  expect(await linesOf([queue, handler]).finally(() => end.resolve(1))).toBe('')
+})
+
+test('a new subscription names the others of its topic, one of which it may replace', async () => {
+  const topic = defineTopic('renamed', { client: kafka, events: { data } })
+  await topic.subscribe('billing', () => {})
+  expect(await linesOf([topic, { invoicing() {} }])).toContain('new name for renamed:billing')
 })

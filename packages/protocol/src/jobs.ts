@@ -1059,7 +1059,8 @@ export const jobParts = [
   'dependencies',
   'dependents',
 ] as const
-export type JobPart = (typeof jobParts)[number]
+/** `replay` needs `klamm.version` 8. */
+export type JobPart = (typeof jobParts)[number] | 'replay'
 
 /** The fields from `payload` on are present if their `JobPart` was requested and the job has it. */
 export interface DescribedJob {
@@ -1085,6 +1086,13 @@ export interface DescribedJob {
   readonly held?: JobHold | undefined
   /** The lowest version of a worker that may take it, if that is above `rules.version`. */
   readonly minWorkerVersion?: number | undefined
+  /** With the part `replay`: the job's mode, and the signals that no step has taken yet. */
+  readonly replay?:
+    | {
+        readonly isExact: boolean
+        readonly signals: readonly (readonly [name: string, value: Base64])[]
+      }
+    | undefined
   readonly undo?: DescribedUndo | undefined
   /** The label of an active job's worker. */
   readonly worker?: string | undefined

@@ -267,14 +267,14 @@ async function readInOrder(
   return await readOnce(await Reflect.apply(wait, undefined, [...args, reader]))
 }
 
-async function readSignal(
+export async function readSignal(
   values: Values,
   stored: unknown,
-  context: JobContext,
+  context: JobContext | undefined,
   name: string,
 ): Promise<unknown> {
   try {
-    const value = await readInRun(values, stored, runOf(context), name)
+    const value = await readInRun(values, stored, context && runOf(context), name)
     return value === undefined ? true : value
   } catch (error) {
     if (!hasCode(error, 'ERR_SERIALIZATION')) throw error

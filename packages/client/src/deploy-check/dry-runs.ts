@@ -6,7 +6,7 @@ import { holdText } from '@klamm/protocol/job-holds'
 import type { JobOutcome } from '@klamm/protocol/jobs'
 import type { ClientCore } from '../core.ts'
 import { dryRunHook, endDryRun, type QueueCode } from '../define/deploy-link.ts'
-import { handlerOfAll } from '../define/handlers.ts'
+import { handlerOfAll, readSignal } from '../define/handlers.ts'
 import { stepValues } from '../define/replay.ts'
 import { serdeOf } from '../define/serdes.ts'
 import type { JobMiddleware } from '../define/types.ts'
@@ -47,8 +47,6 @@ export type Forecast = readonly [
 type Context = AttemptContext<unknown, unknown>
 
 interface DryRun {
-  /** Whether the handler has yet to call a stored step. */
-  isBehind: boolean
   /** The first call decides. The promise never settles. */
   end(forecast?: Forecast): Promise<never>
 }
@@ -99,6 +97,26 @@ export class DryRuns {
       : ['unchecked', "only the steps of jobs with replay: 'exact' can be replayed"]
   }
 
+  async forecastSignals({ job, signals = [] }: StoredJob): Promise<Forecast | undefined> {
+    const { steps } = this.store.format
+    for (const [name, value] of job.undo ? [] : signals) {
+      const values = this.#code.kinds.get(job.name)?.signals.get(name)
+      try {
+        await steps.prepareDecoding([{ kind: 'event', value }])
+        if (values)
+          await readSignal(
+            values,
+            value === '' || steps.decode(bytesOf(value), job.id),
+            undefined,
+            name,
+          )
+      } catch (error) {
+        return ['rejected', asError(error).message.replaceAll(`job ${job.id}`, 'the job')]
+      }
+    }
+    return undefined
+  }
+
   async forecastState(key: string, value: string): Promise<Forecast | undefined> {
     try {
       await this.store.format.state?.prepareDecoding(bytesOf(value))
@@ -122,7 +140,7 @@ export class DryRuns {
       resolve(forecast)
       return new Promise(() => {})
     }
-    const dryRun = { isBehind: true, end }
+    const dryRun = { end }
     // The last attempt shows how a failure that repeats would end.
     const job = { ...stored, claim: [0, 1], isLastAttempt: true } as const
     const report = (_: HeldJob, outcome: JobOutcome) => end(forecastOf(outcome, job.id))
@@ -164,14 +182,13 @@ function installHook(): void {
   dryRunHook[endDryRun] = () => {
     const run = current.getStore()
     const message = 'the handler uses a queue or topic between steps; move that into step.run'
-    void run?.end(run.isBehind ? ['unchecked', message] : undefined)
+    void run?.end(['unchecked', message])
     return run !== undefined || ofOtherCopy?.() === true
   }
 }
 
 /** Replaces all that would call the function of a step or undo, or send something. */
 function disarm({ steps, effects, held: { job } }: Attempt<unknown, unknown>, run: DryRun): void {
-  const setUnreached = steps.setUnreached.bind(steps)
   const ifInserted = (name: string): Promise<never> | undefined =>
     steps.begun.has(name) && steps.stepOf(name).after === undefined
       ? run.end(['unchecked', `the step ${name} in addedSteps has to run before the stored ones`])
@@ -182,12 +199,15 @@ function disarm({ steps, effects, held: { job } }: Attempt<unknown, unknown>, ru
   Object.assign(steps, {
     ...{ registerUndo: nothing, endUndo: nothing, savePatch: nothing },
     methods: { log: nothing, write: nothing, updateProgress: nothing, dependencies },
-    prepare: async name => await ifInserted(name),
-    trace: name => (job.undo ? (nothing() as Promise<never>) : (ifInserted(name) ?? run.end())),
-    setUnreached(step) {
-      run.isBehind = step !== undefined
-      setUnreached(step)
+    async prepare(name) {
+      const request = steps.begun.get(name)?.request
+      const isNew = !job.steps?.some(step => step.name === name)
+      // Only a stored failure would show whether the handler catches it.
+      if (isNew && request?.kind === 'invoke' && request.dataError !== undefined)
+        await run.end(['unchecked', `the step ${name} would fail: ${request.dataError}`])
+      await ifInserted(name)
     },
+    trace: name => (job.undo ? (nothing() as Promise<never>) : (ifInserted(name) ?? run.end())),
   } satisfies Partial<JobSteps>)
 }
 

@@ -48,6 +48,8 @@ export interface StoredJob {
   readonly job: Omit<ClaimedJob, 'claim' | 'data'> & JobPayload
   /** An `unread` event is still in its topic. */
   readonly status: DescribedJob['state'] | 'unread'
+  /** Those that no step has taken yet. Unknown below `klamm.version` 8. */
+  readonly signals?: NonNullable<DescribedJob['replay']>['signals'] | undefined
   readonly minVersion?: number | undefined
   /** Why the brokers would make a dead letter of this event. */
   readonly error?: string | undefined
@@ -163,14 +165,21 @@ async function* readPartition(
   for await (const scheduler of paged(page => leaders.query(at, { op: 'schedulers', ...page })))
     yield { type: 'scheduler', scheduler }
   // One list of all states misses no job that changes its state, and new jobs do not prolong it.
-  const list = { op: 'list', order: 'newest', parts: ['data', 'steps'] } as const
+  const further = level.has('deploys') ? (['replay'] as const) : []
+  const list = { op: 'list', order: 'newest', parts: ['data', 'steps', ...further] } as const
   for await (const described of paged(page => leaders.query(at, { ...list, ...page }))) {
     const { state: status, minWorkerVersion: minVersion } = described
     if (!unfinished.some(each => each === status)) continue
     const job = asClaimed(described, level.has('exactReplay'))
     const key = hasState && job.replay && job.rules?.group
     const state = key ? (await leaders.query(at, { op: 'state', key }))?.value : undefined
-    yield { type: 'job', status, minVersion, job: { ...job, state } }
+    yield {
+      type: 'job',
+      status,
+      minVersion,
+      signals: described.replay?.signals,
+      job: { ...job, state },
+    }
   }
   if (!hasState) return
   for await (const { key, value } of paged(page => leaders.query(at, { op: 'states', ...page })))
@@ -194,16 +203,17 @@ function asClaimed(job: DescribedJob, mayBeExact: boolean): StoredJob['job'] {
   const pending = (undo?.steps ?? []).filter(({ state }) => state === 'pending')
   const rankOf = (name: string): number =>
     steps.find(step => step.name === name && step.endedAt !== undefined)?.order ?? stepEnds + 0.5
-  // A listing lacks the mode, but only the older rules store a hash of the handler's code.
+  // Below level 8 a listing lacks the mode, but only the older rules store a hash of the code.
   const isExact =
-    mayBeExact &&
-    steps.some(({ after }) => after !== undefined) &&
-    steps.every(({ code }) => code === undefined)
+    job.replay?.isExact ??
+    (mayBeExact &&
+      steps.some(({ after }) => after !== undefined) &&
+      steps.every(({ code }) => code === undefined))
   return {
     ...{ id, name, rules, timestamp, attemptsMade, data: null },
     ...job.payload,
     ...(steps.length > 0 && { steps, stepEnds }),
-    ...(isExact && { replay: 'exact' }),
+    ...(isExact && steps.length + pending.length > 0 && { replay: 'exact' }),
     ...(job.flow && { hasDependencies: true }),
     ...(undo?.state === 'running' && {
       undo: pending.map(({ name }) => ({ name, rank: rankOf(name), attempt: 1 })),

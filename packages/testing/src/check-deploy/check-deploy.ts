@@ -4,7 +4,12 @@
 import { ConfigError } from '@klamm/base/env'
 import { eventOf } from '@klamm/broker/deploy-rules'
 import { Kafka } from '@klamm/client'
-import { type ClientCore, checkNames, listQueues } from '@klamm/client/internal'
+import {
+  type ClientCore,
+  checkNames,
+  listQueues,
+  parseSubscriptionQueue,
+} from '@klamm/client/internal'
 import { deployLink, msOf, readWork, type WorkerCode } from '@klamm/client/internal/deploy-check'
 import { Findings, withProgress } from './findings.ts'
 import { QueueCheck } from './queue-check.ts'
@@ -71,7 +76,15 @@ type Workers = ReadonlyMap<string, WorkerCode>
 async function* readCluster(core: ClientCore, workers: Workers): AsyncGenerator<Line> {
   for (const queue of workers.keys())
     for await (const entry of readWork(core, queue, eventOf)) yield { queue, ...entry }
-  const others = (await listQueues(core)).filter(queue => !workers.has(queue))
+  const all = await listQueues(core)
+  const others = all.filter(queue => !workers.has(queue))
+  const topicOf = (queue: string): string | undefined => parseSubscriptionQueue(queue)?.topic
+  for (const [queue, { subscriber }] of workers) {
+    if (!subscriber || all.includes(queue)) continue
+    const names = others.filter(each => topicOf(each) === topicOf(queue)).join(' or ')
+    const message = `if it is a new name for ${names}, the unfinished events stay there`
+    if (names !== '') yield { queue, type: 'note', message, count: 0 }
+  }
   const message = `other queues are not checked: ${others.join(', ')}`
   if (others.length > 0) yield { queue: '', type: 'note', message, count: 0 }
 }

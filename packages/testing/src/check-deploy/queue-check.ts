@@ -58,7 +58,7 @@ export class QueueCheck {
       this.#add(await this.#runs.forecastState(entry.key, entry.value), entry.key)
     else if (entry.type === 'scheduler') await this.#takeScheduler(entry.scheduler)
     else if (entry.type === 'job') {
-      const forecast = await this.#forecast(entry)
+      const forecast = (await this.#forecast(entry)) ?? (await this.#runs.forecastSignals(entry))
       this.#add(forecast ?? this.#unreadSignals(entry), entry.job.id)
     }
   }
@@ -129,8 +129,9 @@ export class QueueCheck {
       : ['skipped', `${problem}; if that is intended, list it in skip`]
   }
 
-  /** An open wait takes its signal immediately, but no query returns one that has come early. */
+  /** An open wait takes its signal immediately, but older brokers do not list an early one. */
   #unreadSignals({ job: { name, steps = [], undo } }: StoredJob): Forecast | undefined {
+    if (this.#queue.level >= levels.deploys) return undefined
     for (const [signal, { validates }] of this.#code.kinds.get(name)?.signals ?? []) {
       const isTaken = steps.some(step =>
         step.event || step.events
@@ -138,7 +139,7 @@ export class QueueCheck {
           : step.kind === 'event' && step.name === signal,
       )
       if (validates && !isTaken && !undo)
-        return ['note', `signals that a job "${name}" may have got early are not checked`]
+        return ['unchecked', `reading the early signals of "${name}" needs klamm.version 8`]
     }
     return undefined
   }

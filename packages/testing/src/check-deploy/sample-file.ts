@@ -53,7 +53,8 @@ function pathOf(line: Line): string | undefined {
     shapeIn(step.value),
   ])
   const version = line.minVersion ?? rules?.version
-  return hashOf(name, line.status, !line.error, version, replay, undo, shapeIn(data), path)
+  const signals = line.signals?.map(([signal, value]) => [signal, shapeIn(value)])
+  return hashOf(name, signals, line.status, !line.error, version, replay, undo, shapeIn(data), path)
 }
 
 function shapeIn(base64: string | null | undefined): unknown {

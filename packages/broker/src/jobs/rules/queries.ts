@@ -25,6 +25,7 @@ import { detailKey, kinds } from '../state/keys.ts'
 import { listed } from '../state/listing.ts'
 import { isDelivered } from '../state/outbox.ts'
 import { payloadOf, resultOf } from '../state/payloads.ts'
+import { unreadSignals } from '../state/signal-rows.ts'
 import { isHeld } from '../state/states.ts'
 import { readStatistics } from '../state/statistics.ts'
 import { maxNamedWaits, openWaits, stepsOf } from '../state/step-rows.ts'
@@ -281,6 +282,9 @@ function describe(store: Store, job: Job, parts: readonly JobPart[]): DescribedJ
     attempts: all<JobAttempt>('attempts', 'attempt'),
     log: all<[number, string]>('log', 'log'),
     steps: has('steps') ? stepsOf(store, job) : undefined,
+    ...(has('replay') && {
+      replay: { isExact: extras?.replay !== undefined, signals: unreadSignals(store, job) },
+    }),
     dependencies: has('dependencies') ? briefDependencies(store, job) : undefined,
     dependents: has('dependents')
       ? rows.read<FlowLink[]>(detailKey(number, 'dependents'))

@@ -23,6 +23,17 @@ export function countSignals({ rows }: Store, job: Job, name: string): number {
   return unread.length
 }
 
+export function unreadSignals({ rows }: Store, job: Job): [name: string, value: string][] {
+  const prefix = detailKey(job.number, 'signal')
+  // The number after the quoted name has no quotation mark.
+  return rows
+    .under(prefix)
+    .map(([key, text]) => [
+      JSON.parse(key.slice(prefix.length, key.lastIndexOf('"') + 1)),
+      JSON.parse(text),
+    ])
+}
+
 /** The caller saves the job. */
 export function keepSignal({ rows, rules }: Store, job: Job, name: string, value: string): void {
   const extras = extrasOf(job)

@@ -376,7 +376,7 @@ const outputRead = object<OutputRead>({
   voids: optional(count),
 })
 const page = { limit: integer(1, limits.items), cursor }
-const parts = optional(list(oneOf(jobParts), jobParts.length))
+const parts = optional(list(oneOf([...jobParts, 'replay']), jobParts.length + 1))
 
 export const queryShapeWith = (
   bullmqQuery: Shape<BullmqQuery>,
