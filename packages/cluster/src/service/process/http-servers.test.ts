@@ -95,12 +95,12 @@ test('a request that is on its way on an idle connection is answered', async () 
   await Promise.all([closed, once(silent, 'close')])
 })
 
-test('a handler whose client has left is awaited', async () => {
+test.each([true, false])('a handler whose client leaves is awaited (earlier: %s)', async early => {
   const { clock, pass } = heldClock()
   using servers = new HttpServers(clock, true)
   const { server, client, response } = await openRequest()
   client.destroy()
-  await once(response, 'close')
+  if (early) await once(response, 'close')
   const closed = servers.close(server).then(() => response.writableEnded)
   await pass(1_000)
   response.end()

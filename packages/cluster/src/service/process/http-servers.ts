@@ -162,7 +162,7 @@ export class HttpServers implements Disposable {
     response.once('socket', () => this.#responses.set(response, server))
     response.once('close', () => {
       this.#responses.delete(response)
-      if (response.headersSent || !this.#servers.has(server)) return
+      if (response.headersSent || ownMark in server) return
       this.#abandoned.push({ response: new WeakRef(response), atMs: this.#clock.monotonicMs() })
       if (this.#abandoned.length > maxAbandoned.count) this.#abandoned.shift()
     })
