@@ -1,6 +1,6 @@
-// Prints the slowest files, the skipped tests, the commands that replay failed seeds, and
-// `N passed, N failed[, N skipped]` as the last line of every test run. A file that fails to load
-// and an error outside any test each count as one failure.
+// Prints the slowest files, the skipped and the failed tests, the commands that replay failed
+// seeds, and `N passed, N failed[, N skipped]` as the last line of every test run. A file that
+// fails to load and an error outside any test each count as one failure.
 import { writeSync } from 'node:fs'
 import type { SerializedError } from 'vitest'
 import type { Reporter, TestModule } from 'vitest/node'
@@ -30,7 +30,11 @@ export default class SummaryReporter implements Reporter {
     }
     const skipped = counts.skipped > 0 ? `, ${counts.skipped} skipped` : ''
     const result = `${counts.passed} passed, ${counts.failed} failed${skipped}`
-    this.#summary = [...timeReport(modules), ...modules.flatMap(notesOn), result].join('\n')
+    const outside = unhandledErrors.map(error => {
+      return failureLine(`outside a test, in ${error.VITEST_TEST_PATH ?? 'Vitest'}`, [error])
+    })
+    const notes = [...modules.flatMap(notesOn), ...outside]
+    this.#summary = [...timeReport(modules), ...notes, result].join('\n')
   }
 }
 
@@ -40,7 +44,16 @@ function notesOn(module: TestModule): string[] {
     name: test.fullName,
     ...test.result(),
   }))
-  return [...skipLines(path, tests), ...replayLines(path, tests)]
+  const failed = tests
+    .filter(({ state }) => state === 'failed')
+    .map(({ name, errors }) => failureLine(`${path} > ${name}`, errors))
+  const ofHooks = [module, ...module.children.allSuites()].flatMap(each => each.errors())
+  if (ofHooks.length > 0) failed.push(failureLine(path, ofHooks))
+  return [...skipLines(path, tests), ...failed, ...replayLines(path, tests)]
+}
+
+function failureLine(where: string, errors: Outcome['errors']): string {
+  return `FAILED: ${where}: ${errors?.[0]?.message.replaceAll(/\s+/g, ' ').slice(0, 300)}`
 }
 
 interface Outcome {

@@ -64,3 +64,12 @@ test('a part that hangs is killed even if it keeps logging, and the next one sta
   expect(counts.failed).toBe(2)
   expect(printed).toMatch(/first is killed.*next is killed/s)
 })
+
+test('the failures are listed again at the end', async () => {
+  const code = "console.log('FAILED: a.test.ts > b: c\\n0 passed, 1 failed')"
+  const { printed } = await run([
+    { ...part('files', code), runsAlone: true },
+    part('broken', "console.error('why'); process.exit(1)"),
+  ])
+  expect(printed).toMatch(/\nFAILED: a.test.ts > b: c\nFAILED: broken: …why $/)
+})

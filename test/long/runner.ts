@@ -23,6 +23,10 @@ export interface Counts {
   readonly skipped: number
 }
 
+interface Result extends Counts {
+  readonly failures?: readonly string[]
+}
+
 export interface RunOptions {
   /** How many parts run at a time. */
   readonly jobs: number
@@ -46,15 +50,19 @@ const compileCache = join(repositoryRoot, 'node_modules/.cache/compile-cache')
 
 const nothing: Counts = { passed: 0, failed: 0, skipped: 0 }
 
-/** Starts the parts in order, and prints a line with the time of each when it ends. */
+/**
+ * Starts the parts in order, and prints a line with the time of each when it ends. The failures are
+ * listed again at the end, which may be all that is kept of a long log.
+ */
 export async function runParts(parts: readonly Part[], options: RunOptions): Promise<Counts> {
-  const results: Counts[] = []
+  const results: Result[] = []
   for (const part of parts) if (part.runsAlone) results.push(await runPart(part, options))
   const waiting = parts.filter(({ runsAlone }) => !runsAlone).values()
   const work = async (): Promise<void> => {
     for (const part of waiting) results.push(await runPart(part, options))
   }
   await Promise.all(Array.from({ length: options.jobs }, work))
+  for (const { failures = [] } of results) for (const line of failures) options.print(line)
   const sum = (key: keyof Counts): number => results.reduce((all, each) => all + each[key], 0)
   return { passed: sum('passed'), failed: sum('failed'), skipped: sum('skipped') }
 }
@@ -67,7 +75,7 @@ export function timeLine(ms: number, name: string, result = ''): string {
   return `${(ms / 1_000).toFixed(1).padStart(7)} s  ${name.padEnd(22)}${result}`.trimEnd()
 }
 
-async function runPart(part: Part, options: RunOptions): Promise<Counts> {
+async function runPart(part: Part, options: RunOptions): Promise<Result> {
   const { signal, print } = options
   const { name, args, env = {}, obstacle } = part
   if (obstacle !== undefined) {
@@ -83,7 +91,13 @@ async function runPart(part: Part, options: RunOptions): Promise<Counts> {
     print(`\n${name} failed: ${command}\n${part.runsAlone ? '' : `${output.trimEnd()}\n`}`)
   }
   print(timeLine(performance.now() - startMs, name, countsText(counts)))
-  return counts
+  return counts.failed > 0 ? { ...counts, failures: failuresOf(name, output) } : counts
+}
+
+/** The lines of scripts/summary-reporter.ts, or else the end of the output. */
+function failuresOf(name: string, output: string): string[] {
+  const end = output.slice(-600).replaceAll(/\s+/g, ' ')
+  return output.match(/^FAILED: .*/gm)?.slice(0, 20) ?? [`FAILED: ${name}: …${end}`]
 }
 
 /** A part without a count of its own is one test. A part that ended badly did not pass. */
