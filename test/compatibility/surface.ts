@@ -9,6 +9,9 @@ export const privateMethods: readonly string[] = ['[storeFor]', '[selector]', '[
 /** Recorded from the source, but marked `@private`, so that no release has declared them. */
 const undeclared = ['type ServiceBroker > isWorking', 'type ServiceBroker > stopWorking']
 
+/** The same, for members of a type that many others contain. */
+const undeclaredMembers = ['lastResortLog']
+
 export function surfaceText(surface: Surface, indent = ''): string {
   return [...surface.keys()]
     .sort()
@@ -31,7 +34,7 @@ export function parseSurface(text: string): Surface {
 export function missingFrom(current: Surface, released: Surface): string[] {
   return [...released].flatMap(([name, inside]) => {
     const found = current.get(name)
-    if (found === undefined) return [name]
+    if (found === undefined) return undeclaredMembers.includes(name) ? [] : [name]
     if (privateMethods.includes(name)) return []
     return missingFrom(found, inside)
       .map(path => `${name} > ${path}`)

@@ -126,6 +126,8 @@ export async function clientOptionsOf(options: ConnectionOptions): Promise<Kafka
     ...(await loginOf(options)),
     brokers,
     clientId: 'klamm-cli',
+    // A command reports its own failures.
+    logger: 'silent',
     connectionTimeoutMs: 3_000,
     requestTimeoutMs: timeout * 1_000,
   }

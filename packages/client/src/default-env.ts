@@ -6,6 +6,7 @@ import {
   applicationClock,
   createLogger,
   fromFakeDate,
+  type LogLevel,
   linesTo,
   nodeClock,
   type OpenSocket,
@@ -26,14 +27,13 @@ export { applicationClock, fromFakeDate, nodeClock, systemRandom, type TrackedTa
 
 /** Returns a `ClientEnv` with Node's implementations, except where `options.env` overrides them. */
 export function environmentOf(options: KafkaOptions, connectionTimeoutMs: number): ClientEnv {
-  const { env = {}, logger = 'silent' } = options
+  const { env = {}, logger = 'warn' } = options
   return {
     clock: env.clock ?? nodeClock,
     random: env.random ?? systemRandom(),
     secrets: env.secrets ?? systemSecrets(),
     network: env.network ?? sockets(options, connectionTimeoutMs),
     log: env.log ?? loggerOf(logger),
-    lastResortLog: (env.log ?? options.logger) ? undefined : () => loggerOf('warn'),
     // A run with its own randomness is meant to be repeatable.
     weakReference: env.random === undefined ? weakReference : undefined,
     process: env.process ?? (env.random === undefined ? thisProcess() : undefined),
@@ -42,9 +42,15 @@ export function environmentOf(options: KafkaOptions, connectionTimeoutMs: number
   }
 }
 
+/** Shared, because every queue and worker has an environment of its own. */
+const loggersByLevel: Partial<Record<LogLevel, Logger>> = {}
+
 function loggerOf(given: NonNullable<KafkaOptions['logger']>): Logger {
   if (given === 'silent') return silentLogger
-  if (typeof given === 'string') return createLogger({ level: given, destination: standardError })
+  if (typeof given === 'string') {
+    loggersByLevel[given] ??= createLogger({ level: given, destination: standardError })
+    return loggersByLevel[given]
+  }
   // The client does not call `child`.
   if (takesMessageFirst(given, true)) return given as Logger
   return createLogger({ level: 'debug', destination: linesTo(given) })

@@ -14,8 +14,6 @@ export interface ClientEnv {
   readonly log: Logger
   /** @private Undefined if it is unknown; each opening of a queue then counts as the latest. */
   readonly process?: ProcessInfo | undefined
-  /** @private Set if no logger was chosen: creates one for jobs that would die unnoticed. */
-  readonly lastResortLog?: (() => Logger) | undefined
   /** @private Disposes of `rest` once `target` has been collected. A simulation has none. */
   readonly weakReference?:
     | (<T extends object>(target: T, rest: AsyncDisposable) => { deref(): T | undefined })
@@ -24,9 +22,4 @@ export interface ClientEnv {
   readonly localBrokerId?: (() => number) | undefined
   /** @private For `startBroker`: what its instance waits for, until it has been ready once. */
   readonly startProblem?: (() => Promise<string | undefined>) | undefined
-}
-
-/** For a problem that no call reports: it reaches standard error even if no logger was chosen. */
-export function urgentLog(env: ClientEnv): Logger {
-  return env.lastResortLog?.() ?? env.log
 }

@@ -35,7 +35,7 @@ export interface KafkaOptions {
   readonly metadataMaxAgeMs?: number
   /**
    * A logger such as pino, winston or `console`, or a log level. With a level, messages of at least
-   * that level are written to standard error. Default: no logging.
+   * that level are written to standard error. Default: `warn`. `silent` turns logging off.
    */
   readonly logger?: Logger | ApplicationLogger | LogLevel
   /**

@@ -3,7 +3,7 @@
 
 import type { Clock } from '@klamm/base/env'
 import type { ClientCore } from './core.ts'
-import { type ClientEnv, urgentLog } from './env.ts'
+import type { ClientEnv } from './env.ts'
 
 const consequences = {
   consumer: 'a consumer of this process receives each job as a message, and loops if it adds jobs',
@@ -80,7 +80,7 @@ function warn({ env, role, topics }: Client, queue: OpenQueue, key: string, topi
   topics.set(key, true)
   if (queue.warned.has(role)) return
   queue.warned.add(role)
-  urgentLog(env).warn(
+  env.log.warn(
     `the topic ${topic} belongs to the queue of that name, so ${consequences[role]}; ` +
       `rename one of them, or set the ${role} option allowQueueTopics if that is intended`,
     { topic },

@@ -179,9 +179,10 @@ export class Cluster implements AsyncDisposable {
       this.#nodes.size > 0 ? this.bootstrapServers : [...this.#brokerIdsByAddress.keys()]
     const { clock } = this.#clients
     const env = { network: this.#inProcessNetwork(), ...(clock && { clock }), ...options.env }
-    // Without a logger, a client would still warn of dead jobs.
     const [first] = this.#options.values()
-    const quiet = first?.logLevel === 'silent' && ({ logger: 'silent' } as const)
+    // The helpers' failures reach their callers.
+    const isQuiet = first?.logLevel === 'silent' || options.clientId === helperClientId
+    const quiet = isQuiet && ({ logger: 'silent' } as const)
     return new client.Kafka({ ...quiet, ...options, brokers, env }, this.#clients)
   }
 

@@ -230,7 +230,7 @@ function superUserConfig(
 /** Creates the users if the cluster has no users yet; otherwise leaves its users unchanged. */
 async function addInitialUsers(cluster: Cluster, users: readonly User[]): Promise<void> {
   if (users.length === 0) return
-  await using admin = cluster.client().admin()
+  await using admin = cluster.client({ logger: 'silent' }).admin()
   const stored = (await admin.describeScramUsers()).map(({ user }) => user)
   if (stored.length > 0) for (const warning of differences(users, stored)) warn(warning)
   else for (const { name, password } of users) await setPassword(admin, name, password)

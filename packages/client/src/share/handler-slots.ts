@@ -10,7 +10,6 @@ import type { EventHub } from '../consumer/events.ts'
 import type { Handling } from '../consumer/handler-options.ts'
 import type { ClientCore } from '../core.ts'
 import type { ProcessEvent } from '../diagnostics.ts'
-import { urgentLog } from '../env.ts'
 import { type Acknowledgement, notAttempted } from './core/acquisition.ts'
 import { aloneDelayMs, aloneHoldMs } from './core/limits.ts'
 import { Quarantine } from './core/quarantine.ts'
@@ -279,7 +278,7 @@ export class HandlerSlots<K, V> {
     this.#warnings.log(suppressed => {
       const { core, groupId } = this.#options
       const { topic, partition, offset } = message
-      urgentLog(core.env).warn(
+      core.env.log.warn(
         "a message has failed and is rejected: it goes to the group's dead letter topic, if any",
         { groupId, topic, partition, offset, suppressed, error },
       )

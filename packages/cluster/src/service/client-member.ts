@@ -18,7 +18,7 @@ export function brokerOver(
   route: Route,
   facts: Pick<Member, 'name' | 'clusterId'> & Partial<Pick<Member, 'id' | 'metrics'>>,
 ): Promise<ServiceBroker> {
-  const options = { clientId: 'klamm-health', env: onDemandEnv }
+  const options = { clientId: 'klamm-health', env: onDemandEnv, logger: 'silent' } as const
   const watch = new ClusterWatch(() => serviceClient(route, options).admin())
   const member: Member = {
     id: -1,

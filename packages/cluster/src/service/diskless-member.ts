@@ -56,7 +56,11 @@ export class DisklessMember implements Member {
     this.route = { brokers: join.map(addressText), network }
     this.#network = network
     this.#log = log
-    const options = { clientId: 'klamm-health', env: isOnDemand ? onDemandEnv : {} }
+    const options = {
+      clientId: 'klamm-health',
+      env: isOnDemand ? onDemandEnv : {},
+      logger: 'silent',
+    } as const
     this.#watch = new ClusterWatch(() => serviceClient(this.route, options).admin())
   }
 

@@ -169,7 +169,8 @@ export class Sessions {
 
   #kafka(login?: Pick<KafkaOptions, 'sasl'>): Kafka {
     const { broker, cluster, kafka } = this.#settings
-    const own = { clientId, requestTimeoutMs: callTimeoutMs }
+    // The page shows each failure.
+    const own = { clientId, requestTimeoutMs: callTimeoutMs, logger: 'silent' } as const
     if (broker !== undefined) return broker.client(own)
     if (kafka !== undefined) {
       return 'brokers' in kafka ? new Kafka({ ...own, ...kafka, ...login }) : kafka

@@ -436,7 +436,7 @@ export class Provisioner implements AsyncDisposable {
       this.#zones.set(brokerId, zone)
     }
     await cluster.ready()
-    const admin = cluster.client({ clientId: 'klamm-provision' }).admin()
+    const admin = cluster.client({ clientId: 'klamm-provision', logger: 'silent' }).admin()
     this.#admin = admin
     this.#tasks.spawn('watching the brokers', signal => this.#watch(cluster, admin, signal))
   }

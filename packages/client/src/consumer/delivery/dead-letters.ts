@@ -5,7 +5,6 @@ import { LogThrottle } from '@klamm/base/env'
 import { BatchBuilder, errorCodes, errorNameOf, Metadata, Produce, zeroUuid } from '@klamm/protocol'
 import { createTopics } from '../../admin/topics.ts'
 import type { ClientCore } from '../../core.ts'
-import { urgentLog } from '../../env.ts'
 import { KafkaError } from '../../errors.ts'
 import type { TopicInfo } from '../../metadata/metadata.ts'
 import { retrying } from '../../network/retry.ts'
@@ -59,7 +58,7 @@ export class DeadLetters {
     } catch (error) {
       if (signal.aborted || (KafkaError.is(error) && error.retriable)) return
       const problem = 'the deadLetterTopic is not writable or cannot be created'
-      urgentLog(core.env).warn(`${problem}: create it, and check its ACLs`, { topic, error })
+      core.env.log.warn(`${problem}: create it, and check its ACLs`, { topic, error })
     }
   }
 
@@ -74,9 +73,7 @@ export class DeadLetters {
       if (signal.aborted) throw error
       const { topic, partition, offset } = failure
       const text = `cannot write to the deadLetterTopic ${this.#topic}: the partition waits for it`
-      this.#warnings.log(() =>
-        urgentLog(this.#core.env).warn(text, { topic, partition, offset, error }),
-      )
+      this.#warnings.log(() => this.#core.env.log.warn(text, { topic, partition, offset, error }))
       throw new DeadLetterPostponed(text, { cause: error })
     }
   }

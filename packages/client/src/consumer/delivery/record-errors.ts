@@ -3,7 +3,6 @@
 
 import { LogThrottle } from '@klamm/base/env'
 import type { ClientCore } from '../../core.ts'
-import { urgentLog } from '../../env.ts'
 import { KafkaError } from '../../errors.ts'
 import type { ResolvedConsumerOptions } from '../consumer-options.ts'
 import type { EventHub } from '../events.ts'
@@ -77,8 +76,7 @@ export class RecordErrors {
     await this.#requireDeadLetters().write(failure, headers, signal)
     this.#events.emit('recordError', { ...failure, action: 'deadLetter' })
     this.#warnings.log(suppressed => {
-      const { env } = this.#core
-      const log = this.#events.has('recordError') ? env.log : urgentLog(env)
+      const { log } = this.#core.env
       const fields = { groupId, topic, partition, offset, deadLetterTopic, suppressed }
       log.warn('a message has failed and is now a dead letter', { ...fields, error: error.cause })
     })

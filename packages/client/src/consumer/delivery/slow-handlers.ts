@@ -2,7 +2,6 @@
 // that delivering a message needs neither a timer nor the time.
 
 import type { ClientCore } from '../../core.ts'
-import { urgentLog } from '../../env.ts'
 
 export interface RunningCall {
   readonly topic: string
@@ -44,7 +43,7 @@ export class SlowHandlers {
         if (slow[0] === undefined || env.clock.monotonicMs() < quietUntilMs) continue
         quietUntilMs = env.clock.monotonicMs() + warningIntervalMs
         const { topic, partition, offset } = slow[0]
-        urgentLog(env).warn(
+        env.log.warn(
           `a handler has been processing a message for over ${this.#slowMs} ms, and may block ` +
             'others: set handlerTimeoutMs, or raise slowHandlerMs if that is normal',
           { groupId, topic, partition, offset, slowHandlers: slow.length },

@@ -238,10 +238,8 @@ export class Declaring {
   }
 }
 
-/** Also without a logger, because no call rejects. */
 export function warnOf({ core: { env }, name }: QueueContext, text: string): void {
-  const log = env.lastResortLog?.() ?? env.log
-  log.warn(text, { queue: name })
+  env.log.warn(text, { queue: name })
 }
 
 function isTransient(error: unknown): boolean {

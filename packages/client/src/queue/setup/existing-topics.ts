@@ -15,7 +15,6 @@ import { describeGroups, listGroups } from '../../admin/groups.ts'
 import { type AdminCallOptions, settleOne } from '../../admin/retry-loop.ts'
 import { fetchShareOffsets } from '../../admin/share-offsets.ts'
 import { fetchTopicOffsets } from '../../admin/topic-offsets.ts'
-import { urgentLog } from '../../env.ts'
 import { invalid, KafkaError } from '../../errors.ts'
 import { Producer } from '../../producer/producer.ts'
 import { defaultDedupMs } from '../common/limits.ts'
@@ -149,7 +148,7 @@ export async function takeOverTopics(
     const configs = { ...all[role], ...reset, [origin]: null }
     await alterConfigs(core, { resources: [{ type: 'topic', name: topic, configs }] }, options)
     if (copied !== undefined) await copyUnschedulable(context, copied)
-    urgentLog(core.env).warn('the queue has taken over an existing topic', { queue: name, topic })
+    core.env.log.warn('the queue has taken over an existing topic', { queue: name, topic })
   }
   if (!roles.includes('normal')) return
   await settleOne(core, `opening queue ${name}`, options, async () => {

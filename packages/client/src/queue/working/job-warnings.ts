@@ -10,8 +10,6 @@ const pauseMs = 10_000
 
 export class JobWarnings {
   readonly #log: Logger
-  /** For dead and postponed jobs, which are logged even if the client has no logger. */
-  readonly #urgentLog: () => Logger
   readonly #queue: string
   readonly #hasListener: () => boolean
   /** Each has its own, so that many retries cannot hide a dead job. */
@@ -20,7 +18,6 @@ export class JobWarnings {
   constructor({ env }: ClientCore, queue: string, hasListener: () => boolean) {
     const throttle = (): LogThrottle => new LogThrottle(env.clock, pauseMs)
     this.#log = env.log
-    this.#urgentLog = env.lastResortLog ?? (() => env.log)
     this.#queue = queue
     this.#hasListener = hasListener
     this.#throttles = { failed: throttle(), dead: throttle(), postponed: throttle() }
@@ -44,14 +41,13 @@ export class JobWarnings {
         ? 'a job has failed and is now a dead letter'
         : 'an attempt of a job has failed'
       const job = { queue: this.#queue, job: name, jobId: id, attempt: attemptsMade + 1 }
-      const log = isDead ? this.#urgentLog() : this.#log
-      log.warn(message, { ...job, stack: stackText(fields) ?? errorText(fields), suppressed })
+      this.#log.warn(message, { ...job, stack: stackText(fields) ?? errorText(fields), suppressed })
     })
   }
 
   postponed({ message }: Pick<Error, 'message'>): void {
     this.#throttles.postponed.log(suppressed =>
-      this.#urgentLog().warn(message, { queue: this.#queue, suppressed }),
+      this.#log.warn(message, { queue: this.#queue, suppressed }),
     )
   }
 }

@@ -1,0 +1,83 @@
+// Logs a failure that is retried, once it has outlasted a fail-over: with its cause and remedy,
+// then rarely, and once when it ends. It has no timer, because each failed attempt reports to it.
+
+import type { LogFields } from '@klamm/base/env'
+import type { ClientEnv } from './env.ts'
+import { KafkaError } from './errors.ts'
+
+/** Longer than a leader's change or a broker's restart, which need no attention. */
+const lastingSeconds = 10
+
+const repeatMs = 5 * 60_000
+
+/** Work that has not failed for this long was given up. It is longer than an attempt to connect. */
+const abandonedMs = 15_000
+
+/** By error code. The first match applies. */
+const remedies: readonly (readonly [RegExp, string])[] = [
+  [
+    /^ERR_(CONNECTION|PROTOCOL|REQUEST_TIMEOUT)/,
+    'check that the brokers run and can be reached, and the options `brokers`, `ssl` and `sasl`',
+  ],
+  [/^UNKNOWN_TOPIC/, 'check the name, or create it'],
+  [/AUTHORIZATION/, 'check the ACLs of this user'],
+  [/SASL/, 'check the option `sasl`'],
+  [/^NOT_ENOUGH_REPLICAS/, 'start the brokers that are down, or check min.insync.replicas'],
+  [/^KAFKA_STORAGE_ERROR/, "check the brokers' disks and their free space"],
+  [/^UNSTABLE_OFFSET_COMMIT/, 'end the open transaction that has offsets of this group'],
+  [/^/, "check the brokers' health and logs"],
+]
+
+/** What fails and recovers on its own, such as a partition. */
+type Part = string | number
+
+export class LastingProblem {
+  readonly #env: Pick<ClientEnv, 'clock' | 'log'>
+  readonly #activity: string
+  readonly #fields: LogFields | undefined
+  /** The monotonic times of each part's first and last failure. Undefined while none fails. */
+  #failing: Map<Part, { readonly sinceMs: number; readonly lastMs: number }> | undefined
+  #warnedMs: number | undefined
+
+  /** `activity` is the subject of the lines, such as `sending messages`. */
+  constructor(env: Pick<ClientEnv, 'clock' | 'log'>, activity: string, fields?: LogFields) {
+    this.#env = env
+    this.#activity = activity
+    this.#fields = fields
+  }
+
+  /** `cause` is an error or an error code. `spentMs` is how long the attempt has waited in vain. */
+  failed(cause: unknown, part: Part = '', spentMs = 0): void {
+    const code = KafkaError.is(cause) ? cause.code : typeof cause === 'string' ? cause : ''
+    if (code === 'ERR_CLOSED' || code === 'ERR_ABORTED') return
+    const lastMs = this.#env.clock.monotonicMs()
+    const startMs = lastMs - spentMs
+    this.#failing ??= new Map()
+    const known = this.#failing.get(part)
+    const sinceMs = known && startMs - known.lastMs < abandonedMs ? known.sinceMs : startMs
+    this.#failing.set(part, { sinceMs, lastMs })
+    const seconds = Math.round((lastMs - sinceMs) / 1_000)
+    if (seconds < lastingSeconds || lastMs - (this.#warnedMs ?? -Infinity) < repeatMs) return
+    this.#warnedMs = lastMs
+    const why = cause instanceof Error ? cause.message : String(cause)
+    const remedy = remedies.find(([codes]) => codes.test(code))?.[1]
+    const failing = [...this.#failing.keys()].slice(0, 10).join()
+    const message = `${this.#activity} has been failing for ${seconds} s: ${why}; ${remedy}`
+    this.#env.log.warn(message, { ...this.#fields, code, ...(failing && { failing }) })
+  }
+
+  succeeded(part: Part = ''): void {
+    if (this.#failing === undefined) return
+    const nowMs = this.#env.clock.monotonicMs()
+    this.#failing.delete(part)
+    for (const [other, { lastMs }] of this.#failing) {
+      // An attempt that hangs reports only at its timeout, and must not count as a success.
+      if (nowMs - lastMs < repeatMs) return
+      this.#failing.delete(other)
+    }
+    // As a warning, so that it reaches every log that has the problem.
+    if (this.#warnedMs !== undefined)
+      this.#env.log.warn(`${this.#activity} is no longer failing`, this.#fields)
+    this.#failing = this.#warnedMs = undefined
+  }
+}
