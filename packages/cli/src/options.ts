@@ -114,10 +114,12 @@ export type ConnectionOptions = Pick<
 >
 
 /** Imports the client lazily, because starting a cluster does not need it. */
-async function kafkaOf(options: ConnectionOptions): Promise<Kafka> {
+async function kafkaOf(command: Command, options: ConnectionOptions): Promise<Kafka> {
   const { Kafka } = await import('@klamm/client')
   collectByAllMemory()
-  return new Kafka(await clientOptionsOf(options))
+  // Only the client knows that a setting will not last, or that a retry changes the order.
+  const warns = / (queue|subscription) /.test(nameOf(command))
+  return new Kafka({ ...(await clientOptionsOf(options)), logger: warns ? 'warn' : 'silent' })
 }
 
 export async function clientOptionsOf(options: ConnectionOptions): Promise<KafkaOptions> {
@@ -165,7 +167,7 @@ export async function withAdmin<T>(
   const { atTarget } = await import('./target.ts')
   const { connect } = await import('./connect.ts')
   return await atTarget(command, async options => {
-    const kafka = await kafkaOf(options)
+    const kafka = await kafkaOf(command, options)
     await using admin = kafka.admin()
     await connect(admin, { ...options, ...how })
     return await use(admin, options, kafka)
