@@ -221,6 +221,7 @@ function planOf(response: Survivor, survivors: readonly Survivor[]): RecoveryPla
   }))
   const address = brokers.find(each => each.brokerId === brokerId)?.address ?? ''
   const givenUp = brokers.filter(each => each.brokerId !== brokerId)
+  // The broker lists voters first, and a replacement may take a vote away between two plans.
   givenUp.sort((a, b) => a.brokerId - b.brokerId)
   const losses = response.losses as RecoveryPlan['losses']
   return {
