@@ -3,12 +3,14 @@
 
 import { nodeClock } from '../default-env.ts'
 import { Admin, type AdminConfig } from './admin/admin.ts'
+import { withBoundMethods } from './bound-methods.ts'
 import { logLevel } from './constants.ts'
 import { Consumer } from './consumer/consumer.ts'
 import type { ConsumerConfig } from './consumer/run-config.ts'
 import { consoleLogCreator, createLogger, type Logger } from './logger.ts'
 import type { KafkaConfig, Shared } from './options.ts'
 import { Producer, type ProducerConfig } from './producer/producer.ts'
+import { warnOfUnknownOptions } from './unknown-options.ts'
 
 /** KafkaJS's entry point: creates producers, consumers and admin clients. */
 export class Kafka {
@@ -22,21 +24,25 @@ export class Kafka {
     const { env, logLevel: level = logLevel.INFO, logCreator = consoleLogCreator } = config
     const clock = env?.clock ?? nodeClock
     this.#shared = { config, clock, logger: createLogger({ clock, level, logCreator }) }
+    warnOfUnknownOptions(this.#shared.logger, 'Kafka', config)
   }
 
   /** Creates a producer, which is not connected yet. */
   producer(config: ProducerConfig = {}): Producer {
-    return new Producer(this.#shared, config)
+    warnOfUnknownOptions(this.#shared.logger, 'producer', config)
+    return withBoundMethods(new Producer(this.#shared, config))
   }
 
   /** Creates a consumer, which is not connected yet. */
   consumer(config: ConsumerConfig): Consumer {
-    return new Consumer(this.#shared, config)
+    warnOfUnknownOptions(this.#shared.logger, 'consumer', config)
+    return withBoundMethods(new Consumer(this.#shared, config))
   }
 
   /** Creates an admin client, which is not connected yet. */
   admin(config: AdminConfig = {}): Admin {
-    return new Admin(this.#shared, config)
+    warnOfUnknownOptions(this.#shared.logger, 'admin', config)
+    return withBoundMethods(new Admin(this.#shared, config))
   }
 
   /** Returns the root logger. */

@@ -53,7 +53,11 @@ export const reportsGaps = Symbol('reportsGaps')
 /** A run option for pipelines: whether the last error was not caused by the batch's messages. */
 export const isTransactionFailure = Symbol('isTransactionFailure')
 
+/** A run option for an `eachBatch` that traces each message itself, in place of the batch. */
+export const tracesMessages = Symbol('tracesMessages')
+
 export interface InternalRunOptions<K, V> extends RunOptions<K, V> {
+  readonly [tracesMessages]?: boolean
   readonly [reportsGaps]?: boolean
   readonly [isTransactionFailure]?: () => boolean
 }
@@ -259,7 +263,8 @@ export class RunLoop<K, V> {
         fetch.done(nextOffset, owned.reader.leaderEpoch)
       },
     }
-    if (!consumerProcess.hasSubscribers || batch.length === 0) return eachBatch(batch, context)
+    const isTraced = consumerProcess.hasSubscribers && !this.#run[tracesMessages]
+    if (!isTraced || batch.length === 0) return eachBatch(batch, context)
     const event = this.#event(batch, batch.messages)
     const handle = async (): Promise<unknown> => eachBatch(batch, context)
     return consumerProcess.tracePromise(() => event.around(handle), event)

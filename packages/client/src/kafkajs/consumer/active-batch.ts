@@ -5,6 +5,7 @@ import type { Consumer as OurConsumer } from '../../consumer/consumer.ts'
 import { EventLoopYielder } from '../../consumer/delivery/event-loop-yielder.ts'
 import type { BatchContext } from '../../consumer/delivery/run-loop.ts'
 import type { Batch as OurBatch } from '../../consumer/message.ts'
+import type { ClientCore } from '../../core.ts'
 import { KafkaError } from '../../errors.ts'
 import type { ConsumerPayloads } from '../event-payloads.ts'
 import type { Events } from '../events.ts'
@@ -14,6 +15,8 @@ import type { ConsumerRunConfig, Offsets } from './run-config.ts'
 
 export interface WorkDependencies {
   readonly consumer: OurConsumer
+  readonly core: Pick<ClientCore, 'clientId' | 'diagnostics'>
+  readonly groupId: string
   readonly clock: Clock
   readonly progress: Progress
   readonly events: Events<ConsumerPayloads>
@@ -54,6 +57,18 @@ export class ActiveBatch {
 
   canContinue(): boolean {
     return this.isRunning() && !this.isStale() && !this.#isPausedNow()
+  }
+
+  /** Calls the handler of the message at `index`, in a span of its own if tracing is on. */
+  traced(index: number, handler: () => Promise<void>): Promise<void> {
+    const { core, groupId } = this.#deps
+    const { consumerProcess } = core.diagnostics
+    const message = this.#batch.messages[index]
+    if (!consumerProcess.hasSubscribers || message === undefined) return handler()
+    const { topic, partition, offset } = message
+    const place = { clientId: core.clientId, groupId, topic, partition, offset }
+    const event = { ...place, messages: [message], around: <T>(work: () => T): T => work() }
+    return consumerProcess.tracePromise(() => event.around(async () => handler()), event)
   }
 
   /** Marks all messages up to and including the offset as processed. */
@@ -118,8 +133,8 @@ export class ActiveBatch {
   }
 
   /**
-   * Commits offsets after each batch as KafkaJS does, but does not wait for the commit. A failed
-   * commit is reported through an event.
+   * Commits offsets after each batch as KafkaJS does, but does not wait for the commit. The next
+   * commit makes up for a failed one, and the consumer logs failures that last.
    */
   commitInBackground(): void {
     const { config, consumer } = this.#deps

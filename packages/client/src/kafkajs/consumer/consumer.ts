@@ -19,6 +19,7 @@ import { NetworkEvents } from '../network-events.ts'
 import { brokersOf, openClient, type Shared } from '../options.ts'
 import { foreverMs, type RetryOptions, retried, totalBackoffMs } from '../retries.ts'
 import { asKafkaJsError, translated } from '../translation.ts'
+import { warnOfUnknownOptions } from '../unknown-options.ts'
 import { assignorOf, PartitionAssigners } from './assigners.ts'
 import { createCluster } from './cluster.ts'
 import { fetchObserver } from './consumer-events.ts'
@@ -124,6 +125,7 @@ export class Consumer {
         'cannot subscribe while the consumer is running: stop it first',
       )
     }
+    warnOfUnknownOptions(this.#logger, 'subscribe', subscription)
     const { fromBeginning = false } = subscription
     const topics = 'topics' in subscription ? subscription.topics : [subscription.topic]
     if (!Array.isArray(topics)) throw new KafkaJSNonRetriableError('topics must be an array')
@@ -149,10 +151,13 @@ export class Consumer {
     if (config.eachMessage === undefined && config.eachBatch === undefined) {
       throw new KafkaJSNonRetriableError('run requires an eachMessage or eachBatch handler')
     }
+    warnOfUnknownOptions(this.#logger, 'run', config)
+    if (config.eachMessage && config.eachBatch)
+      this.#logger.warn('run() ignores eachBatch, because it also has eachMessage')
     // Suppose that a message handler calls `stop` and then awaits `run`. The stopped consumer stays
     // in the group until the handler returns. Meanwhile `run` waits for a new consumer to join the
     // group, and the stopped consumer blocks that rebalance. To avoid this deadlock, close the
-    // stopped consumer without waiting for the handler.
+    // stopped consumer without waiting for the handler. The caller of `stop` gets any error.
     this.#stopped?.stopWithoutCaller(foreverMs).catch(() => {})
     // Avoid any unnecessary await: applications call `seek` right after calling `run`, and `seek`
     // throws if the `Session` has not been created yet.

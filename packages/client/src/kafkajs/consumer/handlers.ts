@@ -1,7 +1,11 @@
 // Runs KafkaJS handlers on the batches of Klamm's own consumer. The steps before and after each
 // handler call are the same as in KafkaJS, and in the same order.
 
-import type { BatchContext, RunOptions } from '../../consumer/delivery/run-loop.ts'
+import {
+  type BatchContext,
+  type InternalRunOptions,
+  tracesMessages,
+} from '../../consumer/delivery/run-loop.ts'
 import type { Batch as OurBatch } from '../../consumer/message.ts'
 import { KafkaError } from '../../errors.ts'
 import type { ConsumerPayloads } from '../event-payloads.ts'
@@ -11,12 +15,13 @@ import type { EachBatchHandler, EachMessageHandler } from './run-config.ts'
 
 type Handle = (batch: OurBatch, work: ActiveBatch, given: Batch) => Promise<void>
 
-export function runOptions(deps: WorkDependencies): RunOptions<Buffer, Buffer> {
+export function runOptions(deps: WorkDependencies): InternalRunOptions<Buffer, Buffer> {
   const { eachMessage, eachBatch, partitionsConsumedConcurrently: concurrency } = deps.config
   const handle =
     eachMessage === undefined ? eachBatchRunner(deps, eachBatch) : eachMessageRunner(eachMessage)
   return {
     concurrency,
+    [tracesMessages]: eachMessage !== undefined,
     eachBatchAutoResolve: false,
     eachBatch: (batch, context) => onBatch(deps, handle, batch, context),
   }
@@ -53,7 +58,7 @@ function eachMessageRunner(eachMessage: EachMessageHandler): Handle {
     const { heartbeat, pause } = work
     for (const [index, message] of messages.entries()) {
       if (!work.canContinue()) return
-      await eachMessage({ topic, partition, message, heartbeat, pause })
+      await work.traced(index, () => eachMessage({ topic, partition, message, heartbeat, pause }))
       work.resolve(ours.messages[index]?.offset ?? ours.lastOffset)
       await work.messageDone()
     }

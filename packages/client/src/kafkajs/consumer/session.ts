@@ -104,10 +104,12 @@ export class Session {
     const { core, events, run: config } = this.#options
     const { consumer, progress } = this
     const { clock } = core.env
-    const run = runOptions({ consumer, progress, events, config, clock })
+    const { groupId } = this.#options.consumer
+    const run = runOptions({ core, groupId, consumer, progress, events, config, clock })
     for (;;) {
       events.emit('consumer.connect', null)
       const running = consumer.run(run)
+      // The error is handled below.
       this.#idle = running.catch(() => {})
       try {
         await running

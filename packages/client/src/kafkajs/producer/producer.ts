@@ -111,7 +111,7 @@ export class Producer implements Sender {
 
   send(record: ProducerRecord): Promise<RecordMetadata[]> {
     const { topic, messages, ...settings } = record
-    return this.sendBatch({ ...settings, topicMessages: [{ topic, messages }] })
+    return this.#send({ ...settings, topicMessages: [{ topic, messages }] }, undefined)
   }
 
   sendBatch(batch: ProducerBatch): Promise<RecordMetadata[]> {
