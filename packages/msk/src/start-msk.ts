@@ -155,7 +155,7 @@ export async function startMskWith(
   const { caFile, keystore } = await ensureCertificates(home, clock.wallMs())
   const { storeUnsupported, strict } = rest
   const admins = adminUsers(rest.admins, keys, secrets, log)
-  const inputs = { keystore, keysFile, admins, checksRegion: strict }
+  const inputs = { keystore, keysFile, admins, strict }
   const objectsOf = (id: string): string => join(home, 'objects', id)
   const specOf: Services['specOf'] = (state, cluster) =>
     provisionSpecOf(state, cluster, {

@@ -110,7 +110,8 @@ function handlerOf(serve: Serve) {
       return {
         throttleTimeMs: 0,
         errorCode: errorCodes.NONE,
-        errorMessage: null,
+        // Without an error, the message is a warning. Clients before 0.7.0 ignore it.
+        errorMessage: needs.staticConfigs.get('klamm.queue.warning') ?? null,
         partitionCount,
         body,
         data,

@@ -171,6 +171,10 @@ function topicResponse(
   if (shouldAutoCreate(needs, asking.request, name)) {
     if (!mayCreate(asking.access, name)) return missing(name, zeroUuid, refusal)
     needs.topicsOnDemand.ensure(name)
+    const layers = brokerLayers(image, needs.brokerId, needs.staticConfigs)
+    const isRetriable = isTrue(brokerValue('klamm.auto.create.topics.retriable', layers))
+    if (isRetriable && !needs.topicsOnDemand.wasRefused(name))
+      return missing(name, zeroUuid, 'LEADER_NOT_AVAILABLE')
   }
   return missing(name, zeroUuid, 'UNKNOWN_TOPIC_OR_PARTITION')
 }

@@ -19,8 +19,8 @@ export interface BrokerInputs {
   readonly keysFile: string | undefined
   /** The names of the super users. */
   readonly admins: readonly string[]
-  /** Whether IAM signatures must be for the cluster's region. */
-  readonly checksRegion: boolean
+  /** Whether IAM signatures must be for the cluster's region, and queues cause a warning. */
+  readonly strict: boolean
   /** The URL of the cluster's object store, which only the storage mode TIERED uses. */
   readonly objectsUrl: string
   readonly users: readonly { readonly name: string; readonly password: string }[]
@@ -28,6 +28,10 @@ export interface BrokerInputs {
 
 /** Restore points keep deleted records in the store, and a tier needs only the newest. */
 const pointRetentionMs = 3_600_000
+
+const queueWarning =
+  'this queue uses a job store, which Amazon MSK does not have: delays, steps and subscriptions ' +
+  'fail there, and with Kafka 3 every queue does. Store jobs in a Klamm cluster'
 
 const listenerKinds: Readonly<Record<Listener, Omit<Access['listeners'][number], 'port'>>> = {
   PLAINTEXT: { protocol: 'PLAINTEXT' },
@@ -51,7 +55,7 @@ export function provisionSpecOf(
   const { jmxExporter, nodeExporter } = settings.openMonitoring?.prometheus ?? {}
   const iam = inputs.keysFile === undefined ? { anyKey: true as const } : { keys: inputs.keysFile }
   const superUsers = inputs.admins.map(name => `User:${name}`).join(';')
-  const checksRegion = inputs.checksRegion && listeners.includes('IAM')
+  const checksRegion = inputs.strict && listeners.includes('IAM')
   return {
     name: cluster.id,
     network: { subnets: Object.fromEntries(zoneIds.map(zone => [zone, `${brokerHost}/32`])) },
@@ -77,6 +81,7 @@ export function provisionSpecOf(
       ...configsOf(state, settings),
       ...(superUsers !== '' && { 'super.users': superUsers }),
       ...(checksRegion && { 'sasl.iam.region': regionOf(cluster.arn) }),
+      ...(inputs.strict && { 'klamm.queue.warning': queueWarning }),
     },
     users: listeners.includes('SCRAM') ? [...inputs.users] : [],
   }

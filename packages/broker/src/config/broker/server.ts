@@ -19,6 +19,15 @@ export const serverConfigs = {
     doc: 'Whether a missing topic is created automatically when a client requests its metadata.',
     update: 'clusterWide',
   },
+  'klamm.auto.create.topics.retriable': {
+    type: 'boolean',
+    default: 'false',
+    doc: 'Whether the metadata of a topic that is being created automatically has the error LEADER_NOT_AVAILABLE, as in Kafka with ZooKeeper, instead of UNKNOWN_TOPIC_OR_PARTITION. KafkaJS retries only the former.',
+  },
+  'klamm.queue.warning': {
+    type: 'string',
+    doc: 'A warning that clients log when they use a job store. A strict MSK server sets it.',
+  },
   'allowed.connections': {
     type: 'list',
     default: '',

@@ -45,6 +45,9 @@ interface Pending {
   readonly reject: (error: unknown) => void
 }
 
+/** The queues that have logged the brokers' `klamm.queue.warning`. */
+const warned = new WeakSet<ClientCore>()
+
 export class Leaders implements Disposable {
   readonly core: ClientCore
   readonly polls: Polls
@@ -150,6 +153,10 @@ export class Leaders implements Disposable {
       if (response.partitionCount > this.#count) {
         this.#reportedCount = Math.max(this.#reportedCount, response.partitionCount)
         core.metadata.invalidate(topic)
+      }
+      if (response.errorCode === 0 && response.errorMessage && !warned.has(core)) {
+        warned.add(core)
+        core.env.log.warn(response.errorMessage, { queue: this.name })
       }
       if (response.errorCode === 0) return resultOf(response) as T
       const where = { topic, partition, brokerId: leaderId }
