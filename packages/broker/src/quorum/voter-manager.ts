@@ -78,8 +78,10 @@ export class VoterManager implements Disposable {
     const next = nextChange(status(), brokers(), clock.monotonicMs())
     if (next === undefined) return
     // A rejected change (for example, while another is pending) is retried at the next check.
-    if (change(next).ok)
-      log.warn('changing the quorum voters', { change: next.kind, ...next.voter })
+    if (!change(next).ok) return
+    // A cluster that grows adds voters. One is removed only after the loss of its disk.
+    const level = next.kind === 'addVoter' ? 'info' : 'warn'
+    log[level]('changing the quorum voters', { change: next.kind, ...next.voter })
   }
 }
 

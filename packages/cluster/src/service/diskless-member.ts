@@ -30,7 +30,7 @@ import { clientSockets, clusterNetwork } from './routes.ts'
 import { serviceClient } from './service-client.ts'
 
 /** How `ready` polls: the time for an attempt, the pause, and when it logs why it waits, in ms. */
-const waitingMs = { attempt: 5_000, pause: 200, firstLog: 3_000, nextLog: 30_000 }
+const waitingMs = { attempt: 5_000, pause: 200, firstLog: 14_000, nextLog: 30_000 }
 
 /** How often a process looks whether the one that served the metrics port has exited, in ms. */
 const portRetryMs = 1_000

@@ -60,10 +60,11 @@ export interface HostIds {
 }
 
 /**
- * How long a broker that is not ready waits before it first logs which brokers it is waiting for,
- * how much later an open broker has found the cause, and the interval between further lines, in ms.
+ * The pauses before the lines in which a broker that is not ready logs what it waits for, in ms. By
+ * the second line, an open broker has found the cause. Instances never start at the same moment, so
+ * the first two lines are no warnings.
  */
-const waitingLogMs = { first: 3_000, diagnosis: 2_500, next: 30_000 }
+const waitingLogMs = { first: [3_000, 2_500, 9_500], next: 30_000 }
 
 /** How long `ready` waits for the other voters of a new cluster, and the poll interval, in ms. */
 const firstVotersMs = { most: 10_000, poll: 10 }
@@ -316,7 +317,7 @@ export class HostBroker {
       this.#waitingLog?.cancel()
       if (!ended.aborted) this.#fail(error)
     })
-    this.#logWaiting(waitingLogMs.first)
+    this.#logWaiting(0)
   }
 
   async #whenServing(): Promise<void> {
@@ -366,13 +367,13 @@ export class HostBroker {
     return missing === '' ? undefined : `waiting for a majority of the voters${missing}`
   }
 
-  #logWaiting(delayMs: number): void {
-    this.#waitingLog = nodeClock.setTimer(delayMs, () => {
+  #logWaiting(count: number): void {
+    this.#waitingLog = nodeClock.setTimer(waitingLogMs.first[count] ?? waitingLogMs.next, () => {
       if (this.#broker?.isServing) return
       const reason = this.#waitingFor()
-      if (reason !== undefined) this.#log.warn('the broker is not ready', { reason })
-      const isDiagnosisDue = delayMs === waitingLogMs.first && this.#broker !== undefined
-      this.#logWaiting(isDiagnosisDue ? waitingLogMs.diagnosis : waitingLogMs.next)
+      const level = count < 2 ? 'info' : 'warn'
+      if (reason !== undefined) this.#log[level]('the broker is not ready', { reason })
+      this.#logWaiting(count + 1)
     })
   }
 
