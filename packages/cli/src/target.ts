@@ -2,9 +2,16 @@
 
 import { addressText } from '@klamm/base/env'
 import { type Command, InvalidArgumentError } from 'commander'
+import { warn } from './config-file.ts'
 import { PeerPortFound } from './connect.ts'
 import type { GlobalOptions } from './options.ts'
 import { brokerCredentialsVariable } from './variables.ts'
+
+/**
+ * The commands on an application's data. Those on a cluster, such as `cluster health --wait`, must
+ * not take the development broker for one that is down or still starting.
+ */
+const workspaceCommands = /^(queue|console|subscription|topic|group|produce|consume|explain|txn)$/
 
 /**
  * Runs `attempt`, which must begin with `connect`, with the options that the command connects with.
@@ -21,9 +28,11 @@ export async function atTarget<Options extends GlobalOptions, T>(
     (options.peers ?? options.commandConfig) === undefined
   let group = command
   while (group.parent?.parent) group = group.parent
-  if (isDefault && ['queue', 'console'].includes(group.name())) {
+  if (isDefault && workspaceCommands.test(group.name())) {
     const { workspaceTarget } = await import('./workspace-target.ts')
     const found = await workspaceTarget(options, cleanup)
+    if (found.brokers !== undefined && !['queue', 'console'].includes(group.name()))
+      warn(`nothing listens at ${options.brokers}: using .klamm-dev of this workspace`)
     options = await firstChoice(command, { ...options, ...found })
   }
   try {

@@ -23,7 +23,7 @@ export async function workspaceTarget(
   const dataDirectory = named || findDevelopmentDirectory(host.cwd(), warn)
   if (!existsSync(dataDirectory)) return {}
   if (!(await isRefused(brokers))) {
-    const advice = `for the jobs of this workspace, pass --data-directory ${dataDirectory}`
+    const advice = `for the jobs and topics of this workspace, pass --data-directory ${dataDirectory}`
     if (!named) warn(`using the cluster at ${brokers}; ${advice}`)
     return {}
   }

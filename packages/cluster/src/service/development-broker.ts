@@ -5,7 +5,7 @@ import { closeSync, existsSync, fstatSync, openSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { backgroundClock } from '@klamm/base/clock'
 import { ConfigError, type Timer } from '@klamm/base/env'
-import { defaultLog } from './default-log.ts'
+import { defaultLog, writeDevelopmentLog } from './default-log.ts'
 import {
   createIgnored,
   developmentDoubt,
@@ -25,7 +25,7 @@ const checkEveryMs = 500
 /** Rejects with ConfigError. */
 export async function startInDevelopment(): Promise<ServiceBroker> {
   checkAllowed()
-  const log = defaultLog()
+  const log = defaultLog(writeDevelopmentLog)
   const dataDirectory = findDevelopmentDirectory(process.cwd(), text => log.warn(text))
   createIgnored(dataDirectory)
   const doubt = emptyDirectoryProblem(process.env) ?? developmentDoubt(process.env)

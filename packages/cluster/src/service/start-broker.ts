@@ -13,8 +13,8 @@ import type { SchemaRegistryOptions } from '@klamm/node/config/registry-option'
 import { readEnvironment, type Variables } from '@klamm/node/settings/broker-environment'
 import { type BrokerSettings, brokerSettings } from '@klamm/node/settings/broker-settings'
 import { disklessSettings } from '@klamm/node/settings/diskless-settings'
-import { writeDefaultLog } from './default-log.ts'
-import { developmentName } from './development-directory.ts'
+import { writeDefaultLog, writeDevelopmentLog } from './default-log.ts'
+import { developmentDoubt, developmentName } from './development-directory.ts'
 import { directoryWarning } from './directory-warnings.ts'
 import type { BrokerMode } from './host-launch.ts'
 import { LifecycleRunner } from './lifecycle-runner.ts'
@@ -187,7 +187,8 @@ export async function startMember(
   checkOptions(given)
   const declared = (): ServiceSettings => settingsOf(given, isOnDemand)
   const { refusesDoubtfulDirectory } = declared()
-  const onLog = logger === undefined ? writeDefaultLog : logWriter(logger)
+  const byDefault = development ? writeDevelopmentLog : writeDefaultLog
+  const onLog = logger === undefined ? byDefault : logWriter(logger)
   const quietLevels: unknown[] = ['error', 'silent']
   const isQuiet = quietLevels.includes(options.logLevel ?? env.KLAMM_BROKER_LOG_LEVEL)
   const environment = readEnvironment(env, warning => {
@@ -223,7 +224,7 @@ export async function startMember(
   const settings = { ...checked, dataDirectory: resolve(checked.dataDirectory) }
   const fields = settings.brokerId === undefined ? {} : { broker: settings.brokerId }
   const log = createLogger({ ...logging, level: settings.logLevel, fields })
-  logDirectory(checked.dataDirectory, log)
+  logDirectory(checked.dataDirectory, log, !!development && !!developmentDoubt(env))
   if (settings.join?.length) warnOfJoin(environment.marks, true, log)
   if (mode === 'inline' && settings.backup?.restoreIfEmpty) {
     log.warn(
@@ -266,8 +267,9 @@ async function problemOf(hook: () => unknown): Promise<string | undefined> {
   }
 }
 
-function logDirectory(given: string, log: Logger): void {
-  log.info('using the data directory', { path: resolve(given) })
+/** `isNamed`: a warning has named the directory already. */
+function logDirectory(given: string, log: Logger, isNamed: boolean): void {
+  if (!isNamed) log.info('using the data directory', { path: resolve(given) })
   const warning = directoryWarning(given, process.cwd())
   if (warning !== undefined) log.warn(warning)
   if (process.env.NEXT_PHASE === 'phase-production-build') {
