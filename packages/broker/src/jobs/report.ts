@@ -30,6 +30,7 @@ function jobsOf(store: Store): NonNullable<JobStoreReport['jobs']> {
     missed: missed?.count ?? 0,
     missedAt: missed?.at,
     isFull,
+    minLag: (store.meta.subscription?.jobs ?? 0) + (store.refusedReads?.size ?? 0),
     nowMs,
   }
   return {

@@ -183,6 +183,8 @@ export interface JobStoreReport {
       readonly missed: number
       readonly missedAt: number | undefined
       readonly isFull: boolean
+      /** A lower bound of the lag: the leader does not count the events that it has not read. */
+      readonly minLag?: number
       readonly nowMs: number
     }
     /** The waiting jobs whose version is above that of all connected workers. */

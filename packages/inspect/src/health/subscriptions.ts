@@ -5,12 +5,13 @@ import type { InvalidJobs } from '@klamm/protocol/job-holds'
 import { type PassedOver, subscriptionNoticeMs } from '@klamm/protocol/subscriptions'
 import { counted } from '../state/core/counts.ts'
 
-/** A broker's report has only the required fields. */
-type Facts = Pick<SubscriptionInfo, 'missed' | 'missedAt' | 'isFull'> & Partial<SubscriptionInfo>
+/** A broker's report has `minLag` in place of `lag`, and no partitions. */
+type Facts = Pick<SubscriptionInfo, 'missed' | 'missedAt' | 'isFull'> &
+  Partial<SubscriptionInfo> & { readonly minLag?: number }
 
 /** Each text continues after the subscription's name and a colon. */
 export function subscriptionProblems(facts: Facts, nowMs: number): string[] {
-  const { missed, missedAt = nowMs, isFull, lag, unread, workers, partitions } = facts
+  const { missed, missedAt = nowMs, isFull, lag, minLag = 0, workers, partitions } = facts
   const { skipped, reset, unreadable, lacksNames, passedOver, forgotten, heldKeys } = facts
   const isRecent = (at: number): boolean => nowMs - at < subscriptionNoticeMs
   const problems: string[] = []
@@ -49,8 +50,12 @@ export function subscriptionProblems(facts: Facts, nowMs: number): string[] {
       'it has as many unfinished jobs as it may have, so the events of all keys wait in the topic. Look for a key whose first job fails or is slow, and for jobs that sleep.',
     )
   }
-  if (workers === 0 && unread && lag === unread)
-    problems.push(`no worker is connected, and it has ${counted(unread, 'unread event')}.`)
+  if (workers === 0 && (lag ?? minLag) > 0) {
+    const backlog = `${lag === undefined ? 'at least ' : ''}${counted(lag ?? minLag, 'event')}`
+    problems.push(
+      `no worker is connected, and it has a backlog of ${backlog}. Start its service before the topic's retention ends, or delete the subscription.`,
+    )
+  }
   if (partitions?.length === 0) problems.push('its topic does not exist.')
   return problems
 }

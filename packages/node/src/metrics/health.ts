@@ -138,8 +138,10 @@ export function clusterHealth(states: readonly NodeState[]): ClusterHealth {
 function storeWarnings({ jobStores = [] }: NodeReport): string[] {
   return jobStores.flatMap(({ topic, jobs }) => {
     if (jobs === undefined) return []
-    const [name, { subscription }] = [queueNameOf(topic), jobs]
-    const problems = subscription ? subscriptionProblems(subscription, subscription.nowMs) : []
+    const [name, { subscription, workers }] = [queueNameOf(topic), jobs]
+    const problems = subscription
+      ? subscriptionProblems({ ...subscription, workers }, subscription.nowMs)
+      : []
     return [...problems.map(text => `subscription ${name}: ${text}`), ...queueWarnings(name, jobs)]
   })
 }

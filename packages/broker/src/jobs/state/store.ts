@@ -208,6 +208,8 @@ export interface Store extends Omit<StoreOptions, 'rules'> {
   readonly watchers: Watchers
   /** For a subscription, by partition of its topic: the monotonic time since which reads fail. */
   readFailures?: ReadonlyMap<number, number> | undefined
+  /** For a subscription: the partitions of its topic whose next event it has not taken in time. */
+  refusedReads?: ReadonlySet<number> | undefined
   /** For `passed-over.ts`: a copy of its rows, once they were read. */
   periods?: Period[]
   /** For `builds.ts`: the monotonic times of each build's first and last heartbeat in a row. */

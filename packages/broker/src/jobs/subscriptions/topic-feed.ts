@@ -47,6 +47,7 @@ export class TopicFeed implements LeaderPart {
     if (this.#reader !== undefined) this.#services.release(this.#reader)
     this.#reader = undefined
     this.#leader.store.readFailures = undefined
+    this.#leader.store.refusedReads = undefined
   }
 
   #follow(own: Subscription): void {

@@ -39,6 +39,8 @@ export class TopicReader implements AsyncDisposable {
   readonly #queue: string
   /** See `Store.readFailures`. */
   readonly #failures = new Map<number, number>()
+  /** See `Store.refusedReads`. */
+  readonly #refused = new Set<number>()
   /** The start of each partition's log, as of its last fetch. */
   readonly #starts: number[] = []
   #readsLate = false
@@ -56,6 +58,7 @@ export class TopicReader implements AsyncDisposable {
   start(): this {
     const { leaders } = this.#requests.source
     this.#leader.store.readFailures = this.#failures
+    this.#leader.store.refusedReads = this.#refused
     const known = [...this.#own.offsets.keys()]
     for (const brokerId of new Set(leaders.map(each => each.brokerId))) {
       const partitions = known.filter(each => leaders[each]?.brokerId === brokerId)
@@ -119,7 +122,10 @@ export class TopicReader implements AsyncDisposable {
     // The first partition can fill the response.
     partitions.push(...partitions.splice(0, 1))
     const refused = await this.#fetchAndAdd(partitions)
-    if (refused !== undefined) await this.#until(() => this.#wants(refused), refetchMs)
+    for (const each of partitions) this.#refused.delete(each)
+    if (refused === undefined) return
+    if (refused.event !== undefined) this.#refused.add(refused.partition)
+    await this.#until(() => this.#wants(refused), refetchMs)
   }
 
   /** An unclean election may have replaced records that were read (KIP-320). */
