@@ -20,6 +20,7 @@ export const core: readonly string[] = [
 export const slow: readonly string[] = [
   'packages/base/src/node/compiled-code',
   'packages/broker/src/storage/engine/flush',
+  'packages/console/src/server/subscriptions',
   'packages/raft/src/explore',
   'packages/raft/src/mutants',
   'packages/testing/src/test-cluster/snapshots',

@@ -17,6 +17,7 @@ import type {
   PurgeRequest,
   QueueLinks,
   RecordedPurge,
+  RelatedJob,
   RelatedPage,
   RelatedRequest,
   StoreMessages,
@@ -1059,8 +1060,8 @@ export const jobParts = [
   'dependencies',
   'dependents',
 ] as const
-/** `replay` needs `klamm.version` 8. */
-export type JobPart = (typeof jobParts)[number] | 'replay'
+/** `replay` needs `klamm.version` 8, and `enqueued` a broker of 0.7.0. */
+export type JobPart = (typeof jobParts)[number] | 'replay' | 'enqueued'
 
 /** The fields from `payload` on are present if their `JobPart` was requested and the job has it. */
 export interface DescribedJob {
@@ -1116,6 +1117,7 @@ export interface DescribedJob {
   /** Without their results, which the query `dependencies` pages through. */
   readonly dependencies?: readonly JobDependency[] | undefined
   readonly dependents?: readonly FlowLink[] | undefined
+  readonly enqueued?: readonly RelatedJob[] | undefined
   /** From `find`: it has finished, and a later job in another partition has taken its id. */
   readonly isOutdated?: boolean | undefined
 }

@@ -53,7 +53,8 @@ export interface QueueFinding {
     | 'failing'
     | 'dead'
     | 'subscription'
-  /** For `subscription`: such as missed events. */
+    | 'warning'
+  /** Further health warnings. The kinds `subscription` and `warning` have nothing else. */
   readonly problems?: readonly string[]
   /** Set for `no-workers`, `too-new` and `stuck`, and for `dying` if the queue is stuck too. */
   readonly stuck?: StuckQueue | undefined

@@ -47,7 +47,16 @@ export interface JobLink {
 /** GET /api/v1/queues/:name/job?id= -> JobDetail */
 export type { EventPosition }
 
+/** A job that an event or another job has led to. It has either a state or a note on why not. */
+export interface LinkedJob extends JobLink {
+  readonly name?: string
+  readonly state?: StoredJobState
+  readonly note?: string | undefined
+}
+
 export interface JobDetail extends ListedJob {
+  /** The jobs that it has invoked and enqueued, and why some may be missing. */
+  readonly added: { readonly items: readonly LinkedJob[]; readonly problem?: string | undefined }
   /** In a subscription: the record that became this job. */
   readonly event?: EventPosition | undefined
   readonly startedAt: number | null

@@ -34,6 +34,8 @@ export interface QueueSummary {
   readonly isBullmq?: boolean | undefined
   readonly stuck?: StuckQueue | undefined
   readonly overdue?: OverdueJobs | undefined
+  /** The health warnings that `stuck` does not cover. */
+  readonly warnings?: readonly string[] | undefined
   /** This and `throughput` only with `activity=true`. See `QueueFinding.kind`. */
   readonly failures?: 'dying' | 'failing' | undefined
   /** Null if it is unknown, as without a job store. */

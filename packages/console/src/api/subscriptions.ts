@@ -17,4 +17,16 @@ export interface SubscriptionsPage extends Page<SubscriptionState> {
   }
 }
 
+/**
+ * GET /api/v1/queues/:name/replay?from= previews what a POST with `{ from }` does. `from` is
+ * `start` or a past time in ms since the epoch, as text. The figures count offsets.
+ */
+export type ReplayPreview = Readonly<Record<'repeated' | 'skipped', number>>
+
+/** POST /api/v1/queues/:name/passed-over -> { count }. Without `events`, it applies to all. */
+export interface PassedOverRequest {
+  readonly action: 'deliver' | 'drop'
+  readonly events?: readonly string[] | undefined
+}
+
 export type { SubscriptionState }

@@ -20,11 +20,14 @@ export interface Found<T> {
 export async function acrossQueues<T>(
   c: Context<ConsoleEnv>,
   read: (queue: QueueInspector) => Promise<Found<T>>,
+  prefix = '',
 ): Promise<AcrossQueues<T>> {
   const { context } = c.var
   const hasTime = stepTimer(c)
   const after = c.req.query('cursor') ?? ''
-  const names = (await allQueues(context)).filter(name => name > after).sort()
+  const names = (await allQueues(context))
+    .filter(name => name > after && name.startsWith(prefix))
+    .sort()
   const ask = async (queue: string): Promise<Found<T> & { queue: string }> => {
     const found = await orError(
       QueueInspector.open(withShortTimeout(context.core), queue).then(read),

@@ -3,6 +3,7 @@
 import { KafkaError } from '@klamm/client'
 import type { JobOutput } from '../api/jobs.ts'
 import type { JobData } from '../api/queues.ts'
+import { shownValue } from '../api/shown-value.ts'
 import type { OpenQueue } from './open-queue.ts'
 
 /** The page asks again every few seconds. */
@@ -35,7 +36,7 @@ export async function outputOf(queue: OpenQueue, id: string): Promise<JobOutput>
 
 function textOf({ text }: JobData): string {
   try {
-    return text.startsWith('"') ? (JSON.parse(text) as string) : `${text}\n`
+    return text.startsWith('"') ? (JSON.parse(text) as string) : `${shownValue(text).text}\n`
   } catch {
     return `${text}\n`
   }

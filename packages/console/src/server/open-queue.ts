@@ -73,9 +73,9 @@ export const withoutQuery: MiddlewareHandler = async (c, next) => {
 }
 
 /** Returns a function that tells whether the request has time for another step. */
-export function stepTimer(c: Context<ConsoleEnv>): () => boolean {
+export function stepTimer(c: Context<ConsoleEnv>, ms: number = stepMs): () => boolean {
   const { clock } = c.var.context
-  const untilMs = clock.monotonicMs() + stepMs
+  const untilMs = clock.monotonicMs() + ms
   return () => clock.monotonicMs() < untilMs
 }
 

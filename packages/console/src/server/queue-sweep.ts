@@ -2,6 +2,7 @@
 
 import { KafkaError } from '@klamm/client'
 import { listQueues, QueueInspector } from '@klamm/client/internal'
+import { queueProblems } from '@klamm/inspect/health/queue-warnings'
 import { concurrently } from '@klamm/inspect/state/concurrently'
 import { orError } from '@klamm/inspect/state/or-error'
 import { type QueueState, readQueueState } from '@klamm/inspect/state/queue-state'
@@ -38,6 +39,8 @@ export function allQueues({ core, cached }: UserContext): Promise<string[]> {
 export function summaryOf(name: string, state: QueueState): QueueSummary {
   const { counts, workers, summary, stuck, overdue } = state
   const { suspended, blocked } = summary?.counts ?? {}
+  const problems = summary ? queueProblems({ ...summary, oldestWaitingMs: 0 }) : []
+  const warnings = problems.filter(text => stuck === undefined || !text.startsWith(stuck.text))
   return {
     name,
     counts: KafkaError.is(counts)
@@ -48,6 +51,7 @@ export function summaryOf(name: string, state: QueueState): QueueSummary {
     isBullmq: summary?.bullmq && true,
     stuck,
     overdue,
+    warnings: warnings.length > 0 ? warnings : undefined,
     error: [counts, workers].find(KafkaError.is)?.message ?? null,
   }
 }

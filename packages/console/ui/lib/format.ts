@@ -24,7 +24,7 @@ export function bounded(value: Maybe<number>, isUpperBound = false): string {
 
 /** Turns a message of the server into a sentence. */
 export function sentence(text: string): string {
-  return `${text.charAt(0).toUpperCase()}${text.slice(1)}.`
+  return `${text.charAt(0).toUpperCase()}${text.slice(1).replace(/\.$/, '')}.`
 }
 
 /** With the next lines if it only introduces them, as in `ZodError: [`. */

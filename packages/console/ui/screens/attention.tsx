@@ -6,7 +6,7 @@ import { Badge, Card, type Tone } from '../components/layout.tsx'
 import { Loaded, Notice } from '../components/states.tsx'
 import { Plain } from '../components/text.tsx'
 import { apiUrl } from '../lib/api.ts'
-import { age, count, plural } from '../lib/format.ts'
+import { age, count, plural, sentence } from '../lib/format.ts'
 import { href } from '../lib/route.ts'
 import { type Resource, useApi } from '../lib/use-api.ts'
 import { describeFinding } from './groups/status.tsx'
@@ -19,6 +19,7 @@ interface Row {
   readonly stuck?: QueueFinding['stuck']
   readonly overdue?: QueueFinding['overdue']
   readonly detail: ComponentChildren
+  readonly problems?: readonly string[]
 }
 
 export function useAttention(isWanted: boolean): Resource<Attention> {
@@ -71,14 +72,9 @@ function groupRow({ groupId, ...finding }: GroupFinding): Row {
 }
 
 function queueRow({ name, kind, dead, last, stuck, overdue, problems = [] }: QueueFinding): Row {
-  if (kind === 'subscription') {
-    const detail = (
-      <Plain
-        text={problems.map(each => each.replace(/^./, first => first.toUpperCase())).join(' ')}
-        maxLength={1_000}
-      />
-    )
-    return { name, link: href(['queues', name]), badge: ['warn', 'subscription'], detail }
+  if (kind === 'subscription' || kind === 'warning') {
+    const detail = dead > 0 && `${plural(dead, 'dead job')}.`
+    return { name, link: href(['queues', name]), badge: ['warn', kind], detail, problems }
   }
   const ago = last === null ? '' : ` ${age(last.at)} ago`
   const died = `${plural(dead, 'dead job')}${last === null ? '' : `; the last died${ago}`}`
@@ -93,7 +89,7 @@ function queueRow({ name, kind, dead, last, stuck, overdue, problems = [] }: Que
     : []
   const texts = [stuck?.text, overdue?.text, last?.error ? `${text}: ${last.error}` : text]
   const detail = <Plain text={texts.join(' ').trim()} maxLength={stuck || overdue ? 400 : 200} />
-  return { name, link: href(['queues', name], { tab }), badge, stuck, overdue, detail }
+  return { name, link: href(['queues', name], { tab }), badge, stuck, overdue, detail, problems }
 }
 
 interface CardProps {
@@ -116,7 +112,7 @@ function FindingsCard({ title, noun, allWell, list, findings }: CardProps) {
     <Card title={title} aside={aside}>
       {items.length > 0 && (
         <ul class="findings">
-          {items.map(({ name, link, badge, stuck, overdue, detail }) => (
+          {items.map(({ name, link, badge, stuck, overdue, detail, problems }) => (
             <li key={name}>
               <p class="row">
                 <a href={link}>
@@ -126,7 +122,12 @@ function FindingsCard({ title, noun, allWell, list, findings }: CardProps) {
                 <OverdueBadge overdue={overdue} />
                 {badge && <Badge tone={badge[0]}>{badge[1]}</Badge>}
               </p>
-              <p class="muted small">{detail}</p>
+              {detail && <p class="muted small">{detail}</p>}
+              {problems?.map(text => (
+                <p key={text} class="muted small">
+                  <Plain text={sentence(text)} maxLength={1_000} />
+                </p>
+              ))}
             </li>
           ))}
         </ul>

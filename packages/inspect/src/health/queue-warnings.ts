@@ -1,4 +1,4 @@
-// The health warnings about a queue or one of its partitions, for brokers and the CLI alike.
+// The health warnings about a queue or one of its partitions, for brokers, the CLI and the console.
 
 import type { Replaced } from '@klamm/protocol/declarations'
 import {
@@ -29,6 +29,10 @@ const reported: readonly StuckReason[] = [
 ]
 
 export function queueWarnings(queue: string, facts: Facts): string[] {
+  return queueProblems(facts).map(text => `queue ${queue}: ${text}`)
+}
+
+export function queueProblems(facts: Facts): string[] {
   const { stuck, oldestWaitingMs } = facts
   // A restart leaves a queue without workers for a moment.
   const isBrief = stuck?.reason === 'no_workers' && oldestWaitingMs < stuckAfterMs
@@ -38,8 +42,7 @@ export function queueWarnings(queue: string, facts: Facts): string[] {
     const { text, remedy } = describeStuck(each, facts.heldAfterCrash)
     return each.reason === 'version' ? text : `${text} ${remedy}`
   })
-  const all = [...waits, ...invalidJobProblems(facts.invalid), ...replacedProblems(facts.replaced)]
-  return all.map(text => `queue ${queue}: ${text}`)
+  return [...waits, ...invalidJobProblems(facts.invalid), ...replacedProblems(facts.replaced)]
 }
 
 function replacedProblems(replaced: Replaced | undefined): string[] {

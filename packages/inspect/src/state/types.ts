@@ -1,4 +1,6 @@
-// The results that the console's page also knows. This file imports nothing.
+// The results that the console's page also knows. It imports no types of Node.
+
+import type { PassedOver } from '@klamm/protocol/subscriptions'
 
 /** Errors that differ only in ids, numbers and addresses, for which `pattern` has a `*`. */
 export interface ErrorCount {
@@ -52,6 +54,7 @@ export interface SubscriptionState {
   readonly lag?: number
   readonly unread?: number
   readonly missed?: number
+  readonly passedOver?: PassedOver | undefined
   readonly isFull?: boolean
   readonly deadLetters?: number
   readonly workers?: number

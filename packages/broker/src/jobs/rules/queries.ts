@@ -1,5 +1,6 @@
 // The queries of DescribeJobs. They change no row.
 
+import type { RelatedJob } from '@klamm/protocol/job-erasure'
 import {
   type DescribedGroup,
   type DescribedJob,
@@ -285,6 +286,7 @@ function describe(store: Store, job: Job, parts: readonly JobPart[]): DescribedJ
     ...(has('replay') && {
       replay: { isExact: extras?.replay !== undefined, signals: unreadSignals(store, job) },
     }),
+    ...(has('enqueued') && { enqueued: rows.read<RelatedJob[]>(detailKey(number, 'enqueued')) }),
     dependencies: has('dependencies') ? briefDependencies(store, job) : undefined,
     dependents: has('dependents')
       ? rows.read<FlowLink[]>(detailKey(number, 'dependents'))

@@ -243,6 +243,7 @@ export function subscriptionSummary(store: Store, own: Subscription): Subscripti
   )
   return {
     topicId: own.topicId,
+    generation: own.generation,
     offsets: [...own.offsets],
     unfinished: [...own.unfinished],
     events: current.every(({ events }) => events) ? [...names].sort() : undefined,

@@ -31,6 +31,7 @@ const queueKinds: readonly QueueFinding['kind'][] = [
   'no-workers',
   'too-new',
   'failing',
+  'warning',
   'dead',
 ]
 
@@ -95,8 +96,7 @@ async function queueFindings(
   for (const name of names) {
     const swept = sweep.get(name)
     const own = swept && findingOf(swept, user.clock.wallMs())
-    const finding =
-      own === undefined || own.kind === 'dead' ? (subscriptions.get(name) ?? own) : own
+    const finding = swept && withWarnings(swept, own, subscriptions.get(name))
     if (swept === undefined) tally.skip(name, 'not read yet')
     else if (finding === undefined && (swept.summary.error !== null || subscriptions.has(name))) {
       tally.skip(name, 'that could not be read')
@@ -108,6 +108,19 @@ async function queueFindings(
   const rank = ({ kind, stuck }: QueueFinding): number =>
     queueKinds.indexOf(kind === 'dying' && stuck !== undefined ? 'stuck' : kind)
   return tally.result((a, b) => rank(a) - rank(b) || b.dead - a.dead || b.waiting - a.waiting)
+}
+
+/** The most urgent finding of a queue must not hide its other problems. */
+function withWarnings(
+  { summary: { name, counts, warnings = [] } }: SweptQueue,
+  own: QueueFinding | undefined,
+  subscription: QueueFinding | undefined,
+): QueueFinding | undefined {
+  const problems = [...warnings, ...(subscription?.problems ?? [])]
+  if (problems.length === 0) return own
+  if (own !== undefined && own.kind !== 'dead') return { ...own, problems }
+  const { dead = 0, waiting = 0 } = counts ?? {}
+  return { name, kind: 'warning', dead, waiting, last: null, ...subscription, problems }
 }
 
 /** The problems that a subscription's queue does not show. Undefined if they could not be read. */

@@ -27,6 +27,7 @@ import { acrossQueues } from '../across-queues.ts'
 import type { ConsoleEnv } from '../context.ts'
 import { bodyOf } from '../input.ts'
 import { outputOf } from '../job-output.ts'
+import { jobsAddedBy } from '../linked-jobs.ts'
 import {
   dataOfText,
   dataOfValue,
@@ -40,6 +41,8 @@ import {
 } from '../open-queue.ts'
 
 const groupsPerPage = 50
+/** After this long, a job's page starts no further look-up of a job that it has added. */
+const addedJobsMs = 3_000
 
 const id = z
   .string()
@@ -118,11 +121,13 @@ export const jobRoutes: Hono<ConsoleEnv> = new Hono<ConsoleEnv>()
     const detail = await withQueue(c, async queue => {
       const job = await queue.getJob(query.id)
       if (job === undefined) throw refusal(queue.name, query.id, 'show', job)
+      const core = withShortTimeout(c.var.context.core)
       const position = eventPositionOf(job.id)
       const event = position?.topic === sourceTopicOf(queue.topic) ? position : undefined
       return {
         ...detailOf(job),
         event,
+        added: await jobsAddedBy(core, queue.topic, job, stepTimer(c, addedJobsMs)),
         output: await outputOf(queue, query.id),
       } satisfies JobDetail
     })
@@ -203,8 +208,10 @@ function listedJobOf(job: JobInfo<JobData, JobData>): ListedJob {
   }
 }
 
-function detailOf(job: JobDetails<JobData, JobData>): Omit<JobDetail, 'output'> {
+function detailOf(job: JobDetails<JobData, JobData>): Omit<JobDetail, 'output' | 'added'> {
   const { attempts, log, startedAt = null, result = null, flow = null, parent = null } = job
+  // An event's list of types is not a header of the application.
+  const headers = Object.entries(job.headers ?? {}).filter(([name]) => name !== 'klamm-types')
   return {
     ...listedJobOf(job),
     ...{ attempts, log, startedAt, result, flow, parent },
@@ -225,7 +232,7 @@ function detailOf(job: JobDetails<JobData, JobData>): Omit<JobDetail, 'output'> 
             options: dataOfText(job.bullmqOptions),
             isInFlow: parent !== null || job.dependencies.length > 0,
           },
-    headers: dataOfValue(job.headers),
+    headers: headers.length > 0 ? dataOfValue(Object.fromEntries(headers)) : null,
     progress: dataOfValue(job.progress),
     steps: job.steps.map(step => ({ ...step, value: dataOfValue(step.value) })),
   }

@@ -7,9 +7,11 @@ import { checkTopicChange } from '@klamm/inspect/state/managed-topics'
 import { type Context, Hono } from 'hono'
 import { z } from 'zod'
 import type { PayloadInput, Produced } from '../../api/messages.ts'
+import { acrossQueues } from '../across-queues.ts'
 import type { ConsoleEnv } from '../context.ts'
 import { bodyOf, checked, flagParameter, integerParameter, queryOf } from '../input.ts'
 import { maxExports, maxSearches, maxTails, tailMs } from '../limits.ts'
+import { jobsOfEvent } from '../linked-jobs.ts'
 import { eventStream } from '../messages/event-stream.ts'
 import { exportLimits, exportStream } from '../messages/export.ts'
 import { encode } from '../messages/payload.ts'
@@ -130,6 +132,10 @@ export function messageRoutes(log: Logger) {
         'content-type': 'application/octet-stream',
         'content-disposition': `attachment; filename="${topic}-${partition}-${offset}-${part}.bin"`,
       })
+    })
+    .get('/topics/:topic/messages/:partition/:offset/jobs', async c => {
+      const { record, ...at } = await recordAt(c, { keyFormat: 'hex', valueFormat: 'hex' })
+      return c.json(await acrossQueues(c, queue => jobsOfEvent(queue, at, record), `${at.topic}:`))
     })
     .get('/topics/:topic/export', c => exportSearch(c, c.req.param('topic'), exports, log))
     .get('/topics/:topic/tail', c => tail(c, c.req.param('topic'), log))

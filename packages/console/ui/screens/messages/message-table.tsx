@@ -2,6 +2,7 @@
 
 import { useMemo, useState } from 'preact/hooks'
 import type { Message, Payload } from '../../../src/api/messages.ts'
+import { shownValue } from '../../../src/api/shown-value.ts'
 import { Button } from '../../components/button.tsx'
 import { CopyButton } from '../../components/copy-button.tsx'
 import { Badge } from '../../components/layout.tsx'
@@ -13,6 +14,7 @@ import { bytes, count, dash, sentence, timestamp } from '../../lib/format.ts'
 import { hexDump, indentJson } from '../../lib/payload-text.ts'
 import { href } from '../../lib/route.ts'
 import { setQuery, useRoute } from '../../lib/router.ts'
+import { EventJobs } from '../queues/linked-jobs.tsx'
 
 export const formatLabels = { json: 'JSON', text: 'Text', msgpack: 'msgpack', hex: 'Hex' }
 
@@ -58,6 +60,16 @@ const columns: readonly Column<Message>[] = [
   { title: 'Size', look: 'number muted', cell: ({ value }) => bytes(value?.sizeBytes) },
 ]
 
+function eventNameOf({ headers }: Message): string | undefined {
+  return headers.findLast(({ name }) => name === 'klamm.event')?.value?.text
+}
+
+const eventColumns = columns.toSpliced(3, 0, {
+  title: 'Event',
+  look: 'clip',
+  cell: message => <Plain text={eventNameOf(message) ?? dash} />,
+})
+
 export function keyOf({ partition, offset }: Message): string {
   return `${partition}:${offset}`
 }
@@ -66,7 +78,7 @@ export function MessageTable({ topic, messages }: { topic: string; messages: rea
   return (
     <Table
       label="Messages"
-      columns={columns}
+      columns={messages.some(eventNameOf) ? eventColumns : columns}
       rows={messages}
       rowKey={keyOf}
       detail={message => <MessageDetail topic={topic} listed={message} />}
@@ -105,7 +117,7 @@ function Preview({
       )}
       {ambiguity && <span class="tag">ambiguous</span>}
       <code>
-        <Plain text={text} maxLength={maxLength} />
+        <Plain text={format === 'json' ? shownValue(text).text : text} maxLength={maxLength} />
       </code>
     </>
   )
@@ -134,6 +146,7 @@ function MessageDetail({ topic, listed }: { topic: string; listed: Message }) {
   return (
     <div class="stack">
       {full instanceof Error && <ErrorNotice error={full} />}
+      {listed.transaction !== 'aborted' && <EventJobs topic={topic} path={`${path}/jobs`} />}
       {part('value', 'Value')}
       {part('key', 'Key')}
       {message.headerCount > 0 && <Headers message={message} />}
@@ -155,9 +168,11 @@ interface PayloadProps {
 
 function PayloadView({ label, payload, downloadUrl, onLoadFull }: PayloadProps) {
   const { format, text, sizeBytes, isTruncated, problem, schemaId } = payload
-  const laidOut = useMemo(() => {
-    if (format === 'hex') return hexDump(text)
-    return format === 'text' ? text : indentJson(text)
+  const { laidOut, types } = useMemo(() => {
+    if (format === 'hex') return { laidOut: hexDump(text) }
+    if (format === 'text') return { laidOut: text }
+    const shown = shownValue(text)
+    return { laidOut: indentJson(shown.text), types: shown.types }
   }, [format, text])
   return (
     <div class="payload">
@@ -186,6 +201,11 @@ function PayloadView({ label, payload, downloadUrl, onLoadFull }: PayloadProps) 
       </div>
       <RowProblem error={problem ?? payload.ambiguity ?? null} />
       <CodeBlock label={label} text={laidOut} isJson={format !== 'text' && format !== 'hex'} />
+      {types && (
+        <span class="muted small">
+          <Plain text={types} />
+        </span>
+      )}
     </div>
   )
 }

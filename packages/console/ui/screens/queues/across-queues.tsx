@@ -46,7 +46,8 @@ export function AcrossQueuesTable<T extends { readonly id: string }>(props: Prop
           {all.items.length === 0 && all.cursor === null && empty}
           {all.problems.length > 0 && <Problems problems={all.problems} />}
           <p class="pager small muted" role="status">
-            {count(all.items.length)} found in {plural(all.queues, 'queue')}
+            {count(all.items.filter(({ id }) => id !== '').length)} found in{' '}
+            {plural(all.queues, 'queue')}
             {all.cursor !== null && (next(all) ? ' so far…' : '. The other queues were not read.')}
           </p>
         </>

@@ -12,6 +12,7 @@ import { visible } from '../../lib/visible.ts'
 import { BulkDialog, bulkActions, type Shown } from './bulk-dialog.tsx'
 import { ActionDialog, CancelDialog } from './job-dialogs.tsx'
 import {
+  attemptsOf,
   codeLine,
   isFailing,
   isFinished,
@@ -86,7 +87,7 @@ export function columnsOf(
     state !== 'suspended' && {
       title: 'Attempts',
       look: 'number',
-      cell: job => count(job.attemptsMade),
+      cell: job => count(attemptsOf(job, shown.isBullmq)),
     },
     state !== 'suspended' && lastColumn(state, jobs),
     { title: 'Actions', look: 'actions', cell: job => <MainAction shown={shown} job={job} /> },

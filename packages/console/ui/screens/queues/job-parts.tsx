@@ -2,6 +2,7 @@
 
 import type { JobLink, ListedJob } from '../../../src/api/jobs.ts'
 import type { JobData, StoredJobState } from '../../../src/api/queues.ts'
+import { shownValue } from '../../../src/api/shown-value.ts'
 import { CopyButton } from '../../components/copy-button.tsx'
 import { Badge, type Tone } from '../../components/layout.tsx'
 import { CodeBlock, Plain, RowProblem } from '../../components/text.tsx'
@@ -40,6 +41,12 @@ export function isFailing(job: ListedJob): boolean {
   return job.error !== null && (isFinished(job) || job.attemptsMade > 0)
 }
 
+/** `attemptsMade` counts the failed attempts, and only in BullMQ also the successful one. */
+export function attemptsOf({ state, attemptsMade }: ListedJob, isBullmq = false): number {
+  const isUnderWay = state === 'active' || state === 'suspended'
+  return attemptsMade + Number(isUnderWay || (state === 'completed' && !isBullmq))
+}
+
 const waitTexts = { sleep: 'sleep', event: 'event', invoke: 'child', run: 'retry of' }
 
 /** The steps that a suspended job waits for. */
@@ -73,7 +80,11 @@ export function jobHref({ queue, id }: JobLink): string {
 export function codeLine(text: string | null | undefined) {
   return (
     <code>
-      {text === null || text === undefined ? dash : <Plain text={text} maxLength={200} />}
+      {text === null || text === undefined ? (
+        dash
+      ) : (
+        <Plain text={shownValue(text).text} maxLength={200} />
+      )}
     </code>
   )
 }
@@ -104,6 +115,7 @@ interface DataProps {
 
 export function DataBlock({ title, data, problem = null }: DataProps) {
   if (data === null && problem === null) return null
+  const { text, types } = shownValue(data?.text ?? '')
   return (
     <div class="payload">
       <div class="row">
@@ -125,7 +137,12 @@ export function DataBlock({ title, data, problem = null }: DataProps) {
         )}
       </div>
       {data !== null && (
-        <CodeBlock label={title} text={indentJson(data.text)} isJson={/^[[{]/.test(data.text)} />
+        <CodeBlock label={title} text={indentJson(text)} isJson={/^[[{]/.test(text)} />
+      )}
+      {types && (
+        <span class="muted small">
+          <Plain text={types} />
+        </span>
       )}
       <RowProblem error={problem} />
     </div>

@@ -21,6 +21,7 @@ import {
   UpdateDialog,
 } from './job-dialogs.tsx'
 import {
+  attemptsOf,
   codeLine,
   DataBlock,
   ErrorBlock,
@@ -31,6 +32,7 @@ import {
   StateBadge,
   Waits,
 } from './job-parts.tsx'
+import { AddedJobs } from './linked-jobs.tsx'
 import { backoffText } from './settings.tsx'
 import { StepTimeline } from './step-timeline.tsx'
 import { EventLink } from './subscription.tsx'
@@ -69,6 +71,7 @@ export function JobScreen({ queue, id }: { queue: string; id: string }) {
               </Card>
             )}
             {(job.flow !== null || job.bullmq?.isInFlow) && <FlowGraph queue={queue} id={id} />}
+            <AddedJobs {...job} />
             {job.steps.length > 0 && <StepTimeline job={job} />}
             {job.attempts.length > 0 && <Attempts attempts={job.attempts} />}
             {job.output.parts.length > 0 && <Output {...job.output} />}
@@ -141,7 +144,7 @@ function factsOf(queue: string, job: JobDetail): (readonly [string, ComponentChi
     'Added at': timestamp(job.addedAt),
     'Started at': startedAt !== null && timestamp(startedAt),
     [time]: timestamp(job.time),
-    'Attempts made': count(job.attemptsMade),
+    Attempts: count(attemptsOf(job, job.bullmq !== undefined)),
     'Attempts allowed': options.attempts !== undefined && count(options.attempts),
     Priority: count(job.priority),
     'Back-off': options.backoff !== undefined && backoffText(options.backoff),

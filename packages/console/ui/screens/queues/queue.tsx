@@ -9,7 +9,7 @@ import { Empty, Loaded, Notice } from '../../components/states.tsx'
 import { type Column, Table } from '../../components/table.tsx'
 import { Plain } from '../../components/text.tsx'
 import { queueUrl } from '../../lib/api.ts'
-import { age, count, firstLine } from '../../lib/format.ts'
+import { age, count, firstLine, sentence } from '../../lib/format.ts'
 import { useRoute } from '../../lib/router.ts'
 import { useApi } from '../../lib/use-api.ts'
 import { Members } from '../groups/group.tsx'
@@ -24,6 +24,7 @@ import { Schedulers } from './schedulers.tsx'
 import { Settings } from './settings.tsx'
 import { HeldJobLinks, OverdueNotice, StuckNotice, UnhandledNotice } from './stuck.tsx'
 import { SubscriptionNotices } from './subscription.tsx'
+import { PassedOverEvents, ReplayButton } from './subscription-changes.tsx'
 
 const commonTabs = { schedulers: 'Schedulers', workers: 'Workers', settings: 'Settings' }
 const shareTabs = { waiting: 'Waiting and active', delayed: 'Delayed', dead: 'Dead', ...commonTabs }
@@ -35,18 +36,20 @@ const noWorkersHint = 'Jobs wait until a program calls worker() on this queue.'
 
 export function QueueScreen({ name }: { name: string }) {
   const detail = useApi<QueueDetail>(queueUrl(name, ''))
-  const { store } = detail.data ?? {}
+  const { store, subscription } = detail.data ?? {}
   return (
     <>
       <PageHeader title={name} parent="Queues">
         {store?.bullmq && <Badge tone="info">BullMQ</Badge>}
         {detail.data && <ExplainButton kind="queue" />}
+        {subscription && !subscription.error && <ReplayButton queue={name} />}
         {store && <PauseButton queue={detail.data as QueueDetail} />}
       </PageHeader>
       <Loaded from={detail}>
         {queue => (
           <>
             {queue.subscription && <SubscriptionNotices {...queue.subscription} />}
+            {queue.subscription && <PassedOverEvents {...queue.subscription} />}
             <Summary queue={queue} />
             <ExplainPanel kind="queue" name={name} />
             {queue.store === undefined ? <ShareTabs queue={queue} /> : <StoreTabs queue={queue} />}
@@ -121,6 +124,8 @@ const heldTexts = {
 function Summary({ queue }: { queue: QueueDetail }) {
   const { counts, workers, error, lastFailure, isPaused, store, settings } = queue
   const heldBy = store?.heldBy === 'groups' && settings?.ordered ? 'keys' : store?.heldBy
+  const isNew = (text: string): boolean =>
+    ![store?.unhandled, store?.held].some(each => each && text.startsWith(each.text))
   return (
     <>
       {error !== null && (
@@ -135,6 +140,11 @@ function Summary({ queue }: { queue: QueueDetail }) {
       )}
       {store?.unhandled && <UnhandledNotice queue={queue.name} stuck={store.unhandled} />}
       {store?.held && <StuckNotice stuck={store.held} />}
+      {queue.warnings?.filter(isNew).map(text => (
+        <Notice key={text} tone="warn">
+          <Plain text={sentence(text)} maxLength={1_000} />
+        </Notice>
+      ))}
       <OverdueNotice queue={queue} />
       {isPaused && !queue.stuck && (
         <Notice tone="warn" icon="pause">

@@ -16,6 +16,7 @@ export function SubscriptionNotices({
   unread,
   missed = 0,
   isFull,
+  workers,
   error,
 }: SubscriptionState) {
   if (error !== undefined) {
@@ -25,14 +26,16 @@ export function SubscriptionNotices({
       </Notice>
     )
   }
+  const isStopped = workers === 0 && lag !== 0
   return (
     <>
-      <Notice tone={isFull ? 'warn' : 'info'}>
+      <Notice tone={isFull || isStopped ? 'warn' : 'info'}>
         A subscription to the topic{' '}
         <a href={href(['topics', topic], { tab: 'subscriptions' })}>
           <Plain text={topic} />
         </a>
         . Lag: {count(lag)}, with {count(unread)} still in the topic.
+        {isStopped && " Start its service before the topic's retention ends."}
         {isFull && ' It is full, and reads no further event until some of its jobs finish.'}
       </Notice>
       {missed > 0 && (

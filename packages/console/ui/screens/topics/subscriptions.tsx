@@ -39,9 +39,10 @@ const columns: readonly Column<SubscriptionState>[] = [
   },
   {
     title: 'Problems',
-    cell: ({ missed = 0, isFull, workers }) => (
+    cell: ({ missed = 0, passedOver, isFull, workers }) => (
       <span class="chips">
         {missed > 0 && <Badge tone="bad">missed {count(missed)}</Badge>}
+        {passedOver && <Badge tone="warn">passed over {count(passedOver.count)}</Badge>}
         {isFull && <Badge tone="warn">full</Badge>}
         {workers === 0 && <Badge tone="warn">no workers</Badge>}
       </span>

@@ -376,7 +376,7 @@ const outputRead = object<OutputRead>({
   voids: optional(count),
 })
 const page = { limit: integer(1, limits.items), cursor }
-const parts = optional(list(oneOf([...jobParts, 'replay']), jobParts.length + 1))
+const parts = optional(list(oneOf([...jobParts, 'replay', 'enqueued']), jobParts.length + 2))
 
 export const queryShapeWith = (
   bullmqQuery: Shape<BullmqQuery>,
