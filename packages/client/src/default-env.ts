@@ -27,13 +27,13 @@ export { applicationClock, fromFakeDate, nodeClock, systemRandom, type TrackedTa
 
 /** Returns a `ClientEnv` with Node's implementations, except where `options.env` overrides them. */
 export function environmentOf(options: KafkaOptions, connectionTimeoutMs: number): ClientEnv {
-  const { env = {}, logger = 'warn' } = options
+  const { env = {} } = options
   return {
     clock: env.clock ?? nodeClock,
     random: env.random ?? systemRandom(),
     secrets: env.secrets ?? systemSecrets(),
     network: env.network ?? sockets(options, connectionTimeoutMs),
-    log: env.log ?? loggerOf(logger),
+    log: loggerOf(options),
     // A run with its own randomness is meant to be repeatable.
     weakReference: env.random === undefined ? weakReference : undefined,
     process: env.process ?? (env.random === undefined ? thisProcess() : undefined),
@@ -45,7 +45,8 @@ export function environmentOf(options: KafkaOptions, connectionTimeoutMs: number
 /** Shared, because every queue and worker has an environment of its own. */
 const loggersByLevel: Partial<Record<LogLevel, Logger>> = {}
 
-function loggerOf(given: NonNullable<KafkaOptions['logger']>): Logger {
+export function loggerOf({ env, logger: given = 'warn' }: KafkaOptions): Logger {
+  if (env?.log) return env.log
   if (given === 'silent') return silentLogger
   if (typeof given === 'string') {
     loggersByLevel[given] ??= createLogger({ level: given, destination: standardError })

@@ -7,6 +7,8 @@ import { type ClientOwner, ownedClient, requireOpenOwner } from './client-owner.
 import { Consumer, closeWithoutCaller } from './consumer/consumer.ts'
 import type { ConsumerOptions } from './consumer/consumer-options.ts'
 import { type ClientCore, openCore } from './core.ts'
+import { loggerOf } from './default-env.ts'
+import { warnOfIgnored } from './ignored-options.ts'
 import { type KafkaOptions, resolveOptions } from './options.ts'
 import { Pipeline, type PipelineOptions, pipelineOptionsOf } from './pipeline/pipeline.ts'
 import type { RawData } from './producer/messages.ts'
@@ -46,6 +48,9 @@ export class Kafka {
    */
   constructor(options: KafkaOptions, owner?: ClientOwner) {
     resolveOptions(options)
+    const log = loggerOf(options)
+    warnOfIgnored(log, 'new Kafka', options)
+    warnOfIgnored(log, 'retry', options.retry)
     this.#options = options
     this.#owner = owner
   }
@@ -65,6 +70,8 @@ export class Kafka {
   consumer<K = Buffer, V = Buffer>(options: ConsumerOptions<K, V>): Consumer<K, V> {
     const core = this.#openCore()
     const consumer = new Consumer(core, options)
+    warnOfIgnored(core.env.log, 'kafka.consumer', options)
+    warnOfIgnored(core.env.log, 'restart', options.restart)
     const close = (timeoutMs: number) => consumer[closeWithoutCaller](timeoutMs)
     const unlimitedClose = unlimitedCloseOf(consumer, close)
     this.#owner?.adopt(ownedClient(core, { isConsumer: true, close, unlimitedClose }))
@@ -78,6 +85,7 @@ export class Kafka {
   shareConsumer<K = Buffer, V = Buffer>(options: ShareConsumerOptions<K, V>): ShareConsumer<K, V> {
     const core = this.#openCore()
     const consumer = new ShareConsumer(core, options)
+    warnOfIgnored(core.env.log, 'kafka.shareConsumer', options)
     const close = (timeoutMs: number) => consumer.close({ timeoutMs })
     const closeOverrunMs = minBrokerCloseMs
     const unlimitedClose = unlimitedCloseOf(consumer, close)
@@ -96,6 +104,7 @@ export class Kafka {
   ): Pipeline<K, V, OutK, OutV> {
     const core = this.#openCore()
     const { consumer, producer } = pipelineOptionsOf(options, core)
+    warnOfIgnored(core.env.log, 'kafka.pipeline', options)
     const input = this.consumer(consumer)
     return new Pipeline(
       core,
@@ -197,6 +206,7 @@ export class Kafka {
 
   #producerOn<K, V>(core: ClientCore, options: ProducerOptions<K, V>): Producer<K, V> {
     const producer = new Producer(core, options)
+    warnOfIgnored(core.env.log, 'kafka.producer', options)
     // A transactional producer also writes the jobs of `add(…, { transaction })`.
     if (options.transactionalId === undefined && options.allowQueueTopics !== true) {
       core.metadata.onTopicLoaded = watchPlainTopics(core, 'producer')

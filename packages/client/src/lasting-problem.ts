@@ -1,7 +1,7 @@
 // Logs a failure that is retried, once it has outlasted a fail-over: with its cause and remedy,
 // then rarely, and once when it ends. It has no timer, because each failed attempt reports to it.
 
-import type { LogFields } from '@klamm/base/env'
+import type { ErrorName } from '@klamm/protocol/errors'
 import type { ClientEnv } from './env.ts'
 import { KafkaError } from './errors.ts'
 
@@ -12,6 +12,9 @@ const repeatMs = 5 * 60_000
 
 /** Work that has not failed for this long was given up. It is longer than an attempt to connect. */
 const abandonedMs = 15_000
+
+/** The same before the problem's end is logged. It is longer than a request that hangs. */
+const forgottenMs = 45_000
 
 /** By error code. The first match applies. */
 const remedies: readonly (readonly [RegExp, string])[] = [
@@ -25,29 +28,30 @@ const remedies: readonly (readonly [RegExp, string])[] = [
   [/^NOT_ENOUGH_REPLICAS/, 'start the brokers that are down, or check min.insync.replicas'],
   [/^KAFKA_STORAGE_ERROR/, "check the brokers' disks and their free space"],
   [/^UNSTABLE_OFFSET_COMMIT/, 'end the open transaction that has offsets of this group'],
-  [/^/, "check the brokers' health and logs"],
+  [/^REBALANCE_IN_PROGRESS/, 'look for a member that has crashed, or whose handler is slow'],
+  [/./, "check the brokers' health and logs"],
 ]
-
-/** What fails and recovers on its own, such as a partition. */
-type Part = string | number
 
 export class LastingProblem {
   readonly #env: Pick<ClientEnv, 'clock' | 'log'>
   readonly #activity: string
-  readonly #fields: LogFields | undefined
-  /** The monotonic times of each part's first and last failure. Undefined while none fails. */
-  #failing: Map<Part, { readonly sinceMs: number; readonly lastMs: number }> | undefined
+  /** The monotonic times of the first and last failure of each part, such as a partition. */
+  #failing: Map<string, { readonly sinceMs: number; readonly lastMs: number }> | undefined
   #warnedMs: number | undefined
 
   /** `activity` is the subject of the lines, such as `sending messages`. */
-  constructor(env: Pick<ClientEnv, 'clock' | 'log'>, activity: string, fields?: LogFields) {
+  constructor(env: Pick<ClientEnv, 'clock' | 'log'>, activity: string) {
     this.#env = env
     this.#activity = activity
-    this.#fields = fields
+  }
+
+  /** Lets a hot path skip building the name of a part that has succeeded. */
+  get isFailing(): boolean {
+    return this.#failing !== undefined
   }
 
   /** `cause` is an error or an error code. `spentMs` is how long the attempt has waited in vain. */
-  failed(cause: unknown, part: Part = '', spentMs = 0): void {
+  failed(cause: unknown, part = '', spentMs = 0): void {
     const code = KafkaError.is(cause) ? cause.code : typeof cause === 'string' ? cause : ''
     if (code === 'ERR_CLOSED' || code === 'ERR_ABORTED') return
     const lastMs = this.#env.clock.monotonicMs()
@@ -60,24 +64,33 @@ export class LastingProblem {
     if (seconds < lastingSeconds || lastMs - (this.#warnedMs ?? -Infinity) < repeatMs) return
     this.#warnedMs = lastMs
     const why = cause instanceof Error ? cause.message : String(cause)
-    const remedy = remedies.find(([codes]) => codes.test(code))?.[1]
+    const remedy = remedies.find(([codes]) => codes.test(code))?.[1] ?? 'it is being retried'
     const failing = [...this.#failing.keys()].slice(0, 10).join()
     const message = `${this.#activity} has been failing for ${seconds} s: ${why}; ${remedy}`
-    this.#env.log.warn(message, { ...this.#fields, code, ...(failing && { failing }) })
+    this.#env.log.warn(message, { code, ...(failing && { failing }) })
   }
 
-  succeeded(part: Part = ''): void {
+  /** For the error code of a response. */
+  answered(error: ErrorName, part?: string): void {
+    if (error === 'NONE') this.succeeded(part)
+    else this.failed(error, part)
+  }
+
+  /** The part may have worked since its last failure, so the next one counts as its first. */
+  interrupted(part: string): void {
+    this.#failing?.delete(part)
+  }
+
+  succeeded(part = ''): void {
     if (this.#failing === undefined) return
     const nowMs = this.#env.clock.monotonicMs()
     this.#failing.delete(part)
     for (const [other, { lastMs }] of this.#failing) {
-      // An attempt that hangs reports only at its timeout, and must not count as a success.
-      if (nowMs - lastMs < repeatMs) return
+      if (nowMs - lastMs < forgottenMs) return
       this.#failing.delete(other)
     }
     // As a warning, so that it reaches every log that has the problem.
-    if (this.#warnedMs !== undefined)
-      this.#env.log.warn(`${this.#activity} is no longer failing`, this.#fields)
+    if (this.#warnedMs !== undefined) this.#env.log.warn(`${this.#activity} is no longer failing`)
     this.#failing = this.#warnedMs = undefined
   }
 }

@@ -7,7 +7,7 @@ import type { ClientEnv } from './env.ts'
 import { invalid } from './errors.ts'
 import { defaultRetry } from './network/retry.ts'
 import { checkSasl, type SaslOptions } from './network/sasl-options.ts'
-import { positiveMs } from './option-checks.ts'
+import { checkNumber, positiveMs } from './option-checks.ts'
 
 /** Options of the `Kafka` constructor, which all of its clients share. */
 export interface KafkaOptions {
@@ -25,6 +25,8 @@ export interface KafkaOptions {
   readonly ssl?: boolean | TlsConnectOptions
   /** SASL mechanism and credentials. Default: no SASL authentication. */
   readonly sasl?: SaslOptions
+  /** How long a refused login is retried if an earlier one has succeeded, in ms. Default: 2 s. */
+  readonly authenticationRetryMs?: number
   /** Timeout of one connection attempt, in ms. Default: 10 s. */
   readonly connectionTimeoutMs?: number
   /** How long to wait for a response, in ms. Default: 30 s. */
@@ -52,6 +54,7 @@ export interface ResolvedOptions {
   readonly clientId: string
   readonly bootstrap: readonly Address[]
   readonly sasl: SaslOptions | undefined
+  readonly authenticationRetryMs: number
   readonly connectionTimeoutMs: number
   readonly requestTimeoutMs: number
   readonly retry: BackoffOptions
@@ -72,7 +75,7 @@ export const maxRequestTimeoutMs = 2 ** 31 - 1
  * ERR_INVALID_ARGUMENT with a message that names the option.
  */
 export function resolveOptions(options: KafkaOptions): ResolvedOptions {
-  const { brokers, clientId = 'klamm', retry = {} } = options
+  const { brokers, clientId = 'klamm', retry = {}, authenticationRetryMs = 2_000 } = options
   const texts = entriesOf(brokers)
     .map(text => `${text}`.trim())
     .filter(text => text !== '')
@@ -83,6 +86,7 @@ export function resolveOptions(options: KafkaOptions): ResolvedOptions {
   if (typeof clientId !== 'string')
     throw invalid(`clientId must be a string, got ${typeof clientId}`)
   if (options.sasl !== undefined) checkSasl(options.sasl)
+  checkNumber('authenticationRetryMs', authenticationRetryMs, Infinity, ' of ms')
   const initialMs = positiveMs('retry.initialMs', retry.initialMs, defaultRetry.initialMs)
   const maxMs = positiveMs('retry.maxMs', retry.maxMs, Math.max(initialMs, defaultRetry.maxMs))
   if (maxMs < initialMs)
@@ -92,6 +96,7 @@ export function resolveOptions(options: KafkaOptions): ResolvedOptions {
     clientId,
     bootstrap: texts.map(parseAddress),
     sasl: options.sasl,
+    authenticationRetryMs,
     connectionTimeoutMs: positiveMs('connectionTimeoutMs', options.connectionTimeoutMs, 10_000),
     requestTimeoutMs: Math.min(requestTimeoutMs, maxRequestTimeoutMs),
     retry: { initialMs, maxMs },

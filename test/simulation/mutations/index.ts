@@ -50,6 +50,7 @@ import { stepMutations } from './steps.ts'
 import { storageMutations } from './storage.ts'
 import { subscriptionMutations } from './subscriptions.ts'
 import { transactionMutations } from './transactions.ts'
+import { warningMutations } from './warnings.ts'
 import { workerMutations } from './workers.ts'
 import { workflowMutations } from './workflows.ts'
 
@@ -105,4 +106,5 @@ export const mutations: readonly Mutation[] = [
   ...javascriptMutations,
   ...programMutations,
   ...buildMutations,
+  ...warningMutations,
 ]

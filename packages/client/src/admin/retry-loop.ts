@@ -134,6 +134,8 @@ async function run<K, T>(
     remainingMs: () => Math.max(1, endMs - clock.monotonicMs()),
   }
   let pending = keys
+  const problem = core.problem.of('a request')
+  let last: KafkaError | undefined
   while (pending.length > 0) {
     if (signal?.aborted === true) throw abortedError(signal)
     const results = await attemptAll(pending, deadline, attempt)
@@ -143,8 +145,12 @@ async function run<K, T>(
       KafkaError.is(value) && isRetriable(value, elapsedMs) && !isHandedOver(value)
     pending = pending.filter(key => again(results.get(key)))
     const waitMs = backoff.failed()
+    if (pending.length === 0 && last !== undefined) problem.succeeded(last.code)
     if (pending.length === 0 || elapsedMs + waitMs > timeoutMs) return
     core.problem.suspect()
+    last = results.get(pending[0] as K) as KafkaError
+    // Once a broker is known, the time may have gone into a long poll.
+    problem.failed(last, last.code, core.brokers.known.size === 0 ? elapsedMs : 0)
     await pause(clock, waitMs, { signal, closed: core.scope.signal })
   }
 }

@@ -100,6 +100,7 @@ export class Session {
     this.#closed.abort()
     if (clock !== undefined) {
       const pending = Promise.all([last, ...(force ? [] : links.map(link => link.idle()))])
+      // A command that is cut off rejects for its own caller.
       await within(pending, clock, force ? firstWaitMs : closeMs, 'closing', {}).catch(() => {})
     }
     await Promise.all(links.map(link => this.links.release(link)))

@@ -16,6 +16,6 @@ export function installedVersion(): string | undefined {
   try {
     return (createRequire(import.meta.url)('bullmq/package.json') as { version: string }).version
   } catch {
-    return undefined
+    return undefined // A bundle has no package.json to check.
   }
 }

@@ -55,6 +55,7 @@ export class Working {
     this.#noteIfIdle()
     if (this.#queue.closing === undefined) {
       const { clock } = this.#queue.link.core.env
+      // The timeout only ends the wait; each job reports its own outcome.
       await within(promise, clock, timeoutMs, 'finishing jobs', {}).catch(() => {})
     }
     await this.#connection.close()

@@ -35,6 +35,7 @@ async function endsOf<K, V>(engine: Engine<K, V>): Promise<readonly FoundOffset[
     return { topic, partition, at: 'latest' as const }
   })
   try {
+    // The fetches from the same leaders log an outage.
     return await retrying(core.env, { retry: core.options.retry, signal }, () => {
       return listOffsets(core, queries, { isolationLevel, signal })
     })

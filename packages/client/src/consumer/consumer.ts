@@ -4,6 +4,7 @@ import type { Buffer } from 'node:buffer'
 import { once } from '@klamm/base/env'
 import type { ClientCore } from '../core.ts'
 import { invalid, KafkaError } from '../errors.ts'
+import { warnOfIgnored } from '../ignored-options.ts'
 import { unlessAborted } from '../network/with-timeout.ts'
 import { noteCloseTimeout } from '../unlimited-close.ts'
 import { caughtUp } from './caught-up.ts'
@@ -115,6 +116,7 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
     this.#checkOpen()
     const { partitions = 'all' } = this.#options
     if (partitions !== 'all') throw invalid('cannot subscribe: partitions are assigned manually')
+    warnOfIgnored(this.#core.env.log, 'consumer.subscribe', subscription)
     checkDeadLetterTopic(this.#options, subscription.topics)
     this.#topics = subscription.topics
     await this.#engine?.subscribe(subscription.topics)
@@ -125,6 +127,7 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
    * fatal error. To wait until the consumer has joined its group, use `joined`.
    */
   async run(options: RunOptions<K, V>): Promise<void> {
+    warnOfIgnored(this.#core.env.log, 'consumer.run', options)
     if (this.#engine?.handlers.hasCalledStop === true && !this.#isClosed) {
       await this.#stopFor(closeTimeoutMs, { abandonsCaller: true })
     }

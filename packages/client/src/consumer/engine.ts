@@ -83,7 +83,7 @@ export class Engine<K, V> implements PartitionCallbacks<K, V> {
     this.options = options
     this.#events = events
     this.#overrides = overrides
-    this.#stopped.promise.catch(() => {})
+    this.#stopped.promise.catch(() => {}) // `#setFailure` logs the error.
     const { groupId, partitions } = options
     this.slowHandlers = new SlowHandlers(options.handling.slowMs, () => this.handlers.calls())
     this.attempts = options.handling.retry && new MessageAttempts()
@@ -361,7 +361,11 @@ export class Engine<K, V> implements PartitionCallbacks<K, V> {
     const owned = this.owned.values()
     const { added, removed } = manualAssignmentChange(partitions, topics, this.core.metadata, owned)
     if (removed.size > 0) this.listener.onPartitionsLost(removed)
-    for (const each of added) this.assignment.add(each)
+    for (const each of added) {
+      const { key } = this.assignment.add(each)
+      if (each.partition >= (this.core.metadata.cached(each.topic)?.partitions.length ?? Infinity))
+        this.core.env.log.warn(`partition ${key} does not exist; check the option partitions`)
+    }
     this.driver.poll()
   }
 

@@ -5,6 +5,7 @@ import { LogThrottle, type TaskScope } from '@klamm/base/env'
 import { DescribeCluster, DescribeJobs } from '@klamm/protocol'
 import type { ClientEnv } from '../env.ts'
 import { KafkaError } from '../errors.ts'
+import { LastingProblem } from '../lasting-problem.ts'
 import type { BrokerAccess } from '../network/brokers.ts'
 import { defaultRetry, pause } from '../network/retry.ts'
 
@@ -29,6 +30,7 @@ const times = { askAfter: 3_000, askEvery: 2_000, current: 15_000, logEvery: 60_
 export class ClusterProblem {
   readonly #options: ClusterProblemOptions
   readonly #warnings: LogThrottle
+  readonly #lasting: Partial<Record<string, LastingProblem>> = {}
   #troubleMs = Number.NEGATIVE_INFINITY
   #nextAskMs = 0
   /** How often the client's instance was found to be still starting. */
@@ -38,6 +40,12 @@ export class ClusterProblem {
   constructor(options: ClusterProblemOptions) {
     this.#options = options
     this.#warnings = new LogThrottle(options.env.clock, times.logEvery)
+  }
+
+  /** Where a retry loop reports its attempts. */
+  of(activity: string): LastingProblem {
+    this.#lasting[activity] ??= new LastingProblem(this.#options.env, activity)
+    return this.#lasting[activity]
   }
 
   /** Call when an attempt has failed, or a broker is silent. */
@@ -122,7 +130,7 @@ export class ClusterProblem {
       const { klammNoController: text } = await brokers.request('any', DescribeCluster, body, own)
       this.#note(text)
     } catch (error) {
-      if (!KafkaError.is(error)) throw error
+      if (!KafkaError.is(error)) throw error // The failing calls keep their own errors.
     }
   }
 }

@@ -94,19 +94,27 @@ export class Coordinators {
     this.#staleBrokers = undefined
     // `requestAnyBroker` may ask two brokers. Only the response that it returns is cached, so a
     // late response from a stalled broker cannot overwrite the cache.
-    const answers = await requestAnyBroker(options, (target, timeoutMs) =>
+    const { clock } = this.#deps.env
+    const [problem, startMs] = [
+      this.#deps.problem?.of('finding a coordinator'),
+      clock.monotonicMs(),
+    ]
+    const asked = requestAnyBroker(options, (target, timeoutMs) =>
       this.#requestFrom(target, timeoutMs, type, keys),
     )
+    asked.catch(error => problem?.failed(error, type, clock.monotonicMs() - startMs))
     const found = new Map<string, number | KafkaError>()
-    for (const { key, nodeId, host, port, errorCode, errorMessage } of answers) {
+    for (const { key, nodeId, host, port, errorCode, errorMessage } of await asked) {
       if (errorCode !== 0 || nodeId < 0) {
         this.#staleBrokers ??= new Set()
         found.set(key, failure(key, errorCode, errorMessage))
+        problem?.failed(found.get(key), type)
         continue
       }
       this.#deps.brokers.learn([{ id: nodeId, host, port, rack: null }])
       this.#known[type].set(key, nodeId)
       found.set(key, nodeId)
+      problem?.succeeded(type)
     }
     return found
   }

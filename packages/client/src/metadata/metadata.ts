@@ -265,7 +265,8 @@ export class Metadata implements Disposable {
   }
 
   async #request(names: readonly string[] | null, mayCreate: boolean): Promise<Found> {
-    const { brokers } = this.#deps
+    const { brokers, env } = this.#deps
+    const problem = this.#deps.problem?.of('reaching the cluster')
     const body = {
       topics: names === null ? null : names.map(name => ({ name, topicId: zeroUuid })),
       allowAutoTopicCreation: mayCreate,
@@ -274,9 +275,13 @@ export class Metadata implements Disposable {
     }
     const options = { ...this.#deps, avoided: this.#isSourceStale ? new Set<number>() : undefined }
     this.#isSourceStale = false
-    const response = await requestAnyBroker(options, (target, timeoutMs) =>
+    const startMs = env.clock.monotonicMs()
+    const asked = requestAnyBroker(options, (target, timeoutMs) =>
       brokers.request(target, MetadataApi, body, { timeoutMs }),
     )
+    asked.catch(error => problem?.failed(error, '', env.clock.monotonicMs() - startMs))
+    const response = await asked
+    problem?.answered(errorNameOf(response.errorCode))
     if (response.errorCode !== 0) {
       const code = errorNameOf(response.errorCode)
       // The known brokers are obsolete: start again from the bootstrap addresses (KIP-1102).
@@ -322,7 +327,20 @@ export class Metadata implements Disposable {
     }
     if (change.changed.length > 0) this.#refresher.foundChange()
     this.#notify(change)
+    for (const [name, topic] of found) this.#checkUsable(name, topic)
     return found
+  }
+
+  /** A client that waits for a topic or a leader keeps refreshing it, so each answer counts. */
+  #checkUsable(name: string, topic: TopicInfo | KafkaError): void {
+    const isMissing = KafkaError.is(topic)
+    const isUsed = ({ topics, isNeeded }: WatchedTopics): boolean =>
+      topics === 'all' ? !isMissing : topics.has(name) && (isNeeded || !isMissing)
+    const problem = this.#deps.problem?.of('using a topic')
+    if (!isMissing && topic.partitions.every(each => each?.leaderId !== -1))
+      problem?.succeeded(name)
+    else if ([...this.#watches].some(isUsed))
+      problem?.failed(isMissing ? topic : 'LEADER_NOT_AVAILABLE', name)
   }
 
   #notify(change: MetadataChange): void {
@@ -346,7 +364,7 @@ export class Metadata implements Disposable {
   }
 }
 
-function topicError(name: string, code: ErrorName): KafkaError {
+export function topicError(name: string, code: ErrorName): KafkaError {
   const isUnknown = code === 'UNKNOWN_TOPIC_OR_PARTITION'
   const message = isUnknown
     ? `topic ${name} does not exist`

@@ -23,6 +23,8 @@ export interface WatchOptions {
    * Whether to poll for topics that do not exist, since they may be created soon. Default: true.
    */
   readonly looksForMissing?: boolean
+  /** Whether to warn of a topic that stays missing. Default: false. */
+  readonly isNeeded?: boolean
 }
 
 interface WatchEvents {
@@ -32,13 +34,15 @@ interface WatchEvents {
 
 export class WatchedTopics implements Watch {
   readonly looksForMissing: boolean
+  readonly isNeeded: boolean
   readonly #events: WatchEvents
   readonly #listeners: ((change: MetadataChange) => void)[] = []
   #topics: ReadonlySet<string> | 'all' = new Set()
   #isDisposed = false
 
-  constructor(events: WatchEvents, { looksForMissing = true }: WatchOptions) {
+  constructor(events: WatchEvents, { looksForMissing = true, isNeeded = false }: WatchOptions) {
     this.#events = events
+    this.isNeeded = isNeeded
     this.looksForMissing = looksForMissing
   }
 

@@ -64,6 +64,6 @@ async function hedged<T>(
   try {
     return await Promise.any([first, ask(timeoutMs - delayMs)])
   } catch {
-    return first
+    return first // Both have failed: the caller gets the first error.
   }
 }

@@ -7,6 +7,7 @@ import type { ApiSchema, RequestOf, ResponseOf } from '@klamm/protocol'
 import { diagnostics } from '../diagnostics.ts'
 import type { ClientEnv } from '../env.ts'
 import { KafkaError } from '../errors.ts'
+import { LastingProblem } from '../lasting-problem.ts'
 import { AuthProbe } from './auth-probe.ts'
 import { Call, type RequestObserver, type RequestTrace } from './call.ts'
 import { Channel } from './channel.ts'
@@ -94,6 +95,7 @@ export interface BrokersOptions {
    */
   readonly bootstrap: readonly Address[]
   readonly sasl: SaslOptions | undefined
+  readonly authenticationRetryMs: number
   readonly connectionTimeoutMs: number
   readonly requestTimeoutMs: number
   readonly retry: BackoffOptions
@@ -111,6 +113,7 @@ export interface BrokersOptions {
 
 export class Brokers implements AsyncDisposable {
   readonly #options: BrokersOptions
+  readonly #problem: LastingProblem
   readonly #login: SaslAuthenticator | undefined
   readonly #authProbe = new AuthProbe()
   /**
@@ -134,6 +137,7 @@ export class Brokers implements AsyncDisposable {
 
   constructor(options: BrokersOptions) {
     this.#options = options
+    this.#problem = new LastingProblem(options.env, 'reaching a broker')
     this.#login = options.sasl && new SaslAuthenticator(options.sasl, options.env)
   }
 
@@ -376,6 +380,7 @@ export class Brokers implements AsyncDisposable {
         ...this.#options,
         login: this.#login,
         authProbe: this.#authProbe,
+        problem: this.#problem,
         address,
         lane,
         // A producer relies on the order of its responses.

@@ -21,6 +21,7 @@ import {
 import { diagnostics } from '../diagnostics.ts'
 import type { ClientEnv } from '../env.ts'
 import { KafkaError } from '../errors.ts'
+import type { LastingProblem } from '../lasting-problem.ts'
 import { maxHandshakeMs, maxQueuedRequests, silentBrokerRefreshMs, silentMs } from '../limits.ts'
 import type { AuthProbe } from './auth-probe.ts'
 import { Call } from './call.ts'
@@ -41,6 +42,9 @@ export interface ChannelOptions {
   /** Undefined if SASL is not configured. */
   readonly login: SaslAuthenticator | undefined
   readonly authProbe: AuthProbe
+  readonly authenticationRetryMs: number
+  /** For the waits that end in no error for a long time, so that no caller can log them. */
+  readonly problem: LastingProblem
   /** Returns the id of the broker at this address, once known. */
   readonly brokerId: () => number | undefined
   /**
@@ -169,6 +173,8 @@ export class Channel {
   close(error: KafkaError): void {
     if (this.#closed.signal.aborted) return
     this.#closed.abort(error)
+    // The broker has left the cluster, and its requests go to others.
+    if (error.code !== 'ERR_CLOSED') this.#options.problem.succeeded(this.#name)
     this.#throttleTimer?.cancel()
     this.#loginTimer?.cancel()
     this.#connection?.close(error)
@@ -218,7 +224,7 @@ export class Channel {
 
   async #connect(): Promise<void> {
     try {
-      await this.#open()
+      await (this.#options.login?.hasSucceeded ? this.#openRetryingLogin() : this.#open())
     } catch (error) {
       const { clock } = this.#options.env
       this.#notBeforeMs = clock.monotonicMs() + this.#backoff.failed()
@@ -232,6 +238,22 @@ export class Channel {
     this.#connecting = undefined
     // The connection may have been lost again since its handshake.
     this.#flush()
+  }
+
+  /** Credentials that have worked are refused briefly while a broker starts or a token is stale. */
+  async #openRetryingLogin(): Promise<void> {
+    const { env, authenticationRetryMs, problem } = this.#options
+    for (let untilMs: number | undefined; ; ) {
+      try {
+        return await this.#open()
+      } catch (error) {
+        const nowMs = env.clock.monotonicMs()
+        untilMs ??= nowMs + authenticationRetryMs
+        if (!isRefusedLogin(error) || nowMs >= untilMs) throw error
+        problem.failed(error, this.#name)
+        this.#notBeforeMs = Math.min(untilMs, nowMs + this.#backoff.failed())
+      }
+    }
   }
 
   async #open(): Promise<void> {
@@ -266,7 +288,9 @@ export class Channel {
       this.#isSlowToConnect = true
       timer = env.clock.setTimer(silentBrokerRefreshMs, check)
       // During the handshake, the connection reports the silence.
-      if (this.#handshake === undefined) onSilent()
+      if (this.#handshake !== undefined) return
+      if (this.#queue.length > 0) this.#noteSilence('an attempt to connect')
+      onSilent()
     }
     let timer = env.clock.setTimer(silentMs, check)
     return {
@@ -286,7 +310,12 @@ export class Channel {
       address: this.address,
       requestTimeoutMs,
       onThrottled: throttleTimeMs => this.#throttled(throttleTimeMs),
-      onSilent: this.#options.onSilent,
+      onSilent: api => {
+        // The group logs a long rebalance itself.
+        if (this.lane !== 'coordinator') this.#noteSilence(api)
+        this.#options.onSilent()
+      },
+      onResponsive: () => this.#options.problem.succeeded(this.#name),
       onDrain: () => this.#flush(),
       onClosed: (error, isInDoubt) => this.#onClosed(connection, error, isInDoubt),
     })
@@ -309,6 +338,15 @@ export class Channel {
     this.#connection = connection
     if (diagnostics.connect.hasSubscribers) diagnostics.connect.publish(this.#event)
     this.#flush()
+  }
+
+  #noteSilence(request: string): void {
+    const error = new KafkaError('ERR_REQUEST_TIMEOUT', `no response to ${request}`)
+    this.#options.problem.failed(error, this.#name, silentMs)
+  }
+
+  get #name(): string {
+    return `${this.address} ${this.lane}`
   }
 
   get #handshakeMs(): number {
@@ -342,7 +380,9 @@ export class Channel {
     try {
       await this.#authenticate(connection, deadline.signal)
     } catch (error) {
-      connection.close(this.#asKafkaError(error))
+      // The next connection retries the login, and reports a refusal that lasts.
+      const isRetried = isRefusedLogin(error) && this.#options.authenticationRetryMs > 0
+      connection.close(isRetried ? this.#connectionError(error) : this.#asKafkaError(error))
     } finally {
       this.#isReauthenticating = false
       this.#flush()
@@ -419,4 +459,8 @@ export class Channel {
       retriable: code !== 'tls',
     })
   }
+}
+
+function isRefusedLogin(error: unknown): boolean {
+  return KafkaError.is(error) && error.code === 'SASL_AUTHENTICATION_FAILED'
 }

@@ -42,7 +42,9 @@ export interface ConnectionOptions {
    */
   readonly onThrottled: (throttleTimeMs: number) => void
   /** Called periodically while the broker is not responding. */
-  readonly onSilent: () => void
+  readonly onSilent: (api: string) => void
+  /** Called by the same periodic check if no response is late. */
+  readonly onResponsive?: () => void
   /** Called when the socket's write buffer has drained, so `isCongested` is false again. */
   readonly onDrain: () => void
   /**
@@ -246,6 +248,8 @@ export class Connection {
   readonly #onSilence = (): void => {
     this.#silenceTimer = undefined
     const open = this.#inFlight.values().filter(({ isOver }) => !isOver)
+    const isServing = this.#hasServed && !this.isOverdue
+    if (open.length === 0 && isServing) this.#options.onResponsive?.()
     if (open.length === 0) return
     const { clock, requestTimeoutMs, onSilent } = this.#options
     const dueAtMs = ({ timeoutMs, writtenAtMs }: Call): number =>
@@ -263,7 +267,9 @@ export class Connection {
     // Unordered responses to other requests keep the connection from counting as silent.
     const isOverdue = ({ timeoutMs, writtenAtMs }: Call): boolean =>
       writtenAtMs + Math.max(0, timeoutMs - requestTimeoutMs) + silentMs <= clock.monotonicMs()
-    if (this.#isSilent || (this.#isUnordered && open.some(isOverdue))) onSilent()
+    const late = (this.#isUnordered && open.find(isOverdue)) || (this.#isSilent && open[0])
+    if (late) onSilent(late.schema.name)
+    else if (isServing) this.#options.onResponsive?.()
   }
 
   /**

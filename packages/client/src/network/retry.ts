@@ -4,10 +4,12 @@ import { Backoff, type BackoffOptions } from '@klamm/base'
 import type { Clock } from '@klamm/base/env'
 import type { ClientEnv } from '../env.ts'
 import { abortedError, KafkaError } from '../errors.ts'
+import type { LastingProblem } from '../lasting-problem.ts'
 
 /** See `ClusterProblem`. */
 export interface ProblemWatch {
   suspect(): void
+  of(activity: string): LastingProblem
   explain(error: unknown): unknown
 }
 

@@ -33,6 +33,7 @@ type SendToken = (token: Uint8Array) => Promise<Uint8Array>
 const nonceBytes = 24
 
 export class SaslAuthenticator {
+  hasSucceeded = false
   readonly #options: SaslOptions
   readonly #secrets: ClientEnv['secrets']
   /**
@@ -87,6 +88,7 @@ export class SaslAuthenticator {
       if (!(error instanceof DecodeError)) throw error
       throw new KafkaError('SASL_AUTHENTICATION_FAILED', error.message, { cause: error })
     }
+    this.hasSucceeded = true
     return lifetimeMs
   }
 

@@ -45,7 +45,7 @@ export async function unlessAborted<T>(
   signal: AbortSignal | undefined,
 ): Promise<T> {
   if (signal === undefined) return promise
-  promise.catch(() => {})
+  promise.catch(() => {}) // After an abort, the caller gets ERR_ABORTED instead.
   const { promise: aborted, reject } = Promise.withResolvers<never>()
   const onAbort = (): void => reject(abortedError(signal))
   signal.addEventListener('abort', onAbort)

@@ -12,6 +12,7 @@ import {
 } from '../consumer/delivery/run-loop.ts'
 import type { ClientCore } from '../core.ts'
 import { invalid, KafkaError } from '../errors.ts'
+import { warnOfIgnored } from '../ignored-options.ts'
 import { retrying } from '../network/retry.ts'
 import type { RawData } from '../producer/messages.ts'
 import type { CloseOptions, Producer } from '../producer/producer.ts'
@@ -126,6 +127,7 @@ export class Pipeline<K = Buffer, V = Buffer, OutK = RawData, OutV = RawData>
     if (this.#hasRun) throw invalid('run can be called only once; create a new pipeline')
     if (this.#closing.signal.aborted) throw new KafkaError('ERR_CLOSED', 'the pipeline was closed')
     this.#hasRun = true
+    warnOfIgnored(this.#core.env.log, 'pipeline.run', handlers)
     const onAbort = (): void => this.#closing.abort()
     signal?.addEventListener('abort', onAbort)
     if (signal?.aborted === true) onAbort()

@@ -77,6 +77,7 @@ export class ProducerIdRequester {
     while (!signal.aborted && !this.#accumulator.isEmpty) {
       try {
         await this.request(signal)
+        this.#core.problem.of('starting a producer').succeeded()
         return
       } catch (error) {
         if (signal.aborted) return
@@ -88,6 +89,7 @@ export class ProducerIdRequester {
           this.#accumulator.onFatalProducerIdFailure(failure)
           return
         }
+        this.#core.problem.of('starting a producer').failed(error)
         this.#accumulator.onRetriableProducerIdFailure(failure)
       }
       await env.clock.sleep(backoff.failed(), signal)

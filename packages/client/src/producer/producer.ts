@@ -372,7 +372,7 @@ export class Producer<K = RawData, V = RawData> implements AsyncDisposable {
       await this.flush({ signal: deadline.signal })
       await this.#sender.confirmReceipt(deadline.signal)
     } catch (error) {
-      if (!KafkaError.is(error)) throw error
+      if (!KafkaError.is(error)) throw error // `#abandon` rejects each unsent call.
     }
     this.#abandon()
     await this.#core[Symbol.asyncDispose]()

@@ -5,6 +5,7 @@
 import { present } from '@klamm/base'
 import type { Timer } from '@klamm/base/env'
 import { ApiVersions, Produce, type ProduceRequest, type ProduceResponse } from '@klamm/protocol'
+import { isRetriable } from '@klamm/protocol/errors'
 import type { ClientCore } from '../core.ts'
 import { isHandedOver, KafkaError } from '../errors.ts'
 import { apiVersionsBody } from '../network/channel.ts'
@@ -182,6 +183,7 @@ export class Sender implements Disposable {
     const { throttleTimeMs } = response
     this.#accumulator.requestDone(shipment, throttleTimeMs > 0 ? nowMs + throttleTimeMs : 0)
     this.#learnLeaders(response, find)
+    const problem = this.#core.problem.of('producing')
     for (const { item, answer } of batchResponsesOf(shipment, response, find)) {
       const { queue, batch } = item
       if (answer === undefined) {
@@ -189,6 +191,11 @@ export class Sender implements Disposable {
         const failure = { code: 'ERR_PROTOCOL', message, retriable: true, wasSent: true } as const
         this.#accumulator.onNoResponse(queue, batch, failure, nowMs)
         continue
+      }
+      if (answer.error !== 'NONE' || problem.isFailing) {
+        // Any other error reaches the caller at once.
+        const error = isRetriable(answer.error) ? answer.error : 'NONE'
+        problem.answered(error, `${queue.topic}-${queue.partition}`)
       }
       const isStale = this.#accumulator.onBatchResponse(queue, batch, answer, nowMs)
       if (isStale) this.#core.metadata.invalidate(queue.topic)
@@ -202,6 +209,7 @@ export class Sender implements Disposable {
     this.#accumulator.requestDone(shipment)
     const nowMs = this.#core.env.clock.monotonicMs()
     for (const { queue, batch } of shipment.batches) {
+      this.#core.problem.of('producing').succeeded(`${queue.topic}-${queue.partition}`)
       this.#accumulator.onBatchResponse(queue, batch, postedAnswer, nowMs)
     }
     this.#settleCalls()
@@ -219,6 +227,7 @@ export class Sender implements Disposable {
     for (const { queue, batch } of shipment.batches) {
       this.#accumulator.onNoResponse(queue, batch, failure, nowMs)
       this.#core.metadata.invalidate(queue.topic)
+      this.#core.problem.of('producing').failed(error, `${queue.topic}-${queue.partition}`)
     }
     this.#settleCalls()
     this.wake()

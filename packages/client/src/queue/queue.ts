@@ -745,6 +745,7 @@ export class Queue<
     const untilMs = Math.max(clock.monotonicMs() + minFlushMs, this.#closeAtMs)
     if (this.#unprepared !== undefined) {
       const leftMs = untilMs - clock.monotonicMs()
+      // After the timeout, `abandon` rejects each call.
       await within(this.#unprepared.started, clock, leftMs, 'closing').catch(() => {})
       this.#unprepared.abandon(closedError(this.name))
     }

@@ -8,6 +8,7 @@ import { CoordinatorClient, codeOf, leaveTimeoutMs } from '../consumer/group/coo
 import type { GroupFailure } from '../consumer/group/core/error-actions.ts'
 import type { ClientCore } from '../core.ts'
 import { KafkaError } from '../errors.ts'
+import { topicError } from '../metadata/metadata.ts'
 import { apiVersionsBody } from '../network/channel.ts'
 import {
   type AssignedTopic,
@@ -57,6 +58,7 @@ export class MembershipDriver {
     const { coordinators, metadata, clientId, diagnostics } = this.#core
     const { groupId, topics } = this.#options
     const membership = this.#membership
+    const { problem } = this.#coordinator
     this.#core.env.clock.beforeSkip?.(() => this.#wake.notify(), signal)
     for (;;) {
       const result = await this.#send(membership.heartbeat, signal)
@@ -72,6 +74,9 @@ export class MembershipDriver {
         if (diagnostics.heartbeat.hasSubscribers) {
           diagnostics.heartbeat.publish({ clientId, groupId, generationId: result.memberEpoch })
         }
+        const missing = topics.find(topic => metadata.cached(topic) === undefined)
+        if (missing === undefined) problem.succeeded('topics')
+        else problem.failed(topicError(missing, 'UNKNOWN_TOPIC_OR_PARTITION'), 'topics')
         onHeartbeat(this.#member, membership.assignment)
       }
       await this.#wake.wait(next.waitMs, signal)

@@ -41,16 +41,6 @@ const fatalErrors: ReadonlySet<ErrorName> = new Set<ErrorName>([
   'UNSUPPORTED_VERSION',
 ])
 
-/**
- * Errors that are expected after failovers and lost locks. They are logged only at debug level,
- * because the application receives an error for each affected message.
- */
-const expectedErrors: ReadonlySet<ErrorName> = new Set<ErrorName>([
-  'COORDINATOR_NOT_AVAILABLE',
-  'INVALID_RECORD_STATE',
-  'SHARE_SESSION_NOT_FOUND',
-])
-
 /** The first ShareFetch version that supports lock renewal (KIP-1222). */
 const renewalVersion = 2
 
@@ -101,6 +91,8 @@ export class SessionDriver<K, V> {
       timeoutMs,
     })
     if (!this.#isUsable(plan, response)) return
+    if (response.responses.every(({ partitions }) => partitions.every(each => !each.errorCode)))
+      this.#core.problem.of('consuming').succeeded(`broker ${session.brokerId}`)
     const terms = this.#termsOf(response, canRenew)
     let records = 0
     let bytes = 0
@@ -110,7 +102,8 @@ export class SessionDriver<K, V> {
         if (locks === undefined) continue
         const error = errorNameOf(data.errorCode)
         session.onPartitionFetched(locks.id, error, terms.nowMs)
-        if (error !== 'NONE') this.#onPartitionError(locks.id, data, response)
+        if (error !== 'NONE')
+          this.#onPartitionError(`broker ${session.brokerId}`, locks.id, data, response)
         if (data.acquiredRecords.length === 0) continue
         const batches = data.records?.[0] ?? noBytes
         readAcquired(
@@ -144,7 +137,8 @@ export class SessionDriver<K, V> {
         errors.set(keyOf(topicId, data.partitionIndex), errorNameOf(data.errorCode))
         const id =
           data.errorCode === 0 ? undefined : session.locksOf(topicId, data.partitionIndex)?.id
-        if (id !== undefined) this.#onPartitionError(id, data, response)
+        if (id !== undefined)
+          this.#onPartitionError(`broker ${session.brokerId}`, id, data, response)
       }
     }
     const errorOf = (id: SharePartitionId): ErrorName =>
@@ -166,20 +160,22 @@ export class SessionDriver<K, V> {
     const error = errorNameOf(response.errorCode)
     if (error === 'NONE') return true
     plan.session.onFailed(error, this.#core.env.clock.monotonicMs())
-    this.#report(error, response.errorMessage, `broker ${plan.session.brokerId}`)
+    this.#report(`broker ${plan.session.brokerId}`, error, response.errorMessage)
     return false
   }
 
   #onPartitionError(
+    broker: string,
     { topic, partition }: SharePartitionId,
     data: ShareAcknowledgeResponse['responses'][number]['partitions'][number],
     { nodeEndpoints }: Response,
   ): void {
     const error = errorNameOf(data.errorCode)
     if (!isInvalidMetadata(error)) {
-      this.#report(error, data.errorMessage, `${topic}-${partition}`)
+      this.#report(broker, error, data.errorMessage, `${topic}-${partition}`)
       return
     }
+    this.#core.problem.of('consuming').failed(error, broker)
     const { metadata } = this.#core
     const { leaderId, leaderEpoch } = data.currentLeader
     const endpoints = nodeEndpoints.map(({ nodeId, ...address }) => ({ id: nodeId, ...address }))
@@ -189,13 +185,15 @@ export class SessionDriver<K, V> {
     if (!isHinted) metadata.distrust(topic)
   }
 
-  #report(error: ErrorName, detail: string | null, source: string): void {
+  #report(broker: string, error: ErrorName, detail: string | null, source = broker): void {
     const why = detail ? `${error} (${detail})` : error
     const message = `share group ${this.#member.groupId} cannot consume from ${source}: ${why}`
     if (fatalErrors.has(error)) {
       this.#listener.onFailed(new KafkaError(error, message, { fatal: true }))
-    } else if (expectedErrors.has(error)) this.#core.env.log.debug(message)
-    else this.#core.env.log.warn(message)
+    } else if (error !== 'INVALID_RECORD_STATE') {
+      // That error is a lost lock, which is reported with its message.
+      this.#core.problem.of('consuming').failed(new KafkaError(error, message), broker)
+    }
   }
 
   #onNoResponse(plan: SharePlan<AnyMessage>, error: unknown): void {
@@ -203,6 +201,7 @@ export class SessionDriver<K, V> {
     if (!plan.session.isCurrent(plan)) return
     plan.session.onFailed(scope.signal.aborted ? 'CLOSED' : 'DISCONNECTED', env.clock.monotonicMs())
     if (scope.signal.aborted) return
+    this.#core.problem.of('consuming').failed(error, `broker ${plan.session.brokerId}`)
     if (!KafkaError.is(error)) {
       const message = `the share consumer failed to process a response: ${error}`
       this.#listener.onFailed(

@@ -7,6 +7,7 @@ import { EventHub } from '../consumer/events.ts'
 import { checkIterable, type Handling } from '../consumer/handler-options.ts'
 import type { ClientCore } from '../core.ts'
 import { abortedError, invalid, KafkaError } from '../errors.ts'
+import { warnOfIgnored } from '../ignored-options.ts'
 import { positiveInt32 } from '../option-checks.ts'
 import { noteCloseTimeout } from '../unlimited-close.ts'
 import { ShareEngine } from './share-engine.ts'
@@ -64,6 +65,7 @@ export class ShareConsumer<K = Buffer, V = Buffer> implements AsyncDisposable {
    */
   async run(options: ShareRunOptions<K, V>): Promise<void> {
     const handling = resolveRunOptions(options)
+    warnOfIgnored(this.#core.env.log, 'shareConsumer.run', options)
     this.#start()
     if (this.#isConsuming) throw invalid('run() or messages() is already active on this consumer')
     this.#isConsuming = true

@@ -130,7 +130,7 @@ export class ShareMessage<K = Buffer, V = Buffer> {
       return undefined
     }
     const error = this.#lossError()
-    this.#confirmation?.promise.catch(ignore)
+    this.#confirmation?.promise.catch(ignore) // The engine logs it and emits an event.
     this.#confirmation?.reject(error)
     if (this.#isLostUndecided) this.#abort?.abort(error)
     return error

@@ -35,7 +35,7 @@ export class AutoCommit {
     const { clock, intervalMs, partitions } = this.#options
     if (intervalMs === undefined) return
     this.#timer = clock.setTimer(intervalMs, () => {
-      // Failures are reported through the `commit` event.
+      // Failures are reported through the `commit` event, and logged if they last.
       this.commitProcessed(partitions()).catch(() => {})
       this.start()
     })

@@ -314,6 +314,8 @@ export class Commits {
       .filter(pending => !this.#isObsolete(pending))
       .map(({ at: { topic, partition, offset } }) => ({ topic, partition, offset }))
     if (offsets.length === 0) return
+    if (error === undefined) core.problem.of(`committing for group ${groupId}`).succeeded()
+    else core.problem.of(`committing for group ${groupId}`).failed(error)
     events.emit('commit', { offsets, error })
     const { consumerCommit } = core.diagnostics
     if (!consumerCommit.hasSubscribers) return

@@ -1,7 +1,6 @@
 // Handles the records that cannot be processed: applies `onRecordError` to unreadable ones, and
 // turns messages that have failed their last attempt into dead letters.
 
-import { LogThrottle } from '@klamm/base/env'
 import type { ClientCore } from '../../core.ts'
 import { KafkaError } from '../../errors.ts'
 import type { ResolvedConsumerOptions } from '../consumer-options.ts'
@@ -21,15 +20,19 @@ export class RecordErrors {
   readonly #core: ClientCore
   readonly #options: Options
   readonly #events: EventHub
-  readonly #warnings: LogThrottle
+  /** The dead letters since the last warning. Undefined if that is long enough ago. */
+  #unlogged: number | undefined
 
   constructor(core: ClientCore, options: Options, events: EventHub) {
     this.#core = core
     this.#options = options
     this.#events = events
-    this.#warnings = new LogThrottle(core.env.clock, deadLetterWarningIntervalMs)
     const { deadLetterTopic, handling } = options
     if (deadLetterTopic === undefined) return
+    if (handling.retry === undefined && ['fail', 'skip'].includes(options.onRecordError as string))
+      core.env.log.warn(
+        "deadLetterTopic is ignored without attempts or onRecordError: 'deadLetter'",
+      )
     this.deadLetters = new DeadLetters(core, deadLetterTopic, handling.retry !== undefined)
   }
 
@@ -59,6 +62,7 @@ export class RecordErrors {
       partition,
       offset,
       action,
+      ...(action === 'deadLetter' && { deadLetterTopic: this.#options.deadLetterTopic }),
       error,
     })
     if (action === 'deadLetter') await this.#requireDeadLetters().write(failure, {}, signal)
@@ -75,10 +79,22 @@ export class RecordErrors {
     const headers = { 'klamm.consumer.group': groupId, 'klamm.failures': failures }
     await this.#requireDeadLetters().write(failure, headers, signal)
     this.#events.emit('recordError', { ...failure, action: 'deadLetter' })
-    this.#warnings.log(suppressed => {
-      const { log } = this.#core.env
-      const fields = { groupId, topic, partition, offset, deadLetterTopic, suppressed }
-      log.warn('a message has failed and is now a dead letter', { ...fields, error: error.cause })
+    if (this.#unlogged !== undefined) {
+      this.#unlogged += 1
+      return
+    }
+    const { env, scope } = this.#core
+    const fields = { groupId, topic, partition, offset, deadLetterTopic, error: error.cause }
+    env.log.warn('a message has failed and is now a dead letter', fields)
+    this.#unlogged = 0
+    scope.spawn('counting dead letters', async closed => {
+      // Closing the consumer ends the wait early.
+      const clock = env.clock.background ?? env.clock
+      await clock.sleep(deadLetterWarningIntervalMs, closed).catch(() => {})
+      const suppressed = this.#unlogged
+      this.#unlogged = undefined
+      const message = `${suppressed} more messages have failed and are now in the deadLetterTopic`
+      if (suppressed) env.log.warn(message, { groupId, deadLetterTopic, suppressed })
     })
   }
 

@@ -5,6 +5,7 @@
 import { zeroUuid } from '@klamm/base'
 import type { Timer } from '@klamm/base/env'
 import {
+  errorCodes,
   errorNameOf,
   Fetch,
   type FetchRequest,
@@ -80,6 +81,7 @@ export class FetchDriver {
       this.#core.scope.spawn('offsets', async signal => {
         await requestOffsets(this.#core, request, fetcher.positions, {
           isReadCommitted: this.#options.options.isReadCommitted,
+          groupId: this.#options.options.groupId,
           signal,
         })
         for (const { partition } of request.entries) this.#options.onProgress(partition)
@@ -119,6 +121,7 @@ export class FetchDriver {
     } catch (error) {
       if (signal.aborted) return
       if (!KafkaError.is(error)) throw error
+      for (const key of plan.partitions.keys()) core.problem.of('consuming').failed(error, key)
       const failures = fetcher.onNoResponse(plan, clock.monotonicMs())
       if (!shouldRetry(error, failures)) this.#options.onFailed(error)
     }
@@ -147,12 +150,22 @@ export class FetchDriver {
   #onResponse(plan: FetchPlan, response: FetchResponse): void {
     const { fetcher } = this
     const nowMs = this.#core.env.clock.monotonicMs()
+    let errors: Map<string, number> | undefined
     for (const { topic, topicId, partitions } of response.responses) {
       const name = topic === '' ? this.#core.metadata.nameOf(topicId) : topic
       if (name === undefined) continue
       for (const data of partitions) {
-        fetcher.onPartitionResponse(plan, `${name}-${data.partitionIndex}`, data, nowMs)
+        const key = `${name}-${data.partitionIndex}`
+        fetcher.onPartitionResponse(plan, key, data, nowMs)
+        // An offset that is out of range has a warning of its own.
+        if (data.errorCode !== 0 && data.errorCode !== errorCodes.OFFSET_OUT_OF_RANGE)
+          errors = (errors ?? new Map()).set(key, data.errorCode)
       }
+    }
+    const problem = this.#core.problem.of('consuming')
+    if (errors !== undefined || response.errorCode !== 0 || problem.isFailing) {
+      for (const key of plan.partitions.keys())
+        problem.answered(errorNameOf(errors?.get(key) ?? response.errorCode), key)
     }
     fetcher.onResponse(plan, errorNameOf(response.errorCode), response.sessionId, nowMs)
     for (const { partition } of plan.partitions.values()) this.#options.onProgress(partition)

@@ -18,8 +18,10 @@ import { actionFor } from '../group/core/error-actions.ts'
 import type { OffsetRequest, OffsetRequestEntry } from './core/effects.ts'
 import { maxMalformedResponses } from './core/error-actions.ts'
 import type { Positions } from './core/positions.ts'
+import { warnOfSkipped } from './skipped-messages.ts'
 
 interface RequestOptions {
+  readonly groupId: string | undefined
   readonly isReadCommitted: boolean
   readonly signal: AbortSignal
 }
@@ -45,6 +47,7 @@ export async function requestOffsets(
       }
       return
     }
+    for (const key of entries.keys()) core.problem.of('consuming').failed(error, key)
     positions.onNoResponse([...entries.values()], nowMs)
     const [{ partition } = { partition: undefined }] = request.entries
     if (!shouldRetry(error, partition?.failures ?? 0)) throw error
@@ -63,7 +66,7 @@ async function list(
   request: OffsetRequest,
   entries: ReadonlyMap<string, OffsetRequestEntry>,
   positions: Positions,
-  { isReadCommitted, signal }: RequestOptions,
+  { groupId, isReadCommitted, signal }: RequestOptions,
 ): Promise<void> {
   const topics = grouped([...entries.values()].map(({ partition }) => partition))
   const body = {
@@ -90,6 +93,8 @@ async function list(
       const entry = entries.get(`${name}-${partitionIndex}`)
       if (entry === undefined) continue
       received.add(entry.partition.key)
+      core.problem.of('consuming').answered(errorNameOf(errorCode), entry.partition.key)
+      if (errorCode === 0) warnOfSkipped(core, groupId, entry, offset)
       positions.onListOffsets(entry, errorNameOf(errorCode), offset, leaderEpoch, nowMs)
     }
   }
@@ -127,6 +132,7 @@ async function validate(
       const entry = entries.get(`${topic}-${partition}`)
       if (entry === undefined) continue
       received.add(entry.partition.key)
+      core.problem.of('consuming').answered(errorNameOf(errorCode), entry.partition.key)
       positions.onEpochEndOffset(entry, errorNameOf(errorCode), leaderEpoch, endOffset, nowMs)
     }
   }

@@ -80,7 +80,7 @@ export class PartitionHistory {
       return topics.filter(({ name }) => names.has(name))
     } catch (error) {
       if (!KafkaError.is(error)) throw error
-      return [...topics]
+      return [...topics] // The safe answer; the member logs a lasting failure.
     }
   }
 

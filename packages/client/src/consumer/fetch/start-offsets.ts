@@ -125,6 +125,7 @@ export class StartOffsets {
       if (!KafkaError.is(error)) throw error
       if (isFatalLookupError(error, partitions[0]?.failures ?? 0)) this.#options.onFailed(error)
       partitions.forEach((fetch, index) => {
+        core.problem.of('reading committed offsets').failed(error, fetch.key)
         this.#retryLookup(fetch, versions[index] ?? -1)
       })
     }
@@ -140,6 +141,7 @@ export class StartOffsets {
   ): void {
     const { core, fetcher, ownedOf, onFailed } = this.#options
     const { error, offset, leaderEpoch } = committed
+    core.problem.of('reading committed offsets').answered(error, fetch.key)
     const action = actionFor('fetchOffsets', error)
     if (action === 'succeed') {
       const owned = ownedOf(fetch)

@@ -1,8 +1,10 @@
 // Sends a group member's requests to its coordinator, finding the coordinator first if needed, and
 // turns failures into a `GroupError` that a membership state machine can handle.
 
+import type { ErrorName } from '@klamm/protocol/errors'
 import type { ClientCore } from '../../core.ts'
 import { KafkaError, type KafkaErrorCode } from '../../errors.ts'
+import { LastingProblem } from '../../lasting-problem.ts'
 import type { GroupError, GroupFailure } from './core/error-actions.ts'
 
 /**
@@ -18,6 +20,7 @@ export function codeOf(error: GroupError): KafkaErrorCode {
 }
 
 export class CoordinatorClient {
+  readonly problem: LastingProblem
   readonly #core: ClientCore
   readonly #groupId: string
   #cause: unknown
@@ -25,6 +28,7 @@ export class CoordinatorClient {
   constructor(core: ClientCore, groupId: string) {
     this.#core = core
     this.#groupId = groupId
+    this.problem = new LastingProblem(core.env, `membership in group ${groupId}`)
   }
 
   /**
@@ -49,10 +53,13 @@ export class CoordinatorClient {
     try {
       const options = { signal, timeoutMs }
       const brokerId = await this.#core.coordinators.find('group', this.#groupId, options)
-      return await request(brokerId)
+      const result = await request(brokerId)
+      this.problem.answered(errorIn(result))
+      return result
     } catch (error) {
       if (signal.aborted) throw error
       if (!KafkaError.is(error)) throw error
+      this.problem.failed(error)
       // An error with an `errno` came from a FindCoordinator response. Return its code as if the
       // group request itself had failed with it.
       if (error.errno !== undefined) return error.code as GroupFailure
@@ -64,4 +71,10 @@ export class CoordinatorClient {
       return error.code === 'ERR_PROTOCOL' ? 'UNKNOWN_SERVER_ERROR' : 'UNSUPPORTED_VERSION'
     }
   }
+}
+
+/** A request's result is an error code, or may have one. Being told to join is no failure. */
+function errorIn(result: unknown): ErrorName {
+  const error = typeof result === 'string' ? result : (Object(result).error ?? 'NONE')
+  return error === 'REBALANCE_IN_PROGRESS' ? 'NONE' : error
 }

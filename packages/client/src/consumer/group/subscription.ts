@@ -31,7 +31,7 @@ export class TopicSubscription implements Disposable {
   ) {
     this.#core = core
     this.#subscribed = wanted
-    this.#watch = core.metadata.watch([])
+    this.#watch = core.metadata.watch([], { isNeeded: true })
     this.#deletedWatch = core.metadata.watch([])
     this.#watch.onChange(change => {
       for (const { name, isInternal } of change.changed)
@@ -49,7 +49,7 @@ export class TopicSubscription implements Disposable {
 
   /** Loads the subscribed topics' metadata. Rejects like `Metadata.topics`. */
   async open(allowAutoTopicCreation: boolean, signal: AbortSignal): Promise<void> {
-    const { metadata } = this.#core
+    const { metadata, env } = this.#core
     const wanted = this.#subscribed
     const hasPattern = wanted.some(each => typeof each !== 'string')
     const names = wanted.filter(each => typeof each === 'string')
@@ -59,6 +59,9 @@ export class TopicSubscription implements Disposable {
     this.#matched.clear()
     for (const { name, isInternal } of topics) this.#matchAgainstPatterns(name, isInternal)
     this.#watch.update(hasPattern ? 'all' : names)
+    // Beside a pattern, the next look for a missing topic comes only after `metadataMaxAgeMs`.
+    for (const topic of hasPattern ? names.filter(name => !metadata.cached(name)) : [])
+      env.log.warn(`topic ${topic} does not exist; check the name, or create it`, { topic })
   }
 
   async update(

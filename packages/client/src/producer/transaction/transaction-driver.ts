@@ -206,6 +206,8 @@ export class TransactionDriver {
       while (!signal.aborted && this.#machine.hasRequest) {
         const error = await this.#sendOnce(signal)
         this.lastError = error
+        if (error === undefined) this.core.problem.of('a transaction').succeeded()
+        else this.core.problem.of('a transaction').failed(error)
         if (error !== undefined && coordinatorMayHaveMoved(error)) this.#forgetCoordinator()
         this.#report()
         if (error === undefined) {
@@ -266,8 +268,10 @@ export class TransactionDriver {
         current,
       )
       this.#machine.initialized(identity, version)
+      this.core.problem.of('a transaction').succeeded()
     } catch (thrown) {
       const error = kafkaErrorOf(thrown)
+      this.core.problem.of('a transaction').failed(error)
       if (coordinatorMayHaveMoved(error)) this.#forgetCoordinator()
       if (isFencing(error)) this.fail(error)
       throw this.failure ?? error

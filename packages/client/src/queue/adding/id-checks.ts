@@ -38,6 +38,7 @@ export async function checkIds(
   const token = randomId(leaders.core.env.random, 8)
   const hold = (id: string, more?: Partial<IdToCheck>): Promise<boolean> =>
     operations.runPastLimit(leaders.partitionOf(id, count), { op: 'hold', id, token, ...more })
+  // A hold that is not released expires.
   const release = (id: string): void => void hold(id).catch(() => {})
   const [intents, reserved] = [new Map<string, string>(), new Map<string, number>()]
   const announce = async ([id, check]: [string, IdToCheck]): Promise<boolean> => {

@@ -109,6 +109,7 @@ export async function readPage(
     })
   } catch (error) {
     if (!hasCode(error, 'OFFSET_OUT_OF_RANGE')) throw error
+    // Records that retention has deleted are no longer part of the queue.
     return { records: [], nextOffset: await offsetAt(core, at, 'earliest') }
   }
 }

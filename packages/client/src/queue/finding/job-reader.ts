@@ -86,6 +86,7 @@ export class JobReader<Data, Result> {
     const { job } = (await this.find(id, jobParts)) ?? {}
     if (job === undefined || job.isOutdated) return undefined
     const { format } = this.#store
+    // As in lists, a value that cannot be decoded must not hide its job.
     await format.steps.prepareDecoding(job.steps)?.catch(() => {})
     await format.prepareListed([job])
     const { attempts = [], log = [], steps = [], dependencies = [], dependents = [] } = job

@@ -68,7 +68,7 @@ export class JobWaiter<Result> {
         try {
           if (event.state === null && !isMissed) {
             isMissed = true
-            this.#rejectIfGone(job, follower).catch(() => {})
+            this.#rejectIfGone(job, follower).catch(() => {}) // The wait goes on.
           }
           const { progress = reported } = event
           if (progress !== reported) onProgress?.(format.progress.decode(bytesOf(progress), id))

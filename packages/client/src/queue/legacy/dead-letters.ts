@@ -248,6 +248,6 @@ function rangesIn(value: Uint8Array | null): OffsetRange[] {
     const pairs = JSON.parse(textOf(value) ?? '') as [number, number][]
     return pairs.map(([start, end]) => ({ start, end }))
   } catch {
-    return []
+    return [] // No dead letter is hidden by a record that Klamm has not written.
   }
 }

@@ -177,6 +177,6 @@ function rulesIn(headers: ScheduleEntry['headers']): JobRules {
   try {
     return { ...rules, ...JSON.parse(headerText(headers, jobHeaders.rules) ?? '{}') }
   } catch {
-    return rules
+    return rules // Klamm has not written this header.
   }
 }

@@ -218,6 +218,7 @@ export class Outbox implements AsyncDisposable {
       let waitMs = pollInterval
       try {
         const queues = await this.#table.queuesAfter(after)
+        this.#core.problem.of('the outbox').succeeded()
         after = queues[maxPolledQueues - 1] ?? ''
         for (const queue of queues) if (!this.#sending.has(queue)) this.#due.add(queue)
         this.#sendDue()
@@ -259,6 +260,7 @@ export class Outbox implements AsyncDisposable {
       else await this.#setAside(queue, row, refusal.message)
     }
     await this.#table.delete(queue, added)
+    this.#core.problem.of('the outbox').succeeded(queue)
     this.#due.add(queue)
   }
 
@@ -293,7 +295,10 @@ export class Outbox implements AsyncDisposable {
     const message = `the outbox keeps the ${rows} for now: ${cause.message}`
     const isOfQueue = queue !== undefined && KafkaError.is(cause)
     const error = isOfQueue ? new KafkaError(cause.code, message, { cause }) : cause
+    const problem = this.#core.problem.of('the outbox')
     if (this.#events.has('error')) this.#events.emit('error', error)
-    else this.#core.env.log.warn('the outbox could not relay its jobs', { error })
+    else if (!problem.isFailing)
+      this.#core.env.log.warn('the outbox could not relay its jobs', { error })
+    problem.failed(error, queue)
   }
 }

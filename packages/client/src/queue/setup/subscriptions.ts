@@ -154,6 +154,7 @@ export async function subscribe(core: ClientCore, request: SubscribeRequest): Pr
     const amend = async (): Promise<boolean> =>
       (await context.level.reaches(levels.deploys, signal)) &&
       (await run(context, { op: 'subscribe', handlers, amends: true }))
+    // The wait was reported above, and the subscription's worker logs an outage.
     do await (core.env.clock.background ?? core.env.clock).sleep(amendIntervalMs, signal)
     while (request.isOpen?.() && !(await amend().catch(() => false)))
   })

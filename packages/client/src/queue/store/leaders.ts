@@ -15,6 +15,8 @@ import { errorOf } from '../../admin/results.ts'
 import { shouldRetry } from '../../admin/retry-loop.ts'
 import type { ClientCore } from '../../core.ts'
 import { isHandedOver, KafkaError } from '../../errors.ts'
+import type { LastingProblem } from '../../lasting-problem.ts'
+import { silentMs } from '../../limits.ts'
 import type { Watch } from '../../metadata/metadata.ts'
 import type { Lane } from '../../network/brokers.ts'
 import { pause, retrying } from '../../network/retry.ts'
@@ -25,6 +27,8 @@ import type { QueueContext } from '../common/stored-queue.ts'
 import type { Polls } from './polls.ts'
 
 type JobsApi = typeof AlterJobs | typeof ClaimJobs | typeof DescribeJobs
+
+const activities = { AlterJobs: 'storing jobs', ClaimJobs: 'a worker', DescribeJobs: 'a query' }
 
 export interface SendOptions {
   readonly lane?: Lane | undefined
@@ -131,7 +135,8 @@ export class Leaders implements Disposable {
     { lane, waitMs = 0 }: SendOptions = {},
   ): Promise<T> {
     const { core, topic } = this
-    const leaderId = this.#leaderOf(partition) ?? (await this.#findLeader(partition))
+    const problem = core.problem.of(activities[api.name])
+    const leaderId = this.#leaderOf(partition) ?? (await this.#findLeader(partition, problem))
     const { probed } = this.polls
     const isProbe = waitMs > 0 && !probed.has(leaderId)
     const askedMs = isProbe ? Math.min(waitMs, shortPollMs) : waitMs
@@ -142,6 +147,7 @@ export class Leaders implements Disposable {
       ...fieldsOf(content, version),
     })
     const options = { lane, timeoutMs: core.options.requestTimeoutMs + askedMs }
+    const sentMs = core.env.clock.monotonicMs()
     const sent = core.brokers.request(leaderId, api, request, options)
     const { promise, resolve, reject } = Promise.withResolvers<Awaited<typeof sent>>()
     const pending = { partition, leaderId, reject }
@@ -158,11 +164,17 @@ export class Leaders implements Disposable {
         warned.add(core)
         core.env.log.warn(response.errorMessage, { queue: this.name })
       }
+      if (response.errorCode === 0 && problem.isFailing) problem.succeeded(`${topic}-${partition}`)
       if (response.errorCode === 0) return resultOf(response) as T
       const where = { topic, partition, brokerId: leaderId }
       throw errorOf(response.errorCode, response.errorMessage, `queue ${this.name}`, where)
     } catch (error) {
-      if (KafkaError.is(error) && error.retriable) core.metadata.invalidate(topic)
+      if (!KafkaError.is(error) || !error.retriable) throw error
+      core.metadata.invalidate(topic)
+      // A leader that has held the request was working, unless the connection logs its silence.
+      if (askedMs > silentMs && core.env.clock.monotonicMs() - sentMs > silentMs)
+        problem.interrupted(`${topic}-${partition}`)
+      problem.failed(error, `${topic}-${partition}`)
       throw error
     } finally {
       this.#pending.delete(pending)
@@ -216,7 +228,7 @@ export class Leaders implements Disposable {
     return leaderId === -1 ? undefined : leaderId
   }
 
-  async #findLeader(partition: number): Promise<number> {
+  async #findLeader(partition: number, problem: LastingProblem): Promise<number> {
     const { topic } = this
     this.core.metadata.invalidate(topic)
     try {
@@ -224,6 +236,7 @@ export class Leaders implements Disposable {
     } catch (cause) {
       if (!KafkaError.is(cause) || cause.code !== 'UNKNOWN_TOPIC_OR_PARTITION') throw cause
       const { code, retriable } = cause
+      problem.failed(cause, `${topic}-${partition}`) // `Metadata` logs the other causes.
       throw new KafkaError(code, `queue ${this.name} does not exist`, { topic, retriable, cause })
     }
     const leaderId = this.#leaderOf(partition)

@@ -174,6 +174,7 @@ export class Operations {
       await Promise.all([...this.#sessions.values()].map(session => session.sending))
     }
     const { clock } = this.#leaders.core.env
+    // Each operation that is cut off rejects for its own caller.
     await within(flush(), clock, timeoutMs, 'storing jobs', {}).catch(() => {})
   }
 }

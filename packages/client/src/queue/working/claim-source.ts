@@ -104,6 +104,7 @@ export class ClaimSource<Data, Result> implements JobSource {
     this.#state = 'running'
     context.core.scope.signal.addEventListener('abort', this.#stop)
     this.#subscription = leaders.onChange(this.#pumpSoon)
+    // The leader enforces the attempts, also if the worker cannot read them.
     if (this.#worker.batching !== undefined) this.#readAttempts().catch(() => {})
     this.#pumpSoon()
     await this.#stopped.promise
@@ -224,7 +225,7 @@ export class ClaimSource<Data, Result> implements JobSource {
     this.#slots.close()
     for (const session of this.#sessions) session[Symbol.dispose]()
     const left = Promise.allSettled(this.#sessions.map(session => session.leave()))
-    await within(left, env.clock, minBrokerCloseMs, 'leaving', {}).catch(() => {})
+    await within(left, env.clock, minBrokerCloseMs, 'leaving', {}).catch(() => {}) // Claims expire.
     this.#stopped.resolve()
   })
 }

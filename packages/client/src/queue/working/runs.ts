@@ -214,6 +214,7 @@ function traceOf<Data, Result>(
     around: run => run(),
   }
   const { promise, resolve, reject } = Promise.withResolvers<void>()
+  // The attempt reports the error; this copy is for tracing.
   diagnostics.consumerProcess.tracePromise(() => promise, event).catch(() => {})
   return {
     around: work => event.around(work),

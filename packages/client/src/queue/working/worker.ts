@@ -149,7 +149,7 @@ export class Worker<Data = unknown, Result = unknown> implements AsyncDisposable
       onJobEnded,
     }
     this.#source = backend.source(this.#parts)
-    this.#ready.promise.catch(() => undefined)
+    this.#ready.promise.catch(() => undefined) // `#fail` reports the error.
     core.env.clock.beforeSkip?.(() => this.#ready.promise, core.scope.signal)
   }
 

@@ -44,6 +44,8 @@ export class FetchPartition {
    * or `earliestTimestamp`.
    */
   resetTimestamp = latestTimestamp
+  /** In the `resetting` phase, the invalid offset that has caused the reset; otherwise -1. */
+  invalidOffset = -1
   /** The id of the topic being read. It changes when the topic is re-created. */
   topicId = zeroUuid
   /**
@@ -143,7 +145,8 @@ export class FetchPartition {
    * Moves the position to the first record at or after `timestamp`. The position is unknown until a
    * ListOffsets request has returned that record's offset.
    */
-  reset(timestamp: number): void {
+  reset(timestamp: number, invalidOffset = -1): void {
+    this.invalidOffset = invalidOffset
     this.#seekEpoch += 1
     this.#drop()
     this.phase = 'resetting'

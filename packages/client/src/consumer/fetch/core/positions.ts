@@ -237,7 +237,8 @@ export class Positions {
       this.#host.onEffect({ kind: 'failed', partition, error, message })
       return
     }
-    partition.reset(resetPolicy === 'earliest' ? earliestTimestamp : latestTimestamp)
+    const invalidOffset = error === 'NO_OFFSET' ? -1 : partition.fetchOffset
+    partition.reset(resetPolicy === 'earliest' ? earliestTimestamp : latestTimestamp, invalidOffset)
     if (error !== 'NO_OFFSET') this.#warn(`${message}; resetting to the ${resetPolicy} offset`)
   }
 

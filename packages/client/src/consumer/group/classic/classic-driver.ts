@@ -23,6 +23,13 @@ import {
 
 type Effect<K extends ClassicEffect['kind']> = Extract<ClassicEffect, { kind: K }>
 
+const advice: Partial<Record<Failure['error'], string>> = {
+  INCONSISTENT_GROUP_PROTOCOL:
+    ": `assignors` must include one that all members have, such as KafkaJS's 'RoundRobinAssigner'",
+  INVALID_SESSION_TIMEOUT: ": `sessionTimeoutMs` must be within the broker's limits",
+  FENCED_INSTANCE_ID: ': give each consumer a unique `groupInstanceId`',
+}
+
 export class ClassicDriver extends GroupDriver<ClassicEffect> {
   protected readonly membership: ClassicMembership
   readonly #options: ResolvedConsumerOptions<unknown, unknown>
@@ -220,7 +227,7 @@ export class ClassicDriver extends GroupDriver<ClassicEffect> {
     const cause = isGeneric ? (this.#cause ?? this.#requests.cause) : undefined
     if (KafkaError.is(cause)) return cause
     const code = error === 'LOST' ? 'ERR_CONNECTION' : error
-    const why = cause instanceof Error ? `: ${cause.message}` : ''
+    const why = cause instanceof Error ? `: ${cause.message}` : (advice[error] ?? '')
     const message = `membership in group ${this.groupId} failed (${during}): ${error}${why}`
     return new KafkaError(code, message, { fatal: true, retriable: false, cause })
   }

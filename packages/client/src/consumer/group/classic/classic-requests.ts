@@ -180,6 +180,8 @@ export class ClassicRequests {
       // A refresh that fails is repeated by the next check.
       await metadata.refresh(signal).catch(() => {})
       if (isOver) return
+      const waiting = new KafkaError('REBALANCE_IN_PROGRESS', 'the rebalance waits for a member')
+      this.#coordinator.problem.failed(waiting)
       const message = `the coordinator, broker ${brokerId}, is no longer in the cluster metadata`
       if (brokers.known.has(brokerId)) timer = env.clock.setTimer(silentMs, () => void check())
       else reject(new KafkaError('ERR_CONNECTION', message, { brokerId }))

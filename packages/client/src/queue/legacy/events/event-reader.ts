@@ -83,7 +83,7 @@ export class EventReader {
       const options = { closed: this.#closed.signal }
       return retrying(this.#context.core.env, options, () => this.#catchUp(wantedMs))
     })
-    this.#last = next.catch(() => undefined)
+    this.#last = next.catch(() => undefined) // The caller of `next` gets the error.
     this.#next = next
     return next
   }

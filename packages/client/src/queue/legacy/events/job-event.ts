@@ -80,7 +80,7 @@ function completedIn(value: Uint8Array | null, offset: number): JobEvent[] {
       return { type: 'completed', id: `${id}`, addedAt, offset }
     })
   } catch {
-    return []
+    return [] // Not an event of Klamm, so no call waits for it.
   }
 }
 

@@ -54,7 +54,7 @@ export class ThreadCalls {
       enter: name => {
         const span = Promise.withResolvers<void>()
         this.#spans.set(name, span)
-        run.steps.trace(name, () => span.promise).catch(() => {})
+        run.steps.trace(name, () => span.promise).catch(() => {}) // The step has the error.
       },
       leave: (name, error) => {
         const span = this.#spans.get(name)

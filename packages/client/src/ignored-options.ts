@@ -1,0 +1,55 @@
+// Warns of options that a producer or consumer does not have, such as those of KafkaJS. They are
+// not refused, because released programs pass them.
+
+import type { Logger } from '@klamm/base/env'
+
+const names = {
+  'new Kafka': `clientId brokers ssl sasl authenticationRetryMs connectionTimeoutMs requestTimeoutMs
+    retry metadataMaxAgeMs logger env signal`,
+  retry: 'initialMs maxMs',
+  'kafka.producer': `key value acks idempotent compression lingerMs batchBytes maxBufferedBytes
+    onFull deliveryTimeoutMs maxInFlight partitioner allowAutoTopicCreation allowQueueTopics
+    transactionalId transactionTimeoutMs`,
+  'kafka.consumer': `groupId topics partitions fromBeginning groupProtocol groupRemoteAssignor
+    groupInstanceId assignors sessionTimeoutMs heartbeatIntervalMs rebalanceTimeoutMs autoCommit
+    autoCommitIntervalMs maxBufferedBytes maxBytesPerPartition minBytes maxWaitMs isolationLevel
+    rackId key value onRecordError deadLetterTopic restart allowAutoTopicCreation allowQueueTopics
+    attempts backoff handlerTimeoutMs slowHandlerMs`,
+  restart: 'maxRestarts windowMs',
+  'consumer.subscribe': 'topics',
+  'consumer.run': 'eachMessage eachBatch eachBatchAutoResolve concurrency signal',
+  'kafka.shareConsumer': `groupId topics key value onRecordError renewLocks maxWaitMs maxBytes
+    rackId allowQueueTopics attempts backoff handlerTimeoutMs slowHandlerMs`,
+  'shareConsumer.run': 'eachMessage concurrency autoAccept signal',
+  'kafka.pipeline': 'consumer producer',
+  'pipeline.run': 'eachMessage eachBatch signal',
+} as const
+
+type Place = keyof typeof names
+
+/** A call does not compile if the type of its options has a name that the table lacks. */
+type Listed<P extends Place, Options> = {
+  [N in keyof Options & string]?: (typeof names)[P] extends `${string}${N}${string}`
+    ? unknown
+    : never
+}
+
+export function warnOfIgnored<P extends Place, Options extends object>(
+  log: Logger,
+  place: P,
+  options: (Options & NoInfer<Listed<P, Options>>) | undefined,
+): void {
+  // An instance of a class, such as one with a method `eachMessage`, has fields of its own.
+  if (options?.constructor !== Object) return
+  const namesOf = (each: string) => names[each as Place]?.split(/\s+/) ?? []
+  const known = namesOf(place)
+  const owner = `kafka.${place.split('.')[0]}`
+  for (const option of Object.keys(options)) {
+    if (known.includes(option) || Reflect.get(options, option) === undefined) continue
+    const isMeant = (name: string) => name === option || name === `${option}Ms`
+    const [here, ofOwner] = [known.find(isMeant), namesOf(owner).find(isMeant)]
+    const otherwise = ofOwner ? `pass ${ofOwner} to ${owner}` : `it has ${known.join(', ')}`
+    const advice = here ? `use ${here}` : otherwise
+    log.warn(`${option} is not an option of ${place}, and is ignored; ${advice}`, { option })
+  }
+}
