@@ -6,7 +6,7 @@ import type { ClientEnv } from './env.ts'
 import { KafkaError } from './errors.ts'
 
 /** Longer than a leader's change or a broker's restart, which need no attention. */
-const lastingSeconds = 10
+export const lastingSeconds = 10
 
 const repeatMs = 5 * 60_000
 

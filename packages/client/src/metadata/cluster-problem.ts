@@ -5,7 +5,7 @@ import { LogThrottle, type TaskScope } from '@klamm/base/env'
 import { DescribeCluster, DescribeJobs } from '@klamm/protocol'
 import type { ClientEnv } from '../env.ts'
 import { KafkaError } from '../errors.ts'
-import { LastingProblem } from '../lasting-problem.ts'
+import { LastingProblem, lastingSeconds } from '../lasting-problem.ts'
 import type { BrokerAccess } from '../network/brokers.ts'
 import { defaultRetry, pause } from '../network/retry.ts'
 
@@ -33,6 +33,8 @@ export class ClusterProblem {
   readonly #lasting: Partial<Record<string, LastingProblem>> = {}
   #troubleMs = Number.NEGATIVE_INFINITY
   #nextAskMs = 0
+  /** Trouble that ends before this time, such as the start of a cluster, is not logged. */
+  #warnFromMs = 0
   /** How often the client's instance was found to be still starting. */
   #startingCount = 0
   #found: { readonly text: string; readonly untilMs: number } | undefined
@@ -53,6 +55,7 @@ export class ClusterProblem {
     const { env, scope } = this.#options
     const nowMs = env.clock.monotonicMs()
     if (nowMs - this.#troubleMs > times.current) this.#nextAskMs = nowMs + times.askAfter
+    if (nowMs - this.#troubleMs > times.current) this.#warnFromMs = nowMs + lastingSeconds * 1_000
     this.#troubleMs = nowMs
     if (nowMs < this.#nextAskMs || scope.signal.aborted) return
     this.#nextAskMs = nowMs + times.askEvery
@@ -108,7 +111,7 @@ export class ClusterProblem {
   #note(text: string | null): void {
     const { clock, log } = this.#options.env
     this.#found = text === null ? undefined : { text, untilMs: clock.monotonicMs() + times.current }
-    if (text !== null)
+    if (text !== null && clock.monotonicMs() >= this.#warnFromMs)
       this.#warnings.log(() => log.warn('calls wait for the cluster', { reason: text }))
   }
 

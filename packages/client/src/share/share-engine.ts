@@ -309,7 +309,11 @@ export class ShareEngine<K, V> {
       const message = lock.message as ShareMessage<K, V> | undefined
       const error = message?.[settle]()
       if (message === undefined || error === undefined || this.slots.isWaiting(message)) continue
-      this.#core.env.log.warn(error.message, { groupId: this.#options.groupId })
+      // Every change of a leader ends its locks. The session logs an outage that lasts.
+      const isRoutine = error.code === 'NOT_LEADER_OR_FOLLOWER' || error.code === 'ERR_CONNECTION'
+      this.#core.env.log[isRoutine ? 'info' : 'warn'](error.message, {
+        groupId: this.#options.groupId,
+      })
       const name = lock.acknowledgement === undefined ? 'lockLost' : 'acknowledgeError'
       this.#events.emit(name, { message, error })
     }
