@@ -195,7 +195,7 @@ const nodeImporters: readonly Permission[] = [
     why: 'the time, the random numbers and the variables of a handler that is being checked',
   },
   {
-    files: ['packages/testing/src/simulation/{node-globals,virtual-timers}.ts'],
+    files: ['packages/testing/src/simulation/{node-globals,virtual-timers,process-points}.ts'],
     why: "Node's timers and random numbers in users' simulated programs",
   },
   {

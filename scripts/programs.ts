@@ -24,6 +24,7 @@ export const programs: Readonly<Record<string, Readonly<Record<string, Program>>
     soak: ['bench/src/queues/service/soak-main.ts', 'every kind of job for 30 minutes'],
     sick: ['bench/src/sick/main.ts', 'one sick instance of three, against Kafka and NATS'],
     messages: ['test/simulation/costs/main.ts', 'the frames, flushes and timers of a service'],
+    simulate: ['test/simulation/aim/main.ts', 'the seeds and seconds until simulate finds a bug'],
     steps: ['bench/src/steps/main.ts', 'what a durable step costs in each mode, against 0.4.0'],
     output: ['bench/src/output.ts', 'a thousand jobs that stream tokens to their readers'],
     define: ['bench/src/define.ts', 'the CPU time of addBulk on a definition and on a plain queue'],

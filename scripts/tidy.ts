@@ -31,7 +31,7 @@ const realTime = [
   // They replace Node's functions for users' programs, and test that.
   'packages/testing/src/simulation/node-globals{,.test}.ts',
   'packages/testing/src/check-handler/{shifted-globals,check-handler.test}.ts',
-  'test/simulation/programs/**',
+  'test/simulation/{aim,programs}/**',
   'scripts/**',
   'bench/**',
   'test/{integration,compatibility,chaos,history,long,memory}/**',

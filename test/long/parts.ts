@@ -85,6 +85,9 @@ export function partsOf(sizing: Sizing): Part[] {
     ...bugs(sizing),
     ...upgrades(full),
     ...(full ? platforms() : []),
+    ...(full
+      ? [{ name: 'aimed-faults', args: ['test/simulation/aim/main.ts', '--twins', '5'] }]
+      : []),
     ...programs(simulations, computingFlags, sizing),
     ...programs(damages, [], sizing),
     ...(full ? hostileInput(sizing) : []),

@@ -1,6 +1,7 @@
 // Minimizes a failing scenario for as long as it fails in the same way. It removes half of the
 // faults at a time, down to single faults (delta debugging), and then simplifies the workload.
 
+import { thin } from '../../packages/testing/src/simulation/thin.ts'
 import type { Scenario } from './scenario.ts'
 import type { SwarmOptions } from './swarm.ts'
 
@@ -89,16 +90,8 @@ class Shrinking {
     }
   }
 
-  /** Tries to remove chunks from a list of faults, halving the chunk size in each pass. */
   async thin(list: (typeof lists)[number]): Promise<void> {
-    let size = Math.ceil(this.smallest[list].length / 2)
-    while (size > 0) {
-      for (let at = 0; at < this.smallest[list].length; ) {
-        const left = this.smallest[list].filter((_, i) => i < at || i >= at + size)
-        if (!(await this.#try({ [list]: left }))) at += size
-      }
-      size = Math.floor(size / 2)
-    }
+    await thin<unknown>(this.smallest[list], rest => this.#try({ [list]: rest }))
   }
 
   async simplify(): Promise<void> {

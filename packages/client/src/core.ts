@@ -81,7 +81,7 @@ export function openCore(
     metadata,
     coordinators,
     problem,
-    diagnostics,
+    diagnostics: env.probe?.diagnostics ?? diagnostics,
     scope,
     [Symbol.asyncDispose]: close,
   }

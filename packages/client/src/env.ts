@@ -3,6 +3,7 @@
 
 import type { Random } from '@klamm/base'
 import type { Clock, Logger, Network, ProcessInfo, Secrets } from '@klamm/base/env'
+import type { ClientProbe } from './simulation-link.ts'
 
 /** The clock, randomness, network and logger of a client. The simulator supplies its own. */
 export interface ClientEnv {
@@ -20,6 +21,8 @@ export interface ClientEnv {
     | undefined
   /** @private The id of the broker that may end with this process; -1 if there is none yet. */
   readonly localBrokerId?: (() => number) | undefined
+  /** @private Set in a program of `simulate`. */
+  readonly probe?: ClientProbe | undefined
   /** @private For `startBroker`: what its instance waits for, until it has been ready once. */
   readonly startProblem?: (() => Promise<string | undefined>) | undefined
 }

@@ -1,6 +1,7 @@
 // @klamm/client/internal: parts of the client that other packages of this repository build on.
 // It is not an entry point of the built packages.
 
+export { apiNameOf } from '@klamm/protocol'
 export { parseSubscriptionQueue } from '@klamm/protocol/subscriptions'
 export { Admin } from './admin/admin.ts'
 export { describeFeatures } from './admin/features.ts'
@@ -18,6 +19,7 @@ export type { ClientCore } from './core.ts'
 export { handlerOf } from './define/handlers.ts'
 export type { JobKind } from './define/job-kind.ts'
 export { fromStored, toStored } from './define/stored-values.ts'
+export { diagnostics, type ProcessEvent } from './diagnostics.ts'
 export type { TopicInfo } from './metadata/topic-info.ts'
 export { pause } from './network/retry.ts'
 export { newestLevel } from './queue/common/cluster-level.ts'

@@ -86,7 +86,7 @@ async function consume(kafka: Kafka, seed: number, ledger: Ledger): Promise<void
 export async function runFailingHandlers(seed: number): Promise<void> {
   const ledger = new Ledger()
   let [processed, dead]: [number[], number[]] = [[], []]
-  await simulate({ seed, brokers: 3, config, limit: '30m' }, async world => {
+  await simulate({ seed, aim: false, brokers: 3, config, limit: '30m' }, async world => {
     const kafka = world.client()
     const persistently = async (work: () => Promise<unknown>): Promise<void> => {
       while (

@@ -32,7 +32,7 @@ interface Order {
 
 export async function simulateMoney(seed: number, durationMs = 10_000): Promise<NamesResult> {
   let bank: Bank | undefined
-  const failure = await simulate({ seed, config, limit: '1h' }, world => {
+  const failure = await simulate({ seed, aim: false, config, limit: '1h' }, world => {
     bank = new Bank(world)
     return bank.go(durationMs)
   }).then(

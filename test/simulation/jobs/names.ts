@@ -26,7 +26,7 @@ export interface NamesResult {
 
 export async function simulateNames(seed: number, durationMs = 12_000): Promise<NamesResult> {
   let run: Run | undefined
-  const failure = await simulate({ seed, faults, config, limit: '30m' }, world => {
+  const failure = await simulate({ seed, aim: false, faults, config, limit: '30m' }, world => {
     run = new Run(world)
     return run.go(durationMs)
   }).then(

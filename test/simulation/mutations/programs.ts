@@ -3,6 +3,8 @@
 
 import { SimWorld } from '@klamm/sim'
 import { ReplayGuard } from '../../../packages/testing/src/simulation/replay-guard.ts'
+import { RunFaults } from '../../../packages/testing/src/simulation/run-faults.ts'
+import { replayLineProblem } from '../aim/shop.ts'
 import { replayProblem as hunt } from '../programs/timed-program.ts'
 import { type Mutation, method } from './mutation.ts'
 
@@ -36,6 +38,19 @@ export const programMutations: readonly Mutation[] = [
             return ended.shift() as T
           }
           return { ...process, real }
+        }
+      }),
+  },
+  {
+    name: 'sim-replay-omits-aimed-faults',
+    what: 'the replay line of a failure lacks the faults that earlier seeds have led to',
+    hunt: replayLineProblem,
+    apply: () =>
+      method(RunFaults.prototype, 'at', original => {
+        return function (...args) {
+          const result = original.apply(this, args)
+          if (result.kind !== undefined) this.injected.pop()
+          return result
         }
       }),
   },

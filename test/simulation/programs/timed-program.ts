@@ -10,7 +10,7 @@ const jobCount = 6
 /** Resolves with the hash of the run's events, and what the program has seen. */
 async function runOnce(seed: number): Promise<string[]> {
   const seen: string[] = []
-  await simulate({ seed, faults: ['killProcess', 'freeze'] }, async world => {
+  await simulate({ seed, aim: false, faults: ['killProcess', 'freeze'] }, async world => {
     const done = new Set<number>()
     world.program('worker', async ({ client, incarnation, real }) => {
       setInterval(() => seen.push(`process ${incarnation} at ${performance.now()}`), 3_000)

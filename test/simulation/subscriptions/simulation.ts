@@ -35,7 +35,7 @@ export async function simulateSubscriptions(
     subscriptionLimits.most = { ...limits.most, jobs: 10 }
   }
   let run: Run | undefined
-  const failure = await simulate({ seed, config, limit: '1h' }, world => {
+  const failure = await simulate({ seed, aim: false, config, limit: '1h' }, world => {
     run = new Run(world)
     return run.go(run.deploys ? 2 * durationMs : durationMs)
   }).then(

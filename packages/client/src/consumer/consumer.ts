@@ -465,7 +465,9 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
   ): RecordStream<T> {
     checkIterable(this.#options.handling)
     const engine = this.#begin()
-    return new RecordStream<T>(sourceOf(engine), {
+    const source = sourceOf(engine)
+    this.#core.env.probe?.watch(source, this.#options.groupId)
+    return new RecordStream<T>(source, {
       clock: this.#core.env.clock,
       recordErrors: this.#recordErrors,
       handlers: engine.handlers,

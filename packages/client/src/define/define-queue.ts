@@ -15,6 +15,7 @@ import { settingNames } from '../queue/common/settings.ts'
 import { checkQueueName } from '../queue/common/topics.ts'
 import type { Queue } from '../queue/queue.ts'
 import type { QueueOptions } from '../queue/types/types.ts'
+import { perProcess } from '../simulation-link.ts'
 import { deployLink, pendingInDryRun, type QueueCode, unlessDryRun } from './deploy-link.ts'
 import { JobKind } from './job-kind.ts'
 import { needsNewerClient } from './older-clients.ts'
@@ -121,11 +122,13 @@ export function definitionOf<
   name: string,
   given: DefineQueueOptions<Jobs, State, Output, Replay, Release>,
   defaultClient: () => Promise<Client>,
+  isShared?: boolean,
 ): QueueDefinition<JobsIn<Jobs, Replay, Release>, State, Output>
 export function definitionOf(
   name: string,
   given: AnyOptions,
   defaultClient: () => Promise<Client>,
+  isShared = typeof given?.client !== 'object',
 ): AnyDefinition & { readonly [jobLink]: never; readonly [deployLink]: QueueCode } {
   checkQueueName(name)
   checkNames('defineQueue', given, [...optionNames, ...settingNames])
@@ -167,13 +170,14 @@ export function definitionOf(
   const schedulers = definedSchedulers(name, given, kinds)
   const schemaWaitMs = schemaWaitMsOf(schemaWait)
   const code = { target, kinds, values, replay, defaults: filled, schemaWaitMs, schedulers }
-  const opener = new Opener(target, {
+  const schemas = {
     state: values.state?.schema,
     output: values.output?.schema,
     schedulers,
     isOwner: filled.workersOwnDeclarations,
-  })
-  const open = async (): Promise<Queue> => await opener.open(await client())
+  }
+  const opener = perProcess(() => new Opener(target, schemas), isShared)
+  const open = async (): Promise<Queue> => await opener().open(await client())
   return {
     name,
     jobs: Object.fromEntries([...kinds].map(([job, kind]) => [job, definedJob(kind, open)])),
@@ -186,7 +190,7 @@ export function definitionOf(
     ...workersOf(target, kinds, values, client, opener, replay, filled, schemaWaitMs),
     [deployLink]: code,
     open,
-    close: opener.close.bind(opener),
+    close: options => opener().close(options),
     using: other => definitionOf(name, { ...given, client: other }, defaultClient),
     get [jobLink](): never {
       const example = `jobs.${[...kinds.keys()][0]}`

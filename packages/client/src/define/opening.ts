@@ -16,6 +16,7 @@ import {
 } from '../queue/common/definitions.ts'
 import type { Queue } from '../queue/queue.ts'
 import type { Worker } from '../queue/working/worker.ts'
+import { perProcess } from '../simulation-link.ts'
 import { isOlder, needsNewerClient } from './older-clients.ts'
 import { serdeOf } from './serdes.ts'
 import type { QueueClient } from './types.ts'
@@ -62,7 +63,7 @@ function registry(): Registry {
 
 /** A function is called again only after it has failed. */
 export function clientFrom(given: QueueClient): () => Promise<Client> {
-  let client: Promise<Client> | undefined
+  const state = perProcess<{ client?: Promise<Client> | undefined }>(() => ({}))
   const find = async (): Promise<Client> => {
     const found = await (typeof given === 'function' ? given() : given)
     if (typeof found?.queue === 'function') return found
@@ -73,11 +74,12 @@ export function clientFrom(given: QueueClient): () => Promise<Client> {
     )
   }
   return () => {
-    client ??= find().catch((error: unknown) => {
-      client = undefined
+    const own = state()
+    own.client ??= find().catch((error: unknown) => {
+      own.client = undefined
       throw error
     })
-    return client
+    return own.client
   }
 }
 

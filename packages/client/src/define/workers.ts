@@ -45,7 +45,7 @@ export function workersOf(
   kinds: ReadonlyMap<string, JobKind>,
   values: QueueValues,
   client: () => Promise<Client>,
-  opener: Opener,
+  openerOf: () => Opener,
   { replay, errors: definedErrors }: ReplayOptions,
   defaults: DefaultSettings,
   schemaWaitMs: number | undefined,
@@ -56,6 +56,7 @@ export function workersOf(
     options: Pick<WorkerOptions, 'name'>,
     start: (queue: Queue) => Worker,
   ): Promise<Worker> => {
+    const opener = openerOf()
     const { closeCount } = opener
     const kafka = await client()
     const shared =

@@ -5,6 +5,7 @@ import { nodeClock } from '@klamm/base/clock'
 import { ConfigError } from '@klamm/base/env'
 import type { ApplicationLogger } from '@klamm/base/node'
 import type { Kafka } from '@klamm/client'
+import { simulatedClient, simulationHook } from '@klamm/client/internal/simulation'
 import type { Defaults } from '@klamm/client/queue'
 import {
   declareForProcess,
@@ -35,9 +36,11 @@ export interface DefaultBrokerOptions {
 /**
  * Resolves with the client that queue definitions use, for transactions, topics and the outbox:
  * that of the newest open test cluster, or else of `defaultBroker()`. It is the same object until
- * its cluster is closed or reset.
+ * its cluster is closed or reset. In a simulation, it is the client of the program that calls.
  */
 export async function defaultClient(): Promise<Kafka> {
+  const simulated = simulationHook[simulatedClient]?.()
+  if (simulated !== undefined) return simulated as Kafka
   const { testClusters, brokers } = processDefaults()
   if (testClusters.size + brokers.size === 0) await afterImports()
   return newestTestCluster()?.() ?? (await defaultBroker()).definitionsClient()
@@ -54,6 +57,8 @@ export function defaultBroker(options: DefaultBrokerOptions): Promise<ServiceBro
  */
 export function defaultBroker(): Promise<ServiceBroker>
 export async function defaultBroker(options?: DefaultBrokerOptions): Promise<ServiceBroker> {
+  if (simulationHook[simulatedClient]?.() !== undefined)
+    throw new ConfigError('a simulated program has no default broker; use defaultClient()')
   // Other keys are not checked, because programs pass this function as a callback.
   const isAllowed: unknown = options?.allowDevelopmentDirectory ?? true
   if (typeof isAllowed !== 'boolean')

@@ -28,11 +28,12 @@ export class ClientNemesis {
     this.#options = options
   }
 
-  start(): void {
+  /** `admits` can veto each fault when it is due. */
+  start(admits?: (index: number, fault: ClientFault) => boolean | undefined): void {
     const { world, faults } = this.#options
-    for (const fault of faults) {
+    for (const [i, fault] of faults.entries()) {
       world.scheduler.after(fault.atMs, () => {
-        if (!this.#isStopped) this.#inject(fault)
+        if (!this.#isStopped && admits?.(i, fault) !== false) this.#inject(fault)
       })
     }
   }

@@ -38,7 +38,8 @@ export class Nemesis {
     this.#schedule = schedule
   }
 
-  start(): void {
+  /** `admits` can veto each fault when it is due. */
+  start(admits?: (index: number, fault: Fault) => boolean | undefined): void {
     this.#isStopped = false
     const { world, brokerIds } = this.#cluster
     const { lossProbability, meanExtraFlushMs } = this.#conditions
@@ -46,7 +47,8 @@ export class Nemesis {
     brokerIds.forEach((id, i) => {
       this.#cluster.node(id).disk.set({ meanExtraFlushMs: meanExtraFlushMs[i] ?? 0.5 })
     })
-    for (const fault of this.#schedule.faults) this.#later(fault.atMs, () => this.#inject(fault))
+    for (const [i, fault] of this.#schedule.faults.entries())
+      this.#later(fault.atMs, () => admits?.(i, fault) !== false && this.#inject(fault))
   }
 
   /** Stops injecting faults, restores network, disks and clocks, and starts all stopped brokers. */

@@ -12,6 +12,7 @@ import timers from 'node:timers'
 import promises from 'node:timers/promises'
 import type { Random } from '@klamm/base'
 import type { Timer } from '@klamm/base/env'
+import { simulatedClient, simulationHook } from '@klamm/client/internal/simulation'
 import {
   immediateMs,
   type SetTimer,
@@ -47,12 +48,22 @@ export function caller(): SimulatedProcess | undefined {
   return process?.isInEvent ? process : undefined
 }
 
+/** What the application's shared modules use when a process calls them. */
+export interface Owner {
+  client?: object
+  real?: <T>(work: Promise<T> | (() => Promise<T>)) => Promise<T>
+}
+
+/** It lasts into real work and past the end of a run, so that no late call finds a real broker. */
+export const owners = new AsyncLocalStorage<Owner>()
+
 let users = 0
 let installed: DisposableStack | undefined
 
 /** The replacements stay until every result of this function has been disposed of. */
 export function replaceGlobals(): Disposable {
   if (users++ === 0) {
+    simulationHook[simulatedClient] = () => owners.getStore()?.client
     installed = new DisposableStack()
     installed.defer(syncBuiltinESMExports)
     installed.defer(() => processes.disable())

@@ -1,12 +1,15 @@
-// A simulated machine that runs a user's program. The program is killed at random moments and
-// restarted, until `heal` is called.
+// A simulated machine that runs a user's program. The program is killed at random moments and at
+// aimed points, and restarted, until `heal` is called.
 
 import type { Random } from '@klamm/base'
 import type { Clock } from '@klamm/base/env'
-import { Kafka, type KafkaOptions } from '@klamm/client'
-import type { SimNode, SimWorld } from '@klamm/sim'
+import { Kafka, KafkaError, type KafkaOptions } from '@klamm/client'
+import type { CrashKind, SimNode, SimWorld } from '@klamm/sim'
 import type { ClientMachine } from './client-nemesis.ts'
+import { ProcessFaults, type Victim } from './process-faults.ts'
+import { ProcessPoints } from './process-points.ts'
 import type { ReplayGuard } from './replay-guard.ts'
+import type { RunFaults } from './run-faults.ts'
 
 /** One process of a program, from its start until it is killed. */
 export interface ProgramProcess {
@@ -17,8 +20,8 @@ export interface ProgramProcess {
   /** Creates a client that runs on this machine. */
   client(options?: ClientOptions): Kafka
   /**
-   * Awaits real I/O, such as a database call. Virtual time is paused meanwhile. Prefer a function,
-   * which runs with Node's real timers and clocks.
+   * Awaits real I/O, such as a database call. It takes a few ms of virtual time, and faults strike
+   * before and after it. Prefer a function, which runs with Node's real timers and clocks.
    */
   real<T>(work: Promise<T> | (() => Promise<T>)): Promise<T>
 }
@@ -38,6 +41,9 @@ export interface ProgramMachineOptions {
    * The mean time until the program's process is killed, in ms; undefined if it is never killed.
    */
   readonly meanLifeMs: number | undefined
+  /** Undefined if no faults are aimed. */
+  readonly run: RunFaults | undefined
+  readonly expire: Victim['expire']
   readonly onFailure: (error: unknown) => void
 }
 
@@ -50,6 +56,7 @@ export class ProgramMachine implements ClientMachine {
   readonly #node: SimNode
   readonly #random: Random
   #isKillingDisabled: boolean
+  #faults: ProcessFaults | undefined
 
   constructor(options: ProgramMachineOptions) {
     const { world, name, meanLifeMs } = options
@@ -59,6 +66,7 @@ export class ProgramMachine implements ClientMachine {
     this.#random = world.random(`program/${name}`)
     this.#isKillingDisabled = meanLifeMs === undefined
     this.#begin()
+    this.#scheduleKill(`crash.${options.run?.programCount}`, 0)
   }
 
   /**
@@ -76,31 +84,54 @@ export class ProgramMachine implements ClientMachine {
   }
 
   wake(): void {
-    this.#node.wake()
+    if (this.#faults?.state !== 'paused') this.#node.wake()
   }
 
   #begin(): void {
-    const { guard, brokers, start, onFailure } = this.#options
-    const { env, enter, real } = guard.start(this.#node, `program ${this.name}`)
-    const { incarnation } = this.#node
+    const { world, guard, brokers, start, run, expire, onFailure } = this.#options
+    const [node, { name }] = [this.#node, this]
+    const process = guard.start(node, `program ${name}`)
+    const [{ incarnation }, { clock, network }] = [node, process.env]
+    const kill = (downtimeMs: number): void => {
+      // A commit that has just been written must not arrive.
+      for (const other of world.nodes) world.network.cut(name, other.name)
+      this.#crash('process')
+      world.scheduler.after(downtimeMs, () => node.isUp || this.#begin())
+    }
+    this.#faults = run && new ProcessFaults(run, clock, { node, kill, expire })
+    const probe = this.#faults && new ProcessPoints(this.#faults)
+    const env = { ...process.env, probe, network: probe?.networkOver(network) ?? network }
     const client = (options: ClientOptions = {}): Kafka =>
-      new Kafka({ clientId: this.name, ...options, brokers, env })
-    enter(() => start({ incarnation, clock: env.clock, client, real })).catch(error => {
+      new Kafka({ clientId: name, ...options, brokers, env })
+    const real: typeof process.real = probe ? work => probe.real(work, process.real) : process.real
+    Object.assign(process.owner, { client: client(), real: probe && real })
+    const started = process.enter(() => start({ incarnation, clock, client, real }))
+    started.catch(error => {
       // Ignore errors from a process that was already killed.
-      if (this.#node.isUp && this.#node.incarnation === incarnation) onFailure(error)
+      if (!node.isUp || node.incarnation !== incarnation) return
+      // No call outlasts an aimed pause. The process exits, and its supervisor starts it again.
+      const isOfClient = KafkaError.is(error) && KafkaError.is(error.cause ?? error)
+      if (this.#faults?.hasBeenPaused && isOfClient) kill(0)
+      else onFailure(error)
     })
-    this.#scheduleKill()
   }
 
-  #scheduleKill(): void {
-    const { world, meanLifeMs = 0 } = this.#options
+  #crash(kind: CrashKind): void {
+    if (this.#node.isUp) this.#faults?.died()
+    this.#node.crash(kind)
+  }
+
+  #scheduleKill(prefix: string, count: number): void {
+    const { world, run, meanLifeMs = 0 } = this.#options
     if (this.#isKillingDisabled) return
     const random = this.#random
     world.scheduler.after(-Math.log(1 - random.float()) * meanLifeMs, () => {
       if (this.#isKillingDisabled) return
-      this.#node.crash(random.chance(0.5) ? 'process' : 'power')
+      const kind = random.chance(0.5) ? 'process' : 'power'
+      if (run?.admits(`${prefix}.${count}`, `${this.name} was killed`) !== false) this.#crash(kind)
       world.scheduler.after(random.float() * maxDowntimeMs, () => {
         if (!this.#node.isUp) this.#begin()
+        this.#scheduleKill(prefix, count + 1)
       })
     })
   }

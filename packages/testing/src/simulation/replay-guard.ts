@@ -5,7 +5,7 @@ import type { Random } from '@klamm/base'
 import type { Clock, Env, Timer } from '@klamm/base/env'
 import { nodeClock } from '@klamm/base/node'
 import type { Scheduler, SimNode, SimWorld } from '@klamm/sim'
-import { caller, runAs, type SimulatedProcess } from './node-globals.ts'
+import { caller, type Owner, owners, runAs, type SimulatedProcess } from './node-globals.ts'
 
 /** A function that starts real I/O, or the promise of I/O that has just been started. */
 export type RealWork<T> = Promise<T> | (() => Promise<T>)
@@ -13,6 +13,8 @@ export type RealWork<T> = Promise<T> | (() => Promise<T>)
 /** A process that runs users' code. */
 export interface GuardedProcess {
   readonly env: Env
+  /** The caller of `start` fills it in. */
+  readonly owner: Owner
   /** Runs code of this process, within the current event. */
   enter<T>(run: () => T): T
   real<T>(work: RealWork<T>): Promise<T>
@@ -41,6 +43,7 @@ const stalledMs = 250
 /** The same, for an inner call of `real`. */
 const nestedStalledMs = 5_000
 
+const stuck = 'real() has taken 10 s; it must not wait for a broker, or for a lock of another call'
 const advice = 'Await real I/O as real(() => …), and keep no reference to a timer function'
 
 export class ReplayGuard {
@@ -72,10 +75,12 @@ export class ReplayGuard {
 
   /** Starts a process on the node. `who` names it in errors. */
   start(node: SimNode, who: string): GuardedProcess {
-    const env = node.start(run => runAs(process, run))
+    const owner: Owner = {}
+    const enter = <T>(run: () => T): T => owners.run(owner, () => runAs(process, run))
+    const env = node.start(enter)
     const random = this.#world.random(`globals/${node.name}/${node.incarnation}`)
     const process = this.#processOf(env.clock, random, who)
-    return { env, enter: run => runAs(process, run), real: work => this.#real(env.clock, work) }
+    return { env, owner, enter, real: work => this.#real(env.clock, work) }
   }
 
   #processOf(clock: Clock, random: Random, who: string): SimulatedProcess {
@@ -133,6 +138,9 @@ export class ReplayGuard {
     // This call is a part of other real work.
     if (caller() === undefined) return started
     const ended = this.#scheduler.outside(started).catch(() => {})
+    const warn = (): void => process.emitWarning(stuck, { code: 'KLAMM_REAL_STUCK' })
+    const watchdog = runAs(undefined, () => nodeClock.setTimer(10_000, warn))
+    void ended.then(() => watchdog.cancel())
     return new Promise(resolve => {
       const own = this.#setTimer(clock, 0, () => resolve(started), nestedStalledMs)
       if (isPromise) void this.#watch(ended, this.#current, own)

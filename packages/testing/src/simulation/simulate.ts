@@ -3,15 +3,23 @@
 import { ConfigError } from '@klamm/base/env'
 import { checkedDurationMs } from '@klamm/cluster/internal/faults/movable-clock'
 import { checkedConfig, unknownName } from '@klamm/node/config/config-names'
+import { Aim } from './aim.ts'
+import { coverageOf, type Outcome, shrunk, storyOf } from './explain.ts'
 import { type FaultKind, faultKinds } from './faults.ts'
 import { Simulation } from './simulation.ts'
 
 /** Options of `simulate`. */
 export interface SimulationOptions {
-  /** The number of runs, with seeds counting from 1. Default: 10. */
+  /** The number of runs, with seeds counting from `firstSeed`. Default: 10. */
   readonly seeds?: number
-  /** Runs only this seed, to reproduce a failure. */
+  /** Default: 1. */
+  readonly firstSeed?: number
+  /** Runs only this seed. To reproduce a failure, also pass the `replay` of its message. */
   readonly seed?: number
+  /** With `seed`: injects only these faults, as the message of a failure lists them. */
+  readonly replay?: string
+  /** With false, faults come only at random times, and `real` takes no time. Default: true. */
+  readonly aim?: boolean
   /** The number of brokers. Default: 3. */
   readonly brokers?: number
   /** Broker configs by Kafka's names. */
@@ -26,17 +34,30 @@ export interface SimulationOptions {
   readonly limit?: number | string
 }
 
+const faultIds = /^((broker|(client|crash)\.\d+|(kill|pause|delay)\.\w+\.\w+)\.\d+( |$))*$/
+const unrepeatable = 'The run ended differently when it was repeated. Does each run reset its data?'
+
+/** The latest failure of each body, for programs that pass its seed back without `replay`. */
+const failures = new WeakMap<object, Record<string, readonly string[]>>()
+
 /**
  * Runs `body` once per seed, each in its own simulated world with virtual time. The same seed gives
  * the same run: in `body` and its programs, Node's timers, clocks and random numbers are simulated.
- * Rejects at the first failing run, with its seed in the message and the error as the cause.
+ * Rejects at the first failing run, with the error as the cause. The message has its seed and the
+ * fewest faults that cause it, which `body` runs again to find. A pass prints what it has covered.
  */
 export async function simulate(
   options: SimulationOptions,
   body: (simulation: Simulation) => Promise<void>,
 ): Promise<void> {
   const { seeds = 10, seed, brokers = 3, config = {}, faults, limit = '10m' } = options
-  for (const [name, value] of Object.entries({ seeds, seed: seed ?? 1, brokers })) {
+  const { firstSeed = 1, replay } = options
+  const isAimed = options.aim !== false && faults?.length !== 0
+  if (replay !== undefined && !(typeof replay === 'string' && faultIds.test(replay)))
+    throw new ConfigError(`replay must be the text from the message of a failure, got ${replay}`)
+  if (replay !== undefined && (seed === undefined || !isAimed))
+    throw new ConfigError('replay needs the seed and the other options of the run that failed')
+  for (const [name, value] of Object.entries({ seeds, seed: seed ?? 1, firstSeed, brokers })) {
     if (!(Number.isSafeInteger(value) && value >= 1)) {
       throw new ConfigError(`${name} must be a positive integer, got ${value}`)
     }
@@ -45,19 +66,46 @@ export async function simulate(
     if (!faultKinds.includes(kind))
       throw new ConfigError(`faults: ${unknownName(kind, faultKinds)}`)
   }
-  const run = {
+  const settings = {
     brokerCount: brokers,
     config: checkedConfig(config),
     faults,
     limitMs: checkedDurationMs(limit),
   }
-  const [first, last] = seed === undefined ? [1, seeds] : [seed, seed]
-  for (let current = first; current <= last; current++) {
-    try {
-      await new Simulation({ ...run, seed: current }).run(body)
-    } catch (cause) {
-      const message = cause instanceof Error ? cause.message : String(cause)
-      throw new Error(`with seed: ${current}: ${message}`, { cause })
+  const aim = new Aim()
+  let [hasPrograms, isTouched, isCutShort] = [false, false, false]
+  for (let current = seed ?? firstSeed; current <= (seed ?? firstSeed + seeds - 1); current++) {
+    const attempt = async (ids: readonly string[] | undefined): Promise<Outcome> => {
+      const world = new Simulation({ ...settings, seed: current })
+      const run = world.follow(aim, ids, isAimed)
+      try {
+        return await world.run(body).then(() => ({ run }))
+      } catch (cause) {
+        return { run, cause, message: cause instanceof Error ? cause.message : String(cause) }
+      }
     }
+    const key = JSON.stringify([current, settings, config])
+    const ids = replay?.split(' ') ?? (seed === undefined ? undefined : failures.get(body)?.[key])
+    aim.plan(current)
+    const outcome = await attempt(ids)
+    const { injected, programCount, plan, isRecovering } = outcome.run
+    if (outcome.message !== undefined) {
+      const least = programCount > 0 && !ids ? await shrunk(outcome, attempt) : outcome
+      const { run, cause, message } = least ?? outcome
+      if (programCount > 0) failures.set(body, { [key]: run.injected })
+      const parts = [message, programCount > 0 && storyOf(run, current), !least && unrepeatable]
+      throw new Error(`with seed: ${current}: ${parts.filter(Boolean).join('\n\n')}`, { cause })
+    }
+    aim.counts.faults += injected.length
+    hasPrograms ||= programCount > 0
+    // The faults of brokers count only where none can be aimed.
+    isTouched ||= injected.some(id => !(id.startsWith('broker') && hasPrograms && plan.kinds[0]))
+    isCutShort ||= isRecovering
   }
+  if (hasPrograms) console.log(coverageOf(aim))
+  const warn = (problem: string): void =>
+    process.emitWarning(`the simulation passed, but ${problem}`, { code: 'KLAMM_SIMULATION_WEAK' })
+  if (isAimed && !isTouched && (hasPrograms || seed === undefined))
+    warn('no fault touched the program: start it with world.program, and give it work')
+  if (isCutShort) warn('a run ended before its program had recovered: await world.heal() first')
 }

@@ -6,9 +6,11 @@ import { Kafka } from '@klamm/client'
 import { checkedDurationMs } from '@klamm/cluster/internal/faults/movable-clock'
 import { defaultConfig } from '@klamm/node/config/config-defaults'
 import { SimWorld } from '@klamm/sim'
+import type { AimedKind } from './aim.ts'
 import { ClientNemesis } from './client-nemesis.ts'
 import {
   type ClientFaultKind,
+  type Fault,
   type FaultKind,
   type FaultSettings,
   faultKinds,
@@ -16,9 +18,10 @@ import {
   withBitFlips,
 } from './faults.ts'
 import { Nemesis } from './nemesis.ts'
-import { replaceGlobals } from './node-globals.ts'
+import { owners, replaceGlobals } from './node-globals.ts'
 import { type ClientOptions, ProgramMachine, type StartProgram } from './program-machine.ts'
 import { type GuardedProcess, ReplayGuard } from './replay-guard.ts'
+import { RunFaults, type RunPlan } from './run-faults.ts'
 import { SimCluster } from './sim-cluster.ts'
 
 export interface RunOptions {
@@ -92,6 +95,7 @@ export class Simulation {
   /** Runs the test body. */
   readonly #process: GuardedProcess
   #isHealed: boolean
+  #run: RunFaults | undefined
 
   constructor(options: RunOptions) {
     const { seed, brokerCount, config, faults, limitMs } = options
@@ -105,6 +109,7 @@ export class Simulation {
     this.#cluster = new SimCluster({ world, brokerIds, config: merged })
     this.#guard = new ReplayGuard(world)
     this.#process = this.#guard.start(world.node(observer), 'the test')
+    this.#process.owner.client = this.client()
     const random = world.random('harm')
     this.#settings = settingsOf(random.fork('settings'), faults)
     const schedule = randomFaultSchedule(random, {
@@ -127,6 +132,17 @@ export class Simulation {
     return this.#world.trace.hash
   }
 
+  /** @private Call it before `run`. Without `isAimed`, the result stays empty. */
+  follow(aim: RunPlan['aim'], replay: RunPlan['replay'], isAimed: boolean): RunFaults {
+    const { seed, faults = faultKinds } = this.#options
+    const kinds: AimedKind[] = this.#mayKillPrograms ? ['kill'] : []
+    if (faults.includes('freeze')) kinds.push('pause')
+    if (faults.includes('clog')) kinds.push('delay')
+    const run = new RunFaults({ seed, kinds, aim, replay }, this.#world.scheduler)
+    if (isAimed) this.#run = run
+    return run
+  }
+
   /** Creates a client that runs on a machine into which no faults are injected. */
   client(options: ClientOptions = {}): Kafka {
     return new Kafka({ ...options, brokers: this.#brokers, env: this.#process.env })
@@ -134,10 +150,10 @@ export class Simulation {
 
   /**
    * Awaits real I/O, such as a file read. Virtual time is paused meanwhile. Prefer a function: it
-   * runs with Node's real timers and clocks.
+   * runs with Node's real timers and clocks. In a program, it is that program's `real`.
    */
   real<T>(work: Promise<T> | (() => Promise<T>)): Promise<T> {
-    return this.#process.real(work)
+    return (owners.getStore()?.real ?? this.#process.real)(work)
   }
 
   /**
@@ -153,7 +169,8 @@ export class Simulation {
     ) {
       throw new ConfigError(`program: the name ${name} is reserved or already in use`)
     }
-    const world = this.#world
+    const [world, run] = [this.#world, this.#run]
+    run?.addProgram()
     const program = new ProgramMachine({
       world,
       guard: this.#guard,
@@ -161,6 +178,8 @@ export class Simulation {
       brokers: this.#brokers,
       start,
       meanLifeMs: this.#isHealed || !this.#mayKillPrograms ? undefined : meanLifeMs,
+      run,
+      expire: (groupId, memberId) => this.#expire(groupId, memberId),
       onFailure: error => this.#failures.push(error),
     })
     this.#programs.push(program)
@@ -179,12 +198,13 @@ export class Simulation {
       faults: clientFaults,
     })
     this.#clientNemeses.push(nemesis)
-    nemesis.start()
+    const prefix = `client.${this.#programs.length}`
+    nemesis.start((i, { kind }) => run?.admits(`${prefix}.${i}`, `${name} had the fault ${kind}`))
   }
 
   /**
-   * Ends all faults, including the random kills of the user's programs. Resolves when all brokers
-   * are ready.
+   * Ends all faults. Those at random times end immediately, and aimed ones when the programs are
+   * idle. Resolves when all brokers are ready, and interrupted work has run again.
    */
   async heal(): Promise<void> {
     this.#isHealed = true
@@ -192,6 +212,8 @@ export class Simulation {
     this.#nemesis.heal()
     for (const program of this.#programs) program.heal()
     await this.until(() => this.#cluster.isReady())
+    if (this.#run && this.#programs.length === 0) this.#run.phase = 'healed'
+    if (this.#run && this.#run.phase !== 'healed') await this.#run.drain(this.clock)
   }
 
   /** Resolves once `holds` returns true. Rejects after `timeout`, by default `2m`. */
@@ -199,11 +221,13 @@ export class Simulation {
     holds: () => boolean | Promise<boolean>,
     timeout: number | string = '2m',
   ): Promise<void> {
-    const endMs = this.clock.monotonicMs() + checkedDurationMs(timeout)
-    while (!(await holds())) {
-      if (this.clock.monotonicMs() >= endMs)
-        throw new Error(`condition not met within ${timeout}: ${holds}`)
-      await this.clock.sleep(pollMs)
+    const endMs = this.#countedMs + checkedDurationMs(timeout)
+    for (let result = holds(), waitMs = pollMs; !(await result); result = holds()) {
+      if (this.#countedMs >= endMs) throw new Error(`condition not met within ${timeout}: ${holds}`)
+      await this.clock.sleep(waitMs)
+      // A query costs real time, so it is repeated less often while no handler runs.
+      const backsOff = result instanceof Promise && this.#run?.programCount
+      waitMs = backsOff && this.#run?.running.size === 0 ? Math.min(waitMs * 1.02, 500) : pollMs
     }
   }
 
@@ -212,7 +236,9 @@ export class Simulation {
     const { scheduler } = this.#world
     for (const id of this.#cluster.brokerIds) this.#cluster.start(id)
     await scheduler.settle(this.until(() => this.#cluster.isReady()))
-    if (!this.#isHealed) this.#nemesis.start()
+    const admits = (i: number, { kind, victim }: Fault) =>
+      this.#run?.admits(`broker.${i}`, `broker ${victim} had the fault ${kind}`)
+    if (!this.#isHealed) this.#nemesis.start(admits)
     let isOver = false
     using _globals = replaceGlobals()
     scheduler.onIntrusion = () => this.#guard.requireEvent()
@@ -224,12 +250,27 @@ export class Simulation {
     })
     running.catch(() => {})
     const { limitMs } = this.#options
-    await scheduler.runUntilTrue(() => isOver || this.#failure !== undefined, limitMs)
+    const [isDone, endMs] = [() => isOver || this.#failure !== undefined, this.#countedMs + limitMs]
+    do await scheduler.runUntilTrue(isDone, endMs - this.#countedMs)
+    while (!isDone() && endMs - this.#countedMs >= 1)
     const failure = this.#failure
     for (const node of this.#world.nodes) node.crash()
     if (failure !== undefined) throw failure.error
     if (!isOver) throw new Error(`the run did not finish within ${limitMs} ms of simulated time`)
     await running
+  }
+
+  #expire(groupId: string, memberId: string): void {
+    this.clock.setTimer(1_000, async () => {
+      await using admin = this.client().admin()
+      // If this fails, the session times out as usual.
+      await admin.removeMembers({ groupId, members: [{ memberId }] }).catch(() => {})
+    })
+  }
+
+  /** The time that counts for limits. */
+  get #countedMs(): number {
+    return this.#world.scheduler.nowMs - (this.#run?.addedMs ?? 0)
   }
 
   /** Whether the injected faults include killing the user's programs (see `program`). */

@@ -10,6 +10,7 @@ import { type TopicSettings, topicsOfClient } from '../../queue/common/events.ts
 import { checkLabel, checkNames, quotedTable } from '../../queue/common/options.ts'
 import { checkSettings } from '../../queue/common/settings.ts'
 import type { OpenTopic, OpenTopics } from '../../queue/topics/open-topics.ts'
+import { perProcess } from '../../simulation-link.ts'
 import { unlessDryRun } from '../deploy-link.ts'
 import { named } from '../job-kind.ts'
 import { needsNewerClient } from '../older-clients.ts'
@@ -36,11 +37,10 @@ export class DefinedTopic {
   readonly options: Options
   readonly defaults: DefaultSettings
   readonly client: () => Promise<Client>
-  readonly #starting = new Set<Promise<unknown>>()
   readonly #events = new Map<string, Values>()
   readonly #settings: TopicSettings
-  /** Those of the client that was used last. */
-  #topics: OpenTopics | undefined
+  /** `topics` are those of the client that was used last. */
+  readonly #state: () => { starting: Set<Promise<unknown>>; topics?: OpenTopics | undefined }
 
   constructor(name: string, options: Options, defaultClient: () => Promise<Client>) {
     if (typeof name !== 'string' || !/^(?!__|\.\.?$)[\w.-]{1,200}$/.test(name)) {
@@ -69,6 +69,7 @@ export class DefinedTopic {
     this.options = options
     this.defaults = defaultsOf(options.defaults)
     this.client = unlessDryRun(client === undefined ? defaultClient : clientFrom(client))
+    this.#state = perProcess(() => ({ starting: new Set() }), typeof client !== 'object')
     this.#settings = settingsOf(options)
   }
 
@@ -78,9 +79,10 @@ export class DefinedTopic {
 
   /** Like `open`, but it creates and changes nothing. */
   async find(): Promise<OpenTopic> {
-    this.#topics = ((await this.client()) as Partial<Kafka>)[topicsOfClient]?.()
-    if (this.#topics === undefined) throw needsNewerClient('defineTopic')
-    return this.#topics.get(this.name)
+    const state = this.#state()
+    state.topics = ((await this.client()) as Partial<Kafka>)[topicsOfClient]?.()
+    if (state.topics === undefined) throw needsNewerClient('defineTopic')
+    return state.topics.get(this.name)
   }
 
   async open(isForOutbox = false): Promise<OpenTopic> {
@@ -91,17 +93,17 @@ export class DefinedTopic {
 
   /** Makes `close` wait for a call that has yet to reach the producer, or to start its worker. */
   async whileOpen<T>(call: Promise<T>): Promise<T> {
-    this.#starting.add(call)
+    this.#state().starting.add(call)
     try {
       return await call
     } finally {
-      this.#starting.delete(call)
+      this.#state().starting.delete(call)
     }
   }
 
   async close(timeoutMs: number | undefined): Promise<void> {
-    await Promise.allSettled(this.#starting)
-    await this.#topics?.close(this.name, { timeoutMs })
+    await Promise.allSettled(this.#state().starting)
+    await this.#state().topics?.close(this.name, { timeoutMs })
   }
 }
 

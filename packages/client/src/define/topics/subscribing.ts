@@ -176,7 +176,8 @@ function queueFor(topic: DefinedTopic, name: string, events: readonly string[], 
     ([option]) => Reflect.get(settings, option) === undefined,
   )
   const own = { jobs, defaults, version, ordered: true, replay: 'exact' } as const
-  return definitionOf(name, { ...settings, ...Object.fromEntries(filled), ...own }, topic.client)
+  const options = { ...settings, ...Object.fromEntries(filled), ...own }
+  return definitionOf(name, options, topic.client, false)
 }
 
 /** A tombstone and the JSON `null` are null, or undefined for a schema that accepts only that. */
