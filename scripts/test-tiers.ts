@@ -33,7 +33,7 @@ export const slow: readonly string[] = [
   ...[
     ...['explain', 'new-partitions', 'recreated-topics', 'regressions', 'wrong-clock'],
     ...['jobs/upgrade', 'jobs/upgrade-load', 'tier/damage', 'tier/faults'],
-    ...['aim/bugs', 'subscriptions/simulation'],
+    ...['aim/bugs', 'aim/reports', 'subscriptions/simulation'],
     ...['queue-api/connections', 'queue-api/enqueue-full-disk', 'queue-api/faults'],
     ...['queue-api/names', 'queue-api/restarts', 'queue-api/steps', 'queue-api/stuck'],
   ].map(name => `test/simulation/${name}`),

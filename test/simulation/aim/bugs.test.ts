@@ -1,4 +1,4 @@
-// One broker keeps this short. `npm run bench -- simulate` has the default settings and more seeds.
+// One program of each kind, on one broker. `npm run bench -- simulate` runs all twelve.
 
 import { simulate } from 'klamm/simulation'
 import { afterAll, expect, onTestFinished, test, vi } from 'vitest'
@@ -7,7 +7,7 @@ import { programNames, testOf } from './programs.ts'
 
 afterAll(() => postgres.close())
 
-test.each(programNames)(
+test.each(programNames.filter((_, i) => i % 3 === 2))(
   '%s is found, explained and replayed, and its twin passes',
   async name => {
     const log = vi.spyOn(console, 'log').mockImplementation(() => {})
