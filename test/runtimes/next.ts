@@ -47,7 +47,7 @@ export async function inNext({ version, manager, flags, config }: NextSetup): Pr
     await order(url)
     await visitConsole(`${url}/admin/kafka`, consoleToken)
     // Klamm works without its disk threads, but warns.
-    assert.doesNotMatch(server.output, /"level":"error"|thread/)
+    assert.doesNotMatch(server.output, /"level":"error"|klamm error:|thread/)
     server.kill('SIGTERM')
     await server.finish()
   })

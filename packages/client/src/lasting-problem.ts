@@ -33,14 +33,15 @@ const remedies: readonly (readonly [RegExp, string])[] = [
 ]
 
 export class LastingProblem {
-  readonly #env: Pick<ClientEnv, 'clock' | 'log'>
+  readonly #env: Pick<ClientEnv, 'clock' | 'log' | 'startProblem'>
   readonly #activity: string
   /** The monotonic times of the first and last failure of each part, such as a partition. */
   #failing: Map<string, { readonly sinceMs: number; readonly lastMs: number }> | undefined
   #warnedMs: number | undefined
+  #hasStarted = false
 
   /** `activity` is the subject of the lines, such as `sending messages`. */
-  constructor(env: Pick<ClientEnv, 'clock' | 'log'>, activity: string) {
+  constructor(env: Pick<ClientEnv, 'clock' | 'log' | 'startProblem'>, activity: string) {
     this.#env = env
     this.#activity = activity
   }
@@ -52,6 +53,15 @@ export class LastingProblem {
 
   /** `cause` is an error or an error code. `spentMs` is how long the attempt has waited in vain. */
   failed(cause: unknown, part = '', spentMs = 0): void {
+    // Everything fails until the client's own instance has started, which `ClusterProblem` logs.
+    const starting = this.#hasStarted ? undefined : this.#env.startProblem?.()
+    const count = (): void => this.#count(cause, part, spentMs)
+    if (starting === undefined) count()
+    else starting.then(reason => reason ?? count(), count)
+  }
+
+  #count(cause: unknown, part: string, spentMs: number): void {
+    this.#hasStarted = true
     const code = KafkaError.is(cause) ? cause.code : typeof cause === 'string' ? cause : ''
     if (code === 'ERR_CLOSED' || code === 'ERR_ABORTED') return
     const lastMs = this.#env.clock.monotonicMs()

@@ -27,6 +27,12 @@ const maxStartAttempts = 5
  */
 const times = { askAfter: 3_000, askEvery: 2_000, current: 15_000, logEvery: 60_000 }
 
+/** How long after `askAfter` an instance may wait for its peers without a warning, in ms. */
+const startMs = 10_000
+
+/** By `startProblem`, so that all queues of a client log one line between them. */
+const startWarnings = new WeakMap<object, LogThrottle>()
+
 export class ClusterProblem {
   readonly #options: ClusterProblemOptions
   readonly #warnings: LogThrottle
@@ -101,18 +107,22 @@ export class ClusterProblem {
   }
 
   async #isStarting(): Promise<boolean> {
-    const reason = await this.#options.env.startProblem?.()
-    if (reason === undefined) return false
+    const { clock, startProblem } = this.#options.env
+    const reason = await startProblem?.()
+    if (startProblem === undefined || reason === undefined) return false
+    if (this.#startingCount === 0) this.#warnFromMs = clock.monotonicMs() + startMs
     this.#startingCount += 1
-    this.#note(`this instance is not ready yet: ${reason}`)
+    if (!startWarnings.has(startProblem))
+      startWarnings.set(startProblem, new LogThrottle(clock, times.logEvery))
+    this.#note(`this instance is not ready yet: ${reason}`, startWarnings.get(startProblem))
     return true
   }
 
-  #note(text: string | null): void {
+  #note(text: string | null, warnings: LogThrottle = this.#warnings): void {
     const { clock, log } = this.#options.env
     this.#found = text === null ? undefined : { text, untilMs: clock.monotonicMs() + times.current }
     if (text !== null && clock.monotonicMs() >= this.#warnFromMs)
-      this.#warnings.log(() => log.warn('calls wait for the cluster', { reason: text }))
+      warnings.log(() => log.warn('calls wait for the cluster', { reason: text }))
   }
 
   async #ask(signal: AbortSignal): Promise<void> {
