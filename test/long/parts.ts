@@ -57,7 +57,7 @@ const seededFiles: readonly Row[] = [
   ['steps-limiters', 'test/simulation/steps/held-slots', [5, 0, 31]],
   ['unknown-names', 'test/simulation/jobs/unknown-names', [3, 0, 10]],
   ['handler-failures', 'test/simulation/handler-failures/handler-failures', [4, 0, 30]],
-  ['warnings', 'test/simulation/warnings/warnings', [5, 0, 20]],
+  ['warnings', 'test/simulation/warnings/warnings', [2, 0, 20]],
   ['service-lifecycle', 'packages/cluster/src/service/core/lifecycle', [3_001, 0, 30_000]],
   ['raft', 'packages/raft/src/safety', [51, 0, 450]],
   ['coordinators', 'packages/broker/src/coordinator/testing/simulation/simulation', [7, 0, 34]],

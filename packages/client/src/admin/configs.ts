@@ -214,7 +214,9 @@ export function alterConfigs<O extends ManyOptions>(
   options?: O,
 ): Promise<Results<O, ConfigsToAlter, ConfigResource>> {
   const settings = { name: (resource: ConfigResource) => `configs of ${textOfResource(resource)}` }
-  return settleMany(core, resources, options, settings, async (pending, deadline) => {
+  // A queue also records unchanged settings, whose failure delays no work.
+  const quiet = { ...settings, isQuiet: true }
+  return settleMany(core, resources, options, quiet, async (pending, deadline) => {
     await refreshUnknownBrokers(core, pending, deadline)
     const shares = groupedBy(pending, brokerOf)
     return requestEach(shares, async (brokerId, share) => {

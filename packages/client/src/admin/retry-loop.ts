@@ -52,6 +52,8 @@ export interface Deadline {
 export interface ManySettings<K> {
   /** Describes an item in error messages. */
   readonly name: (key: K) => string
+  /** Whether a failure that lasts is left to the caller, and not logged. */
+  readonly isQuiet?: boolean
   /**
    * Whether to retry after this error. Defaults to `error.retriable`, except that an unknown topic
    * is retried only briefly, long enough for a new topic to propagate to all brokers.
@@ -121,7 +123,7 @@ async function run<K, T>(
   core: ClientCore,
   keys: readonly K[],
   { signal, timeoutMs = core.options.requestTimeoutMs }: ManyOptions,
-  { isRetriable = shouldRetry }: ManySettings<K>,
+  { isRetriable = shouldRetry, isQuiet }: ManySettings<K>,
   attempt: Attempt<K, T>,
   done: Map<K, T | KafkaError>,
 ): Promise<void> {
@@ -150,7 +152,7 @@ async function run<K, T>(
     core.problem.suspect()
     last = results.get(pending[0] as K) as KafkaError
     // Once a broker is known, the time may have gone into a long poll.
-    problem.failed(last, last.code, core.brokers.known.size === 0 ? elapsedMs : 0)
+    if (!isQuiet) problem.failed(last, last.code, core.brokers.known.size === 0 ? elapsedMs : 0)
     await pause(clock, waitMs, { signal, closed: core.scope.signal })
   }
 }
