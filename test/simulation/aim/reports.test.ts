@@ -94,6 +94,16 @@ test('a real() call that does not end gives a warning', async () => {
   expect(output).toContain('it must not wait for a broker')
 })
 
+test('heal ends although an interrupted job keeps failing', () =>
+  simulate({ brokers: 1, seeds: 2, faults: ['killProcess'], limit: '1m' }, async world => {
+    world.program('a', async ({ real }) => {
+      await billing.worker({ charge: () => real(() => Promise.reject(new Error('down'))) })
+    })
+    await billing.add('charge', 1, { attempts: 1_000, backoff: { type: 'fixed', delay: 2_000 } })
+    await world.heal()
+    expect(world.clock.monotonicMs()).toBeLessThan(60_000)
+  }))
+
 test('rejects a replay that is malformed or lacks its seed', async () => {
   await expect(runShop({ seed: 1, replay: 'kill' })).rejects.toThrow('replay must be')
   await expect(runShop({ replay: 'broker.1' })).rejects.toThrow('replay needs the seed')

@@ -42,7 +42,9 @@ export class Aim {
     for (const { target, point } of all.sort((a, b) => a.order - b.order)) {
       const isWorthTime = target.score < 2.5 || open[target.kind] === budget[target.kind]
       const isChosen = point.fewest > 0 && isWorthTime && open[target.kind]-- > 0
-      target.dueAt = isChosen ? 1 + this.#random.below(point.fewest) : undefined
+      // An early pause leaves more work with which the other instance can get ahead.
+      const last = target.kind === 'pause' && seed % 2 === 0 ? point.fewest / 2 : point.fewest
+      target.dueAt = isChosen ? 1 + this.#random.below(Math.ceil(last)) : undefined
       // A part of a try, so that a point which is no longer reached does not hold up the others.
       if (isChosen) target.score += 0.25
     }

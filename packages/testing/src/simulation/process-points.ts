@@ -24,18 +24,17 @@ interface Scope {
 
 /** A fault gets a high rank where one at a neighbouring point does nearly the same. */
 const ranks = {
-  start: { kill: 0.9, pause: 0.7 },
+  start: { kill: 0.9, pause: 1.5 },
   beforeReal: { kill: 0.3, pause: 0.1, delay: 0.1 },
   beforeSend: { kill: 0.3 },
-  afterCall: { kill: 0, pause: 1.5, delay: 0.6 },
-  betweenSteps: { kill: 0.8, pause: 1.5 },
+  afterCall: { kill: 0, pause: 2.5, delay: 0.6 },
+  betweenSteps: { kill: 0.8, pause: 2.5 },
   end: { kill: 0.1 },
 } as const
 /** The later calls of a loop share one point. */
 const ordinals = ['1st', '2nd', '3rd', '4th', '5th', '6th', '7th', '8th']
 const realCallMs = { least: 0.2, most: 8 }
 const maxTextLength = 80
-
 const scopes = new AsyncLocalStorage<Scope>()
 
 export class ProcessPoints implements ClientProbe {

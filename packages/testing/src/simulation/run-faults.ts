@@ -135,10 +135,10 @@ export class RunFaults {
 
   ended(program: string, work: Work, failure?: string): void {
     this.running.delete(work)
-    for (const id of work.ids.filter(each => this.#interrupted.has(each))) {
-      if (failure === undefined) this.#interrupted.delete(id)
-      else this.#interrupted.set(id, this.scheduler.nowMs + retryMs)
-    }
+    const endMs = this.scheduler.nowMs + retryMs
+    for (const [id, untilMs] of this.#interrupted)
+      if (work.ids.includes(id)) this.#interrupted.set(id, Math.min(untilMs, endMs))
+    if (!failure) for (const id of work.ids) this.#interrupted.delete(id)
     const end = failure ? `failed ${work.text}: ${failure}` : `finished ${work.text}`
     this.tell(`${program} ${end}`, work)
     this.busy()
