@@ -16,6 +16,8 @@ const table = {
   // Queues.
   /** Only a process with a worker replaces or removes what such a process has declared. */
   workersOwnDeclarations: row(false, true),
+  /** `readOutput` also restores the types that have a form in JSON, such as Date. */
+  sendsAllOutputTypes: row(false, true),
 
   // Steps.
   replay: row<'exact' | undefined>(undefined, 'exact'),
@@ -23,6 +25,8 @@ const table = {
   holdsProgrammingErrors: row(false, true),
   /** A new step that may be a finished one under another name holds the job. */
   holdsRenamedSteps: row(false, true),
+  /** The function of a step gets its context even if it declares no parameter. */
+  alwaysPassesContext: row(false, true),
 
   // Subscriptions.
   /** Below its feature level, `subscribe` resolves and its events wait. */

@@ -80,7 +80,7 @@ export async function readOutput<Value = unknown>(
         if (type === 'end') end = JSON.parse(data)
         else if (type === 'void') entries = without(entries, JSON.parse(data))
         else if (type === 'message') {
-          const entry: ReadOutputEntry<Value> = JSON.parse(data)
+          const entry = entryOf<Value>(data)
           entries.push(entry)
           position.cursor = entry.cursor
           failures = 0
@@ -132,6 +132,25 @@ class Position {
     if (isRestart) this.cursor = undefined
     return isRestart
   }
+}
+
+const bytesOf = (text: string) => Uint8Array.from(atob(text), each => each.charCodeAt(0))
+const restorers: Record<string, (json: never) => unknown> = {
+  ...{ undefined: () => undefined, number: Number, bigint: BigInt },
+  ...{ Date: text => new Date(text), URL: text => new URL(text) },
+  ...{ Set: items => new Set(items), Map: entries => new Map(entries) },
+  ...{ Buffer: bytesOf, Uint8Array: bytesOf },
+}
+
+/** `types` has `[type, ...path]` for each part that JSON lacks, inner ones first. */
+function entryOf<Value>(data: string): ReadOutputEntry<Value> {
+  const { types = [], ...entry } = JSON.parse(data)
+  for (const [type, ...path] of types) {
+    let [parent, key] = [entry, 'value']
+    for (const next of path) [parent, key] = [Object.hasOwn(parent, key) ? parent[key] : {}, next]
+    if (Object.hasOwn(restorers, type)) parent[key] = restorers[type]?.(parent[key] as never)
+  }
+  return entry
 }
 
 function without<Entry extends ReadOutputEntry>(entries: Entry[], voids: Void[]): Entry[] {

@@ -1217,6 +1217,8 @@ export interface JobEvent {
   readonly result?: Base64 | undefined
   readonly error?: string | undefined
   readonly attemptsMade?: number | undefined
+  /** Of a dead job: the fields of its error, as its worker has sent them. */
+  readonly thrown?: string | undefined
   /** For a debounced job, and one that has ended while a debounced one was blocked behind it. */
   readonly number?: number | undefined
   readonly hasSuccessor?: boolean | undefined

@@ -54,6 +54,10 @@ compiles('handlers get a running job, and take any job', (job: Job<{ to: string 
   ]
 })
 
+compiles('a decorator passes on the arguments of worker', (): typeof mail.worker => {
+  return (...args) => mail.worker(...args)
+})
+
 compiles('one handler serves jobs with any names', (all: Record<string, JobSchemas>) => [
   defineQueue('phone', { jobs: { call: {} } }).worker(job => job.name satisfies 'call'),
   defineQueue('phone', { jobs: { call: {} } }).worker({ call: job => job.id }),

@@ -8,7 +8,7 @@ import { fromText, isPlain, memberOf, setMember, toStored } from './stored-value
 
 export type Path = readonly (string | number)[]
 
-/** Yields stored texts to validate, and gets no result if the schema has thrown. */
+/** Yields stored texts to validate. */
 export type Trials<T> = Generator<string, T, Validation | undefined>
 
 /** Each trial validates the whole value. */

@@ -13,15 +13,17 @@ import { checkNames, checkQueueOptions } from '../queue/common/options.ts'
 import { checkReplayOptions, replayOptionNames } from '../queue/common/replay-options.ts'
 import { settingNames } from '../queue/common/settings.ts'
 import { checkQueueName } from '../queue/common/topics.ts'
+import { retentionWarnings, shortRetentions } from '../queue/common/unit-warnings.ts'
 import type { Queue } from '../queue/queue.ts'
 import type { QueueOptions } from '../queue/types/types.ts'
 import { perProcess } from '../simulation-link.ts'
 import { deployLink, pendingInDryRun, type QueueCode, unlessDryRun } from './deploy-link.ts'
+import { forwarded } from './forwarded.ts'
 import { JobKind } from './job-kind.ts'
 import { needsNewerClient } from './older-clients.ts'
 import { bindTo, type Client, clientFrom, Opener } from './opening.ts'
 import { buildOf, definedSchedulers } from './schedulers.ts'
-import { serdeOver } from './serdes.ts'
+import { dataOption, serdeOver } from './serdes.ts'
 import type {
   AnyDefinition,
   AnyOptions,
@@ -50,39 +52,6 @@ const optionNames = [
   'create',
   ...replayOptionNames,
 ]
-const forwarded = [
-  'cancel',
-  'clearOverrides',
-  'describeSettings',
-  'drain',
-  'erase',
-  'getDelayed',
-  'getGroups',
-  'getJob',
-  'getJobCounts',
-  'getJobSchedulers',
-  'getJobStatus',
-  'getJobs',
-  'getSettings',
-  'getState',
-  'getStates',
-  'getSummary',
-  'getWaiting',
-  'outputResponse',
-  'overrideSettings',
-  'pause',
-  'pauseJobScheduler',
-  'promote',
-  'remove',
-  'removeJobScheduler',
-  'removeSettings',
-  'resume',
-  'resumeJobScheduler',
-  'retry',
-  'runJobScheduler',
-  'setGroup',
-  'waitUntilFinished',
-] as const
 
 /** Defines a queue and its jobs, without any I/O. In this package it needs the option `client`. */
 export function defineQueue<
@@ -144,7 +113,7 @@ export function definitionOf(
   } = rest
   const replay = { replay: mode, removedSteps, addedSteps, errors }
   checkReplayOptions(replay)
-  const options = inMs<QueueOptions>(settings)
+  const options = { ...inMs<QueueOptions>(settings), [retentionWarnings]: shortRetentions(given) }
   checkQueueOptions(options)
   checkJobs(jobs)
   const client = unlessDryRun(own === undefined ? defaultClient : clientFrom(own))
@@ -169,13 +138,10 @@ export function definitionOf(
   }
   const schedulers = definedSchedulers(name, given, kinds)
   const schemaWaitMs = schemaWaitMsOf(schemaWait)
-  const code = { target, kinds, values, replay, defaults: filled, schemaWaitMs, schedulers }
-  const schemas = {
-    state: values.state?.schema,
-    output: values.output?.schema,
-    schedulers,
-    isOwner: filled.workersOwnDeclarations,
-  }
+  const data: QueueCode['data'] = Reflect.get(given, dataOption)
+  const code = { data, target, kinds, values, replay, defaults: filled, schemaWaitMs, schedulers }
+  const ofValues = { state: values.state?.schema, output: values.output?.schema }
+  const schemas = { ...ofValues, schedulers, data, defaults: filled }
   const opener = perProcess(() => new Opener(target, schemas), isShared)
   const open = async (): Promise<Queue> => await opener().open(await client())
   return {

@@ -6,6 +6,7 @@ import type { DefaultSettings } from '../queue/common/defaults.ts'
 import type { DefinedSchedulers, DefinedTarget } from '../queue/common/definitions.ts'
 import type { Declared } from '../queue/setup/subscriptions.ts'
 import type { ReplayOptions } from '../queue/types/replay-types.ts'
+import type { Serde } from '../serde/serde.ts'
 import type { JobKind } from './job-kind.ts'
 import type { QueueValues } from './threads.ts'
 
@@ -20,6 +21,7 @@ export interface QueueCode {
   readonly defaults: DefaultSettings
   readonly schemaWaitMs: number | undefined
   readonly schedulers: DefinedSchedulers | undefined
+  readonly data?: Serde<unknown> | undefined
   readonly subscriber?: Declared & { readonly unnamed: string | undefined }
 }
 

@@ -16,8 +16,11 @@ import { asError } from '../queue/common/thrown.ts'
 import type { SignalReader } from '../queue/steps/signal-readers.ts'
 import type { Steps } from '../queue/types/flow-types.ts'
 import type { Job, JobContext, JobHandler } from '../queue/types/types.ts'
+import { withExactNumbers } from '../serde/foreign-json.ts'
+import { validateParsed } from '../serde/validation.ts'
 import type { JobKind } from './job-kind.ts'
 import { readInRun } from './replayed-values.ts'
+import { longNumbersOf } from './serdes.ts'
 import { fromStored, storedText } from './stored-values.ts'
 import type {
   CallableMiddleware,
@@ -52,11 +55,8 @@ export function functionsOf(
   handlers: unknown,
 ): Map<JobKind, AnyFunction> {
   if (Object(handlers) !== handlers) {
-    throw mustBe(
-      `the handlers of queue ${queue}`,
-      'an object with a function for each job, or one function',
-      handlers,
-    )
+    const rule = 'an object with a function for each job, or one function'
+    throw mustBe(`the handlers of queue ${queue}`, rule, handlers)
   }
   const functionOf = (kind: JobKind): AnyFunction =>
     checkedHandler(
@@ -68,11 +68,8 @@ export function functionsOf(
 
 function checkedHandler(kind: JobKind, handler: unknown): AnyFunction {
   if (typeof handler === 'function') return handler as AnyFunction
-  throw mustBe(
-    `the handler of job ${kind.name} in queue ${kind.target.name}`,
-    'a function',
-    handler,
-  )
+  const subject = `the handler of job ${kind.name} in queue ${kind.target.name}`
+  throw mustBe(subject, 'a function', handler)
 }
 
 export function handlerOfAll(
@@ -111,6 +108,12 @@ export function handlerOf(
   const run: JobHandler = async (job, base) => {
     try {
       if (kind.beforeRun !== undefined) await kind.beforeRun(job)
+      const numbers = longNumbersOf(job.data)
+      if (numbers !== undefined) {
+        const validate = validateParsed.bind(undefined, kind.data.schema)
+        const data = await withExactNumbers(kind.data.subject, job.data, numbers, validate)
+        Object.assign(job, { data })
+      }
       Object.assign(job, { data: await readInRun(kind.data, job.data, runOf(base)) })
     } catch (error) {
       // A schema that has thrown, as for a failed query, may pass in the next attempt.
@@ -263,6 +266,7 @@ async function readInOrder(
     reading ??= stored === undefined ? Promise.resolve() : read(stored)
     return reading
   }
+  // The handler gets the error from the second call.
   const reader: SignalReader = stored => readOnce(stored).catch(() => {})
   return await readOnce(await Reflect.apply(wait, undefined, [...args, reader]))
 }
@@ -340,6 +344,7 @@ async function throughMiddleware(
     const outcome = await middleware(job, context as JobContext & DefinedContext, added => {
       if (inner !== undefined) throw invalid('a middleware must call next only once')
       inner = call(i + 1, added === undefined ? context : extended(context, added))
+      // It is awaited below, unless the middleware decides the outcome itself.
       inner.catch(() => {})
       return inner as Promise<never>
     })

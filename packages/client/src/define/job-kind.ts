@@ -86,6 +86,7 @@ export class JobKind implements JobLink {
       throw markOversize(error)
     }
     if (!(data instanceof Promise)) return { queue: this.target, data }
+    // The caller awaits `checkedData` later.
     data.catch(() => {})
     const queue = Object.defineProperty({ ...this.target }, 'checkedData', { value: data })
     return { queue, data: this.data.copy(given) }

@@ -4,6 +4,7 @@
 import type { StandardSchemaV1 } from '@standard-schema/spec'
 import type { Kafka } from '../kafka.ts'
 import { mustBe } from '../option-checks.ts'
+import type { DefaultSettings } from '../queue/common/defaults.ts'
 import { bindSerde, definedSerde } from '../queue/common/defined-serdes.ts'
 import {
   beforeWorker,
@@ -11,14 +12,16 @@ import {
   type DefinedSchedulers,
   type DefinedTarget,
   declareSchedulers,
+  forBrowser,
   isOpen,
   retire,
 } from '../queue/common/definitions.ts'
 import type { Queue } from '../queue/queue.ts'
 import type { Worker } from '../queue/working/worker.ts'
+import type { Serde } from '../serde/serde.ts'
 import { perProcess } from '../simulation-link.ts'
 import { isOlder, needsNewerClient } from './older-clients.ts'
-import { serdeOf } from './serdes.ts'
+import { jsonData, outputForm, outputSerdeOver, serdeOf } from './serdes.ts'
 import type { QueueClient } from './types.ts'
 
 export type Client = Pick<Kafka, 'queue' | 'addFlow'>
@@ -27,8 +30,9 @@ interface Schemas {
   readonly state: StandardSchemaV1 | undefined
   readonly output: StandardSchemaV1 | undefined
   readonly schedulers: DefinedSchedulers | undefined
-  /** Whether only workers replace what its worker declares. */
-  readonly isOwner: boolean
+  readonly defaults: DefaultSettings
+  /** Of a subscription whose topic has a serializer. */
+  readonly data: Serde<unknown> | undefined
 }
 
 interface Opened {
@@ -113,7 +117,8 @@ export class Opener {
     shared.queues = shared.queues.filter(isUsable)
     const key = JSON.stringify(defined)
     const [latest] = shared.queues
-    const opened = latest?.key === key ? latest : this.#create(client, key)
+    const isSame = latest?.key === key && latest.schemas.data === this.#schemas.data
+    const opened = isSame ? latest : this.#create(client, key)
     if (opened !== latest) shared.queues.unshift(opened)
     opened.schemas = this.#schemas
     this.#last = { client, shared, opened }
@@ -125,7 +130,7 @@ export class Opener {
     const { closeCount } = this
     const queue = await this.open(client)
     // A queue of 0.6.0 lacks this method.
-    await queue[beforeWorker]?.(this.#schemas.isOwner)
+    await queue[beforeWorker]?.(this.#schemas.defaults.workersOwnDeclarations)
     // If the client has closed meanwhile, this rejects as the first call would have.
     return queue[isOpen] === false && this.closeCount === closeCount ? this.open(client) : queue
   }
@@ -138,26 +143,24 @@ export class Opener {
   async close(options: Parameters<Queue['close']>[0]): Promise<void> {
     this.closeCount += 1
     const all = this.#last?.shared.queues ?? []
-    await Promise.all(
-      all.map(({ opening }) =>
-        opening.then(
-          queue => queue.close(options),
-          () => {},
-        ),
-      ),
-    )
+    // If a queue has failed to open, the call that has opened it gets the error.
+    const close = (queue: Queue): Promise<void> => queue.close(options)
+    await Promise.all(all.map(({ opening }) => opening.then(close, () => {})))
   }
 
   #create(client: Client, key: string): Opened {
     const { name, defined } = this.#target
     const serde = definedSerde(name, defined)?.serde
     const options = { ...defined.options, [buildOption]: defined.build }
+    const { data, output, defaults } = this.#schemas
+    const values = output ? serdeOf(serde, () => opened.schemas.output) : outputSerdeOver(serde)
+    const formOf = (value: unknown): unknown => outputForm(value, defaults.sendsAllOutputTypes)
     const created: Promise<Queue> = client.queue(name, {
       ...options,
-      data: serdeOf(serde),
+      data: serdeOf(data ?? serde ?? jsonData),
       result: serdeOf(serde),
       steps: serde,
-      output: this.#schemas.output ? serdeOf(serde, () => opened.schemas.output) : serde,
+      output: Object.assign(values, { [forBrowser]: formOf }),
       state: this.#schemas.state && serdeOf(serde, () => opened.schemas.state),
     })
     const opening = created.then(async queue => {

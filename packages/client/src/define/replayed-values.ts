@@ -4,7 +4,7 @@
 import { createHash } from 'node:crypto'
 import type { StandardSchemaV1 } from '@standard-schema/spec'
 import type { RunLink } from '../queue/common/definitions.ts'
-import { pathOf, type Validation, validateParsed, whenValidated } from '../serde/validation.ts'
+import { pathOf, tryValidating, validateParsed, whenValidated } from '../serde/validation.ts'
 import {
   addedPaths,
   at,
@@ -48,30 +48,17 @@ export function readInRun(
     )
   // An undo must run whatever the schema says.
   const mustPass = values.revalidates && !run?.undoes
-  return whenValidated(
-    (mustPass ? validateParsed : validateAgain)(values.schema, value),
-    result => {
-      if (mustPass) values.outputOf(result)
-      if (result.issues !== undefined) {
-        const hasOtherShape = result.issues.some(issue => isAboutShape(issue, value))
-        return hasOtherShape && !run?.undoes ? values.outputOf(result) : fromText(keptText)
-      }
-      if (textIfStorable(result.value) === keptText) return result.value
-      const output = values.run(asBefore(text, fromText(keptText), result.value))
-      return output instanceof Promise ? output.then(keep) : keep(output)
-    },
-  )
-}
-
-/** A schema that throws, as for an expired token, counts as a check that has failed. */
-function validateAgain(schema: StandardSchemaV1, value: unknown): Validation | Promise<Validation> {
-  const failed = (): Validation => ({ issues: [] })
-  try {
-    const result = validateParsed(schema, value)
-    return 'then' in result ? result.catch(failed) : result
-  } catch {
-    return failed()
-  }
+  const validate = () => validateParsed(values.schema, value)
+  return whenValidated(mustPass ? validate() : tryValidating(validate), result => {
+    if (mustPass) values.outputOf(result)
+    if (result.issues !== undefined) {
+      const hasOtherShape = result.issues.some(issue => isAboutShape(issue, value))
+      return hasOtherShape && !run?.undoes ? values.outputOf(result) : fromText(keptText)
+    }
+    if (textIfStorable(result.value) === keptText) return result.value
+    const output = values.run(asBefore(text, fromText(keptText), result.value))
+    return output instanceof Promise ? output.then(keep) : keep(output)
+  })
 }
 
 /** Today's output, with the earlier defaults, and the earlier parts that vary each time. */
@@ -143,6 +130,7 @@ function textIfStorable(value: unknown): string | undefined {
   try {
     return storedText(value)
   } catch {
+    // Such as an instance that a transform has made. Each run then applies the schema anew.
     return undefined
   }
 }

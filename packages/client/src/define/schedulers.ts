@@ -8,6 +8,7 @@ import type { DefinedSchedulers } from '../queue/common/definitions.ts'
 import { inMs } from '../queue/common/durations.ts'
 import { checkNames, checkScheduler } from '../queue/common/options.ts'
 import type { JobTemplate, QueueOptions, RepeatOptions } from '../queue/types/types.ts'
+import { plainJson } from '../serde/plain-json.ts'
 import { type JobKind, named } from './job-kind.ts'
 import type { AnyOptions } from './types.ts'
 
@@ -38,12 +39,8 @@ export function definedSchedulers(
     const kind = named(kinds, name, `queue ${queue}`, 'job')
     const [repeat, template] = [inMs<RepeatOptions>(times), inMs<JobTemplate>({ name, data, opts })]
     checkScheduler(id, repeat, template)
-    return [
-      [
-        id,
-        { repeat, template: async () => inMs<JobTemplate>(await kind.template(template)) },
-      ] as const,
-    ]
+    const checked = async () => inMs<JobTemplate>(await kind.template(template))
+    return [[id, { repeat, template: checked }] as const]
   })
   if (entries.length <= declarationLimits.schedulers) return new Map(entries)
   const rule = `at most ${declarationLimits.schedulers} schedulers, got ${entries.length}`
@@ -59,9 +56,5 @@ export function buildOf(
   )
   // With a serializer, the schedulers' data has another stored form.
   const parts = [options, schedulers, defaults, serializer !== undefined]
-  const text = JSON.stringify(parts, (_, value: unknown) => {
-    if (value instanceof Map || value instanceof Set) return [...value]
-    return typeof value === 'bigint' ? `${value}` : value
-  })
-  return (murmur2(new TextEncoder().encode(text)) >>> 0).toString(36)
+  return (murmur2(new TextEncoder().encode(plainJson(parts))) >>> 0).toString(36)
 }

@@ -5,9 +5,19 @@ import { present } from '@klamm/base'
 import type { StandardSchemaV1 } from '@standard-schema/spec'
 import { mustBe } from '../option-checks.ts'
 import { textOf } from '../queue/common/records.ts'
-import type { Serde } from '../serde/serde.ts'
+import { type LongNumber, parseJson, warnOfRounding } from '../serde/foreign-json.ts'
+import { json } from '../serde/json.ts'
+import { needsPlainJson } from '../serde/plain-json.ts'
+import type { Serde, SerdeContext } from '../serde/serde.ts'
 import { outputOf, validateParsed } from '../serde/validation.ts'
-import { fromStored, hasTypes, parseStored, storedText } from './stored-values.ts'
+import {
+  fromStored,
+  fromText,
+  hasTypes,
+  parseStored,
+  storedText,
+  toStored,
+} from './stored-values.ts'
 
 /** Global, because another copy of this module may have opened the queue. */
 const jsonKey: unique symbol = Symbol.for('klamm.json')
@@ -39,8 +49,11 @@ export const plainSerde: Serde<unknown> = {
   deserialize: bytes => parseStored(textOf(bytes)),
 }
 
-/** Like `plainSerde`. The serializer gets only JSON values, so it cannot change their types. */
-export function serdeOver(serializer: Serde<unknown>): Serde<unknown> {
+/**
+ * Like `plainSerde`. A queue's serializer gets only JSON values, so it cannot change their types. A
+ * topic's gets what a producer would give it, with `ofTopic` in place of a subscription's context.
+ */
+export function serdeOver(serializer: Serde<unknown>, ofTopic?: SerdeContext): Serde<unknown> {
   if (typeof serializer?.serialize !== 'function' || typeof serializer.deserialize !== 'function') {
     // Only its type is shown, because it may be a key.
     throw mustBe('serializer', 'an object with serialize and deserialize', typeof serializer)
@@ -48,16 +61,17 @@ export function serdeOver(serializer: Serde<unknown>): Serde<unknown> {
   return {
     serialize(value, context) {
       const text = jsonOf(value)
-      return text && serializer.serialize(JSON.parse(text), context)
+      if (text === '' || (ofTopic && text === 'null')) return ''
+      return serializer.serialize(ofTopic ? fromText(text) : JSON.parse(text), ofTopic ?? context)
     },
     deserialize: (bytes, context) =>
-      bytes.length === 0 ? undefined : serializer.deserialize(bytes, context),
+      bytes.length === 0 ? undefined : serializer.deserialize(bytes, ofTopic ?? context),
     ...(serializer.prepareSerialize && {
-      prepareSerialize: context => serializer.prepareSerialize?.(context),
+      prepareSerialize: context => serializer.prepareSerialize?.(ofTopic ?? context),
     }),
     ...(serializer.prepareDeserialize && {
       prepareDeserialize: (bytes, context) =>
-        bytes.length === 0 ? undefined : serializer.prepareDeserialize?.(bytes, context),
+        bytes.length === 0 ? undefined : serializer.prepareDeserialize?.(bytes, ofTopic ?? context),
     }),
   }
 }
@@ -80,5 +94,42 @@ export function serdeOf(
       const current = schema()
       return current === undefined ? value : outputOf(validateParsed(current, value))
     },
+  }
+}
+
+/** The option by which a subscription gives its queue the serde of its events. */
+export const dataOption: unique symbol = Symbol('data')
+const numbersKey: unique symbol = Symbol.for('klamm.longNumbers')
+
+/** The data keeps its long numbers for the handler, which knows the schema. */
+export const jsonData: Serde<unknown> = {
+  serialize: jsonOf,
+  deserialize(bytes, context) {
+    const [value, numbers] = bytes.length === 0 ? [] : parseJson(bytes, context)
+    if (numbers && typeof value === 'number') warnOfRounding(context.topic, numbers)
+    return withLongNumbers(value, numbers)
+  },
+}
+
+export function withLongNumbers(data: unknown, value: LongNumber[] | undefined): unknown {
+  if (value) Object.defineProperty(Object(data), numbersKey, { value })
+  return data
+}
+
+export function longNumbersOf(data: unknown): LongNumber[] | undefined {
+  return Object(data)[numbersKey]
+}
+
+/** Output without a schema is JSON, unless that would lose a Set, a Map or a bigint. */
+export function outputSerdeOver(inner: Serde<unknown> = json()): Serde<unknown> {
+  return { ...serdeOf(inner), serialize: (value, to) => inner.serialize(outputForm(value), to) }
+}
+
+export function outputForm(value: unknown, keepsAllTypes = false): unknown {
+  try {
+    return keepsAllTypes || needsPlainJson(value) ? toStored(value, false, 'all') : value
+  } catch {
+    // JSON accepts more, such as functions, and reports the rest.
+    return value
   }
 }

@@ -13,6 +13,9 @@ export const valueKey = 'klamm.value'
 type Path = (string | number)[]
 type Members = Record<string | number, unknown>
 
+/** The instances that are stored as plain data. One without methods loses nothing by that. */
+type Instances = 'all' | 'withoutMethods'
+
 const restorers = new Map<unknown, (json: never) => unknown>(
   Object.entries({
     undefined: () => undefined,
@@ -100,13 +103,14 @@ export function fromText(text: string): unknown {
  * Returns a copy that JSON does not change. Throws a TypeError that names the field, and
  * MESSAGE_TOO_LARGE as soon as the value has too many parts for a payload.
  */
-export function toStored(value: unknown, keepsUndefined = false): unknown {
+export function toStored(value: unknown, keepsUndefined = false, instances?: Instances): unknown {
   if (value === undefined) return undefined
-  const reserved = reservedIn(value)
-  if (reserved !== undefined) throw new TypeError(`${reserved}: this name is reserved`)
   const writer = new Writer()
   writer.keepsUndefined = keepsUndefined
+  writer.instances = instances
   const json = writer.write(value)
+  const reserved = reservedIn(json)
+  if (reserved !== undefined) throw new TypeError(`${reserved}: this name is reserved`)
   if (writer.types.length === 0) return json
   const stored: Members = isPlain(json) ? json : { [valueKey]: json }
   stored[typesKey] = writer.types
@@ -150,8 +154,16 @@ export function memberOf(parent: unknown, key: string | number): unknown {
   return isOwn ? (parent as Members)[key] : undefined
 }
 
+function hasMethods(value: object): boolean {
+  for (let each = value; !isPlain(each); each = Object.getPrototypeOf(each))
+    if (Reflect.ownKeys(Object.getPrototypeOf(each)).some(key => key !== 'constructor')) return true
+  return Object.values(value).some(member => typeof member === 'function')
+}
+
 class Writer {
   keepsUndefined = false
+  instances: Instances | undefined
+  #instanceDepth = 0
   readonly types: Path[] = []
   readonly #path: Path = []
   readonly #parents = new Set<object>()
@@ -165,6 +177,7 @@ class Writer {
     if (typeof value === 'number' || typeof value === 'bigint') {
       return Number.isFinite(value) ? value : this.#typed(typeof value, `${value}`)
     }
+    if (this.#isOmitted(value)) return null
     if (typeof value !== 'object') throw this.#refusal(`a ${typeof value}`)
     if (this.#parents.has(value)) throw this.#refusal('a circular reference')
     this.#parents.add(value)
@@ -179,6 +192,7 @@ class Writer {
       const json: Members = {}
       for (const key of Object.keys(value)) {
         const member = value[key]
+        if (this.#isOmitted(member)) continue
         if (member !== undefined || this.keepsUndefined)
           setMember(json, key, this.#member(key, member))
       }
@@ -194,12 +208,30 @@ class Writer {
       const text = Buffer.from(value as Uint8Array).toString('base64')
       return this.#typed(Buffer.isBuffer(value) ? 'Buffer' : type, text)
     }
-    if (type !== 'Date' && type !== 'URL') {
-      throw this.#refusal(`an instance of ${value.constructor?.name || 'a class'}`)
-    }
+    if (type !== 'Date' && type !== 'URL') return this.#instance(value, type)
     const text: string | null = (value as Date | URL).toJSON()
     if (text === null) throw this.#refusal('an invalid Date')
     return this.#typed(type, text)
+  }
+
+  #instance(value: { toJSON?: unknown }, type: string): unknown {
+    const { toJSON } = value
+    const hasJson = typeof toJSON === 'function'
+    // Without fields, all that its methods work on is private, and would be lost.
+    const isReadable = hasJson || (type === 'Object' && Object.keys(value).length > 0)
+    const isData = this.instances !== undefined && type === 'Object' && !hasMethods(value)
+    if (!isData && !(this.instances === 'all' && isReadable))
+      throw this.#refusal(`an instance of ${value.constructor?.name || 'a class'}`)
+    const form: unknown = hasJson ? toJSON.call(value) : value
+    this.#instanceDepth += 1
+    const json = this.write(form === value ? { ...value } : form)
+    this.#instanceDepth -= 1
+    return json
+  }
+
+  /** Libraries keep functions in their instances, such as the parsers in a result of pg. */
+  #isOmitted(value: unknown): boolean {
+    return this.#instanceDepth > 0 && (typeof value === 'function' || typeof value === 'symbol')
   }
 
   #items(items: Iterable<unknown>): unknown[] {

@@ -13,7 +13,7 @@ import type {
   StepOptions,
   Steps,
 } from '../queue/types/flow-types.ts'
-import type { DataOf, Provided, ResultOf } from '../queue/types/inferred-types.ts'
+import type { AsStored, DataOf, Provided, ResultOf } from '../queue/types/inferred-types.ts'
 import type { JobDetails } from '../queue/types/lookup-types.ts'
 import type { PatchStep } from '../queue/types/patch-types.ts'
 import type { ReplayOptions } from '../queue/types/replay-types.ts'
@@ -34,6 +34,7 @@ import type {
 } from '../queue/types/types.ts'
 import type { Worker } from '../queue/working/worker.ts'
 import type { Serde } from '../serde/serde.ts'
+import type { forwarded } from './forwarded.ts'
 
 /** The result of `typed`. */
 export interface TypeSchema<T> extends StandardSchemaV1<T> {}
@@ -292,12 +293,24 @@ export type JobsIn<Jobs, Replay, Release = undefined> = [Replay, Release] extend
   ? { readonly [Name in keyof Jobs]: Jobs[Name] & { readonly '~replay': 'exact' } }
   : Jobs
 
+/** As `NameIfChanged`. */
+type IfChanged<T> = unknown extends T ? string : [AsStored<T>] extends [T] ? never : string
+
 /** What `step` has before `DefinedSteps` in a definition with `replay: 'exact'`. */
 export interface ExactSteps {
-  /**
-   * As `Steps.run`, but the value keeps the types Date, Set, Map, BigInt, URL and Uint8Array. An
-   * instance of any other class fails the step with ERR_SERIALIZATION.
-   */
+  /** An instance of a class becomes the result of its `toJSON`, or else its own fields. */
+  run<T>(
+    name: unknown extends T ? never : IfChanged<T>,
+    work: (context: StepContext) => T | PromiseLike<T>,
+    options?: WithDurations<StepOptions<NoInfer<AsStored<T>>>>,
+  ): Promise<AsStored<T>>
+  /** The same for a function that takes its context, whose type the compiler infers later. */
+  run<T>(
+    name: IfChanged<T>,
+    work: (context: StepContext) => T | PromiseLike<T>,
+    options?: WithDurations<StepOptions<NoInfer<T>>>,
+  ): Promise<AsStored<T>>
+  /** As `Steps.run`, but the value keeps the types Date, Set, Map, BigInt, URL and Uint8Array. */
   run<T>(name: string, work: (context: StepContext) => T | PromiseLike<T>): Promise<T>
   /** Gives the step an undo, or attempts or a timeout of its own. */
   run<T>(
@@ -393,6 +406,16 @@ type Handlers<Jobs, State, Output, Added> = {
   readonly [Name in keyof Jobs]: Handler<Jobs[Name], State, Output, Added, Running>
 }
 
+type CallableHandlers<Jobs, State, Output, Use> = {
+  readonly [Name in keyof Jobs]: CallableHandler<Jobs[Name], State, Output, NoInfer<AddedBy<Use>>>
+}
+
+type HandlersOrModule<Jobs, State, Output, Added> =
+  | HandlerOfAll<Jobs, State, Output, Added>
+  | Handlers<Jobs, State, Output, Added>
+  | URL
+  | string
+
 /** Otherwise a function would pass for the handlers of jobs named `call` or `apply`. */
 type NoFunction = { readonly [Symbol.hasInstance]?: never }
 
@@ -463,40 +486,7 @@ export type Using<Use, Other = WorkerMiddleware> = {
   readonly use?: (Use & InOrder<Use, unknown, Other>) | undefined
 }
 
-/** The methods that a definition passes on to its `Queue`. */
-export type ForwardedMethod =
-  | 'cancel'
-  | 'clearOverrides'
-  | 'describeSettings'
-  | 'drain'
-  | 'erase'
-  | 'getDelayed'
-  | 'getGroups'
-  | 'getJob'
-  | 'getJobCounts'
-  | 'getJobSchedulers'
-  | 'getJobStatus'
-  | 'getJobs'
-  | 'getSettings'
-  | 'getState'
-  | 'getStates'
-  | 'getSummary'
-  | 'getWaiting'
-  | 'outputResponse'
-  | 'overrideSettings'
-  | 'pause'
-  | 'pauseJobScheduler'
-  | 'promote'
-  | 'remove'
-  | 'removeJobScheduler'
-  | 'removeSettings'
-  | 'resume'
-  | 'resumeJobScheduler'
-  | 'retry'
-  | 'runJobScheduler'
-  | 'setGroup'
-  | 'update'
-  | 'waitUntilFinished'
+type ForwardedMethod = (typeof forwarded)[number] | 'update'
 
 type Opened<Jobs, State, Output> = Queue<
   { [Name in keyof Jobs]: DataIn<Jobs[Name]> }[keyof Jobs],
@@ -507,6 +497,16 @@ type Opened<Jobs, State, Output> = Queue<
   In<State, unknown>,
   Out<State, unknown>
 >
+
+// Of four overloads, the compiler reports only the one that it tries last: that of this earlier
+// declaration. It takes every form, so its message is about the mistake.
+export interface QueueDefinition<Jobs, State = undefined, Output = undefined> {
+  /** Starts a worker, in any of the following forms. */
+  worker<const Use extends readonly unknown[] = readonly WorkerMiddleware[]>(
+    handlers: HandlersOrModule<Jobs, State, Output, NoInfer<AddedBy<Use>>>,
+    options?: WithDurations<WorkerOptions> & Using<Use> & MoreErrors,
+  ): Promise<Worker>
+}
 
 /** The result of `defineQueue`. It opens its queue when it is first used. */
 export interface QueueDefinition<Jobs, State = undefined, Output = undefined>
@@ -541,27 +541,16 @@ export interface QueueDefinition<Jobs, State = undefined, Output = undefined>
     options?: WithDurations<WorkerOptions> & Using<Use> & MoreErrors,
   ): Promise<Worker>
   /**
-   * Starts a worker with one handler for all jobs. Given the URL or absolute path of a module, it
-   * runs the module's `threadHandler` in worker threads.
+   * Starts a worker with a handler for each job, or one for all. Given the URL or absolute path of
+   * a module, it runs the module's `threadHandler` in worker threads.
    */
   worker<const Use extends readonly unknown[] = readonly WorkerMiddleware[]>(
-    handler:
-      | HandlerOfAll<Jobs, State, Output, NoInfer<AddedBy<Use>>>
-      | Handlers<Jobs, State, Output, NoInfer<AddedBy<Use>>>
-      | URL
-      | string,
+    handler: HandlersOrModule<Jobs, State, Output, NoInfer<AddedBy<Use>>>,
     options?: WithDurations<WorkerOptions> & Using<Use> & MoreErrors,
   ): Promise<Worker>
   /** The first form as `Parameters` reads it: a test can call its handlers with any `Job`. */
   worker<const Use extends readonly unknown[] = readonly WorkerMiddleware[]>(
-    handlers: {
-      readonly [Name in keyof Jobs]: CallableHandler<
-        Jobs[Name],
-        State,
-        Output,
-        NoInfer<AddedBy<Use>>
-      >
-    },
+    handlers: CallableHandlers<Jobs, State, Output, Use>,
     options?: WithDurations<WorkerOptions> & Using<Use, CallableMiddleware> & MoreErrors,
   ): Promise<Worker>
   /** Returns the default export for the module of a worker with threads. */

@@ -5,11 +5,17 @@ import type { StandardSchemaV1 } from '@standard-schema/spec'
 import { KafkaError } from '../errors.ts'
 import { mustBe } from '../option-checks.ts'
 import { hasCode } from '../queue/common/errors.ts'
-import { issuesText, type Validation, validateParsed, whenValidated } from '../serde/validation.ts'
-import { addedPaths, type Trials, withDefaults } from './computed-defaults.ts'
+import {
+  issuesText,
+  tryValidating,
+  type Validation,
+  validateParsed,
+  whenValidated,
+} from '../serde/validation.ts'
+import { addedPaths, at, type Path, type Trials, withDefaults } from './computed-defaults.ts'
 import { fromStored, fromText, parseStored, storedText, toStored } from './stored-values.ts'
 import type { TypeSchema } from './types.ts'
-import { withAsyncParsing } from './zod-schemas.ts'
+import { fieldAt, withAsyncParsing } from './zod-schemas.ts'
 
 /** A schema that is only a type: nothing is validated, except that the value can be stored. */
 export function typed<T>(): TypeSchema<T> {
@@ -30,6 +36,7 @@ export class Values {
   readonly validates: boolean
   /** The option `revalidate` of a job. */
   readonly revalidates: boolean
+  readonly #given: StandardSchemaV1
 
   /** Unless `canAwait`, the methods return no promise for a synchronous schema. */
   constructor(
@@ -47,11 +54,19 @@ export class Values {
     this.revalidates = revalidates
     this.schema = withAsyncParsing(schema, canAwait)
     this.validates = schema['~standard'].validate !== accept
+    this.#given = schema
   }
 
   /** Returns the `storedText`, or a promise of it if the schema is asynchronous. */
   encode(value: unknown): string | Promise<string> {
-    const text = this.#written(storedText, value)
+    let text: string
+    try {
+      text = storedText(value)
+    } catch {
+      // The copy throws again, unless an instance was the cause.
+      const plain = fromStored(this.copy(value, this.validates, true))
+      return this.#checked(plain, storedText(plain))
+    }
     return this.validates ? this.#checked(value, text) : text
   }
 
@@ -61,9 +76,14 @@ export class Values {
     return typeof text === 'string' ? parseStored(text) : text.then(parseStored)
   }
 
-  /** The stored form, without validation. */
-  copy(value: unknown): unknown {
-    return this.#written(toStored, value)
+  /** The stored form, unvalidated. Only a schema can notice that a reader would miss methods. */
+  copy(value: unknown, dropsMethods: boolean = this.validates, keepsUndefined = false): unknown {
+    try {
+      return toStored(value, keepsUndefined, dropsMethods ? 'all' : 'withoutMethods')
+    } catch (error) {
+      if (!hasCode(error, 'MESSAGE_TOO_LARGE')) throw this.#invalid((error as Error).message)
+      throw new KafkaError('MESSAGE_TOO_LARGE', `${this.subject} is too large: ${error.message}`)
+    }
   }
 
   /** Returns the schema's output, or a promise of it if the schema is asynchronous. */
@@ -82,14 +102,8 @@ export class Values {
   run<T>(trials: Trials<T>, last?: Validation): T | Promise<T> {
     const { done, value } = trials.next(last)
     if (done) return value
-    const next = (result?: Validation): T | Promise<T> => this.run(trials, result)
-    let result: Validation | Promise<Validation>
-    try {
-      result = validateParsed(this.schema, fromText(value))
-    } catch {
-      return next()
-    }
-    return 'then' in result ? result.then(next, () => next()) : next(result)
+    const result = tryValidating(() => validateParsed(this.schema, fromText(value)))
+    return whenValidated(result, each => this.run(trials, each))
   }
 
   /** The schema gets what a reader will get, and in a copy, because it may change its input. */
@@ -102,17 +116,23 @@ export class Values {
       const output = this.outputOf(result)
       // During a wait, the caller may have changed its value.
       const added = addedPaths('then' in validation ? fromText(text) : value, output)
-      return added.length === 0 ? text : this.run(withDefaults(text, output, added))
+      if (added.length === 0) return text
+      if ('then' in validation && added.every(path => fieldAt(this.#given, path)))
+        return this.#withFieldDefaults(text, output, added)
+      return this.run(withDefaults(text, output, added))
     })
   }
 
-  #written<T>(write: (value: unknown) => T, value: unknown): T {
-    try {
-      return write(value)
-    } catch (error) {
-      if (!hasCode(error, 'MESSAGE_TOO_LARGE')) throw this.#invalid((error as Error).message)
-      throw new KafkaError('MESSAGE_TOO_LARGE', `${this.subject} is too large: ${error.message}`)
+  /** Tries each default on its own schema, because the checks of other fields may be queries. */
+  async #withFieldDefaults(text: string, output: unknown, paths: Path[]): Promise<string> {
+    const value = fromText(text)
+    for (const path of paths) {
+      const field = new Values(this.subject, fieldAt(this.#given, path))
+      const own = await field.run(withDefaults('', at(output, path), [[]]))
+      if (path.length === 0) return own
+      if (own) Reflect.set(Object(at(value, path.slice(0, -1))), path.at(-1) ?? '', fromText(own))
     }
+    return JSON.stringify(this.copy(value, false, true))
   }
 
   #invalid(problem: string, cause?: unknown): KafkaError {

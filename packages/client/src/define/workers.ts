@@ -123,8 +123,9 @@ export function replayLinkOf(
   kinds: ReadonlyMap<string, JobKind>,
   defaults: DefaultSettings,
 ): ReplayLink {
-  const { holdsProgrammingErrors, holdsRenamedSteps } = defaults
-  return { changesOf: job => kinds.get(job)?.replay, holdsProgrammingErrors, holdsRenamedSteps }
+  const { holdsProgrammingErrors, holdsRenamedSteps, alwaysPassesContext } = defaults
+  const changesOf: ReplayLink['changesOf'] = job => kinds.get(job)?.replay
+  return { changesOf, holdsProgrammingErrors, holdsRenamedSteps, alwaysPassesContext }
 }
 
 function checkForOlderWorker(options: WithDurations<WorkerOptions>): void {

@@ -3,7 +3,7 @@
 // `safeParseAsync` makes no such try.
 
 import type { StandardSchemaV1 } from '@standard-schema/spec'
-import type { Validation } from '../serde/validation.ts'
+import type { Validate, Validation } from '../serde/validation.ts'
 
 interface Parser<T = unknown> {
   safeParseAsync(value: unknown): Promise<{ data?: T; error?: StandardSchemaV1.FailureResult }>
@@ -13,8 +13,6 @@ interface Parser<T = unknown> {
 interface ZodSchema extends StandardSchemaV1, Parser {
   transform<T>(map: (value: unknown) => T): { catch(fallback: () => T): Parser<T> }
 }
-
-type Validate = (value: unknown) => Validation | Promise<Validation>
 
 /** Returns a schema with the same results. Unless `canAwait`, a synchronous one stays so. */
 export function withAsyncParsing(schema: StandardSchemaV1, canAwait: boolean): StandardSchemaV1 {
@@ -56,4 +54,16 @@ function withoutWaiting(schema: ZodSchema): Validate {
       end ?? parsing.then(({ data }) => (typeof data === 'object' ? data : parsed(schema, value)))
     )
   }
+}
+
+/** The schema of a field. Undefined unless it is Zod's, and nothing around it changes its value. */
+export function fieldAt(schema: unknown, path: readonly PropertyKey[]): ZodSchema | undefined {
+  const [key, ...rest] = path
+  if (key === undefined || schema === undefined) return schema as ZodSchema | undefined
+  const { _zod, _def, shape, element } = Object(schema)
+  const def = _zod?.def ?? _def
+  const overwrites = (check: unknown): boolean => Object(check)._zod?.def.check === 'overwrite'
+  if (def === undefined || 'catchValue' in def || def.checks?.some(overwrites)) return undefined
+  const inner = def.effect?.type === 'refinement' ? def.schema : def.innerType
+  return inner ? fieldAt(inner, path) : fieldAt(shape?.[key] ?? element ?? def.element, rest)
 }

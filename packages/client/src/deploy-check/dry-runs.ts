@@ -8,7 +8,7 @@ import type { ClientCore } from '../core.ts'
 import { dryRunHook, endDryRun, type QueueCode } from '../define/deploy-link.ts'
 import { handlerOfAll, readSignal } from '../define/handlers.ts'
 import { stepValues } from '../define/replay.ts'
-import { serdeOf } from '../define/serdes.ts'
+import { jsonData, outputSerdeOver, serdeOf } from '../define/serdes.ts'
 import type { JobMiddleware } from '../define/types.ts'
 import { isModule, replayLinkOf } from '../define/workers.ts'
 import type { AnyStore } from '../queue/adding/store-host.ts'
@@ -232,9 +232,9 @@ function storeOf({ env, scope, options }: ClientCore, code: QueueCode, topic: st
   const [serde, topics] = [definedSerde(name, defined)?.serde, topicsOf(topic)]
   const stateSerde = state && serdeOf(serde, () => state.schema)
   const parts = {
-    data: new Payloads('data', topic, serdeOf(serde)),
+    data: new Payloads('data', topic, serdeOf(code.data ?? serde ?? jsonData)),
     results: new Payloads('result', topics.events, serdeOf(serde)),
-    output: new Payloads('output value', `${topic}.output`, serde),
+    output: new Payloads('output value', `${topic}.output`, outputSerdeOver(serde)),
     stepValues: serde && new Payloads('step value', `${topic}.steps`, serde),
     state: stateSerde && new Payloads('state', `${topic}.state`, stateSerde),
   }

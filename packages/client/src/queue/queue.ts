@@ -37,6 +37,7 @@ import { Payloads, schedulerPrefix } from './common/records.ts'
 import { replayOptionNames } from './common/replay-options.ts'
 import type { JobSelector } from './common/selector.ts'
 import { type QueueContext, readSettings } from './common/stored-queue.ts'
+import { shortRetentions } from './common/unit-warnings.ts'
 import {
   earlierJobsArrived,
   importDeadLetters,
@@ -418,6 +419,8 @@ export class Queue<
   ): Promise<void> {
     this[storeFor]('overrideSettings')
     await usedBy(overrideSettings(this.#context, inMs<SettingOverrides>(settings)), this)
+    for (const each of shortRetentions(settings))
+      this.#context.core.env.log.warn(each, { queue: this.name })
   }
 
   /** Lets the declared values apply again. Resolves with the settings that had an override. */

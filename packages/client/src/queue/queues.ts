@@ -16,6 +16,7 @@ import { needsStore, requireLevel } from './common/errors.ts'
 import { minFlushMs } from './common/limits.ts'
 import { checkQueueOptions } from './common/options.ts'
 import { checkQueueName } from './common/topics.ts'
+import { retentionWarnings, shortRetentions } from './common/unit-warnings.ts'
 import type { Target } from './outbox/targets.ts'
 import { Queue, type QueueHost, storeFor, switchToStore } from './queue.ts'
 import {
@@ -78,7 +79,9 @@ export class Queues implements QueueHost {
     held?: HeldQueues,
   ): Promise<Queue<Data, Result>> {
     const options = given?.[buildOption] ? { ...given, build: given[buildOption] } : given
-    const { queue, closed, reference } = await this.#create(name, inMs<typeof options>(options))
+    const { queue, core, closed, reference } = await this.#create(name, inMs<typeof given>(options))
+    for (const warning of Object(given)[retentionWarnings] ?? shortRetentions(given))
+      core.env.log.warn(warning, { queue: name })
     if (closed.aborted) return queue
     if (options.steps !== undefined) this.#serializers.set(reference, options.steps)
     const named = (this.#open.get(name) ?? new Set()).add(reference)
@@ -186,6 +189,7 @@ export class Queues implements QueueHost {
     options: QueueOptions<Data, Result>,
   ): Promise<{
     readonly queue: Queue<Data, Result>
+    readonly core: ClientCore
     readonly closed: AbortSignal
     readonly reference: Reference<Queue>
   }> {
@@ -214,7 +218,7 @@ export class Queues implements QueueHost {
       const queue = new Queue<Data, Result>(context, this, opened, options)
       noteOpenQueue(core, found.topics.normal)
       reference = this.#references.to(queue as Queue, core)
-      return { queue, reference, closed: core.scope.signal }
+      return { queue, core, reference, closed: core.scope.signal }
     } catch (error) {
       await destroy()
       throw error

@@ -1,11 +1,11 @@
 // The JSON serde, optionally typed and validated by any Standard Schema library, such as zod,
 // valibot or arktype.
 
-import { Buffer } from 'node:buffer'
 import type { StandardSchemaV1 } from '@standard-schema/spec'
+import { parseJson, warnOfRounding, withExactNumbers } from './foreign-json.ts'
 import { needsPlainJson, plainJson, validatePlainJson } from './plain-json.ts'
 import type { Serde, SerdeContext } from './serde.ts'
-import { outputOf, validateParsed } from './validation.ts'
+import { outputOf, type Validate, validateParsed } from './validation.ts'
 
 /** Where reading a topic's value back can only cause a warning, it is done this many times. */
 const checkedValues = 100
@@ -44,7 +44,8 @@ export function json(schema?: StandardSchemaV1): Serde<unknown> {
     },
     deserialize(bytes, context) {
       const validate = isOfQueue(context) ? validateParsed : validatePlainJson
-      return outputOf(validate(schema, parse(bytes, context)))
+      const value = parse(bytes, context, each => validate(schema, each))
+      return outputOf(validate(schema, value))
     },
   }
 }
@@ -157,7 +158,10 @@ function stringify(value: unknown, context: SerdeContext): string {
   return text
 }
 
-function parse(bytes: Uint8Array, context: SerdeContext): unknown {
+function parse(bytes: Uint8Array, context: SerdeContext, validate?: Validate): unknown {
   if (bytes.length === 0 && isOfQueue(context)) return undefined
-  return JSON.parse(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString('utf8'))
+  const [value, numbers] = parseJson(bytes, context)
+  if (numbers && validate) return withExactNumbers(context?.topic, value, numbers, validate)
+  if (numbers) warnOfRounding(context?.topic, numbers)
+  return value
 }

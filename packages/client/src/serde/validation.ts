@@ -3,6 +3,7 @@
 import type { StandardSchemaV1 } from '@standard-schema/spec'
 
 export type Validation = StandardSchemaV1.Result<unknown>
+export type Validate = (value: unknown) => Validation | Promise<Validation>
 
 export const isoTime = /^(?:\d{4}|[+-]\d{6})-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d+)?(?:Z|[+-]\d\d:\d\d)$/
 
@@ -12,6 +13,17 @@ export function whenValidated<T>(
   next: (result: Validation) => T | Promise<T>,
 ): T | Promise<T> {
   return 'then' in result ? result.then(next) : next(result)
+}
+
+/** For a trial, or a value that has passed before: a schema that throws rejects the whole value. */
+export function tryValidating(validate: () => ReturnType<Validate>): ReturnType<Validate> {
+  const failed = (): Validation => ({ issues: [] })
+  try {
+    const result = validate()
+    return 'then' in result ? result.catch(failed) : result
+  } catch {
+    return failed()
+  }
 }
 
 /** Returns the schema's output, or throws a TypeError that names the fields. */
@@ -38,7 +50,7 @@ export function issuesText(issues: readonly StandardSchemaV1.Issue[]): string {
 
 /**
  * Validates a value that was read from JSON, and may change it: where the schema rejects an ISO
- * time, it gets a Date instead.
+ * time, it gets a Date instead, and for an integer the bigint that it expects.
  */
 export function validateParsed(
   schema: StandardSchemaV1,
@@ -47,7 +59,7 @@ export function validateParsed(
   return whenValidated<Validation>(schema['~standard'].validate(value), first => {
     if (first.issues === undefined) return first
     const root = { value }
-    const revived = Array.from(first.issues, issue => reviveDate(root, ['value', ...pathOf(issue)]))
+    const revived = Array.from(first.issues, each => revive(root, ['value', ...pathOf(each)], each))
     if (!revived.includes(true)) return first
     const again = schema['~standard'].validate(root.value)
     return whenValidated<Validation>(again, second =>
@@ -56,14 +68,16 @@ export function validateParsed(
   })
 }
 
-function reviveDate(parent: unknown, [key = '', ...rest]: readonly string[]): boolean {
+function revive(parent: unknown, [key = '', ...rest]: readonly string[], issue = {}): boolean {
   if (typeof parent !== 'object' || parent === null || !Object.hasOwn(parent, key)) return false
   const member: unknown = Reflect.get(parent, key)
-  if (rest.length > 0) return reviveDate(member, rest)
+  if (rest.length > 0) return revive(member, rest, issue)
+  if (Number.isSafeInteger(member) && /bigint/.test(Object(issue).expected))
+    return Reflect.set(parent, key, BigInt(member as number))
   // A union reports the whole object.
   if (typeof member === 'object' && member !== null) {
     return Object.keys(member)
-      .map(inner => reviveDate(member, [inner]))
+      .map(inner => revive(member, [inner]))
       .includes(true)
   }
   return (

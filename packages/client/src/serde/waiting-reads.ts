@@ -75,6 +75,7 @@ export class WaitingReads<T> implements Disposable {
       this.#items.shift()
     } else if (isOutage(failure)) {
       this.#owner.onOutage(failure)
+      // The pause rejects only when the reader ends.
       await pause(env.clock, this.#backoff.failed(), ends).catch(ignore)
       if (hasEnded()) return
     } else {

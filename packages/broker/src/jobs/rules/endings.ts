@@ -33,13 +33,14 @@ import { quoted } from '../table/core/key-parts.ts'
 export interface JobError {
   readonly error: string
   readonly stack?: string | undefined
-  /** Only passed on to the job's parent. */
+  /** The error's fields, for the parent and the watchers of a dead job. */
   readonly thrown?: string | undefined
 }
 
-export function setError({ rows }: Store, job: Job, { error, stack }: JobError): void {
+export function setError({ rows }: Store, job: Job, reason: JobError, thrown?: string): void {
+  const { error, stack } = reason
   extrasOf(job)
-  writeDetail(rows, job, detailKey(job.number, 'error'), { error, stack })
+  writeDetail(rows, job, detailKey(job.number, 'error'), { error, stack, thrown })
 }
 
 export function errorOf({ rows }: Store, job: Job): JobError | undefined {
@@ -70,7 +71,7 @@ export function killJob(
 ): void {
   const { stack, thrown, repeats } = reason
   const error = isUndoing(job) ? failUndo(store, job, reason.error) : reason.error
-  setError(store, job, { error, stack })
+  setError(store, job, { error, stack }, thrown)
   if (deferEnd(store, job, { failure, error, stack, thrown, repeats })) {
     moveJob(store, job, 'waiting')
     return
@@ -201,6 +202,7 @@ export function eventOf(store: Store, job: Job): JobEvent {
     progress: job.extras && store.rows.read<string>(detailKey(job.number, 'progress')),
     result: state === 'completed' ? resultOf(store, job) : undefined,
     error: state === 'dead' || state === 'completed' ? errorOf(store, job)?.error : undefined,
+    thrown: state === 'dead' ? errorOf(store, job)?.thrown : undefined,
   }
 }
 
@@ -208,8 +210,8 @@ function report(store: Store, job: Job, ending: Ending, tellsWatchers = true): v
   const { id, extras, attemptsMade } = job
   const succession = extras?.successor === undefined ? undefined : releaseSuccessor(store, job)
   if (tellsWatchers && store.watchers.has(id)) {
-    const { state, result, error } = ending
-    store.watchers.emit({ id, attemptsMade, state, result, error, ...succession }, true)
+    const { state, result, error, thrown } = ending
+    store.watchers.emit({ id, attemptsMade, state, result, error, thrown, ...succession }, true)
   }
   if (tellsWatchers) store.oldClients.ended(store, job, ending)
   if (extras?.waiters !== undefined) postToWaiters(store, job, ending)

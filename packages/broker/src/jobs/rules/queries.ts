@@ -270,7 +270,7 @@ function describe(store: Store, job: Job, parts: readonly JobPart[]): DescribedJ
     minWorkerVersion: extras?.ownVersion === undefined ? undefined : versionOf(job),
     undo: describeUndo(store, job, has('steps')),
     worker: store.workers.of(number)?.label,
-    ...errorOf(store, job),
+    ...(job.extras && { ...errorOf(store, job), thrown: undefined }),
     waits:
       state === 'suspended' && parts.length > 0
         ? openWaits(store, job).slice(0, maxNamedWaits)

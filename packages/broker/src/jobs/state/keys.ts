@@ -201,7 +201,7 @@ export const details = {
   child: 'c',
   /** Reference. `JobDependency`. */
   dependency: 'd',
-  /** Nothing. The last error and its stack. */
+  /** Nothing. The last error and its stack; for a dead job also its fields. */
   error: 'e',
   /** Nothing. `BullmqFailure`. */
   failure: 'f',

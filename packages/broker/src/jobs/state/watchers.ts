@@ -81,8 +81,8 @@ export class Watchers {
   }
 
   emit(event: JobEvent, isLast: boolean): void {
-    const { id, progress, result, error } = event
-    const length = eventOverhead + (progress?.length ?? 0) + (result ?? error ?? '').length
+    const { id, progress, result, error = '', thrown = '' } = event
+    const length = eventOverhead + (progress?.length ?? 0) + (result ?? error + thrown).length
     for (const watcher of [...(this.#byId.get(id) ?? [])]) {
       if (this.#tell(watcher, event, length) && isLast) this.remove(watcher, id)
     }

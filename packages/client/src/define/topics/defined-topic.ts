@@ -9,12 +9,15 @@ import { msOf } from '../../queue/common/durations.ts'
 import { type TopicSettings, topicsOfClient } from '../../queue/common/events.ts'
 import { checkLabel, checkNames, quotedTable } from '../../queue/common/options.ts'
 import { checkSettings } from '../../queue/common/settings.ts'
+import { shortRetentions } from '../../queue/common/unit-warnings.ts'
 import type { OpenTopic, OpenTopics } from '../../queue/topics/open-topics.ts'
+import type { Serde } from '../../serde/serde.ts'
 import { perProcess } from '../../simulation-link.ts'
 import { unlessDryRun } from '../deploy-link.ts'
 import { named } from '../job-kind.ts'
 import { needsNewerClient } from '../older-clients.ts'
 import { type Client, clientFrom } from '../opening.ts'
+import { serdeOver } from '../serdes.ts'
 import { Values } from '../values.ts'
 import type { AnyEvents, DefineTopicOptions } from './types.ts'
 
@@ -25,6 +28,7 @@ const optionNames = [
   'defaults',
   'events',
   'defaultEvent',
+  'serializer',
   'version',
   ...settingNames,
   'create',
@@ -37,6 +41,8 @@ export class DefinedTopic {
   readonly options: Options
   readonly defaults: DefaultSettings
   readonly client: () => Promise<Client>
+  /** Takes stored forms. Undefined without the option `serializer`. */
+  readonly serde: Serde<unknown> | undefined
   readonly #events = new Map<string, Values>()
   readonly #settings: TopicSettings
   /** `topics` are those of the client that was used last. */
@@ -51,7 +57,7 @@ export class DefinedTopic {
     if (reserved !== undefined)
       throw invalid(`a topic cannot be named ${name}: '${reserved}' is reserved for queues`)
     checkOptionNames('defineTopic', options, optionNames)
-    const { events, defaultEvent, outboxTable, client } = options
+    const { events, defaultEvent, outboxTable, client, serializer } = options
     const isObject = typeof events === 'object' && events !== null && !Array.isArray(events)
     if (!isObject || '~standard' in events || Object.keys(events).length === 0)
       throw mustBe('events', 'an object such as { placed: schema }', events)
@@ -69,6 +75,7 @@ export class DefinedTopic {
     this.options = options
     this.defaults = defaultsOf(options.defaults)
     this.client = unlessDryRun(client === undefined ? defaultClient : clientFrom(client))
+    this.serde = serializer && serdeOver(serializer, { topic: name, field: 'value' })
     this.#state = perProcess(() => ({ starting: new Set() }), typeof client !== 'object')
     this.#settings = settingsOf(options)
   }
@@ -126,5 +133,5 @@ function settingsOf(options: Options): TopicSettings {
     !(Number.isSafeInteger(retentionMs) && retentionMs > 0)
   )
     throw mustBe('retention', "a duration such as '30d', a number of ms, or 'forever'", retention)
-  return { retentionMs, partitions, replicationFactor, create }
+  return { retentionMs, partitions, replicationFactor, create, warnings: shortRetentions(options) }
 }

@@ -12,6 +12,7 @@ import { checkLabel } from '../../queue/common/options.ts'
 import type { OpenTopic } from '../../queue/topics/open-topics.ts'
 import type { AddOptions } from '../../queue/types/types.ts'
 import { inCallOrder } from '../call-order.ts'
+import { needsNewerClient } from '../older-clients.ts'
 import { checkOptionNames, type DefinedTopic } from './defined-topic.ts'
 import { splitTypes, typesHeader } from './event-types.ts'
 import type { AnyTopic, EventOptions, PublishedEvent } from './types.ts'
@@ -54,10 +55,12 @@ async function publish(
   if (signal?.aborted) throw abortedError(signal)
   const all = events.map(event => recordOf(topic, event))
   const isAsync = all.some(each => each instanceof Promise)
-  const prepare = async (): Promise<[EventRecord[], OpenTopic]> => [
-    await inCallOrder(isAsync ? Promise.all(all) : (all as EventRecord[])),
-    await topic.open(options.db !== undefined),
-  ]
+  const prepare = async (): Promise<[EventRecord[], OpenTopic]> => {
+    const records = await inCallOrder(isAsync ? Promise.all(all) : (all as EventRecord[]))
+    const open = await topic.open(options.db !== undefined)
+    if (topic.serde && !open.serialize) throw needsNewerClient('the option serializer', '0.7.0')
+    return [topic.serde ? await open.serialize(topic.serde, records, signal) : records, open]
+  }
   const send = async (): Promise<PublishedEvent[]> => {
     const [records, open] = await topic.whileOpen(prepare())
     const stored = await open.publish(records, options, topic.options.outboxTable)
@@ -79,7 +82,7 @@ function recordOf(topic: DefinedTopic, event: NewEvent): EventRecord | Promise<E
   const headers = { [eventHeader]: name, ...event.headers, [eventVersionHeader]: version }
   const withValue = (text: string): EventRecord => {
     const bytes = Buffer.byteLength(text)
-    const { value, types } = splitTypes(text)
+    const { value, types } = topic.serde ? { value: text || 'null' } : splitTypes(text)
     if (bytes <= maxPayloadBytes)
       return { key, value, headers: { ...headers, [typesHeader]: types } }
     const problem = `${values.subject} is ${bytes} bytes, but the limit is ${maxPayloadBytes}`

@@ -20,6 +20,7 @@ import type { Worker } from '../../queue/working/worker.ts'
 import { definitionOf } from '../define-queue.ts'
 import { deployLink, type QueueCode } from '../deploy-link.ts'
 import { beforeRun } from '../job-kind.ts'
+import { dataOption } from '../serdes.ts'
 import { isPlain } from '../stored-values.ts'
 import { threadLinkOf } from '../threads.ts'
 import type { Values } from '../values.ts'
@@ -176,7 +177,7 @@ function queueFor(topic: DefinedTopic, name: string, events: readonly string[], 
     ([option]) => Reflect.get(settings, option) === undefined,
   )
   const own = { jobs, defaults, version, ordered: true, replay: 'exact' } as const
-  const options = { ...settings, ...Object.fromEntries(filled), ...own }
+  const options = { ...settings, ...Object.fromEntries(filled), ...own, [dataOption]: topic.serde }
   return definitionOf(name, options, topic.client, false)
 }
 

@@ -5,14 +5,13 @@ import { jobLimits } from '@klamm/protocol/jobs'
 import { eventPositionOf, subscriptionQueueOf } from '@klamm/protocol/subscriptions'
 import { mustBe } from '../../option-checks.ts'
 import { checkLabel } from '../../queue/common/options.ts'
-import { textOf } from '../../queue/common/records.ts'
 import { checkQueueName } from '../../queue/common/topics.ts'
 import type { Queue } from '../../queue/queue.ts'
 import type { DeadLetter } from '../../queue/types/types.ts'
+import { prepareDeserializer } from '../../serde/prepare.ts'
 import type { Serde } from '../../serde/serde.ts'
 import { needsNewerClient } from '../older-clients.ts'
 import { serdeOf } from '../serdes.ts'
-import { fromText } from '../stored-values.ts'
 import { checkOptionNames, type DefinedTopic } from './defined-topic.ts'
 import type { DeadEvent, TopicEvent, TopicPosition, TopicSubscription } from './types.ts'
 
@@ -78,7 +77,7 @@ export function subscriptionOf(topic: DefinedTopic, name: string): TopicSubscrip
     deadLetters: {
       async list(options) {
         const letters = await withQueue(queue => queue.deadLetters.list(options))
-        return letters.map(letter => deadEventOf(topic, letter))
+        return await Promise.all(letters.map(letter => eventOf(topic, letter)))
       },
       redrive: which => withQueue(queue => queue.deadLetters.redrive(which)),
       remove: which => withQueue(queue => queue.deadLetters.remove(which)),
@@ -92,18 +91,20 @@ export function subscriptionOf(topic: DefinedTopic, name: string): TopicSubscrip
       await (await topic.find()).subscriptions.replay(name, from)
     },
     delete: async () => await (await topic.find()).subscriptions.delete(name),
-    open: () => open(serdeOf()),
+    open: () => open(serdeOf(topic.serde)),
   }
 }
 
-function deadEventOf(topic: DefinedTopic, letter: DeadLetter<Uint8Array>): DeadEvent {
+async function eventOf(topic: DefinedTopic, letter: DeadLetter<Uint8Array>): Promise<DeadEvent> {
   const event = {
     ...letter,
     ...positionOf(topic, letter.id),
     bytes: letter.data ?? Buffer.alloc(0),
   }
   try {
-    return { ...event, data: letter.data && (fromText(textOf(letter.data)) ?? null) }
+    const [serde, context] = [serdeOf(topic.serde), { topic: topic.name, field: 'value' }] as const
+    await prepareDeserializer(serde, event.bytes, context)
+    return { ...event, data: letter.data && (serde.deserialize(letter.data, context) ?? null) }
   } catch (error) {
     return { ...event, data: undefined, dataError: (error as Error).message }
   }

@@ -19,6 +19,7 @@ import type {
   WorkerOptions,
 } from '../../queue/types/types.ts'
 import type { Worker } from '../../queue/working/worker.ts'
+import type { Serde } from '../../serde/serde.ts'
 import type {
   AddedBy,
   DataOfEach,
@@ -45,6 +46,8 @@ export interface DefineTopicOptions<Events> {
   readonly version?: number | undefined
   /** The event of a record without the header `klamm.event`. Default: it is a dead letter. */
   readonly defaultEvent?: (keyof NoInfer<Events> & string) | undefined
+  /** The format of the records' values, such as a schema registry's serde. Default: JSON. */
+  readonly serializer?: Serde<never, unknown> | undefined
   /** How long events are kept. A definition never shortens it. Default: the cluster's, 7 days. */
   readonly retention?: Duration | 'forever' | undefined
   /** Applies when the topic is created. Default: the cluster's `num.partitions`. */
@@ -139,6 +142,22 @@ export interface SubscribeOptions<Name = string>
   readonly schemaWait?: Duration | false | undefined
 }
 
+/** The compiler's messages list each overload, except one with another number of parameters. */
+type NotApplicable = [never, never, never, never]
+
+/** In a union with a module or a function, a handler named like their members gets no types. */
+type Clashing = keyof string | keyof URL | keyof CallableFunction
+type IfNamesClash<All, Args> = keyof All & Clashing extends never ? NotApplicable : Args
+
+/** `Parameters` reads `Use` as its constraint, and a call as its default, which is `never`. */
+type UnlessCalled<Use, Args> = [Use] extends [never] ? NotApplicable : Args
+
+type SubscribeArguments<Events, Use> = [
+  name: string,
+  handlers: EventHandlers<Events, NoInfer<AddedBy<Use>>>,
+  options?: (SubscribeOptions<keyof Events & string> & Using<Use>) | undefined,
+]
+
 /** An event that has failed for good in one subscription. */
 export interface DeadEvent extends DeadLetter, Pick<TopicEvent, 'topic' | 'partition' | 'offset'> {
   /** The record's value. Empty for a tombstone. */
@@ -195,20 +214,23 @@ export interface TopicDefinition<Events> {
     }[keyof Events][],
     options?: AddOptions,
   ): Promise<PublishedEvent[]>
-  /** Subscribes with one function for all events, or with a module that runs in threads. */
+  /** Subscribes with a function for each event, or one for all. */
   subscribe<const Use extends readonly unknown[] = readonly WorkerMiddleware[]>(
-    name: string,
-    handler: EventHandler<Events, keyof Events, NoInfer<AddedBy<Use>>> | URL | string,
-    options?: SubscribeOptions<keyof Events & string> & Using<Use>,
+    ...args: IfNamesClash<Events, SubscribeArguments<Events, Use>>
   ): Promise<Worker>
   /**
    * Creates the subscription if it is missing, and starts a worker. All workers of a subscription
-   * share its events. It skips the definition's events that have never had a handler.
+   * share its events. It skips the definition's events that have never had a handler. Given the URL
+   * or absolute path of a module, it runs that in threads.
    */
   subscribe<const Use extends readonly unknown[] = readonly WorkerMiddleware[]>(
     name: string,
-    handlers: EventHandlers<Events, NoInfer<AddedBy<Use>>>,
+    handlers: EventHandlers<Events, NoInfer<AddedBy<Use>>> | URL | string,
     options?: SubscribeOptions<keyof Events & string> & Using<Use>,
+  ): Promise<Worker>
+  /** The first form as `Parameters` reads it. */
+  subscribe<const Use extends readonly unknown[] = never>(
+    ...args: UnlessCalled<Use, SubscribeArguments<Events, Use>>
   ): Promise<Worker>
   /** Returns the default export for the module of the subscription with this name. */
   threadHandler<const Use extends readonly unknown[] = readonly WorkerMiddleware[]>(

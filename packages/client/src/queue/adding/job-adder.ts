@@ -19,6 +19,7 @@ import { encodedHeaders } from '../common/job-headers.ts'
 import { defaultDedupMs } from '../common/limits.ts'
 import { type Limit, whenPrepared } from '../common/preparing.ts'
 import type { QueueOrder } from '../common/settings.ts'
+import { warnOfSeconds } from '../common/unit-warnings.ts'
 import { base64Of, rulesOf, runAtOf } from '../store/job-format.ts'
 import type { Store } from '../store/store.ts'
 import { type IdKind, StoreIds } from '../store/store-ids.ts'
@@ -93,6 +94,8 @@ export class JobAdder<Data> {
     if (opts === noOptions && context.version === undefined) return { id, name, data: bytes }
     if (debounce !== undefined) requireLevel(context, 'debounce', 'the option debounce')
     this.checkAllowed(opts)
+    warnOfSeconds(context, 'runAt', opts.runAt)
+    warnOfSeconds(context, 'dedupFor', opts.dedupFor)
     const job = {
       id,
       name,

@@ -16,6 +16,8 @@ export const beforeWorker: unique symbol = Symbol.for('klamm.beforeWorker')
 export const whenLoaded: unique symbol = Symbol.for('klamm.whenLoaded')
 /** The queue option `build`, in a form that a client of 0.5.0 ignores. */
 export const buildOption: unique symbol = Symbol.for('klamm.build')
+/** A method of the serde of a definition's output: returns the stored form that browsers get. */
+export const forBrowser: unique symbol = Symbol.for('klamm.forBrowser')
 export const isOpen: unique symbol = Symbol.for('klamm.isOpen')
 
 /** Tells a `JobLink` that its caller applies default options and serializers, unlike 0.5.0. */

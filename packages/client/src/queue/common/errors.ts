@@ -78,10 +78,10 @@ export function workerClosedError(): KafkaError {
   return new KafkaError('ERR_CLOSED', 'the worker was closed before the job had finished')
 }
 
-export function waitTimeoutError(queue: string, id: string, timeoutMs: number): KafkaError {
+export function waitTimeoutError(queue: string, id: string, ms: number, hint = ''): KafkaError {
   const message =
-    `timed out after ${timeoutMs} ms waiting for the result of job ${id} in queue ${queue}; ` +
-    'the job may still run'
+    `timed out after ${ms} ms waiting for the result of job ${id} in queue ${queue}; ` +
+    (hint || 'the job may still run')
   return new KafkaError('ERR_JOB_TIMEOUT', message)
 }
 
@@ -97,9 +97,11 @@ export function endError(
   job: string,
   state: string | null,
   error: string | undefined,
+  cause?: unknown,
 ): KafkaError | undefined {
   if (state === 'cancelled') return new KafkaError('ERR_JOB_CANCELLED', `${job} was cancelled`)
-  if (state === 'dead') return new KafkaError('ERR_JOB_FAILED', `${job} failed: ${error}`)
+  if (state === 'dead')
+    return new KafkaError('ERR_JOB_FAILED', `${job} failed: ${error}`, { cause })
   if (error === undefined) return undefined
   return new KafkaError('ERR_SERIALIZATION', `${job} completed, but ${error}`)
 }

@@ -6,8 +6,8 @@ export const topicsOfClient: unique symbol = Symbol.for('klamm.topics')
 /** A valid event, in the form of its record. */
 export interface EventRecord {
   readonly key: string | undefined
-  /** JSON. */
-  readonly value: string
+  /** JSON, until the topic's serializer has replaced it. */
+  readonly value: string | Uint8Array
   /** With the event's name. */
   readonly headers: Readonly<Record<string, string | undefined>>
 }
@@ -17,5 +17,6 @@ export interface TopicSettings {
   readonly retentionMs?: number | undefined
   readonly partitions?: number | undefined
   readonly replicationFactor?: number | undefined
+  readonly warnings?: readonly string[]
   readonly create?: boolean | undefined
 }

@@ -6,6 +6,7 @@ import { KafkaError } from '../../errors.ts'
 import { json, queueContext } from '../../serde/json.ts'
 import { type Preparing, prepareDeserializer, prepareSerializer } from '../../serde/prepare.ts'
 import type { Serde, SerdeContext } from '../../serde/serde.ts'
+import { forBrowser } from './definitions.ts'
 import { maxPayloadBytes } from './limits.ts'
 import { asError } from './thrown.ts'
 
@@ -51,6 +52,14 @@ export class Payloads<T> {
 
   get preparesDecoding(): boolean {
     return this.#serde.prepareDeserialize !== undefined
+  }
+
+  /** The JSON value, and the types that `readOutput` restores. */
+  readonly forBrowser = (given: unknown): { value: unknown; types?: unknown } => {
+    const stored = Reflect.get(this.#serde, forBrowser)?.(given)
+    if (stored?.['klamm.types'] === undefined) return { value: given }
+    const { 'klamm.types': types, ...members } = stored
+    return { value: members['klamm.value'] ?? members, types }
   }
 
   readonly prepareEncoding = (): Preparing => prepareSerializer(this.#serde, this.#context)

@@ -16,6 +16,7 @@ export const replayLink: unique symbol = Symbol.for('klamm.replayLink')
 export interface ReplayLink {
   /** See the table in `defaults.ts`. */
   readonly holdsProgrammingErrors?: boolean | undefined
+  readonly alwaysPassesContext?: boolean | undefined
   readonly holdsRenamedSteps?: boolean | undefined
   /** For `checkHandler`, which reports a failed replay: that ends the job, and does not hold it. */
   readonly endsFailedReplays?: boolean | undefined

@@ -10,6 +10,7 @@ import { requireLevel, requireReplayLevel, requireUndoLevel } from '../common/er
 import { checkJobOptions, checkLabel, checkNames, runOptionNames } from '../common/options.ts'
 import { whenPrepared } from '../common/preparing.ts'
 import { randomId } from '../common/records.ts'
+import { warnOfSeconds } from '../common/unit-warnings.ts'
 import { warnOf } from '../setup/declaring.ts'
 import { redriveWarning } from '../setup/subscriptions.ts'
 import { base64Of, rulesOf, runAtOf } from '../store/job-format.ts'
@@ -93,6 +94,7 @@ export class JobControl<Data> {
     checkNames('update', changes, ['data', ...runOptionNames, 'delay', 'runAt'])
     checkJobOptions(changes)
     this.#adder.checkAllowed(changes)
+    warnOfSeconds(this.#store.context, 'runAt', changes.runAt)
     const { format, context } = this.#store
     const nowMs = context.core.env.clock.wallMs()
     const data = changes.data === undefined ? undefined : format.data.encode(changes.data, id)

@@ -2,9 +2,11 @@
 
 import { Buffer } from 'node:buffer'
 import { addedHeader, type DescribedJob, type JobEvent } from '@klamm/protocol/jobs'
+import { retryDelayKey, retryTimeKey } from '../../error-marks.ts'
 import { abortedError, KafkaError } from '../../errors.ts'
 import type { StoreReceipt } from '../adding/job-adder.ts'
 import type { Wait } from '../common/backend.ts'
+import { copyOfFields, fromCopy } from '../common/error-copies.ts'
 import {
   closedError,
   endError,
@@ -37,6 +39,9 @@ export class JobWaiter<Result> {
   /** The waits whose job may come to any partition, and how many of those each follows. */
   readonly #everywhere = new Map<Follower, Followed>()
   #isClosed = false
+  /** Why no job starts, if the latest check has found a reason. */
+  #outlook: string | undefined
+  #isChecking = false
 
   constructor(store: Store<unknown, Result>, reader: JobReader<unknown, Result>, ids: StoreIds) {
     this.#store = store
@@ -79,17 +84,22 @@ export class JobWaiter<Result> {
         }
       },
     }
-    const onTimeout = (): void => reject(waitTimeoutError(context.name, id, timeoutMs))
+    const onTimeout = (): void =>
+      reject(waitTimeoutError(context.name, id, timeoutMs, this.#outlook))
     const { clock } = context.core.env
     const endMs = clock.monotonicMs() + timeoutMs
-    const timer = clock.setTimer(timeoutMs, onTimeout)
+    let timer = clock.setTimer(Math.max(timeoutMs >> 1, timeoutMs - 1_000), () => {
+      this.#checkWorkers()
+      timer = clock.setTimer(Math.max(0, endMs - clock.monotonicMs()), onTimeout)
+    })
     const onAbort = (): void => reject(abortedError(signal as AbortSignal))
     signal?.addEventListener('abort', onAbort)
     this.#waits.add(follower)
     this.#follow(job, follower).catch(reject)
     try {
-      const { state, error, result } = await promise
-      const failure = endError(`job ${id} in queue ${context.name}`, state, error)
+      const { state, error, result, thrown } = await promise
+      const cause = causeOfDeath(thrown)
+      const failure = endError(`job ${id} in queue ${context.name}`, state, error, cause)
       if (failure !== undefined) throw failure
       if (result === undefined) return undefined as Result
       const bytes = bytesOf(result)
@@ -111,6 +121,18 @@ export class JobWaiter<Result> {
     this.#sessions.clear()
     this.#everywhere.clear()
     for (const wait of this.#waits) wait.onFailure(closedError(this.#store.context.name))
+  }
+
+  /** Call shortly before a timeout, which must not wait for it. A failure only costs the hint. */
+  #checkWorkers(): void {
+    if (this.#isChecking) return
+    this.#isChecking = true
+    void Promise.allSettled([this.#reader.summary()]).then(([result]) => {
+      const { paused, workers } = result.status === 'fulfilled' ? result.value : {}
+      const ofWorkers = workers?.length === 0 ? 'no worker is connected; start one' : undefined
+      this.#outlook = paused ? 'the queue is paused; resume it' : ofWorkers
+      this.#isChecking = false
+    })
   }
 
   async #follow(job: AwaitedJob, follower: Follower): Promise<void> {
@@ -199,4 +221,16 @@ export class JobWaiter<Result> {
 function addedAtOf({ addedAt, payload }: DescribedJob): number {
   const header = payload?.headers?.findLast(([key]) => key === addedHeader)?.[1]
   return Math.max(addedAt, Number(Buffer.from(header ?? '', 'base64').toString()) || 0)
+}
+
+/** A handler that passes on the error keeps its own back-off. */
+function causeOfDeath(thrown: string | undefined): unknown {
+  const kept = (key: string, value: unknown): unknown =>
+    key === retryDelayKey || key === retryTimeKey ? undefined : value
+  try {
+    return thrown && fromCopy(copyOfFields(JSON.parse(thrown, kept).error), {})
+  } catch {
+    // Another client has sent it. The caller still gets the error's text.
+    return undefined
+  }
 }

@@ -6,13 +6,11 @@ import { isJobBytes } from '@klamm/protocol'
 import type { NewJob } from '@klamm/protocol/jobs'
 import { abortedError, invalid } from '../../errors.ts'
 import { checkOneOf } from '../../option-checks.ts'
+import { warnOnce } from '../../warn-once.ts'
 import { abortedAdd, type JobAdder, type StoreReceipt, withHeaders } from '../adding/job-adder.ts'
 import type { AddOptions, BulkJob } from '../types/types.ts'
 import { databaseOf } from './libraries.ts'
 import { type NewRow, OutboxTable, type Row } from './table.ts'
-
-/** The advice that this process has given: one entry per SQL library. */
-const warnedOf = new Set<string>()
 
 /** Checks the options of a call with `db`. `effect` is what a rollback should prevent. */
 export function tableOfCall(
@@ -26,8 +24,7 @@ export function tableOfCall(
     const problem = `db is a pool, so ${effect} even if your transaction rolls back`
     const message = `${problem}; pass ${poolAdvice}, or set autocommit: true if there is none`
     if (autocommit === false) throw invalid(message)
-    if (!warnedOf.has(poolAdvice)) process.emitWarning(message, { code: 'KLAMM_OUTBOX_POOL' })
-    warnedOf.add(poolAdvice)
+    warnOnce('KLAMM_OUTBOX_POOL', message, poolAdvice)
   }
   if (transaction !== undefined) throw invalid('db and transaction must not both be set')
   if (signal?.aborted) throw abortedError(signal)

@@ -3,13 +3,14 @@
 // reconnection after the event `end` gets 204.
 
 import { Buffer } from 'node:buffer'
-import type { Clock, Timer } from '@klamm/base/env'
+import type { Timer } from '@klamm/base/env'
 import { invalid, KafkaError } from '../../errors.ts'
 import { formatValue } from '../../option-checks.ts'
 import { hasCode } from '../common/errors.ts'
 import { eventStreamMs } from '../common/limits.ts'
 import { checkJobId } from '../common/options.ts'
 import { asError } from '../common/thrown.ts'
+import type { Store } from '../store/store.ts'
 import type { OutputRequest } from '../types/output-types.ts'
 import type { OutputBatch, OutputReader } from './output-reader.ts'
 import type { OutputReaders } from './output-readers.ts'
@@ -42,9 +43,8 @@ export async function outputResponse(
     // The sender of a POST does not repeat it, so its stream gets the time of any other request.
     if (Reflect.get(request, 'method') !== 'POST') readers.closeOnExit(reader)
     const first = await reader.next()
-    const { clock } = readers.store.context.core.env
     const start = after === lastId ? opening : `${opening}event: resumed\ndata: {}\n\n`
-    return new Response(streamOf(reader, start, first, clock), { headers })
+    return new Response(streamOf(reader, start, first, readers.store), { headers })
   } catch (error) {
     reader?.[Symbol.dispose]()
     if (hasCode(error, 'ERR_INVALID_ARGUMENT')) return refusal(400, error)
@@ -89,8 +89,9 @@ function streamOf(
   reader: OutputReader,
   start: string,
   first: OutputBatch,
-  clock: Clock,
+  store: Store,
 ): ReadableStream {
+  const { clock } = store.context.core.env
   let unsent: OutputBatch | undefined = first
   let heartbeat: Timer | undefined
   let isCancelled = false
@@ -104,7 +105,7 @@ function streamOf(
     heartbeat = clock.setTimer(eventStreamMs.heartbeat, beat)
     try {
       const batch = unsent ?? (await reader.next())
-      text += eventsOf(batch)
+      text += eventsOf(batch, store)
       isLast = batch.end !== undefined
     } catch (error) {
       const state = hasCode(error, 'ERR_JOB_NOT_FOUND') ? 'removed' : 'unknown'
@@ -126,8 +127,10 @@ function streamOf(
 }
 
 /** JSON has no line break, so a user's text cannot begin a field or an event. */
-function eventsOf({ entries, voids, end }: OutputBatch): string {
-  const events = entries.map(entry => `id: ${entry.cursor}\ndata: ${JSON.stringify(entry)}\n\n`)
+function eventsOf({ entries, voids, end }: OutputBatch, { format }: Store): string {
+  const events = entries
+    .map(entry => ({ ...entry, ...format.output.forBrowser(entry.value) }))
+    .map(entry => `id: ${entry.cursor}\ndata: ${JSON.stringify(entry)}\n\n`)
   if (voids?.length) events.unshift(`event: void\ndata: ${JSON.stringify(voids)}\n\n`)
   return events.join('') + (end === undefined ? '' : endEvent(end))
 }

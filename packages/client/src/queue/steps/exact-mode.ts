@@ -2,6 +2,7 @@
 // first run the same errors as a replay. Job threads import this file.
 
 import type { JobStep } from '@klamm/protocol/jobs'
+import { warnOnce } from '../../warn-once.ts'
 import type { WritePlace } from '../output/write-place.ts'
 import type { Missing } from './core/run-machine.ts'
 import type { ReplayMode, Run, RunEvent } from './run-parts.ts'
@@ -16,16 +17,11 @@ const maxGapMs = 60_000
 /** A function that keeps catching the abort gets no further answer, which ends its loop. */
 const maxRefusals = 1_000
 
-let hasWarnedOfRename = false
-let hasWarnedOfError = false
-
 export function warnOfProgrammingError(jobName: string, errorName: string): void {
-  if (hasWarnedOfError) return
-  hasWarnedOfError = true
-  process.emitWarning(
+  warnOnce(
+    'KLAMM_JOB_NOT_HELD',
     `a job named ${jobName} has failed with ${errorName} after its stored steps, and outside any ` +
       "step; a definition with defaults: '0.7' holds such a job until a deploy corrects its code",
-    { code: 'KLAMM_JOB_NOT_HELD' },
   )
 }
 
@@ -58,6 +54,7 @@ export class ExactMode implements ReplayMode {
     const isInFunction = runningStep(this.#run) !== undefined && machine.answers(true)
     if (isInFunction && ++this.#refusals <= maxRefusals) {
       const refusal = Promise.reject(machine.aborted?.reason)
+      // The reason of the abort is reported as the end of the attempt.
       refusal.catch(() => {})
       return refusal
     }
@@ -106,14 +103,13 @@ export class ExactMode implements ReplayMode {
 
   #warnIfRenamed(call: StepCall): void {
     const { history, machine } = this.#run
-    if (hasWarnedOfRename || history.holdsRenamedSteps || call.stored !== undefined) return
+    if (history.holdsRenamedSteps || call.stored !== undefined) return
     const replaced = machine.replacedBy(call)
     if (replaced === undefined) return
-    hasWarnedOfRename = true
-    process.emitWarning(
+    warnOnce(
+      'KLAMM_STEP_RENAMED',
       `the step ${call.name} in addedSteps runs in place of the finished step ${replaced.name}, and ` +
         "repeats its effect if it was renamed; use step.patched, or defaults: '0.7' to hold such jobs",
-      { code: 'KLAMM_STEP_RENAMED' },
     )
   }
 }

@@ -157,6 +157,7 @@ export class HandlerSteps implements Run {
     mode.observe({ type: 'finished' })
     for (const call of machine.complete()) call.start()
     this.close()
+    for (const call of this.unobserved) if (call.kind !== 'invoke') call.reportIfFailed()
     const ignored = [...this.unobserved].filter(({ kind }) => kind === 'invoke')
     for (const call of ignored) await call.checked
     const refusal = this.failures.ignoredRefusal(ignored)
@@ -320,10 +321,11 @@ export class HandlerSteps implements Run {
     const { machine, mode } = this
     const call = new StepCall(this, request, work, runningStep(this))
     mode.observe({ type: 'called', call })
-    if (call.kind === 'invoke' || (this.history.replay === 'exact' && !call.isInner)) {
+    if (call.kind === 'invoke' || !call.isInner) {
       this.unobserved.add(call)
       onObserved(call.answer.promise, () => {
         this.unobserved.delete(call)
+        if (call.kind !== 'invoke' && this.history.replay !== 'exact') return
         if (call.isInner || call.isSettled || runningStep(this) === undefined) return
         machine.awaitedInside()
         this.turns.next()

@@ -21,6 +21,7 @@ import { hasCode, UnrecoverableError } from '../common/errors.ts'
 import { maxTimerMs } from '../common/limits.ts'
 import { matcherOf, type ReplaySettings } from '../common/replay-options.ts'
 import { type ErrorFields, errorText, isUnrecoverable, stackText } from '../common/thrown.ts'
+import { warnOfSeconds } from '../common/unit-warnings.ts'
 import type { HeldJob } from '../store/claim-session.ts'
 import { base64Of } from '../store/job-format.ts'
 import type { Store } from '../store/store.ts'
@@ -69,6 +70,7 @@ export class JobSteps extends StepClaim implements AttemptSteps {
   waits: readonly StepWait[] = []
   heldAt: StepHold | undefined
   methods: JobMethods | undefined
+  warn: AttemptSteps['warn']
   readonly wakeJob: AttemptSteps['wakeJob']
   readonly #settings: ReplaySettings
   readonly #ends: StepEnds
@@ -133,6 +135,7 @@ export class JobSteps extends StepClaim implements AttemptSteps {
       removedSteps: changes.removedSteps,
       addedSteps: changes.addedSteps,
       holdsProgrammingErrors: this.#settings.holdsProgrammingErrors,
+      alwaysPassesContext: this.#settings.alwaysPassesContext,
       holdsRenamedSteps: this.#settings.holdsRenamedSteps,
       rejectAfterUndo: this.#settings.rejectAfterUndo,
       interrupted,
@@ -156,6 +159,7 @@ export class JobSteps extends StepClaim implements AttemptSteps {
       if (checked !== undefined) await checked
       await this.#save(marker.name, undefined)
     }
+    // `failed` ends the attempt with the error, here and in `rerun`.
     this.#patching = save().catch(this.failed).catch(ignore)
     return this.#patching
   }
@@ -165,6 +169,7 @@ export class JobSteps extends StepClaim implements AttemptSteps {
     this.begun.delete(name)
     if (request.turn !== undefined) this.output?.claim(request.turn)
     checkStep(request)
+    if ('time' in request) warnOfSeconds(this.store.context, 'step.sleepUntil', request.time)
     this.run?.beginning()
     if (!this.#ends.get(name) && ++this.#count > jobLimits.steps) {
       const problem = `has reached the limit of ${jobLimits.steps} steps and signals`

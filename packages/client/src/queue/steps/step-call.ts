@@ -4,6 +4,7 @@
 import { AsyncResource } from 'node:async_hooks'
 import type { Timer } from '@klamm/base/env'
 import type { JobStep } from '@klamm/protocol/jobs'
+import { warnOnce } from '../../warn-once.ts'
 import { errorFields, errorText, isUnrecoverable } from '../common/thrown.ts'
 import type { StepContext } from '../types/flow-types.ts'
 import type { Call } from './core/run-machine.ts'
@@ -96,6 +97,20 @@ export class StepCall implements Call {
   /** Calls `use` with what its function has returned, if anything, once that has ended. */
   afterTry<T>(use: (result: { readonly value: unknown } | undefined) => T): Promise<T> {
     return Promise.resolve(this.#task).then(() => use(this.#result))
+  }
+
+  /** Call if the handler has returned without awaiting it. Its function may still be running. */
+  reportIfFailed(): void {
+    const { host, unobserved } = this.#run
+    const report = (result: unknown): void => {
+      if (result || this.#stored?.endedAt !== undefined || !unobserved.has(this)) return
+      const own = this.#failure && errorText(errorFields(this.#failure.thrown))
+      const error = own ?? this.#stored?.error
+      const { warn = text => warnOnce('KLAMM_STEP_IGNORED', text) } = host
+      if (error === undefined) return
+      warn(`the step ${this.name} lacks an await, so its job has ignored its error: ${error}`)
+    }
+    this.afterTry(report).catch(() => report(undefined))
   }
 
   /** Call with its row when it begins, and with its end. */
@@ -206,6 +221,7 @@ export class StepCall implements Call {
     // Both calls are made at once, so that the host has them if the handler returns without a wait.
     const prepared = this.kind === 'run' ? undefined : host.prepare(this.name)
     const preparing = prepared?.then(undefined, (thrown: unknown) => ({ thrown }))
+    // The await below reports the error.
     if (this.kind === 'invoke') this.#checked = begun.catch(ignore)
     try {
       await begun
@@ -240,7 +256,8 @@ export class StepCall implements Call {
     if (machine.aborted !== undefined) return this.reject(machine.aborted.reason)
     if (request.kind !== 'run' || work === undefined || machine.parks(this)) return
     const { name, options } = request
-    const hasContext = options || (work.length > 0 && this.#run.history.replay === 'exact')
+    const { alwaysPassesContext, replay } = this.#run.history
+    const hasContext = options || alwaysPassesContext || (work.length > 0 && replay === 'exact')
     const isRetry = this.#isRetry || attempt > 1
     const owner = this.#run
     const settings = { owner, runKey: owner.key, name, attempt, isRetry, options, clock }

@@ -3,6 +3,7 @@
 
 import { AsyncLocalStorage } from 'node:async_hooks'
 import type { Clock } from '@klamm/base/env'
+import { warnOnce } from '../../warn-once.ts'
 import type { StepContext, StepOptions } from '../types/flow-types.ts'
 
 export interface StepSettings {
@@ -49,16 +50,11 @@ export function isAbandoned(owner: object): boolean {
   return running.getStore()?.abandonedBy === owner
 }
 
-let hasWarned = false
-
-/** Once per thread. */
 export function warnOfInnerWait(method: string, outer: string): void {
-  if (hasWarned) return
-  hasWarned = true
-  process.emitWarning(
+  warnOnce(
+    'KLAMM_STEP_WAIT',
     `step.${method} is called inside the function of the step ${outer}, where a job that waits ` +
       `keeps its slot and can time out; call step.${method} outside step.run`,
-    { code: 'KLAMM_STEP_WAIT' },
   )
 }
 

@@ -43,6 +43,7 @@ export interface StepHistory {
   readonly rejectAfterUndo?: boolean | undefined
   /** See the table in `defaults.ts`. */
   readonly holdsProgrammingErrors?: boolean | undefined
+  readonly alwaysPassesContext?: boolean | undefined
   readonly holdsRenamedSteps?: boolean | undefined
   /** Without their values. */
   readonly steps: readonly JobStep[]
@@ -130,6 +131,8 @@ export interface StepHost {
   rerun(patienceMs: number): Promise<void>
   /** Fails the attempt for good, whatever the handler does. */
   halt(message: string): void
+  /** Logs, also after the attempt. A thread lacks it, because its port is closed by then. */
+  warn?: ((message: string) => void) | undefined
   /** Call before the handler's error ends the attempt. */
   judge(verdict: Verdict): void
 }

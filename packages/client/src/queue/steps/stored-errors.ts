@@ -2,6 +2,7 @@
 // built from that text, the first one too. Job threads import this file.
 
 import { Buffer } from 'node:buffer'
+import { warnOnce } from '../../warn-once.ts'
 import {
   type Copy,
   type CopyLimits,
@@ -19,8 +20,7 @@ type Stored =
 
 /** Leaves room below `jobLimits.thrownLength` for a serializer, whose result is in base64. */
 const maxBytes = 16_000
-const [maxLost, maxLostLength, maxWarnings] = [8, 60, 100]
-const warned = new Set<string>()
+const [maxLost, maxLostLength] = [8, 60]
 
 /** The first that fits is used. Every error fits the last. */
 const limits: readonly CopyLimits[] = [
@@ -48,15 +48,14 @@ export function restoreError(text: string, errors: ErrorList = {}): unknown {
   return fromCopy('copy' in stored ? stored.copy : copyOfFields(stored.error), errors)
 }
 
-/** Once per thread for each list of omissions. */
 export function warnOfLostParts(step: string, text: string): void {
   const stored = JSON.parse(text) as Stored
   const list = 'copy' in stored ? stored.lost.join(', ') : ''
-  if (list === '' || warned.has(list) || warned.size === maxWarnings) return
-  warned.add(list)
-  process.emitWarning(
+  if (list === '') return
+  warnOnce(
+    'KLAMM_ERROR_PROPERTY',
     `the handler gets the error of the step ${step} without: ${list}. List a class in the option ` +
       'errors; to test anything else, catch the error inside the step and return that value',
-    { code: 'KLAMM_ERROR_PROPERTY' },
+    list,
   )
 }

@@ -8,8 +8,13 @@ import { type ClientOwner, ownedClient, requireOpenOwner } from '../../client-ow
 import type { ClientCore } from '../../core.ts'
 import { isSerialized, type RecordMetadata } from '../../producer/messages.ts'
 import { type CloseOptions, Producer } from '../../producer/producer.ts'
+import { serialized } from '../../serde/apply.ts'
+import { prepareSerializer } from '../../serde/prepare.ts'
+import type { Serde } from '../../serde/serde.ts'
+import { WaitingWrites } from '../../serde/waiting-writes.ts'
 import { hasCode, isDenied } from '../common/errors.ts'
 import type { EventRecord, TopicSettings } from '../common/events.ts'
+import { deliveryMs } from '../common/limits.ts'
 import { insertEvents } from '../outbox/events.ts'
 import type { AddOptions } from '../types/types.ts'
 import { setUpTopic } from './topic-setup.ts'
@@ -55,6 +60,7 @@ export class OpenTopic {
   readonly #name: string
   readonly #producer: Producer
   #setUps = new WeakMap<TopicSettings, Promise<void>>()
+  #unprepared: WaitingWrites | undefined
   #outboxWait: Promise<unknown> | undefined
 
   constructor(core: ClientCore, name: string) {
@@ -90,6 +96,16 @@ export class OpenTopic {
       this.#outboxWait = undefined
       throw error
     })
+  }
+
+  /** Waits for a serde such as a registry's. Calls resolve in their order. */
+  serialize(serde: Serde<unknown>, all: EventRecord[], signal?: AbortSignal): Promise<typeof all> {
+    const context = { topic: this.#name, field: 'value' } as const
+    const prepare = () => prepareSerializer(serde, context)
+    const encode = ({ value }: EventRecord) => serialized(serde, JSON.parse(`${value}`), context)
+    const start = async () => all.map(each => ({ ...each, value: encode(each) }))
+    this.#unprepared ??= new WaitingWrites(this.#core, deliveryMs)
+    return this.#unprepared.run({ topics: [this.#name], signal, prepare, start })
   }
 
   /** With `db`, the result is empty. */

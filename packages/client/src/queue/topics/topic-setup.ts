@@ -26,6 +26,7 @@ export async function setUpTopic(
     const message = `not authorized to read or write the topic ${topic}`
     throw new KafkaError('TOPIC_AUTHORIZATION_FAILED', message, { topic })
   }
+  for (const warning of wanted.warnings ?? []) core.env.log.warn(warning, { topic })
   if (own === 'missing') return await create(core, topic, wanted)
   const [configs] = await readableConfigs(core, [{ type: 'topic', name: topic }])
   const { queueGroup, scheduleTarget } = queueTopicConfigs

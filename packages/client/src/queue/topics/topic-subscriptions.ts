@@ -5,6 +5,7 @@ import type { ClientCore } from '../../core.ts'
 import type { CloseOptions } from '../../producer/producer.ts'
 import type { ThreadLink } from '../common/definitions.ts'
 import { hasCode } from '../common/errors.ts'
+import { warnOfSeconds } from '../common/unit-warnings.ts'
 import {
   checkMaySubscribe,
   deleteSubscription,
@@ -48,6 +49,7 @@ export class TopicSubscriptions {
   /** Call before each worker starts. */
   async start(queue: Definition, request: Request): Promise<void> {
     const wasOpen = this.#queues.has(request.name)
+    warnOfSeconds({ core: this.#core, name: request.name }, 'from', request.from)
     const hasLevel = await checkMaySubscribe(this.#core, this.#topic, request.waitsForLevel)
     await queue.open()
     this.#queues.set(request.name, queue)
@@ -86,6 +88,7 @@ export class TopicSubscriptions {
   }
 
   replay(name: string, from: SubscriptionStart): Promise<void> {
+    warnOfSeconds({ core: this.#core, name }, 'from', from)
     return replaySubscription(this.#core, this.#topic, name, from)
   }
 

@@ -39,6 +39,23 @@ export type AsJson<T> = T extends Json
             ? { [K in keyof T as KeptKey<K, T[K]>]: AsJson<T[K]> }
             : T
 
+/** The same for an exact step of a definition, which keeps more types. */
+export type AsStored<T> = T extends Json | bigint | Date | URL | Uint8Array
+  ? T
+  : T extends ReadonlyMap<infer Key, infer Item>
+    ? Map<AsStored<Key>, AsStored<Item>>
+    : T extends ReadonlySet<infer Item>
+      ? Set<AsStored<Item>>
+      : T extends readonly (infer Item)[]
+        ? Item[] extends T
+          ? AsStored<Item>[]
+          : { [I in keyof T]: I extends number | `${number}` ? AsStored<T[I]> : T[I] }
+        : T extends { toJSON(): infer Form }
+          ? AsStored<Form>
+          : T extends object
+            ? { [K in keyof T as K extends symbol ? K : KeptKey<K, T[K]>]: AsStored<T[K]> }
+            : T
+
 type KeptKey<K, Value> = K extends symbol
   ? never
   : unknown extends Value

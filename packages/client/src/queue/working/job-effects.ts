@@ -16,6 +16,7 @@ import { lateInvokeMs, yearMs } from '../common/limits.ts'
 import { checkJobOptions, checkLabel, checkNames, jobOptionNames } from '../common/options.ts'
 import type { Payloads } from '../common/records.ts'
 import { markOversize } from '../common/thrown.ts'
+import { warnOfSeconds } from '../common/unit-warnings.ts'
 import type { HeldJob } from '../store/claim-session.ts'
 import { base64Of, bytesOf } from '../store/job-format.ts'
 import type { Store } from '../store/store.ts'
@@ -78,6 +79,7 @@ export class JobEffects implements EffectHost {
     const options = inMs<typeof given>(given)
     if (options !== undefined) checkNames('state.set', options, ['ttl'])
     if (options?.ttl !== undefined) checkInteger('ttl', options.ttl, 1, 100 * yearMs)
+    warnOfSeconds(this.#store.context, 'ttl', given?.ttl)
     if (value === undefined)
       throw invalid('state.set needs a value; state.delete removes the state')
     this.change = { value: base64Of(sized(() => values.encode(value, key))), ttlMs: options?.ttl }

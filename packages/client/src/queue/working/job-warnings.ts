@@ -1,26 +1,30 @@
 // Logs what would otherwise go unnoticed in a worker, at a bounded rate.
 
-import { type Logger, LogThrottle } from '@klamm/base/env'
+import { type Clock, type Logger, LogThrottle } from '@klamm/base/env'
 import type { ClientCore } from '../../core.ts'
 import { retryAfterMs } from '../common/retry-after.ts'
 import { errorFields, errorText, stackText } from '../common/thrown.ts'
 import type { Job } from '../types/types.ts'
 
 const pauseMs = 10_000
+/** How many different errors of one type are logged in a pause. */
+const maxCauses = 5
 
 export class JobWarnings {
   readonly #log: Logger
   readonly #queue: string
   readonly #hasListener: () => boolean
   /** Each has its own, so that many retries cannot hide a dead job. */
-  readonly #throttles: Readonly<Record<'failed' | 'dead' | 'postponed', LogThrottle>>
+  readonly #throttles: Readonly<Record<'failed' | 'dead' | 'ignored', ReturnType<typeof byCause>>>
+  readonly #postponed: LogThrottle
 
   constructor({ env }: ClientCore, queue: string, hasListener: () => boolean) {
-    const throttle = (): LogThrottle => new LogThrottle(env.clock, pauseMs)
+    const throttle = () => byCause(env.clock)
+    this.#postponed = new LogThrottle(env.clock, pauseMs)
     this.#log = env.log
     this.#queue = queue
     this.#hasListener = hasListener
-    this.#throttles = { failed: throttle(), dead: throttle(), postponed: throttle() }
+    this.#throttles = { failed: throttle(), dead: throttle(), ignored: throttle() }
   }
 
   /** The failure itself is not logged if the worker has a listener for `failed`. */
@@ -35,8 +39,8 @@ export class JobWarnings {
       this.postponed({ message: `${needs}; job ${id} is retried after its ordinary back-off` })
     }
     if (this.#hasListener()) return
-    this.#throttles[isDead ? 'dead' : 'failed'].log(suppressed => {
-      const fields = errorFields(error)
+    const fields = errorFields(error)
+    this.#throttles[isDead ? 'dead' : 'failed'](errorText(fields), suppressed => {
       const message = isDead
         ? 'a job has failed and is now a dead letter'
         : 'an attempt of a job has failed'
@@ -45,9 +49,28 @@ export class JobWarnings {
     })
   }
 
-  postponed({ message }: Pick<Error, 'message'>): void {
-    this.#throttles.postponed.log(suppressed =>
-      this.#log.warn(message, { queue: this.#queue, suppressed }),
+  ignored(message: string, jobId: string): void {
+    this.#throttles.ignored(message, suppressed =>
+      this.#log.warn(message, { queue: this.#queue, jobId, suppressed }),
     )
+  }
+
+  postponed({ message }: Pick<Error, 'message'>): void {
+    this.#postponed.log(suppressed => this.#log.warn(message, { queue: this.#queue, suppressed }))
+  }
+}
+
+/** Like `LogThrottle.log`, but a frequent error does not hide another one. */
+function byCause(clock: Clock): (text: string, write: (suppressed: number) => void) => void {
+  const [pauses, causes] = [new LogThrottle(clock, pauseMs), new Set<string>()]
+  let suppressed = 0
+  return (text, write) => {
+    pauses.log(() => causes.clear())
+    // A long word with a digit is an id, unlike a status such as 503.
+    const cause = text.slice(0, 300).replace(/\S{4,}/g, word => (/\d/.test(word) ? '' : word))
+    if (causes.has(cause) || causes.size === maxCauses) return void suppressed++
+    causes.add(cause)
+    write(suppressed)
+    suppressed = 0
   }
 }

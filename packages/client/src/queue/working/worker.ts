@@ -299,7 +299,8 @@ export class Worker<Data = unknown, Result = unknown> implements AsyncDisposable
   [retire](): void {
     if (this.#isClosing) return
     const message = 'a new worker has replaced the earlier one; to run both, give each a name'
-    this.#core.env.log.info(message, { queue: this.#queueName })
+    const mayBeReload = /^(development|dev|local|test)$/.test(process.env.NODE_ENV ?? '')
+    this.#core.env.log[mayBeReload ? 'info' : 'warn'](message, { queue: this.#queueName })
     void unlimitedCloseOf(this, timeoutMs => this.close({ timeoutMs })).start()
   }
 

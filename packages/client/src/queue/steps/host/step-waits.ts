@@ -67,6 +67,7 @@ export class StepWaits {
   refresh(): void {
     if (!this.#isWatching || this.#claim.isClosed || this.#openWaits.size === 0) return
     this.#poll?.cancel()
+    // A failure has ended the attempt already, with its error.
     this.#startWaits().then(({ ends, dueInMs = stepPollMs, due = [] }) => {
       if (this.#claim.isClosed) return
       const { clock } = this.#claim.store.context.core.env

@@ -6,6 +6,7 @@
 // import this file.
 
 import type { Clock, Timer } from '@klamm/base/env'
+import { warnOnce } from '../../../warn-once.ts'
 import { warnOfGuess } from './guess-warning.ts'
 import { type CallPath, callPath } from './handler-chain.ts'
 import { type HandlerCode, hashOfSource } from './handler-code.ts'
@@ -235,16 +236,11 @@ export class DroppedRuns {
   }
 }
 
-let hasWarned = false
-
-/** Once per thread. */
 function warnOfLostSlot(jobName: string): void {
-  if (hasWarned) return
-  hasWarned = true
-  process.emitWarning(
+  warnOnce(
+    'KLAMM_STEP_LIMITER',
     `a job named ${jobName} was suspended while it held a slot of a limiter that other jobs need, ` +
       'so its waits now reject with ERR_ABORTED at each suspension, and it goes on in a replay; ' +
       'call step.withLimit(limit, work) in place of limit(work)',
-    { code: 'KLAMM_STEP_LIMITER' },
   )
 }

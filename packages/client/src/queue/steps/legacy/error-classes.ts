@@ -3,6 +3,7 @@
 // subclasses inherit, once a handler gets the first such error from a step. Job threads import this
 // file.
 
+import { warnOnce } from '../../../warn-once.ts'
 import {
   classesOf,
   classNamesOf,
@@ -19,8 +20,6 @@ const codeTests = new WeakMap<object, (prototype: object) => boolean>()
 /** Answers `instanceof` for a class with the name of the error's class at `depth`. */
 type TestWatcher = (tested: object, depth: number, matches: () => boolean) => boolean
 const watchers = new WeakMap<object, TestWatcher>()
-const warnedNames = new Set<string>()
-const maxWarnings = 100
 const isInstance = Function.prototype[Symbol.hasInstance]
 /** What `hasInstance` has replaced. */
 let before: typeof isInstance | undefined
@@ -84,11 +83,10 @@ function hasSameAncestors(tested: ErrorClass, names: readonly string[]): boolean
 
 function warnOfNamesake(tested: ErrorClass, difference: string): void {
   const name = nameOf(tested)
-  if (warnedNames.has(name) || warnedNames.size === maxWarnings) return
-  warnedNames.add(name)
-  process.emitWarning(
+  warnOnce(
+    'KLAMM_ERROR_CLASS',
     `a job handler tests a stored ${name} with instanceof, and the class that it names ` +
       `${difference}; test error.code instead, or catch the error inside its step`,
-    { code: 'KLAMM_ERROR_CLASS' },
+    name,
   )
 }

@@ -1,14 +1,9 @@
 // Reports that a guess has decided something for a job. Job threads import this file.
 
+import { warnOnce } from '../../../warn-once.ts'
+
 export const exactAdvice = "with the option replay: 'exact', the worker does not guess"
 
-let hasWarned = false
-
-/** Once per thread. */
 export function warnOfGuess(guess: string): void {
-  if (hasWarned) return
-  hasWarned = true
-  process.emitWarning(`a worker has guessed that ${guess}; ${exactAdvice}`, {
-    code: 'KLAMM_STEP_GUESS',
-  })
+  warnOnce('KLAMM_STEP_GUESS', `a worker has guessed that ${guess}; ${exactAdvice}`)
 }

@@ -1,10 +1,10 @@
 // Names the properties of a step's error that are not stored, because a replay that tests one takes
 // another branch. Job threads import this file.
 
+import { warnOnce } from '../../../warn-once.ts'
 import type { ErrorFields } from '../../common/thrown.ts'
 
-const [maxPaths, maxPathLength, maxWarnings] = [8, 60, 100]
-const warned = new Set<string>()
+const [maxPaths, maxPathLength] = [8, 60]
 
 /** Paths such as `cause.response`. Undefined if nothing is omitted or shortened. */
 export function lostProperties(thrown: unknown, fields: ErrorFields): string[] | undefined {
@@ -34,14 +34,12 @@ function pathsIn(thrown: unknown, fields: ErrorFields): string[] {
   })
 }
 
-/** Once per thread for each list of paths. */
 export function warnOfLostProperties(step: string, paths: readonly string[]): void {
   const list = paths.join(', ')
-  if (warned.has(list) || warned.size === maxWarnings) return
-  warned.add(list)
-  process.emitWarning(
+  warnOnce(
+    'KLAMM_ERROR_PROPERTY',
     `a replay gets the error of the step ${step} with these properties omitted or shortened: ` +
       `${list}; if the handler tests one, catch the error inside the step and return that value`,
-    { code: 'KLAMM_ERROR_PROPERTY' },
+    list,
   )
 }

@@ -110,6 +110,7 @@ function nameOf(prototype: object = {}): unknown {
   try {
     return Reflect.get(prototype, 'name')
   } catch {
+    // Here and below, a getter of the user's error has thrown. The error itself is still stored.
     return undefined
   }
 }
