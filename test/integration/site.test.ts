@@ -1,7 +1,7 @@
 // The manual's site, built by VitePress and used in Chromium.
 
 import { spawnSync } from 'node:child_process'
-import { existsSync, globSync, mkdirSync, writeFileSync } from 'node:fs'
+import { globSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import { temporaryDirectory } from '@klamm/base/fixture'
@@ -24,6 +24,16 @@ const misfits = `[...document.querySelectorAll('html, main :is(pre, table)')].fl
   const lineHeight = parseFloat(getComputedStyle(element.querySelector('code')).lineHeight)
   return Math.max(...heights) > 1.5 * lineHeight ? 'wrapped: ' + start : []
 })`
+
+/** All pages have the same styles. This lays one out without loading or painting it. */
+function misfitsOf(page: Page, body: string): Promise<string[]> {
+  return page.evaluate(`{
+    document.body.innerHTML = ${JSON.stringify(body)}
+    const found = ${misfits}
+    document.body.innerHTML = ''
+    found
+  }`)
+}
 
 describe.skipIf(chromiumPath === undefined)('the site', { timeout }, () => {
   let directory: string
@@ -131,16 +141,17 @@ describe.skipIf(chromiumPath === undefined)('the site', { timeout }, () => {
     const page = await context.newPage()
     const paths = globSync('**/*.html', { cwd: manual })
     expect(paths).toContain('docs/start/which-way-to-run.html')
+    await page.goto(url)
+    await page.evaluate('Promise.all([...document.fonts].map(font => font.load()))')
+    const bodyOf = (path: string) => readFileSync(join(manual, path), 'utf8').split('<body>')[1]!
     const problems: string[] = []
     for (const path of paths) {
-      await page.goto(`${url}${path}`)
-      problems.push(...(await page.evaluate<string[]>(misfits)).map(each => `${path}: ${each}`))
+      problems.push(...(await misfitsOf(page, bodyOf(path))).map(each => `${path}: ${each}`))
     }
     expect(problems).toEqual([])
 
-    await page.goto(`${url}docs/queues/jobs.html`)
-    await page.evaluate('document.querySelector("main td").style.minWidth = "2000px"')
-    expect(await page.evaluate(misfits)).toEqual([expect.stringMatching(/^cut off: option/)])
+    const wide = bodyOf('docs/queues/jobs.html').replace('<td', '<td style="min-width: 2000px"')
+    expect(await misfitsOf(page, wide)).toEqual([expect.stringMatching(/^cut off: option/)])
   })
 
   test('what Vue would interpret stays text, and programs are highlighted', async () => {
