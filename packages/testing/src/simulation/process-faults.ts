@@ -19,7 +19,7 @@ const maxMs = { delay: 1_000, downtime: 2_000 }
 /** A pause outside handlers, which no other instance can end. It is below the request timeout. */
 const plainPauseMs = 15_000
 /** How long a pause goes on after the takeover, so that the new owner gets further ahead. */
-const headStartMs = 1_000
+const headStartMs = 2_000
 /** A job that has used this many attempts is not interrupted on purpose. */
 const maxAttemptsMade = 2
 
@@ -98,7 +98,7 @@ export class ProcessFaults {
     const poll = (): void => {
       if (this.state === 'dead') return
       run.busy(2 * tickMs)
-      if (work && run.isWaitingFor(work)) endMs = run.scheduler.nowMs + headStartMs
+      if (work && run.hasInterruptedWork) endMs = run.scheduler.nowMs + headStartMs
       if (run.scheduler.nowMs < endMs) return void run.scheduler.after(tickMs, poll)
       this.state = 'running'
       this.#victim.node.wake()

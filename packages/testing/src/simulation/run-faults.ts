@@ -85,8 +85,8 @@ export class RunFaults {
     this.phase = 'healed'
   }
 
-  isWaitingFor({ ids }: Work): boolean {
-    return ids.some(id => this.#interrupted.has(id))
+  get hasInterruptedWork(): boolean {
+    return this.#interrupted.size > 0
   }
 
   addProgram(): void {
