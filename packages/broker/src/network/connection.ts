@@ -126,6 +126,8 @@ export class Connection {
   readonly #claim: RequestClaim | undefined
   #requestsInFlight = 0
   #requestBytesInFlight = 0
+  /** The request that was read last, until it is answered. */
+  #newestRequest: RequestTimes | undefined
   #isPaused = false
   #isProcessingFrames = false
   /** Closing was requested; no more responses are sent. */
@@ -383,6 +385,7 @@ export class Connection {
     this.#hasRequested = true
     this.#markActive()
     this.#requestsInFlight += 1
+    this.#newestRequest = times
     this.#requestBytesInFlight += frame.byteLength
     const answered = answer(this, frame)
     meter.returned(times)
@@ -390,10 +393,11 @@ export class Connection {
     answered.then(
       chunks => {
         meter.answered(times, frame)
+        if (this.#newestRequest === times) this.#newestRequest = undefined
         this.#finished(frame.byteLength)
         this.#responses.settle(slot, chunks)
         this.#updateResponseMemory()
-        if (this.sasl?.hasFailed === true) this.#end()
+        if (this.sasl?.hasFailed === true && this.#newestRequest === undefined) this.#end()
         else this.#processFrames()
       },
       (error: unknown) => {
@@ -431,8 +435,8 @@ export class Connection {
   get #isBusy(): boolean {
     const responseBytes = this.#stream.queuedBytes + this.#responses.bytes
     // Wait for the SASL request in flight to finish, because its result determines how the next
-    // frame is interpreted.
-    if (this.sasl?.isExchanging === true && this.#requestsInFlight > 0) return true
+    // frame is interpreted. Earlier requests may be long polls, which must not delay a login.
+    if (this.sasl?.isExchanging === true && this.#newestRequest !== undefined) return true
     // Response memory is exhausted: the client must read its pending responses first.
     if (this.#responseBytes > 0 && this.#options.responseMemory?.isExhausted === true) return true
     return (

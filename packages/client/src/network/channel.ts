@@ -379,7 +379,9 @@ export class Channel {
     using deadline = new Deadline(env.clock, connectionTimeoutMs, what, this.#closed.signal)
     try {
       await this.#authenticate(connection, deadline.signal)
-    } catch (error) {
+    } catch (thrown) {
+      // After a timeout the login fails with ERR_ABORTED, which other requests would not retry.
+      const error = deadline.signal.aborted ? deadline.signal.reason : thrown
       // The next connection retries the login, and reports a refusal that lasts.
       const isRetried = isRefusedLogin(error) && this.#options.authenticationRetryMs > 0
       connection.close(isRetried ? this.#connectionError(error) : this.#asKafkaError(error))
