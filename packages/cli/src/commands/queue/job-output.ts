@@ -50,10 +50,20 @@ function waitsText({ waitsFor }: RawJob): string | undefined {
     .join(', ')
 }
 
+/** As in the console. `attemptsMade` counts the failed attempts, and in BullMQ also the last. */
+export function attemptsOf(
+  { state, attemptsMade }: Pick<RawJob, 'state' | 'attemptsMade'>,
+  isBullmq: boolean,
+): number {
+  const isUnderWay = state === 'active' || state === 'suspended'
+  return attemptsMade + Number(isUnderWay || (state === 'completed' && !isBullmq))
+}
+
 export function printJobPage(
   globals: GlobalOptions,
   { jobs, cursor }: JobPage<Buffer, Buffer>,
   showsStacks: boolean,
+  isBullmq = false,
 ): void {
   if (!isHumanReadable(globals)) {
     printJson({ jobs: jobs.map(withText), cursor: cursor ?? null })
@@ -86,7 +96,7 @@ export function printJobPage(
       { title: 'NAME', cell: job => shortened(job.name) },
       { title: 'STATE', cell: job => job.state },
       { title: 'TIME', cell: job => timeText(timeOfState(job)) },
-      { title: 'ATTEMPTS', cell: job => job.attemptsMade },
+      { title: 'ATTEMPTS', cell: job => attemptsOf(job, isBullmq) },
       ...optional.filter(({ cell }) => jobs.some(job => cell(job) !== undefined)),
       { title: 'DATA', cell: job => shortened(payloadText(job.data) ?? '') },
     ])

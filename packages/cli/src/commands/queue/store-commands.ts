@@ -21,7 +21,7 @@ import { eraseCommand } from './erase-command.ts'
 import { type FilterOptions, tenantOption, withFilters } from './filters.ts'
 import { concurrency, limitOf, orDefault, priority, rate } from './job-arguments.ts'
 import { printFlow, printGroups, printJob, printJobPage } from './job-output.ts'
-import { type RawQueue, withQueue } from './open-queue.ts'
+import { isBullmq, type RawQueue, withQueue } from './open-queue.ts'
 import { releaseCommand } from './release-command.ts'
 import { stateCommand } from './state-command.ts'
 
@@ -81,7 +81,9 @@ function jobs(): Command {
           order,
           limit,
         })
-        printJobPage(globals, { ...page, jobs: page.jobs.map(({ ref: _, ...job }) => job) }, stack)
+        const jobs = page.jobs.map(({ ref: _, ...job }) => job)
+        const hasCompleted = jobs.some(job => job.state === 'completed')
+        printJobPage(globals, { ...page, jobs }, stack, hasCompleted && (await isBullmq(queue)))
       }),
     )
 }
