@@ -1,4 +1,4 @@
-// Warns of options that a producer or consumer does not have, such as those of KafkaJS. They are
+// Warns of options that a client or its call does not have, such as those of KafkaJS. They are
 // not refused, because released programs pass them.
 
 import type { Logger } from '@klamm/base/env'
@@ -23,6 +23,14 @@ const names = {
   'shareConsumer.run': 'eachMessage concurrency autoAccept signal',
   'kafka.pipeline': 'consumer producer',
   'pipeline.run': 'eachMessage eachBatch signal',
+  send: 'topic messages acks compression',
+  sendBatch: 'topicMessages acks compression',
+  'the second argument of a send': 'signal',
+  'admin.createTopics': 'topics ifNotExists validateOnly waitForLeaders',
+  'a new topic': 'topic numPartitions replicationFactor replicaAssignment configs',
+  'admin.createPartitions': 'topicPartitions validateOnly',
+  'admin.alterConfigs': 'resources validateOnly',
+  'an offset reset': 'groupId topic partitions to dryRun',
 } as const
 
 type Place = keyof typeof names
@@ -51,5 +59,26 @@ export function warnOfIgnored<P extends Place, Options extends object>(
     const otherwise = ofOwner ? `pass ${ofOwner} to ${owner}` : `it has ${known.join(', ')}`
     const advice = here ? `use ${here}` : otherwise
     log.warn(`${option} is not an option of ${place}, and is ignored; ${advice}`, { option })
+  }
+}
+
+const maxSeenNames = 100
+
+/** `warnOfIgnored` for a hot path: it checks each name once, and allocates nothing after that. */
+export class IgnoredOptions<P extends Place> {
+  readonly #place: P
+  readonly #seen = new Set<string>()
+
+  constructor(place: P) {
+    this.#place = place
+  }
+
+  check<Options extends object>(log: Logger, options: Options & NoInfer<Listed<P, Options>>): void {
+    for (const name in options) {
+      if (this.#seen.has(name) || Reflect.get(options, name) === undefined) continue
+      if (this.#seen.size === maxSeenNames || options.constructor !== Object) return
+      this.#seen.add(name)
+      warnOfIgnored<P, object>(log, this.#place, { [name]: true })
+    }
   }
 }

@@ -28,6 +28,7 @@ const remedies: readonly (readonly [RegExp, string])[] = [
   [/^NOT_ENOUGH_REPLICAS/, 'start the brokers that are down, or check min.insync.replicas'],
   [/^KAFKA_STORAGE_ERROR/, "check the brokers' disks and their free space"],
   [/^UNSTABLE_OFFSET_COMMIT/, 'end the open transaction that has offsets of this group'],
+  [/^OPEN_TRANSACTION/, 'look for a transactional producer that has crashed or is slow'],
   [/^REBALANCE_IN_PROGRESS/, 'look for a member that has crashed, or whose handler is slow'],
   [/./, "check the brokers' health and logs"],
 ]
@@ -37,11 +38,19 @@ export class LastingProblem {
   readonly #activity: string
   /** The monotonic times of the first and last failure of each part, such as a partition. */
   #failing: Map<string, { readonly sinceMs: number; readonly lastMs: number }> | undefined
-  #warnedMs: number | undefined
+  #hasWarned = false
   #hasStarted = false
+  /** Whether a program may keep causing the problem, so that its return is logged rarely. */
+  readonly #mayRecur: boolean
+  #quietUntilMs = -Infinity
 
   /** `activity` is the subject of the lines, such as `sending messages`. */
-  constructor(env: Pick<ClientEnv, 'clock' | 'log' | 'startProblem'>, activity: string) {
+  constructor(
+    env: Pick<ClientEnv, 'clock' | 'log' | 'startProblem'>,
+    activity: string,
+    { mayRecur = false } = {},
+  ) {
+    this.#mayRecur = mayRecur
     this.#env = env
     this.#activity = activity
   }
@@ -71,8 +80,9 @@ export class LastingProblem {
     const sinceMs = known && startMs - known.lastMs < abandonedMs ? known.sinceMs : startMs
     this.#failing.set(part, { sinceMs, lastMs })
     const seconds = Math.round((lastMs - sinceMs) / 1_000)
-    if (seconds < lastingSeconds || lastMs - (this.#warnedMs ?? -Infinity) < repeatMs) return
-    this.#warnedMs = lastMs
+    if (seconds < lastingSeconds || lastMs < this.#quietUntilMs) return
+    this.#quietUntilMs = lastMs + repeatMs
+    this.#hasWarned = true
     const why = cause instanceof Error ? cause.message : String(cause)
     const remedy = remedies.find(([codes]) => codes.test(code))?.[1] ?? 'it is being retried'
     const failing = [...this.#failing.keys()].slice(0, 10).join()
@@ -100,7 +110,9 @@ export class LastingProblem {
       this.#failing.delete(other)
     }
     // As a warning, so that it reaches every log that has the problem.
-    if (this.#warnedMs !== undefined) this.#env.log.warn(`${this.#activity} is no longer failing`)
-    this.#failing = this.#warnedMs = undefined
+    if (this.#hasWarned) this.#env.log.warn(`${this.#activity} is no longer failing`)
+    this.#failing = undefined
+    this.#hasWarned = false
+    if (!this.#mayRecur) this.#quietUntilMs = -Infinity
   }
 }

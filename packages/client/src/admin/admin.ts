@@ -3,6 +3,7 @@
 
 import { once } from '@klamm/base/env'
 import type { ClientCore } from '../core.ts'
+import { warnOfIgnored } from '../ignored-options.ts'
 import * as acls from './acls.ts'
 import { type BackupDescription, backUpNow, describeBackup } from './backup.ts'
 import * as cluster from './cluster.ts'
@@ -140,6 +141,11 @@ export class Admin implements AsyncDisposable {
     request: CreateTopicsRequest,
     options?: O,
   ): Promise<Results<O, string, CreatedTopic>> {
+    warnOfIgnored(this.#core.env.log, 'admin.createTopics', request)
+    const topics: CreateTopicsRequest['topics'] = Array.isArray(request?.topics)
+      ? request.topics
+      : []
+    for (const topic of topics) warnOfIgnored(this.#core.env.log, 'a new topic', topic)
     return createTopics(this.#core, request, options)
   }
 
@@ -156,6 +162,7 @@ export class Admin implements AsyncDisposable {
     request: CreatePartitionsRequest,
     options?: O,
   ): Promise<Results<O, string, string>> {
+    warnOfIgnored(this.#core.env.log, 'admin.createPartitions', request)
     return createPartitions(this.#core, request, options)
   }
 
@@ -272,6 +279,7 @@ export class Admin implements AsyncDisposable {
     request: groupOffsets.ResetOffsetsRequest,
     options?: AdminCallOptions,
   ): Promise<groupOffsets.OffsetToSet[]> {
+    warnOfIgnored(this.#core.env.log, 'an offset reset', request)
     return groupOffsets.resetOffsets(this.#core, request, options)
   }
 
@@ -320,6 +328,7 @@ export class Admin implements AsyncDisposable {
     request: groupOffsets.ResetOffsetsRequest,
     options?: AdminCallOptions,
   ): Promise<shareOffsets.ShareOffsetToSet[]> {
+    warnOfIgnored(this.#core.env.log, 'an offset reset', request)
     return shareOffsets.resetShareOffsets(this.#core, request, options)
   }
 
@@ -389,6 +398,7 @@ export class Admin implements AsyncDisposable {
     request: configs.AlterConfigsRequest,
     options?: O,
   ): Promise<Results<O, configs.ConfigsToAlter, configs.ConfigResource>> {
+    warnOfIgnored(this.#core.env.log, 'admin.alterConfigs', request)
     return configs.alterConfigs(this.#core, request, options)
   }
 

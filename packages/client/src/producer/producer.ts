@@ -6,6 +6,7 @@ import { Deadline, once } from '@klamm/base/env'
 import type { ClientCore } from '../core.ts'
 import type { SendEvent } from '../diagnostics.ts'
 import { abortedError, invalid, KafkaError } from '../errors.ts'
+import { IgnoredOptions } from '../ignored-options.ts'
 import { retrying } from '../network/retry.ts'
 import { Accumulator } from './accumulator/accumulator.ts'
 import { type BatchBytes, batchSinks } from './batch-bytes.ts'
@@ -58,6 +59,11 @@ export class Producer<K = RawData, V = RawData> implements AsyncDisposable {
   readonly #options: ResolvedProducerOptions
   readonly #calls: SendCallFactory<K, V>
   readonly #flushes = new Flushes()
+  readonly #ignored = {
+    record: new IgnoredOptions('send'),
+    batch: new IgnoredOptions('sendBatch'),
+    options: new IgnoredOptions('the second argument of a send'),
+  }
   readonly #intake: Intake
   readonly #sender: Sender
   /** Undefined unless a serializer has an asynchronous step. */
@@ -246,6 +252,8 @@ export class Producer<K = RawData, V = RawData> implements AsyncDisposable {
   #send(record: ProducerRecord<K, V>, options: SendOptions): Promise<RecordMetadata[]> {
     try {
       this.#throwIfClosed()
+      this.#ignored.record.check(this.#core.env.log, record)
+      this.#ignored.options.check(this.#core.env.log, options)
       if (this.#preparing !== undefined && !(isSerialized in record)) {
         return this.#sendBatch({ ...settingsIn(record), topicMessages: [record] }, options)
       }
@@ -258,6 +266,8 @@ export class Producer<K = RawData, V = RawData> implements AsyncDisposable {
 
   async #sendBatch(batch: ProducerBatch<K, V>, options: SendOptions): Promise<RecordMetadata[]> {
     if (batch.topicMessages.length > 0) this.#throwIfClosed()
+    this.#ignored.batch.check(this.#core.env.log, batch)
+    this.#ignored.options.check(this.#core.env.log, options)
     const { signal } = options
     if (this.#preparing === undefined) return await this.#sendNow(batch, signal, undefined)
     const calledAtMs = this.#core.env.clock.monotonicMs()

@@ -21,6 +21,7 @@ import type { FetchPartition } from './core/fetch-partition.ts'
 import type { PartitionRequest } from './core/fetch-session.ts'
 import { Fetcher } from './core/fetcher.ts'
 import { requestOffsets, shouldRetry } from './offset-requests.ts'
+import { OpenTransactions } from './open-transactions.ts'
 
 /** The last Fetch version that identifies topics by name; later ones use topic ids. */
 const lastVersionByName = 12
@@ -41,12 +42,14 @@ export class FetchDriver {
   readonly #core: ClientCore
   #timer: Timer | undefined
   #isStopped = false
+  readonly #openTransactions: OpenTransactions | undefined
   #lastFetchAtMs: number | undefined
 
   constructor(given: FetchDriverOptions) {
     this.#options = given
     this.#core = given.core
     const { options, core } = given
+    if (options.isReadCommitted) this.#openTransactions = new OpenTransactions(core.env)
     this.fetcher = new Fetcher(
       {
         maxBufferedBytes: options.maxBufferedBytes,
@@ -167,6 +170,7 @@ export class FetchDriver {
       for (const key of plan.partitions.keys())
         problem.answered(errorNameOf(errors?.get(key) ?? response.errorCode), key)
     }
+    if (errors === undefined && response.errorCode === 0) this.#openTransactions?.check(plan)
     fetcher.onResponse(plan, errorNameOf(response.errorCode), response.sessionId, nowMs)
     for (const { partition } of plan.partitions.values()) this.#options.onProgress(partition)
     const hints = response.nodeEndpoints
