@@ -12,7 +12,10 @@ export interface ClientProbe {
 
 /** Set by the first simulation. Returns the default client of the simulated process that calls. */
 export const simulatedClient: unique symbol = Symbol.for('klamm.simulatedClient')
-export const simulationHook = globalThis as { [simulatedClient]?: () => object | undefined }
+export const simulationHook = globalThis as {
+  /** With `exceptInReal`, the work of a `real` call gets undefined. */
+  [simulatedClient]?: (exceptInReal?: boolean) => object | undefined
+}
 
 /** Simulated processes share their modules, but each needs its own state of a definition. */
 export function perProcess<T>(create: () => T, isSeparate = true): () => T {

@@ -8,7 +8,7 @@ import { logLevel } from './constants.ts'
 import { Consumer } from './consumer/consumer.ts'
 import type { ConsumerConfig } from './consumer/run-config.ts'
 import { consoleLogCreator, createLogger, type Logger } from './logger.ts'
-import type { KafkaConfig, Shared } from './options.ts'
+import { configOfCaller, type KafkaConfig, type Shared } from './options.ts'
 import { Producer, type ProducerConfig } from './producer/producer.ts'
 import { warnOfUnknownOptions } from './unknown-options.ts'
 
@@ -23,7 +23,16 @@ export class Kafka {
   constructor(config: KafkaConfig) {
     const { env, logLevel: level = logLevel.INFO, logCreator = consoleLogCreator } = config
     const clock = env?.clock ?? nodeClock
-    this.#shared = { config, clock, logger: createLogger({ clock, level, logCreator }) }
+    this.#shared = {
+      // One instance can serve all programs of a simulation.
+      get config() {
+        return configOfCaller(config)
+      },
+      get clock() {
+        return this.config.env?.clock ?? clock
+      },
+      logger: createLogger({ clock, level, logCreator }),
+    }
     warnOfUnknownOptions(this.#shared.logger, 'Kafka', config)
   }
 

@@ -6,8 +6,10 @@ import { type ClientOwner, type Closing, ownedClient, requireOpenOwner } from '.
 import { type ClientCore, openCore } from '../core.ts'
 import { networkFromSocketFactory } from '../default-env.ts'
 import type { ClientEnv } from '../env.ts'
+import type { Kafka } from '../kafka.ts'
 import type { RequestObserver } from '../network/call.ts'
 import type { KafkaOptions } from '../options.ts'
+import { simulatedClient, simulationHook } from '../simulation-link.ts'
 import type { logLevel } from './constants.ts'
 import { KafkaJSNonRetriableError } from './errors.ts'
 import { type Logger, type logCreator, toKlammLogger } from './logger.ts'
@@ -60,6 +62,15 @@ export interface Shared {
   readonly config: KafkaConfig
   readonly clock: Clock
   readonly logger: Logger
+}
+
+/** In a simulation, replaces the brokers of `config`, and how to reach them, with the caller's. */
+export function configOfCaller(config: KafkaConfig): KafkaConfig {
+  const client = simulationHook[simulatedClient]?.(true) as Kafka | undefined
+  if (client === undefined || config.env?.network !== undefined) return config
+  const { brokers, env } = client.origin().options
+  const { ssl: _ssl, sasl: _sasl, socketFactory: _socketFactory, ...rest } = config
+  return { ...rest, brokers: [brokers].flat(), env: { ...env } }
 }
 
 /** Settings specific to one producer, consumer or admin. */

@@ -39,9 +39,12 @@ export async function shrunk(first: Outcome, rerun: (ids: readonly string[]) => 
 /** The faults, and the calls of handlers for the work that they struck. */
 export function storyOf({ injected, story }: RunFaults, seed: number): string {
   const struck = new Set(story.flatMap(({ isFault, ids }) => (isFault ? ids : [])))
+  // Faults outside handlers strike no work, so tell what led up to the end of the pause or the run.
+  const resumedAt = story.findLastIndex(({ text, isFault }) => isFault && text.endsWith(' resumed'))
+  const end = resumedAt < 0 ? story.length : resumedAt
   const isTold = ({ isFault, ids }: StoryLine, i: number): boolean =>
     isFault ||
-    (struck.size === 0 ? i >= story.length - 6 : ids.some(id => struck.has(id))) ||
+    (struck.size === 0 ? i >= end - 6 && i < end : ids.some(id => struck.has(id))) ||
     // What other handlers did last during a pause or delay is what the late one may undo.
     story[i + 1]?.text.endsWith(' resumed') === true
   const lines = story.filter(isTold).map(({ text }) => text)
@@ -57,5 +60,7 @@ export function coverageOf({ points, counts }: Aim): string {
     `simulate passed. Faults: ${counts.faults}, kills inside handlers: ${counts.kills}, pauses ` +
     `inside handlers: ${counts.pauses}, redeliveries: ${counts.redeliveries}, points hit: ` +
     `${points.size - never.length} of ${points.size}`
-  return [summary, ...never.slice(0, max.points)].join('\n  never hit: ')
+  if (never.length > max.points)
+    never.splice(max.points, Infinity, `${never.length - max.points} more`)
+  return [summary, ...never].join('\n  never hit: ')
 }

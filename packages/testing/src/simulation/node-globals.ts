@@ -63,7 +63,8 @@ let installed: DisposableStack | undefined
 /** The replacements stay until every result of this function has been disposed of. */
 export function replaceGlobals(): Disposable {
   if (users++ === 0) {
-    simulationHook[simulatedClient] = () => owners.getStore()?.client
+    simulationHook[simulatedClient] = exceptInReal =>
+      exceptInReal && caller() === undefined ? undefined : owners.getStore()?.client
     installed = new DisposableStack()
     installed.defer(syncBuiltinESMExports)
     installed.defer(() => processes.disable())

@@ -34,6 +34,8 @@ const ranks = {
 /** The later calls of a loop share one point. */
 const ordinals = ['1st', '2nd', '3rd', '4th', '5th', '6th', '7th', '8th']
 const realCallMs = { least: 0.2, most: 8 }
+/** A new group waits this long for more members, and once more if one has come. */
+const initialRebalanceDelayMs = 3_000
 const maxTextLength = 80
 const scopes = new AsyncLocalStorage<Scope>()
 
@@ -69,8 +71,9 @@ export class ProcessPoints implements ClientProbe {
       const write = stream.write.bind(stream)
       let isHeld = false
       stream.write = chunks => {
-        const api = this.#holdsWrites && apiNameOf(Buffer.concat(chunks, 6).readInt16BE(4))
-        isHeld ||= api === 'Produce' || api === 'AlterJobs'
+        const api = apiNameOf(Buffer.concat(chunks, 6).readInt16BE(4))
+        if (api === 'JoinGroup') this.#joining()
+        isHeld ||= this.#holdsWrites && (api === 'Produce' || api === 'AlterJobs')
         return isHeld || write(chunks)
       }
       return stream
@@ -114,6 +117,13 @@ export class ProcessPoints implements ClientProbe {
       work = undefined
       finish.call(source)
     }
+  }
+
+  /** A consumer that waits for its partitions is not idle, so `heal` must not end the faults. */
+  #joining(): void {
+    const { run } = this.#faults
+    run.busy()
+    run.scheduler.after(initialRebalanceDelayMs, () => run.busy())
   }
 
   get #scope(): Scope {
