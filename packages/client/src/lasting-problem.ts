@@ -85,6 +85,8 @@ export class LastingProblem {
     this.#hasWarned = true
     const why = cause instanceof Error ? cause.message : String(cause)
     const remedy = remedies.find(([codes]) => codes.test(code))?.[1] ?? 'it is being retried'
+    for (const [other, times] of this.#failing)
+      if (lastMs - times.lastMs >= forgottenMs) this.#failing.delete(other)
     const failing = [...this.#failing.keys()].slice(0, 10).join()
     const message = `${this.#activity} has been failing for ${seconds} s: ${why}; ${remedy}`
     this.#env.log.warn(message, { code, ...(failing && { failing }) })

@@ -62,6 +62,8 @@ export class TopicSubscription implements Disposable {
     // Beside a pattern, the next look for a missing topic comes only after `metadataMaxAgeMs`.
     for (const topic of hasPattern ? names.filter(name => !metadata.cached(name)) : [])
       env.log.warn(`topic ${topic} does not exist; check the name, or create it`, { topic })
+    if (hasPattern && names.length === 0 && this.#matched.size === 0)
+      env.log.warn(`no topic matches ${wanted.join(' or ')} yet; check the pattern, and the ACLs`)
   }
 
   async update(

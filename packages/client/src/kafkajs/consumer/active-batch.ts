@@ -24,6 +24,8 @@ export interface WorkDependencies {
 }
 
 export class ActiveBatch {
+  /** Counts the resolved offsets and the calls of `heartbeat`. */
+  signsOfLife = 0
   readonly #deps: WorkDependencies
   readonly #batch: OurBatch
   readonly #context: BatchContext
@@ -77,6 +79,7 @@ export class ActiveBatch {
     const { topic, partition } = this.#batch
     this.#deps.progress.resolved(topic, partition, offset + 1, offset + 1 - this.#next)
     this.#next = offset + 1
+    this.signsOfLife += 1
     this.#context.resolveOffset(offset)
   }
 
@@ -86,6 +89,7 @@ export class ActiveBatch {
    * which would otherwise delay the rebalance for all members.
    */
   readonly heartbeat = async (): Promise<void> => {
+    this.signsOfLife += 1
     if (this.#yielder.isDue()) await this.#yielder.yieldNow()
     const { aborted, reason } = this.#context.signal
     if (aborted && KafkaError.is(reason) && reason.errno !== undefined) throw asKafkaJsError(reason)

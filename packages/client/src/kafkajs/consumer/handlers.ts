@@ -12,6 +12,7 @@ import type { ConsumerPayloads } from '../event-payloads.ts'
 import { type Batch, kafkaBatch } from '../messages.ts'
 import { ActiveBatch, type WorkDependencies } from './active-batch.ts'
 import type { EachBatchHandler, EachMessageHandler } from './run-config.ts'
+import { StuckHandlers } from './stuck-handlers.ts'
 
 type Handle = (batch: OurBatch, work: ActiveBatch, given: Batch) => Promise<void>
 
@@ -19,16 +20,18 @@ export function runOptions(deps: WorkDependencies): InternalRunOptions<Buffer, B
   const { eachMessage, eachBatch, partitionsConsumedConcurrently: concurrency } = deps.config
   const handle =
     eachMessage === undefined ? eachBatchRunner(deps, eachBatch) : eachMessageRunner(eachMessage)
+  const stuck = new StuckHandlers(deps.core)
   return {
     concurrency,
     [tracesMessages]: eachMessage !== undefined,
     eachBatchAutoResolve: false,
-    eachBatch: (batch, context) => onBatch(deps, handle, batch, context),
+    eachBatch: (batch, context) => onBatch(deps, stuck, handle, batch, context),
   }
 }
 
 async function onBatch(
   deps: WorkDependencies,
+  stuck: StuckHandlers,
   handle: Handle,
   batch: OurBatch,
   context: BatchContext,
@@ -38,6 +41,7 @@ async function onBatch(
   const given = kafkaBatch(batch)
   const startedMs = clock.monotonicMs()
   events.emit('consumer.start_batch_process', eventPayload(given))
+  const unwatch = stuck.watch(work, batch.topic, batch.partition)
   try {
     await handle(batch, work, given)
     const duration = clock.monotonicMs() - startedMs
@@ -45,6 +49,7 @@ async function onBatch(
   } catch (error) {
     throw isUnrecoverable(error) ? fatal(error) : error
   } finally {
+    unwatch()
     work.commitInBackground()
   }
 }

@@ -58,7 +58,7 @@ export class Session {
     this.#options = options
     const { core, retry, events } = options
     const restart = { maxRestarts: retry.retries ?? 5, windowMs: crashWindowMs }
-    // A KafkaJS program has no option to turn these warnings off.
+    // A KafkaJS program has no option to turn these warnings off. It gets `StuckHandlers`.
     const quiet = { slowHandlerMs: Infinity, allowQueueTopics: true }
     this.consumer = new OurConsumer(core, { ...options.consumer, restart, ...quiet })
     const nowMs = (): number => core.env.clock.monotonicMs()

@@ -178,10 +178,10 @@ export class ClassicRequests {
     let isOver = false
     const check = async (): Promise<void> => {
       // A refresh that fails is repeated by the next check.
-      await metadata.refresh(signal).catch(() => {})
+      let cause = new KafkaError('REBALANCE_IN_PROGRESS', 'the rebalance waits for a member')
+      await metadata.refresh(signal).catch(error => (cause = error))
       if (isOver) return
-      const waiting = new KafkaError('REBALANCE_IN_PROGRESS', 'the rebalance waits for a member')
-      this.#coordinator.problem.failed(waiting)
+      this.#coordinator.problem.failed(cause)
       const message = `the coordinator, broker ${brokerId}, is no longer in the cluster metadata`
       if (brokers.known.has(brokerId)) timer = env.clock.setTimer(silentMs, () => void check())
       else reject(new KafkaError('ERR_CONNECTION', message, { brokerId }))
