@@ -5,7 +5,7 @@ import { relative } from 'node:path'
 import { parseArgs } from 'node:util'
 import { checkOut, releaseCommits } from '../../scripts/checkout.ts'
 import { streamsRelease } from './against/targets.ts'
-import { publishedDirectory } from './readme.ts'
+import { publishedDirectory, updateReadme } from './readme.ts'
 
 /** Each part's program and arguments. Only `backlog` does not need a quiet machine. */
 const parts: Readonly<Record<string, () => string[]>> = {
@@ -31,13 +31,20 @@ const parts: Readonly<Record<string, () => string[]>> = {
 }
 
 const { values, positionals } = parseArgs({
-  options: { out: { type: 'string', default: relative('.', publishedDirectory) || '.' } },
+  options: {
+    out: { type: 'string', default: relative('.', publishedDirectory) || '.' },
+    'readme-only': { type: 'boolean', default: false },
+  },
   allowPositionals: true,
 })
 const unknown = positionals.find(name => !Object.hasOwn(parts, name))
 if (unknown !== undefined) {
   console.error(`a part must be one of ${Object.keys(parts).join(', ')}; got '${unknown}'`)
   process.exit(2)
+}
+if (values['readme-only']) {
+  updateReadme(publishedDirectory)
+  process.exit()
 }
 for (const name of positionals.length > 0 ? positionals : Object.keys(parts)) {
   const [program, ...args] = parts[name]?.() ?? []

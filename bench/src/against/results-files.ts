@@ -4,7 +4,7 @@ import { globSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'no
 import { join } from 'node:path'
 import { updateReadme } from '../readme.ts'
 import type { Run } from './metrics.ts'
-import { headlineTable, resultsPage } from './results-page.ts'
+import { resultsPage } from './results-page.ts'
 import { summariesOf } from './summary.ts'
 
 export function saveRun(directory: string, run: Run): void {
@@ -31,7 +31,7 @@ export async function writePages(directory: string): Promise<string[]> {
     const { ratioChart, warmUpChart } = await import('./charts.ts')
     files.set('results.svg', ratioChart(summariesOf(main.results, main.other), main.other))
     files.set('warm-up.svg', warmUpChart(main.warmUps))
-    updateReadme(directory, 'streams', headlineTable(main))
+    updateReadme(directory)
   }
   for (const [name, text] of files) writeFileSync(join(directory, name), text)
   return [...files.keys()].map(name => join(directory, name))

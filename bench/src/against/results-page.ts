@@ -42,30 +42,6 @@ function originOf(run: Run): string[] {
   ]
 }
 
-const headlines = [
-  ['produce-1k', 'CPU s/GB', "produce: the brokers' CPU seconds per GB"],
-  ['produce-100', 'CPU s/GB', 'the same with 100 bytes'],
-  ['consume-1k', 'CPU s/GB', "consume: the brokers' CPU seconds per GB"],
-  ['latency', 'p99 ms', 'p99 latency, ms'],
-  ['idle', 'MB idle', 'anonymous memory when idle, MB'],
-  ['start', 'start s', 'start-up to the first record, s'],
-] as const
-
-/** The table of the repository's README. It has the same rows whoever wins them. */
-export function headlineTable(run: Run): string {
-  const summaries = summariesOf(run.results, run.other)
-  const lines = headlines.flatMap(([row, metric, title]) => {
-    const summary = summaries.find(each => each.row === row && each.metric === metric)
-    if (summary === undefined) return []
-    const figures = [summary.klamm.median, summary.other.median]
-    const best = Math.min(...figures)
-    return [[title, ...figures.map(n => (n === best ? `**${numberText(n)}**` : numberText(n)))]]
-  })
-  const warning = "Kafka's throughput was not yet flat, which probably favours Klamm."
-  const table = markdownTable(['', 'Klamm', 'Kafka'], lines)
-  return wasWarm(run, 'kafka') ? table : `${table}\n\n${warning}`
-}
-
 function allRows({ results, rows, other }: Run): string[] {
   const summaries = summariesOf(results, other)
   const lost = summaries.filter(({ metric, ratio }) => !wins(metric, ratio.median))

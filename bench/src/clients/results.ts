@@ -1,9 +1,8 @@
-// Writes a run of the clients as a page, and its headline rows into the README.
+// Writes a run of the clients as a page.
 
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { updateReadme } from '../readme.ts'
-import { markdownTable, numberText } from '../report.ts'
+import { markdownTable } from '../report.ts'
 import { type LoadSummary, tablesOf } from './summary.ts'
 
 export interface Run {
@@ -20,7 +19,6 @@ export interface Run {
 export function saveRun(directory: string, run: Run): void {
   mkdirSync(directory, { recursive: true })
   writeFileSync(join(directory, 'RESULTS-clients.md'), pageOf(run))
-  updateReadme(directory, 'clients', [headlineTable(run), ...warningsOf(run)].join('\n\n'))
 }
 
 function pageOf(run: Run): string {
@@ -41,17 +39,4 @@ The brackets contain at least the middle half of the rounds. [Method](README.md#
 
 function warningsOf({ wasBusy }: Run): string[] {
   return wasBusy ? ['**Other work ran on the machine, which distorts speeds.**'] : []
-}
-
-/** The README has the same rows whoever wins them. */
-const headlines = ['produce-1024-none', 'consume-1024-none']
-
-function headlineTable({ summaries }: Run): string {
-  const shown = summaries.filter(({ load }) => headlines.includes(load.name))
-  const rows = shown.map(({ load, clients }) => {
-    const figures = clients.map(({ mbPerSecond }) => mbPerSecond)
-    const best = Math.max(...figures)
-    return [load.kind, ...figures.map(n => (n === best ? `**${numberText(n)}**` : numberText(n)))]
-  })
-  return markdownTable(['MB/s', 'Klamm', 'KafkaJS', 'Platformatic', 'Confluent'], rows)
 }

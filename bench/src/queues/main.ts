@@ -3,6 +3,7 @@
 import { parseArgs } from 'node:util'
 import { untilQuiet } from '../against/quiet.ts'
 import { thorough } from '../against/steady-state.ts'
+import { updateReadme } from '../readme.ts'
 import { commandOf, thisMachine } from '../report.ts'
 import { measureAged } from './aged.ts'
 import { measureBacklog } from './backlog.ts'
@@ -97,7 +98,9 @@ if (values.out !== undefined) {
   const date = new Date().toISOString().slice(0, 10)
   const command = commandOf('queue', values.checkout)
   const isQuick = plan.isQuick || scale < 1
-  saveRun(values.out, { klamm, versions, date, machine, command, isQuick, wasBusy, lines })
+  const origin = { klamm, versions, date, machine, command }
+  saveRun(values.out, { ...origin, durability, isQuick, wasBusy, lines })
+  updateReadme(values.out)
 }
 
 /** The items that the option names, separated by commas. */

@@ -1,10 +1,9 @@
-// Saves runs of the queue benchmark as JSON, and formats them as a page and for the README.
+// Saves runs of the queue benchmark as JSON, and formats them as a page.
 
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { updateReadme } from '../readme.ts'
-import { markdownTable } from '../report.ts'
-import { type Line, tableOf, valueText } from './tables.ts'
+import type { Plan } from './figures.ts'
+import { type Line, tableOf } from './tables.ts'
 
 export interface Run {
   /** The version of Klamm, or undefined if it did not take part. */
@@ -13,6 +12,8 @@ export interface Run {
   readonly date: string
   readonly machine: string
   readonly command: string
+  /** Default: `fsync`. */
+  readonly durability?: Plan['durability']
   readonly isQuick: boolean
   /** Whether other work was running when the run began. */
   readonly wasBusy: boolean
@@ -31,8 +32,6 @@ export function saveRun(directory: string, run: Run): void {
   const runs = withRun(existsSync(path) ? JSON.parse(readFileSync(path, 'utf8')) : [], run)
   writeFileSync(path, `${JSON.stringify(runs, undefined, 2)}\n`)
   writeFileSync(join(directory, 'RESULTS-queues.md'), pageOf(runs))
-  updateReadme(directory, 'queues', headlinesOf(runs, headlineSystems, headlines))
-  updateReadme(directory, 'service', headlinesOf(runs, serviceSystems, [/^20 queues, /]))
 }
 
 function pageOf(runs: readonly Run[]): string {
@@ -55,45 +54,4 @@ function warningOf({ isQuick, wasBusy }: Run): string {
   if (isQuick)
     return '\n**A smoke test with `--quick` or a small `--scale`: these figures say little about performance.**'
   return wasBusy ? '\n**Other work ran on the machine, which distorts speeds and latencies.**' : ''
-}
-
-const headlineSystems = {
-  klamm: 'Klamm',
-  bullmq: 'BullMQ on Redis',
-  'bullmq-on-postgres': 'BullMQ on PostgreSQL',
-  'pg-boss': 'pg-boss',
-}
-
-const serviceSystems = {
-  klamm: 'Klamm',
-  rabbitmq: 'RabbitMQ',
-  'bullmq-3': 'BullMQ, three Redis',
-  jetstream: 'JetStream',
-  bullmq: 'BullMQ, one Redis',
-}
-
-/** The README has the same rows whoever wins them. */
-const headlines = [
-  /^embedded, 30 .*CPU/,
-  /^embedded, 300 .*(CPU|p99|memory)/,
-  /^aged queue: (p99 of add,|written in|anonymous)/,
-  /^(process, concurrency 100|add, one at a time), jobs\/s$/,
-]
-
-function headlinesOf(
-  runs: readonly Run[],
-  systems: Readonly<Record<string, string>>,
-  patterns: readonly RegExp[],
-): string {
-  const lines = runs.flatMap(run => run.lines)
-  const shown = patterns.flatMap(pattern => lines.filter(({ title }) => pattern.test(title)))
-  const rows = shown.map(({ title, better, values }) => {
-    const figures = Object.keys(systems).map(name => values[name])
-    const best = (better === 'more' ? Math.max : Math.min)(...figures.flatMap(each => each ?? []))
-    const cells = figures.map(each => (each === best ? `**${valueText(each)}**` : valueText(each)))
-    return [title.includes(':') ? title : `one node: ${title}`, ...cells]
-  })
-  const sources = runs.filter(run => run.lines.some(line => shown.includes(line)))
-  const warnings = [...new Set(sources.map(warningOf))].join('')
-  return `${markdownTable(['', ...Object.values(systems)], rows)}\n${warnings}`.trim()
 }

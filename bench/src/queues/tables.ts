@@ -67,6 +67,6 @@ export function tableOf(lines: readonly Line[]): string {
   return parts.map(part => markdownTable(part(head), rows.map(part))).join('\n\n')
 }
 
-export function valueText(value: number | undefined): string {
+function valueText(value: number | undefined): string {
   return value === undefined ? '–' : numberText(value)
 }
