@@ -6,7 +6,7 @@ export type ErrorList = Readonly<Record<string, { readonly prototype: object }>>
 /** Options of `defineQueue`, `Queue.worker` and `checkHandler` for handlers with steps. */
 export interface ReplayOptions {
   /**
-   * With `exact`, time never decides the path of a replay, and the first run gets what a replay
+   * With `exact`, a replay waits for its stored steps, and the first run gets what a replay
    * gets. A job keeps the mode of its first step. Needs `klamm.version` 7.
    */
   readonly replay?: 'exact' | undefined
