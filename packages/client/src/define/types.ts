@@ -56,7 +56,10 @@ export interface JobSchemas {
   readonly revalidate?: boolean | undefined
   /** Adds to the `removedSteps` of the queue, for this job only. */
   readonly removedSteps?: ReplayOptions['removedSteps']
-  /** Adds to the `addedSteps` of the queue, for this job only. */
+  /**
+   * Adds to the `addedSteps` of the queue, for this job only.
+   * @deprecated Use `step.patched`.
+   */
   readonly addedSteps?: ReplayOptions['addedSteps']
 }
 

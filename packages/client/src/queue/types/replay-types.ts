@@ -17,8 +17,8 @@ export interface ReplayOptions {
   readonly removedSteps?: readonly (string | RegExp)[] | undefined
   /**
    * The steps that the handler now calls before those that unfinished exact jobs have stored. Such
-   * a job runs them in its next replay. One that is being undone gets `undefined` instead. Prefer
-   * `step.patched`, which leaves the past of a job as it was.
+   * a job runs them in its next replay. One that is being undone gets `undefined` instead.
+   * @deprecated Use `step.patched`, which leaves the past of a job as it was.
    */
   readonly addedSteps?: readonly (string | RegExp)[] | undefined
   /** The classes that the error of a step keeps in an exact job, for `instanceof`. */

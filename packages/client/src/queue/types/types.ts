@@ -62,6 +62,7 @@ export interface QueueSettings {
   /**
    * Enables the job option `priority` in a queue that is not a job store, and for clients before
    * 0.3.0. Cannot be turned off again, or combined with `ordered`. Default: false.
+   * @deprecated Call `Queue.upgrade`. In a job store, a job's `priority` needs no setting.
    */
   readonly priorities: boolean
   /**
@@ -364,6 +365,7 @@ export interface WorkerOptions {
   /**
    * For jobs without exact replay: after the undos, even the call of a finished step rejects, so
    * that the handler's `finally` blocks always run, and its `catch` blocks too. Default: false.
+   * @deprecated Use `step.onRunEnd` in place of `finally`.
    */
   readonly rejectAfterUndo?: boolean | undefined
   /**
