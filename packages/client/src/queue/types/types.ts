@@ -276,8 +276,9 @@ interface JobFields {
 type FurtherJob<Output> = {
   readonly queueName: string
   /**
-   * Whether the job gets no retry if its handler throws now. It turns false when a step succeeds or
-   * a wait starts, which gives the job its attempts again. It needs a job store.
+   * Whether the job has no attempts left after this one. A step that succeeds or a wait that starts
+   * restores them, so it turns false, except with `attempts: 1`. An `UnrecoverableError` or a step
+   * that stays failed can end the job although the handler saw false. It needs a job store.
    */
   readonly isLastAttempt: boolean
   /**
