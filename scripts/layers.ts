@@ -61,6 +61,7 @@ const pureModules = [
   '@klamm/protocol/batch-header',
   '@klamm/protocol/bullmq',
   '@klamm/protocol/jobs',
+  '@klamm/protocol/levels',
   '@klamm/protocol/job-errors',
   '@klamm/protocol/job-erasure',
   '@klamm/protocol/job-holds',

@@ -2,6 +2,7 @@
 // It is not an entry point of the built packages.
 
 export { apiNameOf } from '@klamm/protocol'
+export { newestLevel } from '@klamm/protocol/levels'
 export { parseSubscriptionQueue } from '@klamm/protocol/subscriptions'
 export { Admin } from './admin/admin.ts'
 export { describeFeatures } from './admin/features.ts'
@@ -22,7 +23,6 @@ export { fromStored, toStored } from './define/stored-values.ts'
 export { diagnostics, type ProcessEvent } from './diagnostics.ts'
 export type { TopicInfo } from './metadata/topic-info.ts'
 export { pause } from './network/retry.ts'
-export { newestLevel } from './queue/common/cluster-level.ts'
 export { definedOf, linkOf, linkVersion, optionsFor, runLink } from './queue/common/definitions.ts'
 export { readPage, requestLeader } from './queue/common/log-reader.ts'
 export { checkNames } from './queue/common/options.ts'

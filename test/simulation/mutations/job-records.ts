@@ -22,7 +22,10 @@ export const jobRecordMutations: readonly Mutation[] = [
   bug('JOB-45', 'record-stays', 'a job stays in the partition that its producer has chosen', () =>
     method(StoreLeader.prototype, 'change', original => {
       return function (this: StoreLeader, work) {
-        this.store.rules = { ...this.store.rules, hasAdmissionLevel: false }
+        this.store.rules = {
+          ...this.store.rules,
+          has: { ...this.store.rules.has, admission: false },
+        }
         return original.call(this, work) as never
       }
     }),

@@ -166,7 +166,7 @@ export const jobStoreMutations: readonly Mutation[] = [
     'retry-is-not-reported',
     'a job does not wait for a dependency that is retried',
     beforeWork(store => {
-      store.rules = { ...store.rules, reportsRetries: false }
+      store.rules = { ...store.rules, has: { ...store.rules.has, dependencyRetries: false } }
     }),
   ),
   bug('JOB-7', 'ends-share-a-number', 'the end of a step does not get the next number', () =>
@@ -242,7 +242,10 @@ export const jobStoreMutations: readonly Mutation[] = [
     'stale-count-is-trusted',
     'a job stays where a client with an old partition count has sent it',
     beforeWork(store => {
-      store.rules = { ...store.rules, hasNamesLevel: false, hasAdmissionLevel: false }
+      store.rules = {
+        ...store.rules,
+        has: { ...store.rules.has, routing: false, admission: false },
+      }
     }),
   ),
   upgradeBug('revives-jobs', 'the jobs that finished behind an unfinished one run again', () =>

@@ -243,7 +243,10 @@ test(
       work,
     ) {
       leaders.add(this)
-      this.store.rules = { ...this.store.rules, keepsStatistics }
+      this.store.rules = {
+        ...this.store.rules,
+        has: { ...this.store.rules.has, jobStatistics: keepsStatistics },
+      }
       return change.call(this, work)
     })
     const slow = await sceneOf(kafka, world, 'slow', {})
@@ -254,7 +257,11 @@ test(
     await world.clock.sleep(7 * minute)
     expect((await slow.queue.getSummary()).stuck).toBeUndefined()
     keepsStatistics = true
-    for (const leader of leaders) leader.setRules({ ...leader.store.rules, keepsStatistics })
+    for (const leader of leaders)
+      leader.setRules({
+        ...leader.store.rules,
+        has: { ...leader.store.rules.has, jobStatistics: keepsStatistics },
+      })
     await world.clock.sleep(6 * minute)
     expect((await idle.queue.getSummary()).stuck).toEqual({ reason: 'unclaimed', jobs: 3 })
   }),

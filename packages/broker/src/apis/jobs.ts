@@ -26,6 +26,7 @@ import {
   jobLimits,
   type StepWait,
 } from '@klamm/protocol/jobs'
+import { levels } from '@klamm/protocol/levels'
 import { queueNameOf } from '@klamm/protocol/queue-name'
 import { sourceTopicOf } from '@klamm/protocol/subscriptions'
 import { topicValue } from '../config/effective.ts'
@@ -51,7 +52,7 @@ import { partitionOfKey } from '../jobs/state/placement.ts'
 import type { Store } from '../jobs/state/store.ts'
 import type { Leading, StoreReplica } from '../jobs/store-replica.ts'
 import { brokerLayers } from '../metadata/index.ts'
-import { keyStateLevel, klammVersion } from '../metadata/records/features.ts'
+import { klammVersion } from '../metadata/records/features.ts'
 import { handler, type RequestContext } from '../request/handler.ts'
 import { jobChanges } from '../security/audit/job-changes.ts'
 import {
@@ -412,8 +413,8 @@ function enqueuedRefusal(
   access: RequestContext['access'],
   jobs: readonly EnqueuedJob[],
 ): JobRefusal | undefined {
-  if (image.featureLevel(klammVersion) < keyStateLevel) {
-    const message = `enqueue needs ${klammVersion} ${keyStateLevel}; run klamm cluster upgrade`
+  if (image.featureLevel(klammVersion) < levels.state) {
+    const message = `enqueue needs ${klammVersion} ${levels.state}; run klamm cluster upgrade`
     return { refused: 'INVALID_REQUEST', message }
   }
   const layers = brokerLayers(image, brokerId, staticConfigs)

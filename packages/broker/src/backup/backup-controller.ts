@@ -10,8 +10,9 @@ import {
   TaskScope,
 } from '@klamm/base/env'
 import { KafkaError } from '@klamm/protocol'
+import { levels } from '@klamm/protocol/levels'
 import type { MetadataImage, MetadataRecord } from '../metadata/index.ts'
-import { backupLevel, klammVersion } from '../metadata/records/features.ts'
+import { klammVersion } from '../metadata/records/features.ts'
 import { ensureClaim, foreignPrefix, readClaim } from './claim.ts'
 import { collect, takenOver } from './collector.ts'
 import { historyOf, writerStateOf } from './core/history-record.ts'
@@ -292,8 +293,8 @@ export class BackupController implements AsyncDisposable {
   async #open(term: Term, signal: AbortSignal): Promise<Rounds> {
     const { clusterId, store, random, image, settings, log, lease } = this.#options
     if (image().cluster.brokers.size === 0) throw new RoundFailed('the cluster is starting')
-    if (image().featureLevel(klammVersion) < backupLevel) {
-      throw new RoundFailed(`a backup needs ${klammVersion} ${backupLevel}: finish the upgrade`)
+    if (image().featureLevel(klammVersion) < levels.backup) {
+      throw new RoundFailed(`a backup needs ${klammVersion} ${levels.backup}: finish the upgrade`)
     }
     const { storeId } = await ensureClaim(store, { clusterId, storeId: uuidFrom(random) }, signal)
     const history = new History(store, historyOf(image()))

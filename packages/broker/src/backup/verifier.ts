@@ -4,8 +4,9 @@
 
 import type { Random } from '@klamm/base'
 import { type Clock, type Logger, LogThrottle, ObjectStoreError, TaskScope } from '@klamm/base/env'
+import { levels } from '@klamm/protocol/levels'
 import type { MetadataImage } from '../metadata/index.ts'
-import { backupRepairLevel, klammVersion } from '../metadata/records/features.ts'
+import { klammVersion } from '../metadata/records/features.ts'
 import { mayMark } from './core/damage.ts'
 import { defectsText } from './core/defects.ts'
 import { RoundFailed, type Verdict } from './core/messages.ts'
@@ -164,7 +165,7 @@ export class Verifier implements AsyncDisposable {
     const found = (problem: string): void => {
       const { verifiedMs } = manifests.verification
       const mayRepair = mayMark(image())
-      const remedy = mayRepair ? '' : `; a repair needs ${klammVersion} ${backupRepairLevel}`
+      const remedy = mayRepair ? '' : `; a repair needs ${klammVersion} ${levels.backupRepair}`
       manifests.verification = { verifiedMs, damage: problem + remedy }
       manifests.doubtsClaim = true
       isClean = false

@@ -3,8 +3,9 @@
 
 import { type Random, uuidFrom } from '@klamm/base'
 import type { Clock, Logger } from '@klamm/base/env'
+import { levels } from '@klamm/protocol/levels'
 import type { MetadataImage, MetadataRecord } from '../metadata/index.ts'
-import { backupWriterLevel, klammVersion } from '../metadata/records/features.ts'
+import { klammVersion } from '../metadata/records/features.ts'
 import { type WriterState, writerRecord, writerStateOf } from './core/history-record.ts'
 import { RoundFailed } from './core/messages.ts'
 import { type ManifestName, manifestText, writerFolder } from './core/names.ts'
@@ -180,7 +181,7 @@ export class WriterClaim {
   async #afterCorrupt(number: number, signal: AbortSignal): Promise<WriterEntry> {
     const { history, image, log } = this.#options
     const names = await history.manifests(signal)
-    const mayJump = image().featureLevel(klammVersion) >= backupWriterLevel
+    const mayJump = image().featureLevel(klammVersion) >= levels.backupWriter
     const isOwn = wroteLast(await this.#disks(), mayJump ? this.#term : undefined, names.at(-1))
     if (!isOwn || this.#state.isCopy || this.#isContinued(names)) {
       throw new RoundFailed(
@@ -282,7 +283,7 @@ export class WriterClaim {
       return this.#take({ ...next, startsOverAt: undefined }, undefined, signal)
     // An earlier release could not go on after a jump.
     const jumps =
-      next.startsOverAt !== undefined || image().featureLevel(klammVersion) >= backupWriterLevel
+      next.startsOverAt !== undefined || image().featureLevel(klammVersion) >= levels.backupWriter
     await this.#take(
       next,
       jumps ? Math.max(entry.writer.term, newest?.term ?? 0) : undefined,

@@ -67,7 +67,6 @@ export {
   clusterResource,
 } from './records/acl.ts'
 export {
-  clockSkewLevel,
   consumerGroupsEnabled,
   deadLettersEnabled,
   klammVersion,

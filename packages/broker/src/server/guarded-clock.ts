@@ -4,8 +4,8 @@
 
 import type { Clock, Env, Logger, Timer } from '@klamm/base/env'
 import { clockProblem } from '@klamm/protocol/cluster-health'
+import { levels } from '@klamm/protocol/levels'
 import {
-  clockSkewLevel,
   klammVersion,
   type MetadataImage,
   maxClockSkewMs,
@@ -97,7 +97,7 @@ export class GuardedClock implements Clock {
     const { brokerId, log } = this.#options
     const own = storedClockSkews(after).find(each => each.brokerId === brokerId)
     this.#canBeOutvoted =
-      after.cluster.brokers.size >= 3 && after.featureLevel(klammVersion) >= clockSkewLevel
+      after.cluster.brokers.size >= 3 && after.featureLevel(klammVersion) >= levels.clockSkew
     // A clock that was behind has been set right, and the broker may lead again at once.
     if (this.#isOutvoted && own === undefined) this.#offsetMs = Number.POSITIVE_INFINITY
     this.#isOutvoted = own?.isOutvoted === true

@@ -1,10 +1,10 @@
 // What a definition would change in a queue's settings and schedulers, if its worker started now.
 
 import type { DescribedScheduler, SchedulerDefinition } from '@klamm/protocol/jobs'
+import { levels } from '@klamm/protocol/levels'
 import type { QueueCode } from '../define/deploy-link.ts'
 import { storedText } from '../define/stored-values.ts'
 import { schedulerDefinitionOf } from '../queue/adding/schedulers.ts'
-import { levels } from '../queue/common/cluster-level.ts'
 import { asError } from '../queue/common/thrown.ts'
 import { type Problems, withoutConflicts } from '../queue/setup/conflicts.ts'
 import { declare, isSame, wantedValue } from '../queue/setup/core/settings-rule.ts'

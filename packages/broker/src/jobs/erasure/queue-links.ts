@@ -4,8 +4,9 @@
 import { Deadline } from '@klamm/base/env'
 import { KafkaError } from '@klamm/protocol'
 import { erasureStepMs, type QueueLinks } from '@klamm/protocol/job-erasure'
+import { levels } from '@klamm/protocol/levels'
 import { sourceTopicOf } from '@klamm/protocol/subscriptions'
-import { erasureRecordsLevel, klammVersion } from '../../metadata/records/features.ts'
+import { klammVersion } from '../../metadata/records/features.ts'
 import { askStore, isUnanswered, type LookupServices, type StorePartition } from './ask-store.ts'
 import { isStore } from './queue-topics.ts'
 
@@ -32,7 +33,7 @@ export async function linksOf(
     new Set<string>(),
   ]
   const pending: QueueLinks['pending'][number][] = []
-  const mayBeOld = image.featureLevel(klammVersion) < erasureRecordsLevel
+  const mayBeOld = image.featureLevel(klammVersion) < levels.erasureRecords
   let isSubscription = false
   using deadline = new Deadline(services.clock, erasureStepMs, 'finding linked queues', signal)
   const ask = async (store: StorePartition): Promise<void> => {

@@ -12,8 +12,9 @@ import {
   textHeader,
 } from '@klamm/protocol'
 import { addedHeader, jobLimits } from '@klamm/protocol/jobs'
+import { levels } from '@klamm/protocol/levels'
 import { isTrue, nameOf } from '../../config/topic-config.ts'
-import { klammVersion, storeOwnsIdsLevel } from '../../metadata/records/features.ts'
+import { klammVersion } from '../../metadata/records/features.ts'
 import type { Partition } from '../../partition/partition.ts'
 import type { KeyUse } from '../../schedule/core/batch-admission.ts'
 import type { Place, StoreFeed } from '../../schedule/inbox.ts'
@@ -65,7 +66,7 @@ export class InboxFeed implements StoreFeed {
   }
 
   get ownsWindows(): boolean {
-    return this.#services.image().featureLevel(klammVersion) >= storeOwnsIdsLevel
+    return this.#services.image().featureLevel(klammVersion) >= levels.storeOwnsIds
   }
 
   async usesOf(keys: readonly Uint8Array[], signal: AbortSignal): Promise<KeyUse[]> {
@@ -176,7 +177,7 @@ export class InboxFeed implements StoreFeed {
     const queue = {
       isOrdered: isTrue(group.get('klamm.ordered')),
       hasState: isTrue(group.get('klamm.state')),
-      hasAdmissionLevel: true,
+      has: { admission: true },
     }
     return producedJobOf(this.#partition, { ...record, key, headers }, queue)
   }

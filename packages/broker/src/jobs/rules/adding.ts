@@ -52,7 +52,7 @@ export function levelRefusal(
   store: Store,
   job: Pick<NewJob, 'rules' | 'debounce'>,
 ): JobRefusal | undefined {
-  if (store.rules.hasVersionsLevel || (job.rules?.version ?? job.debounce) === undefined)
+  if (store.rules.has.versions || (job.rules?.version ?? job.debounce) === undefined)
     return undefined
   const message = `${job.debounce ? 'debounce' : 'a version'} needs klamm.version 5; run klamm cluster upgrade`
   return { refused: 'INVALID_REQUEST', message }

@@ -100,9 +100,9 @@ function applyRecord(store: Store, job: Job, record: ProducedRecordFields): void
 
 /** Returns true if the job has to go to another partition, or to wait for a check of ids. */
 function postIfUnplaced(store: Store, arrival: Arrival): boolean {
-  const { partitionCount, hasAdmissionLevel } = store.rules
+  const { partitionCount, has } = store.rules
   // During an upgrade, no partition takes messages.
-  if (partitionCount === 1 || !hasAdmissionLevel || store.meta.upgrade !== undefined) return false
+  if (partitionCount === 1 || !has.admission || store.meta.upgrade !== undefined) return false
   const { id, dedup, rules } = arrival.job
   const name = rules?.group ?? (dedup === undefined ? undefined : id)
   if (name === undefined) return false

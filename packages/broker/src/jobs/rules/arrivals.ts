@@ -26,8 +26,8 @@ export function addProduced(store: Store, source: string, given: ProducedJob): v
 
 /** Brokers before 0.5.0 know only this message, and `admit` moves no job while they may lead. */
 function passOnBelowLevel(store: Store, produced: ProducedJob): boolean {
-  const { hasAdmissionLevel, hasState, partitionCount } = store.rules
-  if (hasAdmissionLevel && store.meta.upgrade === undefined) return false
+  const { has, hasState, partitionCount } = store.rules
+  if (has.admission && store.meta.upgrade === undefined) return false
   const isMisplaced = (produced.partitions ?? partitionCount) < partitionCount
   const other = isMisplaced || hasState ? otherPartitionOf(store, produced.job.rules) : undefined
   if (other === undefined) return false

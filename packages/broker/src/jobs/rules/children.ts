@@ -86,7 +86,7 @@ function stepEndOf(store: Store, job: Job, end: Ending): Partial<StepRow> {
     return { error: end.error ?? 'the job was cancelled', thrown }
   }
   if (end.error !== undefined) return { error: end.error }
-  if (store.rules.hasUndoLevel) return { value: end.result, isUncounted: true }
+  if (store.rules.has.undo) return { value: end.result, isUncounted: true }
   const refusal = limitRefusal(job, 0, end.result?.length ?? 0)
   return refusal === undefined ? { value: end.result } : { error: refusal.message }
 }
@@ -95,7 +95,7 @@ export function cancelWithChildren(
   store: Store,
   given: JobOperations['cancel'][0],
 ): JobState | null | JobRefusal {
-  if (!store.rules.hasUndoLevel) {
+  if (!store.rules.has.undo) {
     return { refused: 'INVALID_REQUEST', message: 'cancelling children needs klamm.version 6' }
   }
   for (const job of jobsWith(store, given.id)) cancelChildren(store, job)

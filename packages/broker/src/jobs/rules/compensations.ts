@@ -22,7 +22,7 @@ export function compensationIn(
 
 export function compensationOf(store: Store, job: Job): Compensation | undefined {
   const noted = job.extras?.compensated
-  if (noted !== undefined || job.state !== 'dead' || !store.rules.hasUndoLevel)
+  if (noted !== undefined || job.state !== 'dead' || !store.rules.has.undo)
     return noted || undefined
   // It has died below this level, where a failed `step.run` has lost its number and `isFinal`.
   const steps = stepRowsOf(store, job)

@@ -139,7 +139,7 @@ function replacedBy(
     ? { ids: changes.map(([id]) => id) }
     : (stored?.replaced ?? {})
   const ids = all.filter(id => !added.includes(id))
-  return ids.length > 0 && rules.hasDeploysLevel ? { ids, at } : undefined
+  return ids.length > 0 && rules.has.deploys ? { ids, at } : undefined
 }
 
 /** Undefined if there is nothing to warn of. */

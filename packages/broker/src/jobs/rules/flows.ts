@@ -48,9 +48,7 @@ function flowRefusal(store: Store, nodes: readonly FlowNode[]): JobRefusal | und
     const name = `${node.topic} ${job.id}`
     if (ids.has(name)) return invalid(`the flow has two jobs with the id ${quoted(job.id)}`)
     const isChosen = job.dedup !== undefined
-    if (
-      isChosen ? !store.rules.hasAdmissionLevel : isLocal(store, node) && findJob(store, job.id)
-    ) {
+    if (isChosen ? !store.rules.has.admission : isLocal(store, node) && findJob(store, job.id)) {
       return invalid(`job ${quoted(ref)} of the flow must have a new id and no deduplication`)
     }
     if (job.debounce !== undefined && dependsOn.length > 0) {

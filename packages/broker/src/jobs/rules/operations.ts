@@ -114,7 +114,8 @@ const appliers: {
     }
     store.rows.charge(ids.length * readCost)
     for (const id of ids) deleteFact(store, 'intent', id)
-    const isUsed = (id: string) => store.rules.ownsIds && latestInQueue(store, id) !== undefined
+    const isUsed = (id: string) =>
+      store.rules.has.storeOwnsIds && latestInQueue(store, id) !== undefined
     return ids.map(id => isReserved(store, id, false) || (isUsed(id) ? null : false))
   },
   unfinished(store, { ids, orLatest }) {
@@ -212,7 +213,7 @@ const appliers: {
     return job !== undefined && addLogLine(store, job, text)
   },
   write(store, write) {
-    if (!store.rules.numbersSteps) {
+    if (!store.rules.has.numberedSteps) {
       return { refused: 'INVALID_REQUEST', message: 'job output needs klamm.version 5' }
     }
     const job = claimedJob(store, write.claim)
@@ -253,7 +254,7 @@ const appliers: {
 }
 
 function declarationsRefusal({ rules }: Store): JobRefusal | undefined {
-  if (rules.hasDeclarationsLevel) return undefined
+  if (rules.has.declarations) return undefined
   const message = 'declaring, pausing or running a scheduler needs klamm.version 7'
   return { refused: 'INVALID_REQUEST', message }
 }

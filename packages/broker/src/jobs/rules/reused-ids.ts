@@ -26,12 +26,14 @@ const recentJobs = 16
 /** Call before a job takes an id that earlier ones may have. Returns their waiters. */
 export function makeWayFor(store: Store, id: string, replaces: boolean): Waiters | undefined {
   const jobs =
-    replaces && store.rules.ownsIds ? jobsToReplace(store, id) : unfinishedJobs(store, id, 1)
+    replaces && store.rules.has.storeOwnsIds
+      ? jobsToReplace(store, id)
+      : unfinishedJobs(store, id, 1)
   let waiters: Waiters | undefined
   for (const [i, job] of jobs.entries()) {
     // Deleting a job can change others of its key.
     const earlier = i === 0 ? job : listedJob(store, job.number)
-    if (!store.rules.hasNamesLevel) {
+    if (!store.rules.has.routing) {
       if (replaces && earlier.state === 'delayed' && !earlier.hasRecord)
         deleteJob(store, earlier, true)
     } else if (replaces && isReplaceable(earlier)) waiters = deleteReplaced(store, earlier, waiters)
@@ -69,7 +71,7 @@ export function replaceUpTo(store: Store, id: string, number: number, at?: numbe
   if (isUnfinished && at !== undefined && replaceOvertaken(store, id, at)) return true
   yieldId(store, id, number)
   replaceJob(store, id, number)
-  for (const earlier of store.rules.ownsIds ? jobsToReplace(store, id) : []) {
+  for (const earlier of store.rules.has.storeOwnsIds ? jobsToReplace(store, id) : []) {
     if (earlier.number < number) replaceJob(store, id, earlier.number)
   }
   return true
@@ -104,7 +106,7 @@ function yieldIfBefore(store: Store, id: string, at: number): void {
 /** For a job whose sender cannot replace others, for example because it might not commit. */
 export function replaceElsewhere(store: Store, given: NewJob): void {
   const at = Math.min(addedAtOf(store, given), store.nowMs)
-  if (store.rules.hasNamesLevel) postToOtherPartitions(store, { kind: 'replace', id: given.id, at })
+  if (store.rules.has.routing) postToOtherPartitions(store, { kind: 'replace', id: given.id, at })
 }
 
 /** True if the job here was meant to replace the one from this time, and now does. */

@@ -127,7 +127,7 @@ export function repeatSteps(
   const isRepeated = ({ order, error, child, isFinal }: StepRow): boolean =>
     named.has(order) && error !== undefined && (isLast || (child === undefined && !isFinal))
   const steps = stepRowsOf(store, job)
-  if (isLast && store.rules.hasUndoLevel) {
+  if (isLast && store.rules.has.undo) {
     extrasOf(job).compensated = compensationIn(steps, steps.filter(isRepeated)) ?? false
   }
   const first = Math.min(...steps.filter(isRepeated).map(({ order = 0 }) => order))

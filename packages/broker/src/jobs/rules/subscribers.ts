@@ -56,7 +56,7 @@ export function subscribersOf(store: Store): Subscribers {
   return {
     current,
     unnamed: current.findLast(each => each.unnamed)?.unnamed ?? '',
-    everHandled: store.rules.hasDeploysLevel ? everHandledNames(store, builds) : undefined,
+    everHandled: store.rules.has.deploys ? everHandledNames(store, builds) : undefined,
     lost: endedWithin(lostMs).filter(({ hasClosed }) => !hasClosed),
     former: endedWithin(subscriptionNoticeMs),
     hasWorker: builds.some(({ build }) => connected.has(build)),
@@ -107,7 +107,7 @@ export function addBuild(store: Store, handlers: EventHandlers): void {
   const builds = before.filter(each => each.build !== build)
   builds.splice(place < 0 ? builds.length : place, 0, { sequence, ...handlers })
   const oldest = builds.findIndex(({ endedAt }) => endedAt !== undefined)
-  if (builds.length > maxBuilds && store.rules.hasDeploysLevel) saveEverHandled(store, builds)
+  if (builds.length > maxBuilds && store.rules.has.deploys) saveEverHandled(store, builds)
   if (builds.length > maxBuilds) builds.splice(Math.max(0, oldest), 1)
   saveBuilds(store, builds)
 }

@@ -60,11 +60,11 @@ export function subscribe(
 ): boolean | JobRefusal {
   const { meta, rules } = store
   const { known, skips, deliversLate, deadHoldsKey } = handlers
-  if (!rules.hasDeploysLevel && (known ?? skips ?? deliversLate ?? deadHoldsKey) !== undefined)
+  if (!rules.has.deploys && (known ?? skips ?? deliversLate ?? deadHoldsKey) !== undefined)
     return invalid('this declaration needs klamm.version 8')
   let own = meta.subscription
   if (own === undefined) {
-    if (!rules.hasSubscriptionsLevel) return invalid('a subscription needs klamm.version 7')
+    if (!rules.has.subscriptions) return invalid('a subscription needs klamm.version 7')
     if (meta.totals.added > 0)
       return invalid('it is in use as an ordinary queue; give the subscription another name')
     if (from === undefined) return false
@@ -163,7 +163,7 @@ export function addEvents(store: Store, own: Subscription, entries: readonly Top
       continue
     }
     if (omission === undefined) addEventJob(store, partition, event, verdict)
-    else if (omission === 'pass' || !store.rules.hasDeploysLevel) {
+    else if (omission === 'pass' || !store.rules.has.deploys) {
       const at = subscribers.former.findLast(handles(name))?.endedAt
       if (at !== undefined) countSkipped(own, at, Math.max(0, event.timestamp), omission === 'pass')
     }

@@ -38,7 +38,7 @@ export function registerUndo(
   given: JobOperations['registerUndo'][0],
 ): boolean | JobRefusal {
   const { name } = given
-  if (!store.rules.hasUndoLevel) {
+  if (!store.rules.has.undo) {
     return { refused: 'INVALID_REQUEST', message: 'the undo of a step needs klamm.version 6' }
   }
   if (isUndoing(job)) return false

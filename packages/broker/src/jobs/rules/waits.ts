@@ -330,7 +330,7 @@ function startWait(store: Store, job: Job, wait: StepWait, version = 0): StepRow
 function invoke(store: Store, job: Job, wait: StepWait & { kind: 'invoke' }): Partial<StepRow> {
   const { name, topic, partition, job: given } = wait
   const parent = { ...store.address, id: job.id, number: job.number, step: name }
-  if (given.dedup !== undefined && store.rules.recordsRelatedJobs)
+  if (given.dedup !== undefined && store.rules.has.erasureRecords)
     extrasOf(job).invokesChosenIds = true
   const { child, completed } = readFormerChild(store, job, name) ?? {}
   if (child !== undefined) deleteFormerChild(store, job, name)

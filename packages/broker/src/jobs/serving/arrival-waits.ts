@@ -26,8 +26,8 @@ export class ArrivalWaits implements LeaderPart {
    */
   whenAdmitted(where: 'here' | 'anywhere'): Promise<void> | undefined {
     const { store, partition, hasNews } = this.#leader
-    const { partitionCount, hasAdmissionLevel } = store.rules
-    if (partitionCount === 1 || !hasAdmissionLevel) return undefined
+    const { partitionCount, has } = store.rules
+    if (partitionCount === 1 || !has.admission) return undefined
     if (!hasNews && store.meta.outbox === 0) return undefined
     if (this.#overdue !== undefined && !this.#holds(this.#overdue)) return undefined
     this.#overdue = undefined

@@ -84,7 +84,8 @@ export class ClaimRequests implements LeaderPart {
       throw new KafkaError('GROUP_MAX_SIZE_REACHED', message)
     }
     const worker = leader.view(() => this.#renew(request, signal))
-    const { lockMs, numbersSteps, hasState } = leader.store.rules
+    const { lockMs, has, hasState } = leader.store.rules
+    const numbersSteps = has.numberedSteps
     if (worker === undefined) throw new KafkaError('REQUEST_TIMED_OUT', 'the request was overtaken')
     const writeError = leader.writeError()
     if (writeError && (request.outcomes.length > 0 || request.leaves === true)) throw writeError

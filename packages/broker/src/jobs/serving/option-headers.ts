@@ -69,7 +69,7 @@ function isText(headers: readonly RecordHeader[], name: string): boolean {
   return bytes === undefined || isUtf8(bytes)
 }
 
-/** What a cluster below `admissionLevel` reads. */
+/** What a cluster below `levels.admission` reads. */
 export function olderOptionsIn(headers: readonly RecordHeader[], isRouted: boolean): HeaderOptions {
   const named = headerText(headers, jobHeaders.priority)
   const advice = 'it needs klamm.version 6; run klamm cluster upgrade'

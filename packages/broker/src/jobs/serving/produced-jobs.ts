@@ -34,8 +34,9 @@ export interface ProducedRecord {
   readonly problem?: string
 }
 
-type KeyRules = Pick<StoreRules, 'isOrdered' | 'hasState'> &
-  Partial<Pick<StoreRules, 'hasAdmissionLevel'>>
+type KeyRules = Pick<StoreRules, 'isOrdered' | 'hasState'> & {
+  readonly has?: Pick<StoreRules['has'], 'admission'>
+}
 
 const interpreted: ReadonlySet<string> = new Set([
   jobHeaders.id,
@@ -65,7 +66,7 @@ export function producedJobOf(
   const givenId = headerText(headers, jobHeaders.id)
   const isIdValid = givenId !== undefined && givenId !== '' && givenId.length <= maxJobIdBytes
   const partitions = headerInteger(headers, jobHeaders.partitions) || undefined
-  const options = queue.hasAdmissionLevel
+  const options = queue.has?.admission
     ? optionsIn(headers, isIdValid, queue.isOrdered)
     : olderOptionsIn(headers, partitions !== undefined)
   const key = options.key === undefined ? record.key : Buffer.from(options.key)

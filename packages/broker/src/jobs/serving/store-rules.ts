@@ -3,6 +3,7 @@
 import { declaredConfig, parseSettingsHead, replacedSettings } from '@klamm/protocol/declarations'
 import type { JobRate, SchedulerDefinition } from '@klamm/protocol/jobs'
 import { defaultDeadLetterRetentionMs } from '@klamm/protocol/jobs'
+import { featuresAt } from '@klamm/protocol/levels'
 import { sourceTopicOf } from '@klamm/protocol/subscriptions'
 import { type BrokerLayers, topicValue } from '../../config/effective.ts'
 import { groupConfigs } from '../../config/group-configs.ts'
@@ -11,28 +12,7 @@ import { hasDefaultRetention, isTrue, numberOf } from '../../config/topic-config
 import { type TickAfter, ticksOf } from '../../cron/cron.ts'
 import { cloneIdOf } from '../../metadata/image/cloned.ts'
 import type { MetadataImage } from '../../metadata/index.ts'
-import {
-  admissionLevel,
-  deadEventsLevel,
-  declarationsLevel,
-  declinedJobsLevel,
-  dependencyRetriesLevel,
-  deploysLevel,
-  erasureRecordsLevel,
-  jobMovesLevel,
-  jobNamesLevel,
-  jobStatisticsLevel,
-  jobVersionsLevel,
-  klammVersion,
-  numberedStepsLevel,
-  payloadReferencesLevel,
-  replayLevel,
-  storeOwnsIdsLevel,
-  subscriptionsLevel,
-  undoLevel,
-  validationsLevel,
-  voidOutputLevel,
-} from '../../metadata/records/features.ts'
+import { klammVersion } from '../../metadata/records/features.ts'
 import type { Partition } from '../../partition/partition.ts'
 import { never } from '../state/job.ts'
 import type { SourceTopic, StoreRules } from '../state/store.ts'
@@ -89,28 +69,10 @@ export function storeRules(
     retention: { ms: config.retentionMs, bytes: config.retentionBytes },
     partitionCount: count,
     cloneId: cloneIdOf(image, topicId),
-    reportsRetries: image.featureLevel(klammVersion) >= dependencyRetriesLevel,
-    reportsDead: image.featureLevel(klammVersion) >= deadEventsLevel,
-    numbersSteps: image.featureLevel(klammVersion) >= numberedStepsLevel,
-    hasNamesLevel: image.featureLevel(klammVersion) >= jobNamesLevel,
-    hasVersionsLevel: image.featureLevel(klammVersion) >= jobVersionsLevel,
-    keepsValidations: image.featureLevel(klammVersion) >= validationsLevel,
-    hasReplayLevel: image.featureLevel(klammVersion) >= replayLevel,
-    hasUndoLevel: image.featureLevel(klammVersion) >= undoLevel,
-    hasDeclarationsLevel: image.featureLevel(klammVersion) >= declarationsLevel,
-    hasDeploysLevel: image.featureLevel(klammVersion) >= deploysLevel,
+    has: featuresAt(image.featureLevel(klammVersion)),
     settingsRevision: declared?.revision ?? 0,
     replacedSettings: replacedSettings(declared),
-    hasAdmissionLevel: image.featureLevel(klammVersion) >= admissionLevel,
-    ownsIds: image.featureLevel(klammVersion) >= storeOwnsIdsLevel,
-    tracksVoidOutput: image.featureLevel(klammVersion) >= voidOutputLevel,
-    referencesPayloads: image.featureLevel(klammVersion) >= payloadReferencesLevel,
-    declinesJobs: image.featureLevel(klammVersion) >= declinedJobsLevel,
-    recordsRelatedJobs: image.featureLevel(klammVersion) >= erasureRecordsLevel,
-    hasSubscriptionsLevel: image.featureLevel(klammVersion) >= subscriptionsLevel,
     source: partitionIndex === 0 ? sourceOf(image, topicName) : undefined,
-    notesMoves: image.featureLevel(klammVersion) >= jobMovesLevel,
-    keepsStatistics: image.featureLevel(klammVersion) >= jobStatisticsLevel,
   }
 }
 

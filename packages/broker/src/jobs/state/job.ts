@@ -32,7 +32,7 @@ export interface Output {
   /** The last claim that has written, and whether that has ended by suspending the job. */
   start: number
   isSuspended?: boolean | undefined
-  /** From `voidOutputLevel` on. */
+  /** From `levels.voidOutput` on. */
   spans?: OutputSpans
 }
 

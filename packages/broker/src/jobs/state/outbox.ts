@@ -55,7 +55,7 @@ export type Message =
   | { readonly kind: 'arrival'; readonly arrival: Arrival }
   /** The job of a step or a flow was a duplicate of the job `id` in the target. */
   | { readonly kind: 'waiter'; readonly id: string; readonly links: Links }
-  /** In place of `arrival`, below `admissionLevel`. */
+  /** In place of `arrival`, below `levels.admission`. */
   | { readonly kind: 'produced'; readonly produced: ProducedJob }
   /** A cancellation or a signal that was kept before the target was a partition of the queue. */
   | { readonly kind: 'keptCancel'; readonly id: string; readonly at: number }

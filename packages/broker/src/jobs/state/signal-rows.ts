@@ -8,7 +8,7 @@ import type { Store } from './store.ts'
 
 export interface UnreadSignal {
   readonly name: string
-  /** 0 for a signal that was stored below `replayLevel`, and so before all numbered ones. */
+  /** 0 for a signal that was stored below `levels.replay`, and so before all numbered ones. */
   readonly number: number
   readonly value: string
 }
@@ -39,7 +39,7 @@ export function keepSignal({ rows, rules }: Store, job: Job, name: string, value
   const extras = extrasOf(job)
   const prefix = prefixOf(job, name)
   // A client that repeats a signal may know the level before this leader does.
-  const isNumbered = rules.hasReplayLevel || extras.signals || rows.get(prefix) !== undefined
+  const isNumbered = rules.has.replay || extras.signals || rows.get(prefix) !== undefined
   if (isNumbered) extras.signals = (extras.signals ?? 0) + 1
   charge(job, 1, value.length)
   writeDetail(rows, job, prefix + (extras.signals ? digits(extras.signals) : ''), value)

@@ -89,7 +89,7 @@ export function unlistJob(store: Store, job: Job): void {
 
 /** From now on, only workers with this version or a higher one get the job. The caller saves it. */
 export function raiseVersion(store: Store, job: Job, version = 0): void {
-  if (version <= versionOf(job) || !store.rules.hasVersionsLevel) return
+  if (version <= versionOf(job) || !store.rules.has.versions) return
   if (job.state === 'cancelled') unlistAsSkipped(store, job)
   const isWaiting = job.state === 'waiting'
   if (isWaiting) unlist(store, job)
@@ -259,7 +259,7 @@ function list(store: Store, job: Job): boolean {
 /** See `Extras.leftAt`. */
 function noteMove({ kind, rules, nowMs }: Store, job: Job): void {
   const { state, unlistedFrom: from = state } = job
-  if (from === state || isFinal(state) || !rules.notesMoves) return
+  if (from === state || isFinal(state) || !rules.has.jobMoves) return
   if (from === 'waiting' && state === 'active') return
   // A job of BullMQ can be overdue for hours, because it moves only when a worker asks.
   if (from === 'delayed' && state === 'waiting' && !job.hasRecord && !kind.hasOwnWorkers) return
@@ -354,7 +354,7 @@ function backdate({ rules }: Store, job: Job, at: number): void {
   if (at >= job.at) return
   // Such a job has been due for at least that long.
   const isHandedBack = job.unlistedFrom === 'active' && job.attemptsMade === 0
-  if (job.extras && rules.keepsStatistics && !isHandedBack) job.extras.dueAt ??= job.at
+  if (job.extras && rules.has.jobStatistics && !isHandedBack) job.extras.dueAt ??= job.at
   job.at = at
 }
 

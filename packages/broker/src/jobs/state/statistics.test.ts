@@ -29,7 +29,8 @@ const startMs = 20_000 * day
 function storeOf(keepsStatistics = true): Store {
   const read = (): never => expect.unreachable()
   const rows = new Rows(new PageTree({ read, cache: new PageCache(2 ** 30), utf8 }, undefined))
-  return newStore({ rows, meta: firstMeta(0, 0), rules: { keepsStatistics } } as StoreOptions)
+  const rules = { has: { jobStatistics: keepsStatistics } }
+  return newStore({ rows, meta: firstMeta(0, 0), rules } as StoreOptions)
 }
 
 function add(store: Store, nowMs: number, ...names: string[]): void {

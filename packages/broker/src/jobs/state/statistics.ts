@@ -118,7 +118,7 @@ export function countRun(store: Store, job: Job, isSuccess: boolean): void {
 
 /** Starts the statistics of a store that has had its jobs since before they were kept. */
 export function startStatistics({ rows, rules, meta, kind, statistics, nowMs }: Store): void {
-  if (statistics.open !== undefined || !rules.keepsStatistics) return
+  if (statistics.open !== undefined || !rules.has.jobStatistics) return
   const { waiting, active, delayed } = meta.counts
   const hasJobs = waiting + active > 0 || (kind.hasOwnWorkers && delayed > 0)
   if (hasJobs && rows.get(headKey) === undefined) rows.write(headKey, firstHead(nowMs))
@@ -140,7 +140,7 @@ export function closeStatistics({ statistics }: Store): void {
 
 /** Deletes all figures, and records that they are unknown up to now. */
 export function restartStatistics(store: Store): void {
-  if (!store.rules.keepsStatistics) return
+  if (!store.rules.has.jobStatistics) return
   store.rows.deleteAll(kinds.statistics)
   store.rows.write(headKey, { ...firstHead(store.nowMs), lostAt: store.nowMs })
   store.statistics.counted.clear()
@@ -159,7 +159,7 @@ export function longestRunMs({ names }: StatisticsHead, name: string, nowMs: num
 
 export function readStatistics(store: Store, span: StatisticsSpan): StoreStatistics | null {
   const { rows, rules, nowMs } = store
-  if (!rules.keepsStatistics) return null
+  if (!rules.has.jobStatistics) return null
   const head = readStatisticsHead(store)
   if (head === undefined || isAhead(head, nowMs)) {
     return { lastMs: intervalStart(nowMs, span), lostAt: head && nowMs, names: [] }
@@ -182,7 +182,7 @@ export function readStatistics(store: Store, span: StatisticsSpan): StoreStatist
 
 /** Adds 1 to a cell, or with `ms` a duration. Returns the name under which it has counted. */
 function count(store: Store, name: string, cell: number, ms?: number): Name | undefined {
-  if (!store.rules.keepsStatistics) return undefined
+  if (!store.rules.has.jobStatistics) return undefined
   const open = openAt(store)
   const series = open.byName.get(name) ?? admit(store, open, name)
   series.counted ??= countedOf(store, series.entry.name)

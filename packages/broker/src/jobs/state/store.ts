@@ -11,6 +11,7 @@ import type {
   JobRate,
   SchedulerDefinition,
 } from '@klamm/protocol/jobs'
+import type { Features } from '@klamm/protocol/levels'
 import type { BackoffConfig } from '../../config/share-group-config.ts'
 import type { Failure } from '../../retry/core/failure.ts'
 import type { Rows } from '../table/core/rows.ts'
@@ -53,48 +54,12 @@ export interface StoreRules {
   /** Its `retention.ms` and `retention.bytes`. Here -1 means no limit. */
   readonly retention: { readonly ms: number; readonly bytes: number }
   readonly partitionCount: number
-  /** Whether all brokers know the message `retried`. */
-  readonly reportsRetries: boolean
-  /** See `ClaimJobsResult.numbersSteps`. */
-  readonly numbersSteps: boolean
-  /** Whether the cluster has reached `deadEventsLevel`. */
-  readonly reportsDead?: boolean
-  /** Whether the cluster has reached `jobNamesLevel`. */
-  readonly hasNamesLevel: boolean
-  /** Whether it has reached `jobVersionsLevel`. */
-  readonly hasVersionsLevel: boolean
-  /** Whether it has reached `replayLevel`. */
-  readonly hasReplayLevel?: boolean
-  /** Whether it has reached `validationsLevel`. */
-  readonly keepsValidations?: boolean
-  /** Whether it has reached `admissionLevel`. */
-  readonly hasAdmissionLevel: boolean
-  /** Whether it has reached `storeOwnsIdsLevel`. */
-  readonly ownsIds?: boolean
-  /** Whether the feature level allows undos, and the messages from a job to its children. */
-  readonly hasUndoLevel: boolean
-  /** Whether schedulers may be declared and overridden. */
-  readonly hasDeclarationsLevel: boolean
-  /** Whether the formats of `klamm.version` 8 may be written. */
-  readonly hasDeploysLevel: boolean
+  /** The features of the cluster's `klamm.version`. */
+  readonly has: Features
   /** Of the group config `klamm.declared`; 0 without it. */
   readonly settingsRevision: number
   /** See `Replaced`. */
   readonly replacedSettings: readonly string[]
-  /** Whether it has reached `voidOutputLevel`. */
-  readonly tracksVoidOutput: boolean
-  /** Whether all brokers can read a payload whose row refers to a record. */
-  readonly referencesPayloads: boolean
-  /** Whether every broker that may lead the store counts its jobs. */
-  readonly keepsStatistics: boolean
-  /** Whether jobs get `Extras.declinedBy`. */
-  readonly declinesJobs: boolean
-  /** Whether jobs get `Extras.leftAt`. */
-  readonly notesMoves: boolean
-  /** Whether the cluster has reached `subscriptionsLevel`. */
-  readonly hasSubscriptionsLevel?: boolean
-  /** See `erasureRecordsLevel`. */
-  readonly recordsRelatedJobs?: boolean
   /** The topic that may feed this partition, while it exists. */
   readonly source?: SourceTopic | undefined
 }

@@ -15,7 +15,7 @@ export function keepValidation(
   job: Job,
   { index, value }: JobOperations['keepValidation'][0],
 ): true | JobRefusal {
-  if (!store.rules.keepsValidations) {
+  if (!store.rules.has.validations) {
     return { refused: 'INVALID_REQUEST', message: 'keepValidation needs klamm.version 7' }
   }
   const key = detailKey(job.number, 'validation', digits(job.start) + digits(index))

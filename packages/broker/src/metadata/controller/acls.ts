@@ -1,9 +1,10 @@
 // CreateAcls and DeleteAcls (KIP-140, KIP-290).
 
+import { levels } from '@klamm/protocol/levels'
 import { problemWithHost } from '../acls/hosts.ts'
 import { aclBytes } from '../image/image-bytes.ts'
 import { type Acl, type AclPatternType, anyName, clusterResource } from '../records/acl.ts'
-import { aclsLevel, klammVersion } from '../records/features.ts'
+import { klammVersion } from '../records/features.ts'
 import type { MetadataRecord } from '../records/records.ts'
 import { MetadataRoom } from './metadata-room.ts'
 import { type ControllerState, noError, refused } from './state.ts'
@@ -87,8 +88,8 @@ const covers: { readonly [P in AclPatternType]: (pattern: string, name: string) 
 }
 
 function problemWithLevel(level: number): ItemResult | undefined {
-  if (level >= aclsLevel) return undefined
-  const message = `ACLs require ${klammVersion}=${aclsLevel}: run klamm cluster upgrade.`
+  if (level >= levels.acls) return undefined
+  const message = `ACLs require ${klammVersion}=${levels.acls}: run klamm cluster upgrade.`
   return refused('UNSUPPORTED_VERSION', message)
 }
 

@@ -1,8 +1,9 @@
 // AlterClientQuotas (KIP-546): per-broker quotas for users, client ids and IP addresses.
 
+import { levels } from '@klamm/protocol/levels'
 import { addressOf } from '../../config/addresses.ts'
 import { quotaBytes } from '../image/image-bytes.ts'
-import { clientQuotasLevel, klammVersion } from '../records/features.ts'
+import { klammVersion } from '../records/features.ts'
 import {
   type ClientQuotaRecord,
   type QuotaEntityPart,
@@ -42,8 +43,8 @@ export function alterClientQuotas(
   validateOnly: boolean,
 ): Outcome<readonly ItemResult[]> {
   const { image } = state
-  if (image.featureLevel(klammVersion) < clientQuotasLevel) {
-    const message = `Quotas require ${klammVersion}=${clientQuotasLevel}: run klamm cluster upgrade.`
+  if (image.featureLevel(klammVersion) < levels.clientQuotas) {
+    const message = `Quotas require ${klammVersion}=${levels.clientQuotas}: run klamm cluster upgrade.`
     return { records: [], reply: alterations.map(() => refused('UNSUPPORTED_VERSION', message)) }
   }
   const records: ClientQuotaRecord[] = []

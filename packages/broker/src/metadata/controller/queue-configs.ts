@@ -1,19 +1,12 @@
 // Validates the topic and group configs that set up queues and dead-letter topics. They are checked
 // against each other and against the cluster's feature levels.
 
+import { levels } from '@klamm/protocol/levels'
 import { excerpt, listOf } from '../../config/definition.ts'
 import { brokerValue, topicValue } from '../../config/effective.ts'
 import { isTrue, nameOf } from '../../config/topic-config.ts'
 import { replicaMarks } from '../autopilot/topic-policy.ts'
-import {
-  declarationsLevel,
-  jobStoresLevel,
-  keyStateLevel,
-  klammVersion,
-  queueOriginLevel,
-  queuesLevel,
-  takeoverLevel,
-} from '../records/features.ts'
+import { klammVersion } from '../records/features.ts'
 import { configDefinition } from './config-schema.ts'
 import { type ControllerState, layersOf, refused } from './state.ts'
 import { isInternalTopic, problemWithTopicName } from './topic-names.ts'
@@ -25,10 +18,10 @@ type Values = ReadonlyMap<string, string>
 const maxPriorityTopics = 10
 
 const laterLevels = new Map([
-  ['klamm.state', keyStateLevel],
-  ['klamm.declared', declarationsLevel],
-  ['klamm.declared.retention', declarationsLevel],
-  ['klamm.queue.origin', queueOriginLevel],
+  ['klamm.state', levels.state],
+  ['klamm.declared', levels.declarations],
+  ['klamm.declared.retention', levels.declarations],
+  ['klamm.queue.origin', levels.queueOrigin],
 ])
 
 const jobStoreConfigs = /^klamm\.(queue\.(store|name|upgraded)$|concurrency$|groups\.|history\.)/
@@ -64,7 +57,7 @@ function problemWithChange(
   value: string,
 ): string | undefined {
   if (replicaMarks.includes(name)) return undefined
-  const otherLevel = jobStoreConfigs.test(name) ? jobStoresLevel : queuesLevel
+  const otherLevel = jobStoreConfigs.test(name) ? levels.stores : levels.queues
   const level = laterLevels.get(name) ?? otherLevel
   if (name.startsWith('klamm.') && state.image.featureLevel(klammVersion) < level) {
     return (
@@ -139,7 +132,7 @@ function upgradeConflict(
   const isUpgrade = exists && isTrue(values.get(store)) && !isTrue(before.get(store))
   // The records of a topic that was no queue all become jobs.
   const wasOrdinary = nameOf(before.get(group)) === undefined
-  if (isUpgrade && wasOrdinary && state.image.featureLevel(klammVersion) >= takeoverLevel)
+  if (isUpgrade && wasOrdinary && state.image.featureLevel(klammVersion) >= levels.takeover)
     return undefined
   if (isUpgrade && !isTrue(values.get(upgraded))) {
     return `${store} cannot be turned on for an existing topic; run klamm queue upgrade ${topic}`

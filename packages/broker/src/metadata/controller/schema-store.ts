@@ -1,10 +1,11 @@
 // The topic of the schema registry, and the topic configs that depend on the registry. `_schemas`
 // is an ordinary topic, which another registry can own, unless it has `schemaStoreConfig`.
 
+import { levels } from '@klamm/protocol/levels'
 import { topicValue } from '../../config/effective.ts'
 import { isTrue, nameOf } from '../../config/topic-config.ts'
 import type { MetadataImage } from '../image/image.ts'
-import { klammVersion, schemaRegistryLevel } from '../records/features.ts'
+import { klammVersion } from '../records/features.ts'
 import { type ControllerState, layersOf, refused } from './state.ts'
 import { isInternalTopic, schemasTopic } from './topic-names.ts'
 import type { ItemResult } from './types.ts'
@@ -46,9 +47,9 @@ function clusterProblem({ image, options }: ControllerState, name: string): stri
   if (!options.hasSchemaRegistry) {
     return `${name} needs the schema registry: start the brokers with the "schemaRegistry" option`
   }
-  if (image.featureLevel(klammVersion) >= schemaRegistryLevel) return undefined
+  if (image.featureLevel(klammVersion) >= levels.schemaRegistry) return undefined
   return (
-    `${name} requires the feature ${klammVersion} at level ${schemaRegistryLevel} or higher. ` +
+    `${name} requires the feature ${klammVersion} at level ${levels.schemaRegistry} or higher. ` +
     'Run `klamm cluster upgrade` once all brokers run this release.'
   )
 }

@@ -1,13 +1,10 @@
 // Constructs the components that store and replicate partitions.
 
+import { levels } from '@klamm/protocol/levels'
 import { brokerValue, configuredValue } from '../../config/effective.ts'
 import { numberOf } from '../../config/topic-config.ts'
 import type { MetadataPublisher } from '../../metadata/publisher.ts'
-import {
-  journalLevel,
-  klammVersion,
-  pushReplicationLevel,
-} from '../../metadata/records/features.ts'
+import { klammVersion } from '../../metadata/records/features.ts'
 import type { ControllerChannel } from '../../network/controller-channel.ts'
 import type { PeerChannels } from '../../network/peer-channels.ts'
 import type { Partition, PartitionOptions } from '../../partition/partition.ts'
@@ -44,7 +41,7 @@ export function journalSwitch(context: WiringContext, stores: BrokerStores): Met
   return {
     name: 'journal',
     publish: ({ after }) => {
-      if (after.featureLevel(klammVersion) < journalLevel) return
+      if (after.featureLevel(klammVersion) < levels.journal) return
       stores.allowJournal().catch(context.onFailure)
     },
   }
@@ -84,7 +81,7 @@ export function createReplication(
     staticConfigs: options.config,
     hasDiskSpace: () => disk.rejection('follower') === undefined,
     isBehind: () => disk.isBehind,
-    mayPush: () => image().featureLevel(klammVersion) >= pushReplicationLevel,
+    mayPush: () => image().featureLevel(klammVersion) >= levels.pushReplication,
     replicaLagTimeMaxMs: () => numberOf(brokerValue('replica.lag.time.max.ms', layers()) ?? ''),
     partition: (topicId, index) => later.partitions.get(topicId, index),
     // This broker must not act as the leader of a partition that it no longer leads. So ask the

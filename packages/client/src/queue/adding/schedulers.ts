@@ -1,8 +1,8 @@
 // The schedulers of a job store. Those of clients before 0.3.0 are in its schedule topic.
 
 import { type DescribedScheduler, jobLimits, type SchedulerDefinition } from '@klamm/protocol/jobs'
+import { levels } from '@klamm/protocol/levels'
 import { invalid, KafkaError } from '../../errors.ts'
-import { levels } from '../common/cluster-level.ts'
 import { needsLevel, requireDeclarations } from '../common/errors.ts'
 import { encodedHeaders } from '../common/job-headers.ts'
 import { deliveryMs, maxListed } from '../common/limits.ts'

@@ -1,69 +1,8 @@
 // The cluster's `klamm.version`, as an open queue knows it. It only rises.
 
+import { levels, newestLevel } from '@klamm/protocol/levels'
 import { describeFeatures } from '../../admin/features.ts'
 import type { ClientCore } from '../../core.ts'
-
-/** The level from which a client may rely on each feature of the brokers. */
-export const levels = {
-  stores: 4,
-  /** Stores route jobs and schedulers between their partitions. */
-  routing: 5,
-  /** Stores keep a cancellation or a signal for a job that arrives later. */
-  earlyChanges: 5,
-  /** A delayed job can be moved from `Q.later` to its store in one step. */
-  adoption: 5,
-  /** The brokers create `Q.job-control` for the clients that need it. */
-  controlOnDemand: 5,
-  filters: 5,
-  debounce: 5,
-  retryFrom: 5,
-  state: 5,
-  enqueue: 5,
-  output: 5,
-  versions: 5,
-  erasure: 6,
-  /** The cluster records an erasure, and the jobs that have got data from the erased ones. */
-  erasureRecords: 7,
-  /** A step stores the classes that an earlier error did not match. */
-  namesakes: 7,
-  /** One wait takes a signal of any of several names. */
-  anyEvent: 7,
-  /** A failed attempt may state the delay of its retry. */
-  retryAfter: 7,
-  /** A job keeps what its worker's schemas have made of its values. */
-  validations: 7,
-  /** `Q.later` is only an inbox of its store. */
-  inbox: 6,
-  /** Stores keep a removal for a job that arrives later. */
-  earlyRemoval: 7,
-  /** A partition knows when a job in another one has taken an id. */
-  latestJobs: 7,
-  /** Undos of steps, and what else came with them: `children`, `force` and `around`. */
-  undo: 6,
-  /** Stores record which output is void, and how far a handler has got with its log. */
-  voidOutput: 6,
-  /** A job that a worker has no handler for waits for another build. */
-  declining: 7,
-  /** A job keeps the mode of its first step, and can be held at a step. */
-  exactReplay: 7,
-  /** Every way into a queue has all options of `add`. */
-  admission: 6,
-  /** Signals may be repeated, and a parent gets the error of its child. */
-  replay: 6,
-  /** Below it, a broker that ignores the queue's `retention` may lead it. */
-  retention: 6,
-  /** The sources of settings are recorded; schedulers can be declared, paused and run. */
-  declarations: 7,
-  /** A topic can feed a queue. */
-  subscriptions: 7,
-  /** A worker states how long its completions may wait for a commit. */
-  completionDelay: 7,
-  /** Stores keep what two builds of a service need; see docs/reference/formats.md. */
-  deploys: 8,
-} as const
-
-/** The highest level that changes what a client does. At that level nothing is polled. */
-export const newestLevel: number = Math.max(...Object.values(levels))
 
 const pollMs = 5_000
 

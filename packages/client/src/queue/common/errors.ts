@@ -1,8 +1,9 @@
 // The queue's own errors.
 
 import { holdText, type StepHold } from '@klamm/protocol/job-holds'
+import { levels } from '@klamm/protocol/levels'
 import { KafkaError } from '../../errors.ts'
-import { type ClusterLevel, levels } from './cluster-level.ts'
+import type { ClusterLevel } from './cluster-level.ts'
 import { asError } from './thrown.ts'
 
 export { UnrecoverableError } from './unrecoverable.ts'

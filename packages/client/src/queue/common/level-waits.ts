@@ -2,7 +2,8 @@
 
 import { DescribeCluster } from '@klamm/protocol'
 import { levelWaitRepeatMs } from '@klamm/protocol/cluster-health'
-import { type ClusterLevel, levels } from './cluster-level.ts'
+import { levels } from '@klamm/protocol/levels'
+import type { ClusterLevel } from './cluster-level.ts'
 import type { QueueContext } from './stored-queue.ts'
 
 /** The effects that each open queue reports. */

@@ -9,10 +9,10 @@ import {
   storeCopyHeader,
 } from '@klamm/protocol'
 import { type JobOperation, jobLimits, namedPriorities } from '@klamm/protocol/jobs'
+import { levels } from '@klamm/protocol/levels'
 import { alterConfigs } from '../../admin/configs.ts'
 import { KafkaError } from '../../errors.ts'
 import type { Producer } from '../../producer/producer.ts'
-import { levels } from '../common/cluster-level.ts'
 import { describeSchedule } from '../common/describe-schedule.ts'
 import { hasCode, needsKlamm } from '../common/errors.ts'
 import { textOf } from '../common/records.ts'

@@ -1,10 +1,10 @@
 // The readers of output of one `Queue`: limits their number, finds their jobs, and closes them.
 
 import type { Timer } from '@klamm/base/env'
+import { levels } from '@klamm/protocol/levels'
 import { exiting } from '../../diagnostics.ts'
 import { KafkaError } from '../../errors.ts'
 import type { JobAdder } from '../adding/job-adder.ts'
-import { levels } from '../common/cluster-level.ts'
 import { closedError, endError, needsLevel } from '../common/errors.ts'
 import { earlyJobMs, longPollMs, maxOutputReaders, unknownJobMs } from '../common/limits.ts'
 import { timeOfId } from '../common/records.ts'

@@ -2,6 +2,7 @@
 
 import { Metadata, zeroUuid } from '@klamm/protocol'
 import type { JobOperation, JobOperations, StoreSummary } from '@klamm/protocol/jobs'
+import { levels } from '@klamm/protocol/levels'
 import {
   type EventHandlers,
   parseSubscriptionQueue,
@@ -16,7 +17,7 @@ import { listOffsets, type OffsetSpec } from '../../admin/topic-offsets.ts'
 import type { ClientCore } from '../../core.ts'
 import { invalid, KafkaError } from '../../errors.ts'
 import { mustBe } from '../../option-checks.ts'
-import { ClusterLevel, levels } from '../common/cluster-level.ts'
+import { ClusterLevel } from '../common/cluster-level.ts'
 import { buildOf } from '../common/definitions.ts'
 import { hasCode, isDenied, needsLevel } from '../common/errors.ts'
 import { reportLevelWait } from '../common/level-waits.ts'

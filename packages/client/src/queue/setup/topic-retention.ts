@@ -1,10 +1,10 @@
 // Applies the options `retention` and `deadLetterRetention`, which are `retention.ms` of topics.
 
 import { controlTopicConfigs } from '@klamm/protocol'
+import { levels } from '@klamm/protocol/levels'
 import { alterConfigs } from '../../admin/configs.ts'
 import { describeFeatures } from '../../admin/features.ts'
 import { KafkaError } from '../../errors.ts'
-import { levels } from '../common/cluster-level.ts'
 import { isDenied } from '../common/errors.ts'
 import type { StoredConfigs } from '../common/settings.ts'
 import { controlState, exists, type QueueContext } from '../common/stored-queue.ts'

@@ -1,9 +1,9 @@
 // A subscription that is made before the cluster has its level. `subscribe` must resolve, or else
 // the deploy that allows the upgrade would never end.
 
+import { levels } from '@klamm/protocol/levels'
 import { setOffsets } from '../../admin/group-offsets.ts'
 import type { ClientCore } from '../../core.ts'
-import { levels } from '../common/cluster-level.ts'
 import { needsLevel } from '../common/errors.ts'
 import { reportLevelWait } from '../common/level-waits.ts'
 import { warnOf } from './declaring.ts'

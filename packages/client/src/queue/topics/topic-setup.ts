@@ -2,12 +2,13 @@
 // to an existing topic is a longer retention, so the order in which instances start is irrelevant.
 
 import { declaredRetentionConfig, queueTopicConfigs } from '@klamm/protocol'
+import { levels } from '@klamm/protocol/levels'
 import { alterConfigs } from '../../admin/configs.ts'
 import { settleOne } from '../../admin/retry-loop.ts'
 import { createTopics } from '../../admin/topics.ts'
 import type { ClientCore } from '../../core.ts'
 import { invalid, KafkaError } from '../../errors.ts'
-import { ClusterLevel, levels } from '../common/cluster-level.ts'
+import { ClusterLevel } from '../common/cluster-level.ts'
 import type { TopicSettings } from '../common/events.ts'
 import type { StoredConfigs } from '../common/settings.ts'
 import { exists, readableConfigs, statesOf } from '../common/stored-queue.ts'

@@ -8,11 +8,11 @@ import {
   type JobRefusal,
   jobLimits,
 } from '@klamm/protocol/jobs'
+import { levels } from '@klamm/protocol/levels'
 import { invalid, KafkaError } from '../../errors.ts'
 import { formatValue } from '../../option-checks.ts'
 import { dependenciesOf } from '../adding/flows.ts'
 import type { StoreHost } from '../adding/store-host.ts'
-import { levels } from '../common/cluster-level.ts'
 import { hasCode, heldError, lockLostError } from '../common/errors.ts'
 import { eventFields, headersField, noHeaders } from '../common/job-headers.ts'
 import { heldDelayMs } from '../common/limits.ts'

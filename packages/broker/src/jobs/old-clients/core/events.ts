@@ -73,7 +73,7 @@ export function writeMissedEvents(store: Store): boolean {
   if (events?.missed === undefined) return false
   const { missed } = events
   const lists: string[] = [kinds.completed, kinds.cancelled]
-  if (store.rules.reportsDead) lists.push(kinds.dead)
+  if (store.rules.has.deadEvents) lists.push(kinds.dead)
   saveMeta(store)
   while (hasRoom(store)) {
     const kind = missed.key.slice(0, 1)

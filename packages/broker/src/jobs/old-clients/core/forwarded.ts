@@ -103,8 +103,7 @@ export function applyForwarded(store: Store, source: string, message: Forwarded)
   const isEarly = store.meta.upgrade === 'state' && items.some(({ is }) => is === 'job')
   // Nor do the jobs of `Q.later` overtake those that have left it before the upgrade.
   const mustWait =
-    items[0]?.is === 'scheduled' &&
-    (store.meta.upgrade !== undefined || !store.rules.hasAdmissionLevel)
+    items[0]?.is === 'scheduled' && (store.meta.upgrade !== undefined || !store.rules.has.admission)
   if (!isEarly && !mustWait) {
     for (const item of items) if (item.offset >= position) applyItem(store, source, item)
     position = Math.max(position, message.end)
@@ -126,7 +125,7 @@ function applyItem(store: Store, source: string, item: ForwardedItem): void {
 
 /** A store that owns the windows needs only those from before the upgrade of its queue. */
 function copyWindow(store: Store, id: string, untilMs: number): void {
-  if (store.rules.ownsIds && store.meta.upgrade === undefined) return
+  if (store.rules.has.storeOwnsIds && store.meta.upgrade === undefined) return
   writeFact(store, 'window', id, true, untilMs)
 }
 

@@ -132,7 +132,7 @@ function laterJob(store: Store, { produced, earlier, key, ageMs = 0 }: Scheduled
 }
 
 function endEarlier(store: Store, { key, earlier, produced }: ScheduledItem): void {
-  if (store.rules.ownsIds) endInboxReservation(store, key)
+  if (store.rules.has.storeOwnsIds) endInboxReservation(store, key)
   const [id, number] = readFact(store, 'scheduled', key) ?? []
   if (id === undefined) return
   deleteFact(store, 'scheduled', key)

@@ -2,11 +2,11 @@
 
 import type { Erased } from '@klamm/protocol/job-erasure'
 import { jobLimits } from '@klamm/protocol/jobs'
+import { levels } from '@klamm/protocol/levels'
 import type { ClientCore } from '../../../core.ts'
 import { invalid, KafkaError } from '../../../errors.ts'
 import { pause } from '../../../network/retry.ts'
 import { checkOneOf, formatValue, mustBe, positiveMs } from '../../../option-checks.ts'
-import { levels } from '../../common/cluster-level.ts'
 import { hasCode } from '../../common/errors.ts'
 import { checkJobId, checkLabel, checkNames } from '../../common/options.ts'
 import type { QueueContext } from '../../common/stored-queue.ts'

@@ -9,8 +9,8 @@ import {
   type StepStart,
   stepStartOf,
 } from '@klamm/protocol/jobs'
+import { levels } from '@klamm/protocol/levels'
 import type { StoreHost } from '../../adding/store-host.ts'
-import { levels } from '../../common/cluster-level.ts'
 import { hasCode, isDenied, lockLostError, needsLevel } from '../../common/errors.ts'
 import { reportLevelWait } from '../../common/level-waits.ts'
 import type { ReplaySettings } from '../../common/replay-options.ts'
