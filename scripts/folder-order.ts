@@ -16,14 +16,14 @@ export const folderOrder: Readonly<Record<string, string>> = {
     network request quorum log partition backup produce fetch retention tier compaction replication
     coordinator schema-registry retry cron log-index schedule share jobs inspect disaster restore
     lease demotion apis server`,
-  'broker/src/jobs': `table state rules serving bullmq old-clients share-consumers subscriptions
-    store-replica.ts report.ts job-stores.ts erasure deploy-rules.ts`,
+  'broker/src/jobs': `table state rules serving bullmq old-clients inbox share-consumers
+    subscriptions store-replica.ts report.ts job-stores.ts erasure deploy-rules.ts`,
   'client/src': `network metadata options.ts default-env.ts core.ts client-owner.ts serde admin
     queue-topic-warning.ts consumer producer pipeline share queue kafka.ts define kafkajs bullmq
     opentelemetry schema-registry deploy-check internal.ts`,
-  'client/src/queue': `types common store setup adding finding output steps working outbox topics
-    legacy older-levels.ts store-queue.ts queue-references.ts queue.ts queues.ts
-    queue-inspector.ts`,
+  'client/src/queue': `types common errors definitions payloads options cluster backend store setup
+    adding finding output steps working outbox topics legacy older-levels.ts store-queue.ts
+    queue-references.ts queue.ts queues.ts queue-inspector.ts`,
   'inspect/src': 'state health explain',
   'node/src':
     'config directory security objects metrics registry-listener run settings peers join host',
@@ -50,6 +50,11 @@ const keptOut: readonly { readonly of: string; readonly imports: string; readonl
       of: 'packages/client/src/{*,!(queue)/**,queue/!(older-levels.ts)}',
       imports: 'packages/client/src/queue/legacy/**',
       why: 'only queue/older-levels.ts imports the frozen code',
+    },
+    {
+      of: 'packages/client/**/!(legacy)/!(handler-steps.ts)',
+      imports: 'packages/client/src/queue/steps/legacy/**',
+      why: 'only steps/handler-steps.ts imports the replay that is not exact',
     },
   ]
 

@@ -116,7 +116,7 @@ const nodeImporters: readonly Permission[] = [
     why: 'comparing and hashing values is deterministic',
   },
   {
-    files: ['packages/client/src/queue/common/{thrown,error-copies,replay-options}.ts'],
+    files: ['packages/client/src/queue/{errors/{thrown,error-copies},options/replay-options}.ts'],
     why: 'formatting values and testing their types is deterministic',
   },
   {

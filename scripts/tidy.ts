@@ -56,7 +56,7 @@ const bannedGlobals: readonly Rule[] = [
     // These restore the Dates in a job's data, and test that.
     'packages/client/src/{define/stored-values,define/*.test,serde/validation,serde/plain-json*}.ts',
     'test/simulation/queue-api/define-queue.test.ts',
-    'packages/client/src/queue/{common/error-copies,steps/stored-errors.test}.ts',
+    'packages/client/src/queue/{errors/error-copies,steps/stored-errors.test}.ts',
     'test/simulation/queue-api/replay-options.test.ts',
     'packages/node/src/security/iam/{connect-request,sigv4}.ts',
     'packages/node/src/security/oauth-validation/bearer-tokens.ts',

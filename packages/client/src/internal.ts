@@ -23,31 +23,37 @@ export { fromStored, toStored } from './define/stored-values.ts'
 export { diagnostics, type ProcessEvent } from './diagnostics.ts'
 export type { TopicInfo } from './metadata/topic-info.ts'
 export { pause } from './network/retry.ts'
-export { definedOf, linkOf, linkVersion, optionsFor, runLink } from './queue/common/definitions.ts'
-export { readPage, requestLeader } from './queue/common/log-reader.ts'
-export { checkNames } from './queue/common/options.ts'
-export {
-  checkReplayOptions,
-  replayLink,
-  replayOptionNames,
-  withErrors,
-} from './queue/common/replay-options.ts'
 export type {
   ChangeStep,
   JobTally,
   Listing,
   SelectedPage,
   Selection,
-} from './queue/common/selector.ts'
+} from './queue/backend/selector.ts'
+export { readPage, requestLeader } from './queue/cluster/log-reader.ts'
 export {
   controlState,
   exists,
   readableConfigs,
   type TopicRole,
   topicStates,
-} from './queue/common/stored-queue.ts'
+} from './queue/cluster/stored-queue.ts'
 export { checkQueueName, queueNameOf, topicsOf } from './queue/common/topics.ts'
+export {
+  definedOf,
+  linkOf,
+  linkVersion,
+  optionsFor,
+  runLink,
+} from './queue/definitions/definitions.ts'
 export { describeOnLeader as describeSharePartition } from './queue/older-levels.ts'
+export { checkNames } from './queue/options/options.ts'
+export {
+  checkReplayOptions,
+  replayLink,
+  replayOptionNames,
+  withErrors,
+} from './queue/options/replay-options.ts'
 export { selector } from './queue/queue.ts'
 export { QueueInspector } from './queue/queue-inspector.ts'
 export { listQueues, locate as locateQueue } from './queue/setup/setup.ts'
@@ -62,6 +68,6 @@ export {
   type SubscriptionStart,
   settlePassedOver,
 } from './queue/setup/subscriptions.ts'
-export { runEndedError } from './queue/steps/legacy/ended-runs.ts'
+export { runEndedError } from './queue/steps/handler-steps.ts'
 export type { FailedTry, StepRequest } from './queue/steps/step-host.ts'
 export { runOf } from './queue/working/job-run.ts'

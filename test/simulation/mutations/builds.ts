@@ -2,7 +2,7 @@
 
 import { PassingOver } from '../../../packages/broker/src/jobs/rules/passing-over.ts'
 import { DryRuns } from '../../../packages/client/src/deploy-check/dry-runs.ts'
-import { handleOnly } from '../../../packages/client/src/queue/common/definitions.ts'
+import { handleOnly } from '../../../packages/client/src/queue/definitions/definitions.ts'
 import { Declaring } from '../../../packages/client/src/queue/setup/declaring.ts'
 import { StepClaim } from '../../../packages/client/src/queue/steps/host/step-claim.ts'
 import { JobSteps } from '../../../packages/client/src/queue/steps/job-steps.ts'

@@ -1,6 +1,6 @@
 // Bugs of changing a job that waits in the schedule topic.
 
-import { InboxFeed } from '../../../packages/broker/src/jobs/old-clients/inbox-feed.ts'
+import { InboxFeed } from '../../../packages/broker/src/jobs/inbox/inbox-feed.ts'
 import { Inbox } from '../../../packages/broker/src/schedule/inbox.ts'
 import { Operations } from '../../../packages/client/src/queue/store/operations.ts'
 import { programOf } from '../admission/program.ts'

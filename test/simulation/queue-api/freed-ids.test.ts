@@ -2,7 +2,7 @@
 
 import type { Kafka, Queue } from '@klamm/client'
 import { expect, test, vi } from 'vitest'
-import { InboxFeed } from '../../../packages/broker/src/jobs/old-clients/inbox-feed.ts'
+import { InboxFeed } from '../../../packages/broker/src/jobs/inbox/inbox-feed.ts'
 import { EarlyIds } from '../../../packages/client/src/queue/adding/early-ids.ts'
 import { raiseLevel, startingAtLevel } from '../jobs/first-level.ts'
 import { listAll, onStore } from './world.ts'

@@ -3,7 +3,7 @@
 import type { Kafka, Queue } from '@klamm/client'
 import type { Simulation } from '@klamm/cluster/simulation'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { InboxFeed } from '../../../packages/broker/src/jobs/old-clients/inbox-feed.ts'
+import { InboxFeed } from '../../../packages/broker/src/jobs/inbox/inbox-feed.ts'
 import { Inbox } from '../../../packages/broker/src/schedule/inbox.ts'
 import { apiVersionsBody } from '../../../packages/client/src/network/channel.ts'
 import { ClusterLevel } from '../../../packages/client/src/queue/common/cluster-level.ts'

@@ -4,7 +4,7 @@
 import type { Timer } from '@klamm/base/env'
 import { type BullmqClient, bullmqLimits } from '@klamm/protocol/bullmq'
 import type { ClientCore } from '../core.ts'
-import { randomId } from '../queue/common/records.ts'
+import { randomId } from '../queue/payloads/records.ts'
 import type { Leaders } from '../queue/store/leaders.ts'
 
 export class Presence {

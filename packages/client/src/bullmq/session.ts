@@ -5,7 +5,7 @@ import type { BullmqCommand, BullmqCommands, BullmqResult } from '@klamm/protoco
 import { KafkaError } from '../errors.ts'
 import { within } from '../network/with-timeout.ts'
 import { deliveryMs } from '../queue/common/limits.ts'
-import { randomId } from '../queue/common/records.ts'
+import { randomId } from '../queue/payloads/records.ts'
 import { closedConnection, deniedError, isDenial, type Subject } from './errors.ts'
 import type { Link } from './link.ts'
 import type { Links } from './links.ts'

@@ -4,7 +4,7 @@
 import { transient } from '@klamm/base'
 import type { Timer } from '@klamm/base/env'
 import { invalid } from '../errors.ts'
-import { type BatchLink, type RunLink, runLink } from '../queue/common/definitions.ts'
+import { type BatchLink, type RunLink, runLink } from '../queue/definitions/definitions.ts'
 import type { BatchHandler, BatchJob, Job, JobContext, JobHandler } from '../queue/types/types.ts'
 import { functionsOf, handlerOfAll } from './handlers.ts'
 import type { JobKind } from './job-kind.ts'

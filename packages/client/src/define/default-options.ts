@@ -7,7 +7,7 @@ import {
   checkNames,
   jobOptionNames,
   templateOptionNames,
-} from '../queue/common/options.ts'
+} from '../queue/options/options.ts'
 import type { JobOptions } from '../queue/types/types.ts'
 import { isPlain } from './stored-values.ts'
 import type { JobSchemas } from './types.ts'

@@ -2,8 +2,8 @@
 // duplicate modules.
 
 import { invalid } from '../errors.ts'
-import type { DefaultSettings } from '../queue/common/defaults.ts'
-import type { DefinedSchedulers, DefinedTarget } from '../queue/common/definitions.ts'
+import type { DefaultSettings } from '../queue/definitions/defaults.ts'
+import type { DefinedSchedulers, DefinedTarget } from '../queue/definitions/definitions.ts'
 import type { Declared } from '../queue/setup/subscriptions.ts'
 import type { ReplayOptions } from '../queue/types/replay-types.ts'
 import type { Serde } from '../serde/serde.ts'

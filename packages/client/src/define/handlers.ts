@@ -10,9 +10,9 @@ import {
   optionsFor,
   type RunLink,
   runLink,
-} from '../queue/common/definitions.ts'
-import { hasCode, UnrecoverableError } from '../queue/common/errors.ts'
-import { asError } from '../queue/common/thrown.ts'
+} from '../queue/definitions/definitions.ts'
+import { hasCode, UnrecoverableError } from '../queue/errors/errors.ts'
+import { asError } from '../queue/errors/thrown.ts'
 import type { SignalReader } from '../queue/steps/signal-readers.ts'
 import type { Steps } from '../queue/types/flow-types.ts'
 import type { Job, JobContext, JobHandler } from '../queue/types/types.ts'

@@ -1,9 +1,9 @@
 // `@klamm/client/queue`: definitions of queues and topics, without the client or native code.
 // It repeats the queue's types, which the declaration files of its users must be able to name.
 
-export type { Defaults } from '../queue/common/defaults.ts'
-export { UnrecoverableError } from '../queue/common/errors.ts'
-export { RetryAfterError } from '../queue/common/retry-after.ts'
+export type { Defaults } from '../queue/definitions/defaults.ts'
+export { UnrecoverableError } from '../queue/errors/errors.ts'
+export { RetryAfterError } from '../queue/errors/retry-after.ts'
 export type { Queue } from '../queue/queue.ts'
 export type { SubscriptionInfo } from '../queue/setup/subscriptions.ts'
 export type { Duration, DurationIn, WithDurations } from '../queue/types/duration-types.ts'

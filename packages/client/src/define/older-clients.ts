@@ -1,7 +1,7 @@
 // A process may have two copies of this package, so a definition may get a client of 0.5.0.
 
 import { invalid } from '../errors.ts'
-import { declareSchedulers } from '../queue/common/definitions.ts'
+import { declareSchedulers } from '../queue/definitions/definitions.ts'
 import type { Queue } from '../queue/queue.ts'
 import type { JobHandler } from '../queue/types/types.ts'
 import { withSource } from './handlers.ts'

@@ -4,8 +4,8 @@
 import type { StandardSchemaV1 } from '@standard-schema/spec'
 import type { Kafka } from '../kafka.ts'
 import { mustBe } from '../option-checks.ts'
-import type { DefaultSettings } from '../queue/common/defaults.ts'
-import { bindSerde, definedSerde } from '../queue/common/defined-serdes.ts'
+import type { DefaultSettings } from '../queue/definitions/defaults.ts'
+import { bindSerde, definedSerde } from '../queue/definitions/defined-serdes.ts'
 import {
   beforeWorker,
   buildOption,
@@ -15,7 +15,7 @@ import {
   forBrowser,
   isOpen,
   retire,
-} from '../queue/common/definitions.ts'
+} from '../queue/definitions/definitions.ts'
 import type { Queue } from '../queue/queue.ts'
 import type { Worker } from '../queue/working/worker.ts'
 import type { Serde } from '../serde/serde.ts'

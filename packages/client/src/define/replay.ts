@@ -1,6 +1,6 @@
 // What the workers of a definition get for exact jobs.
 
-import type { ReplaySettings } from '../queue/common/replay-options.ts'
+import type { ReplaySettings } from '../queue/options/replay-options.ts'
 import { fromStored } from './stored-values.ts'
 import { Values } from './values.ts'
 

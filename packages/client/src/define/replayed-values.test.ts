@@ -2,7 +2,7 @@ import type { StandardSchemaV1 } from '@standard-schema/spec'
 import * as v from 'valibot'
 import { expect, test } from 'vitest'
 import { z } from 'zod'
-import type { KeptValidation, RunLink, Validations } from '../queue/common/definitions.ts'
+import type { KeptValidation, RunLink, Validations } from '../queue/definitions/definitions.ts'
 import { readInRun } from './replayed-values.ts'
 import { Values } from './values.ts'
 

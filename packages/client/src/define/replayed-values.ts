@@ -3,7 +3,7 @@
 
 import { createHash } from 'node:crypto'
 import type { StandardSchemaV1 } from '@standard-schema/spec'
-import type { RunLink } from '../queue/common/definitions.ts'
+import type { RunLink } from '../queue/definitions/definitions.ts'
 import { pathOf, tryValidating, validateParsed, whenValidated } from '../serde/validation.ts'
 import {
   addedPaths,

@@ -4,7 +4,7 @@
 import { present } from '@klamm/base'
 import type { StandardSchemaV1 } from '@standard-schema/spec'
 import { mustBe } from '../option-checks.ts'
-import { textOf } from '../queue/common/records.ts'
+import { textOf } from '../queue/payloads/records.ts'
 import { type LongNumber, parseJson, warnOfRounding } from '../serde/foreign-json.ts'
 import { json } from '../serde/json.ts'
 import { needsPlainJson } from '../serde/plain-json.ts'

@@ -1,12 +1,12 @@
 // The two ends of a definition's worker with threads; see `ThreadLink`.
 
-import { definedSerde } from '../queue/common/defined-serdes.ts'
+import { definedSerde } from '../queue/definitions/defined-serdes.ts'
 import {
   type DefinedTarget,
   runLink,
   type ThreadLink,
   threadLink,
-} from '../queue/common/definitions.ts'
+} from '../queue/definitions/definitions.ts'
 import type { JobContext, JobHandler } from '../queue/types/types.ts'
 import { outputOf, validateParsed } from '../serde/validation.ts'
 import { runOf, withSource } from './handlers.ts'

@@ -2,8 +2,8 @@
 
 import type { StandardSchemaV1 } from '@standard-schema/spec'
 import type { Kafka } from '../kafka.ts'
-import type { DeadLetters } from '../queue/common/dead-letters.ts'
-import type { Defaults } from '../queue/common/defaults.ts'
+import type { DeadLetters } from '../queue/backend/dead-letters.ts'
+import type { Defaults } from '../queue/definitions/defaults.ts'
 import type { Queue } from '../queue/queue.ts'
 import type { Duration, WithDurations } from '../queue/types/duration-types.ts'
 import type {

@@ -4,7 +4,7 @@
 import type { StandardSchemaV1 } from '@standard-schema/spec'
 import { KafkaError } from '../errors.ts'
 import { mustBe } from '../option-checks.ts'
-import { hasCode } from '../queue/common/errors.ts'
+import { hasCode } from '../queue/errors/errors.ts'
 import {
   issuesText,
   tryValidating,

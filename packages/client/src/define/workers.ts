@@ -3,16 +3,16 @@
 import { exiting } from '../diagnostics.ts'
 import { invalid } from '../errors.ts'
 import type { Kafka } from '../kafka.ts'
-import type { DefaultSettings } from '../queue/common/defaults.ts'
+import type { DefaultSettings } from '../queue/definitions/defaults.ts'
 import {
   type DefinedTarget,
   handleOnly,
   threadLink,
   whenLoaded,
-} from '../queue/common/definitions.ts'
-import { hasCode } from '../queue/common/errors.ts'
-import { checkNames } from '../queue/common/options.ts'
-import { type ReplayLink, replayLink, withErrors } from '../queue/common/replay-options.ts'
+} from '../queue/definitions/definitions.ts'
+import { hasCode } from '../queue/errors/errors.ts'
+import { checkNames } from '../queue/options/options.ts'
+import { type ReplayLink, replayLink, withErrors } from '../queue/options/replay-options.ts'
 import type { Queue } from '../queue/queue.ts'
 import type { WithDurations } from '../queue/types/duration-types.ts'
 import type { ReplayOptions } from '../queue/types/replay-types.ts'

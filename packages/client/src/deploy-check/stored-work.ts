@@ -15,14 +15,14 @@ import {
 import { eventPositionOf, parseSubscriptionQueue } from '@klamm/protocol/subscriptions'
 import type { ConfigEntry } from '../admin/configs.ts'
 import type { ClientCore } from '../core.ts'
-import { isDenied } from '../queue/common/errors.ts'
-import { readRanges } from '../queue/common/log-reader.ts'
+import { readRanges } from '../queue/cluster/log-reader.ts'
 import {
   findQueue,
   type QueueContext,
   type TopicStates,
   topicStates,
-} from '../queue/common/stored-queue.ts'
+} from '../queue/cluster/stored-queue.ts'
+import { isDenied } from '../queue/errors/errors.ts'
 import { readState } from '../queue/setup/settings-record.ts'
 import { describeSubscription, positionOf } from '../queue/setup/subscriptions.ts'
 import { isJobStore, leadersOf } from '../queue/setup/upkeep.ts'

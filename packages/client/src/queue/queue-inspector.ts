@@ -16,7 +16,7 @@ import {
   type TopicRole,
   type TopicState,
   topicStates,
-} from './common/stored-queue.ts'
+} from './cluster/stored-queue.ts'
 import { checkQueueName } from './common/topics.ts'
 import { summarize } from './finding/job-reader.ts'
 import { countScheduled, listSchedulers, TopicInspector } from './older-levels.ts'

@@ -10,18 +10,28 @@ import type { Serde } from '../serde/serde.ts'
 import { WaitingWrites } from '../serde/waiting-writes.ts'
 import { unlimitedCloseOf } from '../unlimited-close.ts'
 import type { StoreHost } from './adding/store-host.ts'
-import type { JobReceipt, QueueParts } from './common/backend.ts'
-import { DeadLetters } from './common/dead-letters.ts'
+import type { JobReceipt, QueueParts } from './backend/backend.ts'
+import { DeadLetters } from './backend/dead-letters.ts'
+import type { JobSelector } from './backend/selector.ts'
+import { reportLevelWait } from './cluster/level-waits.ts'
+import { type QueueContext, readSettings } from './cluster/stored-queue.ts'
+import { inMs } from './common/durations.ts'
+import { deliveryMs, maxBatchSize, maxTimerMs, minFlushMs } from './common/limits.ts'
 import {
   beforeWorker,
   type DefinedSchedulers,
   declareSchedulers,
   isOpen,
-} from './common/definitions.ts'
-import { inMs } from './common/durations.ts'
-import { closedError, hasCode, needsStore } from './common/errors.ts'
-import { reportLevelWait } from './common/level-waits.ts'
-import { deliveryMs, maxBatchSize, maxTimerMs, minFlushMs } from './common/limits.ts'
+} from './definitions/definitions.ts'
+import { closedError, hasCode, needsStore } from './errors/errors.ts'
+import {
+  earlierJobsArrived,
+  importDeadLetters,
+  LegacyQueue,
+  makeStore,
+  wasUpgraded,
+  watchForUpgrade,
+} from './older-levels.ts'
 import {
   checkJobId,
   checkJobOptions,
@@ -32,22 +42,12 @@ import {
   jobOptionNames,
   limitOf,
   waitOptionsOf,
-} from './common/options.ts'
-import { Payloads, schedulerPrefix } from './common/records.ts'
-import { replayOptionNames } from './common/replay-options.ts'
-import type { JobSelector } from './common/selector.ts'
-import { type QueueContext, readSettings } from './common/stored-queue.ts'
-import { shortRetentions } from './common/unit-warnings.ts'
-import {
-  earlierJobsArrived,
-  importDeadLetters,
-  LegacyQueue,
-  makeStore,
-  wasUpgraded,
-  watchForUpgrade,
-} from './older-levels.ts'
+} from './options/options.ts'
+import { replayOptionNames } from './options/replay-options.ts'
+import { shortRetentions } from './options/unit-warnings.ts'
 import { insertJobs } from './outbox/jobs.ts'
 import { outputResponse } from './output/output-response.ts'
+import { Payloads, schedulerPrefix } from './payloads/records.ts'
 import { usedBy } from './queue-references.ts'
 import { warnOf } from './setup/declaring.ts'
 import {

@@ -3,11 +3,11 @@
 import { Buffer } from 'node:buffer'
 import { type ErrorName, jobHeaders, scheduleTopicOf, textHeader } from '@klamm/protocol'
 import { keepWindowHeader } from '../../schedule/inbox-records.ts'
+import { type EndedNote, notesTarget } from '../rules/scheduled.ts'
 import type { SenderServices } from '../serving/outbox-sender.ts'
 import type { Outgoing, Target } from '../state/outbox.ts'
 import type { Store } from '../state/store.ts'
 import { eventTargets } from './core/events.ts'
-import { type EndedNote, notesTarget } from './core/scheduled.ts'
 import { eventRecord } from './old-records.ts'
 
 /** Resolves with the number of events that are done. A leader change can repeat one. */

@@ -2,7 +2,7 @@
 // they are due; the component then moves them to their target topic.
 
 import type { ProducerIdSource } from '../../coordinator/producer-ids.ts'
-import { InboxFeed } from '../../jobs/old-clients/inbox-feed.ts'
+import { InboxFeed } from '../../jobs/inbox/inbox-feed.ts'
 import type { SendToBroker } from '../../network/peer-channels.ts'
 import type { InternalProducer } from '../../produce/internal-producer.ts'
 import { Schedules } from '../../schedule/schedules.ts'

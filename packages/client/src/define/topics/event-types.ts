@@ -1,7 +1,7 @@
 // Moves the list of types out of an event's stored form, into a header. Other systems read the
 // value, so it has no member of Klamm's, and its shape does not depend on its content.
 
-import { UnrecoverableError } from '../../queue/common/errors.ts'
+import { UnrecoverableError } from '../../queue/errors/errors.ts'
 import type { Job } from '../../queue/types/types.ts'
 import { fromStored, hasTypes, typesKey, valueKey } from '../stored-values.ts'
 

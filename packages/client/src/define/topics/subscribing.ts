@@ -5,7 +5,6 @@ import { jobLimits } from '@klamm/protocol/jobs'
 import { foreignEventId } from '@klamm/protocol/subscriptions'
 import { invalid, KafkaError } from '../../errors.ts'
 import { checkInteger, checkOneOf, mustBe } from '../../option-checks.ts'
-import { handleOnly } from '../../queue/common/definitions.ts'
 import { inMs } from '../../queue/common/durations.ts'
 import {
   confirmationWaitMs,
@@ -13,7 +12,8 @@ import {
   maxThreads,
   maxTimerMs,
 } from '../../queue/common/limits.ts'
-import { checkLabel } from '../../queue/common/options.ts'
+import { handleOnly } from '../../queue/definitions/definitions.ts'
+import { checkLabel } from '../../queue/options/options.ts'
 import type { Declared } from '../../queue/setup/subscriptions.ts'
 import type { Job, WorkerOptions } from '../../queue/types/types.ts'
 import type { Worker } from '../../queue/working/worker.ts'

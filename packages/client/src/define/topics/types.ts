@@ -1,8 +1,8 @@
 // The public types of `defineTopic`.
 
 import type { CloseOptions } from '../../producer/producer.ts'
-import type { DeadLetters } from '../../queue/common/dead-letters.ts'
-import type { Defaults } from '../../queue/common/defaults.ts'
+import type { DeadLetters } from '../../queue/backend/dead-letters.ts'
+import type { Defaults } from '../../queue/definitions/defaults.ts'
 import type { Queue } from '../../queue/queue.ts'
 import type { SubscriptionInfo } from '../../queue/setup/subscriptions.ts'
 import type { Duration, WithDurations } from '../../queue/types/duration-types.ts'

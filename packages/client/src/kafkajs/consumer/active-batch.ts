@@ -15,7 +15,7 @@ import type { ConsumerRunConfig, Offsets } from './run-config.ts'
 
 export interface WorkDependencies {
   readonly consumer: OurConsumer
-  readonly core: Pick<ClientCore, 'clientId' | 'diagnostics'>
+  readonly core: ClientCore
   readonly groupId: string
   readonly clock: Clock
   readonly progress: Progress

@@ -8,10 +8,10 @@ import {
   type SchedulerProblem,
 } from '@klamm/protocol/declarations'
 import { type JobOperations, jobLimits, type SchedulerDefinition } from '@klamm/protocol/jobs'
-import type { DefinedSchedulers } from '../common/definitions.ts'
-import { isDenied } from '../common/errors.ts'
 import { maxListed, maxSkippedHeartbeats } from '../common/limits.ts'
-import { asError } from '../common/thrown.ts'
+import type { DefinedSchedulers } from '../definitions/definitions.ts'
+import { isDenied } from '../errors/errors.ts'
+import { asError } from '../errors/thrown.ts'
 import { type DeclaredPart, definitionName, type Round } from '../setup/declaring.ts'
 import type { Store } from '../store/store.ts'
 import type { JobOptions } from '../types/types.ts'

@@ -3,7 +3,7 @@
 import { jobLimits } from '@klamm/protocol/jobs'
 import { invalid } from '../../errors.ts'
 import { checkOneOf, formatValue } from '../../option-checks.ts'
-import { checkJobOptions, checkLabel, checkNames, jobOptionNames } from '../common/options.ts'
+import { checkJobOptions, checkLabel, checkNames, jobOptionNames } from '../options/options.ts'
 import type { FlowJob } from '../types/flow-types.ts'
 
 export interface SortedJob {

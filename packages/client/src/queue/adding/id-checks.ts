@@ -5,8 +5,8 @@
 // turns. Below `klamm.version` 5 it is all that they have.
 
 import { jobLimits } from '@klamm/protocol/jobs'
-import { hasCode } from '../common/errors.ts'
-import { randomId } from '../common/records.ts'
+import { hasCode } from '../errors/errors.ts'
+import { randomId } from '../payloads/records.ts'
 import type { Store } from '../store/store.ts'
 
 export interface IdToCheck {

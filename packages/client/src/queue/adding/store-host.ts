@@ -1,7 +1,7 @@
 // How flows, steps and `enqueue` reach the job stores of other queues.
 
-import type { Wait } from '../common/backend.ts'
-import type { Payloads } from '../common/records.ts'
+import type { Wait } from '../backend/backend.ts'
+import type { Payloads } from '../payloads/records.ts'
 import type { Operations } from '../store/operations.ts'
 import type { Polls } from '../store/polls.ts'
 import type { QueueReference } from '../types/flow-types.ts'

@@ -4,7 +4,7 @@
 import { jobHeaders } from '@klamm/protocol'
 import type { NewJob } from '@klamm/protocol/jobs'
 import { isSerialized, type ProducerMessage } from '../../producer/messages.ts'
-import { needsLevel } from '../common/errors.ts'
+import { needsLevel } from '../errors/errors.ts'
 import { bytesOf } from '../store/job-format.ts'
 import type { Store } from '../store/store.ts'
 import type { AddOptions } from '../types/types.ts'

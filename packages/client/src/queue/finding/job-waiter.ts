@@ -5,18 +5,18 @@ import { addedHeader, type DescribedJob, type JobEvent } from '@klamm/protocol/j
 import { retryDelayKey, retryTimeKey } from '../../error-marks.ts'
 import { abortedError, KafkaError } from '../../errors.ts'
 import type { StoreReceipt } from '../adding/job-adder.ts'
-import type { Wait } from '../common/backend.ts'
-import { copyOfFields, fromCopy } from '../common/error-copies.ts'
+import type { Wait } from '../backend/backend.ts'
+import { whenPrepared } from '../backend/preparing.ts'
+import { shortPollMs } from '../common/limits.ts'
+import { copyOfFields, fromCopy } from '../errors/error-copies.ts'
 import {
   closedError,
   endError,
   isDenied,
   jobGoneError,
   waitTimeoutError,
-} from '../common/errors.ts'
-import { shortPollMs } from '../common/limits.ts'
-import { whenPrepared } from '../common/preparing.ts'
-import { timeOfId } from '../common/records.ts'
+} from '../errors/errors.ts'
+import { timeOfId } from '../payloads/records.ts'
 import { bytesOf } from '../store/job-format.ts'
 import type { Store } from '../store/store.ts'
 import type { StoreIds } from '../store/store-ids.ts'

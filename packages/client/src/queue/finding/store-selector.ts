@@ -1,7 +1,6 @@
 // The `JobSelector` of a job store. The leaders select and change their own jobs.
 
 import type { JobAction, JobMark, JobSelection } from '@klamm/protocol/jobs'
-import { requireLevel } from '../common/errors.ts'
 import {
   type ChangeStep,
   type CountStep,
@@ -16,7 +15,8 @@ import {
   type SelectedPage,
   type Selection,
   unpacked,
-} from '../common/selector.ts'
+} from '../backend/selector.ts'
+import { requireLevel } from '../errors/errors.ts'
 import { cursorOf, type Position, positionsIn } from '../store/merged-pages.ts'
 import type { Store } from '../store/store.ts'
 import type { JobControl } from './job-control.ts'

@@ -5,7 +5,7 @@
 
 import type { Timer } from '@klamm/base/env'
 import { KafkaError } from '../../errors.ts'
-import type { QueueContext } from '../common/stored-queue.ts'
+import type { QueueContext } from '../cluster/stored-queue.ts'
 import { EventReader } from './events/event-reader.ts'
 import { cancels, eventsIn, type JobEvent } from './events/job-event.ts'
 import { cancellationWaitMs } from './limits.ts'

@@ -11,9 +11,6 @@ import {
   errorPattern,
 } from '@klamm/protocol/job-errors'
 import type { JobAction, JobState } from '@klamm/protocol/jobs'
-import { needsStore } from '../common/errors.ts'
-import { readRanges } from '../common/log-reader.ts'
-import { textOf } from '../common/records.ts'
 import {
   type ChangeStep,
   type CountStep,
@@ -27,8 +24,11 @@ import {
   type SelectedPage,
   type Selection,
   unpacked,
-} from '../common/selector.ts'
-import type { QueueContext } from '../common/stored-queue.ts'
+} from '../backend/selector.ts'
+import { readRanges } from '../cluster/log-reader.ts'
+import type { QueueContext } from '../cluster/stored-queue.ts'
+import { needsStore } from '../errors/errors.ts'
+import { textOf } from '../payloads/records.ts'
 import { deadLetterFields } from './dead-letter-record.ts'
 import { type DeadLetterLog, type DeadLetterState, readState } from './dead-letters.ts'
 import { sizeOf } from './offset-ranges.ts'

@@ -4,8 +4,8 @@
 
 import { KafkaError } from '../../errors.ts'
 import type { Producer } from '../../producer/producer.ts'
-import { offsetAt } from '../common/log-reader.ts'
-import type { QueueContext } from '../common/stored-queue.ts'
+import { offsetAt } from '../cluster/log-reader.ts'
+import type { QueueContext } from '../cluster/stored-queue.ts'
 import { countDueJobs } from './due-jobs.ts'
 import { eventMessage, type NewEvent } from './events/job-event.ts'
 import { rememberedJobs } from './limits.ts'

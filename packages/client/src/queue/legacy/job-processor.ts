@@ -5,17 +5,17 @@ import { jobHeaders } from '@klamm/protocol'
 import { addedHeader } from '@klamm/protocol/jobs'
 import type { Headers } from '../../headers.ts'
 import { FailureTexts, type ShareMessage } from '../../share/share-message.ts'
-import type { QueueParts } from '../common/backend.ts'
-import { cancelledError, lockLostError, needsStore, workerClosedError } from '../common/errors.ts'
-import { headersField, noHeaders } from '../common/job-headers.ts'
-import { Payloads, timeOfId } from '../common/records.ts'
+import type { QueueParts } from '../backend/backend.ts'
+import { cancelledError, lockLostError, needsStore, workerClosedError } from '../errors/errors.ts'
 import {
   type ErrorFields,
   errorFields,
   errorText,
   isUnrecoverable,
   stackText,
-} from '../common/thrown.ts'
+} from '../errors/thrown.ts'
+import { headersField, noHeaders } from '../payloads/job-headers.ts'
+import { Payloads, timeOfId } from '../payloads/records.ts'
 import type { Job } from '../types/types.ts'
 import { encodeResult, reportedResult } from '../working/job-result.ts'
 import { JobRun, type RunEnd, type RunSettings } from '../working/job-run.ts'

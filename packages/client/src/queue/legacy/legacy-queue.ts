@@ -3,11 +3,11 @@
 // results and cancellations in topics. This path gets no new features.
 
 import { invalid } from '../../errors.ts'
-import type { JobReceipt, QueueParts, Wait } from '../common/backend.ts'
-import { needsKlamm } from '../common/errors.ts'
-import { schedulerPrefix } from '../common/records.ts'
-import type { JobSelector } from '../common/selector.ts'
-import type { QueueContext } from '../common/stored-queue.ts'
+import type { JobReceipt, QueueParts, Wait } from '../backend/backend.ts'
+import type { JobSelector } from '../backend/selector.ts'
+import type { QueueContext } from '../cluster/stored-queue.ts'
+import { needsKlamm } from '../errors/errors.ts'
+import { schedulerPrefix } from '../payloads/records.ts'
 import type { OpenedQueue } from '../setup/setup.ts'
 import type {
   AddOptions,

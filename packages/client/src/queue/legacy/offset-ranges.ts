@@ -2,7 +2,7 @@
 
 import type { TopicPartition } from '../../admin/leaders.ts'
 import type { ClientCore } from '../../core.ts'
-import { type OffsetRange, offsetAt } from '../common/log-reader.ts'
+import { type OffsetRange, offsetAt } from '../cluster/log-reader.ts'
 
 /** Returns the union of the ranges, which may be unsorted and may overlap. */
 export function merged(ranges: readonly OffsetRange[]): OffsetRange[] {

@@ -2,9 +2,9 @@
 
 import type { Random } from '@klamm/base'
 import { headerInteger, headerText, jobHeaders, type RecordHeader } from '@klamm/protocol'
-import { type Payloads, randomId, textOf } from '../common/records.ts'
-import { asError } from '../common/thrown.ts'
 import type { QueueTopics } from '../common/topics.ts'
+import { asError } from '../errors/thrown.ts'
+import { type Payloads, randomId, textOf } from '../payloads/records.ts'
 import type { JobPriority, StoredJob } from '../types/types.ts'
 
 /**

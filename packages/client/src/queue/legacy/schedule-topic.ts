@@ -2,9 +2,9 @@
 
 import { maxScheduleTimeMs } from '@klamm/protocol'
 import { type JobAction, jobLimits } from '@klamm/protocol/jobs'
-import { describeSchedule } from '../common/describe-schedule.ts'
-import { numbersIn, type Selection } from '../common/selector.ts'
-import type { QueueContext } from '../common/stored-queue.ts'
+import { numbersIn, type Selection } from '../backend/selector.ts'
+import { describeSchedule } from '../cluster/describe-schedule.ts'
+import type { QueueContext } from '../cluster/stored-queue.ts'
 import type { ScheduleFilter, ScheduleTopic } from '../store/schedule-topic.ts'
 import type { Store } from '../store/store.ts'
 import { removeScheduled, settledEnd } from './schedule.ts'

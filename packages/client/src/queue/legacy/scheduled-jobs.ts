@@ -13,10 +13,10 @@ import {
   namedPriorities,
   type Page,
 } from '@klamm/protocol/jobs'
-import { describeSchedule } from '../common/describe-schedule.ts'
-import { isDenied } from '../common/errors.ts'
-import { textOf, timeOfId } from '../common/records.ts'
-import type { QueueContext } from '../common/stored-queue.ts'
+import { describeSchedule } from '../cluster/describe-schedule.ts'
+import type { QueueContext } from '../cluster/stored-queue.ts'
+import { isDenied } from '../errors/errors.ts'
+import { textOf, timeOfId } from '../payloads/records.ts'
 import { base64Of, bytesOf } from '../store/job-format.ts'
 import type { Store } from '../store/store.ts'
 import { numberHeader } from './records.ts'

@@ -1,8 +1,8 @@
 // What tools read from the topics and the share group of a queue that is not a job store.
 
-import { offsetAt, readPage } from '../common/log-reader.ts'
-import { Payloads } from '../common/records.ts'
-import type { QueueContext } from '../common/stored-queue.ts'
+import { offsetAt, readPage } from '../cluster/log-reader.ts'
+import type { QueueContext } from '../cluster/stored-queue.ts'
+import { Payloads } from '../payloads/records.ts'
 import type { DelayedJob, JobCounts } from '../types/types.ts'
 import { deadLetterFields } from './dead-letter-record.ts'
 import { countDeadLetters } from './dead-letters.ts'

@@ -13,8 +13,8 @@ import { checkInteger, checkOneOf } from '../../option-checks.ts'
 import { Producer } from '../../producer/producer.ts'
 import { noteCloseTimeout, unlimitedCloseOf } from '../../unlimited-close.ts'
 import { defaultDedupMs, maxTimerMs } from '../common/limits.ts'
-import { checkNames, limitOf } from '../common/options.ts'
-import { asError } from '../common/thrown.ts'
+import { asError } from '../errors/thrown.ts'
+import { checkNames, limitOf } from '../options/options.ts'
 import type {
   OutboxCounts,
   OutboxEvents,

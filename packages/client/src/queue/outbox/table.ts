@@ -4,7 +4,7 @@
 // out of order.
 
 import { invalid } from '../../errors.ts'
-import { quotedTable } from '../common/options.ts'
+import { quotedTable } from '../options/options.ts'
 import type { OutboxCounts, RejectedJob } from '../types/outbox-types.ts'
 import { hasSqlState, rowsOf } from './libraries.ts'
 

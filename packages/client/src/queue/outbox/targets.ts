@@ -3,7 +3,7 @@
 import type { NewJob } from '@klamm/protocol/jobs'
 import type { ClientOwner } from '../../client-owner.ts'
 import type { AnyStore } from '../adding/store-host.ts'
-import { hasCode } from '../common/errors.ts'
+import { hasCode } from '../errors/errors.ts'
 
 /** The errors that are about one job, and not about its queue. */
 const refusals = ['ERR_INVALID_ARGUMENT', 'MESSAGE_TOO_LARGE'] as const

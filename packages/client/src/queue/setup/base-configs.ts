@@ -3,8 +3,8 @@
 import { controlTopicConfigs, queueGroupConfigs as klamm, queueTopicConfigs } from '@klamm/protocol'
 import { defaultDeadLetterRetentionMs, eventRetentionMs } from '@klamm/protocol/jobs'
 import { eventRetentionBytes, maxCopyBytes } from '../common/limits.ts'
-import type { Configs } from '../common/settings.ts'
 import type { QueueTopics } from '../common/topics.ts'
+import type { Configs } from '../options/settings.ts'
 
 export const deadLetterTopicConfig = 'errors.deadletterqueue.group.enable'
 

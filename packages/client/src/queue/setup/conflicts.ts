@@ -3,9 +3,9 @@
 
 import { queueGroupConfigs } from '@klamm/protocol'
 import { invalid } from '../../errors.ts'
-import { needsLevel } from '../common/errors.ts'
-import { checkOrderOrPriorities, concurrencyOf, isOrdered } from '../common/settings.ts'
-import { exists, type QueueContext, type TopicStates } from '../common/stored-queue.ts'
+import { exists, type QueueContext, type TopicStates } from '../cluster/stored-queue.ts'
+import { needsLevel } from '../errors/errors.ts'
+import { checkOrderOrPriorities, concurrencyOf, isOrdered } from '../options/settings.ts'
 import type { QueueOptions, SettingOptions } from '../types/types.ts'
 import type { Stored } from './existing-topics.ts'
 

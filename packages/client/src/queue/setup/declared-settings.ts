@@ -2,10 +2,10 @@
 
 import { queueGroupConfigs as klamm } from '@klamm/protocol'
 import { outranks } from '@klamm/protocol/declarations'
-import { isDenied } from '../common/errors.ts'
-import type { QueueOrder } from '../common/settings.ts'
-import type { QueueContext, TopicStates } from '../common/stored-queue.ts'
+import type { QueueContext, TopicStates } from '../cluster/stored-queue.ts'
 import { isPlainName } from '../common/topics.ts'
+import { isDenied } from '../errors/errors.ts'
+import type { QueueOrder } from '../options/settings.ts'
 import type { SettingValue } from '../types/setting-types.ts'
 import {
   type Decision,

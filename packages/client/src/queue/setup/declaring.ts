@@ -6,9 +6,9 @@ import { type ProcessInfo, waitAtMost } from '@klamm/base/env'
 import { type Declarations, type Declarer, declarationLimits } from '@klamm/protocol/declarations'
 import { KafkaError } from '../../errors.ts'
 import { unlessAborted } from '../../network/with-timeout.ts'
-import { hasCode, isDenied } from '../common/errors.ts'
+import type { QueueContext } from '../cluster/stored-queue.ts'
 import { declareWaitMs, maxClockReadMs } from '../common/limits.ts'
-import type { QueueContext } from '../common/stored-queue.ts'
+import { hasCode, isDenied } from '../errors/errors.ts'
 import {
   declaredAtAge,
   noteDeclaration,

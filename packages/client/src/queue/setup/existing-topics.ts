@@ -17,15 +17,15 @@ import { fetchShareOffsets } from '../../admin/share-offsets.ts'
 import { fetchTopicOffsets } from '../../admin/topic-offsets.ts'
 import { invalid, KafkaError } from '../../errors.ts'
 import { Producer } from '../../producer/producer.ts'
-import { defaultDedupMs } from '../common/limits.ts'
-import { readRanges } from '../common/log-reader.ts'
-import type { StoredConfigs } from '../common/settings.ts'
+import { readRanges } from '../cluster/log-reader.ts'
 import {
   exists,
   type QueueContext,
   type TopicRole,
   type TopicStates,
-} from '../common/stored-queue.ts'
+} from '../cluster/stored-queue.ts'
+import { defaultDedupMs } from '../common/limits.ts'
+import type { StoredConfigs } from '../options/settings.ts'
 import { deadLetterTopicConfig, topicConfigs } from './base-configs.ts'
 import { isJobStore } from './upkeep.ts'
 

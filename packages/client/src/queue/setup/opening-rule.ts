@@ -2,9 +2,9 @@
 // the rule for settings, and `setup.ts` applies the others.
 
 import { queueGroupConfigs } from '@klamm/protocol'
-import { hasCode } from '../common/errors.ts'
-import { isOrdered, type QueueOrder } from '../common/settings.ts'
-import type { QueueContext } from '../common/stored-queue.ts'
+import type { QueueContext } from '../cluster/stored-queue.ts'
+import { hasCode } from '../errors/errors.ts'
+import { isOrdered, type QueueOrder } from '../options/settings.ts'
 import type { QueueOptions, SettingOptions } from '../types/types.ts'
 import type { Problems } from './conflicts.ts'
 import { DeclaredSettings } from './declared-settings.ts'

@@ -3,6 +3,7 @@
 import { queueGroupConfigs as klamm } from '@klamm/protocol'
 import { defaultDeadLetterRetentionMs } from '@klamm/protocol/jobs'
 import type { ConfigChange } from '../../admin/configs.ts'
+import type { QueueTopics } from '../common/topics.ts'
 import {
   attemptsOf,
   backoffOf,
@@ -12,8 +13,7 @@ import {
   numberOf,
   rateOf,
   type StoredConfigs,
-} from '../common/settings.ts'
-import type { QueueTopics } from '../common/topics.ts'
+} from '../options/settings.ts'
 import type { SettingValue } from '../types/setting-types.ts'
 import type { SettingOptions } from '../types/types.ts'
 import type { ByName, Sources } from './core/settings-rule.ts'

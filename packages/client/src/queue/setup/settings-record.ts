@@ -5,8 +5,8 @@ import { declaredConfig, parseSettingsHead } from '@klamm/protocol/declarations'
 import { alterConfigs } from '../../admin/configs.ts'
 import { settleOne } from '../../admin/retry-loop.ts'
 import { KafkaError } from '../../errors.ts'
-import { hasCode } from '../common/errors.ts'
-import { type QueueContext, readableConfigs } from '../common/stored-queue.ts'
+import { type QueueContext, readableConfigs } from '../cluster/stored-queue.ts'
+import { hasCode } from '../errors/errors.ts'
 import type { SettingValue } from '../types/setting-types.ts'
 import {
   type Decision,

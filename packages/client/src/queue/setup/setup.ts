@@ -17,15 +17,6 @@ import { createPartitions, createTopics, deleteTopics, type NewTopic } from '../
 import type { ClientCore } from '../../core.ts'
 import { invalid, KafkaError } from '../../errors.ts'
 import { formatValue } from '../../option-checks.ts'
-import { hasCode, isDenied, needsLevel, needsStore } from '../common/errors.ts'
-import {
-  type Configs,
-  givenGroupConfigs,
-  isOrdered,
-  type QueueOrder,
-  type StoredConfigs,
-  storeOnlySetting,
-} from '../common/settings.ts'
 import {
   controlState,
   exists,
@@ -38,7 +29,7 @@ import {
   type TopicState,
   type TopicStates,
   topicStates,
-} from '../common/stored-queue.ts'
+} from '../cluster/stored-queue.ts'
 import {
   escapedTopicOf,
   eventsSuffix,
@@ -47,6 +38,15 @@ import {
   queueNameOf,
   topicsOf,
 } from '../common/topics.ts'
+import { hasCode, isDenied, needsLevel, needsStore } from '../errors/errors.ts'
+import {
+  type Configs,
+  givenGroupConfigs,
+  isOrdered,
+  type QueueOrder,
+  type StoredConfigs,
+  storeOnlySetting,
+} from '../options/settings.ts'
 import type { QueueOptions, SettingOptions } from '../types/types.ts'
 import { baseGroupConfigs, topicConfigs } from './base-configs.ts'
 import { checkConflicts, type Problems, withoutConflicts } from './conflicts.ts'

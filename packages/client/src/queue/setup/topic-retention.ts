@@ -5,9 +5,9 @@ import { levels } from '@klamm/protocol/levels'
 import { alterConfigs } from '../../admin/configs.ts'
 import { describeFeatures } from '../../admin/features.ts'
 import { KafkaError } from '../../errors.ts'
-import { isDenied } from '../common/errors.ts'
-import type { StoredConfigs } from '../common/settings.ts'
-import { controlState, exists, type QueueContext } from '../common/stored-queue.ts'
+import { controlState, exists, type QueueContext } from '../cluster/stored-queue.ts'
+import { isDenied } from '../errors/errors.ts'
+import type { StoredConfigs } from '../options/settings.ts'
 import type { Stored } from './existing-topics.ts'
 
 interface Wanted {

@@ -4,8 +4,8 @@
 import { levels } from '@klamm/protocol/levels'
 import { setOffsets } from '../../admin/group-offsets.ts'
 import type { ClientCore } from '../../core.ts'
-import { needsLevel } from '../common/errors.ts'
-import { reportLevelWait } from '../common/level-waits.ts'
+import { reportLevelWait } from '../cluster/level-waits.ts'
+import { needsLevel } from '../errors/errors.ts'
 import { warnOf } from './declaring.ts'
 import {
   contextOf,

@@ -1,6 +1,6 @@
 // Stores the error of a dead job for the job that has invoked it.
 
-import type { ErrorFields } from '../common/thrown.ts'
+import type { ErrorFields } from '../errors/thrown.ts'
 
 const [maxChildLength, childMessageLength] = [2_000, 500]
 

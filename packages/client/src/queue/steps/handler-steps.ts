@@ -7,8 +7,8 @@ import type { StepHold } from '@klamm/protocol/job-holds'
 import { formatValue } from '../../option-checks.ts'
 import { inMs, msOf } from '../common/durations.ts'
 import { onObserved } from '../common/observed.ts'
-import { matcherOf, removedWaits } from '../common/replay-options.ts'
-import { errorFields, stackText } from '../common/thrown.ts'
+import { errorFields, stackText } from '../errors/thrown.ts'
+import { matcherOf, removedWaits } from '../options/replay-options.ts'
 import type { StepOptions, Steps } from '../types/flow-types.ts'
 import type { PatchOptions } from '../types/patch-types.ts'
 import { markerOf } from './core/patches.ts'
@@ -26,6 +26,9 @@ import { originStep, runningStep, stepError, warnOfInnerWait } from './step-func
 import type { JobMethods, StepHistory, StepHost, StepRequest } from './step-host.ts'
 import { StepTurns } from './step-turns.ts'
 import { UndoRun } from './undo-run.ts'
+
+export { runEndedError } from './legacy/ended-runs.ts'
+export type { ErrorClasses }
 
 const methodOf = { run: 'run', sleep: 'sleep', event: 'waitForEvent', invoke: 'invoke' } as const
 /** `onRunEnd` may abort what the handler awaits. That wakes its job only up to this patience. */

@@ -1,6 +1,6 @@
 // Turns `step.invoke` of a definition's job into an ordinary one. Job threads import this file.
 
-import { type JobLink, linkOf, linkVersion, optionsFor } from '../common/definitions.ts'
+import { type JobLink, linkOf, linkVersion, optionsFor } from '../definitions/definitions.ts'
 import type { StepRequest } from './step-host.ts'
 
 type Invocation = Extract<StepRequest, { kind: 'invoke' }>

@@ -2,7 +2,7 @@
 // which failures a retry repeats, and whether a retry can help. Job threads import this file.
 
 import type { JobStep } from '@klamm/protocol/jobs'
-import { errorFields, partsOf } from '../common/thrown.ts'
+import { errorFields, partsOf } from '../errors/thrown.ts'
 import type { Run } from './run-parts.ts'
 import type { StepCall } from './step-call.ts'
 import type { Verdict } from './step-host.ts'

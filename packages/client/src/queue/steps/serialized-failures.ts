@@ -2,9 +2,9 @@
 // text, because its message and stack may quote what the serializer protects.
 
 import { KafkaError } from '../../errors.ts'
-import type { ErrorFields } from '../common/thrown.ts'
+import type { ErrorFields } from '../errors/thrown.ts'
 import type { StepFormat } from '../store/step-format.ts'
-import { shortened } from './legacy/short-errors.ts'
+import { shortened } from './short-errors.ts'
 
 /** The fields that replace those of the plain failure. Throws if the serializer fails. */
 export function serializedFailure(

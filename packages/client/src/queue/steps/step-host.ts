@@ -3,7 +3,7 @@
 
 import type { StepHold } from '@klamm/protocol/job-holds'
 import type { JobStep, StepStart, StepUndo } from '@klamm/protocol/jobs'
-import type { ErrorFields } from '../common/thrown.ts'
+import type { ErrorFields } from '../errors/thrown.ts'
 import type { WritePlace } from '../output/write-place.ts'
 import type { QueueReference, StepOptions, Steps } from '../types/flow-types.ts'
 import type { ErrorList, ReplayOptions } from '../types/replay-types.ts'

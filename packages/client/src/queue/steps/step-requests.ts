@@ -6,15 +6,15 @@ import { jobLimits, type StepWait } from '@klamm/protocol/jobs'
 import { fromFakeDate } from '../../default-env.ts'
 import { invalid } from '../../errors.ts'
 import { checkOneOf, formatValue } from '../../option-checks.ts'
+import { retryAfterMs } from '../errors/retry-after.ts'
+import type { ErrorFields } from '../errors/thrown.ts'
 import {
   checkDuration,
   checkJobOptions,
   checkLabel,
   checkNames,
   jobOptionNames,
-} from '../common/options.ts'
-import { retryAfterMs } from '../common/retry-after.ts'
-import type { ErrorFields } from '../common/thrown.ts'
+} from '../options/options.ts'
 import type { StepRequest } from './step-host.ts'
 
 /** Throws ERR_INVALID_ARGUMENT. */

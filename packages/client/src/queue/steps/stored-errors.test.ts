@@ -1,8 +1,8 @@
 import { expect, test, vi } from 'vitest'
 import { KafkaError } from '../../errors.ts'
-import { UnrecoverableError } from '../common/errors.ts'
-import { RetryAfterError } from '../common/retry-after.ts'
-import { errorFields, errorWith } from '../common/thrown.ts'
+import { UnrecoverableError } from '../errors/errors.ts'
+import { RetryAfterError } from '../errors/retry-after.ts'
+import { errorFields, errorWith } from '../errors/thrown.ts'
 import type { ErrorList } from '../types/replay-types.ts'
 import { restoreError, storeError, warnOfLostParts } from './stored-errors.ts'
 

@@ -9,8 +9,8 @@ import {
   copyOfFields,
   ErrorCopier,
   fromCopy,
-} from '../common/error-copies.ts'
-import { clipped, type ErrorFields } from '../common/thrown.ts'
+} from '../errors/error-copies.ts'
+import { clipped, type ErrorFields } from '../errors/thrown.ts'
 import type { ErrorList } from '../types/replay-types.ts'
 
 type Stored =

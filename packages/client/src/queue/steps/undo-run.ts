@@ -4,10 +4,10 @@
 
 import { undoLabel } from '@klamm/protocol/job-output'
 import type { StepUndo } from '@klamm/protocol/jobs'
-import { matcherOf } from '../common/replay-options.ts'
-import { errorFields, errorText } from '../common/thrown.ts'
+import { errorFields, errorText } from '../errors/thrown.ts'
+import { matcherOf } from '../options/replay-options.ts'
 import type { StepContext, StepOptions } from '../types/flow-types.ts'
-import { awaitJobHandler } from './legacy/await-handler.ts'
+import { awaitJobHandler } from './await-handler.ts'
 import type { Run } from './run-parts.ts'
 import { callStep, runningStep } from './step-function.ts'
 import type { StepRequest } from './step-host.ts'

@@ -3,8 +3,8 @@
 
 import { type DescribedGroup, type GroupRules, jobLimits } from '@klamm/protocol/jobs'
 import { checkOneOf } from '../../option-checks.ts'
-import { checkLabel, checkNames, limitOf } from '../common/options.ts'
-import { checkLimits } from '../common/settings.ts'
+import { checkLabel, checkNames, limitOf } from '../options/options.ts'
+import { checkLimits } from '../options/settings.ts'
 import type { GroupInfo, GroupOptions, GroupPage, PageOptions } from '../types/lookup-types.ts'
 import type { RateLimit } from '../types/types.ts'
 import type { Leaders } from './leaders.ts'

@@ -20,10 +20,10 @@ import { silentMs } from '../../limits.ts'
 import type { Watch } from '../../metadata/metadata.ts'
 import type { Lane } from '../../network/brokers.ts'
 import { pause, retrying } from '../../network/retry.ts'
-import { closedError } from '../common/errors.ts'
+import type { QueueContext } from '../cluster/stored-queue.ts'
 import { deliveryMs, shortPollMs, upgradeLagMs } from '../common/limits.ts'
-import { textOf } from '../common/records.ts'
-import type { QueueContext } from '../common/stored-queue.ts'
+import { closedError } from '../errors/errors.ts'
+import { textOf } from '../payloads/records.ts'
 import type { Polls } from './polls.ts'
 
 type JobsApi = typeof AlterJobs | typeof ClaimJobs | typeof DescribeJobs

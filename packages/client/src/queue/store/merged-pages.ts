@@ -2,8 +2,8 @@
 
 import { present } from '@klamm/base'
 import type { Page } from '@klamm/protocol/jobs'
+import { packed, unpacked } from '../backend/selector.ts'
 import { maxPageRounds } from '../common/limits.ts'
-import { packed, unpacked } from '../common/selector.ts'
 import type { Leaders } from './leaders.ts'
 
 /** Fetches a page. An item's cursor continues after the item. */

@@ -14,9 +14,9 @@ import {
 import { isHandedOver, KafkaError } from '../../errors.ts'
 import { pause } from '../../network/retry.ts'
 import { within } from '../../network/with-timeout.ts'
-import { closedError, hasCode, isDenied } from '../common/errors.ts'
 import { deliveryMs, maxPendingLength } from '../common/limits.ts'
-import { randomId } from '../common/records.ts'
+import { closedError, hasCode, isDenied } from '../errors/errors.ts'
+import { randomId } from '../payloads/records.ts'
 import { type BodyWithData, type Leaders, mayRetry } from './leaders.ts'
 
 /** The length of all operations in a request, which leaves room for the rest of the body. */

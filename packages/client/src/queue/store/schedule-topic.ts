@@ -2,7 +2,7 @@
 // `Q.later` until they are due. This is how the queue reaches them; `legacy/` implements it.
 
 import type { DescribedJob, JobAction, Page } from '@klamm/protocol/jobs'
-import type { Criteria, Selection } from '../common/selector.ts'
+import type { Criteria, Selection } from '../backend/selector.ts'
 import type { JobScheduler } from '../types/types.ts'
 
 export interface ScheduleFilter extends Criteria {

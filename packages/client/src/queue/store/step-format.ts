@@ -5,9 +5,9 @@ import { Buffer } from 'node:buffer'
 import { type Base64, type ClaimedJob, type JobStep, jobLimits } from '@klamm/protocol/jobs'
 import { KafkaError } from '../../errors.ts'
 import { allPrepared, type Preparing } from '../../serde/prepare.ts'
+import { ifOutage } from '../backend/preparing.ts'
 import { maxPayloadBytes } from '../common/limits.ts'
-import { ifOutage } from '../common/preparing.ts'
-import type { Payloads } from '../common/records.ts'
+import type { Payloads } from '../payloads/records.ts'
 
 /** Comes before the serializer's bytes. No JSON begins with it, and in base64 it is `/`. */
 const marker = Buffer.of(0xff)

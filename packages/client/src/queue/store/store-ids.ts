@@ -2,7 +2,7 @@
 
 import { Buffer } from 'node:buffer'
 import { murmur2, type Random } from '@klamm/base'
-import { randomId, timeOfId } from '../common/records.ts'
+import { randomId, timeOfId } from '../payloads/records.ts'
 
 /**
  * Nobody learns a `stored` id before the store has its job. An `early` one is known before: its job

@@ -1,7 +1,7 @@
 // What the parts of an open job store share.
 
 import type { Producer } from '../../producer/producer.ts'
-import type { QueueContext } from '../common/stored-queue.ts'
+import type { QueueContext } from '../cluster/stored-queue.ts'
 import type { JobFormat } from './job-format.ts'
 import type { Leaders } from './leaders.ts'
 import type { Operations } from './operations.ts'

@@ -8,11 +8,11 @@ import { settleOne } from '../../admin/retry-loop.ts'
 import { createTopics } from '../../admin/topics.ts'
 import type { ClientCore } from '../../core.ts'
 import { invalid, KafkaError } from '../../errors.ts'
+import { exists, readableConfigs, statesOf } from '../cluster/stored-queue.ts'
 import { ClusterLevel } from '../common/cluster-level.ts'
-import type { TopicSettings } from '../common/events.ts'
-import type { StoredConfigs } from '../common/settings.ts'
-import { exists, readableConfigs, statesOf } from '../common/stored-queue.ts'
 import { eventsSuffix } from '../common/topics.ts'
+import type { TopicSettings } from '../definitions/events.ts'
+import type { StoredConfigs } from '../options/settings.ts'
 
 /** How long a publisher waits for the controller to change the retention. */
 const alterMs = 10_000

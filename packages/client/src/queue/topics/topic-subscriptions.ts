@@ -3,9 +3,9 @@
 import type { JobOperations } from '@klamm/protocol/jobs'
 import type { ClientCore } from '../../core.ts'
 import type { CloseOptions } from '../../producer/producer.ts'
-import type { ThreadLink } from '../common/definitions.ts'
-import { hasCode } from '../common/errors.ts'
-import { warnOfSeconds } from '../common/unit-warnings.ts'
+import type { ThreadLink } from '../definitions/definitions.ts'
+import { hasCode } from '../errors/errors.ts'
+import { warnOfSeconds } from '../options/unit-warnings.ts'
 import {
   checkMaySubscribe,
   deleteSubscription,

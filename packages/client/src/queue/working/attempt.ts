@@ -13,9 +13,8 @@ import { invalid, KafkaError } from '../../errors.ts'
 import { formatValue } from '../../option-checks.ts'
 import { dependenciesOf } from '../adding/flows.ts'
 import type { StoreHost } from '../adding/store-host.ts'
-import { hasCode, heldError, lockLostError } from '../common/errors.ts'
-import { eventFields, headersField, noHeaders } from '../common/job-headers.ts'
 import { heldDelayMs } from '../common/limits.ts'
+import { hasCode, heldError, lockLostError } from '../errors/errors.ts'
 import {
   asError,
   type ErrorFields,
@@ -24,12 +23,13 @@ import {
   isUnrecoverable,
   markOversize,
   stackText,
-} from '../common/thrown.ts'
+} from '../errors/thrown.ts'
 import { JobReports } from '../output/job-reports.ts'
 import type { WritePlace } from '../output/write-place.ts'
+import { eventFields, headersField, noHeaders } from '../payloads/job-headers.ts'
 import { storeForParent } from '../steps/child-errors.ts'
 import { JobSteps } from '../steps/job-steps.ts'
-import { withCodeOnly } from '../steps/legacy/short-errors.ts'
+import { withCodeOnly } from '../steps/short-errors.ts'
 import type { JobMethods } from '../steps/step-host.ts'
 import { askedDelayMs } from '../steps/step-requests.ts'
 import type { Answer, HeldJob, Holder } from '../store/claim-session.ts'

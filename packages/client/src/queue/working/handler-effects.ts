@@ -2,7 +2,7 @@
 // from the client.
 
 import type { Serde } from '../../serde/serde.ts'
-import { linkOf, linkVersion, optionsFor } from '../common/definitions.ts'
+import { linkOf, linkVersion, optionsFor } from '../definitions/definitions.ts'
 import { runningStep, stepError } from '../steps/step-function.ts'
 import type { QueueReference } from '../types/flow-types.ts'
 import type { EnqueueOptions } from '../types/state-types.ts'

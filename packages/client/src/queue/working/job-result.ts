@@ -2,8 +2,8 @@
 // the job's work is already done.
 
 import { KafkaError } from '../../errors.ts'
-import type { Payloads } from '../common/records.ts'
-import { asError } from '../common/thrown.ts'
+import { asError } from '../errors/thrown.ts'
+import type { Payloads } from '../payloads/records.ts'
 
 /** A placeholder for a result that cannot be sent from its thread, or that is invalid. */
 export class MissingResult {

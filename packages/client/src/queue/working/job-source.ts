@@ -1,8 +1,8 @@
 // The interface between a `Worker` and the part of a queue's backend that gets and runs its jobs.
 
 import type { EventHub } from '../../consumer/events.ts'
-import type { QueueBackend } from '../common/backend.ts'
-import type { ReplaySettings } from '../common/replay-options.ts'
+import type { QueueBackend } from '../backend/backend.ts'
+import type { ReplaySettings } from '../options/replay-options.ts'
 import type { BatchHandler, Job } from '../types/types.ts'
 import type { Runner } from './job-run.ts'
 import type { JobScope } from './job-scope.ts'

@@ -2,7 +2,7 @@
 // format of a step's value, so the queue's serializer protects them too.
 
 import type { ClaimedJob, JobOperation } from '@klamm/protocol/jobs'
-import type { KeptValidation, Validations } from '../common/definitions.ts'
+import type { KeptValidation, Validations } from '../definitions/definitions.ts'
 import { base64Of, bytesOf } from '../store/job-format.ts'
 import type { StepFormat } from '../store/step-format.ts'
 

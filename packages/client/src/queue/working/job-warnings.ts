@@ -2,8 +2,8 @@
 
 import { type Clock, type Logger, LogThrottle } from '@klamm/base/env'
 import type { ClientCore } from '../../core.ts'
-import { retryAfterMs } from '../common/retry-after.ts'
-import { errorFields, errorText, stackText } from '../common/thrown.ts'
+import { retryAfterMs } from '../errors/retry-after.ts'
+import { errorFields, errorText, stackText } from '../errors/thrown.ts'
 import type { Job } from '../types/types.ts'
 
 const pauseMs = 10_000

@@ -8,16 +8,8 @@ import { invalid, KafkaError } from '../../errors.ts'
 import { checkInteger, checkOneOf } from '../../option-checks.ts'
 import { minBrokerCloseMs } from '../../share/core/limits.ts'
 import { noteCloseTimeout, unlimitedCloseOf } from '../../unlimited-close.ts'
-import {
-  buildOf,
-  handleOnly,
-  retire,
-  type ThreadLink,
-  threadLink,
-  whenLoaded,
-} from '../common/definitions.ts'
+import type { QueueContext } from '../cluster/stored-queue.ts'
 import { inMs } from '../common/durations.ts'
-import { hasCode, needsStore } from '../common/errors.ts'
 import {
   abortGraceMs,
   confirmationWaitMs,
@@ -25,10 +17,18 @@ import {
   maxThreads,
   maxTimerMs,
 } from '../common/limits.ts'
-import { checkLabel, checkNames } from '../common/options.ts'
-import { checkReplayOptions, type ReplayLink, replayLink } from '../common/replay-options.ts'
-import type { QueueContext } from '../common/stored-queue.ts'
-import { asError } from '../common/thrown.ts'
+import {
+  buildOf,
+  handleOnly,
+  retire,
+  type ThreadLink,
+  threadLink,
+  whenLoaded,
+} from '../definitions/definitions.ts'
+import { hasCode, needsStore } from '../errors/errors.ts'
+import { asError } from '../errors/thrown.ts'
+import { checkLabel, checkNames } from '../options/options.ts'
+import { checkReplayOptions, type ReplayLink, replayLink } from '../options/replay-options.ts'
 import type { DurationIn } from '../types/duration-types.ts'
 import type { ReplayOptions } from '../types/replay-types.ts'
 import type { JobHandler, WorkerOptions } from '../types/types.ts'

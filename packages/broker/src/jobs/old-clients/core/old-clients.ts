@@ -1,5 +1,6 @@
 // Connects the support for clients before 0.3.0 to the queue's rules.
 
+import { endNote } from '../../rules/scheduled.ts'
 import type { OldClients } from '../../state/adapters.ts'
 import type { Store } from '../../state/store.ts'
 import { arriving } from './arrivals.ts'
@@ -7,7 +8,6 @@ import { isCancelled, rememberCancellation, tellShareWorker } from './cancellati
 import { importDead } from './dead-letters.ts'
 import { writeEvent, writeMissedEvents } from './events.ts'
 import { applyForwarded, type Forwarded } from './forwarded.ts'
-import { endNote } from './scheduled.ts'
 
 export const oldClients: OldClients<Store> = {
   arriving,

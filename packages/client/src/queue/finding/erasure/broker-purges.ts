@@ -7,9 +7,9 @@ import type { JobQueries, JobQuery } from '@klamm/protocol/jobs'
 import { type BrokerDescription, describeCluster } from '../../../admin/cluster.ts'
 import { errorOf } from '../../../admin/results.ts'
 import { KafkaError } from '../../../errors.ts'
-import { hasCode, isDenied } from '../../common/errors.ts'
-import { textOf } from '../../common/records.ts'
 import { queueNameOf } from '../../common/topics.ts'
+import { hasCode, isDenied } from '../../errors/errors.ts'
+import { textOf } from '../../payloads/records.ts'
 import { downMs, type EraseCall } from './erase-call.ts'
 
 export interface Purge {

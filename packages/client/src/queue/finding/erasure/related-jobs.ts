@@ -7,8 +7,8 @@ import {
   type RelatedPage,
 } from '@klamm/protocol/job-erasure'
 import type { DescribedJob } from '@klamm/protocol/jobs'
-import { isDenied } from '../../common/errors.ts'
-import { statesOf } from '../../common/stored-queue.ts'
+import { statesOf } from '../../cluster/stored-queue.ts'
+import { isDenied } from '../../errors/errors.ts'
 import type { EraseCall, ErasedStore } from './erase-call.ts'
 
 type OnChild = (topic: string, id: string) => void

@@ -5,7 +5,7 @@
 import { headerText, jobHeaders, type StoredRecord } from '@klamm/protocol'
 import { addedHeader } from '@klamm/protocol/jobs'
 import type { ProducerMessage } from '../../../producer/messages.ts'
-import { textOf } from '../../common/records.ts'
+import { textOf } from '../../payloads/records.ts'
 import { deadLetterFields } from '../dead-letter-record.ts'
 import { numberHeader } from '../records.ts'
 

@@ -7,8 +7,8 @@ import type { TopicPartition } from '../../../admin/leaders.ts'
 import type { ClientCore } from '../../../core.ts'
 import { KafkaError } from '../../../errors.ts'
 import { retrying } from '../../../network/retry.ts'
-import { hasCode } from '../../common/errors.ts'
-import { readPage } from '../../common/log-reader.ts'
+import { readPage } from '../../cluster/log-reader.ts'
+import { hasCode } from '../../errors/errors.ts'
 
 const longPollMs = 5_000
 

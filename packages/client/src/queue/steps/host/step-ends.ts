@@ -1,9 +1,9 @@
 // The stored steps of a job. New ends are passed on in the order of their numbers.
 
 import type { JobStep } from '@klamm/protocol/jobs'
-import { lockLostError } from '../../common/errors.ts'
-import { whenPrepared } from '../../common/preparing.ts'
-import { asError } from '../../common/thrown.ts'
+import { whenPrepared } from '../../backend/preparing.ts'
+import { lockLostError } from '../../errors/errors.ts'
+import { asError } from '../../errors/thrown.ts'
 import type { StepClaim } from './step-claim.ts'
 export class StepEnds {
   readonly #claim: StepClaim

@@ -2,7 +2,7 @@
 // limiter that other jobs need (invariant STEP-7). Job threads import this file.
 
 import { AsyncLocalStorage } from 'node:async_hooks'
-import { errorFields, partsOf, stackText } from '../../common/thrown.ts'
+import { errorFields, partsOf, stackText } from '../../errors/thrown.ts'
 import { stepError } from '../step-function.ts'
 import { exactAdvice } from './guess-warning.ts'
 

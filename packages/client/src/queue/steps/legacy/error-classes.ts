@@ -11,7 +11,7 @@ import {
   maxDepth,
   nameOf,
   notedClassNames,
-} from '../../common/error-classes.ts'
+} from '../../errors/error-classes.ts'
 
 /** Ends a list of class names if the further classes were not stored. */
 export const unknownClasses = '?'

@@ -2,7 +2,7 @@
 // asynchronous context does not tell the handler's own code from a callback. Job threads import
 // this file.
 
-import { awaitJobHandler } from './await-handler.ts'
+import { awaitJobHandler } from '../await-handler.ts'
 
 const maxFrames = 64
 const limiterFile = /node_modules[/\\](?:p-limit|p-queue|async-mutex)[/\\]/

@@ -2,7 +2,7 @@
 // another branch. Job threads import this file.
 
 import { warnOnce } from '../../../warn-once.ts'
-import type { ErrorFields } from '../../common/thrown.ts'
+import type { ErrorFields } from '../../errors/thrown.ts'
 
 const [maxPaths, maxPathLength] = [8, 60]
 

@@ -2,7 +2,7 @@
 // so that a replay, which has only the names, gives the same answers. Job threads import this file.
 
 import type { JobStep } from '@klamm/protocol/jobs'
-import { partsOf } from '../../common/thrown.ts'
+import { partsOf } from '../../errors/thrown.ts'
 import { watchTests } from './error-classes.ts'
 import { warnOfGuess } from './guess-warning.ts'
 import { hashOfSource } from './handler-code.ts'

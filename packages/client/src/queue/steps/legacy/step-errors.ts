@@ -9,7 +9,7 @@ import {
   errorFields,
   errorWith,
   partsOf,
-} from '../../common/thrown.ts'
+} from '../../errors/thrown.ts'
 import { codeOf } from '../child-errors.ts'
 import { enableInstanceOf, noteClassCode, unknownClasses } from './error-classes.ts'
 import { hashOfSource } from './handler-code.ts'

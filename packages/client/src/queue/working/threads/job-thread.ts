@@ -15,11 +15,15 @@ import {
   type RunLink,
   runLink,
   threadLink,
-} from '../../common/definitions.ts'
-import { checkReplayOptions, type ReplaySettings, replayLink } from '../../common/replay-options.ts'
-import { asError, type ErrorFields, errorFields, errorWith } from '../../common/thrown.ts'
+} from '../../definitions/definitions.ts'
+import { asError, type ErrorFields, errorFields, errorWith } from '../../errors/thrown.ts'
+import {
+  checkReplayOptions,
+  type ReplaySettings,
+  replayLink,
+} from '../../options/replay-options.ts'
+import { awaitJobHandler } from '../../steps/await-handler.ts'
 import { HandlerSteps } from '../../steps/handler-steps.ts'
-import { awaitJobHandler } from '../../steps/legacy/await-handler.ts'
 import { stepError } from '../../steps/step-function.ts'
 import type { JobMethods, StepHistory, StepHost, WakeToken } from '../../steps/step-host.ts'
 import type { Job, JobHandler } from '../../types/types.ts'

@@ -1,8 +1,8 @@
 // Serves the calls that a handler in a thread makes on its `job` and `step` objects.
 
 import { AsyncResource } from 'node:async_hooks'
-import type { ThreadLink } from '../../common/definitions.ts'
-import { errorFields, errorWith } from '../../common/thrown.ts'
+import type { ThreadLink } from '../../definitions/definitions.ts'
+import { errorFields, errorWith } from '../../errors/thrown.ts'
 import { restoreBuffers, withBuffers } from '../copyable.ts'
 import type { JobRun } from '../job-run.ts'
 import type { ThreadCall, ThreadMethods, ToThread } from './job-thread.ts'

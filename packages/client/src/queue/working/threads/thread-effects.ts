@@ -2,8 +2,8 @@
 // and sends its calls when the handler has returned, so that an interrupted run leaves none.
 
 import type { Serde } from '../../../serde/serde.ts'
-import { definedOf } from '../../common/definitions.ts'
-import { type ErrorFields, errorFields, errorWith } from '../../common/thrown.ts'
+import { definedOf } from '../../definitions/definitions.ts'
+import { type ErrorFields, errorFields, errorWith } from '../../errors/thrown.ts'
 import { copyable } from '../copyable.ts'
 import { type EffectCall, type EffectHost, noStateError } from '../handler-effects.ts'
 

@@ -12,7 +12,6 @@ import type { Piscina } from 'piscina'
 import { invalid, KafkaError } from '../../../errors.ts'
 import { within } from '../../../network/with-timeout.ts'
 import { formatValue } from '../../../option-checks.ts'
-import type { ThreadLink } from '../../common/definitions.ts'
 import {
   abortGraceMs,
   maxThreadInterruptions,
@@ -21,7 +20,8 @@ import {
   threadGraceMs,
   threadStartMs,
 } from '../../common/limits.ts'
-import { asError, errorFields, errorWith } from '../../common/thrown.ts'
+import type { ThreadLink } from '../../definitions/definitions.ts'
+import { asError, errorFields, errorWith } from '../../errors/thrown.ts'
 import type { AttemptSteps, WakeToken } from '../../steps/step-host.ts'
 import type { EffectCall } from '../handler-effects.ts'
 import { MissingResult } from '../job-result.ts'

@@ -5,8 +5,8 @@ import { addedHeader, type ClaimedJob, type JobHeader } from '@klamm/protocol/jo
 import { eventIdHeader } from '@klamm/protocol/subscriptions'
 import { invalid } from '../../errors.ts'
 import { formatValue, mustBe } from '../../option-checks.ts'
+import { maxHeaderBytes, maxHeaders, maxLabelLength } from '../common/limits.ts'
 import type { JobOptions } from '../types/types.ts'
-import { maxHeaderBytes, maxHeaders, maxLabelLength } from './limits.ts'
 
 type Headers = Readonly<Record<string, string>>
 

@@ -3,7 +3,7 @@
 import { DescribeCluster } from '@klamm/protocol'
 import { levelWaitRepeatMs } from '@klamm/protocol/cluster-health'
 import { levels } from '@klamm/protocol/levels'
-import type { ClusterLevel } from './cluster-level.ts'
+import type { ClusterLevel } from '../common/cluster-level.ts'
 import type { QueueContext } from './stored-queue.ts'
 
 /** The effects that each open queue reports. */

@@ -2,6 +2,8 @@
 // store, and `LegacyQueue` on a share group, for Apache Kafka and queues that were not upgraded.
 
 import type { Producer } from '../../producer/producer.ts'
+import type { QueueContext } from '../cluster/stored-queue.ts'
+import type { Payloads } from '../payloads/records.ts'
 import type {
   AddOptions,
   BulkJob,
@@ -15,9 +17,7 @@ import type {
   WaitOptions,
 } from '../types/types.ts'
 import type { DeadLetterSource } from './dead-letters.ts'
-import type { Payloads } from './records.ts'
 import type { JobSelector } from './selector.ts'
-import type { QueueContext } from './stored-queue.ts'
 
 /** What the backends of one `Queue` share. */
 export interface QueueParts<Data, Result> {

@@ -6,9 +6,9 @@ import { KafkaError } from '../../errors.ts'
 import { json, queueContext } from '../../serde/json.ts'
 import { type Preparing, prepareDeserializer, prepareSerializer } from '../../serde/prepare.ts'
 import type { Serde, SerdeContext } from '../../serde/serde.ts'
-import { forBrowser } from './definitions.ts'
-import { maxPayloadBytes } from './limits.ts'
-import { asError } from './thrown.ts'
+import { maxPayloadBytes } from '../common/limits.ts'
+import { forBrowser } from '../definitions/definitions.ts'
+import { asError } from '../errors/thrown.ts'
 
 export function randomId(random: Random, length: number): string {
   return Array.from({ length }, () => random.below(36).toString(36)).join('')

@@ -6,6 +6,10 @@ import { maxJobIdBytes, maxScheduleTimeMs } from '@klamm/protocol'
 import { jobLimits } from '@klamm/protocol/jobs'
 import { invalid } from '../../errors.ts'
 import { checkInteger, checkNumber, checkOneOf, formatValue } from '../../option-checks.ts'
+import { inMs } from '../common/durations.ts'
+import { defaultWaitMs, maxLabelLength, maxListed, maxTimerMs, yearMs } from '../common/limits.ts'
+import { checkHeaders } from '../payloads/job-headers.ts'
+import { schedulerPrefix } from '../payloads/records.ts'
 import type { OutputOptions } from '../types/output-types.ts'
 import type {
   DebounceOptions,
@@ -17,10 +21,6 @@ import type {
   RepeatOptions,
   WaitOptions,
 } from '../types/types.ts'
-import { inMs } from './durations.ts'
-import { checkHeaders } from './job-headers.ts'
-import { defaultWaitMs, maxLabelLength, maxListed, maxTimerMs, yearMs } from './limits.ts'
-import { schedulerPrefix } from './records.ts'
 import { checkBackoff, checkSettings, settingNames } from './settings.ts'
 
 export const runOptionNames = ['priority', 'attempts', 'backoff', 'timeout'] as const

@@ -3,7 +3,7 @@
 import { holdText, type StepHold } from '@klamm/protocol/job-holds'
 import { levels } from '@klamm/protocol/levels'
 import { KafkaError } from '../../errors.ts'
-import type { ClusterLevel } from './cluster-level.ts'
+import type { ClusterLevel } from '../common/cluster-level.ts'
 import { asError } from './thrown.ts'
 
 export { UnrecoverableError } from './unrecoverable.ts'

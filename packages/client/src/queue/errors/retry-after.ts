@@ -2,9 +2,9 @@
 
 import { retryDelayKey, retryTimeKey } from '../../error-marks.ts'
 import { mustBe } from '../../option-checks.ts'
+import { msOf } from '../common/durations.ts'
+import { yearMs } from '../common/limits.ts'
 import type { Duration } from '../types/duration-types.ts'
-import { msOf } from './durations.ts'
-import { yearMs } from './limits.ts'
 import type { ErrorFields } from './thrown.ts'
 
 /**

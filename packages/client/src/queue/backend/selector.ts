@@ -7,8 +7,8 @@ import type { ErrorGroup } from '@klamm/protocol/job-errors'
 import { type JobAction, type JobQueries, jobLimits, jobStates } from '@klamm/protocol/jobs'
 import { invalid } from '../../errors.ts'
 import { checkOneOf, formatValue } from '../../option-checks.ts'
+import { checkLabel } from '../options/options.ts'
 import type { JobInfo, JobState } from '../types/lookup-types.ts'
-import { checkLabel } from './options.ts'
 
 /** A job must meet all of them. */
 export interface Criteria {

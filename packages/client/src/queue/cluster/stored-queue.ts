@@ -9,17 +9,17 @@ import { errorOf } from '../../admin/results.ts'
 import { type AdminCallOptions, settleOne } from '../../admin/retry-loop.ts'
 import type { ClientCore } from '../../core.ts'
 import { KafkaError } from '../../errors.ts'
-import type { QueueSettings } from '../types/types.ts'
-import { ClusterLevel } from './cluster-level.ts'
-import { hasCode, isDenied } from './errors.ts'
-import { type StoredConfigs, settingsOf } from './settings.ts'
+import { ClusterLevel } from '../common/cluster-level.ts'
 import {
   escapedTopicOf,
   isPlainName,
   maxTopicLength,
   type QueueTopics,
   topicsOf,
-} from './topics.ts'
+} from '../common/topics.ts'
+import { hasCode, isDenied } from '../errors/errors.ts'
+import { type StoredConfigs, settingsOf } from '../options/settings.ts'
+import type { QueueSettings } from '../types/types.ts'
 
 /** The connections and state that all components of an open queue share. */
 export interface QueueContext {

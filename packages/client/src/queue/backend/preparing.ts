@@ -4,10 +4,10 @@ import { Deadline } from '@klamm/base/env'
 import type { ClientCore } from '../../core.ts'
 import type { KafkaError } from '../../errors.ts'
 import { allPrepared, isOutage, type Preparing, untilPrepared } from '../../serde/prepare.ts'
-import { closedError } from './errors.ts'
-import { maxTimerMs } from './limits.ts'
-import type { Payloads } from './records.ts'
-import type { QueueContext } from './stored-queue.ts'
+import type { QueueContext } from '../cluster/stored-queue.ts'
+import { maxTimerMs } from '../common/limits.ts'
+import { closedError } from '../errors/errors.ts'
+import type { Payloads } from '../payloads/records.ts'
 
 export interface JobPayloads {
   readonly data: Payloads<unknown>

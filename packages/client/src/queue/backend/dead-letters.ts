@@ -2,8 +2,8 @@
 
 import { invalid } from '../../errors.ts'
 import { formatValue } from '../../option-checks.ts'
+import { limitOf } from '../options/options.ts'
 import type { DeadLetter, ListOptions } from '../types/types.ts'
-import { limitOf } from './options.ts'
 
 /** Which dead letters to redrive or remove: those with the given ids, or all. */
 export type DeadLetterSelection = { readonly ids: readonly string[] } | { readonly all: true }

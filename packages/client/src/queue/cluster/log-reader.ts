@@ -10,7 +10,7 @@ import { fetchedRecords } from '../../consumer/fetch/core/fetched-batches.ts'
 import { fetchWithoutSession } from '../../consumer/fetch/sessionless-fetch.ts'
 import type { ClientCore } from '../../core.ts'
 import { KafkaError } from '../../errors.ts'
-import { hasCode } from './errors.ts'
+import { hasCode } from '../errors/errors.ts'
 
 const fetchBytes = 1024 * 1024
 

@@ -10,6 +10,9 @@ import type { ConfigValue } from '../../admin/config-value.ts'
 import type { ConfigEntry } from '../../admin/configs.ts'
 import { invalid } from '../../errors.ts'
 import { checkInteger, checkNumber, checkOneOf, mustBe } from '../../option-checks.ts'
+import { maxTimerMs, yearMs } from '../common/limits.ts'
+import type { QueueTopics } from '../common/topics.ts'
+import { needsKlamm } from '../errors/errors.ts'
 import type {
   BackoffOptions,
   GroupLimits,
@@ -17,9 +20,6 @@ import type {
   RateLimit,
   SettingOptions,
 } from '../types/types.ts'
-import { needsKlamm } from './errors.ts'
-import { maxTimerMs, yearMs } from './limits.ts'
-import type { QueueTopics } from './topics.ts'
 
 export type Configs = Record<string, ConfigValue>
 export type StoredConfigs = ReadonlyMap<string, ConfigEntry>

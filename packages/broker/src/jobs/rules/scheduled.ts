@@ -3,14 +3,9 @@
 // job is due, and every partition is told of every key.
 
 import { addedHeader, type NewJob } from '@klamm/protocol/jobs'
-import { addProduced } from '../../rules/arrivals.ts'
-import { cancelJob, deleteJob, setError } from '../../rules/endings.ts'
-import { cancelledAtMs } from '../../rules/kept-changes.ts'
-import { wasRemoved, wasRemovedSince } from '../../rules/kept-removals.ts'
-import { takeIdFromOthers } from '../../rules/reused-ids.ts'
-import type { ProducedJob } from '../../state/adapters.ts'
-import { addedAtOf, storedAddedAt } from '../../state/added-at.ts'
-import { deleteFact, readFact, writeFact } from '../../state/id-facts.ts'
+import type { ProducedJob } from '../state/adapters.ts'
+import { addedAtOf, storedAddedAt } from '../state/added-at.ts'
+import { deleteFact, readFact, writeFact } from '../state/id-facts.ts'
 import {
   endInboxReservation,
   findJob,
@@ -18,10 +13,15 @@ import {
   reserveForInbox,
   takeToken,
   unfinishedJobs,
-} from '../../state/ids.ts'
-import { type Job, readJob, saveJob } from '../../state/job.ts'
-import { post, type Target } from '../../state/outbox.ts'
-import type { Store } from '../../state/store.ts'
+} from '../state/ids.ts'
+import { type Job, readJob, saveJob } from '../state/job.ts'
+import { post, type Target } from '../state/outbox.ts'
+import type { Store } from '../state/store.ts'
+import { addProduced } from './arrivals.ts'
+import { cancelJob, deleteJob, setError } from './endings.ts'
+import { cancelledAtMs } from './kept-changes.ts'
+import { wasRemoved, wasRemovedSince } from './kept-removals.ts'
+import { takeIdFromOthers } from './reused-ids.ts'
 
 /** Where `Q.later` has its note of a job that has moved. */
 type NotePosition = readonly [partition: number, offset: number]

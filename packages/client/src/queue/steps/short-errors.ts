@@ -1,6 +1,6 @@
 // Shortens an error for the stored format of jobs that are not exact.
 
-import type { ErrorFields } from '../../common/thrown.ts'
+import type { ErrorFields } from '../errors/thrown.ts'
 
 const shortMessageLength = 1_000
 
