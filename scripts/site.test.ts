@@ -1,4 +1,4 @@
-// The parts of the site that need no generator. test/integration/site.test.ts builds it.
+// The parts of the site that need no generator. test/integration/manual/site.test.ts builds it.
 
 import { execFileSync } from 'node:child_process'
 import { mkdirSync, writeFileSync } from 'node:fs'

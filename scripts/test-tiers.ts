@@ -11,9 +11,20 @@ export type Tier = (typeof tiers)[number]
 
 /** Real sockets, LMDB and Kafka clients, at a few CPU seconds each. */
 export const core: readonly string[] = [
-  ...['acls', 'cli-produce', 'client-admin', 'client-consumer', 'client-producer', 'compaction'],
-  ...['consumer-groups', 'kafkajs-entry-producer', 'protocol', 'record-validation', 'retention'],
-  ...['registry/api', 'share-consumer', 'transaction-coordinator'],
+  'broker/protocol',
+  'broker/record-validation',
+  'cli/cli-produce',
+  'client/client-admin',
+  'client/client-consumer',
+  'client/client-producer',
+  'client/share-consumer',
+  'coordinator/consumer-groups',
+  'coordinator/transaction-coordinator',
+  'kafkajs/kafkajs-entry-producer',
+  'registry/api',
+  'security/acls',
+  'storage/compaction',
+  'storage/retention',
 ].map(name => `test/integration/${name}.test.ts`)
 
 /** These need another program, or more than 5 CPU seconds. Each simulation keeps its main file. */
@@ -34,8 +45,8 @@ export const slow: readonly string[] = [
     ...['explain', 'new-partitions', 'recreated-topics', 'regressions', 'wrong-clock'],
     ...['jobs/upgrade', 'jobs/upgrade-load', 'tier/damage', 'tier/faults'],
     ...['aim/bugs', 'aim/reports', 'subscriptions/simulation'],
-    ...['queue-api/connections', 'queue-api/enqueue-full-disk', 'queue-api/faults'],
-    ...['queue-api/names', 'queue-api/restarts', 'queue-api/steps', 'queue-api/stuck'],
+    ...['queue/store/connections', 'queue/adding/enqueue-full-disk', 'queue/store/faults'],
+    ...['queue/store/names', 'queue/store/restarts', 'queue/steps/steps', 'queue/finding/stuck'],
   ].map(name => `test/simulation/${name}`),
 ].map(name => `${name}.test.ts`)
 

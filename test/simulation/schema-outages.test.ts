@@ -5,7 +5,7 @@ import { Buffer } from 'node:buffer'
 import type { Consumer, Kafka, Serde } from '@klamm/client'
 import type { Simulation } from '@klamm/cluster/simulation'
 import { describe, expect, test } from 'vitest'
-import { eventsOf, expectCounts, inWorld, onStore } from './queue-api/world.ts'
+import { eventsOf, expectCounts, inWorld, onStore } from './queue/world.ts'
 import { type Answer, type Order, record, ScriptedRegistry } from './scripted-registry.ts'
 
 const hourMs = 3_600_000

@@ -3,6 +3,9 @@
 
 import { parseSync } from 'rolldown/utils'
 
+/** It changes when a file moves to another folder. */
+const startOfPath = /(['`])(?:\.\.?\/)+/g
+
 /** False if today's file has only gained tests, helpers, imports, or comments between them. */
 export function isEdited(released: string, today: string | undefined): boolean {
   if (today === undefined) return true
@@ -14,5 +17,5 @@ export function isEdited(released: string, today: string | undefined): boolean {
 function statementsOf(source: string): string[] {
   return parseSync('test.ts', source)
     .program.body.filter(({ type }) => type !== 'ImportDeclaration')
-    .map(({ start, end }) => source.slice(start, end))
+    .map(({ start, end }) => source.slice(start, end).replaceAll(startOfPath, '$1'))
 }

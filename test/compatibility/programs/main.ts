@@ -2,11 +2,11 @@
 // git, compile against today's declarations and run on today's package.
 
 import { existsSync, globSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { basename, join } from 'node:path'
 import { keptDirectory, removeDirectory } from '@klamm/base/fixture'
 import { Command, Option } from 'commander'
 import { hasCommit } from '../../../scripts/checkout.ts'
-import { readFile, repositoryRoot } from '../../../scripts/repository.ts'
+import { filesBelow, readFile, repositoryRoot } from '../../../scripts/repository.ts'
 import { builtPackages, installedApplication } from '../../integration/package/installed.ts'
 import { isEdited } from './changes.ts'
 import { applyException } from './exception.ts'
@@ -54,6 +54,8 @@ mkdirSync(join(repositoryRoot, '.cache'), { recursive: true })
 const root = keptDirectory('programs', join(repositoryRoot, '.cache'))
 /** A file that is the same in two releases is run once. */
 const hashes = new Set<string>()
+/** Finds a file that has moved to another folder. */
+const filesByName = Map.groupBy(filesBelow(['packages', 'test'], ['.ts']), path => basename(path))
 const unmatched = new Set(command.args)
 let testCount = 0
 
@@ -117,8 +119,9 @@ function isSelected(release: string, directory: string, { path, sources }: Publi
   if (matches.length > 0 || (command.args.length === 0 && !edited && !excepted)) return true
   if (excepted && exceptionsOf(release).some(({ file }) => sources.includes(file))) return true
   const differs = (file: string): boolean => {
-    const current = existsSync(join(repositoryRoot, file)) ? readFile(file) : undefined
-    return isEdited(readFileSync(join(directory, file), 'utf8'), current)
+    const released = readFileSync(join(directory, file), 'utf8')
+    const paths = existsSync(join(repositoryRoot, file)) ? [file] : filesByName.get(basename(file))
+    return (paths ?? []).every(each => isEdited(released, readFile(each)))
   }
   // The build's scripts and tables are no part of a test.
   return edited && sources.filter(file => !file.startsWith('scripts/')).some(differs)

@@ -17,13 +17,13 @@ export interface PublicTest {
 
 const candidates = [
   'test/integration/**/*.test.ts',
-  'test/simulation/queue-api/*.test.ts',
+  'test/simulation/{queue,queue-api}/**/*.test.ts',
   'packages/*/src/**/*.test.ts',
 ]
 
 /** They test the release's repository or its test tools, not what a user installs. */
 const ofRepository =
-  /^test\/integration\/(release|start|chaos.*|history|damage.*|provision-versions)\.test/
+  /^test\/integration\/(\w+\/)?(release|start|chaos.*|history|damage.*|provision-versions)\.test/
 
 const imports = /^(?:import|export) (?!type )[^'=]*?from '([^']+)'|\bimport\('(\.[^']+\.ts)'\)/gm
 const publicName = /^(klamm|@klamm\/(client|cluster|console|testing))(?!\/internal)(\/|$)/

@@ -49,3 +49,8 @@ test('no release after 0.5.0 has a list of things that users must do', () => {
   const lists = readFile('docs/compatibility.md').match(/(?<=^#+ What to do for ).*/gm)
   expect(lists).toEqual(['0.5.0', '0.4.0', '0.3.0', '0.2.0'])
 })
+
+test('moving a test file is no edit, unlike naming another file in it', () => {
+  expect(isEdited("run('a.ts', './b.ts')", "run('../a.ts', '../b.ts')")).toBe(false)
+  expect(isEdited("run('./a.ts')", "run('../b.ts')")).toBe(true)
+})

@@ -12,7 +12,7 @@ import {
 import type { Simulation } from '@klamm/cluster/simulation'
 import { SimLogger } from '@klamm/sim'
 import { describe, expect, test, vi } from 'vitest'
-import { onStore } from '../queue-api/world.ts'
+import { onStore } from '../queue/world.ts'
 import { readAll, runFailingHandlers } from './failing-handlers.ts'
 
 const base = { groupId: 'g', topics: ['in'], value: string() }

@@ -11,7 +11,7 @@ import {
   UnrecoverableError,
 } from '@klamm/client'
 import type { SimCluster } from '../../../packages/testing/src/simulation/sim-cluster.ts'
-import { listAll } from '../queue-api/world.ts'
+import { listAll } from '../queue/world.ts'
 import { demand } from '../violation.ts'
 import { watchFiles } from './erasure.ts'
 import type { NamesResult } from './names.ts'

@@ -5,7 +5,7 @@
 import { Kafka, KafkaError, type Queue } from '@klamm/client'
 import { readBatchHeader, readRecords, splitBatches } from '@klamm/protocol'
 import type { SimCluster } from '../../../packages/testing/src/simulation/sim-cluster.ts'
-import { listAll } from '../queue-api/world.ts'
+import { listAll } from '../queue/world.ts'
 import { demand } from '../violation.ts'
 import type { NamesResult } from './names.ts'
 import { newCluster, outcomeOf, Steps, startFaults } from './running.ts'

@@ -5,7 +5,7 @@
 import { seededRandom } from '@klamm/base'
 import type { Queue } from '@klamm/client'
 import { type Simulation, simulate } from '@klamm/cluster/simulation'
-import { config } from '../queue-api/world.ts'
+import { config } from '../queue/world.ts'
 import { demand } from '../violation.ts'
 import { raiseLevel, startingAtLevel } from './first-level.ts'
 import type { NamesResult } from './names.ts'

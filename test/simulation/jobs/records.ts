@@ -3,7 +3,7 @@
 
 import { type Kafka, KafkaError, type Queue } from '@klamm/client'
 import { type Simulation, simulate } from '@klamm/cluster/simulation'
-import { config } from '../queue-api/world.ts'
+import { config } from '../queue/world.ts'
 import { demand } from '../violation.ts'
 import type { NamesResult } from './names.ts'
 

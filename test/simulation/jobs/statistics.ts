@@ -7,7 +7,7 @@ import { type Simulation, simulate } from '@klamm/cluster/simulation'
 import { maxStatisticsNames, otherNames } from '@klamm/protocol/job-statistics'
 import type { JobFigures } from '../../../packages/inspect/src/state/core/statistics.ts'
 import { readStatistics } from '../../../packages/inspect/src/state/stores.ts'
-import { config } from '../queue-api/world.ts'
+import { config } from '../queue/world.ts'
 import { demand } from '../violation.ts'
 import type { NamesResult } from './names.ts'
 

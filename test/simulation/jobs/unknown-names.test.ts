@@ -5,7 +5,7 @@ import { defineQueue, typed } from '@klamm/client/queue'
 import { expect, test, vi } from 'vitest'
 import { PageTree } from '../../../packages/broker/src/jobs/table/core/page-tree.ts'
 import { explain } from '../../../packages/inspect/src/index.ts'
-import { onStore } from '../queue-api/world.ts'
+import { onStore } from '../queue/world.ts'
 import { simulateUnknownNames } from './unknown-names.ts'
 
 test.each(seeds(2))('they wait through deploys and leader changes (seed %d)', simulateUnknownNames)

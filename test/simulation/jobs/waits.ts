@@ -4,7 +4,7 @@
 import { seededRandom } from '@klamm/base'
 import { KafkaError, type Queue, UnrecoverableError } from '@klamm/client'
 import { type Simulation, simulate } from '@klamm/cluster/simulation'
-import { config } from '../queue-api/world.ts'
+import { config } from '../queue/world.ts'
 import { demand } from '../violation.ts'
 import type { NamesResult } from './names.ts'
 

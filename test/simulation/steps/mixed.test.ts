@@ -5,7 +5,7 @@ import type { ClaimJobsResult } from '@klamm/protocol/jobs'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { MetadataImage } from '../../../packages/broker/src/metadata/index.ts'
 import { Leaders } from '../../../packages/client/src/queue/store/leaders.ts'
-import { onStore } from '../queue-api/world.ts'
+import { onStore } from '../queue/world.ts'
 
 /** A client that ignores what 0.3.0 does not know of a claim. It then sends only what that did. */
 function actAsOld(isOld: (clientId: string) => boolean): string[] {

@@ -2,7 +2,7 @@
 
 import { SimLogger } from '@klamm/sim'
 import { expect, test, vi } from 'vitest'
-import { onStore } from '../queue-api/world.ts'
+import { onStore } from '../queue/world.ts'
 
 const record = { topic: 't', messages: [{ value: 'v' }] }
 

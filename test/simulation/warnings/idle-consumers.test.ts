@@ -3,7 +3,7 @@
 import { SimLogger } from '@klamm/sim'
 import { Kafka } from 'klamm/kafkajs'
 import { expect, test, vi } from 'vitest'
-import { onStore } from '../queue-api/world.ts'
+import { onStore } from '../queue/world.ts'
 
 test(
   'a pattern that matches no topic is logged',

@@ -3,7 +3,7 @@
 import { type Kafka, UnrecoverableError } from '@klamm/client'
 import { SimLogger } from '@klamm/sim'
 import { expect, test, vi } from 'vitest'
-import { onStore } from '../queue-api/world.ts'
+import { onStore } from '../queue/world.ts'
 
 const eachMessage = (): void => {}
 const member = { groupId: 'g', topics: ['t'] }

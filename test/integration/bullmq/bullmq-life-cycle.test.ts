@@ -1,0 +1,127 @@
+// BullMQ on a cluster that cannot serve it, on a broker that closes, with faked timers, and in a
+// process that ends.
+
+import { createRequire } from 'node:module'
+import { execute, temporaryDirectory } from '@klamm/base/fixture'
+import { Kafka } from '@klamm/client'
+import type { Cluster } from '@klamm/cluster'
+import { expect, onTestFinished, test, vi } from 'vitest'
+import { supportedFeatures } from '../../../packages/broker/src/metadata/records/features.ts'
+import { testCluster } from '../test-cluster.ts'
+import { bullmqOn } from './bullmq-objects.ts'
+
+/** A worker must report the problem once, and then leave `runRetryDelay` between its tries. */
+async function expectOneError(cluster: Cluster, problem: RegExp): Promise<void> {
+  const [producer, bull] = [bullmqOn(cluster.client()), bullmqOn(cluster.client())]
+  await expect(producer.queue('mail').add('job', 0)).rejects.toThrow(problem)
+  const worker = bull.worker('mail', async () => {}, { runRetryDelay: 20, autorun: false })
+  const backend = worker.getBackend()
+  const claim = backend.moveToActive.bind(backend)
+  const timesMs: number[] = []
+  backend.moveToActive = (...args) => {
+    timesMs.push(performance.now())
+    return claim(...args)
+  }
+  void worker.run()
+  await expect.poll(() => timesMs.length).toBeGreaterThan(4)
+  expect((timesMs[4] as number) - (timesMs[0] as number)).toBeGreaterThan(3 * 20)
+  expect(bull.errors).toEqual([
+    expect.objectContaining({ message: expect.stringMatching(problem) }),
+  ])
+}
+
+test('a cluster without job stores gives one clear error', async () => {
+  const feature = supportedFeatures.find(({ name }) => name === 'klamm.version') as object
+  const before = { ...feature }
+  Object.assign(feature, { maxLevel: 3 })
+  onTestFinished(() => void Object.assign(feature, before))
+  await using cluster = await testCluster({ zones: 1 })
+  await expectOneError(cluster, /needs a Klamm cluster with job stores.*klamm cluster upgrade/)
+})
+
+test("a queue of Klamm's own client gives one clear error", async () => {
+  await using cluster = await testCluster({ zones: 1 })
+  await cluster.client().queue('mail')
+  await expectOneError(cluster, /mail exists, but was not created for BullMQ/)
+})
+
+test('a closing broker lets running and claimed jobs finish, and starts no other', async () => {
+  const dataDirectory = temporaryDirectory()
+  const start = () => testCluster({ zones: 1, dataDirectory })
+  const first = await start()
+  const bull = bullmqOn(first.client())
+  await bull.queue('mail').addBulk([1, 2, 3].map(data => ({ name: 'job', data })))
+  const worker = bull.worker('mail', null)
+  await worker.waitUntilReady()
+  // The claim is on its way when the broker begins to close.
+  const claimed = worker.getBackend().moveToActive('token')
+  const closed = first.close({ timeoutMs: 60_000 })
+  const [json] = await claimed
+  await worker.getBackend().moveToCompleted(json, 1, false, 'token', true)
+  await closed
+  await worker.close()
+  await using second = await start()
+  const counts = await bullmqOn(second.client()).queue('mail').getJobCounts()
+  expect(counts).toMatchObject({ completed: 1, active: 0, waiting: 2 })
+  expect(bull.errors).toEqual([])
+})
+
+test('delays, schedulers and metrics follow the faked time of the application', async () => {
+  // A broker in this thread would get the faked timers too.
+  await using cluster = await testCluster({ zones: 1, mode: 'worker' })
+  const bull = bullmqOn(new Kafka({ brokers: [...cluster.bootstrapServers] }))
+  const [queue, worker] = [
+    bull.queue('q'),
+    bull.worker('q', null, { metrics: { maxDataPoints: 10 } }),
+  ]
+  const take = () => worker.getNextJob('token', { block: false })
+  const now = Date.UTC(2040, 0, 1, 0, 30)
+  vi.useFakeTimers({ now, toFake: ['Date', 'setTimeout', 'clearTimeout'] })
+  onTestFinished(() => void vi.useRealTimers())
+  await queue.add('delayed', 0, { delay: 60_000 })
+  await queue.upsertJobScheduler('hourly', { pattern: '0 * * * *', tz: 'UTC' })
+  expect(await take()).toBeUndefined()
+  for (const [minutes, name] of [
+    [1, 'delayed'],
+    [30, 'hourly'],
+    [90, 'hourly'],
+  ] as const) {
+    vi.setSystemTime(now + minutes * 60_000)
+    const job = await take()
+    expect([job.name, await take()]).toEqual([name, undefined])
+    await job.moveToCompleted(1, 'token', false)
+  }
+  expect(await queue.getJobSchedulers()).toMatchObject([{ next: now + 150 * 60_000 }])
+  const metrics = await queue.getMetrics('completed')
+  expect([metrics.meta.count, metrics.data.length]).toEqual([3, 10])
+  await queue.removeJobScheduler('hourly')
+  expect(await queue.getJobCounts()).toMatchObject({ completed: 3, delayed: 0 })
+  await Promise.all([queue.close(), worker.close()])
+  vi.useRealTimers()
+})
+
+test('a process exits by itself after it has closed its BullMQ objects', async () => {
+  const { bundledApplication: cwd } = await import('../package/bundled.ts')
+  await using cluster = await testCluster({ zones: 1 })
+  const program = `
+    const bullmq = require(process.argv[1])
+    const kafka = new (require('klamm').Kafka)({ brokers: process.argv[2].split(',') })
+    const backend = require('klamm/bullmq').klammBackend(kafka)
+    const options = { connection: {} }
+    const queue = new bullmq.Queue('a', options, backend)
+    const events = new bullmq.QueueEvents('a', options, backend)
+    const flows = new bullmq.FlowProducer(options, backend)
+    const workers = ['a', 'b'].map(q => new bullmq.Worker(q, async () => q, options, backend))
+    events.waitUntilReady().then(async () => {
+      const children = [{ name: 'c', queueName: 'b' }]
+      const { job } = await flows.add({ name: 'p', queueName: 'a', children })
+      const result = await job.waitUntilFinished(events)
+      await Promise.all([queue, events, flows, ...workers].map(each => each.close()))
+      console.log(result)
+      setImmediate(() => console.log(process.getActiveResourcesInfo().includes('Timeout')))
+    })`
+  const bullmq = createRequire(import.meta.url).resolve('bullmq')
+  const args = ['-e', program, bullmq, cluster.bootstrapServers.join()]
+  const output = await execute(process.execPath, args, { cwd, timeout: 120_000 })
+  expect(output).toEqual({ stdout: 'a\nfalse\n', stderr: '' })
+})

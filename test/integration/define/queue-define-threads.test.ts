@@ -1,0 +1,47 @@
+// The handlers of a definition in worker threads.
+
+import { BroadcastChannel } from 'node:worker_threads'
+import { expect, onTestFinished, test } from 'vitest'
+import { pages } from '../queue-handlers/defined.ts'
+import { testCluster } from '../test-cluster.ts'
+
+test('a thread has the schemas, middleware, defaults and serializer of its definition', async () => {
+  await using cluster = await testCluster({ durability: 'memory' })
+  const queue = pages.using(cluster.client())
+  const module = new URL('../queue-handlers/defined.ts', import.meta.url)
+  const unknown = await (await queue.open()).add('unknown', undefined)
+  const worker = await queue.worker(module)
+  worker.on('error', () => {})
+  const [url, echo] = [new URL('https://example.com/'), new URL('https://example.com/9')]
+  const statuses = new Set<unknown>()
+  const channel = new BroadcastChannel('outcomes of visit')
+  onTestFinished(() => channel.close())
+  channel.onmessage = message => statuses.add((message as MessageEvent).data)
+  for (const before of [undefined, 'a+']) {
+    const job = await queue.add('visit', { url, pattern: 'a+' }, { key: 'k' })
+    expect(await job.waitUntilFinished()).toEqual({ echo, where: 'pages false', before })
+    await expect.poll(() => statuses).toEqual(new Set(['suspended', 'completed']))
+    statuses.clear()
+    expect((await queue.output(job.id).next()).value.value).toEqual(echo)
+  }
+  expect(await (await queue.add('flaky', 1)).waitUntilFinished()).toBe(false)
+  await expect((await queue.add('wrong')).waitUntilFinished()).rejects.toThrow(
+    'completed, but the result of job wrong',
+  )
+  expect(await queue.getJob(unknown.id)).toMatchObject({ attemptsMade: 0 })
+  await expect(queue.worker(module, { use: [] })).rejects.toThrow('pass use to threadHandler')
+  const plain = queue.worker(new URL('../queue-handlers/socket-output.ts', import.meta.url))
+  await expect(plain).rejects.toThrow('threadHandler(handlers)')
+  const missing = queue.worker(new URL('../queue-handlers/missing.ts', import.meta.url))
+  await expect(missing).rejects.toMatchObject({ code: 'ERR_HANDLER' })
+  // The first worker still runs.
+  expect(await (await queue.add('keyed', {})).waitUntilFinished()).toBe('key')
+  await queue.close()
+}, 120_000)
+
+test('without a definition, a module exports its error classes', async () => {
+  await using cluster = await testCluster({ durability: 'memory' })
+  await using queue = await cluster.client().queue('payments')
+  queue.worker(new URL('../queue-handlers/listed-errors.ts', import.meta.url), { replay: 'exact' })
+  expect(await (await queue.add('pay', 1)).waitUntilFinished()).toBe(true)
+})

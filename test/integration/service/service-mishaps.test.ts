@@ -1,0 +1,174 @@
+// What an application does to its own process and files, while it embeds a broker.
+
+import { readdirSync, rmSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { execute, temporaryDirectory } from '@klamm/base/fixture'
+import { startBroker } from '@klamm/cluster'
+import { expect, test } from 'vitest'
+import { mockS3 } from '../backup/aws-mocks.ts'
+import { authority, signed } from '../certificates.ts'
+import { bundledCommand } from '../package/bundled.ts'
+
+function scratch() {
+  const directory = temporaryDirectory()
+  return directory
+}
+
+/** The output of a program that has `klamm`, with a limit of 256 open files. */
+async function outputOf(program: string, preload = '', KLAMM_THREAD_PRELOADS = 'true') {
+  const cwd = scratch()
+  const head = `import { createRequire } from 'node:module'
+    const klamm = createRequire(${JSON.stringify(bundledCommand)})('klamm')\n`
+  writeFileSync(join(cwd, 'main.mjs'), head + program)
+  writeFileSync(join(cwd, 'preload.cjs'), preload)
+  const env = {
+    ...process.env,
+    KLAMM_THREAD_PRELOADS,
+    NODE_OPTIONS: `--require ${join(cwd, 'preload.cjs')}`,
+  }
+  const args = ['-c', 'ulimit -n 256 && exec "$0" main.mjs', process.execPath]
+  return (await execute('sh', args, { cwd, env, timeout: 200_000 })).stdout
+}
+
+test.each(['worker', 'process'])(
+  'in mode %s, the messages of a preloaded agent are ignored',
+  async mode => {
+    const agent = `const { parentPort } = require('node:worker_threads')
+    const messages = [null, 'text', { failed: 'no' }, { kind: 'failed' }, { kind: 'stop' }]
+    const chatter = send => setInterval(() => messages.forEach(each => send(each)), 20).unref()
+    if (parentPort) chatter(message => parentPort.postMessage(message))
+    else if (process.send) chatter(message => process.send(message, () => {}))
+    process.on('worker', worker => chatter(message => worker.postMessage(message)))`
+    const program = `const backup = new URL('store', import.meta.url).href
+    const cluster = await klamm.startCluster({ mode: '${mode}', zones: 1, dataDirectory: 'data', backup })
+    await cluster.ready()
+    const mail = await cluster.client().queue('mail')
+    mail.worker(job => job.data)
+    console.log(await (await mail.add('send', 'sent', { delay: 200 })).waitUntilFinished())
+    await cluster.client().admin().backUpNow()
+    await cluster.close()`
+    expect(await outputOf(program, agent)).toBe('sent\n')
+  },
+)
+
+test('a preload that fails in a thread is named as a cause', async () => {
+  const program = `await klamm.startBroker({ dataDirectory: 'data' })
+    .catch(e => console.log(e.message))`
+  expect(await outputOf(program, `process.chdir('.')`)).toMatch(/chdir.*--require and --import/)
+})
+
+test("by default, a preload does not run in the broker's threads", async () => {
+  const program = `const broker = await klamm.startBroker({ dataDirectory: 'data' })
+    await broker.ready()
+    await broker.close()`
+  expect(await outputOf(program, `require('node:fs').writeSync(1, 'once')`, '')).toBe('once')
+})
+
+test('a broker reports its health while no file descriptor is free', async () => {
+  const program = `import { closeSync, openSync } from 'node:fs'
+    const broker = await klamm.startBroker({ dataDirectory: 'data', logLevel: 'error' })
+    await broker.ready()
+    const taken = []
+    try {
+      for (;;) taken.push(openSync('main.mjs'))
+    } catch {}
+    const { isLive, reasons } = await broker.health()
+    taken.forEach(each => closeSync(each))
+    const crashes = /^klamm_broker_restarts_total\\S* (\\d+)/m.exec(await broker.metrics())?.[1]
+    console.log(JSON.stringify([isLive, /crash/.test(reasons), crashes]))
+    await broker.close()`
+  expect(JSON.parse(await outputOf(program))).toEqual([true, false, '0'])
+})
+
+test.each([
+  ['at the next health check', true],
+  ['by itself', false],
+])('a broker whose files are deleted stops %s', async (_, checks) => {
+  const dataDirectory = scratch()
+  const lines: string[] = []
+  const log = (...args: unknown[]) => void lines.push(JSON.stringify(args))
+  const logger = { debug: log, info: log, warn: log, error: log }
+  await using broker = await startBroker({ dataDirectory, mode: 'inline', env: {}, logger })
+  await broker.ready()
+  const mail = await broker.client().queue('mail')
+  await mail.add('first', 0)
+  for (const name of readdirSync(dataDirectory).filter(each => !each.startsWith('.'))) {
+    rmSync(join(dataDirectory, name), { recursive: true, maxRetries: 5 })
+  }
+  if (checks) expect(await broker.health()).toMatchObject({ isReady: false })
+  await expect.poll(() => lines.join()).toMatch(/was deleted or moved|ENOENT/)
+  await expect(broker.ready({ timeoutMs: 4_000 })).rejects.toThrow()
+  expect(await broker.health()).toMatchObject({ isReady: false })
+})
+
+test("a backup trusts a preload's default CAs, and else names the remedy", async () => {
+  const ca = await authority()
+  const { port } = await mockS3(undefined, await signed(ca, 'localhost'))
+  const program = `process.env.AWS_EC2_METADATA_DISABLED = 'true'
+    const backup = {
+      url: 's3://bucket/app?region=eu-west-1&endpoint=https://localhost:${port}',
+      credentials: () => ({ accessKeyId: 'made', secretAccessKey: 'up' }),
+    }
+    const end = text => {
+      console.log(text)
+      process.exit()
+    }
+    const note = (...args) => /PRELOADS/.test(JSON.stringify(args)) && end(JSON.stringify(args))
+    const logger = { debug() {}, info() {}, warn: note, error: note }
+    const broker = await klamm.startBroker({ dataDirectory: 'data', backup, logger })
+    await broker.ready()
+    await broker.client().admin().backUpNow().then(() => end('done'), () => end('not logged'))`
+  const preload = `require('node:tls').setDefaultCACertificates([${JSON.stringify(ca.cert)}])`
+  expect(await outputOf(program, preload, '')).toBe('done\n')
+  expect(await outputOf(program, '', '')).toMatch(/certificate.*KLAMM_THREAD_PRELOADS=true/)
+})
+
+test('a branch that replaces the error of its ended run does not end the process', async () => {
+  const program = `import { setTimeout as sleep } from 'node:timers/promises'
+    const broker = await klamm.startBroker({ dataDirectory: 'data', logLevel: 'error' })
+    const queue = await broker.client().queue('orders', { backoff: false })
+    const warned = new Promise(resolve => process.on('warning', resolve))
+    let thrown
+    const failed = new Promise(resolve => { thrown = resolve })
+    queue.worker(async (job, { step }) => {
+      const branch = (async () => {
+        try {
+          await step.run('a', () => 1)
+          await failed
+          return await step.run('b', () => 'done')
+        } catch {
+          await sleep(1)
+          throw new Error('wrapped')
+        }
+      })()
+      await step.run('flaky', () => job.attemptsMade > 0 || JSON.parse('{'))
+      return await branch
+    }).on('failed', thrown)
+    console.log(await (await queue.add('a', 1)).waitUntilFinished(), (await warned).code)
+    process.on('unhandledRejection', error => console.log(error.message))
+    Promise.reject(new Error('unrelated'))
+    await broker.close()`
+  expect(await outputOf(program)).toBe('done KLAMM_ABANDONED_BRANCH\nunrelated\n')
+})
+
+test('a branch may read ctx.step late, and a run hides one rejection per rejected call', async () => {
+  const program = `
+    const broker = await klamm.startBroker({ dataDirectory: 'data', logLevel: 'error' })
+    const queue = await broker.client().queue('orders', { attempts: 1 })
+    const [failed, warned] = [Promise.withResolvers(), Promise.withResolvers()]
+    process.on('warning', warned.resolve).on('unhandledRejection', error => {
+      console.log(error.message)
+      broker.close()
+    })
+    queue.worker(async (job, ctx) => {
+      void (async () => {
+        await failed.promise
+        try { await ctx.step.run('late', () => 1) } catch { throw new Error('wrapped') }
+      })()
+      const { step } = ctx
+      warned.promise.then(() => { throw new Error('of a pool') })
+      await step.run('broken', () => JSON.parse('{'))
+    }).on('failed', failed.resolve)
+    await queue.add('a', 1)`
+  expect(await outputOf(program)).toBe('of a pool\n')
+})

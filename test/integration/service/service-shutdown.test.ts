@@ -1,0 +1,157 @@
+// Starting and stopping a service in real processes: probes, the shutdown's order, and exit codes.
+
+import { existsSync, symlinkSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { execute, temporaryDirectory } from '@klamm/base/fixture'
+import { expect, test } from 'vitest'
+import { freePorts } from '../free-ports.ts'
+import { bundledApplication } from '../package/bundled.ts'
+import { nodeOf, oldestNode } from '../package/workplace.ts'
+
+const node = await nodeOf(oldestNode)
+const head = `import fs from 'node:fs'
+  import { createServer, get } from 'node:http'
+  import { EventEmitter, once } from 'node:events'
+  import { setTimeout as sleep } from 'node:timers/promises'
+  import { defineQueue, defaultBroker } from 'klamm/queue'
+  const mail = defineQueue('mail', { attempts: 1, jobs: { send: {} } })
+  const [say, events, server] = [console.log, new EventEmitter(), createServer()]
+  const listen = handle => once(server.on('request', handle).listen(0, '127.0.0.1'), 'listening')
+  const request = path => new Promise(resolve => {
+    const options = { host: '127.0.0.1', port: server.address().port, path }
+    get(options, response => resolve(response.resume().statusCode)).on('error', () => {})
+  })
+  const terminate = () => process.kill(process.pid, 'SIGTERM')\n`
+
+const onDisk = { KLAMM_BROKER_DATA_DIRECTORY: 'data' }
+const withDefaults = { ...onDisk, KLAMM_BROKER_DEFAULTS: '0.7' }
+const backupIn = (path: string) => ({
+  KLAMM_BROKER_BACKUP: `file://${path}`,
+  KLAMM_BROKER_BACKUP_RESTORE_IF_EMPTY: 'true',
+  KLAMM_BROKER_BACKUP_INTERVAL_MS: '3600000',
+  KLAMM_BROKER_BACKUP_LEASE_MS: '3600000',
+})
+
+async function run(program: string, env: Record<string, string>) {
+  const cwd = temporaryDirectory()
+  writeFileSync(join(cwd, '.git'), '')
+  symlinkSync(join(bundledApplication, 'node_modules'), join(cwd, 'node_modules'))
+  const running = execute(node, ['--input-type=module', '-e', head + program], { cwd, env })
+  const { code = 0, signal, stdout, stderr } = await running.catch(error => error)
+  return { end: signal ?? code, lines: stdout.trim().split('\n'), stderr, cwd }
+}
+
+test.each(['server', `'all'`, '() => server.close()'])(
+  'with server: %s, a request and a job end before the resources close',
+  async given => {
+    const program = `const broker = await defaultBroker({ defaults: '0.7' })
+      broker.closeOnSignal({ server: ${given}, timeoutMs: 120_000, async resources() {
+        await mail.worker({ send: () => say('a job without its database') }, { name: 'late' })
+        say('resources', (await mail.getJobCounts()).waiting)
+      } })
+      await listen(async (_, response) => {
+        terminate()
+        while (server.listening) await sleep(10)
+        say((await broker.probes.fetch({ url: '/startupz' })).status)
+        await sleep(350)
+        terminate()
+        events.emit('finish')
+        await once(worker, 'completed')
+        await mail.add('send')
+        say('request')
+        response.end()
+      })
+      const worker = new EventEmitter()
+      ;(await mail.worker({ async send() {
+        request('/')
+        await once(events, 'finish')
+      } })).on('completed', () => worker.emit('completed'))
+      await mail.add('send')`
+    const { end, lines, stderr } = await run(program, onDisk)
+    expect({ end, lines }, stderr).toEqual({ end: 0, lines: ['503', 'request', 'resources 1'] })
+  },
+)
+
+test('probes are answered without a cluster, and a signal then exits with 0', async () => {
+  const program = `const broker = await defaultBroker()
+    await listen((req, res) => broker.probes(req, res, () => res.writeHead(418).end()))
+    broker.closeOnSignal({ server })
+    const paths = ['/livez?a', '/readyz', '/startupz/', '/users/livez']
+    Promise.all(paths.map(request)).then(all => say(all.join())).then(terminate)
+    await mail.worker({ send() {} })`
+  const env = { ...withDefaults, KLAMM_BROKER_JOIN: `127.0.0.1:${await freePorts(1)}` }
+  expect(await run(program, env)).toMatchObject({ end: 0, lines: ['200,503,503,418'] })
+})
+
+test.each([
+  ['with closeOnSignal', '(await defaultBroker()).closeOnSignal()', 143],
+  ['without closeOnSignal', '', 'SIGTERM'],
+  [
+    'inline',
+    `(await (await import('klamm')).startBroker({ mode: 'inline' })).closeOnSignal()`,
+    143,
+  ],
+])('%s, a framework that sends the signal again loses no job', async (_, start, end) => {
+  const env = { ...onDisk, ...backupIn(temporaryDirectory()) }
+  const program = `;${start}
+    process.on('SIGTERM', async function hook() {
+      await sleep(400)
+      process.off('SIGTERM', hook)
+      terminate()
+    })
+    await mail.add('send', undefined, { jobId: 'last' })
+    await mail.worker({ send: () => new Promise(terminate) })`
+  const stderr = expect.stringContaining('"cutOff":["jobs"]')
+  expect(await run(program, env)).toMatchObject({ end, stderr })
+  expect((await run(`say((await mail.getJob('last')).id)`, env)).lines).toEqual(['last'])
+})
+
+test('with defaults, an exit that leaves data behind has the code 75', async () => {
+  const path = join(temporaryDirectory(), 'backup')
+  const program = `await mail.add('send')
+    fs.renameSync('${path}', '${path}-away')
+    fs.writeFileSync('${path}', '')
+    process.exit(0)`
+  expect(await run(program, { ...withDefaults, ...backupIn(path) })).toMatchObject({ end: 75 })
+})
+
+test('late options apply: a worker whose directory is gone exits, and logs why', async () => {
+  const program = `await mail.worker({ send() {} })
+    const error = (...args) => say(JSON.stringify(args))
+    const logger = { debug() {}, info() {}, warn() {}, error }
+    const broker = await defaultBroker({ defaults: '0.7', logger })
+    fs.renameSync('data', 'gone')
+    await broker.health()`
+  const { end, lines } = await run(program, onDisk)
+  expect(lines.join()).toContain('was deleted or unmounted')
+  expect(end).toBe(1)
+})
+
+test.each([
+  [{ NODE_ENV: 'test' }, 'a test must not use'],
+  [{ KLAMM_BROKER_DATA_DIRECTORY: '' }, 'KLAMM_BROKER_DATA_DIRECTORY is empty'],
+  [{ ...withDefaults, KLAMM_BROKER_DEFAULTS: '0.8' }, "DEFAULTS must be the string '0.7'"],
+])("a definition's defaults refuse %o", async (env, message) => {
+  const program = `await defineQueue('a', { defaults: '0.7', jobs: { b: {} } }).add('b')`
+  const { stderr, cwd } = await run(program, env)
+  expect(stderr).toContain(message)
+  expect(existsSync(join(cwd, '.klamm-dev'))).toBe(false)
+})
+
+test('with defaults, listening starts no broker', async () => {
+  const env = { ...withDefaults, KLAMM_BROKER_JOIN: `127.0.0.1:${await freePorts(1)}` }
+  const { end, cwd } = await run('await listen(() => {}); await sleep(200); server.close()', env)
+  expect([end, existsSync(join(cwd, 'data'))]).toEqual([0, false])
+})
+
+test('a worker that starts after the signal does not crash the shutdown', async () => {
+  const program = `const broker = await defaultBroker()
+    setInterval(() => {}, 1_000)
+    broker.closeOnSignal({ resources: () => events.emit('closed') })
+    terminate()
+    await once(events, 'closed')
+    const work = () => mail.worker({ send() {} })
+    await Promise.all([work(), sleep(1).then(work)])`
+  const { end, stderr } = await run(program, withDefaults)
+  expect(end, stderr).toBe(0)
+})

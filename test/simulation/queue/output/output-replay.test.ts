@@ -1,0 +1,272 @@
+// Output, log lines and progress in replays and retries, and which values are void.
+
+import { AsyncResource } from 'node:async_hooks'
+import type { OutputEntry, Queue } from '@klamm/client'
+import type { Simulation } from '@klamm/cluster/simulation'
+import { expect, test } from 'vitest'
+import { aborted, eventsOf, onStore } from '../world.ts'
+
+const quick = { backoff: false } as const
+
+/** The valid values, which a reader that follows the job and one that comes later agree on. */
+async function textOf(queue: Queue, id: string): Promise<string> {
+  const read = async (): Promise<string> => {
+    let shown: OutputEntry[] = []
+    const onVoid = (isVoid: (entry: OutputEntry) => boolean): void => {
+      shown = shown.filter(entry => !isVoid(entry))
+    }
+    for await (const entry of queue.output(id, { onVoid })) shown.push(entry)
+    return shown.map(({ value }) => value).join(' ')
+  }
+  const live = await read()
+  expect(await read()).toBe(live)
+  return live
+}
+
+/** Calls back with each word, in the asynchronous context in which it was opened. */
+function openSocket({ clock }: Simulation) {
+  const socket = new AsyncResource('socket')
+  return async (text: string, onWord: (word: string) => unknown): Promise<void> => {
+    for (const word of text.split(' ')) {
+      await clock.sleep(100)
+      socket.runInAsyncScope(onWord, undefined, word)
+    }
+  }
+}
+
+test.each(['one after another', 'at once'])(
+  'with 50 sleeps %s, each log line is written once, and progress never falls',
+  how =>
+    onStore(async (kafka, { clock }) => {
+      const queue = await kafka.queue('q')
+      const job = await queue.add('job', {})
+      const [numbers, seen] = [[...Array(50).keys()], [] as unknown[]]
+      const finished = job.waitUntilFinished({ onProgress: each => void seen.push(each) })
+      queue.worker(async ({ log, updateProgress }, { step }) => {
+        const round = async (i: number): Promise<void> => {
+          await step.sleep(`${i}`, 200 * (i + 1))
+          await log(`${i} at ${clock.wallMs()}`)
+          await updateProgress(i)
+        }
+        if (how === 'at once') await Promise.all(numbers.map(round))
+        else for (const i of numbers) await round(i)
+      })
+      await finished
+      const { log = [] } = (await queue.getJob(job.id)) ?? {}
+      expect(log.map(({ text }) => Number.parseInt(text, 10))).toEqual(numbers)
+      expect(seen).toEqual(numbers)
+    })(),
+)
+
+test(
+  'a full log fails no job, and is reported once',
+  onStore(async kafka => {
+    const queue = await kafka.queue('q')
+    const events = eventsOf(
+      queue.worker(job => Promise.all(Array.from({ length: 1_005 }, () => job.log('line')))),
+    )
+    const job = await queue.add('job', {})
+    await job.waitUntilFinished()
+    expect((await queue.getJob(job.id))?.log).toHaveLength(1_000)
+    expect(events).toEqual([expect.stringContaining('is full'), 'completed job'])
+  }),
+)
+
+test.each(['a socket', 'the function'])('each value is kept that %s of a step writes', source =>
+  onStore(async (kafka, world) => {
+    const queue = await kafka.queue('q')
+    const ask = openSocket(world)
+    const turns = ['do not touch the box', 'do not ship the parcel', 'do not ship the parcel']
+    queue.worker(async ({ write, log }, { step }) => {
+      const onWord = (word: string) => Promise.all([write(word), log(word)])
+      for (const [i, text] of turns.entries()) {
+        await step.run(`turn ${i}`, async () => {
+          await ask(text, source === 'a socket' ? onWord : AsyncResource.bind(onWord))
+        })
+        await step.sleep(`pause ${i}`, 5_000)
+        await onWord('not')
+      }
+    })
+    const { id } = await queue.add('job', {})
+    const whole = turns.map(text => `${text} not`).join(' ')
+    expect(await textOf(queue, id)).toBe(whole)
+    expect((await queue.getJob(id))?.log.map(({ text }) => text).join(' ')).toBe(whole)
+  })(),
+)
+
+test(
+  'a value that a replay leaves out takes no later one with it',
+  onStore(async kafka => {
+    const queue = await kafka.queue('q')
+    let runs = 0
+    queue.worker(async (job, { step }) => {
+      if (runs++ === 0) await job.write('no')
+      await step.sleep('pause', 5_000)
+      await job.write('no')
+    })
+    expect(await textOf(queue, (await queue.add('job', {})).id)).toBe('no no')
+  }),
+)
+
+const causes = ['step', 'job', 'loop', 'deploy', 'operator']
+
+test.each(causes.flatMap(cause => ['socket', 'function'].map(source => [cause, source])))(
+  'a retry by the %s voids what the %s of a step has written, and nothing else',
+  (cause, source) =>
+    onStore(async (kafka, world) => {
+      const queue = await kafka.queue('q', quick)
+      const ask = openSocket(world)
+      let calls = 0
+      const start = () =>
+        queue.worker(async (job, { step, signal }) => {
+          const answer = async (): Promise<void> => {
+            const write = source === 'socket' ? job.write : AsyncResource.bind(job.write)
+            await ask(++calls === 1 ? 'do ship' : 'do not ship', write)
+            if (calls > 1 || cause === 'operator') return
+            if (cause === 'deploy') {
+              void first.close({ timeoutMs: 0 }).then(start)
+              if (!signal.aborted) await aborted(signal)
+            }
+            throw new Error('failed')
+          }
+          await job.write('begin')
+          await step.run('first', () => job.write('first'))
+          await job.write('then')
+          const answered = step.run('answer', answer, cause === 'step' ? { attempts: 2 } : {})
+          await (cause === 'loop' ? answered.catch(() => step.run('answer', answer)) : answered)
+          await job.write('and')
+          await step.sleep('pause', 5_000)
+          await job.write('end')
+        })
+      const first: { close(options: object): Promise<void> } = start()
+      const { id } = await queue.add('job', {})
+      if (cause === 'operator') {
+        await queue.waitUntilFinished(id)
+        await queue.retry(id, { from: 'answer' })
+      }
+      expect(await textOf(queue, id)).toBe('begin first then do not ship and end')
+      await queue.retry(id)
+      expect(await textOf(queue, id)).toBe('begin first then do not ship and end')
+    })(),
+)
+
+test(
+  'values are void although the retry writes none, and a function that has timed out adds none',
+  onStore(async (kafka, { clock }) => {
+    const queue = await kafka.queue('q', quick)
+    queue.worker(async (job, { step }) => {
+      const slow = async ({ attempt }: { attempt: number }): Promise<void> => {
+        for (let i = 0; attempt === 1 && i < 5; i++) {
+          await job.write('slow')
+          await clock.sleep(400)
+        }
+        await clock.sleep(900)
+      }
+      const running = step.run('slow', slow, { attempts: 2, timeout: 1_000, ...quick })
+      await job.log('started')
+      await job.write('valid')
+      await running
+      if (job.attemptsMade > 0) return
+      await job.write('void')
+      await clock.sleep(1_000)
+      throw new Error('failed')
+    })
+    expect(await textOf(queue, (await queue.add('job', {})).id)).toBe('valid')
+  }),
+)
+
+test.each(['job', 'step'])('the void values of a %s do not count, and make room', what =>
+  onStore(async kafka => {
+    const queue = await kafka.queue('q', quick)
+    let calls = 0
+    queue.worker((job, { step }) => {
+      const work = async (): Promise<void> => {
+        calls += 1
+        for (let i = 0; i < 35; i++) await job.write(`${calls}`.repeat(200_000))
+        if (calls < 2) throw new Error('failed')
+      }
+      return what === 'job' ? work() : step.run('work', work, { attempts: 2, ...quick })
+    })
+    const { id } = await queue.add('job', {})
+    await queue.waitUntilFinished(id)
+    let stored = ''
+    for await (const { value } of queue.output(id)) stored += `${value}`[0]
+    expect(stored).toBe('1'.repeat(27) + '2'.repeat(35))
+  })(),
+)
+
+test(
+  'the signal of a node:http request, which aborts when its body is read, does not end the stream',
+  onStore(async kafka => {
+    const queue = await kafka.queue('q')
+    queue.worker(job => job.write('a'))
+    const request = { headers: {}, httpVersion: '1.1', signal: AbortSignal.abort() }
+    const response = await queue.outputResponse((await queue.add('job', {})).id, request)
+    expect(await response.text()).toMatch(/"value":"a".*"completed"/s)
+  }),
+)
+
+test(
+  'an undo voids its own failed call, but not its step or an undo that has finished',
+  onStore(async kafka => {
+    const queue = await kafka.queue('q', quick)
+    let undos = 0
+    queue.worker(async (job, { step }) => {
+      const undo = async (): Promise<void> => {
+        await job.write(++undos)
+        if (undos === 2) throw new Error('failed')
+      }
+      for (const name of ['a', 'b']) await step.run(name, () => job.write(name), { undo })
+      throw new Error('failed')
+    })
+    const { id } = await queue.add('job', {})
+    await expect(queue.waitUntilFinished(id)).rejects.toThrow('failed')
+    const values: unknown[] = []
+    for await (const { value } of queue.output(id, { follow: false, onVoid() {} }))
+      values.push(value)
+    expect(values).toEqual(['a', 'b', 1, 3])
+  }),
+)
+
+test.each([false, true])('what the handler writes beside a step outlasts its retry (%s)', inAll =>
+  onStore(async (kafka, { clock }) => {
+    const queue = await kafka.queue('q')
+    queue.worker(async (job, { step }) => {
+      const work = async ({ attempt }: { attempt: number }): Promise<void> => {
+        await clock.sleep(1_000)
+        if (attempt === 1) throw new Error('failed')
+      }
+      const header = async (): Promise<void> => {
+        await clock.sleep(300)
+        await job.write('header')
+      }
+      const running = step.run('work', work, { attempts: 2, ...quick })
+      await (inAll ? Promise.all([running, header()]) : header())
+      await running
+      await job.write('body')
+      await step.sleep('pause', 5_000)
+    })
+    expect(await textOf(queue, (await queue.add('job', {})).id)).toBe('header body')
+  })(),
+)
+
+test(
+  "a retry does not repeat a value that was written while a step's result was being stored",
+  onStore(async (kafka, { clock }) => {
+    const queue = await kafka.queue('q', quick)
+    const job = await queue.add('job', {})
+    let calls = 0
+    queue.worker(async ({ write }, { step }) => {
+      const done = Promise.withResolvers<void>()
+      const first = step.run('first', () => clock.sleep(100).then(done.resolve))
+      await Promise.race([done.promise, first])
+      await clock.sleep(0.001)
+      void write('once')
+      await step.run('second', async () => {
+        await clock.sleep(100)
+        if (++calls === 1) throw new Error('again')
+      })
+    })
+    expect(await textOf(queue, job.id)).toBe('once')
+  }),
+)

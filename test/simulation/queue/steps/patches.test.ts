@@ -1,0 +1,189 @@
+// Deploys that change the steps of a handler: behind `step.patched`, or by renaming a step.
+
+import type { PatchOptions, Steps } from '@klamm/client'
+import { typed } from '@klamm/client/queue'
+import { describe, expect, test, vi } from 'vitest'
+import { checkHandler } from '../../../../packages/testing/src/check-handler/check-handler.ts'
+import { type Code, withBuilds } from '../builds.ts'
+
+const newest = { defaults: '0.7' }
+
+describe.for([newest, {}])('after a first build with %j', first => {
+  test('a patch in a loop applies from the next turn if it has its name, and else to new jobs', () =>
+    withBuilds({}, async ({ deploy, add, wake, act, nap, seen }) => {
+      const billing = (isNew: boolean) => async (step: Steps) => {
+        for (const month of [1, 2]) {
+          if (isNew && step.patched('fee')) await act(step, `fee ${month}`)
+          if (isNew && step.patched(`check ${month}`)) await act(step, `check ${month}`)
+          await nap(step, `month ${month}`)
+        }
+      }
+      await deploy(billing(false), first)
+      await add()
+      await deploy(billing(true), newest)
+      await wake()
+      expect(seen.splice(0)).toEqual(['check 2'])
+      await add('b')
+      await wake()
+      expect(seen).toEqual(['fee 1', 'check 1', 'fee 2', 'check 2'])
+    }))
+
+  test('old and new jobs are undone along their own branches', () =>
+    withBuilds({}, async ({ orders, deploy, add, rest, act, nap, seen }) => {
+      const code = (isNew: boolean) => async (step: Steps) => {
+        if (isNew && step.patched('check')) (await act(step, 'check')).toFixed()
+        await act(step, 'charge')
+        await nap(step)
+      }
+      await deploy(code(false), first)
+      await add()
+      await deploy(code(true), newest)
+      await add('b')
+      for (const id of ['a', 'b']) await orders.cancel(id).then(rest)
+      expect(seen.slice(3)).toEqual(['undo charge', 'undo charge', 'undo check'])
+    }))
+})
+
+test.for([
+  ['adds', [], ['check']],
+  ['removes', ['check'], []],
+  ['renames', ['charge'], ['pay']],
+] as const)('each deploy of a patch that %s a step can be rolled back', ([, before, after]) =>
+  withBuilds(newest, async ({ orders, deploy, add, act, rest, job }) => {
+    const builds: [(step: Steps) => boolean, object?][] = [
+      [() => false],
+      [step => step.patched('p', { enabled: false })],
+      [step => step.patched('p')],
+      [step => step.patched('p') || true],
+      [() => true, { removedSteps: ['patch:p'] }],
+    ]
+    let last: [id: string, steps: readonly string[]] | undefined
+    // Each job begins under one build, and ends under the next.
+    for (const [i, index] of [0, 1, 0, 1, 2, 1, 2, 3, 2, 3, 4, 3].entries()) {
+      const [isNew, options] = builds[index] ?? []
+      await deploy(
+        async step => {
+          for (const name of isNew?.(step) ? after : before) await act(step, name)
+          await step.waitForEvent('go')
+        },
+        { ...options, jobs: { order: { signals: { go: typed() } } } },
+      )
+      if (last !== undefined) {
+        await (await orders.open()).signal(last[0], 'go').then(rest)
+        const { state, steps = [] } = (await job(last[0])) ?? {}
+        const names = steps.map(({ name }) => name).filter(name => name !== 'patch:p')
+        expect([state, names]).toEqual(['completed', [...last[1], 'go']])
+      }
+      last = [`j${i}`, index < 2 ? before : after]
+      await add(last[0])
+    }
+  }),
+)
+
+test('a rename with both names listed is held, and impliedBy releases the jobs of both builds', () =>
+  withBuilds(newest, async ({ deploy, add, wake, act, nap, seen, job }) => {
+    const code =
+      (name: (step: Steps) => string): Code =>
+      step =>
+        act(step, name(step)).then(() => nap(step))
+    await deploy(code(() => 'charge'))
+    await add()
+    await deploy(
+      code(() => 'pay'),
+      { removedSteps: ['charge'], addedSteps: ['pay'] },
+    )
+    await wake()
+    await add('b')
+    expect((await job())?.held).toEqual({ step: 'charge', reason: 'missing', newStep: 'pay' })
+    await deploy(code(step => (step.patched('pay', { impliedBy: 'pay' }) ? 'pay' : 'charge')))
+    await wake()
+    expect([(await job())?.state, (await job('b'))?.state]).toEqual(['completed', 'completed'])
+    expect(seen).toEqual(['charge', 'pay'])
+  }))
+
+test('without the option, such a rename runs again, with a warning', () =>
+  withBuilds({ replay: 'exact' }, async ({ deploy, add, wake, act, nap, seen }) => {
+    using warn = vi.spyOn(process, 'emitWarning').mockReturnValue()
+    await deploy(step => act(step, 'charge').then(() => nap(step)))
+    await add()
+    const lists = { removedSteps: ['charge'], addedSteps: ['pay'] }
+    await deploy(step => act(step, 'pay').then(() => nap(step)), lists)
+    await wake()
+    expect(seen).toEqual(['charge', 'pay'])
+    expect(warn.mock.lastCall?.[1]).toEqual({ code: 'KLAMM_STEP_RENAMED' })
+  }))
+
+test.for(['a step', 'an await'])('a rename after %s is held while another branch backs off', how =>
+  withBuilds({ ...newest, backoff: { type: 'fixed', delay: 100_000 } }, async service => {
+    const { deploy, add, wake, act, seen, job, clock } = service
+    const mail = vi.fn().mockRejectedValueOnce(new Error('down'))
+    const code = (name: string) => async (step: Steps) => {
+      const before = how === 'a step' ? step.sleep('before', 500) : clock.sleep(500)
+      const all = [step.run('mail', mail), before.then(() => act(step, name))]
+      const [sent] = await Promise.allSettled(all)
+      if (sent?.status === 'rejected') await act(step, 'report')
+      await Promise.all(all)
+      await act(step, 'ship')
+    }
+    await deploy(code('charge'))
+    await add()
+    await deploy(code('pay'))
+    await wake()
+    expect((await job())?.held).toEqual({ step: 'charge', reason: 'missing', newStep: 'pay' })
+    await deploy(code('charge'))
+    expect(seen).toEqual(['charge', 'report', 'ship'])
+  }),
+)
+
+test('a job whose step with an undo was cut off keeps the old branch', () =>
+  withBuilds({ ...newest, backoff: { type: 'fixed', delay: 100_000 } }, async service => {
+    const { deploy, add, wake, act, seen } = service
+    await deploy(step => step.run('charge', () => new Promise(() => {}), { undo() {}, timeout: 9 }))
+    await add()
+    await deploy(step => act(step, step.patched('pay') ? 'pay' : 'charge'))
+    await wake()
+    expect(seen).toEqual(['charge'])
+  }))
+
+test('a job keeps the old branch for a step in the finally block of a failure that is retried', () =>
+  withBuilds({ ...newest, backoff: { type: 'fixed', delay: 100_000 } }, async service => {
+    const { deploy, add, wake, act, seen, job } = service
+    const mail = vi.fn().mockRejectedValueOnce(new Error('down'))
+    const code = (isNew: boolean) => (step: Steps) =>
+      step.run('mail', mail).finally(() => act(step, isNew && step.patched('p') ? 'pay' : 'charge'))
+    await deploy(code(false))
+    await add()
+    await deploy(code(true))
+    await wake()
+    expect([seen, (await job())?.state]).toEqual([['charge'], 'completed'])
+  }))
+
+test.for<[Code, string]>([
+  [step => step.patched(''), 'the name of a patch must'],
+  [step => step.patched('p', false as never), 'the options of step.patched must'],
+  [step => step.patched('p', { enable: false } as PatchOptions), 'the options of step.patched'],
+  [step => step.run('a', () => step.patched('p')), "call step.patched('p') before it"],
+])('a misuse fails the job at once (%#)', ([code, message]) =>
+  withBuilds(newest, async ({ deploy, add, job }) => {
+    await deploy(code)
+    await add()
+    const error = expect.stringContaining(message)
+    expect(await job()).toMatchObject({ state: 'dead', attemptsMade: 1, error })
+  }),
+)
+
+test.for([true, false])(
+  'checkHandler takes the branch of a new job (enabled: %s)',
+  async enabled => {
+    const checked = await checkHandler(
+      async (_, { step }) => {
+        await step.sleep('first', 10)
+        await step.run(step.patched('p', { enabled }) ? 'pay' : 'charge', () => 1, { undo() {} })
+        await step.sleep('nap', 10)
+      },
+      { replay: 'exact', cancelAfter: 'nap' },
+    )
+    const name = enabled ? 'pay' : 'charge'
+    expect(checked).toMatchObject({ steps: ['first', name, 'nap'], undone: [name] })
+  },
+)
