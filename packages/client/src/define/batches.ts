@@ -1,7 +1,7 @@
 // The batch handler of a definition. Each job passes its schemas and the middleware like a single
 // one, and those that have passed go to their handler together.
 
-import { transient } from '@klamm/base'
+import { assert, transient } from '@klamm/base'
 import type { Timer } from '@klamm/base/env'
 import { invalid } from '../errors.ts'
 import { type BatchLink, type RunLink, runLink } from '../queue/definitions/definitions.ts'
@@ -83,6 +83,7 @@ class Batch {
     let given: BatchJob | undefined
     const arrive: Arrive = context =>
       new Promise((resolve, reject) => {
+        assert(given === undefined, 'a job must reach its batch handler only once')
         const deciding = (settle: (value: unknown) => void) => (value: unknown) => {
           this.#decided.add(own)
           settle(value)

@@ -1,6 +1,7 @@
 // Takes records out of the middle of one replica's log, as compaction does. Every batch keeps its
 // header, so offsets, leader epochs and the state of producers do not change.
 
+import { assert } from '@klamm/base'
 import { untilAborted } from '@klamm/base/env'
 import {
   filterBatch,
@@ -32,6 +33,8 @@ export async function filterLog(
   endOffset: number,
   { pacer, signal, isSame, select }: LogFilter,
 ): Promise<boolean> {
+  const isDurable = !isSame() || partition.log.durableEndOffset >= endOffset
+  assert(isDurable, 'only durable records may be rewritten')
   for (let offset = 0; offset < endOffset; ) {
     await pacer.turn(signal)
     const piece = isSame() ? readPiece(partition, offset, endOffset, pieceBytes) : undefined
@@ -40,6 +43,10 @@ export async function filterLog(
     const cleaned: CleanResult[] = piece.batches.map(() => 'same')
     const records = piece.batches.map(recordsOf)
     const dropped = new Set((await select(records.flat())).map(each => each.offset))
+    assert(
+      dropped.size <= records.flat().filter(each => dropped.has(each.offset)).length,
+      'the records to erase must be in the piece that is rewritten',
+    )
     for (const [i, batch] of piece.batches.entries()) {
       if (records[i]?.some(each => dropped.has(each.offset)) !== true) continue
       const header = readBatchHeader(batch)

@@ -1,6 +1,7 @@
 // Turns the batches of a read_committed fetch into the entries that a subscription takes.
 
 import { Buffer } from 'node:buffer'
+import { assert } from '@klamm/base'
 import {
   type BatchHeader,
   headerInteger,
@@ -55,6 +56,7 @@ export function* entriesOf(
     for (const { batch, header, isVisible } of batchesOf(fetched)) {
       const leaderEpoch = header.partitionLeaderEpoch
       for (const record of isVisible ? recordsOf(batch, header, nextOffset) : []) {
+        assert(record.offset >= nextOffset, 'the events of a partition must ascend')
         const event = eventOf(topic, partition, generation, record)
         nextOffset = record.offset + 1
         entries.push({ partition, nextOffset, leaderEpoch, event })

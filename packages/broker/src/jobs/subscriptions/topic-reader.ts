@@ -1,7 +1,7 @@
 // Reads a subscription's topic into its store, and reports its lag. A reader is replaced when the
 // topic's leaders or the subscription's generation change, so none of its tasks handles that.
 
-import { Backoff } from '@klamm/base'
+import { assert, Backoff } from '@klamm/base'
 import { NetworkError, Notifier, TaskScope, TimeoutError, untilAborted } from '@klamm/base/env'
 import { errorCodes, KafkaError } from '@klamm/protocol'
 import { queueNameOf } from '@klamm/protocol/queue-name'
@@ -205,6 +205,7 @@ export class TopicReader implements AsyncDisposable {
   #reset(partition: number, to: number): void {
     const { log, warnings } = this.#services
     const from = this.#offsetOf(partition)
+    assert(to !== from, 'a reset must move the offset')
     this.#change(store => {
       resetOffset(store, this.#own, partition, to)
       if (to < from) clipPeriods(store, this.#own)

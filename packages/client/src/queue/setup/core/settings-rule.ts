@@ -1,6 +1,7 @@
 // The rule for a queue's settings: the code declares, an operator may override, and a definition
 // does not replace what was declared after its start. Specified by the scripts beside this file.
 
+import { assert } from '@klamm/base'
 import {
   type Declarer,
   hasEnded,
@@ -123,7 +124,16 @@ export function declare<Value>(
     if (replaces(by, definition.by, isUnchanged))
       sources.newest = { ...definition, problems, at: running.now }
   }
-  return { sources, writes }
+  return checked({ sources, writes })
+}
+
+function checked<Value>(decision: Decision<Value>): Decision<Value> {
+  for (const [name, value] of decision.writes) {
+    const wanted = wantedValue(decision.sources, name)
+    const rule = 'a setting must get its override, or else its declared value'
+    assert(isSame(value, wanted ?? value), rule, () => name)
+  }
+  return decision
 }
 
 export function override<Value>(
@@ -134,7 +144,7 @@ export function override<Value>(
   for (const [name, value] of values) {
     overrides[name] = { ...(overrides[name] ?? { replaced: stored[name] }), value }
   }
-  return { sources: { ...sources, overrides }, writes: values }
+  return checked({ sources: { ...sources, overrides }, writes: values })
 }
 
 export function clearOverrides<Value>(
@@ -147,7 +157,7 @@ export function clearOverrides<Value>(
     writes.set(name, sources.declared[name]?.value ?? sources.overrides[name]?.replaced)
     overrides[name] = undefined
   }
-  return { sources: { ...sources, overrides }, writes }
+  return checked({ sources: { ...sources, overrides }, writes })
 }
 
 /** Forgets the stored and declared values. An override stays. */
@@ -165,7 +175,7 @@ export function remove<Value>(
     overrides[name] = kept && { value: kept.value }
     writes.set(name, kept?.value)
   }
-  return { sources: { ...sources, declared, overrides, ofWorkers }, writes }
+  return checked({ sources: { ...sources, declared, overrides, ofWorkers }, writes })
 }
 
 export interface Provenance {
