@@ -1,4 +1,4 @@
-// The shop's queues and its topic. Every app imports them; the import starts nothing.
+// The shop's queues and its topic. Every app imports them, and they use the broker of its process.
 
 import { defineQueue, defineTopic } from 'klamm/queue'
 import { z } from 'zod'
