@@ -3,6 +3,7 @@
 import { Buffer } from 'node:buffer'
 import type { Serde } from '@klamm/client'
 import { defineQueue, defineTopic, type ExactSteps, typed } from '@klamm/client/queue'
+import { readOutput } from 'klamm/browser'
 import pg from 'pg'
 import { expect, expectTypeOf, test, vi } from 'vitest'
 import { z } from 'zod'
@@ -10,7 +11,6 @@ import { z as z3 } from 'zod/v3'
 import { jsonData, longNumbersOf } from '../../../../packages/client/src/define/serdes.ts'
 import { inThread, threadLinkOf } from '../../../../packages/client/src/define/threads.ts'
 import { Values } from '../../../../packages/client/src/define/values.ts'
-import { readOutput } from '../../../../packages/library/src/browser.ts'
 import { onStore } from '../world.ts'
 
 const id = 1524831183200260091n
