@@ -115,7 +115,10 @@ export type EventHandlerOf<
 /** A place in a topic: its oldest event, its end, or a time. A number is in ms since the epoch. */
 export type TopicPosition = 'start' | 'end' | Date | number
 
-/** Options of `TopicDefinition.subscribe`: settings of its queue, and options of its worker. */
+/**
+ * Options of `TopicDefinition.subscribe`: settings of its queue, and options of its worker. With
+ * `defaults: '0.7'`, the default of `attempts` is 30.
+ */
 export interface SubscribeOptions<Name = string>
   extends WithDurations<WorkerOptions>,
     Omit<ReplayOptions, 'replay'>,

@@ -62,7 +62,7 @@ export interface QueueSettings {
   /**
    * Enables the job option `priority` in a queue that is not a job store, and for clients before
    * 0.3.0. Cannot be turned off again, or combined with `ordered`. Default: false.
-   * @deprecated Call `Queue.upgrade`. In a job store, a job's `priority` needs no setting.
+   * In a job store, `priority` needs no setting, and this gives lower priorities some turns.
    */
   readonly priorities: boolean
   /**
