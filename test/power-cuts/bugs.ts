@@ -125,6 +125,17 @@ export const bugs: readonly Bug[] = [
         method(SegmentFlusher.prototype, 'flush', () => async () => {}),
       ),
   },
+  {
+    name: 'sto-erasure-keeps-segments',
+    what: 'an erasure ends although the old segments are still on the disk',
+    apply: () =>
+      method(DiskThreads.prototype, 'remove', original => {
+        return function (path) {
+          const kept = path.replace('.dropped-seg', '.kept-seg')
+          return kept === path ? original.call(this, path) : this.change(['rename', path, kept])
+        }
+      }),
+  },
 ]
 
 export function bugNamed(name: string): Mutation {

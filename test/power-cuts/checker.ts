@@ -14,6 +14,7 @@ import {
 import { raftHistory } from '../../packages/broker/src/storage/testing/raft-writes.ts'
 import { RebuildLog } from '../../packages/broker/src/storage/testing/rebuild-log.ts'
 import { checkCompacted } from './compacted-records.ts'
+import { checkErased, checkTable } from './erasure.ts'
 import type { Guarantees, LogGuarantee } from './guarantees.ts'
 import { batchAt, keyedBatchAt, storeOptions } from './test-data.ts'
 
@@ -37,9 +38,11 @@ process.on('message', async (request: CheckRequest) => {
 async function problemWith(request: CheckRequest): Promise<string | undefined> {
   const { directory, guarantees, durability, maxOpenFiles } = request
   try {
+    checkErased(directory, guarantees.erasure)
     const engine = openLmdbEngine({ directory, durability, maxOpenFiles })
     try {
       checkRaft(guarantees, openRaftStore(engine, 'raft').load())
+      await checkTable(engine, guarantees.erasure)
       await checkLogs(guarantees, engine)
     } finally {
       await engine.close()

@@ -20,7 +20,15 @@ export interface LogGuarantee {
   truncations: { readonly from: number; readonly epoch: number }[]
 }
 
+export interface ErasureGuarantee {
+  /** The number of erasures that have ended. No file may have their secrets. */
+  count: number
+  /** The number of acknowledged commits to the job table. */
+  version: number
+}
+
 export interface Guarantees {
+  readonly erasure: ErasureGuarantee
   readonly logs: Record<string, LogGuarantee>
   /**
    * The stored Raft state must be the state after n writes, for some n from `raft` to
@@ -31,13 +39,17 @@ export interface Guarantees {
 }
 
 export function noGuarantees(): Guarantees {
-  return { logs: {}, raft: 0, raftPending: 0 }
+  return { erasure: { count: 0, version: 0 }, logs: {}, raft: 0, raftPending: 0 }
 }
 
 /** Updates `guarantees` from one line of the writer, in the format `what id numbers…`. */
 export function applyReport(guarantees: Guarantees, line: string): void {
   const [what, id = '', first = '', second = ''] = line.split(' ')
   const number = Number(first)
+  if (id === 'erasure') {
+    guarantees.erasure[what === 'done' ? 'count' : 'version'] = number
+    return
+  }
   if (id === 'raft') {
     if (what === 'soon') guarantees.raftPending = number
     else guarantees.raft = number

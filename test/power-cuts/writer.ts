@@ -3,6 +3,7 @@
 
 import { openSync, writeSync } from 'node:fs'
 import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { type Random, seededRandom } from '@klamm/base'
 import { silentLogger } from '@klamm/base/env'
 import { TestClock } from '@klamm/base/testing'
@@ -18,6 +19,7 @@ import {
   raftHistory,
 } from '../../packages/broker/src/storage/testing/raft-writes.ts'
 import { CompactedLog } from './compacted-log.ts'
+import { erase } from './erasure.ts'
 import { batchAt, logIds, maxOpenFiles, reportFile, storeOptions } from './test-data.ts'
 import { reportingWhenFlushed } from './when-flushed.ts'
 
@@ -55,6 +57,7 @@ const logs = logIds.map(id => store.log(id))
 for (const log of logs) log.onDurable = end => report(`end ${log.id} ${end}`)
 const compacted = await CompactedLog.open(store, { report, onFailure: fail })
 
+const erasures = erase(2, engine, store, reportNow)
 const history = raftHistory()
 for (let round = 1; round <= Number(rounds); round++) {
   if (round === 20) engine.allowJournal?.()
@@ -68,7 +71,12 @@ for (let round = 1; round <= Number(rounds); round++) {
   if (random.chance(0.1)) advanceLogStart(log, random)
   if (random.chance(0.2)) await store.reclaim(random.chance(0.3) ? 1e9 : undefined)
   writeRaft(round)
+  if (round >= 30) await erasures.next()
   if (random.chance(0.5)) await log.whenDurable(log.logEndOffset).catch(() => {})
+}
+for await (const _ of erasures) {
+  clock.advance(150)
+  await sleep(1)
 }
 await Promise.all(logs.map(log => log.whenDurable(log.logEndOffset)))
 await compacted[Symbol.asyncDispose]()
