@@ -161,6 +161,8 @@ export class BrokerStores implements AsyncDisposable {
       minEndSequence: knownEndSequence(meta),
       onSegmentFlushed: sequence => meta.set(endSequenceKey, sequence),
       pace: diskThrottle,
+      // Replicas get the same batches, and would otherwise all save at the same moment.
+      checkpointDelayMs: 1_000 + 300 * (brokerId % 7),
     })
     stack.move()
     return new BrokerStores(env, meta, raft, { segments, diskThrottle })

@@ -29,6 +29,12 @@ const checkpointBytes = 256 * 1024 * 1024
  */
 const minRowsFractionAtClose = 1 / 16
 /**
+ * Collecting all the entries that normally trigger a save would pause the event loop, and writing
+ * them would need a disk thread of its own. So a save also starts `checkpointDelayMs` after this
+ * fraction of them. The delay keeps a store with a high load from saving more often.
+ */
+const earlyRowsFraction = 1 / 8
+/**
  * The maximum number of index pages that `#releaseStep` reads from disk in one call. The reads are
  * synchronous, and this many pages block the event loop for a few milliseconds.
  */
@@ -64,6 +70,8 @@ export class IndexCheckpointer implements PagesListener {
   #running: Promise<void> | undefined
   #isReleasing = false
   #timer: Timer | undefined
+  /** Set from `earlyRowsFraction` of the entries until the next save. */
+  #earlySave: Timer | undefined
   #isClosed = false
 
   constructor(store: LoadedStore, options: IndexCheckpointerOptions) {
@@ -87,6 +95,7 @@ export class IndexCheckpointer implements PagesListener {
     // with that write may be removed, and the saved index would then be unusable. So force a new
     // save of the index after each roll.
     this.#isForced ||= isCheckpoint && this.#store.file.isInUse
+    this.#scheduleEarlySave()
     this.#startIfDue()
   }
 
@@ -134,6 +143,7 @@ export class IndexCheckpointer implements PagesListener {
     const { file, pages, recovered } = this.#store
     this.#isClosed = true
     this.#timer?.cancel()
+    this.#earlySave?.cancel()
     await this.#options.queue.idle()
     await this.#running
     const hasChanges = recovered.table.changed.size > 0 || this.#rows > 0
@@ -148,6 +158,16 @@ export class IndexCheckpointer implements PagesListener {
 
   get #maxRows(): number {
     return checkpointRowsOf(this.#options, this.#store.recovered.table.size)
+  }
+
+  #scheduleEarlySave(): void {
+    const { clock, checkpointDelayMs, checkpointRows } = this.#options
+    if (checkpointDelayMs === undefined || checkpointRows !== undefined || this.#isClosed) return
+    if (this.#rows < this.#maxRows * earlyRowsFraction) return
+    this.#earlySave ??= clock?.setTimer(checkpointDelayMs, () => {
+      this.#isForced = true
+      this.#startIfDue()
+    })
   }
 
   #startIfDue(): void {
@@ -217,6 +237,8 @@ export class IndexCheckpointer implements PagesListener {
     this.#bytes = 0
     this.#snapshotRows = 0
     this.#isForced = false
+    this.#earlySave?.cancel()
+    this.#earlySave = undefined
     const bytes = pages.prepare() + recovered.table.changed.size * 4 * rowBytes
     if (!hasSpaceFor(bytes + queue.queuedBytes, file.freeBytes())) {
       if (!this.#wasSkipped) log.warn('disk is full: index checkpoints are paused', { bytes })

@@ -102,6 +102,11 @@ export interface SegmentStoreOptions extends StoreSizes {
    * - Spreading the work of a large deletion over several event loop iterations.
    */
   readonly clock?: Pick<Clock, 'setTimer'>
+  /**
+   * With a clock and the default `checkpointRows`, the batch index is also saved this long after an
+   * eighth of those entries have been written.
+   */
+  readonly checkpointDelayMs?: number
   /** Throttles disk writes to emulate a slow disk. */
   readonly pace?: DiskThrottle
   /**
