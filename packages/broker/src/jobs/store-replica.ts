@@ -52,6 +52,12 @@ const bytesPerTurn = 16 * 1024
 const maxWaitMs = 10_000
 /** A follower applies its log when it is this far behind. A new leader applies that in one step. */
 const followerLag = { ms: 500, bytes: bytesPerStep / 2 }
+/**
+ * A leader keeps committed batches in the log's cache for at least this long, for the claims that
+ * read their data. Batches that stay for seconds reach V8's old generation, and cause full
+ * garbage collections.
+ */
+const leaderCacheMs = 100
 
 export class StoreReplica {
   readonly partition: Partition
@@ -65,6 +71,8 @@ export class StoreReplica {
   /** What has arrived and is not made up for. A table keeps up with that under any load. */
   #owedBytes = 0
   #lagTimer: Timer | undefined
+  /** On a leader: a recent high watermark, and when the batches below it leave the cache. */
+  #cached = { offset: 0, untilMs: 0 }
   #isClosed = false
 
   constructor(options: ReplicaOptions) {
@@ -76,6 +84,7 @@ export class StoreReplica {
     this.#progress = new Notifier(clock)
     const onEvent = (): void => {
       const leader = this.#leading?.leader
+      if (leader !== undefined) this.#uncacheCommitted()
       if (leader === undefined && this.#mayLag()) {
         this.#lagTimer ??= clock.setTimer(followerLag.ms, wake)
       } else if (leader === undefined || !leader.isLeading || leader.hasNews) wake()
@@ -124,6 +133,9 @@ export class StoreReplica {
     const bytes = this.#leading === undefined ? table.advance(this.#stepBytes) : 0
     if (hasTurn) this.#options.pacer.charge(bytes)
     this.#owedBytes = table.isCurrent ? 0 : Math.max(0, this.#owedBytes - bytes)
+    // Nothing on a follower reads a batch again once the table has it.
+    if (partition.leader === undefined && table.isCurrent)
+      partition.log.uncache(partition.log.logEndOffset)
     if (this.#leading === undefined && table.isCurrent) this.#startLeading()
     const leader = this.#leading?.leader
     const mark = leader?.mark
@@ -172,6 +184,13 @@ export class StoreReplica {
   get #stepBytes(): number {
     if (this.partition.leader !== undefined) return bytesPerStep
     return Math.min(bytesPerStep, Math.max(bytesPerTurn, this.#owedBytes / 4))
+  }
+
+  #uncacheCommitted(): void {
+    const nowMs = this.#options.clock.monotonicMs()
+    if (nowMs < this.#cached.untilMs) return
+    this.partition.log.uncache(this.#cached.offset)
+    this.#cached = { offset: this.partition.highWatermark, untilMs: nowMs + leaderCacheMs }
   }
 
   #mayLag(): boolean {

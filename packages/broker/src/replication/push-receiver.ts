@@ -43,7 +43,7 @@ export class PushReceiver {
   readonly #byNumber = new Map<number, Stream>()
   readonly #byPartition = new Map<Partition, Stream>()
   /** The streams with durable records that the leader does not know of. */
-  readonly #progressed = new Set<Stream>()
+  #progressed = new Set<Stream>()
   #messages: Progress[] = []
   #lane: PushLane | undefined
   #lastNumber = 0
@@ -185,7 +185,8 @@ export class PushReceiver {
       const { fetchOffset, lastFetchedEpoch } = follower.acknowledgement()
       messages.push({ kind: 'ack', stream, fetchOffset, lastFetchedEpoch })
     }
-    this.#progressed.clear()
+    // `clear` would allocate in V8's old generation; see transient.ts.
+    this.#progressed = new Set()
     if (messages.length > 0) this.#post(messages)
   }
 

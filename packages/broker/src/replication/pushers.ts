@@ -86,7 +86,7 @@ export class Pusher {
   readonly #connection: Connection
   readonly #streams = new Map<number, Stream>()
   /** The streams that may have something to send, in the order in which they are served. */
-  readonly #due = new Set<Stream>()
+  #due = new Set<Stream>()
   /** The streams that are not idle. An idle one costs no time until its partition wakes it. */
   readonly #active = new Set<Stream>()
   /** The streams whose follower has records that it does not know to be committed. */
@@ -214,6 +214,8 @@ export class Pusher {
         else if (this.#unacknowledgedBytes >= this.#windowBytes) break
         else this.#push(stream)
       }
+      // A new set is in V8's young generation; see transient.ts.
+      if (this.#due.size === 0) this.#due = new Set()
       if (this.#outgoing.length === 0) return
       for (const stream of this.#unconfirmed) this.#sendHighWatermark(stream)
       this.#connection.post(encodePushes(this.#outgoing))

@@ -24,7 +24,7 @@ const maxPending = 64
 
 export class Delays {
   /** The start times of the unfinished operations, by id. */
-  readonly #pending = new Map<number, number>()
+  #pending = new Map<number, number>()
   #samples: { readonly atMs: number; readonly delayMs: number }[] = []
   /** The longest operation that has ended since the last tick. */
   #longestMs: number | undefined
@@ -43,6 +43,8 @@ export class Delays {
     const startMs = this.#pending.get(id)
     if (startMs === undefined) return undefined
     this.#pending.delete(id)
+    // A new map is in V8's young generation; see transient.ts.
+    if (this.#pending.size === 0) this.#pending = new Map()
     this.took(nowMs - startMs)
     return nowMs - startMs
   }

@@ -33,7 +33,8 @@ export function newGroup(name: string): Group {
 }
 
 /** Writes the groups that were opened. An unused one is deleted, because keys come and go. */
-export function saveGroups({ groups, rows }: Store): void {
+export function saveGroups(store: Store): void {
+  const { groups, rows } = store
   if (groups.size === 0) return
   for (const group of groups.values()) {
     const key = kinds.group + quoted(group.name)
@@ -41,7 +42,8 @@ export function saveGroups({ groups, rows }: Store): void {
     if (isUsed || group.rules !== undefined) rows.write(key, group)
     else rows.delete(key)
   }
-  groups.clear()
+  // `clear` would allocate in V8's old generation; see transient.ts.
+  store.groups = new Map()
 }
 
 /** Whether the group has a job that is waiting or has started. */

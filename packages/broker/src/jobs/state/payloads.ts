@@ -74,6 +74,8 @@ export function replacePayload(store: Store, job: Job, payload: JobPayload): voi
 export function payloadLogged(store: Store, number: number, offset: number): void {
   const { data, rest } = store.unloggedPayloads.get(number) as UnloggedPayload
   store.unloggedPayloads.delete(number)
+  // A new map is in V8's young generation; see transient.ts.
+  if (store.unloggedPayloads.size === 0) store.unloggedPayloads = new Map()
   store.rows.set(payloadKey(number), `@${offset},${data.length}${rest}`)
 }
 

@@ -162,11 +162,11 @@ export interface Store extends Omit<StoreOptions, 'rules'> {
   /** For the metrics, since this broker became the leader. */
   readonly tally: Record<Failure | 'delivered' | 'incompleteDeadLetters', number>
   /** The groups that this commit has used, which `groups.ts` writes once at its end. */
-  readonly groups: Map<string, Group>
+  groups: Map<string, Group>
   /** The records that this commit appends. */
   readonly newRecords: JobRecord[]
   /** By job number. Only `payloads.ts` changes them. */
-  readonly unloggedPayloads: Map<number, UnloggedPayload>
+  unloggedPayloads: Map<number, UnloggedPayload>
   /** Only `statistics.ts` changes it. */
   readonly statistics: Statistics
   readonly workers: Workers

@@ -1,7 +1,7 @@
 // The workers that a leader knows, with their claims. One lease covers all claims of a worker. It
 // is not stored: a new leader starts a full one.
 
-import { murmur2 } from '@klamm/base'
+import { murmur2, TransientMap } from '@klamm/base'
 import type { Claim, ClaimJobsResult } from '@klamm/protocol/jobs'
 import { brokerOfWorker, suspicions } from '@klamm/protocol/suspicion'
 import type { Ending } from './job.ts'
@@ -86,7 +86,7 @@ export class Workers {
   closed: readonly (readonly [brokerId: number, atMs: number])[] = []
   /** The numbers of the stalled jobs of BullMQ that the last claim had to pass over. */
   readonly heldStalled: number[] = []
-  readonly #byJob = new Map<number, Worker>()
+  readonly #byJob = new TransientMap<number, Worker>()
 
   open(id: string, label: string, expiresMs: number, version = 0): Worker {
     let worker = this.byId.get(id)
@@ -151,7 +151,7 @@ export class Workers {
   }
 
   reported(job: number, nowMs: number): void {
-    if (this.#byJob.has(job)) this.reportedAt.set(job, nowMs)
+    if (this.#byJob.get(job) !== undefined) this.reportedAt.set(job, nowMs)
   }
 
   /** Wakes one worker, because each skipped job is reported once. */

@@ -61,6 +61,10 @@ export class Appended implements HeldBatch {
     chunk.attachBatch(this.row, this)
   }
 
+  get isEvicted(): boolean {
+    return this.bytes === noBytes
+  }
+
   get isDead(): boolean {
     return this.undoneBy > 0
   }

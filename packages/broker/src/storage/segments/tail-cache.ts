@@ -18,8 +18,8 @@ const maxBatches = 4_096
  * durable batch is evicted once it is no longer within the most recent `maxBytes` of appended data,
  * or among the most recent `maxBatches`.
  *
- * A batch that `PartitionLog.uncache` evicts early still counts toward `maxBytes`, on purpose. If
- * it did not, the other batches would stay cached for longer. They would then reach V8's old
+ * A batch that `PartitionLog.uncache` evicts early counts toward `maxBytes` until it is the oldest.
+ * If it did not, the batches before it would stay cached for longer. They would then reach V8's old
  * generation, where garbage collection is expensive.
  */
 export class TailCache {
@@ -38,11 +38,13 @@ export class TailCache {
 
   /** Evicts the oldest batches. Call when batches have become durable. */
   trim(): void {
-    while (this.#bytes > this.#maxBytes || this.#items.size > maxBatches) {
+    for (;;) {
       const oldest = this.#items.peek()
       // Stop at the first batch that is not durable. Batches become durable in order, so no later
       // batch is durable either.
       if (oldest === undefined || !oldest.isDurable) return
+      const isFull = this.#bytes > this.#maxBytes || this.#items.size > maxBatches
+      if (!isFull && !oldest.isEvicted) return
       this.#items.shift()
       this.#bytes -= oldest.sizeInBytes + entryBytes
       oldest.evict()
