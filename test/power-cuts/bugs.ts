@@ -19,6 +19,7 @@ export interface Bug extends Mutation {
   readonly durability?: 'os'
   /** The bug appears only if the power is cut shortly after an event of this kind. */
   readonly cutAfter?: DiskEvent['kind']
+  readonly needsErasure?: true
 }
 
 export const bugs: readonly Bug[] = [
@@ -128,6 +129,7 @@ export const bugs: readonly Bug[] = [
   {
     name: 'sto-erasure-keeps-segments',
     what: 'an erasure ends although the old segments are still on the disk',
+    needsErasure: true,
     apply: () =>
       method(DiskThreads.prototype, 'remove', original => {
         return function (path) {
@@ -138,7 +140,7 @@ export const bugs: readonly Bug[] = [
   },
 ]
 
-export function bugNamed(name: string): Mutation {
+export function bugNamed(name: string): Bug {
   return present(
     bugs.find(each => each.name === name),
     `the bug '${name}' must be defined in bugs.ts`,

@@ -29,6 +29,7 @@ export async function* erase(
   segments: SegmentStore,
   report: (line: string) => void,
 ): AsyncGenerator<void, void> {
+  if (count === 0) return
   await using tables = new IndexStore(engine, tableFormat)
   const table = tables.table(logId)
   const log = segments.log(logId)

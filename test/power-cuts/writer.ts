@@ -3,9 +3,9 @@
 
 import { openSync, writeSync } from 'node:fs'
 import { join } from 'node:path'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { type Random, seededRandom } from '@klamm/base'
 import { silentLogger } from '@klamm/base/env'
+import { nodeClock } from '@klamm/base/node'
 import { TestClock } from '@klamm/base/testing'
 import { openLmdbEngine } from '../../packages/broker/src/storage/engine/lmdb-engine.ts'
 import { openRaftStore } from '../../packages/broker/src/storage/raft/raft-store.ts'
@@ -25,7 +25,8 @@ import { reportingWhenFlushed } from './when-flushed.ts'
 
 const [, , directory = '', seed = '1', rounds = '100', durability = 'fsync', bug = ''] =
   process.argv
-if (bug !== '') (await import('./bugs.ts')).bugNamed(bug).apply()
+const injected = bug === '' ? undefined : (await import('./bugs.ts')).bugNamed(bug)
+injected?.apply()
 const reports = openSync(join(directory, reportFile), 'a')
 const reportNow = (line: string): number => writeSync(reports, `${line}\n`)
 
@@ -57,7 +58,9 @@ const logs = logIds.map(id => store.log(id))
 for (const log of logs) log.onDurable = end => report(`end ${log.id} ${end}`)
 const compacted = await CompactedLog.open(store, { report, onFailure: fail })
 
-const erasures = erase(2, engine, store, reportNow)
+// The writes of erasures would make the cuts that reveal other bugs rarer.
+const erases = injected === undefined || injected.needsErasure === true
+const erasures = erase(erases ? 2 : 0, engine, store, reportNow)
 const history = raftHistory()
 for (let round = 1; round <= Number(rounds); round++) {
   if (round === 20) engine.allowJournal?.()
@@ -76,7 +79,7 @@ for (let round = 1; round <= Number(rounds); round++) {
 }
 for await (const _ of erasures) {
   clock.advance(150)
-  await sleep(1)
+  await nodeClock.sleep(1)
 }
 await Promise.all(logs.map(log => log.whenDurable(log.logEndOffset)))
 await compacted[Symbol.asyncDispose]()
