@@ -22,6 +22,7 @@ export const programs: Readonly<Record<string, Readonly<Record<string, Program>>
     retained: ['bench/src/retained/main.ts', 'memory and start-up time by retained batches'],
     backlog: ['bench/src/backlog.ts', 'what waiting jobs and idle queues cost a broker'],
     soak: ['bench/src/queues/service/soak-main.ts', 'every kind of job for 30 minutes'],
+    calm: ['bench/src/queues/service/calm-main.ts', 'the memory of a calm service for an hour'],
     sick: ['bench/src/sick/main.ts', 'one sick instance of three, against Kafka and NATS'],
     messages: ['test/simulation/costs/main.ts', 'the frames, flushes and timers of a service'],
     simulate: ['test/simulation/aim/main.ts', 'the seeds and seconds until simulate finds a bug'],

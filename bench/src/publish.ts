@@ -7,6 +7,26 @@ import { checkOut, releaseCommits } from '../../scripts/checkout.ts'
 import { streamsRelease } from './against/targets.ts'
 import { publishedDirectory, updateReadme } from './readme.ts'
 
+const jsonRows = ['lz4', 'zstd'].flatMap(codec => [
+  `json-${codec}-java`,
+  `json-${codec}-librdkafka`,
+])
+const namedRun = (name: string, rows: readonly string[]): string[] => [
+  'against/main.ts',
+  ...[
+    '--name',
+    name,
+    '--rows',
+    rows.join(','),
+    '--rounds',
+    '3',
+    '--klamm-warm-up',
+    '60',
+    '--minutes',
+    '60',
+  ],
+]
+
 /** Each part's program and arguments. Only `backlog` does not need a quiet machine. */
 const parts: Readonly<Record<string, () => string[]>> = {
   queues: () => [
@@ -18,6 +38,16 @@ const parts: Readonly<Record<string, () => string[]>> = {
     'against/main.ts',
     ...['--rows', 'produce-1k,floor,consume-1k,produce-100,produce-small,latency,kill,start,idle'],
     ...['--rounds', '3', '--klamm-warm-up', '60'],
+  ],
+  keyed: () => namedRun('keyed', [...jsonRows, 'three-groups']),
+  tls: () =>
+    namedRun(
+      'tls',
+      jsonRows.map(row => `${row}-tls`),
+    ),
+  rates: () => [
+    'queues/main.ts',
+    ...['--loads', 'rates', '--systems', 'klamm,rabbitmq,bullmq-3,jetstream,bullmq'],
   ],
   clients: () => ['clients/main.ts'],
   release: () => [

@@ -51,7 +51,7 @@ export function warmUpChart(warmUps: Run['warmUps']): string {
   })
 }
 
-function svgOf(height: number, option: EChartsOption): string {
+export function svgOf(height: number, option: EChartsOption): string {
   const chart = init(null, null, { renderer: 'svg', ssr: true, width: 900, height })
   chart.setOption({ animation: false, backgroundColor: '#fff', ...option })
   const svg = chart.renderToSVGString()

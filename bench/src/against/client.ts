@@ -16,13 +16,14 @@ const allPartitions = Array.from({ length: partitions }, (_, partition) => parti
 
 /** Creates the topic unless it exists. Resolves when every partition has a leader. */
 export async function createTopic(
-  { bootstrapServers }: RunningCluster,
+  { bootstrapServers, clientOptions }: RunningCluster,
   topic: string,
   configs: Readonly<Record<string, number>> = {},
+  numPartitions = partitions,
 ): Promise<void> {
-  await using admin = new Kafka({ brokers: bootstrapServers }).admin()
+  await using admin = new Kafka(clientOptions).admin()
   const replicationFactor = bootstrapServers.length
-  const topics = [{ topic, numPartitions: partitions, replicationFactor, configs }]
+  const topics = [{ topic, numPartitions, replicationFactor, configs }]
   await admin.createTopics({ topics, ifNotExists: true })
 }
 
@@ -31,7 +32,7 @@ export async function firstRecord(cluster: RunningCluster): Promise<number> {
   const { bootstrapServers, tool } = cluster
   // Short backoffs, so that the brokers are measured and not the client.
   const retry = { initialMs: 10, maxMs: 20 }
-  const kafka = new Kafka({ brokers: bootstrapServers, clientId: 'start', retry })
+  const kafka = new Kafka({ ...cluster.clientOptions, clientId: 'start', retry })
   await using admin = kafka.admin()
   await using producer = kafka.producer()
   const topics = [{ topic: 'start', numPartitions: 1, replicationFactor: bootstrapServers.length }]
@@ -60,9 +61,33 @@ async function knock(address: string): Promise<void> {
 }
 
 /** The load of `klamm bench latency --rate 200`. */
-export async function latency({ cluster, timing }: Session): Promise<Measurement> {
-  const topic = 'latency'
-  await createTopic(cluster, topic)
+export async function latency(session: Session): Promise<Measurement> {
+  return (await atFixedRate(session, 'latency', {})).latencies
+}
+
+/** Keyed records on 100 partitions, each of which three consumer groups read. */
+export async function threeGroups(session: Session): Promise<Measurement> {
+  const { latencies, cpuPercent } = await atFixedRate(session, 'groups', {
+    partitions: Array.from({ length: 100 }, (_, partition) => partition),
+    groupIds: ['first', 'second', 'third'],
+    keys: 10_000,
+    recordBytes: 500,
+    compression: 'lz4',
+    rate: 2_000,
+    maxInFlight: 100_000,
+    // No earlier row has run the brokers' code for consumers and groups.
+    warmUpMs: 15 * session.timing.stepMs,
+    durationMs: 5 * session.timing.stepMs,
+  })
+  return { ...latencies, 'CPU % of a core': cpuPercent }
+}
+
+async function atFixedRate(
+  { cluster, timing }: Session,
+  topic: string,
+  changes: Partial<LoadSettings>,
+): Promise<{ latencies: Measurement; cpuPercent: number }> {
+  await createTopic(cluster, topic, {}, changes.partitions?.length)
   await untilQuiet(timing)
   const totals = new Totals(1)
   const settings: LoadSettings = {
@@ -78,19 +103,28 @@ export async function latency({ cluster, timing }: Session): Promise<Measurement
     timeoutMs: 60_000,
     acks: 'all',
     compression: 'none',
+    ...changes,
   }
+  /** The brokers' CPU seconds at the end of each phase. */
+  const cpu = { 'warm-up': 0, measured: 0, drain: 0 }
   await runLoad(settings, {
-    kafka: new Kafka({ brokers: cluster.bootstrapServers }),
+    kafka: new Kafka(cluster.clientOptions),
     clock: nodeClock,
     signal: cluster.signal,
     ready: async () => {},
-    onInterval: interval => totals.add(interval),
+    onInterval: interval => {
+      cpu[interval.phase] = cluster.cpuSeconds
+      totals.add(interval)
+    },
   })
-  const { latencyMs, errors } = totals.result()
+  const { latencyMs, errors, seconds } = totals.result()
   if (latencyMs === undefined || errors.length > 0) {
     throw new Error(`not all records arrived: ${JSON.stringify(errors)}`)
   }
-  return { 'p50 ms': latencyMs.p50, 'p99 ms': latencyMs.p99 }
+  return {
+    latencies: { 'p50 ms': latencyMs.p50, 'p99 ms': latencyMs.p99 },
+    cpuPercent: (100 * (cpu.measured - cpu['warm-up'])) / seconds,
+  }
 }
 
 /** The longest time that any partition has no acknowledgement after a broker stops. */
@@ -100,7 +134,7 @@ export async function failOver(
 ): Promise<Measurement> {
   const topic = 'fail-over'
   await createTopic(cluster, topic)
-  await using producer = new Kafka({ brokers: cluster.bootstrapServers }).producer()
+  await using producer = new Kafka(cluster.clientOptions).producer()
   const send = (partition: number) =>
     producer.send({ topic, messages: [{ value: 'x', partition }] })
   await Promise.all(allPartitions.map(send))

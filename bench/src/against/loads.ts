@@ -8,9 +8,11 @@ import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
 import { Kafka } from '@klamm/client'
 import { createTopic } from './client.ts'
+import { orderBytes, orderLines } from './orders.ts'
 import { toolArguments } from './systems/kafka.ts'
 import type { RunningCluster } from './systems/running.ts'
 import type { OwnTool, ProduceSettings } from './systems/system.ts'
+import { clientTlsConfigs } from './systems/tls.ts'
 
 export interface Load {
   readonly recordBytes: number
@@ -76,6 +78,35 @@ export function kcatProducer(recordBytes: number, configs: readonly string[]): L
   }
 }
 
+/** Compressed JSON with keys. `recordBytes` is the size of a value before compression. */
+export function jsonProducer(client: 'java' | 'librdkafka', codec: string): Load {
+  return {
+    recordBytes: orderBytes,
+    async start(cluster, stack) {
+      const progress = await storedRecords(cluster, stack)
+      const orders = join(cluster.directory, 'orders')
+      await writeFile(orders, orderLines())
+      const configs = [
+        `bootstrap.servers=${cluster.bootstrapServers.join(',')}`,
+        `compression.type=${codec}`,
+        ...['acks=all', 'enable.idempotence=true', 'batch.size=65536', 'linger.ms=5'],
+        ...(cluster.shape.hasTls ? clientTlsConfigs(cluster.directory, client) : []),
+      ]
+      const program = fileURLToPath(new URL('../../peers/KeyedLoad.java', import.meta.url))
+      // `cat` fails when kcat has exited.
+      const pipeline = 'file=$1; shift; exec kcat "$@" < <(while cat "$file"; do :; done)'
+      const kcat = ['-P', '-t', topic, '-K', '\t', ...configs.flatMap(config => ['-X', config])]
+      const [file, args] =
+        client === 'java'
+          ? ['java', toolArguments(program, [topic, orders, ...configs])]
+          : ['bash', ['-c', pipeline, 'bash', orders, ...kcat]]
+      const { child, check } = startProgram(file, args, cluster, stack)
+      child.stdout.resume()
+      return () => progress().finally(check)
+    },
+  }
+}
+
 /** Reads the retained records of an earlier load repeatedly, with the Java consumer. */
 export function javaConsumer(recordBytes: number): Load {
   return {
@@ -104,7 +135,7 @@ async function storedRecords(
   // Kafka flushes per topic. Klamm ignores this config: its brokers have a durability.
   const flush = cluster.shape.durability === 'fsync' ? { 'flush.messages': 1 } : {}
   await createTopic(cluster, topic, { ...retention, ...flush })
-  const admin = stack.use(new Kafka({ brokers: cluster.bootstrapServers }).admin())
+  const admin = stack.use(new Kafka(cluster.clientOptions).admin())
   const stored = async (): Promise<number> => {
     const offsets = await admin.fetchTopicOffsets(topic)
     return offsets.reduce((sum, { high }) => sum + high, 0)

@@ -25,6 +25,7 @@ const { values } = parseArgs({
     against: { type: 'string', default: 'kafka' },
     checkout: { type: 'string' },
     rows: { type: 'string' },
+    name: { type: 'string' },
     rounds: { type: 'string' },
     minutes: { type: 'string' },
     'warm-up': { type: 'string' },
@@ -47,6 +48,9 @@ async function measure(): Promise<void> {
   if (other === undefined) {
     fail(`--against must be one of ${Object.keys(others).join(', ')}; got '${against}'`)
   }
+  if (values.name !== undefined && !/^[a-z\d-]+$/.test(values.name)) {
+    fail(`--name must have only lowercase letters, digits and hyphens; got '${values.name}'`)
+  }
   const names = chosenRows(other)
   const rounds = positive('rounds') ?? (values.quick ? 1 : 2)
   const endMs = (positive('minutes') ?? 14 * rounds) * 60_000
@@ -55,6 +59,7 @@ async function measure(): Promise<void> {
   for (const system of [klamm, other]) timingOf(system)
   const run: Run = {
     other: other.name,
+    name: values.name,
     versions: await installAll(other),
     date: new Date().toISOString().slice(0, 10),
     command: commandOf('cluster', checkout),

@@ -27,7 +27,7 @@ export interface Plan {
 }
 
 /** A row that takes this much longer than the longest warm-up hangs, and fails. */
-const hangMs = 120_000
+const hangMs = 180_000
 
 export async function measureSystems(plan: Plan): Promise<void> {
   for (const [shape, rows] of Map.groupBy(plan.rows, row => row.shape)) {

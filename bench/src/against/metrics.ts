@@ -7,6 +7,7 @@ export const metrics = {
   'transactions/s': 'more',
   'CPU s/GB': 'less',
   'CPU µs/request': 'less',
+  'CPU % of a core': 'less',
   'MB under load': 'less',
   'p50 ms': 'less',
   'p99 ms': 'less',
@@ -42,6 +43,8 @@ export interface WarmUp {
 export interface Run {
   /** The system that Klamm is compared with. */
   readonly other: string
+  /** A run with a name has files of its own, and does not replace the main comparison. */
+  readonly name?: string | undefined
   readonly versions: readonly string[]
   readonly date: string
   readonly command: string
@@ -51,4 +54,9 @@ export interface Run {
   readonly rows: readonly string[]
   readonly results: Result[]
   readonly warmUps: (WarmUp & Omit<Result, 'measurement'>)[]
+}
+
+/** The main comparison has the targets and the charts. */
+export function isMainRun({ other, name }: Run): boolean {
+  return other === 'kafka' && name === undefined
 }

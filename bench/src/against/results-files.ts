@@ -3,7 +3,7 @@
 import { globSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { updateReadme } from '../readme.ts'
-import type { Run } from './metrics.ts'
+import { isMainRun, type Run } from './metrics.ts'
 import { resultsPage } from './results-page.ts'
 import { summariesOf } from './summary.ts'
 
@@ -21,8 +21,8 @@ export async function writePages(directory: string): Promise<string[]> {
   )
   if (runs.length === 0)
     throw new Error(`${directory} has no results*.json; run the benchmark with --out first`)
-  const checkout = runs.find(({ other }) => other === 'checkout')
-  const main = runs.find(({ other }) => other === 'kafka')
+  const checkout = runs.find(({ other, name }) => other === 'checkout' && name === undefined)
+  const main = runs.find(isMainRun)
   // The main page includes the run against a checkout.
   const own = runs.filter(run => main === undefined || run !== checkout)
   const files = new Map(own.map(run => [`RESULTS${suffixOf(run)}.md`, resultsPage(run, checkout)]))
@@ -37,6 +37,6 @@ export async function writePages(directory: string): Promise<string[]> {
   return [...files.keys()].map(name => join(directory, name))
 }
 
-function suffixOf({ other }: Run): string {
-  return other === 'kafka' ? '' : `-${other}`
+function suffixOf({ other, name }: Run): string {
+  return `${other === 'kafka' ? '' : `-${other}`}${name === undefined ? '' : `-${name}`}`
 }

@@ -1,7 +1,8 @@
 // Formats a run as Markdown, with the details needed to repeat it.
 
 import { markdownTable, numberText, spreadText } from '../report.ts'
-import type { Run } from './metrics.ts'
+import { isMainRun, type Run } from './metrics.ts'
+import { durabilityOf } from './rows.ts'
 import { summariesOf, wins } from './summary.ts'
 import { targetColumns, targetRows, wasWarm } from './targets.ts'
 
@@ -9,16 +10,16 @@ const notWarmWarning = `**Kafka's throughput was not flat at the end of every
 [warm-up](#warm-up), so these ratios probably favour Klamm.**
 Repeat the run with a longer \`--warm-up\`.`
 
-/** Only the comparison with Kafka has targets and charts; `checkout` has some of the targets. */
+/** Only the main comparison has targets and charts; `checkout` has some of the targets. */
 export function resultsPage(run: Run, checkout?: Run): string {
-  const isMain = run.other === 'kafka'
+  const isMain = isMainRun(run)
   const paragraphs = [
     '# Results',
     ...originOf(run),
     `Figures are medians over the rounds. A ratio is Klamm's figure divided by the other within a
 round; the brackets contain at least the middle half of the rounds.
 [Method and rows](README.md#against-other-systems).`,
-    isMain && !wasWarm(run, 'kafka') && notWarmWarning,
+    !wasWarm(run, 'kafka') && notWarmWarning,
     ...(isMain ? ['## Targets', markdownTable(targetColumns, targetRows(run, checkout))] : []),
     '## All rows',
     'Rows named `-cold`, `start` and `idle` are from a new cluster, all others from a warm one.',
@@ -52,18 +53,19 @@ function allRows({ results, rows, other }: Run): string[] {
   const failed = rows.filter(name => !hasResult(name))
   // Klamm's own figures stand once, beside Kafka's: those of a shorter run would contradict them.
   const showsKlamm = other === 'kafka' || other === 'checkout'
+  const durability = showsKlamm ? 'durability' : "Klamm's durability"
   const systems = showsKlamm ? ['Klamm', other] : [other]
   const lines = summaries.map(({ row, metric, klamm, other: theirs, ratio, rounds }) => {
     const shown = showsKlamm ? [klamm, theirs] : [theirs]
     const medians = shown.map(({ median }) => numberText(median))
-    return [row, metric, ...medians, spreadText(ratio), `${rounds}`]
+    return [row, metric, ...medians, spreadText(ratio), `${rounds}`, durabilityOf(row)]
   })
   return [
     lost.length === 0
       ? `Klamm was better in every ${failed.length === 0 ? '' : 'completed '}row.`
       : `Klamm was worse in: ${losses}.`,
     failed.length === 0 ? '' : `No round completed on both systems: ${failed.join(', ')}.`,
-    markdownTable(['row', 'metric', ...systems, 'ratio', 'rounds'], lines),
+    markdownTable(['row', 'metric', ...systems, 'ratio', 'rounds', durability], lines),
   ]
 }
 

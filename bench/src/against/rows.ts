@@ -1,8 +1,8 @@
 // The benchmark rows, and the clusters that they share.
 
 import { setTimeout as sleep } from 'node:timers/promises'
-import { failOver, latency } from './client.ts'
-import { javaConsumer, javaProducer, kcatProducer } from './loads.ts'
+import { failOver, latency, threeGroups } from './client.ts'
+import { javaConsumer, javaProducer, jsonProducer, kcatProducer } from './loads.ts'
 import type { Measurement } from './metrics.ts'
 import { perByte, perRequest, type Session } from './session.ts'
 import { floor } from './systems/floor.ts'
@@ -26,6 +26,8 @@ const warm: Shape = { brokers: 3, durability: 'os' }
 const cold: Shape = { brokers: 3, durability: 'fsync' }
 const single: Shape = { brokers: 1, durability: 'os' }
 const transactional: Shape = { brokers: 3, durability: 'os' }
+const plain: Shape = { brokers: 3, durability: 'os' }
+const encrypted: Shape = { ...plain, hasTls: true }
 
 const usual: ProduceSettings = { recordBytes: 1_024, acks: 'all' }
 const usualLoad = javaProducer(usual)
@@ -82,6 +84,9 @@ export const rows: readonly Row[] = [
     produceRow('produce-1k-brokers1', single, usual),
     { name: 'transactions-16', shape: transactional, measure: each => transactions(each, 16) },
     { name: 'transactions-1', shape: transactional, measure: each => transactions(each, 1) },
+    ...jsonRows(plain, ''),
+    { name: 'three-groups', shape: plain, measure: onWarmCluster(threeGroups) },
+    ...jsonRows(encrypted, '-tls'),
   ),
 ]
 
@@ -93,6 +98,24 @@ function produceRow(name: string, shape: Shape, needs: ProduceSettings): Row {
   const load = javaProducer(needs)
   const measure = async (session: Session) => perByte(await session.steady(load, 3), load)
   return { name, shape, needs, measure }
+}
+
+function jsonRows(shape: Shape, suffix: string): Row[] {
+  return ['lz4', 'zstd', 'snappy', 'gzip'].flatMap(codec =>
+    (['java', 'librdkafka'] as const).map(client => {
+      const load = jsonProducer(client, codec)
+      const measure = async (session: Session) => perByte(await session.steady(load, 5), load)
+      return { name: `json-${codec}-${client}${suffix}`, shape, measure }
+    }),
+  )
+}
+
+/** What a producer waits for in the row of this name. */
+export function durabilityOf(name: string): string {
+  const { shape, needs } = rows.find(row => row.name === name) ?? {}
+  if (shape === undefined || needs === 'nothing') return '–'
+  const copies = needs?.acks === '1' ? 1 : shape.brokers
+  return `${shape.durability === 'os' ? 'unflushed' : 'flushed'} on ${copies} of ${shape.brokers}`
 }
 
 /** For a row whose own load does not warm up the cluster. */

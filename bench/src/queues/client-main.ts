@@ -30,7 +30,13 @@ export type Step =
   /** Starts a worker on each queue that keeps running, for the jobs of all instances. */
   | { readonly kind: 'serve'; readonly concurrency: number; readonly listsJobs?: true }
   /** Adds jobs at random times to random queues, and numbers them from `first`. */
-  | { readonly kind: 'scatter'; readonly first: number; readonly durationMs: number }
+  | {
+      readonly kind: 'scatter'
+      readonly first: number
+      readonly durationMs: number
+      /** From the time that a job was `due`, latency includes the wait for a busy client. */
+      readonly timedFrom: 'call' | 'due'
+    }
   /** Adds jobs at a steady rate, without waiting for the previous one, to each queue in turn. */
   | { readonly kind: 'trickle'; readonly perSecond: number; readonly delayMs: number }
   /** Returns how many jobs the worker of `serve` has handled. */
@@ -195,7 +201,7 @@ async function trickle(
 }
 
 async function scatter(
-  { first, durationMs }: Step & { kind: 'scatter' },
+  { first, durationMs, timedFrom }: Step & { kind: 'scatter' },
   jobs: number,
   bytes: number,
 ): Promise<Timing> {
@@ -209,7 +215,8 @@ async function scatter(
     const waitMs = atMs - performance.now()
     if (waitMs > 0) await sleep(waitMs)
     const queue = all[randomInt(all.length)] as BenchQueue
-    const startMs = performance.now()
+    // A timer can fire a little early.
+    const startMs = timedFrom === 'due' ? Math.min(atMs, performance.now()) : performance.now()
     adds.push(queue.add(payloadOf(first + i, bytes)).then(() => performance.now() - startMs))
   }
   const [latenciesMs] = await Promise.all([Promise.all(adds), ended])

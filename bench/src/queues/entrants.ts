@@ -22,6 +22,8 @@ export interface Entrant {
   readonly server: System
   /** Default: 1. */
   readonly brokers?: Shape['brokers']
+  /** What an add waits for in a service. */
+  readonly durability?: string
 }
 
 export const usualEntrants: readonly Entrant[] = [
@@ -38,18 +40,35 @@ export const furtherEntrants: readonly Entrant[] = [
   { name: 'release', client: 'klamm', server: lastRelease },
 ]
 
-/** The systems of the `service` load. All but the last flush three copies of a job. */
+const flushed = {
+  all: { durability: 'flushed on 3 of 3' },
+  most: { durability: 'flushed on 2 of 3' },
+  one: { durability: 'flushed on 1 of 1' },
+}
+
+/** The systems of the loads `service` and `rates`. */
 export const serviceEntrants: readonly Entrant[] = [
-  { name: 'klamm', client: 'klamm', server: klamm },
-  { name: 'release', client: 'klamm', server: lastRelease },
-  { name: 'rabbitmq', client: 'rabbitmq', server: rabbitMq, brokers: 3 },
-  { name: 'bullmq-3', client: 'bullmq-replicated', server: currentRedis, brokers: 3 },
-  { name: 'jetstream', client: 'jetstream', server: jetStream, brokers: 3 },
-  { name: 'bullmq', client: 'bullmq', server: currentRedis },
+  { name: 'klamm', client: 'klamm', server: klamm, ...flushed.all },
+  { name: 'release', client: 'klamm', server: lastRelease, ...flushed.all },
+  { name: 'rabbitmq', client: 'rabbitmq', server: rabbitMq, brokers: 3, ...flushed.most },
+  {
+    name: 'bullmq-3',
+    client: 'bullmq-replicated',
+    server: currentRedis,
+    brokers: 3,
+    ...flushed.all,
+  },
+  { name: 'jetstream', client: 'jetstream', server: jetStream, brokers: 3, ...flushed.most },
+  { name: 'bullmq', client: 'bullmq', server: currentRedis, ...flushed.one },
 ]
 
 export function checkoutEntrant(directory: string): Entrant {
-  return { name: 'checkout', client: 'klamm', server: klammIn(directory, 'checkout') }
+  return {
+    name: 'checkout',
+    client: 'klamm',
+    server: klammIn(directory, 'checkout'),
+    ...flushed.all,
+  }
 }
 
 /** Puts the client's program beside the server's package, so that it imports that `klamm`. */

@@ -2,9 +2,11 @@
 
 import { join } from 'node:path'
 import type { Kafka } from '@klamm/client'
-import { startBroker } from '@klamm/cluster'
+import { type BrokerOptions, startBroker } from '@klamm/cluster'
 import type { Contestant, Instance } from './contestant.ts'
 import { klammQueue } from './klamm.ts'
+
+export type FurtherOptions = Pick<BrokerOptions, 'backup' | 'config' | 'defaults'>
 
 let kafka: Kafka | undefined
 
@@ -16,7 +18,7 @@ export const contestant: Contestant = async (addresses, name, instance) => {
 export async function embeddedBroker(
   addresses: readonly string[],
   { index, directory }: Instance,
-  backup?: string,
+  options: FurtherOptions = {},
 ) {
   const listen = addresses[index] ?? ''
   const broker = await startBroker({
@@ -25,7 +27,7 @@ export async function embeddedBroker(
     expect: 3,
     peers: { listen, advertise: listen, secret: 'a secret of the benchmark, only for loopback' },
     logLevel: 'error',
-    ...(backup !== undefined && { backup }),
+    ...options,
   })
   await broker.ready()
   return broker

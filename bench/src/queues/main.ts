@@ -19,7 +19,9 @@ import {
 import type { Figure, Plan } from './figures.ts'
 import { measureManyQueues } from './many-queues.ts'
 import { measureOneNode, oneNodeLoads } from './one-node.ts'
-import { saveRun } from './results.ts'
+import { measureRates } from './rates.ts'
+import { curvesOf, ratesTable } from './rates-page.ts'
+import { saveRates, saveRun } from './results.ts'
 import { measureBackground } from './service/background.ts'
 import { linesOf, tableOf } from './tables.ts'
 
@@ -51,11 +53,13 @@ const plan: Plan = { durability, rounds, scale, isQuick: values.quick }
 const embeddedLoads = embeddedRates.map(rate => ({ name: `embedded-${rate}`, rate }))
 const backlogLoad = { name: 'backlog' }
 const [agedLoad, backgroundLoad] = [{ name: 'aged' }, { name: 'background' }]
-const serviceLoad = { name: 'service' }
+const [serviceLoad, ratesLoad] = [{ name: 'service' }, { name: 'rates' }]
 const usualLoads = [...embeddedLoads, ...oneNodeLoads, backlogLoad]
-const loads = choose('loads', [...usualLoads, agedLoad, backgroundLoad, serviceLoad], usualLoads)
-const isService = loads.includes(serviceLoad)
-if (isService && loads.length > 1) fail('the service load has its own systems, and must run alone')
+const furtherLoads = [agedLoad, backgroundLoad, serviceLoad, ratesLoad]
+const loads = choose('loads', [...usualLoads, ...furtherLoads], usualLoads)
+const isService = loads.includes(serviceLoad) || loads.includes(ratesLoad)
+if (isService && loads.length > 1)
+  fail('the loads service and rates have their own systems, and must each run alone')
 const entrants = [
   ...(isService
     ? choose('systems', serviceEntrants, serviceEntrants)
@@ -90,16 +94,19 @@ if (oneNode.length > 0) figures.push(...(await measureOneNode(entrants, oneNode,
 if (loads.includes(backlogLoad)) figures.push(...(await measureBacklog(entrants, plan)))
 if (isAged) figures.push(...(await measureAged(entrants, plan)))
 if (isBackground) figures.push(...(await measureBackground(entrants, plan)))
-if (isService) figures.push(...(await measureManyQueues(entrants, plan)))
+if (loads.includes(serviceLoad)) figures.push(...(await measureManyQueues(entrants, plan)))
+const turns = loads.includes(ratesLoad) ? await measureRates(entrants, plan) : undefined
 const [lines, machine] = [linesOf(figures), thisMachine()]
-console.log(`${versions.join(', ')}; ${machine}\n\n${tableOf(lines)}`)
+const table = turns === undefined ? tableOf(lines) : ratesTable(curvesOf(turns))
+console.log(`${versions.join(', ')}; ${machine}\n\n${table}`)
 if (values.out !== undefined) {
   const klamm = versions.find(version => version.startsWith('Klamm'))
   const date = new Date().toISOString().slice(0, 10)
   const command = commandOf('queue', values.checkout)
   const isQuick = plan.isQuick || scale < 1
-  const origin = { klamm, versions, date, machine, command }
-  saveRun(values.out, { ...origin, durability, isQuick, wasBusy, lines })
+  const origin = { klamm, versions, date, machine, command, durability, isQuick, wasBusy } as const
+  if (turns === undefined) saveRun(values.out, { ...origin, lines })
+  else await saveRates(values.out, origin, turns)
   updateReadme(values.out)
 }
 

@@ -32,10 +32,7 @@ export async function measureManyQueues(
     console.error(`service: ${text} at ${Math.round(process.uptime())} s`)
   const services: Service[] = []
   for (const entrant of entrants) {
-    const system = await startService(stack, entrant, queues)
-    const serve = { kind: 'serve', concurrency, listsJobs: true } as const
-    await Promise.all(system.clients.map(client => client.ask(serve)))
-    services.push(new Service(system))
+    services.push(await Service.start(stack, entrant))
     report(`${entrant.name} started`)
   }
   for (const service of services) await service.load(300, seconds.warmUp)
@@ -66,21 +63,30 @@ interface Cost {
   readonly percentOfCore: number
   readonly microsPerJob: number
   readonly latenciesMs: readonly number[]
+  /** From the planned end of the load until its last job was added and handled. */
+  readonly behindMs: number
   readonly memoryMb: number
 }
 
-class Service {
+export class Service {
   readonly name: string
   readonly #system: Running
   #added = 0
 
-  constructor(system: Running) {
+  private constructor(system: Running) {
     this.name = system.name
     this.#system = system
   }
 
+  static async start(stack: AsyncDisposableStack, entrant: Entrant): Promise<Service> {
+    const system = await startService(stack, entrant, queues)
+    const serve = { kind: 'serve', concurrency, listsJobs: true } as const
+    await Promise.all(system.clients.map(client => client.ask(serve)))
+    return new Service(system)
+  }
+
   /** Resolves when each of its jobs has been handled. */
-  async load(rate: number, seconds: number): Promise<Cost> {
+  async load(rate: number, seconds: number, timedFrom: 'call' | 'due' = 'call'): Promise<Cost> {
     const { cluster, clients } = this.#system
     const pids = [...cluster.pids, ...clients.map(({ pid }) => pid)]
     const [first, jobs] = [this.#added, Math.round((rate * seconds) / clients.length)]
@@ -88,7 +94,7 @@ class Service {
     const step = { kind: 'scatter', jobs, bytes: jobBytes, durationMs: 1_000 * seconds } as const
     const [startMs, cpuBefore] = [performance.now(), cpuSecondsOf(pids)]
     const timings = await Promise.all(
-      clients.map((client, i) => client.ask({ ...step, first: first + i * jobs })),
+      clients.map((client, i) => client.ask({ ...step, timedFrom, first: first + i * jobs })),
     )
     await this.#untilNone('handled', async () => {
       const answers = await Promise.all(clients.map(client => client.ask({ kind: 'handled' })))
@@ -99,6 +105,7 @@ class Service {
     cluster.check()
     return {
       percentOfCore: (100 * cpuMs) / (performance.now() - startMs),
+      behindMs: performance.now() - startMs - step.durationMs,
       microsPerJob: (1_000 * cpuMs) / (this.#added - first),
       latenciesMs: timings.flatMap(({ latenciesMs = [] }) => latenciesMs),
       memoryMb: anonymousMbOf(pids),

@@ -13,6 +13,7 @@ import {
   type Shape,
   type System,
 } from './system.ts'
+import { brokerTlsConfigs } from './tls.ts'
 
 const run = promisify(execFile)
 const pom = fileURLToPath(new URL('../../../peers/kafka.pom.xml', import.meta.url))
@@ -48,6 +49,7 @@ export const kafka: System = {
     const ids = Array.from({ length: shape.brokers }, (_, i) => i + 1)
     const address = (id: number, which: number): string =>
       `${shape.hosts?.[id - 1] ?? '127.0.0.1'}:${firstPort + portsPerBroker * (id - 1) + which}`
+    const protocol = shape.hasTls ? 'SSL' : 'PLAINTEXT'
     const voters = ids.map(id => `${id}@${address(id, 1)}`).join(',')
     const commands: ClusterPlan['commands'][number][] = []
     const formatted: Promise<string>[] = []
@@ -57,14 +59,15 @@ export const kafka: System = {
         'node.id': id,
         'process.roles': 'broker,controller',
         'controller.quorum.voters': voters,
-        listeners: `PLAINTEXT://${address(id, 0)},CONTROLLER://${address(id, 1)}`,
+        listeners: `${protocol}://${address(id, 0)},CONTROLLER://${address(id, 1)}`,
         'controller.listener.names': 'CONTROLLER',
-        'inter.broker.listener.name': 'PLAINTEXT',
-        'listener.security.protocol.map': 'PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT',
+        'inter.broker.listener.name': protocol,
+        'listener.security.protocol.map': `${protocol}:${protocol},CONTROLLER:PLAINTEXT`,
         'broker.rack': `zone-${id}`,
         'log.dirs': join(directory, `broker-${id}`),
         ...replication(shape),
         ...retentionCheck,
+        ...(shape.hasTls && brokerTlsConfigs(directory)),
       }
       const lines = Object.entries(properties).map(([name, value]) => `${name}=${value}\n`)
       await writeFile(file, lines.join(''))

@@ -12,6 +12,7 @@ import {
   type Shape,
   type System,
 } from './system.ts'
+import { brokerTlsConfigs, tlsFilesIn } from './tls.ts'
 
 export const klamm = klammIn(fileURLToPath(new URL('../../../..', import.meta.url)), 'klamm')
 
@@ -50,7 +51,7 @@ function commitOf(cwd: string): string | undefined {
 
 async function plan(
   command: string,
-  { brokers, durability }: Shape,
+  { brokers, durability, hasTls }: Shape,
   directory: string,
   firstPort: number,
 ): Promise<ClusterPlan> {
@@ -65,8 +66,8 @@ async function plan(
       cluster: '4kq2Jt0hQ3GmDq0mVvY0dw',
       zone: `zone-${id}`,
       data: join(directory, `broker-${id}`),
-      clients: { listen: address(id, 0) },
-      peers: { listen: address(id, 1) },
+      clients: { listen: address(id, 0), ...(hasTls && { protocol: 'SSL' }) },
+      peers: { listen: address(id, 1), ...(hasTls && { tls: tlsFilesIn(directory) }) },
       metrics: address(id, 2),
       voters: Object.fromEntries(ids.map(voter => [voter, address(voter, 1)])),
       durability,
@@ -75,6 +76,7 @@ async function plan(
         'min.insync.replicas': brokers === 1 ? 1 : 2,
         'group.initial.rebalance.delay.ms': 0,
         ...retentionCheck,
+        ...(hasTls && brokerTlsConfigs(directory)),
       },
     }
     // JSON is valid YAML.

@@ -16,6 +16,7 @@ import {
   type Shape,
   type System,
 } from './system.ts'
+import { tlsFilesIn, writeCertificate } from './tls.ts'
 
 export class RunningCluster implements AsyncDisposable {
   readonly bootstrapServers: readonly string[]
@@ -53,6 +54,7 @@ export class RunningCluster implements AsyncDisposable {
     // Stays registered if `plan` fails.
     const remove = (): void => rmSync(directory, { recursive: true, force: true })
     process.once('exit', remove)
+    if (shape.hasTls) writeCertificate(directory)
     const plan = await system.plan(shape, directory, ports)
     process.off('exit', remove)
     return new RunningCluster(plan, shape, system.tool, directory)
@@ -61,6 +63,13 @@ export class RunningCluster implements AsyncDisposable {
   /** Aborted with the cluster: a load left running would connect to the next one on these ports. */
   get signal(): AbortSignal {
     return this.#stopped.signal
+  }
+
+  /** For Klamm's client. */
+  get clientOptions(): { brokers: readonly string[]; ssl?: { ca: string } } {
+    const brokers = this.bootstrapServers
+    if (!this.shape.hasTls) return { brokers }
+    return { brokers, ssl: { ca: readFileSync(tlsFilesIn(this.directory).truststore, 'utf8') } }
   }
 
   /** Throws with the last output of a broker that has exited unexpectedly. */

@@ -4,6 +4,8 @@ export interface Shape {
   readonly brokers: 1 | 3
   /** Whether an acknowledged record is in the page cache or on disk. */
   readonly durability: 'os' | 'fsync'
+  /** For Kafka and Klamm: whether clients and replication use TLS. */
+  readonly hasTls?: boolean
   /** For Kafka and NATS: the address of each broker. Default: 127.0.0.1. */
   readonly hosts?: readonly string[]
 }

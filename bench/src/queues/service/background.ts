@@ -89,7 +89,7 @@ class Run {
 
   async #start(backup?: string): Promise<void> {
     const service = this.#service
-    await service.start(firstInstances, backup)
+    await service.start(firstInstances, backup === undefined ? {} : { backup })
     for (const index of firstInstances) await service.call(index, 'open', this.#jobs)
     for (const index of firstInstances) {
       await service.call(index, 'counts')

@@ -8,6 +8,7 @@ import { RunningCluster } from '../../against/systems/running.ts'
 import type { System } from '../../against/systems/system.ts'
 import { Peer } from '../../clients/peer.ts'
 import { embeddedServer } from '../entrants.ts'
+import type { FurtherOptions } from '../klamm-embedded.ts'
 import type { Commands } from './service-main.ts'
 
 export const firstInstances: readonly number[] = [0, 1, 2]
@@ -42,12 +43,12 @@ export class Service implements AsyncDisposable {
     return this.#instances.get(index)?.ask({ name, args }) as ReturnType<Commands[N]>
   }
 
-  async start(indexes: readonly number[], backup?: string): Promise<void> {
+  async start(indexes: readonly number[], options: FurtherOptions = {}): Promise<void> {
     const { bootstrapServers, directory } = this.site
     for (const index of indexes) this.#instances.set(index, new Peer(this.#entry, []))
     await Promise.all(
       indexes.map(index =>
-        this.call(index, 'start', bootstrapServers, { index, directory }, backup),
+        this.call(index, 'start', bootstrapServers, { index, directory }, options),
       ),
     )
   }
