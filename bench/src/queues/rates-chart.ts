@@ -18,7 +18,7 @@ export function ratesChart(curves: readonly Curve[]): string {
       text: 'Latency of add against the rate, with 20 queues',
       subtext: 'a large triangle: the system fell behind',
     },
-    legend: { bottom: 10 },
+    legend: { bottom: 10, itemGap: 30 },
     grid: panels.map(({ left }) => ({ left, width: 360, top: 100, bottom: 130 })),
     xAxis: panels.map((_, gridIndex) => ({
       type: 'log',
