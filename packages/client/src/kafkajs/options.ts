@@ -1,6 +1,7 @@
 // KafkaJS's `KafkaConfig`, and the code that creates a Klamm `ClientCore` from it.
 
 import type { Clock } from '@klamm/base/env'
+import { simulatedClient, simulationHook } from '@klamm/base/env'
 import type { OpenSocket, TlsConnectOptions } from '@klamm/base/node'
 import { type ClientOwner, type Closing, ownedClient, requireOpenOwner } from '../client-owner.ts'
 import { type ClientCore, openCore } from '../core.ts'
@@ -9,7 +10,6 @@ import type { ClientEnv } from '../env.ts'
 import type { Kafka } from '../kafka.ts'
 import type { RequestObserver } from '../network/call.ts'
 import type { KafkaOptions } from '../options.ts'
-import { simulatedClient, simulationHook } from '../simulation-link.ts'
 import type { logLevel } from './constants.ts'
 import { KafkaJSNonRetriableError } from './errors.ts'
 import { type Logger, type logCreator, toKlammLogger } from './logger.ts'

@@ -2,10 +2,9 @@
 // to start one.
 
 import { nodeClock } from '@klamm/base/clock'
-import { ConfigError } from '@klamm/base/env'
+import { ConfigError, simulatedClient, simulationHook } from '@klamm/base/env'
 import type { ApplicationLogger } from '@klamm/base/node'
 import type { Kafka } from '@klamm/client'
-import { simulatedClient, simulationHook } from '@klamm/client/internal/simulation'
 import type { Defaults } from '@klamm/client/queue'
 import {
   declareForProcess,

@@ -12,7 +12,7 @@ import timers from 'node:timers'
 import promises from 'node:timers/promises'
 import type { Random } from '@klamm/base'
 import type { Timer } from '@klamm/base/env'
-import { simulatedClient, simulationHook } from '@klamm/client/internal/simulation'
+import { simulatedClient, simulationHook } from '@klamm/base/env'
 import {
   immediateMs,
   type SetTimer,
