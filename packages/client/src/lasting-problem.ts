@@ -33,8 +33,11 @@ const remedies: readonly (readonly [RegExp, string])[] = [
   [/./, "check the brokers' health and logs"],
 ]
 
+/** It must not name `startProblem`, which the package's declarations omit. */
+type ProblemEnv = Pick<ClientEnv, 'clock' | 'log'> & Partial<ClientEnv>
+
 export class LastingProblem {
-  readonly #env: Pick<ClientEnv, 'clock' | 'log' | 'startProblem'>
+  readonly #env: ProblemEnv
   readonly #activity: string
   /** The monotonic times of the first and last failure of each part, such as a partition. */
   #failing: Map<string, { readonly sinceMs: number; readonly lastMs: number }> | undefined
@@ -45,11 +48,7 @@ export class LastingProblem {
   #quietUntilMs = -Infinity
 
   /** `activity` is the subject of the lines, such as `sending messages`. */
-  constructor(
-    env: Pick<ClientEnv, 'clock' | 'log' | 'startProblem'>,
-    activity: string,
-    { mayRecur = false } = {},
-  ) {
+  constructor(env: ProblemEnv, activity: string, { mayRecur = false } = {}) {
     this.#mayRecur = mayRecur
     this.#env = env
     this.#activity = activity
