@@ -1,6 +1,6 @@
 // What the client and `simulate` know of each other.
 
-import { simulatedClient, simulationHook } from '@klamm/base/env'
+import { simulatedClient } from '@klamm/base/env'
 import type { Diagnostics } from './diagnostics.ts'
 
 /** Lets a simulation see what a program does with its client, and inject faults there. */
@@ -15,7 +15,7 @@ export function perProcess<T>(create: () => T, isSeparate = true): () => T {
   const real = create()
   let simulated: WeakMap<object, T> | undefined
   return () => {
-    const process = isSeparate ? simulationHook[simulatedClient]?.() : undefined
+    const process = isSeparate ? simulatedClient() : undefined
     if (process === undefined) return real
     simulated ??= new WeakMap()
     const state = simulated.get(process) ?? create()

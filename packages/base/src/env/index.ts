@@ -30,7 +30,7 @@ export { once } from './once.ts'
 export type { ProcessInfo } from './process.ts'
 export { RoutedNetwork, type Routes } from './routed-network.ts'
 export type { Secrets } from './secrets.ts'
-export { simulatedClient, simulationHook } from './simulation-hook.ts'
+export { offerSimulatedClients, simulatedClient } from './simulation-hook.ts'
 export { sleepOn } from './sleep.ts'
 export type {
   Durability,

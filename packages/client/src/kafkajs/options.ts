@@ -1,7 +1,7 @@
 // KafkaJS's `KafkaConfig`, and the code that creates a Klamm `ClientCore` from it.
 
 import type { Clock } from '@klamm/base/env'
-import { simulatedClient, simulationHook } from '@klamm/base/env'
+import { simulatedClient } from '@klamm/base/env'
 import type { OpenSocket, TlsConnectOptions } from '@klamm/base/node'
 import { type ClientOwner, type Closing, ownedClient, requireOpenOwner } from '../client-owner.ts'
 import { type ClientCore, openCore } from '../core.ts'
@@ -66,7 +66,7 @@ export interface Shared {
 
 /** In a simulation, replaces the brokers of `config`, and how to reach them, with the caller's. */
 export function configOfCaller(config: KafkaConfig): KafkaConfig {
-  const client = simulationHook[simulatedClient]?.(true) as Kafka | undefined
+  const client = simulatedClient(true) as Kafka | undefined
   if (client === undefined || config.env?.network !== undefined) return config
   const { brokers, env } = client.origin().options
   const { ssl: _ssl, sasl: _sasl, socketFactory: _socketFactory, ...rest } = config

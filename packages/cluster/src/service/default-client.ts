@@ -2,7 +2,7 @@
 // to start one.
 
 import { nodeClock } from '@klamm/base/clock'
-import { ConfigError, simulatedClient, simulationHook } from '@klamm/base/env'
+import { ConfigError, simulatedClient } from '@klamm/base/env'
 import type { ApplicationLogger } from '@klamm/base/node'
 import type { Kafka } from '@klamm/client'
 import type { Defaults } from '@klamm/client/queue'
@@ -38,7 +38,7 @@ export interface DefaultBrokerOptions {
  * its cluster is closed or reset. In a simulation, it is the client of the program that calls.
  */
 export async function defaultClient(): Promise<Kafka> {
-  const simulated = simulationHook[simulatedClient]?.()
+  const simulated = simulatedClient()
   if (simulated !== undefined) return simulated as Kafka
   const { testClusters, brokers } = processDefaults()
   if (testClusters.size + brokers.size === 0) await afterImports()
@@ -56,7 +56,7 @@ export function defaultBroker(options: DefaultBrokerOptions): Promise<ServiceBro
  */
 export function defaultBroker(): Promise<ServiceBroker>
 export async function defaultBroker(options?: DefaultBrokerOptions): Promise<ServiceBroker> {
-  if (simulationHook[simulatedClient]?.() !== undefined)
+  if (simulatedClient() !== undefined)
     throw new ConfigError('a simulated program has no default broker; use defaultClient()')
   // Other keys are not checked, because programs pass this function as a callback.
   const isAllowed: unknown = options?.allowDevelopmentDirectory ?? true

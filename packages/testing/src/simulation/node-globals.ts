@@ -12,7 +12,7 @@ import timers from 'node:timers'
 import promises from 'node:timers/promises'
 import type { Random } from '@klamm/base'
 import type { Timer } from '@klamm/base/env'
-import { simulatedClient, simulationHook } from '@klamm/base/env'
+import { offerSimulatedClients } from '@klamm/base/env'
 import {
   immediateMs,
   type SetTimer,
@@ -63,9 +63,12 @@ let installed: DisposableStack | undefined
 /** The replacements stay until every result of this function has been disposed of. */
 export function replaceGlobals(): Disposable {
   if (users++ === 0) {
-    simulationHook[simulatedClient] = exceptInReal =>
-      exceptInReal && caller() === undefined ? undefined : owners.getStore()?.client
     installed = new DisposableStack()
+    installed.defer(
+      offerSimulatedClients(exceptInReal =>
+        exceptInReal && caller() === undefined ? undefined : owners.getStore()?.client,
+      ),
+    )
     installed.defer(syncBuiltinESMExports)
     installed.defer(() => processes.disable())
     installed.defer(VirtualTimer.forgetIds)
