@@ -4,6 +4,7 @@
 
 import { readFileSync } from 'node:fs'
 import { loadModule } from './load-module.ts'
+import { uninterrupted } from './safe-worker.ts'
 
 interface Koffi {
   load(library: string): { func(prototype: string): (argument: unknown) => unknown }
@@ -20,6 +21,8 @@ let trim: (() => boolean) | undefined
 
 /** Returns whether memory was returned. Takes a few ms for 100 MB. */
 export function trimAllocator(): boolean {
+  // koffi aborts the process if its thread is terminated while it loads or runs.
+  using _section = uninterrupted()
   trim ??= loadTrim()
   return trim()
 }
