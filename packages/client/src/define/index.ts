@@ -8,7 +8,7 @@ export type { Queue } from '../queue/queue.ts'
 export type { SubscriptionInfo } from '../queue/setup/subscriptions.ts'
 export type { Duration, DurationIn, WithDurations } from '../queue/types/duration-types.ts'
 export type { AddedFlow } from '../queue/types/flow-types.ts'
-export type { DataOf, ResultOf } from '../queue/types/inferred-types.ts'
+export type { AsStored, DataOf, ResultOf } from '../queue/types/inferred-types.ts'
 export type {
   EraseResult,
   GroupPage,
