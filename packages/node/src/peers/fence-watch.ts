@@ -53,11 +53,12 @@ export async function greet(
   { peers, clock }: { readonly peers: Pick<PeerHosts, 'exchangeGreetings'>; readonly clock: Clock },
   addresses: readonly Address[],
   signal?: AbortSignal,
+  waitMs = roundMs,
 ): Promise<void> {
   const distinct = new Map(addresses.map(address => [addressText(address), address]))
   await Promise.all(
     [...distinct.values()].map(async address => {
-      using deadline = new Deadline(clock, roundMs, 'the greeting', signal)
+      using deadline = new Deadline(clock, waitMs, 'the greeting', signal)
       await peers.exchangeGreetings(address, deadline.signal)
     }),
   )

@@ -48,10 +48,11 @@ const timesMs = {
   answer: 3_000,
   /** How far the wall clock may have been set back since a move of an earlier run. */
   clockStep: 3_600_000,
-  /** A round that ends this late shows a stall of this process, which may hide an answer. */
-  stall: 50,
+  /** How long the first look may take in a process that stalls or is short of CPU. */
+  firstAnswer: 20_000,
+  /** The most that one turn of the event loop counts in the first look. */
+  turn: 10,
 }
-const maxFirstRounds = 4
 
 export class OriginalWatch {
   readonly #options: OriginalWatchOptions
@@ -87,15 +88,13 @@ export class OriginalWatch {
     if (this.#moves.length === 0) return
     // A peer that has not moved refuses a copy, so whatever it accepts is none.
     peers.onConnected = peer => this.#keep(({ others }) => !others.includes(placeText(peer)))
-    for (let round = 0; round < maxFirstRounds; round++) {
-      const beganMs = clock.monotonicMs()
-      await Promise.all([
-        greet(this.#options, addresses, peers.idTaken),
-        this.#look(roundMs, peers.idTaken),
-      ])
-      peers.idTaken.throwIfAborted()
-      if (clock.monotonicMs() < beganMs + roundMs + timesMs.stall) break
-    }
+    using round = runningTimeLimit(clock, roundMs)
+    const signal = AbortSignal.any([round.signal, peers.idTaken])
+    await Promise.all([
+      greet(this.#options, addresses, signal, timesMs.firstAnswer),
+      this.#look(timesMs.firstAnswer, signal),
+    ])
+    peers.idTaken.throwIfAborted()
     await this.#save()
   }
 
@@ -168,6 +167,19 @@ export class OriginalWatch {
       ? clock.monotonicMs() - this.#own.atMs
       : Math.max(0, clock.wallMs() - move.atMs)
   }
+}
+
+/** A deadline that stands still while this process is too busy to read an answer. */
+function runningTimeLimit(clock: Clock, ms: number): Disposable & { readonly signal: AbortSignal } {
+  const ended = new AbortController()
+  let leftMs = ms
+  const count = (): void => {
+    leftMs -= timesMs.turn
+    if (leftMs > 0) timer = clock.setTimer(timesMs.turn, count)
+    else ended.abort()
+  }
+  let timer = clock.setTimer(timesMs.turn, count)
+  return { signal: ended.signal, [Symbol.dispose]: () => timer.cancel() }
 }
 
 function placeText({
