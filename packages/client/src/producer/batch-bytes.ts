@@ -2,6 +2,7 @@
 // sent, and are kept for retries. Before a retry, the batch can be split, or its producer id, epoch
 // and sequence number can be rewritten.
 
+import { Buffer } from 'node:buffer'
 import { assert, present } from '@klamm/base'
 import {
   BatchBuilder,
@@ -76,7 +77,7 @@ export class BatchBytes implements RecordSink {
         baseSequence: identity === undefined ? undefined : baseSequence,
       })
     } else if (numbering !== this.#numbering && identity !== undefined) {
-      this.#finished = this.#finished.slice()
+      this.#finished = Buffer.from(this.#finished)
       stampProducer(this.#finished, { ...identity, baseSequence })
     }
     this.#numbering = numbering
