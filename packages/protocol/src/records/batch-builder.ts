@@ -14,8 +14,10 @@ import {
 } from './batch-header.ts'
 import { putInt64, sealCrc } from './batch-view.ts'
 import { compress } from './compression.ts'
+import { lz4Parts } from './lz4.ts'
 import type { RecordHeader } from './record-cursor.ts'
 import { putVarint, putVarlong, varintByteLength, varlongByteLength } from './signed-varint.ts'
+import { releaseBlock, takeBlock } from './spare-blocks.ts'
 
 export interface NewRecord {
   readonly key: Uint8Array | null
@@ -39,6 +41,7 @@ export interface BatchOptions {
 }
 
 const maxInt32 = 0x7fffffff
+const released = Buffer.alloc(0)
 
 /**
  * Invariant: `#block` holds space for the header, followed by `recordCount` records up to
@@ -54,7 +57,7 @@ export class BatchBuilder {
   /** `initialBytes` is the initial capacity; the buffer grows as needed. */
   constructor(options: { readonly initialBytes?: number } = {}) {
     const { initialBytes = 1024 } = options
-    this.#block = Buffer.allocUnsafe(Math.max(initialBytes, batchHeaderBytes))
+    this.#block = takeBlock(Math.max(initialBytes, batchHeaderBytes))
   }
 
   get recordCount(): number {
@@ -112,10 +115,13 @@ export class BatchBuilder {
   build(options: BatchOptions = {}): Uint8Array {
     assert(this.#recordCount > 0, 'cannot build a batch that has no records')
     const { compression = 'none' } = options
-    const batch =
-      compression === 'none'
-        ? this.#block.subarray(0, this.#offset)
-        : withBody(compress(compression, this.#block.subarray(batchHeaderBytes, this.#offset)))
+    assert(this.#block !== released, 'cannot build a batch a second time')
+    let batch = this.#block.subarray(0, this.#offset)
+    if (compression !== 'none') {
+      batch = withBody(compression, batch.subarray(batchHeaderBytes))
+      releaseBlock(this.#block)
+      this.#block = released
+    }
     putInt64(batch, options.baseOffset ?? 0, batchField.baseOffset)
     batch.writeInt32BE(batch.length - batchPrefixBytes, batchField.batchLength)
     batch.writeInt32BE(options.partitionLeaderEpoch ?? -1, batchField.partitionLeaderEpoch)
@@ -137,8 +143,9 @@ export class BatchBuilder {
     assert(needed <= maxInt32, 'a batch must be smaller than 2 GiB')
     const growth = this.growthFor(byteLength)
     if (growth === 0) return
-    const block = Buffer.allocUnsafe(this.#block.length + growth)
+    const block = takeBlock(this.#block.length + growth)
     block.set(this.#block.subarray(0, this.#offset))
+    releaseBlock(this.#block)
     this.#block = block
   }
 }
@@ -154,7 +161,7 @@ export function recompressBatch(
   compression: CompressionName,
   level?: number,
 ): Uint8Array {
-  const recompressed = withBody(compress(compression, records, level))
+  const recompressed = withBody(compression, records, level)
   recompressed.set(batch.subarray(0, batchHeaderBytes))
   recompressed.writeInt32BE(recompressed.length - batchPrefixBytes, batchField.batchLength)
   const others = recompressed.readInt16BE(batchField.attributes) & ~batchAttribute.compressionMask
@@ -163,11 +170,12 @@ export function recompressBatch(
   return recompressed
 }
 
-/** Allocates space for a header, followed by a copy of `body`. */
-function withBody(body: Uint8Array): Buffer {
-  const batch = Buffer.allocUnsafe(batchHeaderBytes + body.length)
-  batch.set(body, batchHeaderBytes)
-  return batch
+const emptyHeader = new Uint8Array(batchHeaderBytes)
+
+/** Allocates space for a header, followed by the compressed `records`. */
+function withBody(codec: CompressionName, records: Uint8Array, level?: number): Buffer {
+  const parts = codec === 'lz4' ? lz4Parts(records) : [compress(codec, records, level)]
+  return Buffer.concat([emptyHeader, ...parts])
 }
 
 function attributesOf(options: BatchOptions, compression: CompressionName): number {

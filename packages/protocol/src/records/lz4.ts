@@ -56,6 +56,11 @@ interface Frame {
 
 /** Writes one frame without content checksums, since the record batch has its own checksum. */
 export function lz4Compress(bytes: Uint8Array): Uint8Array {
+  return Buffer.concat(lz4Parts(bytes))
+}
+
+/** The frame in pieces, for a caller that copies it anyway. Some may be views of `bytes`. */
+export function lz4Parts(bytes: Uint8Array): Uint8Array[] {
   const view = asBuffer(bytes)
   const { code, maxBytes, checksum } = blockSizeFor(view.length)
   const head = Buffer.allocUnsafe(7)
@@ -73,7 +78,7 @@ export function lz4Compress(bytes: Uint8Array): Uint8Array {
     } else parts.push(uint32(storedFlag + block.length), block)
   }
   parts.push(uint32(endMark))
-  return Buffer.concat(parts)
+  return parts
 }
 
 /** The smallest block size that can hold the whole input, or the largest block size if none can. */
