@@ -21,13 +21,19 @@ const computing = {
   execArgv: [...computingFlags],
 }
 
-/** Integration tests spend much of their time waiting. */
+/**
+ * Integration tests wait for part of their time, but most start processes or threads of their own.
+ * With more workers, brokers stall for longer than their session timeout, and leaders move.
+ */
 const waiting = {
-  maxWorkers: availableParallelism() + 3,
+  maxWorkers: availableParallelism() + 1,
   sequence: { groupOrder: 1 },
   testTimeout: 300_000,
   maxConcurrency: 15,
 }
+
+/** These keep all cores busy by themselves, with clients that a change of leader would fail. */
+const runAlone: readonly string[] = ['test/integration/interop/interop.test.ts']
 
 const observesProcess =
   /(?<!using \w+ = )vi\.spyOn|diagnostics_channel|memoryUsage|getActiveResources/
@@ -38,7 +44,8 @@ function needsOwnProcess(path: string): boolean {
 
 function projectsOf(tier: Tier) {
   const files = testFiles().filter(path => tierOf(path) === tier)
-  const integration = files.filter(isIntegration)
+  const integration = files.filter(path => isIntegration(path) && !runAlone.includes(path))
+  const alone = files.filter(path => runAlone.includes(path))
   return [
     // Vitest starts new workers for each project, so unit tests and simulations share one.
     { name: `${tier}:unit`, include: files.filter(path => !isIntegration(path)), ...computing },
@@ -49,7 +56,14 @@ function projectsOf(tier: Tier) {
       isolate: false,
     },
     { name: `${tier}:isolated`, include: integration.filter(needsOwnProcess), ...waiting },
-  ]
+    {
+      name: `${tier}:alone`,
+      include: alone,
+      ...waiting,
+      maxWorkers: 1,
+      sequence: { groupOrder: 3 },
+    },
+  ].filter(({ include }) => include.length > 0)
 }
 
 export const projects = tiers.flatMap(projectsOf).map(test => ({ extends: true as const, test }))
