@@ -8,7 +8,7 @@ import { freePorts } from '../../integration/free-ports.ts'
 import { maxInstances, Platform } from './platform.ts'
 import { deployReadme, readmeVariants } from './readme/deploy.ts'
 import { builders, buildPlain } from './recipe/builds.ts'
-import { deployRecipe } from './recipe/deploy.ts'
+import { deployLimited, deployRecipe } from './recipe/deploy.ts'
 import { scenarios } from './scenarios.ts'
 
 /** Each runs in an empty directory, and resolves with a summary. */
@@ -29,8 +29,14 @@ const command = new Command('chaos:deploys')
   .description('deploys a service in several ways, under queue load, and checks every job')
   .addArgument(new Argument('[scenarios...]', 'default: all').choices([...runs.keys()]))
   .option('--stored <size>', 'the size of the waiting jobs, in MiB or GiB', parseSize, 2 ** 30)
+  .option('--cpu <cores>', 'only deploy the recipe, with this limit per instance', parseCores)
   .parse()
-const { stored: storedBytes } = command.opts<{ stored: number }>()
+const { stored: storedBytes, cpu } = command.opts<{ stored: number; cpu?: number }>()
+if (cpu !== undefined) {
+  if (command.args.length > 0) command.error('--cpu takes no scenarios')
+  runs.clear()
+  runs.set(`${cpu} cores`, directory => deployLimited(cpu, directory))
+}
 
 // Exit in the usual way, which ends the instances. They are not in this process group.
 for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => process.exit(1))
@@ -56,6 +62,11 @@ async function check(
   await using platform = new Platform({ directory, firstPort, storedBytes })
   await run(platform)
   return await platform.checkJobs()
+}
+
+function parseCores(text: string): number {
+  if (!(Number(text) > 0)) throw new InvalidArgumentError('must be a number such as 0.25')
+  return Number(text)
 }
 
 function parseSize(text: string): number {

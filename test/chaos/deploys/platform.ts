@@ -304,6 +304,6 @@ function namesOf(instances: readonly Instance[]): string {
   return `instance ${instances.map(({ index }) => index).join(', ')}`
 }
 
-function report(what: string, startMs: number): void {
+export function report(what: string, startMs: number): void {
   process.stdout.write(`  ${what}: ${((performance.now() - startMs) / 1_000).toFixed(1)} s\n`)
 }

@@ -5,8 +5,10 @@ import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { freePorts } from '../../../integration/free-ports.ts'
-import type { Build, Builder } from './builds.ts'
+import { report } from '../platform.ts'
+import { type Build, type Builder, buildPlain } from './builds.ts'
 import { Instance } from './instance.ts'
 import { Load } from './load.ts'
 import { checkReadme, furtherVariable, guide, variablesIn } from './manual.ts'
@@ -39,7 +41,35 @@ export async function deployRecipe(builder: Builder, directory: string): Promise
   return `${await service.check()}; ${((performance.now() - startMs) / 1_000).toFixed(0)} s`
 }
 
+/** Two rolling deploys with a CPU limit: with kept disks, and then with new ones. */
+export async function deployLimited(cores: number, directory: string): Promise<string> {
+  const build = await buildPlain(join(directory, 'project'))
+  await using service = new Service(build, directory, await freePorts(2 * machines.count))
+  service.cores = cores
+  const timed = <T>(what: string, step: Promise<T>, startMs = performance.now()): Promise<T> =>
+    step.finally(() => report(what, startMs))
+  const running = await timed('start', Promise.all(machines.blue.map(i => service.start(i, {}))))
+  await service.startTraffic(300)
+  const probes: Promise<boolean>[] = []
+  using _timer = setInterval(() => probes.push(service.isAnyReady()), 1_000)
+  const later = furtherVariable('BOOTSTRAP')
+  for (const machine of machines.blue) {
+    await timed('stop', service.retire(running.shift()!))
+    running.push(await timed('start on a kept disk', service.start(machine, later)))
+  }
+  for (const machine of machines.green) {
+    await timed('start on a new disk', service.start(machine, later))
+    await timed('stop', service.retire(running.shift()!))
+  }
+  const summary = await service.check()
+  const unready = (await Promise.all(probes)).filter(isReady => !isReady).length
+  assert.equal(unready, 0, `none was ready in ${unready} of ${probes.length} probes; ${summary}`)
+  return summary
+}
+
 class Service implements AsyncDisposable {
+  /** The CPU limit of each instance. */
+  cores: number | undefined
   readonly #build: Build
   readonly #directory: string
   readonly #firstPort: number
@@ -88,7 +118,7 @@ class Service implements AsyncDisposable {
     )
   }
 
-  async startTraffic(): Promise<void> {
+  async startTraffic(everyMs = addEveryMs): Promise<void> {
     const { apiArgs } = this.#build
     if (apiArgs !== undefined) {
       this.#api = this.#launch(machines.api, apiArgs, { KLAMM_BROKER_DATA_DIRECTORY: undefined })
@@ -99,7 +129,7 @@ class Service implements AsyncDisposable {
     this.#traffic = setInterval(() => {
       const [api, requests] = [...this.#serving][turn++ % this.#serving.size]!
       requests.push(this.#load.add(api))
-    }, addEveryMs)
+    }, everyMs)
   }
 
   /** Signals the instances together, each with open work. */
@@ -112,6 +142,19 @@ class Service implements AsyncDisposable {
       await Promise.all(requests)
     }
     await Promise.all(instances.map(each => each.stop()))
+  }
+
+  /** Stops an instance without open work. */
+  async retire(instance: Instance): Promise<void> {
+    const requests = this.#serving.get(instance) ?? []
+    this.#serving.delete(instance)
+    await Promise.all(requests)
+    await instance.stop()
+  }
+
+  async isAnyReady(): Promise<boolean> {
+    const probe = (each: Instance) => Promise.race([this.#probe(each, 'readyz'), sleep(3_000)])
+    return (await Promise.all(this.#serving.keys().map(probe))).includes(200)
   }
 
   async check(): Promise<string> {
@@ -152,6 +195,7 @@ class Service implements AsyncDisposable {
         ...further,
       },
     })
+    if (this.cores !== undefined) void instance.limit(this.cores)
     this.#all.push(instance)
     return instance
   }

@@ -9,6 +9,7 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { spawn } from '@klamm/base/fixture'
 import { eventually } from '../../../integration/eventually.ts'
+import { limitCpu } from './cpu-limit.ts'
 
 export interface InstanceOptions {
   readonly name: string
@@ -46,6 +47,10 @@ export class Instance implements AsyncDisposable {
     this.#child = spawn(program, args, { cwd, env, stdio: ['ignore', log, log], detached: true })
     this.#exited = once(this.#child, 'exit')
     closeSync(log)
+  }
+
+  async limit(cores: number): Promise<void> {
+    process.stdout.write(`  ${this.name} ${await limitCpu(this.#child, cores)}\n`)
   }
 
   /** Whether a slow job or request is open, or the database has closed. */
