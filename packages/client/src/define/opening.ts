@@ -15,6 +15,7 @@ import {
   forBrowser,
   isOpen,
   retire,
+  whenClosed,
 } from '../queue/definitions/definitions.ts'
 import type { Queue } from '../queue/queue.ts'
 import type { Worker } from '../queue/working/worker.ts'
@@ -188,6 +189,8 @@ function isUsable({ queue, hasFailed }: Opened): boolean {
 /** The order in which workers were created. Their threads may load in another. */
 const workerNumbers = new WeakMap<Worker, number>()
 let workerCount = 0
+/** For each cluster, resolves when none of its workers so far is loading. */
+const loads = new WeakMap<object, Promise<void>>()
 
 /** Once `loading` has succeeded, the earlier worker takes no more jobs, and finishes its own. */
 export async function replaceWorker(
@@ -199,14 +202,25 @@ export async function replaceWorker(
 ): Promise<void> {
   const number = ++workerCount
   workerNumbers.set(worker, number)
-  if (loading !== undefined && !(await loading)) return
   // Each call of `broker.client()` returns another client of the same broker.
   const owner = (client as Partial<Kafka>).origin?.().owner
   const cluster = owner?.isShared ? owner : client
+  const earlierLoads = loads.get(cluster)
+  if (loading !== undefined) {
+    const allLoads = Promise.allSettled([earlierLoads, loading]).then(() => {})
+    loads.set(cluster, allLoads)
+    if (!(await loading)) return
+  }
   const workers = registry().workers.get(cluster) ?? new Map<string, Worker>()
   const key = JSON.stringify([queue, name])
   const other = workers.get(key)
   if (other && (workerNumbers.get(other) ?? 0) > number) return worker[retire]()
   other?.[retire]()
   registry().workers.set(cluster, workers.set(key, worker))
+  // A worker of 0.6.0 lacks this method.
+  void worker[whenClosed]?.().then(async () => {
+    // An earlier worker that is still loading must find that it was replaced.
+    await earlierLoads
+    if (workers.get(key) === worker) workers.delete(key)
+  })
 }

@@ -12,7 +12,7 @@ import {
   maxThreads,
   maxTimerMs,
 } from '../../queue/common/limits.ts'
-import { handleOnly } from '../../queue/definitions/definitions.ts'
+import { handleOnly, whenClosed } from '../../queue/definitions/definitions.ts'
 import { checkLabel } from '../../queue/options/options.ts'
 import type { Declared } from '../../queue/setup/subscriptions.ts'
 import type { Job, WorkerOptions } from '../../queue/types/types.ts'
@@ -117,7 +117,7 @@ async function subscribe(
     handlers as never,
     { ...part(workerOptionNames), [handleOnly]: declared } as object,
   )
-  subscriptions.noteWorker(name, options.name, events)
+  subscriptions.noteWorker(name, options.name, events, worker[whenClosed]?.())
   return worker
 }
 

@@ -14,6 +14,7 @@ export const handleOnly: unique symbol = Symbol.for('klamm.handleOnly')
 export const declareSchedulers: unique symbol = Symbol.for('klamm.declareSchedulers')
 export const beforeWorker: unique symbol = Symbol.for('klamm.beforeWorker')
 export const whenLoaded: unique symbol = Symbol.for('klamm.whenLoaded')
+export const whenClosed: unique symbol = Symbol.for('klamm.whenClosed')
 /** The queue option `build`, in a form that a client of 0.5.0 ignores. */
 export const buildOption: unique symbol = Symbol.for('klamm.build')
 /** A method of the serde of a definition's output: returns the stored form that browsers get. */

@@ -69,10 +69,19 @@ export class TopicSubscriptions {
   }
 
   /** A second `subscribe` with other handlers looks like a hot reload, but may be a mistake. */
-  noteWorker(name: string, worker: string | undefined, events: readonly string[]): void {
+  noteWorker(
+    name: string,
+    worker: string | undefined,
+    events: readonly string[],
+    closed?: Promise<void>,
+  ): void {
     const workers = this.#handled.get(name) ?? new Map<string | undefined, readonly string[]>()
     const dropped = workers.get(worker)?.filter(event => !events.includes(event)) ?? []
-    this.#handled.set(name, workers.set(worker, events))
+    const own = [...events]
+    this.#handled.set(name, workers.set(worker, own))
+    // Names may never repeat. Only one entry has none.
+    if (worker !== undefined)
+      void closed?.then(() => workers.get(worker) === own && workers.delete(worker))
     if (dropped.length === 0) return
     const problem = `subscribe has replaced a worker that also handled ${dropped.join(', ')}`
     const advice = 'to keep getting those events, pass all handlers in one call'

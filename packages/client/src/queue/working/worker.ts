@@ -23,6 +23,7 @@ import {
   retire,
   type ThreadLink,
   threadLink,
+  whenClosed,
   whenLoaded,
 } from '../definitions/definitions.ts'
 import { hasCode, needsStore } from '../errors/errors.ts'
@@ -80,6 +81,7 @@ export class Worker<Data = unknown, Result = unknown> implements AsyncDisposable
    */
   readonly #listeners = new Map<keyof WorkerEvents, Map<unknown, (args: never) => void>>()
   readonly #ready = Promise.withResolvers<void>()
+  readonly #closed = Promise.withResolvers<void>()
   #readyCallers = 0
   #loading: Promise<void> | undefined
   #concurrency: number
@@ -295,6 +297,11 @@ export class Worker<Data = unknown, Result = unknown> implements AsyncDisposable
     )
   }
 
+  /** @private */
+  [whenClosed](): Promise<void> {
+    return this.#closed.promise
+  }
+
   /** @private Closes a worker that another has replaced. Its running jobs finish. */
   [retire](): void {
     if (this.#isClosing) return
@@ -323,6 +330,7 @@ export class Worker<Data = unknown, Result = unknown> implements AsyncDisposable
     this.#abortAtMs = Number.NEGATIVE_INFINITY
     this.#abortTimer?.cancel()
     this.#ready.reject(new KafkaError('ERR_CLOSED', 'the worker was closed', { fatal: true }))
+    this.#closed.resolve()
     await this.#threads?.[Symbol.asyncDispose]()
   })
 
