@@ -110,7 +110,7 @@ function workOf(task: UploadTask, pinned: PinnedLog, extentBytes: number): Work 
     task,
     plan,
     sizeBytes,
-    lifetime: lifetimeOf(config),
+    lifetime: lifetimeOf(config, sizeBytes >= extentBytes / 16),
     from: plan.from,
     repaired: [],
   }
@@ -234,9 +234,15 @@ function resultOf(work: Work, writer: ObjectWriter): Uploaded | undefined {
   }
 }
 
-function lifetimeOf(config: TopicConfig): string {
-  const isShort = config.isCompacted || config.isJobStore || config.queueGroup !== undefined
-  return isShort ? '' : `${config.retentionMs} ${config.retentionBytes}`
+/**
+ * Compacted logs and those of queues are shortened when they have grown, and not after a time. So a
+ * quiet one can keep an object for days, and must not share it with a busy one.
+ */
+function lifetimeOf(config: TopicConfig, isBusy: boolean): string {
+  const isQueue = config.isJobStore || config.queueGroup !== undefined
+  if (!isQueue && !config.isCompacted) return `${config.retentionMs} ${config.retentionBytes}`
+  if (!isBusy) return ''
+  return isQueue ? 'busy queue' : 'busy compacted'
 }
 
 function compareText(a: string, b: string): number {
