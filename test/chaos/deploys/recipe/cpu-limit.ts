@@ -30,8 +30,9 @@ function cpuMs(tasks: string, threads: Map<string, number>): number {
   for (const id of readdirSync(tasks)) {
     try {
       threads.set(id, Number.parseInt(readFileSync(`${tasks}/${id}/schedstat`, 'utf8'), 10) / 1e6)
-    } catch {
+    } catch (error) {
       // A thread that has ended keeps its last figure.
+      if (!['ENOENT', 'ESRCH'].includes(Object(error).code)) throw error
     }
   }
   return threads.values().reduce((sum, ms) => sum + ms)
