@@ -76,7 +76,9 @@ test('a search that does not reach the oldest replay says so', async () => {
   await often.subscribe('a', { placed() {} })
   await often.publish('placed', 1)
   for (let i = 0; i < 100; i++) await often.subscription('a').replay({ from: 'end' })
-  expect((await web.get('/topics/often/messages/0/0/jobs')).problems).toEqual([
+  // The other console may still have the previous test's list of queues in its cache.
+  await using fresh = await testConsole({ kafka: cluster.client() })
+  expect((await fresh.get('/topics/often/messages/0/0/jobs')).problems).toEqual([
     { queue: 'often:a', message: 'only the newest 100 replays were searched' },
   ])
 })
