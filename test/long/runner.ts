@@ -72,7 +72,7 @@ export function countsText({ passed, failed, skipped }: Counts): string {
 }
 
 export function timeLine(ms: number, name: string, result = ''): string {
-  return `${(ms / 1_000).toFixed(1).padStart(7)} s  ${name.padEnd(22)}${result}`.trimEnd()
+  return `${(ms / 1_000).toFixed(1).padStart(7)} s  ${name.padEnd(26)}${result}`.trimEnd()
 }
 
 async function runPart(part: Part, options: RunOptions): Promise<Result> {
