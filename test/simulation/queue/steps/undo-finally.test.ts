@@ -94,3 +94,23 @@ test.for(['I/O', 'a wait'])('with rejectAfterUndo, finally runs for a job that e
     expect(seen.slice(-2)).toEqual(['undo charge', 'release'])
   }),
 )
+
+test.for([
+  ['a sequential handler', 'ERR_JOB_CANCELLED'],
+  ['a parallel branch', 'ERR_ABORTED'],
+])('after the undos and I/O, the step of %s rejects with %s', ([form, code]) =>
+  withBuilds({ attempts: 1 }, async ({ deploy, add, act, seen, clock }) => {
+    await deploy(async step => {
+      const ship = () => clock.sleep(500).then(() => step.run('ship', fail))
+      try {
+        if (form === 'a sequential handler') await act(step, 'charge').then(ship)
+        else await Promise.all([act(step, 'charge'), pack(step), ship()])
+      } catch (error) {
+        seen.push(Object(error).code)
+        throw error
+      }
+    })
+    await add()
+    expect(seen.slice(-2)).toEqual(['undo charge', code])
+  }),
+)

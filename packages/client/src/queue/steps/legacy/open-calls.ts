@@ -62,7 +62,7 @@ export class OpenCalls {
     refusal.catch(noteSettled)
     if (!this.#refusals.allows(call?.name ?? Symbol())) this.#run.machine.ignored()
     else if (!call || !this.#undone?.keeps(call.request, answer))
-      answer.reject(this.#undone?.hasContinued ? this.#undoError() : this.#endError())
+      answer.reject(this.#undone?.hasLedHere ? this.#undoError() : this.#endError())
     this.context.enter()
     return refusal
   }

@@ -7,14 +7,16 @@ import { rankOf } from '../core/step-replay.ts'
 import { resultOf } from '../invocations.ts'
 import type { Run } from '../run-parts.ts'
 import type { StepRequest } from '../step-host.ts'
-import { noteSettled } from './ended-runs.ts'
+import { isHandOver, noteSettled } from './ended-runs.ts'
 
 export type Answer = PromiseWithResolvers<unknown>
 
 export class UndoneSteps {
   /** Whether the handler has got a result since the undos. */
-  hasContinued = false
+  #hasContinued = false
   readonly #run: Run
+  /** Whether no two stored steps have begun after the same end. */
+  readonly #isSequential: boolean
   /** The steps that must not reject: those that have succeeded, and later the open waits. */
   readonly #names: Set<string>
   #kept: (readonly [request: StepRequest, answer: Answer])[] = []
@@ -25,10 +27,17 @@ export class UndoneSteps {
   constructor(run: Run) {
     this.#run = run
     this.#names = new Set(run.history.steps.filter(hasSucceeded).map(({ name }) => name))
+    const own = run.history.steps.filter(step => step.outer === undefined && !isMarker(step.name))
+    this.#isSequential = new Set(own.map(({ after }) => after)).size === own.length
   }
 
   get hasKept(): boolean {
     return this.#kept.length > 0
+  }
+
+  /** Whether the results have led to the current call. A late one may be a parallel branch's. */
+  get hasLedHere(): boolean {
+    return this.#hasContinued && (this.#isSequential || isHandOver())
   }
 
   /** Call before the run ends, because a thread cannot read a value after that. */
@@ -85,7 +94,7 @@ export class UndoneSteps {
     if (kept === undefined) return
     this.#kept = this.#kept.filter(each => each !== kept)
     this.#results.pop()
-    this.hasContinued = true
+    this.#hasContinued = true
     noteSettled()
     kept[1].resolve(value)
     this.#deliverSoon()
