@@ -6,8 +6,11 @@ export const internalUse = 'uses internals'
 
 /** Parts of the names of tests that use internals, but do not simply fail with `internalUse`. */
 export const otherInternalUsers: readonly string[] = [
-  // It spies on the release's simulated logger, of which the package has its own.
+  // These spy on the release's simulated logger, of which the package has its own.
   'failed jobs are logged with their stack at a bounded rate',
+  'a definition extends only a retention that a definition has set',
+  'a second call of subscribe warns if it replaces the handler of another event',
+  'without a job store, both report that they need one',
   // It spies on the broker's `Recovery` while a call is open, which then rejects unhandled.
   'klamm recover reaches a restarted survivor',
   // These two of 0.3.0 depend on the console's layout. Their forms of 0.4.0 run.
@@ -17,7 +20,7 @@ export const otherInternalUsers: readonly string[] = [
 
 const declarations =
   /^export (?:async |abstract )?(?:function\*?|class|const|let|interface|type) (\w+)/gm
-const lists = /^export (?:type )?\{([^}]*)\}/gm
+const lists = /^export (?:type |const )?\{([^}]*)\}/gm
 
 /** A module with the same exports, each of which throws `internalUse` when it is touched. */
 export function stubOf(source: string): string {
