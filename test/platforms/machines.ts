@@ -47,10 +47,8 @@ export async function onMusl(root: string): Promise<void> {
   // As Alpine's gcompat does, offer glibc's libraries by name.
   symlinkSync(loader, join(root, 'lib', 'ld-linux-x86-64.so.2'))
   symlinkSync(loader, join(root, 'lib', 'libc.so.6'))
-  for (const name of ['trim-allocator.ts', 'load-module.ts']) {
-    cpSync(join(repositoryRoot, 'packages/base/src/node', name), join(root, 'app', name))
-  }
-  const trim = 'import("./trim-allocator.ts").then(it => console.log(it.trimAllocator()))'
+  cpSync(join(repositoryRoot, 'packages/base/src'), join(root, 'app/base'), { recursive: true })
+  const trim = 'import("./base/node/trim-allocator.ts").then(it => console.log(it.trimAllocator()))'
   check(node('-e', trim), /^false$/m)
   firstJob(node)
 }
