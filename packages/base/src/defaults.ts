@@ -2,15 +2,21 @@
 // settings, and never the option. docs/reference/defaults.md has the same rows.
 
 /** The release whose defaults a program opts in to. Later releases do not change what it means. */
-export type Defaults = '0.7'
+export type Defaults = '0.7' | '0.8'
+
+/** Oldest first. Each includes the defaults of those before it. */
+export const defaultsReleases: readonly Defaults[] = ['0.7', '0.8']
 
 interface Row<T> {
   /** The value without the option. */
   readonly before: T
   readonly '0.7': T
+  readonly '0.8': T
 }
 
-const row = <T>(before: T, since: T): Row<T> => ({ before, '0.7': since })
+function row<T>(before: T, better: T, since: Defaults = '0.7'): Row<T> {
+  return { before, '0.7': since === '0.7' ? better : before, '0.8': better }
+}
 
 const table = {
   // Queues.

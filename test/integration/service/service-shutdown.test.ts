@@ -130,7 +130,7 @@ test('late options apply: a worker whose directory is gone exits, and logs why',
 test.each([
   [{ NODE_ENV: 'test' }, 'a test must not use'],
   [{ KLAMM_BROKER_DATA_DIRECTORY: '' }, 'KLAMM_BROKER_DATA_DIRECTORY is empty'],
-  [{ ...withDefaults, KLAMM_BROKER_DEFAULTS: '0.8' }, "DEFAULTS must be the string '0.7'"],
+  [{ ...withDefaults, KLAMM_BROKER_DEFAULTS: '0.6' }, "DEFAULTS must be the string '0.7'"],
 ])("a definition's defaults refuse %o", async (env, message) => {
   const program = `await defineQueue('a', { defaults: '0.7', jobs: { b: {} } }).add('b')`
   const { stderr, cwd } = await run(program, env)

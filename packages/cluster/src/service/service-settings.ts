@@ -1,6 +1,11 @@
 // What a service has declared about starting and stopping, in options and in its environment.
 
-import { type DefaultSettings, type Defaults, defaultSettings } from '@klamm/base/defaults'
+import {
+  type DefaultSettings,
+  type Defaults,
+  defaultSettings,
+  defaultsReleases,
+} from '@klamm/base/defaults'
 import { ConfigError } from '@klamm/base/env'
 import type { Variables } from '@klamm/node/settings/broker-environment'
 
@@ -20,10 +25,12 @@ export function serviceSettings(
   env: Variables,
   isOnDemand = false,
 ): ServiceSettings {
-  const release: unknown = defaults ?? (env.KLAMM_BROKER_DEFAULTS || undefined)
-  if (release !== undefined && release !== '0.7') {
+  const given: unknown = defaults ?? (env.KLAMM_BROKER_DEFAULTS || undefined)
+  const release = defaultsReleases.find(each => each === given)
+  if (release !== given) {
     const name = defaults === undefined ? 'KLAMM_BROKER_DEFAULTS' : 'defaults'
-    throw new ConfigError(`${name} must be the string '0.7', got ${JSON.stringify(release)}`)
+    const known = defaultsReleases.map(each => `'${each}'`).join(' or ')
+    throw new ConfigError(`${name} must be the string ${known}, got ${JSON.stringify(given)}`)
   }
   if (handleSignals !== undefined && typeof handleSignals !== 'boolean')
     throw new ConfigError(`handleSignals must be a boolean, got ${typeof handleSignals}`)

@@ -8,6 +8,6 @@ test('the manual has a row for each default', () => {
   expect(rows).toHaveLength(Object.keys(defaultsOf('0.7')).length)
 })
 
-test.each([0.7, '0.7.0', '0.8', true])('the value %j is refused', value => {
+test.each([0.7, '0.7.0', '0.6', true])('the value %j is refused', value => {
   expect(() => defaultsOf(value as never)).toThrow(/^defaults must be .*'0\.7'.*, got/)
 })

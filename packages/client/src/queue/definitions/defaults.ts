@@ -1,12 +1,17 @@
 // Checks the option `defaults` of a definition.
 
-import { type DefaultSettings, type Defaults, defaultSettings } from '@klamm/base/defaults'
+import {
+  type DefaultSettings,
+  type Defaults,
+  defaultSettings,
+  defaultsReleases,
+} from '@klamm/base/defaults'
 import { checkOneOf } from '../../option-checks.ts'
 
 export type { DefaultSettings, Defaults }
 
 /** Throws ERR_INVALID_ARGUMENT. */
 export function defaultsOf(defaults: Defaults | undefined): DefaultSettings {
-  checkOneOf('defaults', defaults, ['0.7'])
+  checkOneOf('defaults', defaults, defaultsReleases)
   return defaultSettings(defaults)
 }
