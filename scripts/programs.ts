@@ -24,6 +24,7 @@ export const programs: Readonly<Record<string, Readonly<Record<string, Program>>
     soak: ['bench/src/queues/service/soak-main.ts', 'every kind of job for 30 minutes'],
     calm: ['bench/src/queues/service/calm-main.ts', 'the memory of a calm service for an hour'],
     sick: ['bench/src/sick/main.ts', 'one sick instance of three, against Kafka and NATS'],
+    'cold-reads': ['bench/src/cold-reads/main.ts', 'requests beside reads of uncached records'],
     messages: ['test/simulation/costs/main.ts', 'the frames, flushes and timers of a service'],
     simulate: ['test/simulation/aim/main.ts', 'the seeds and seconds until simulate finds a bug'],
     steps: ['bench/src/steps/main.ts', 'what a durable step costs in each mode, against 0.4.0'],

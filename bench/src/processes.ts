@@ -30,6 +30,11 @@ export function writtenBytesOf(pids: readonly number[]): number {
   return sumOver(pids, pid => numberIn(procFile(`${pid}/io`), 'write_bytes'))
 }
 
+/** Bytes read from disks so far, including what the kernel has read ahead. */
+export function readBytesOf(pids: readonly number[]): number {
+  return sumOver(pids, pid => numberIn(procFile(`${pid}/io`), 'read_bytes'))
+}
+
 /**
  * Bytes that the whole machine has sent to its disks. `writtenBytesOf` can be much more: Linux
  * counts a whole folio of the page cache, up to megabytes, when one page of it changes.

@@ -76,7 +76,12 @@ export async function bundleClient(server: System): Promise<void> {
   const clients = [...usualEntrants, ...furtherEntrants, ...serviceEntrants].map(
     ({ client }) => client,
   )
-  const programs = ['client-main', 'service/service-main', '../sick/klamm-main']
+  const programs = [
+    'client-main',
+    'service/service-main',
+    '../sick/klamm-main',
+    '../cold-reads/instance-main',
+  ]
   const modules = new Set([...programs, 'klamm-embedded', ...clients])
   await using build = await rolldown({
     input: [...modules].map(name => fileURLToPath(new URL(`${name}.ts`, import.meta.url))),

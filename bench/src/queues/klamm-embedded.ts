@@ -6,7 +6,7 @@ import { type BrokerOptions, startBroker } from '@klamm/cluster'
 import type { Contestant, Instance } from './contestant.ts'
 import { klammQueue } from './klamm.ts'
 
-export type FurtherOptions = Pick<BrokerOptions, 'backup' | 'config' | 'defaults'>
+export type FurtherOptions = Pick<BrokerOptions, 'backup' | 'config' | 'defaults' | 'logLevel'>
 
 let kafka: Kafka | undefined
 

@@ -71,7 +71,7 @@ export const kafka: System = {
       }
       const lines = Object.entries(properties).map(([name, value]) => `${name}=${value}\n`)
       await writeFile(file, lines.join(''))
-      const format = ['format', '-t', '4kq2Jt0hQ3GmDq0mVvY0dw', '-c', file]
+      const format = ['format', '-t', '4kq2Jt0hQ3GmDq0mVvY0dw', '-c', file, '--ignore-formatted']
       formatted.push(kafkaTool('kafka.tools.StorageTool', format))
       commands.push({ file: 'java', args: [...jvmOptions, ...classPath(), 'kafka.Kafka', file] })
     }

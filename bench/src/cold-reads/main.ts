@@ -1,0 +1,142 @@
+// `npm run bench -- cold-reads`: what reading old records costs the other requests, from the page
+// cache, the disk and a model of a cloud volume. See the README.
+
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join, resolve } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { parseArgs } from 'node:util'
+import { kafka } from '../against/systems/kafka.ts'
+import { klamm } from '../against/systems/klamm.ts'
+import type { System } from '../against/systems/system.ts'
+import { lastRelease } from '../queues/klamm-variants.ts'
+import { commandOf, thisMachine } from '../report.ts'
+import { Brokers } from './brokers.ts'
+import { recovers } from './recovery.ts'
+import { Service, serviceWorks } from './service.ts'
+import type { Settings } from './site.ts'
+import { fillTopics, replayTurn, storedTopics, warmUp } from './topics.ts'
+import { type Row, type Turn, tableOf, turnText } from './turn.ts'
+import { type Source, sources, Volume } from './volume.ts'
+
+const { values } = parseArgs({
+  options: {
+    systems: { type: 'string', default: 'klamm,kafka' },
+    rows: { type: 'string', default: [...storedTopics, ...serviceWorks].join() },
+    from: { type: 'string', default: sources.join() },
+    rounds: { type: 'string', default: '3' },
+    scale: { type: 'string', default: '1' },
+    'fill-speed': { type: 'string', default: '1' },
+    wait: { type: 'string', default: '0' },
+    data: { type: 'string' },
+    'node-flag': { type: 'string', multiple: true, default: [] },
+  },
+})
+const known = { klamm, kafka, release: lastRelease }
+const systems = listOf('systems', ['klamm', 'kafka', 'release']).map(name => known[name])
+const klamms = systems.filter(system => system !== kafka)
+const works = listOf('rows', [...storedTopics, ...serviceWorks, 'recovery'])
+const topics = storedTopics.filter(work => works.includes(work))
+const ofService = serviceWorks.filter(work => works.includes(work))
+const from = listOf('from', sources)
+/** The service has no rows for the plain disk, unless nothing else is asked for. */
+const serviceFrom = from.length === 1 ? from : from.filter(source => source !== 'disk')
+const [rounds, waitSeconds] = [numberOf('rounds', 1, 100), numberOf('wait', 0, 3_600)]
+const sizes = { scale: numberOf('scale', 0.02, 100), fillSpeed: numberOf('fill-speed', 0.1, 20) }
+if (klamms.length === 0 && topics.length === 0) fail('Kafka has only the rows large and small')
+
+const temporary = mkdtempSync(join(tmpdir(), 'klamm-bench-cold-reads-'))
+process.once('exit', () => rmSync(temporary, { recursive: true, force: true, maxRetries: 3 }))
+for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => process.exit(1))
+const settings: Settings = {
+  ...sizes,
+  root: resolve(values.data ?? temporary),
+  isKept: values.data !== undefined,
+  nodeFlags: values['node-flag'],
+  volume: Volume.build(temporary),
+}
+
+console.log(`\`${commandOf('cold-reads', values.data)}\` on ${thisMachine()}\n`)
+for (const system of topics.length > 0 ? systems : klamms)
+  console.log(`- ${system.name}: ${await system.install()}`)
+console.log()
+
+if (topics.length > 0) {
+  const rows = await measure(systems, topics, from, async (system, stack) => {
+    const brokers = stack.use(await Brokers.start(system, settings))
+    await fillTopics(brokers)
+    return { warmUp: () => warmUp(brokers), turn: (...row) => replayTurn(brokers, ...row) }
+  })
+  console.log(tableOf(rows, { system: systems.includes(kafka) ? 'kafka' : 'release' }))
+}
+if (ofService.length > 0 && klamms.length > 0) {
+  const rows = await measure(klamms, ofService, serviceFrom, async (system, stack) => {
+    const service = stack.use(await Service.of(system, settings))
+    await service.fill()
+    return service
+  })
+  console.log(tableOf(rows, { source: 'cached' }))
+}
+for (const system of works.includes('recovery') ? klamms : []) {
+  await using brokers = await Brokers.start(system, settings)
+  await fillTopics(brokers)
+  await sleep(1_000 * waitSeconds)
+  console.log(`Recovery of ${system.name}:\n`)
+  if (!(await recovers(brokers))) process.exitCode = 1
+}
+
+interface Subject<Work> {
+  warmUp(): Promise<void>
+  turn(work: Work, source: Source): Promise<Turn>
+}
+
+/** All systems stay up, and take turns at each row. */
+async function measure<Work extends string>(
+  entrants: readonly System[],
+  chosen: readonly Work[],
+  chosenSources: readonly Source[],
+  open: (system: System, stack: AsyncDisposableStack) => Promise<Subject<Work>>,
+): Promise<Row[]> {
+  await using stack = new AsyncDisposableStack()
+  const subjects: { system: string; subject: Subject<Work> }[] = []
+  for (const each of entrants)
+    subjects.push({ system: each.name, subject: await open(each, stack) })
+  await sleep(1_000 * waitSeconds)
+  for (const { subject } of subjects) await subject.warmUp()
+  const groups = chosenSources.flatMap(source =>
+    chosen.map(work => subjects.map(each => ({ ...each, work, source, turns: [] as Turn[] }))),
+  )
+  for (let round = 0; round < rounds; round++) {
+    for (const row of groups.flatMap(group => (round % 2 === 0 ? group : group.toReversed()))) {
+      const turn = await row.subject.turn(row.work, row.source)
+      row.turns.push(turn)
+      console.error(turnText(row, turn))
+    }
+  }
+  return chosen.flatMap(work => groups.flat().filter(row => row.work === work))
+}
+
+function listOf<const Name extends string>(
+  flag: 'systems' | 'rows' | 'from',
+  names: readonly Name[],
+): Name[] {
+  const given = values[flag].split(',')
+  const unknown = given.find(name => !names.includes(name as Name))
+  if (unknown !== undefined) fail(`--${flag} takes some of ${names.join()}; got '${unknown}'`)
+  return names.filter(name => given.includes(name))
+}
+
+function numberOf(
+  flag: 'rounds' | 'scale' | 'fill-speed' | 'wait',
+  min: number,
+  max: number,
+): number {
+  const value = Number(values[flag])
+  if (value >= min && value <= max) return value
+  return fail(`--${flag} must be a number from ${min} to ${max}; got '${values[flag]}'`)
+}
+
+function fail(message: string): never {
+  console.error(message)
+  process.exit(2)
+}
