@@ -30,6 +30,7 @@ interface Events {
   /** The broker's process is frozen in this interval, counted from the start of the load. */
   readonly stall?: readonly [fromMs: number, toMs: number]
   readonly interruptAtMs?: number
+  readonly before?: (kafka: Kafka) => Promise<void>
   readonly after?: (kafka: Kafka) => Promise<void>
 }
 
@@ -52,6 +53,7 @@ async function bench(more: Partial<LoadSettings>, events: Events = {}): Promise<
     await using admin = kafka.admin()
     if (more.workload === 'queue') await (await kafka.queue(usual.name, { partitions: 1 })).close()
     else await admin.createTopics({ topics: [{ topic: usual.name, numPartitions: 1 }] })
+    await events.before?.(kafka)
     const host = { kafka, clock, signal: interrupt.signal, ready }
     await runLoad({ ...usual, ...more }, { ...host, onInterval: each => totals.add(each) })
     await events.after?.(kafka)
@@ -195,4 +197,37 @@ test('produce: each group drains the backlog after the warm-up, and what is adde
 test('produce: a backlog that outlasts the run is reported as not drained', async () => {
   const { backlog } = await bench({ fillRecords: 200, groupIds: ['a'] }, { stall: [0, 60_000] })
   expect(backlog).toMatchObject({ isDrained: false, recordsPerSecond: 0 })
+})
+
+/** Replays 50 records for a second, after a warm-up of 2 s. */
+async function replay(events: Events): Promise<BenchResult> {
+  const before = async (kafka: Kafka): Promise<void> => {
+    await using producer = kafka.producer()
+    await producer.send({
+      topic: usual.name,
+      messages: new Array(50).fill({ value: 'x'.repeat(1_000) }),
+    })
+  }
+  return await bench(
+    { workload: 'replay', warmUpMs: 2_000, durationMs: 1_000 },
+    { ...events, before },
+  )
+}
+
+test('a replay reads its topic repeatedly, and its records are not those of the load', async () => {
+  const result = await replay({})
+  expect(result).toMatchObject({ records: 0, errors: [] })
+  const { records = 0, passes = 0, recordsPerSecond, mbPerSecond } = result.replay ?? {}
+  expect(passes).toBeGreaterThan(1)
+  expect([50 * passes, 50 * (passes + 1)]).toContain(records)
+  expectAbout(recordsPerSecond, records)
+  expectAbout(mbPerSecond, records / 1_000)
+})
+
+test('a replay fetches nothing in the warm-up, and reading nothing after it is an error', async () => {
+  expect(await replay({ stall: [1_900, 60_000] })).toMatchObject({
+    replay: { records: 0, passes: 0 },
+    errors: [{ message: expect.stringContaining('the replay of load read no records') }],
+  })
+  expect(await replay({ interruptAtMs: 1_900 })).toMatchObject({ errors: [] })
 })

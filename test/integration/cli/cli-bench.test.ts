@@ -10,6 +10,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { Ledger, type Loss } from '../../../packages/cli/src/bench/ledger.ts'
 import { checkLoss, type LossCheck } from '../../../packages/cli/src/bench/loss-check.ts'
 import type { Workload } from '../../../packages/cli/src/bench/settings.ts'
+import { eventually } from '../eventually.ts'
 import { klamm } from '../klamm-command.ts'
 import { finished, startKlamm } from '../klamm-process.ts'
 import { testCluster } from '../test-cluster.ts'
@@ -213,4 +214,32 @@ test.each([
     err: expect.stringContaining(message),
   })
   expect(await contents()).toEqual(['orders'])
+})
+
+test('--replay needs an existing topic with records, which it reads beside the load and keeps', async () => {
+  await using admin = cluster.client().admin()
+  await using producer = cluster.client().producer()
+  await admin.createTopics({ topics: [{ topic: 'old', numPartitions: 3 }] })
+  const refusals = [
+    [['old'], 1, 'old has no records to read'],
+    [['missing'], 3, 'missing'],
+    [['old', '--cluster', '1'], 2, "'--replay <topic>' cannot be used with"],
+  ] as const
+  for (const [flags, code, message] of refusals) {
+    const err = expect.stringContaining(message)
+    expect(await bench('produce', '--replay', ...flags)).toEqual({ code, out: '', err })
+  }
+  await producer.send({ topic: 'old', messages: [{ partition: 2, value: 'x' }] })
+  // On a busy machine, a run this short may end before the first fetch.
+  const result = await eventually(async () => {
+    const flags = ['--replay', 'old', '-p', '1', '--rate', '100', '--warm-up', '0', '-d', '1s']
+    const run = JSON.parse((await bench('produce', ...flags)).out)
+    return run.replay.records > 0 ? run : undefined
+  }, 'replayed records')
+  expect(result).toMatchObject({ settings: { replay: 'old', threads: 1 }, errors: [] })
+  expect(result.rounds).toMatchObject([{ replay: result.replay }])
+  expect(result.timeline).toHaveLength(1)
+  expect((await contents()).sort()).toEqual(['old', 'orders'])
+  expect(await storedIn('old')).toBe(1)
+  await admin.deleteTopics({ topics: ['old'] })
 })

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 import { parseBaseline } from './baseline-file.ts'
+import { compare } from './comparison.ts'
 
 const figures = { records: 30_000, recordsPerSecond: 1_000, latencyMs: { p50: 1, p99: 5 } }
 /** The fields of a result of 0.4.0. */
@@ -43,4 +44,20 @@ test('the speed at which each round read its backlog is kept', () => {
 
 test('a saved result of another workload is not called this run', () => {
   expect(() => parseBaseline(text({}), 'queue', 'the result')).toThrow("like the result's")
+})
+
+test('the speed of a replay is compared only if both results have one', () => {
+  const saved = (recordsPerSecond?: unknown) => {
+    const replay = recordsPerSecond && { recordsPerSecond }
+    const settings = { workload: 'produce', replay: replay && 'old' }
+    const rounds = new Array(5).fill({ records: 100, recordsPerSecond: 10, replay })
+    return parseBaseline(JSON.stringify({ settings, isInterrupted: false, rounds }))
+  }
+  expect(compare(saved(50), saved(100), 10).metrics).toMatchObject([
+    { verdict: 'none' },
+    { name: 'replay.recordsPerSecond', verdict: 'slower' },
+  ])
+  const { verdict, warnings } = compare(saved(50), saved(), 10)
+  expect([verdict, warnings[0]]).toEqual(['none', expect.stringContaining('replay was not set')])
+  expect(() => saved('fast')).toThrow('rounds[0].replay.recordsPerSecond must be a number')
 })

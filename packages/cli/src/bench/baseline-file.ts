@@ -88,11 +88,13 @@ function roundOf(value: unknown, path: string): RoundFigures {
     records: figureOf(round.records, `${prefix}records`),
     recordsPerSecond: figureOf(round.recordsPerSecond, `${prefix}recordsPerSecond`),
     ...Object.fromEntries(latencies),
-    backlog: round.backlog === undefined ? undefined : backlogOf(round.backlog, `${prefix}backlog`),
+    backlog: speedOf(round.backlog, `${prefix}backlog`),
+    replay: speedOf(round.replay, `${prefix}replay`),
   }
 }
 
-function backlogOf(value: unknown, name: string): RoundFigures['backlog'] {
+function speedOf(value: unknown, name: string): { recordsPerSecond: number } | undefined {
+  if (value === undefined) return undefined
   const { recordsPerSecond } = fieldsOf(value, name)
   return { recordsPerSecond: figureOf(recordsPerSecond, `${name}.recordsPerSecond`) }
 }

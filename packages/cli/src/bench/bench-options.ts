@@ -26,6 +26,8 @@ export interface BenchFlags {
   readonly groups?: number
   /** In bytes. */
   readonly backlog?: number
+  /** The topic that is read beside the load. */
+  readonly replay?: string
   readonly duration: number
   readonly warmUp: number
   readonly threads: number

@@ -65,7 +65,8 @@ export async function run({ connection, settings, port }: ThreadTask): Promise<v
         if (interval.phase === 'warm-up') atStart = performance.eventLoopUtilization()
         if (interval.phase === 'measured')
           ({ utilization } = performance.eventLoopUtilization(atStart))
-        post({ type: 'interval', interval })
+        if (settings.workload !== 'replay' || interval.replay !== undefined)
+          post({ type: 'interval', interval })
       },
     })
     post({ type: 'done', report: report() })

@@ -1,7 +1,14 @@
 // Compares the rounds of a run with those of a baseline.
 
 import type { Machine } from './machine.ts'
-import { drainSpeed, type Metric, metrics, type RoundFigures, valuesOf } from './metrics.ts'
+import {
+  drainSpeed,
+  type Metric,
+  metrics,
+  type RoundFigures,
+  replaySpeed,
+  valuesOf,
+} from './metrics.ts'
 import { changeOf, type Range, rangeOf } from './statistics.ts'
 
 /** The spread of fewer rounds says too little about the noise. */
@@ -54,7 +61,10 @@ export function compare(
   thresholdPercent: number,
   currentName = 'this run',
 ): Comparison {
+  // A baseline without a replay shows what the replay costs the load.
+  const bothReplay = [current, baseline].every(({ settings }) => settings.replay !== undefined)
   const compared = metrics
+    .filter(metric => metric !== replaySpeed || bothReplay)
     .filter(metric => valuesOf(metric, [...current.rounds, ...baseline.rounds]).length > 0)
     .map(metric => compareMetric(metric, current, baseline, thresholdPercent / 100, currentName))
   const reasons = compared.flatMap(({ reason }) => reason ?? [])

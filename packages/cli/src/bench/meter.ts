@@ -3,7 +3,7 @@
 import { KafkaError } from '@klamm/client'
 import { encodeIntoCompressedBase64, type Histogram } from 'hdr-histogram-js'
 import { histogramOf, newHistogram, recordLatency } from './latencies.ts'
-import type { BacklogRead, ErrorCount, Interval, JobStage } from './settings.ts'
+import type { BacklogRead, ErrorCount, Interval, JobStage, ReplayRead } from './settings.ts'
 
 export class Meter {
   readonly #latencies = newHistogram()
@@ -13,6 +13,7 @@ export class Meter {
   #bytes = 0
   #unsent = 0
   #backlog: BacklogRead | undefined
+  #replay: ReplayRead | undefined
 
   completed(records: number, bytes: number): void {
     this.#records += records
@@ -35,6 +36,10 @@ export class Meter {
     this.#backlog = read
   }
 
+  replay(read: ReplayRead): void {
+    this.#replay = read
+  }
+
   failed(error: unknown, count: number): void {
     const code = KafkaError.is(error) ? error.code : 'ERR_UNKNOWN'
     const message = error instanceof Error ? error.message : String(error)
@@ -49,6 +54,7 @@ export class Meter {
       bytes: this.#bytes,
       unsent: this.#unsent,
       backlog: this.#backlog,
+      replay: this.#replay,
       errors: [...this.#errors.values()],
       latencies: encodeIntoCompressedBase64(this.#latencies),
       stages: Object.fromEntries(
@@ -59,6 +65,7 @@ export class Meter {
     this.#bytes = 0
     this.#unsent = 0
     this.#backlog = undefined
+    this.#replay = undefined
     this.#errors.clear()
     this.#latencies.reset()
     for (const histogram of this.#stages.values()) histogram.reset()

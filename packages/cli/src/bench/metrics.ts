@@ -12,6 +12,7 @@ export interface RoundFigures {
   readonly addLatencyMs?: Compared
   readonly completionLatencyMs?: Compared
   readonly backlog?: { readonly recordsPerSecond: number } | undefined
+  readonly replay?: { readonly recordsPerSecond: number } | undefined
 }
 
 export interface Metric {
@@ -35,6 +36,13 @@ export const drainSpeed: Metric = {
   of: each => each.backlog?.recordsPerSecond,
 }
 
+export const replaySpeed: Metric = {
+  name: 'replay.recordsPerSecond',
+  isLatency: false,
+  minRecords: 0,
+  of: each => each.replay?.recordsPerSecond,
+}
+
 export const metrics: readonly Metric[] = [
   { name: 'recordsPerSecond', isLatency: false, minRecords: 0, of: each => each.recordsPerSecond },
   ...latencyFields.flatMap(field =>
@@ -46,6 +54,7 @@ export const metrics: readonly Metric[] = [
     })),
   ),
   drainSpeed,
+  replaySpeed,
 ]
 
 /** The metric's value in each round that has one. */

@@ -57,6 +57,7 @@ function describeRun(options: BenchOptions, target: Target | undefined) {
     keys: options.keys,
     groups: options.groups,
     backlog: options.backlog,
+    replay: options.replay,
     rate: options.maxP99 === undefined ? rate : undefined,
     inFlight: workload === 'consume' ? undefined : options.inFlight,
     acks,

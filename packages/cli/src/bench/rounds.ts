@@ -12,7 +12,7 @@ import { type FaultEvent, FaultSchedule } from './fault-schedule.ts'
 import { Ledger, type Loss, lossOf } from './ledger.ts'
 import { checkLoss } from './loss-check.ts'
 import { type ProgressLine, progressLine } from './progress-line.ts'
-import type { Interval } from './settings.ts'
+import type { Interval, LoadSettings } from './settings.ts'
 import { type Target, Targets } from './target.ts'
 import { runInThreads } from './threads.ts'
 import { type BenchResult, Totals } from './totals.ts'
@@ -116,14 +116,14 @@ export class Rounds {
         ? new FaultSchedule({ cluster, faults, ...target, warmUpMs, offsetMs, onFailure })
         : undefined
     const totals = new Totals(options.threads)
-    const { failure, reports } = await runInThreads(connection, loads, {
+    const { failure, reports } = await runInThreads(connection, withReplay(loads, target), {
       signal: AbortSignal.any([this.#signal, failed.signal]),
       onStart: () => schedule?.start(),
       onInterval: interval => record(round, totals, interval, offsetMs),
     })
     const result = totals.result()
     if (result.seconds > 0) measurement.rounds.push(result)
-    const busy = reports.map(report => report?.utilization ?? 0)
+    const busy = loads.map((_, i) => reports[i]?.utilization ?? 0)
     measurement.loadThreadUtilization = Math.max(measurement.loadThreadUtilization, ...busy)
     measurement.failure = failure ?? failed.signal.reason
     if (schedule !== undefined) {
@@ -164,10 +164,17 @@ export class Rounds {
   }
 }
 
+/** The replay has its own thread, so that decoding its records does not count as latency. */
+function withReplay(loads: readonly LoadSettings[], { replayed }: Target): readonly LoadSettings[] {
+  if (replayed === undefined) return loads
+  return [...loads, { ...(loads[0] as LoadSettings), ...replayed, workload: 'replay' }]
+}
+
 function record(round: Round, totals: Totals, interval: Interval, offsetMs: number): void {
   const point = totals.add(interval)
   if (point !== undefined) round.progress.show(point)
   // After an interrupted warm-up, the records in flight belong to no measurement.
-  if (interval.phase === 'drain' && !totals.hasMeasured && round.index > 0) return
+  const isOfLoad = interval.replay === undefined
+  if (isOfLoad && interval.phase === 'drain' && !totals.hasMeasured && round.index > 0) return
   round.measurement.totals.add({ ...interval, endMs: offsetMs + interval.endMs })
 }

@@ -18,7 +18,8 @@ export const idHeader = 'id'
 export type JobStage = 'add' | 'completion'
 
 export interface LoadSettings {
-  readonly workload: Workload
+  /** `replay` runs in a further thread, beside those of the workload. */
+  readonly workload: Workload | 'replay'
   /** The topic or queue. */
   readonly name: string
   /** The partitions of a topic that this thread reads or writes. */
@@ -70,6 +71,12 @@ export interface BacklogRead {
   readonly bytes: number
 }
 
+/** What the replay read during the measurement of one round. */
+export interface ReplayRead extends Pick<BacklogRead, 'ms' | 'records' | 'bytes'> {
+  /** How often it reached the end of all partitions. */
+  readonly passes: number
+}
+
 /** The measurements of one thread over an interval of at most one second. */
 export interface Interval {
   /**
@@ -95,4 +102,6 @@ export interface Interval {
   readonly stages: Readonly<Partial<Record<JobStage, string>>>
   /** Only in the last interval of a run with a backlog. */
   readonly backlog?: BacklogRead | undefined
+  /** Only in the last interval of the replay's thread. */
+  readonly replay?: ReplayRead | undefined
 }

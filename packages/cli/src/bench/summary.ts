@@ -8,7 +8,7 @@ import type { Percentiles } from './latencies.ts'
 import type { Loss } from './ledger.ts'
 import { machineText } from './machine.ts'
 import type { Heading, RunReport, SweepReport } from './report.ts'
-import type { BacklogResult } from './totals.ts'
+import type { BacklogResult, ReplayResult } from './totals.ts'
 
 /** Texts by their labels. */
 export type Summary = Record<string, string>
@@ -27,6 +27,7 @@ export function runSummary(report: RunReport): Summary {
     [`${unit}/s by round`]: spread?.recordsPerSecond && rangeText(spread.recordsPerSecond),
     'p99 by round, ms': spread?.['latencyMs.p99'] && rangeText(spread['latencyMs.p99']),
     backlog: report.backlog && backlogText(settings, report.backlog),
+    replay: report.replay && replayText(report.replay),
     unsent: report.unsent === 0 ? undefined : formatNumber(report.unsent),
     errors: formatNumber(errors.reduce((sum, { count }) => sum + count, 0)),
     faults: faults && (faults.map(faultText).join('; ') || 'none was injected'),
@@ -64,6 +65,14 @@ function backlogText(settings: Heading['settings'], backlog: BacklogResult): str
   const time = `${backlog.isDrained ? 'drained' : 'not drained'} in ${formatNumber(backlog.seconds)} s`
   const deleted = backlog.deleted > 0 ? `; ${formatNumber(backlog.deleted)} deleted unread` : ''
   return `${time}, read at ${throughputText(settings, backlog)}${deleted}`
+}
+
+function replayText(replay: ReplayResult): string {
+  const end =
+    replay.passes === 0
+      ? 'did not reach the end'
+      : `reached the end ${counted(replay.passes, 'time')}`
+  return `${throughputText({ workload: 'consume' }, replay)}; ${end}`
 }
 
 /** Why a backlog was not drained, and what to do. */

@@ -16,7 +16,7 @@ export interface SweepLimits {
   readonly maxRate: number
 }
 
-type Measured = Pick<BenchResult, 'recordsPerSecond' | 'latencyMs' | 'errors'>
+type Measured = Pick<BenchResult, 'recordsPerSecond' | 'latencyMs' | 'errors' | 'replay'>
 
 export interface SweepStep extends Measured {
   readonly rate: number
@@ -39,13 +39,13 @@ export function minRateFor(measuredMs: number): number {
 }
 
 export function stepOf(rate: number, result: Measured, maxP99Ms: number): SweepStep {
-  const { recordsPerSecond, latencyMs, errors } = result
+  const { recordsPerSecond, latencyMs, errors, replay } = result
   const outcome = (): SweepStep['outcome'] => {
     if (errors.length > 0) return 'errors'
     if (latencyMs === undefined || recordsPerSecond < reachedShare * rate) return 'rate not reached'
     return latencyMs.p99 <= maxP99Ms ? 'passed' : 'p99 too high'
   }
-  return { rate, outcome: outcome(), recordsPerSecond, latencyMs, errors }
+  return { rate, outcome: outcome(), recordsPerSecond, latencyMs, errors, replay }
 }
 
 /** The rate to measure next, or undefined if the search is complete. */

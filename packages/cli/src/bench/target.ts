@@ -7,6 +7,7 @@ import { Exit } from '../exit-codes.ts'
 import { checkTopics } from '../inspect.ts'
 import { printStatus } from '../output.ts'
 import type { BenchOptions } from './bench-options.ts'
+import type { LoadSettings } from './settings.ts'
 
 export interface Target {
   /** The topic or queue of each thread. */
@@ -17,6 +18,8 @@ export interface Target {
   readonly replicas: number
   /** The broker that leads the first partition. */
   readonly leaderId: number
+  /** The topic of `--replay`. */
+  readonly replayed: Pick<LoadSettings, 'name' | 'partitions'> | undefined
 }
 
 /** Keeps a long run from filling the brokers' disks. */
@@ -42,7 +45,9 @@ export class Targets {
   }
 
   async open(options: BenchOptions): Promise<Target> {
-    const { workload, threads, topic, groups } = options
+    const { workload, threads, topic, groups, replay } = options
+    const replayed =
+      replay === undefined ? undefined : await this.#stored(replay, 'give --replay another topic')
     if (topic !== undefined && workload !== 'consume')
       await checkTopics(this.#kafka, [topic], { change: 'benchmark' })
     this.#mayHaveCreated = topic === undefined
@@ -65,6 +70,7 @@ export class Targets {
       partitions: partitions.length,
       replicas: replicas.length,
       leaderId,
+      replayed,
     }
   }
 
@@ -143,10 +149,15 @@ export class Targets {
       const limit = `the number of partitions of ${topic} (${partitions})`
       throw new InvalidArgumentError(`--threads must be at most ${limit}, got ${threads}`)
     }
-    if (workload !== 'consume') return
-    const offsets = await this.#admin.fetchTopicOffsets(topic)
-    if (offsets.some(({ low, high }) => high > low)) return
-    printStatus(`klamm: ${topic} has no records to read; omit --topic to create and fill a topic`)
+    if (workload === 'consume') await this.#stored(topic, 'omit --topic to create and fill a topic')
+  }
+
+  /** Throws `Exit` if the topic has no records. */
+  async #stored(name: string, advice: string): Promise<Target['replayed']> {
+    const offsets = await this.#admin.fetchTopicOffsets(name)
+    if (offsets.some(({ low, high }) => high > low))
+      return { name, partitions: offsets.map(({ partition }) => partition) }
+    printStatus(`klamm: ${name} has no records to read; ${advice}`)
     throw new Exit('failed')
   }
 }

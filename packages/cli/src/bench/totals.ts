@@ -13,7 +13,7 @@ import {
   percentilesOf,
 } from './latencies.ts'
 import { addErrors } from './meter.ts'
-import type { BacklogRead, ErrorCount, Interval } from './settings.ts'
+import type { BacklogRead, ErrorCount, Interval, ReplayRead } from './settings.ts'
 
 /** The combined measurements of all threads for one interval. */
 export interface TimelinePoint {
@@ -38,6 +38,12 @@ export interface BacklogResult {
   readonly mbPerSecond: number
 }
 
+/** What `--replay` read beside the load, in all rounds. */
+export interface ReplayResult extends Pick<ReplayRead, 'records' | 'passes'> {
+  readonly recordsPerSecond: number
+  readonly mbPerSecond: number
+}
+
 export interface BenchResult {
   /** The length of the measurement phase, and the number of records completed during it. */
   readonly seconds: number
@@ -54,6 +60,7 @@ export interface BenchResult {
    */
   readonly unsent: number
   readonly backlog?: BacklogResult | undefined
+  readonly replay?: ReplayResult | undefined
   /** Includes the errors during the warm-up. */
   readonly errors: readonly ErrorCount[]
   readonly timeline: readonly TimelinePoint[]
@@ -69,6 +76,7 @@ export class Totals {
   readonly #timeline: TimelinePoint[] = []
   readonly #lateMaxMs = new Map<number, number>()
   readonly #backlogs: BacklogRead[] = []
+  readonly #replays: ReplayRead[] = []
   /**
    * Holds the measurements of a time interval until every thread has reported that interval. The
    * map key is the interval's end time.
@@ -95,6 +103,7 @@ export class Totals {
     const measured = this.#measured
     for (const error of interval.errors) addErrors(this.#errors, error)
     if (interval.backlog !== undefined) this.#backlogs.push(interval.backlog)
+    if (interval.replay !== undefined) this.#replays.push(interval.replay)
     if (phase === 'measured') {
       measured.ms += interval.lengthMs
       measured.records += interval.records
@@ -133,6 +142,7 @@ export class Totals {
       completionLatencyMs: percentilesOf(histogramOf(this.#stages, 'completion')),
       unsent,
       backlog: backlogOf(this.#backlogs, this.#threads),
+      replay: replayOf(this.#replays),
       errors: [...this.#errors.values()],
       timeline: this.#timeline,
       histogram: encodeIntoCompressedBase64(this.#latencies),
@@ -182,6 +192,17 @@ function backlogOf(reads: readonly BacklogRead[], threads: number): BacklogResul
     deleted: sum('deleted'),
     seconds: rounded(Math.max(...reads.map(({ ms }) => ms)) / 1_000),
     ...throughputOf(sum('records'), sum('bytes'), sum('ms') / threads / 1_000),
+  }
+}
+
+function replayOf(reads: readonly ReplayRead[]): ReplayResult | undefined {
+  if (reads.length === 0) return undefined
+  const sum = (field: keyof ReplayRead): number =>
+    reads.reduce((total, each) => total + each[field], 0)
+  return {
+    records: sum('records'),
+    passes: sum('passes'),
+    ...throughputOf(sum('records'), sum('bytes'), sum('ms') / 1_000),
   }
 }
 

@@ -1,4 +1,4 @@
-// The four benchmark workloads. Each workload connects its clients and tests them with a single
+// The benchmark workloads. Each workload connects its clients and tests them with a single
 // record. It then returns an object that starts and stops the load.
 
 import type { Buffer } from 'node:buffer'
@@ -10,7 +10,8 @@ import type { Meter } from './meter.ts'
 import { Pacer } from './pacer.ts'
 import { payloads } from './payloads.ts'
 import { Receipts } from './receipts.ts'
-import { idHeader, type LoadSettings, type Workload } from './settings.ts'
+import { RepeatedRead, Replay } from './replay.ts'
+import { idHeader, type LoadSettings } from './settings.ts'
 
 export interface LoadContext {
   readonly kafka: Kafka
@@ -28,15 +29,20 @@ export interface LoadContext {
 
 export type Load = Pick<Pacer, 'start' | 'stop' | 'isIdle' | 'abandon'>
 
-export const workloads: Readonly<Record<Workload, (context: LoadContext) => Promise<Load>>> = {
+export const workloads: Readonly<
+  Record<LoadSettings['workload'], (context: LoadContext) => Promise<Load>>
+> = {
   produce,
   consume,
   latency,
   queue,
+  replay,
 }
 
 /** Close without waiting: records still in flight after the run have already been counted. */
 const immediately = { timeoutMs: 0 }
+/** A fetch at the end of a partition waits for `maxWaitMs`, which delays the next pass. */
+const rereading = { fromBeginning: true, maxWaitMs: 5 }
 /** `consume` fills its topic with batches like those of a busy producer. */
 const [fillBatchBytes, fillBatchesPerSend] = [128 * 1_024, 12]
 /** The limits of one `addBulk` that ages a queue, and a delay that outlasts every run. */
@@ -96,34 +102,17 @@ function withBacklog(context: LoadContext, pacer: Pacer): Load {
 
 /** Reads this thread's partitions to their end, again and again. */
 async function consume(context: LoadContext): Promise<Load> {
-  const { settings, meter, signal, fail } = context
+  const { settings, meter } = context
   if (settings.fillRecords) await fill(context, settings.fillRecords)
-  // Keep `maxWaitMs` short: a fetch at the end of a partition waits that long for new records,
-  // which delays the next pass over the partitions.
-  const consumer = openConsumer(context, { fromBeginning: true, maxWaitMs: 5 })
+  const consumer = openConsumer(context, rereading)
   await runWithTimeout(context, 'connecting', limit => consumer.connect({ signal: limit }))
-  let isRunning = true
-  const repeat = async (): Promise<void> => {
-    while (isRunning) {
-      await consumer.caughtUp({ signal })
-      for (const each of consumer.assignment()) consumer.seek({ ...each, offset: 'beginning' })
-    }
-  }
-  const eachBatch = ({ messages }: { messages: readonly { value: Buffer | null }[] }): void => {
-    const size = messages.reduce((sum, { value }) => sum + (value?.length ?? 0), 0)
-    meter.completed(messages.length, size)
-  }
-  return {
-    isIdle: true,
-    abandon() {},
-    start() {
-      consumer.run({ eachBatch }).catch(fail)
-      repeat().catch(error => isRunning && !signal.aborted && fail(error))
-    },
-    stop() {
-      isRunning = false
-    },
-  }
+  const reader = new RepeatedRead(context, consumer, (count, size) => meter.completed(count, size))
+  return { isIdle: true, abandon() {}, start: () => reader.start(), stop: () => reader.stop() }
+}
+
+async function replay(context: LoadContext): Promise<Load> {
+  const reader = new Replay(context, openConsumer(context, rereading))
+  return { isIdle: true, abandon() {}, start: () => reader.start(), stop: () => reader.stop() }
 }
 
 async function fill(context: LoadContext, fillRecords: number): Promise<void> {

@@ -138,6 +138,10 @@ function runOptions(): Option[] {
     new Option('--threads <count>', 'number of load threads, each with its own connections')
       .argParser(upTo(64))
       .default(1),
+    new Option(
+      '--replay <topic>',
+      'beside the load, read this existing topic from its start, again and again',
+    ).conflicts('cluster'),
     new Option('--chart <file>', 'also write the result and its charts to this HTML file'),
     new Option('--save <file>', 'also write the result to this JSON file'),
   ]
