@@ -18,6 +18,7 @@ export {
 } from './bytes.ts'
 export { constants } from './constants.ts'
 export { durationMs } from './duration.ts'
+export { evenShares } from './even-shares.ts'
 export { Heap } from './heap.ts'
 export { hostProblem } from './host.ts'
 export { legacyMurmur2, murmur2, partitionOfHash } from './murmur2.ts'

@@ -345,3 +345,23 @@ seededTest(
     }
   },
 )
+
+seededTest('each topic stays even through deploys, which take two rounds at most', 60, random => {
+  const topics = Array.from({ length: 2 + random.below(6) }, (_, n) => `t${n}`)
+  const partitionCounts = new Map(topics.map(topic => [topic, 1 + random.below(14)]))
+  let members: GroupMember[] = []
+  for (let change = 0; change < 12; change++) {
+    if (members.length > 1 && random.chance(0.4)) members.splice(random.below(members.length), 1)
+    else members.push(member(`m${random.below(100)}-${change}`, { topics }))
+    for (const generationId of [2 * change, 2 * change + 1]) {
+      const given = cooperativeSticky.assign({ members, partitionCounts })
+      members = members.map(each => ({ ...each, owned: given.get(each.memberId)!, generationId }))
+    }
+    const totals = members.map(({ owned }) => listOf(owned).length)
+    const byTopic = topics.map(topic => members.map(({ owned }) => owned.get(topic)?.length ?? 0))
+    const sums = byTopic.map(counts => counts.reduce((a, b) => a + b))
+    expect(sums).toEqual([...partitionCounts.values()])
+    const spreads = [totals, ...byTopic].map(counts => Math.max(...counts) - Math.min(...counts))
+    expect(Math.max(...spreads)).toBeLessThanOrEqual(1)
+  }
+})

@@ -1,7 +1,7 @@
 // The algorithm of both sticky assignors. It spreads partitions across members as evenly as their
 // subscriptions allow, and moves a partition away from its owner only if balance requires it.
 
-import { assert, present } from '@klamm/base'
+import { assert, evenShares, present } from '@klamm/base'
 import {
   type AssignorInput,
   assignableTopics,
@@ -28,7 +28,8 @@ interface MemberLoad {
 /**
  * Computes a balanced assignment: if member A subscribes to the topic of any of member B's
  * partitions, then B has at most one partition more than A. Owners keep their partitions unless
- * balance or rack locality requires a move.
+ * balance or rack locality requires a move. If all members have the same subscription, each topic
+ * is balanced too.
  */
 export function balance(input: AssignorInput): GroupAssignment {
   const loads = sortedMembers(input.members).map((member, index): MemberLoad => {
@@ -51,6 +52,49 @@ export function balance(input: AssignorInput): GroupAssignment {
       else give(owner, topic, partition)
     }
   }
+  const isUniform = [...subscribers.values()].every(({ length }) => length === loads.length)
+  if (isUniform) balanceEachTopic(loads, topics, unassigned)
+  else balanceTotals(loads, subscribers, unassigned)
+  const shares = loads.map(({ member, held }) => ({ member, partitions: entries(held) }))
+  const isSameRack = rackMatcher(input)
+  if (isSameRack !== undefined) swapForRacks(shares, isSameRack)
+  return new Map(
+    shares.map(({ member, partitions }) => [member.memberId, partitionsOf(partitions)]),
+  )
+}
+
+function balanceEachTopic(
+  loads: readonly MemberLoad[],
+  names: readonly string[],
+  unassigned: readonly TopicPartition[],
+): void {
+  const unowned = Map.groupBy(unassigned, ({ topic }) => topic)
+  const topics = names.map(name => {
+    const free = (unowned.get(name) ?? []).map(({ partition }) => partition)
+    const owners = loads.filter(({ held }) => held.has(name))
+    const owned = new Map(owners.map(load => [load, countIn(load, name)]))
+    const partitionCount = [...owned.values()].reduce((sum, count) => sum + count, free.length)
+    return { name, free, owned, partitionCount }
+  })
+  const shareOf = evenShares(loads, topics)
+  for (const topic of topics) {
+    const { name, free, owned } = topic
+    const lacking = (load: MemberLoad): number => shareOf(load, topic) - countIn(load, name)
+    for (const load of owned.keys()) while (lacking(load) < 0) free.push(take(load, name))
+    const takers = loads.filter(load => lacking(load) > 0)
+    for (const partition of free) {
+      const taker = leastLoaded(takers)
+      give(taker, name, partition)
+      if (lacking(taker) === 0) takers.splice(takers.indexOf(taker), 1)
+    }
+  }
+}
+
+function balanceTotals(
+  loads: readonly MemberLoad[],
+  subscribers: ReadonlyMap<string, readonly MemberLoad[]>,
+  unassigned: TopicPartition[],
+): void {
   // Assign the partitions with the fewest eligible members first; the rest then even out the load.
   const choices = ({ topic }: TopicPartition) => subscribers.get(topic)?.length ?? 0
   unassigned.sort((a, b) => choices(a) - choices(b))
@@ -58,12 +102,10 @@ export function balance(input: AssignorInput): GroupAssignment {
     give(leastLoaded(subscribers.get(topic) ?? []), topic, partition)
   }
   while (moveOne(loads, subscribers)) {}
-  const shares = loads.map(({ member, held }) => ({ member, partitions: entries(held) }))
-  const isSameRack = rackMatcher(input)
-  if (isSameRack !== undefined) swapForRacks(shares, isSameRack)
-  return new Map(
-    shares.map(({ member, partitions }) => [member.memberId, partitionsOf(partitions)]),
-  )
+}
+
+function countIn({ held }: MemberLoad, topic: string): number {
+  return held.get(topic)?.length ?? 0
 }
 
 /**
@@ -115,11 +157,15 @@ function moveOne(
 ): boolean {
   const byLoad = [...loads].sort((a, b) => b.count - a.count || b.index - a.index)
   for (const from of byLoad) {
-    let best: { readonly topic: string; readonly to: MemberLoad } | undefined
+    let best: { readonly topic: string; readonly to: MemberLoad; readonly gap: number } | undefined
     for (const topic of from.held.keys()) {
       const to = leastLoaded(subscribers.get(topic) ?? [])
       if (from.count - to.count < 2) continue
-      if (best === undefined || to.count < best.to.count) best = { topic, to }
+      // Among equal recipients, take from the topic in which the two members differ most.
+      const gap = countIn(from, topic) - countIn(to, topic)
+      if (best === undefined || (best.to.count - to.count || gap - best.gap) > 0) {
+        best = { topic, to, gap }
+      }
     }
     if (best === undefined) continue
     give(best.to, best.topic, take(from, best.topic))

@@ -66,3 +66,8 @@ export function partitionsText(partitions: Partitions): string {
 export function compareText(a: string, b: string): number {
   return a < b ? -1 : a > b ? 1 : 0
 }
+
+/** Copies the list for the application, without the other fields of its items. */
+export function toTopicPartitions(list: readonly TopicPartition[]): TopicPartition[] {
+  return list.map(({ topic, partition }) => ({ topic, partition }))
+}

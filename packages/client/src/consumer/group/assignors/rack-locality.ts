@@ -30,10 +30,19 @@ export interface MemberShare {
   readonly partitions: TopicPartition[]
 }
 
+/** How many more partitions of a topic `a` has than `b`. */
+function surplusOf(a: MemberShare, b: MemberShare): (topic: string) => number {
+  const counts = new Map<string, number>()
+  const surplus = (topic: string): number => counts.get(topic) ?? 0
+  for (const { topic } of a.partitions) counts.set(topic, surplus(topic) + 1)
+  for (const { topic } of b.partitions) counts.set(topic, surplus(topic) - 1)
+  return surplus
+}
+
 /**
  * Swaps partitions between members to improve rack locality. Each member keeps its number of
  * partitions. Each swap increases the total number of rack-local partitions, and neither of the two
- * members ends up with fewer of them.
+ * members ends up with fewer of them. No topic becomes less evenly spread.
  */
 export function swapForRacks(shares: readonly MemberShare[], isSameRack: IsSameRack): void {
   const isFor = ({ member }: MemberShare, { topic, partition }: TopicPartition): boolean =>
@@ -45,7 +54,10 @@ export function swapForRacks(shares: readonly MemberShare[], isSameRack: IsSameR
       if (isFor(share, far)) continue
       for (const other of shares) {
         if (other === share || !mayTake(other, far) || !isFor(other, far)) continue
+        const surplus = surplusOf(share, other)
         const there = other.partitions.findIndex(each => {
+          const staysEven = surplus(far.topic) > 0 && surplus(each.topic) < 0
+          if (each.topic !== far.topic && !staysEven) return false
           return mayTake(share, each) && (isFor(share, each) || !isFor(other, each))
         })
         const back = other.partitions[there]

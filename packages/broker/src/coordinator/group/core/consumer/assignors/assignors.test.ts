@@ -160,3 +160,16 @@ test('range co-locates equal partition numbers, even after another assignor was 
     for (const set of result.values()) expect(set.get('a')).toEqual(set.get('b'))
   }
 })
+
+test('uniform keeps each topic even while members come and go', () => {
+  const random = seededRandom(3)
+  const topics = [topic('a', 12), topic('b', 12), topic('c', 5), topic('d', 7)]
+  let result: Result | undefined
+  for (let round = 0; round < 200; round++) {
+    result = assignors.uniform(members(7, topics, result).filter(() => random.chance(0.8)))
+    for (const { id } of topics) {
+      const counts = [...result.values()].map(set => set.get(id)?.size ?? 0)
+      expect(Math.max(...counts) - Math.min(...counts)).toBeLessThan(2)
+    }
+  }
+})

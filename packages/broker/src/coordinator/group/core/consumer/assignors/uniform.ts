@@ -4,9 +4,10 @@
 // - A partition moves if its owner has at least two partitions more than another subscriber of its
 //   topic. The most loaded members give up partitions first.
 //
-// If all members have the same subscription, this moves as few partitions as possible.
+// If all members have the same subscription, `evenShares` decides instead, which also balances each
+// topic.
 
-import { Heap, present } from '@klamm/base'
+import { evenShares, Heap, present } from '@klamm/base'
 import type { Topic } from '../../context.ts'
 import { add, has, type PartitionSet } from '../partitions.ts'
 import {
@@ -19,6 +20,9 @@ import {
 
 /** The maximum number of topics to compare when choosing a partition to take from a member. */
 const maxCandidates = 16
+
+/** The most members times topics for which `evenShares` may block the event loop. */
+const maxEvenShares = 2_000
 
 /**
  * Limits how long balancing can block the event loop. When members have different subscriptions,
@@ -44,6 +48,10 @@ export function assignUniformly(
   const pools = cohorts.map(cohort => new CohortMembers(cohort))
   const holders = pools.flatMap(pool => pool.holders)
   const taken = keepPrevious(holders, topics)
+  if (pools.length === 1 && topics.length > 1 && holders.length * topics.length <= maxEvenShares) {
+    balanceEachTopic(holders, topics, taken)
+    return resultOf(holders)
+  }
   // Assign topics with few subscribers first, before other topics fill up those subscribers.
   const sorted = topics
     .map(topic => ({ topic, count: subscriberCount(topic) }))
@@ -52,6 +60,31 @@ export function assignUniformly(
   const budget = { left: comparisons }
   // Every move lowers the sum of the squared loads, so the loop terminates.
   while (balance(holders, pools, budget) > 0);
+  return resultOf(holders)
+}
+
+function balanceEachTopic(
+  holders: readonly MemberLoad[],
+  topics: readonly Topic[],
+  taken: PartitionSet,
+): void {
+  const countIn = (holder: MemberLoad, id: string): number => holder.partitions.get(id)?.length ?? 0
+  const shared = topics.map(({ id, partitionCount }) => {
+    return { id, partitionCount, owned: new Map(holders.map(each => [each, countIn(each, id)])) }
+  })
+  const shareOf = evenShares(holders, shared)
+  for (const topic of shared) {
+    const { id, partitionCount: length } = topic
+    const free = Array.from({ length }, (_, n) => n).filter(n => !has(taken, id, n))
+    const lacking = (holder: MemberLoad): number => shareOf(holder, topic) - countIn(holder, id)
+    for (const holder of holders) while (lacking(holder) < 0) free.push(holder.take(id))
+    for (const holder of holders) {
+      for (const partition of free.splice(0, lacking(holder))) holder.give(id, partition)
+    }
+  }
+}
+
+function resultOf(holders: readonly MemberLoad[]): Map<string, PartitionSet> {
   return new Map(
     holders.map(({ subscriber, partitions }) => [
       subscriber.memberId,
