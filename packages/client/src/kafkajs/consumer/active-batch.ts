@@ -123,6 +123,7 @@ export class ActiveBatch {
         return { topic, partition, offset: Number(offset) }
       })
     })
+    progress.committing(ours)
     await translated(() => consumer.commit(ours))
   }
 

@@ -44,8 +44,10 @@ export function forwardEvents(consumer: OurConsumer, context: EventContext): voi
     events.emit('consumer.heartbeat', { groupId, memberId, groupGenerationId })
   })
   consumer.on('rebalance', ({ revoked, lost }) => progress.revoked([...revoked, ...lost]))
-  consumer.on('commit', ({ offsets, error }) => {
-    if (error !== undefined) return
+  consumer.on('commit', ({ offsets: all, error }) => {
+    // Unlike KafkaJS, the consumer also commits the offsets at which it starts.
+    const offsets = all.filter(each => progress.hasMoved(each))
+    if (error !== undefined || offsets.length === 0) return
     progress.committed(offsets, nowMs())
     const topics = byTopic(offsets).map(([topic, of]) => ({
       topic,

@@ -196,10 +196,11 @@ export class Consumer {
   }
 
   async commitOffsets(offsets: TopicPartitionOffsetAndMetadata[]): Promise<void> {
-    const { consumer } = this.#requireSession('commitOffsets')
+    const { consumer, progress } = this.#requireSession('commitOffsets')
     const ours = offsets.map(({ topic, partition, offset, metadata }) => {
       return { topic, partition, offset: Number(offset), metadata: metadata ?? undefined }
     })
+    progress.committing(ours)
     await translated(() => consumer.commit(ours))
   }
 

@@ -50,3 +50,26 @@ test.each(handlers)('a CPU-bound %s yields so that heartbeats can be sent', asyn
   expect(turnsBefore.at(-1)).toBeGreaterThan(values.length / 2)
   await cluster.settle(consumer.disconnect())
 })
+
+test.each([true, false])(
+  'COMMIT_OFFSETS omits start offsets: fromBeginning %s',
+  async fromBeginning => {
+    await using bench = new ConsumerBench()
+    const { cluster } = bench
+    const kafka = new Kafka({
+      brokers: cluster.bootstrap,
+      env: cluster.env,
+      logLevel: logLevel.NOTHING,
+    })
+    const consumer = kafka.consumer({ groupId: 'g' })
+    const reported: unknown[] = []
+    consumer.on(consumer.events.COMMIT_OFFSETS, ({ payload }) => reported.push(...payload.topics))
+    await cluster.settle(consumer.subscribe({ topic: 't', fromBeginning }))
+    await cluster.settle(consumer.run({ eachMessage: async () => {} }))
+    await cluster.settle(cluster.env.clock.sleep(10_000))
+    bench.produce(0, ['a'])
+    await cluster.until(() => reported.length > 0)
+    await cluster.settle(consumer.disconnect())
+    expect(reported).toEqual([{ topic: 't', partitions: [{ partition: 0, offset: '1' }] }])
+  },
+)

@@ -12,6 +12,8 @@ interface Resolved extends TopicPartition {
 export class Progress {
   readonly #resolved = new Map<string, Resolved>()
   readonly #seeks = new Map<string, number>()
+  /** The partitions whose offset the application has resolved, sought or committed. */
+  readonly #moved = new Set<string>()
   #messages = 0
   #committedAtMs: number
   /** Incremented by each call of `pause` and `resume`. */
@@ -25,7 +27,18 @@ export class Progress {
   /** Records that `count` more messages were processed, up to but excluding `offset`. */
   resolved(topic: string, partition: number, offset: number, count: number): void {
     this.#messages += count
-    this.#resolved.set(`${topic}-${partition}`, { topic, partition, offset })
+    const key = `${topic}-${partition}`
+    this.#moved.add(key)
+    this.#resolved.set(key, { topic, partition, offset })
+  }
+
+  /** Called when the application commits offsets of its own. */
+  committing(offsets: readonly TopicPartition[]): void {
+    for (const { topic, partition } of offsets) this.#moved.add(`${topic}-${partition}`)
+  }
+
+  hasMoved({ topic, partition }: TopicPartition): boolean {
+    return this.#moved.has(`${topic}-${partition}`)
   }
 
   /**
@@ -72,6 +85,7 @@ export class Progress {
   onSeek(topic: string, partition: number): void {
     const key = `${topic}-${partition}`
     this.#resolved.delete(key)
+    this.#moved.add(key)
     this.#seeks.set(key, this.seeks(topic, partition) + 1)
   }
 
