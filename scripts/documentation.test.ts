@@ -88,6 +88,7 @@ const optionTables: readonly OptionTable[] = [
     names: [
       ...membersOf('packages/client/src/consumer/consumer-options.ts', 'ConsumerOptions'),
       ...handlerOptions,
+      ...membersOf('packages/client/src/consumer/rebalance-hooks.ts', 'RebalanceHooks'),
     ],
     given: { groupId: 'g' },
     resolve: resolveConsumerOptions,

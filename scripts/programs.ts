@@ -101,6 +101,10 @@ export const programs: Readonly<Record<string, Readonly<Record<string, Program>>
     intrude: ['test/authorization/main.ts', 'random requests against a reference authorizer'],
     memory: ['test/memory/main.ts', 'whether flooded brokers stay within their memory budget'],
     'interop:kafka': ['test/integration/interop/main.ts', 'real clients against any Kafka cluster'],
+    'interop:rebalances': [
+      'test/integration/interop/rebalances/main.ts',
+      'rebalance hooks beside a Java member',
+    ],
     'interop:diff': [
       'test/integration/interop/differential/main.ts',
       'the same scenarios on Apache Kafka and on Klamm',

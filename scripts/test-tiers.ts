@@ -44,7 +44,7 @@ export const slow: readonly string[] = [
   ...[
     ...['explain', 'new-partitions', 'recreated-topics', 'regressions', 'wrong-clock'],
     ...['jobs/upgrade', 'jobs/upgrade-load', 'tier/damage', 'tier/faults'],
-    ...['aim/bugs', 'aim/reports', 'subscriptions/simulation'],
+    ...['aim/bugs', 'aim/reports', 'rebalances/patterns', 'subscriptions/simulation'],
     ...['queue/store/connections', 'queue/adding/enqueue-full-disk', 'queue/store/faults'],
     ...['queue/store/names', 'queue/store/restarts', 'queue/steps/steps', 'queue/finding/stuck'],
   ].map(name => `test/simulation/${name}`),

@@ -23,7 +23,8 @@ const subjects: Readonly<Record<string, Readonly<Record<string, RegExp | undefin
     Kafka: /^(?:KafkaOptions|ClientEnv|SaslOptions)$/,
     Producer: /^ProducerOptions$/,
     Transaction: undefined,
-    Consumer: /^Consumer(?:Handler)?Options$/,
+    Consumer:
+      /^(?:Consumer(?:Handler|Batch)?Options|RebalanceHooks|Re(?:balance|vocation)Context)$/,
     Pipeline: /^Pipeline(?:Options|Handlers)$/,
     ShareConsumer: /^ShareConsumerOptions$/,
     Admin: /^AdminCallOptions$/,

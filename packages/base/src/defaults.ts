@@ -46,6 +46,18 @@ const table = {
     { attempts: 30, backoff: { type: 'exponential', delay: 1_000, maxDelay: 900_000 } },
   ),
 
+  // Producers and consumers.
+  /** A seek is discarded once the member has joined its group without that partition. */
+  seeksExpire: row(false, true, '0.8'),
+  /** Records without a key change partition in light traffic too. */
+  spreadsKeylessRecords: row(false, true, '0.8'),
+  /** In a classic group. Members learn of a rebalance from it, while moving partitions wait. */
+  heartbeatIntervalMs: row(3_000, 500, '0.8'),
+  /** Keeps that short interval from turning every brief delay into a warning. */
+  minHeartbeatStallMs: row(0, 9_000, '0.8'),
+  /** How often producers and consumers check for new partitions and topics. */
+  topicRefreshMs: row(300_000, 5_000, '0.8'),
+
   // Starting and stopping.
   /** Listening sockets, signal listeners and the time between signals decide what a broker does. */
   infersLifecycle: row(true, false),

@@ -5,7 +5,7 @@ import type { Logger } from '@klamm/base/env'
 
 const names = {
   'new Kafka': `clientId brokers ssl sasl authenticationRetryMs connectionTimeoutMs requestTimeoutMs
-    retry metadataMaxAgeMs logger env signal`,
+    retry metadataMaxAgeMs logger env signal defaults`,
   retry: 'initialMs maxMs',
   'kafka.producer': `key value acks idempotent compression lingerMs batchBytes maxBufferedBytes
     onFull deliveryTimeoutMs maxInFlight partitioner allowAutoTopicCreation allowQueueTopics
@@ -14,10 +14,11 @@ const names = {
     groupInstanceId assignors sessionTimeoutMs heartbeatIntervalMs rebalanceTimeoutMs autoCommit
     autoCommitIntervalMs maxBufferedBytes maxBytesPerPartition minBytes maxWaitMs isolationLevel
     rackId key value onRecordError deadLetterTopic restart allowAutoTopicCreation allowQueueTopics
-    attempts backoff handlerTimeoutMs slowHandlerMs`,
+    attempts backoff handlerTimeoutMs slowHandlerMs onPartitionsAssigned onPartitionsRevoked
+    onPartitionsLost`,
   restart: 'maxRestarts windowMs',
   'consumer.subscribe': 'topics',
-  'consumer.run': 'eachMessage eachBatch eachBatchAutoResolve concurrency signal',
+  'consumer.run': 'eachMessage eachBatch eachBatchAutoResolve concurrency signal size maxWait',
   'kafka.shareConsumer': `groupId topics key value onRecordError renewLocks maxWaitMs maxBytes
     rackId allowQueueTopics attempts backoff handlerTimeoutMs slowHandlerMs`,
   'shareConsumer.run': 'eachMessage concurrency autoAccept signal',

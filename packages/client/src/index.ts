@@ -128,6 +128,7 @@ export type { OffsetToCommit } from './consumer/commit/commit-request.ts'
 export type { ConsumerGroupMetadata } from './consumer/commit/group-member.ts'
 export type { Consumer, GroupMetadataOptions, SignalOptions } from './consumer/consumer.ts'
 export type { ConsumerOptions } from './consumer/consumer-options.ts'
+export type { ConsumerBatchOptions } from './consumer/delivery/batching.ts'
 export type { RecordErrorAction, RecordFailure } from './consumer/delivery/record-failure.ts'
 export type { BatchContext, HandlerContext, RunOptions } from './consumer/delivery/run-loop.ts'
 export type { PartitionStream } from './consumer/delivery/streams.ts'
@@ -145,6 +146,11 @@ export type { ConsumerHandlerOptions } from './consumer/handler-options.ts'
 export type { ConsumerHealth, ConsumerState, PartitionLag } from './consumer/health.ts'
 export type { Batch, Message } from './consumer/message.ts'
 export type { SeekTarget, TopicPartitions } from './consumer/partition-overrides.ts'
+export type {
+  RebalanceContext,
+  RebalanceHooks,
+  RevocationContext,
+} from './consumer/rebalance-hooks.ts'
 export type { ClientEnv } from './env.ts'
 export {
   type ClientErrorCode,

@@ -70,6 +70,7 @@ export class Kafka {
   consumer<K = Buffer, V = Buffer>(options: ConsumerOptions<K, V>): Consumer<K, V> {
     const core = this.#openCore()
     const consumer = new Consumer(core, options)
+    this.#setTopicRefresh(core)
     warnOfIgnored(core.env.log, 'kafka.consumer', options)
     warnOfIgnored(core.env.log, 'restart', options.restart)
     const close = (timeoutMs: number) => consumer[closeWithoutCaller](timeoutMs)
@@ -206,6 +207,7 @@ export class Kafka {
 
   #producerOn<K, V>(core: ClientCore, options: ProducerOptions<K, V>): Producer<K, V> {
     const producer = new Producer(core, options)
+    this.#setTopicRefresh(core)
     warnOfIgnored(core.env.log, 'kafka.producer', options)
     // A transactional producer also writes the jobs of `add(…, { transaction })`.
     if (options.transactionalId === undefined && options.allowQueueTopics !== true) {
@@ -213,6 +215,10 @@ export class Kafka {
     }
     this.#owner?.adopt(ownedClient(core, { close: timeoutMs => producer.close({ timeoutMs }) }))
     return producer
+  }
+
+  #setTopicRefresh({ metadata, options }: ClientCore): void {
+    metadata.refreshEvery(this.#options.metadataMaxAgeMs ?? options.defaults.topicRefreshMs)
   }
 
   #openCore(): ClientCore {

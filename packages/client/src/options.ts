@@ -1,13 +1,19 @@
 // Options of the `Kafka` constructor, with their defaults and validation.
 
 import type { BackoffOptions } from '@klamm/base'
+import {
+  type DefaultSettings,
+  type Defaults,
+  defaultSettings,
+  defaultsReleases,
+} from '@klamm/base/defaults'
 import { type Address, hostProblem, type Logger } from '@klamm/base/env'
 import type { ApplicationLogger, LogLevel, TlsConnectOptions } from '@klamm/base/node'
 import type { ClientEnv } from './env.ts'
 import { invalid } from './errors.ts'
 import { defaultRetry } from './network/retry.ts'
 import { checkSasl, type SaslOptions } from './network/sasl-options.ts'
-import { checkNumber, positiveMs } from './option-checks.ts'
+import { checkNumber, checkOneOf, positiveMs } from './option-checks.ts'
 
 /** Options of the `Kafka` constructor, which all of its clients share. */
 export interface KafkaOptions {
@@ -47,6 +53,8 @@ export interface KafkaOptions {
   readonly env?: Partial<ClientEnv>
   /** Aborting this signal closes every producer, consumer and admin client of this `Kafka`. */
   readonly signal?: AbortSignal
+  /** Opts in to the better defaults of producers and consumers up to this release. */
+  readonly defaults?: Defaults | undefined
 }
 
 /** `KafkaOptions` after validation, with defaults applied. */
@@ -59,6 +67,7 @@ export interface ResolvedOptions {
   readonly requestTimeoutMs: number
   readonly retry: BackoffOptions
   readonly metadataMaxAgeMs: number
+  readonly defaults: DefaultSettings
   readonly signal: AbortSignal | undefined
 }
 
@@ -87,6 +96,7 @@ export function resolveOptions(options: KafkaOptions): ResolvedOptions {
     throw invalid(`clientId must be a string, got ${typeof clientId}`)
   if (options.sasl !== undefined) checkSasl(options.sasl)
   checkNumber('authenticationRetryMs', authenticationRetryMs, Infinity, ' of ms')
+  checkOneOf('defaults', options.defaults, defaultsReleases)
   const initialMs = positiveMs('retry.initialMs', retry.initialMs, defaultRetry.initialMs)
   const maxMs = positiveMs('retry.maxMs', retry.maxMs, Math.max(initialMs, defaultRetry.maxMs))
   if (maxMs < initialMs)
@@ -101,6 +111,7 @@ export function resolveOptions(options: KafkaOptions): ResolvedOptions {
     requestTimeoutMs: Math.min(requestTimeoutMs, maxRequestTimeoutMs),
     retry: { initialMs, maxMs },
     metadataMaxAgeMs: positiveMs('metadataMaxAgeMs', options.metadataMaxAgeMs, 300_000),
+    defaults: defaultSettings(options.defaults),
     signal: options.signal,
   }
 }

@@ -38,6 +38,7 @@ import type { Mutation } from './mutation.ts'
 import { producerMutations } from './producers.ts'
 import { programMutations } from './programs.ts'
 import { queueMutations } from './queues.ts'
+import { rebalanceMutations } from './rebalances.ts'
 import { recoveryMutations } from './recovery.ts'
 import { registryMutations } from './registry.ts'
 import { replicationMutations } from './replication.ts'
@@ -100,6 +101,7 @@ export const mutations: readonly Mutation[] = [
   ...registryMutations,
   ...clientMutations,
   ...handlerFailureMutations,
+  ...rebalanceMutations,
   ...accessMutations,
   ...iamMutations,
   ...injectionMutations,

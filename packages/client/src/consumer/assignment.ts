@@ -67,7 +67,7 @@ export class Assignment<K, V> {
     })
   }
 
-  add({ topic, partition }: TopicPartition): OwnedPartition<K, V> {
+  add({ topic, partition }: TopicPartition, isHeld: boolean): OwnedPartition<K, V> {
     const { core, driver, deserializers, owner, delivery, overrides } = this.#options
     const { fetcher } = driver
     const known = core.metadata.cached(topic)
@@ -75,6 +75,7 @@ export class Assignment<K, V> {
     else core.metadata.invalidate(topic)
     const earlier = this.#lastPositions.take(`${topic}-${partition}`)
     const fetch = fetcher.add(topic, partition, earlier)
+    fetch.isHeld = isHeld
     if (overrides.pauses.has(fetch)) fetcher.pause(fetch)
     const owned = new OwnedPartition<K, V>(fetch, deserializers, owner)
     owned.earlierPosition = earlier?.position ?? -1
@@ -88,6 +89,16 @@ export class Assignment<K, V> {
     return owned
   }
 
+  /** Starts reading partitions that were added with `isHeld`. */
+  start(partitions: readonly OwnedPartition<K, V>[]): void {
+    for (const partition of partitions) {
+      partition.fetch.isHeld = false
+      this.onOwned?.(partition)
+      this.#options.delivery.ready(partition)
+    }
+    this.#options.driver.poll()
+  }
+
   /** Returns the assigned partitions among `partitions`. */
   pick(partitions: Partitions): OwnedPartition<K, V>[] {
     return listOf(partitions).flatMap(({ topic, partition }) => this.get(topic, partition) ?? [])
@@ -95,6 +106,7 @@ export class Assignment<K, V> {
 
   /** Removes partitions whose delivery has been stopped. */
   remove(partitions: readonly OwnedPartition<K, V>[]): void {
+    this.#options.delivery.cancelBatches(partitions)
     for (const partition of partitions) {
       partition.state = 'removed'
       this.owned.delete(partition.key)

@@ -1,6 +1,7 @@
 // The consumer's options, with their defaults and validation.
 
 import type { Buffer } from 'node:buffer'
+import { defaultSettings } from '@klamm/base/defaults'
 import { invalid } from '../errors.ts'
 import { isReadCommitted } from '../isolation-level.ts'
 import { checkNonEmpty, checkOneOf, mustBe, positiveInt32 } from '../option-checks.ts'
@@ -15,6 +16,7 @@ import type { TopicPartition } from './group/assignors/partitions.ts'
 import { type AssignorName, assignorNamed } from './group/assignors/registry.ts'
 import type { PatientAssignor } from './group/classic/leader.ts'
 import { type ConsumerHandlerOptions, type Handling, resolveHandling } from './handler-options.ts'
+import { type RebalanceHooks, resolveHooks } from './rebalance-hooks.ts'
 
 type Decide = (failure: RecordFailure) => RecordErrorAction | Promise<RecordErrorAction>
 
@@ -23,7 +25,9 @@ type GroupProtocol = 'classic' | 'consumer'
 type FromBeginning = boolean | 'none'
 
 /** Options of `Kafka.consumer`. */
-export interface ConsumerOptions<K = Buffer, V = Buffer> extends ConsumerHandlerOptions {
+export interface ConsumerOptions<K = Buffer, V = Buffer>
+  extends ConsumerHandlerOptions,
+    RebalanceHooks {
   /** The consumer group to join. Required unless `partitions` is set. */
   readonly groupId?: string | undefined
   /** The topics to subscribe to, as names or patterns. Patterns also match topics created later. */
@@ -67,7 +71,7 @@ export interface ConsumerOptions<K = Buffer, V = Buffer> extends ConsumerHandler
   readonly sessionTimeoutMs?: number | undefined
   /**
    * Time between heartbeats. They continue while handlers run, unless a handler blocks the event
-   * loop. Default: 3 s.
+   * loop. Default: 3 s, or 500 ms with `defaults: '0.8'`.
    */
   readonly heartbeatIntervalMs?: number | undefined
   /**
@@ -148,6 +152,7 @@ export interface ResolvedConsumerOptions<K, V> {
   readonly onRecordError: RecordErrorAction | Decide
   readonly deadLetterTopic: string | undefined
   readonly handling: Handling
+  readonly hooks: RebalanceHooks | undefined
   readonly allowQueueTopics: boolean
   readonly maxRestarts: number
   readonly restartWindowMs: number
@@ -160,6 +165,7 @@ export interface ResolvedConsumerOptions<K, V> {
  */
 export function resolveConsumerOptions<K, V>(
   options: ConsumerOptions<K, V>,
+  defaults = defaultSettings(undefined),
 ): ResolvedConsumerOptions<K, V> {
   const { groupId, partitions, topics = [], fromBeginning = false } = options
   if (groupId === undefined && partitions === undefined) {
@@ -171,7 +177,7 @@ export function resolveConsumerOptions<K, V>(
   }
   const groupProtocol = checkGroupProtocol(options)
   const sessionTimeoutMs = positive(options, 'sessionTimeoutMs', 45_000)
-  const heartbeatIntervalMs = positive(options, 'heartbeatIntervalMs', 3_000)
+  const heartbeatIntervalMs = positive(options, 'heartbeatIntervalMs', defaults.heartbeatIntervalMs)
   if (heartbeatIntervalMs >= sessionTimeoutMs) {
     const rule = `must be less than sessionTimeoutMs (${sessionTimeoutMs}), typically a third of it`
     throw invalid(`heartbeatIntervalMs ${rule}, got ${heartbeatIntervalMs}`)
@@ -201,6 +207,7 @@ export function resolveConsumerOptions<K, V>(
     key: options.key,
     value: options.value,
     ...resolveFailures(options),
+    hooks: resolveHooks(options),
     allowQueueTopics: options.allowQueueTopics === true,
     maxRestarts: options.restart?.maxRestarts ?? 5,
     restartWindowMs: options.restart?.windowMs ?? 60_000,

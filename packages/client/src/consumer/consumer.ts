@@ -16,6 +16,7 @@ import {
   type ResolvedConsumerOptions,
   resolveConsumerOptions,
 } from './consumer-options.ts'
+import { type BatchLimits, batchLimitsOf, type ConsumerBatchOptions } from './delivery/batching.ts'
 import { PartitionStreams } from './delivery/partition-streams.ts'
 import { RecordErrors } from './delivery/record-errors.ts'
 import { RunLoop, type RunOptions } from './delivery/run-loop.ts'
@@ -60,6 +61,9 @@ export interface GroupMetadataOptions extends SignalOptions {
  */
 export const closeWithoutCaller = Symbol('closeWithoutCaller')
 
+/** The key of the package-internal method that returns whether a partition waits for its turn. */
+export const hasQueuedPartition = Symbol('hasQueuedPartition')
+
 /**
  * Consumes messages with `run`, or by iterating over `messages`, `batches` or `partitions`. Only
  * one of these can be active at a time. The first call connects and joins the group. By default,
@@ -89,7 +93,7 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
   /** Takes ownership of `core`. Throws ERR_INVALID_ARGUMENT for invalid options. */
   constructor(core: ClientCore, options: ConsumerOptions<K, V>) {
     this.#core = core
-    this.#options = resolveConsumerOptions(options)
+    this.#options = resolveConsumerOptions(options, core.options.defaults)
     this.#topics = this.#options.topics
     this.#events = new EventHub(core.env.log)
     this.#recordErrors = new RecordErrors(core, this.#options, this.#events)
@@ -128,12 +132,15 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
    */
   async run(options: RunOptions<K, V>): Promise<void> {
     warnOfIgnored(this.#core.env.log, 'consumer.run', options)
+    const limits = this.#batchLimitsOf(options)
     if (this.#engine?.handlers.hasCalledStop === true && !this.#isClosed) {
       await this.#stopFor(closeTimeoutMs, { abandonsCaller: true })
     }
-    const engine = this.#begin()
+    const engine = this.#begin(limits)
     const abort = new AbortController()
-    const onAbort = (): void => abort.abort()
+    const onEnd = (): void => abort.abort()
+    // The loop has to outlast the caller's signal to deliver partial batches.
+    const onAbort = limits?.maxWaitMs ? (): void => void this.#stopWithin(closeTimeoutMs) : onEnd
     const { signal } = options
     try {
       const { delivery } = engine
@@ -141,13 +148,14 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
         core: engine.core,
         options: this.#options,
         delivery,
+        batchSize: limits?.size,
         attempts: engine.attempts,
         handlers: engine.handlers,
         events: this.#events,
         recordErrors: this.#recordErrors,
       }
       const loop = new RunLoop(deps, options, abort.signal)
-      engine.stopping.signal.addEventListener('abort', onAbort)
+      engine.deliveryEnd.signal.addEventListener('abort', onEnd)
       signal?.addEventListener('abort', onAbort)
       if (signal?.aborted === true) onAbort()
       // Race against `engine.stopped`, so that `run` ends after `close` even if a handler hangs.
@@ -155,11 +163,13 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
     } catch (error) {
       const fatal = KafkaError.is(error) ? error : handlerError(error)
       engine.failed(fatal)
+      if (this.#options.hooks !== undefined) await this.#stopped
       throw fatal
     } finally {
-      engine.stopping.signal.removeEventListener('abort', onAbort)
+      engine.deliveryEnd.signal.removeEventListener('abort', onEnd)
       signal?.removeEventListener('abort', onAbort)
       abort.abort()
+      engine.setBatchLimits(undefined)
       this.#isConsuming = false
     }
     if (signal?.aborted === true) await this.stop()
@@ -177,9 +187,14 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
   }
 
   /** Like `messages`, but yields batches, each with fetched messages of one partition. */
-  batches(options: SignalOptions = {}): AsyncIterableIterator<Batch<K, V>, undefined> {
+  batches(
+    options: SignalOptions & ConsumerBatchOptions = {},
+  ): AsyncIterableIterator<Batch<K, V>, undefined> {
     const { maxBytesPerPartition } = this.#options
-    return this.#stream(engine => batchSource(engine.delivery, maxBytesPerPartition), options)
+    const limits = batchLimitsOf(options)
+    const sourceOf = ({ delivery }: Engine<K, V>) =>
+      batchSource(delivery, maxBytesPerPartition, limits?.size)
+    return this.#stream(sourceOf, options, limits)
   }
 
   /**
@@ -199,9 +214,7 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
    */
   async commit(offsets?: readonly OffsetToCommit[], { signal }: SignalOptions = {}): Promise<void> {
     for (const { offset } of offsets ?? []) checkTarget({ offset })
-    const { committer } = this.#requireEngine('commit')
-    if (committer === undefined) throw noGroupError()
-    await unlessAborted(committer.commit(offsets), signal)
+    await unlessAborted(this.#requireEngine('commit').commit(offsets), signal)
   }
 
   /**
@@ -229,15 +242,21 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
 
   /** @internal */
   [committerFor](partitions: readonly TopicPartition[]): Committer {
-    return consumerCommitter(this, this.#engine ?? this.#requireEngine('sendOffsets'), partitions)
+    return consumerCommitter(this.#engine ?? this.#requireEngine('sendOffsets'), partitions)
+  }
+
+  /** @private */
+  [hasQueuedPartition](): boolean {
+    return this.#engine?.delivery.hasQueued ?? false
   }
 
   /**
    * Moves a partition's position and discards its prefetched records. If the partition is not
-   * assigned yet, the seek takes effect when it is.
+   * assigned yet, the seek takes effect when it is. With rebalance hooks or `defaults: '0.8'`, it
+   * is discarded once the member has joined its group without that partition.
    */
   seek(target: TopicPartition & SeekTarget): void {
-    this.#checkOpen()
+    this.#checkOpenOrFlushing()
     checkTarget(target)
     if (this.#engine !== undefined) this.#engine.seek(target)
     else this.#overrides.seeks.set(`${target.topic}-${target.partition}`, target)
@@ -317,16 +336,21 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
    * unless the handler throws.
    */
   async stop({ timeoutMs = closeTimeoutMs }: { readonly timeoutMs?: number } = {}): Promise<void> {
+    const engine = this.#engine
     await this.#stopFor(timeoutMs, {})
+    if (engine?.stopFailure !== undefined) throw engine.stopFailure
   }
 
   /**
    * Stops the consumer like `stop`, then closes its connections. Safe to call more than once. Waits
-   * at most `timeoutMs` (default: 10 s) for handlers and brokers.
+   * at most `timeoutMs` (default: 10 s) for handlers and brokers. Both reject with ERR_HANDLER if a
+   * rebalance hook fails meanwhile.
    */
   async close({ timeoutMs = closeTimeoutMs }: { readonly timeoutMs?: number } = {}): Promise<void> {
     this.#isClosed = true
+    const engine = this.#engine
     await this.#stopFor(timeoutMs, { afterwards: this.#dispose })
+    if (engine?.stopFailure !== undefined) throw engine.stopFailure
   }
 
   /**
@@ -352,7 +376,7 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
 
   readonly #onCoreClosed = (): void => {
     this.#isClosed = true
-    void this.stop({ timeoutMs: 0 })
+    void this.#stopFor(0, {})
   }
 
   /**
@@ -398,10 +422,11 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
    * If a message handler has called `stop`, waits until the consumer has fully stopped. A `stop`
    * call from a handler resolves early, because the consumer cannot finish stopping until the
    * handler returns. So `run` and the iterators call this method to wait for the rest of the
-   * shutdown.
+   * shutdown. They also wait for rebalance hooks, whose resources the caller may close next.
    */
   async #finishStopOfHandler(engine: Engine<K, V>): Promise<void> {
     if (this.#engine === engine && engine.handlers.hasCalledStop) await this.stop()
+    else if (this.#engine === engine && this.#options.hooks !== undefined) await this.#stopped
   }
 
   async #stop(engine: Engine<K, V>): Promise<void> {
@@ -418,7 +443,7 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
   }
 
   #setPaused(topicPartitions: readonly TopicPartitions[], isPaused: boolean): void {
-    this.#checkOpen()
+    this.#checkOpenOrFlushing()
     this.#overrides.pauses.set(topicPartitions, isPaused)
     this.#engine?.assignment.applyPauses()
   }
@@ -442,7 +467,7 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
     // A failed consumer must release its partitions to the other members.
     engine.onFailed = () => {
       this.#failure = engine.failure
-      void this.stop()
+      void this.#stopFor(closeTimeoutMs, {})
     }
     engine.start()
     const { deadLetters } = this.#recordErrors
@@ -450,21 +475,23 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
     return engine
   }
 
-  #begin(): Engine<K, V> {
+  #begin(limits: BatchLimits | undefined): Engine<K, V> {
     const engine = this.#start()
     if (this.#isConsuming) throw invalid('run() or an iterator is already active on this consumer')
     if (engine.stopping.signal.aborted)
       throw invalid('cannot consume while the consumer is stopping')
     this.#isConsuming = true
+    engine.setBatchLimits(limits)
     return engine
   }
 
   #stream<T>(
     sourceOf: (engine: Engine<K, V>) => StreamSource<T>,
     { signal }: SignalOptions,
+    limits?: BatchLimits,
   ): RecordStream<T> {
     checkIterable(this.#options.handling)
-    const engine = this.#begin()
+    const engine = this.#begin(limits)
     const source = sourceOf(engine)
     this.#core.env.probe?.watch(source, this.#options.groupId)
     return new RecordStream<T>(source, {
@@ -472,11 +499,12 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
       recordErrors: this.#recordErrors,
       handlers: engine.handlers,
       beforeReturn: () => this.#finishStopOfHandler(engine),
-      stopSignal: engine.stopping.signal,
+      stopSignal: engine.deliveryEnd.signal,
       failure: () => engine.failure,
       signal,
       onFatal: error => engine.failed(KafkaError.is(error) ? error : handlerError(error)),
       onEnd: () => {
+        engine.setBatchLimits(undefined)
         this.#isConsuming = false
       },
     })
@@ -488,9 +516,23 @@ export class Consumer<K = Buffer, V = Buffer> implements AsyncDisposable {
   }
 
   #requireEngine(what: string): Engine<K, V> {
-    this.#checkOpen()
+    this.#checkOpenOrFlushing()
     if (this.#engine !== undefined) return this.#engine
     throw invalid(`${what} requires a running consumer`)
+  }
+
+  #batchLimitsOf(run: RunOptions<K, V>): BatchLimits | undefined {
+    // An instance of a class with a method `eachBatch` may have a field `size` of its own.
+    if (Object.getPrototypeOf(Object.getPrototypeOf(run) ?? run) !== null) return undefined
+    if (run.eachBatch !== undefined) return batchLimitsOf(run)
+    if ((run.size ?? run.maxWait) !== undefined) {
+      this.#core.env.log.warn('size and maxWait are ignored with eachMessage; use eachBatch')
+    }
+    return undefined
+  }
+
+  #checkOpenOrFlushing(): void {
+    if (this.#engine?.flushesOnStop !== true) this.#checkOpen()
   }
 
   #checkOpen(): void {

@@ -11,8 +11,10 @@ import { unlessAborted } from '../network/with-timeout.ts'
 import { watchPlainTopics } from '../queue-topic-warning.ts'
 import { type Preparing, untilPrepared } from '../serde/prepare.ts'
 import { Assignment } from './assignment.ts'
+import type { OffsetToCommit } from './commit/commit-request.ts'
 import { OffsetCommitter } from './commit/offset-committer.ts'
 import type { ResolvedConsumerOptions } from './consumer-options.ts'
+import { Batching, type BatchLimits } from './delivery/batching.ts'
 import { Delivery } from './delivery/delivery.ts'
 import { MessageAttempts } from './delivery/message-attempts.ts'
 import { RunningHandlers } from './delivery/running-handlers.ts'
@@ -31,7 +33,13 @@ import { manualAssignmentChange } from './manual-assignment.ts'
 import type { OwnedPartition, PartitionCallbacks } from './owned-partition.ts'
 import type { PartitionOverrides, SeekTarget } from './partition-overrides.ts'
 import { RebalanceListener } from './rebalance-listener.ts'
-import { type CloseDeadlines, finishHandlers, leaveAfterFailure } from './shutdown.ts'
+import {
+  type CloseDeadlines,
+  finishHandlers,
+  flushPartitions,
+  leaveAfterFailure,
+} from './shutdown.ts'
+import { UnassignedSeeks } from './unassigned-seeks.ts'
 import { Waiters } from './waiters.ts'
 
 export class Engine<K, V> implements PartitionCallbacks<K, V> {
@@ -47,6 +55,8 @@ export class Engine<K, V> implements PartitionCallbacks<K, V> {
   readonly group: GroupDriver | undefined
   /** Aborts when consumption ends, for whatever reason. */
   readonly stopping = new AbortController()
+  /** Ends `run` and the iterators. Aborts with `stopping`, or after the last partial batches. */
+  readonly deliveryEnd = new AbortController()
   readonly handlers = new RunningHandlers()
   readonly slowHandlers: SlowHandlers
   /** Undefined without the option `attempts`. */
@@ -55,9 +65,12 @@ export class Engine<K, V> implements PartitionCallbacks<K, V> {
   /** Called on a fatal error. */
   onFailed: (() => void) | undefined
   failure: KafkaError | undefined
+  /** The error of a rebalance hook that failed while the consumer was stopping. */
+  stopFailure: KafkaError | undefined
   lastProgressAtMs: number | undefined
   readonly #events: EventHub
   readonly #overrides: PartitionOverrides
+  readonly #unassignedSeeks: UnassignedSeeks<K, V>
   readonly #noteTopic: ((topic: string) => void) | undefined
   readonly #startOffsets: StartOffsets
   readonly #subscription: TopicSubscription
@@ -83,6 +96,7 @@ export class Engine<K, V> implements PartitionCallbacks<K, V> {
     this.options = options
     this.#events = events
     this.#overrides = overrides
+    this.#unassignedSeeks = new UnassignedSeeks(this, overrides.seeks)
     this.#stopped.promise.catch(() => {}) // `#setFailure` logs the error.
     const { groupId, partitions } = options
     this.slowHandlers = new SlowHandlers(options.handling.slowMs, () => this.handlers.calls())
@@ -104,9 +118,15 @@ export class Engine<K, V> implements PartitionCallbacks<K, V> {
     if (groupId !== undefined) {
       this.committer = new OffsetCommitter({ ...parts, groupId, assignment, group })
     }
-    const { committer } = this
-    const onFailed = (error: KafkaError): void => this.#membershipFailed(error)
-    this.listener = new RebalanceListener({ ...parts, assignment, committer, onFailed })
+    this.listener = new RebalanceListener({
+      ...parts,
+      assignment,
+      committer: this.committer,
+      stopping: this.stopping.signal,
+      commit: revoked => this.#commitRevoked(revoked),
+      onFailed: error => this.#membershipFailed(error),
+      onHookFailed: error => this.#hookFailed(error),
+    })
     const isList = partitions !== undefined && partitions !== 'all'
     const subscribed = isList ? [...new Set(partitions.map(p => p.topic))] : topics
     this.#subscription = new TopicSubscription(core, subscribed, change => {
@@ -120,6 +140,21 @@ export class Engine<K, V> implements PartitionCallbacks<K, V> {
     this.core.scope.spawn('start', signal => this.#start(signal))
     this.committer?.autoCommit.start()
     this.slowHandlers.start(this.core, this.options.groupId)
+    this.#unassignedSeeks.check()
+  }
+
+  /** Whether stopping calls the application: a hook, or the handler of a partial batch. */
+  get flushesOnStop(): boolean {
+    return this.options.hooks !== undefined || this.delivery.batching !== undefined
+  }
+
+  /** Sets the limits of the active handler or iterator; undefined when it ends. */
+  setBatchLimits(limits: BatchLimits | undefined): void {
+    const { core, driver, delivery } = this
+    driver.fetcher.setBatchSize(limits?.size ?? 0)
+    const onDue = (partition: OwnedPartition<K, V>): void => delivery.ready(partition)
+    const waits = limits !== undefined && limits.maxWaitMs > 0
+    delivery.setBatching(waits ? new Batching(limits, core.env.clock, driver, onDue) : undefined)
   }
 
   /** The currently assigned partitions, by `topic-partition`. */
@@ -191,8 +226,10 @@ export class Engine<K, V> implements PartitionCallbacks<K, V> {
       const known = this.assignment.lastSeen(target) ?? this.core.metadata.cached(topic)
       const topicId = isOffset ? known?.topicId : undefined
       this.#overrides.seeks.set(`${topic}-${partition}`, { ...target, topicId })
+      this.#unassignedSeeks.check()
       return
     }
+    this.#overrides.seeks.delete(owned.key)
     // Ignore the seek. The topic was deleted and recreated, and the handler is still processing a
     // record of the deleted topic, so the offset does not apply to the new topic.
     if (isOffset && owned.fetch.isRecreated && owned.isBusy) return
@@ -212,10 +249,15 @@ export class Engine<K, V> implements PartitionCallbacks<K, V> {
     if (this.#membershipError !== undefined) this.#setFailure(this.#membershipError)
     const reason = this.failure ?? new KafkaError('ERR_CLOSED', 'the consumer is stopping')
     this.stopping.abort(reason)
+    // A handler that stops its consumer wants no further batch.
+    if (!this.delivery.batching || this.failure || this.handlers.hasCalledStop) this.#endDelivery()
     const partitions = [...this.owned.values()]
     for (const partition of partitions) partition.stop(reason)
+    if (this.flushesOnStop) await flushPartitions(this, partitions, deadlines)
+    this.#endDelivery()
     await finishHandlers(this, partitions, deadlines.work)
     await this.group?.leave(deadlines.all)
+    if (this.listener.hooks !== undefined) await this.listener.hooks.close(deadlines.all)
     this.group?.stop()
     this.driver.stop()
     this.committer?.close()
@@ -232,7 +274,19 @@ export class Engine<K, V> implements PartitionCallbacks<K, V> {
     this.#stopped.reject(error)
     this.waiters.fail(error)
     this.stopping.abort(error)
+    this.#endDelivery()
     this.onFailed?.()
+  }
+
+  /** Commits `offsets`, or all processed offsets if undefined. */
+  commit(offsets: readonly OffsetToCommit[] | undefined): Promise<void> {
+    if (this.committer === undefined) throw noGroupError()
+    // A coordinator accepts any partition from a member that has rejoined, also one that it lost.
+    for (const at of (this.options.hooks && this.group && offsets) ?? []) {
+      const owned = this.assignment.get(at.topic, at.partition)
+      if (owned === undefined || this.listener.awaitsEarlier(owned)) throw notAssignedError(at)
+    }
+    return this.committer.commit(offsets)
   }
 
   commitMessage(owner: OwnedPartition<K, V>, offset: number, leaderEpoch: number): Promise<void> {
@@ -265,6 +319,28 @@ export class Engine<K, V> implements PartitionCallbacks<K, V> {
 
   prepared(partition: OwnedPartition<K, V>): void {
     this.delivery.ready(partition)
+  }
+
+  #endDelivery(): void {
+    this.deliveryEnd.abort(this.stopping.signal.reason)
+    this.setBatchLimits(undefined)
+  }
+
+  async #commitRevoked(partitions: readonly OwnedPartition<K, V>[]): Promise<void> {
+    if (this.committer === undefined) throw noGroupError()
+    const lost = partitions.find(({ state }) => state === 'removed')
+    if (lost !== undefined) throw notAssignedError(lost)
+    await this.committer.autoCommit.commitProcessed(partitions)
+  }
+
+  #hookFailed(error: KafkaError): void {
+    if (!this.stopping.signal.aborted) this.failed(error)
+    else if (this.failure !== undefined)
+      this.core.env.log.error('a rebalance hook failed', { error })
+    else {
+      this.stopFailure = error
+      this.#setFailure(error)
+    }
   }
 
   #setFailure(error: KafkaError): void {
@@ -361,8 +437,8 @@ export class Engine<K, V> implements PartitionCallbacks<K, V> {
     const owned = this.owned.values()
     const { added, removed } = manualAssignmentChange(partitions, topics, this.core.metadata, owned)
     if (removed.size > 0) this.listener.onPartitionsLost(removed)
-    for (const each of added) {
-      const { key } = this.assignment.add(each)
+    for (const each of this.listener.add(added)) {
+      const { key } = each
       if (each.partition >= (this.core.metadata.cached(each.topic)?.partitions.length ?? Infinity))
         this.core.env.log.warn(`partition ${key} does not exist; check the option partitions`)
     }
@@ -394,7 +470,7 @@ export class Engine<K, V> implements PartitionCallbacks<K, V> {
   get #isJoined(): boolean {
     if (!(this.group?.isStable ?? this.owned.size > 0)) return false
     for (const { fetch } of this.owned.values()) {
-      if (fetch.phase === 'positioning' || fetch.phase === 'resetting') return false
+      if (fetch.isHeld || !fetch.hasPosition) return false
     }
     return this.committer?.startCommits?.isSettled ?? true
   }

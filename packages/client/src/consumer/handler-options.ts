@@ -82,7 +82,7 @@ function delaysOf(
   return { delayMs, maxDelayMs: type === 'fixed' ? delayMs : maxDelayMs, jitter }
 }
 
-function msOf(name: string, value: number | string, minMs: number): number {
+export function msOf(name: string, value: number | string, minMs: number): number {
   const ms = typeof value === 'string' ? computedDurationMs(value) : value
   if (ms === undefined) throw mustBe(name, "a number of ms, or a duration such as '30s'", value)
   checkInteger(name, ms, minMs, maxTimerMs)

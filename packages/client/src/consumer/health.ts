@@ -57,13 +57,13 @@ type AnyEngine = Pick<
   Engine<unknown, unknown>,
   | 'owned'
   | 'group'
-  | 'delivery'
   | 'driver'
   | 'lastProgressAtMs'
   | 'hasMembershipFailed'
   | 'attempts'
   | 'slowHandlers'
 > & {
+  readonly delivery: { readonly isSuspended: boolean }
   readonly listener: Pick<Engine<unknown, unknown>['listener'], 'rebalances' | 'lastHeartbeatAtMs'>
 }
 
@@ -107,6 +107,9 @@ function stateOf(engine: AnyEngine | undefined): ConsumerState {
   if (engine === undefined) return 'idle'
   if (engine.hasMembershipFailed) return 'failed'
   if (engine.delivery.isSuspended) return 'suspended'
+  for (const { fetch } of engine.owned.values()) {
+    if (fetch.isHeld) return engine.listener.rebalances > 1 ? 'rebalancing' : 'joining'
+  }
   if (engine.group === undefined) return engine.owned.size > 0 ? 'running' : 'joining'
   if (engine.group.isStable) return 'running'
   return engine.listener.rebalances > 0 ? 'rebalancing' : 'joining'

@@ -49,7 +49,9 @@ export class OwnedPartition<K, V> implements ReaderOwner, CommitOwner {
   /** How often the partition has been given to a handler or an iterator. */
   claims = 0
   /** Aborts when the partition is revoked or lost, or the consumer stops. */
-  readonly abort = new AbortController()
+  abort = new AbortController()
+  /** Whether `onPartitionsRevoked` has yet to succeed for the partition. */
+  needsFlush = false
   /**
    * Set if the partition has its own stream (see `Consumer.partitions`). It is called to wake that
    * stream when records can be delivered.
@@ -57,6 +59,7 @@ export class OwnedPartition<K, V> implements ReaderOwner, CommitOwner {
   onReady: (() => void) | undefined
   readonly #owner: PartitionCallbacks<K, V>
   #isBusy = false
+  #isInLastBatch = false
   #whenIdle: PromiseWithResolvers<void> | undefined
 
   constructor(
@@ -79,7 +82,17 @@ export class OwnedPartition<K, V> implements ReaderOwner, CommitOwner {
 
   /** Whether a record can be delivered now. */
   get isReady(): boolean {
-    return this.state === 'active' && !this.#isBusy && !this.fetch.isPaused && this.reader.hasMore
+    return !this.#isBusy && this.isDeliverable && this.reader.hasMore
+  }
+
+  get isDeliverable(): boolean {
+    const isOwned = this.state === 'active' || (this.#isInLastBatch && this.state === 'revoking')
+    return isOwned && !this.fetch.isPaused && !this.fetch.isHeld
+  }
+
+  /** Whether automatic commits have to wait for a rebalance hook. */
+  get awaitsHook(): boolean {
+    return this.fetch.isHeld || (this.needsFlush && this.state !== 'active')
   }
 
   /**
@@ -95,7 +108,15 @@ export class OwnedPartition<K, V> implements ReaderOwner, CommitOwner {
     this.claims += 1
   }
 
+  /** Begins a partial batch after `stop`. Its handler gets a signal that has not aborted. */
+  beginLastBatch(): void {
+    this.abort = new AbortController()
+    this.#isInLastBatch = true
+    this.begin()
+  }
+
   end(): void {
+    this.#isInLastBatch = false
     this.#isBusy = false
     this.#whenIdle?.resolve()
     this.#whenIdle = undefined

@@ -32,9 +32,20 @@ const callerCheckMs = 100
  */
 const callerLimitMs = 2_000
 
+/** With `onPartitionsRevoked`, handlers get this fraction of a timeout. The hook follows. */
+export const handlerShareBeforeHook = 0.6
+
+export type WorkDeadlines = Pick<CloseDeadlines, 'beforeHook' | 'work'>
+
 export class CloseDeadlines {
+  readonly #beforeHook = new AbortController()
   readonly #work = new AbortController()
   readonly #all = new AbortController()
+
+  /** Aborts when `onPartitionsRevoked` can no longer wait for handlers. */
+  get beforeHook(): AbortSignal {
+    return this.#beforeHook.signal
+  }
 
   /** Aborts when the time for finishing handlers and committing offsets has run out. */
   get work(): AbortSignal {
@@ -55,10 +66,12 @@ export class CloseDeadlines {
    */
   limit(clock: Clock, timeoutMs: number): Disposable {
     if (timeoutMs <= 0) {
+      this.#beforeHook.abort()
       this.#work.abort()
       this.#all.abort()
     }
     const timers = [
+      clock.setTimer(handlerShareBeforeHook * timeoutMs, () => this.#beforeHook.abort()),
       clock.setTimer(workShare * timeoutMs, () => this.#work.abort()),
       clock.setTimer(timeoutMs, () => this.#all.abort()),
     ]
@@ -68,6 +81,17 @@ export class CloseDeadlines {
       },
     }
   }
+}
+
+/** Delivers the partial batches of the stopped partitions, and runs `onPartitionsRevoked`. */
+export async function flushPartitions<K, V>(
+  engine: Engine<K, V>,
+  partitions: readonly OwnedPartition<K, V>[],
+  deadlines: WorkDeadlines,
+): Promise<void> {
+  // In case a handler uses up the whole timeout. This omits the partitions that await a hook.
+  void commitIfAllowed(engine, partitions)
+  await engine.listener.finish(partitions, deadlines, each => engine.handlers.whenDone(each))
 }
 
 /**

@@ -230,6 +230,11 @@ export class Metadata implements Disposable {
     return watch
   }
 
+  /** Replaces `metadataMaxAgeMs` as the interval for watched topics, from the next refresh on. */
+  refreshEvery(intervalMs: number): void {
+    this.#refresher.maxAgeMs = intervalMs
+  }
+
   /** Stops scheduling refreshes. */
   [Symbol.dispose](): void {
     this.#refresher[Symbol.dispose]()

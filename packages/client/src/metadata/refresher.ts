@@ -25,6 +25,7 @@ const backoffResetMs = 5_000
 const missingTopicPollMs = 2_000
 
 export class Refresher implements Disposable {
+  maxAgeMs: number
   readonly #options: RefresherOptions
   readonly #backoff: Backoff
   #timer: Timer | undefined
@@ -41,6 +42,7 @@ export class Refresher implements Disposable {
 
   constructor(options: RefresherOptions) {
     this.#options = options
+    this.maxAgeMs = options.maxAgeMs
     this.#backoff = new Backoff(options.retry, options.random)
   }
 
@@ -54,7 +56,7 @@ export class Refresher implements Disposable {
    * earlier.
    */
   whenOld(): void {
-    this.#dueIn(this.#options.maxAgeMs)
+    this.#dueIn(this.maxAgeMs)
   }
 
   /** Refreshes immediately if there was no recent refresh, and otherwise after a backoff. */
@@ -104,7 +106,8 @@ export class Refresher implements Disposable {
   }
 
   async #run(signal: AbortSignal): Promise<void> {
-    const { clock, log, refresh, maxAgeMs, isAnyWatched, isAnyMissing } = this.#options
+    const { maxAgeMs } = this
+    const { clock, log, refresh, isAnyWatched, isAnyMissing } = this.#options
     this.#isRunning = true
     this.#isRequestedAgain = false
     this.#isInvalidatedAgain = false

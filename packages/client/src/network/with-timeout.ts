@@ -56,3 +56,17 @@ export async function unlessAborted<T>(
     signal.removeEventListener('abort', onAbort)
   }
 }
+
+/** Resolves with true when `work` does, or with false when the signal aborts first. */
+export async function finishesBefore(
+  work: Promise<unknown>,
+  signal: AbortSignal,
+): Promise<boolean> {
+  try {
+    await unlessAborted(work, signal)
+    return true
+  } catch (error) {
+    if (signal.aborted) return false
+    throw error
+  }
+}

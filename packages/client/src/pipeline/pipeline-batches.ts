@@ -1,7 +1,7 @@
 // Processes a pipeline's fetched batches: cuts each one into transactions that fit their timeout,
 // and commits the input offsets with the output.
 
-import type { Consumer } from '../consumer/consumer.ts'
+import { type Consumer, hasQueuedPartition } from '../consumer/consumer.ts'
 import { withCauses } from '../consumer/delivery/retry-policy.ts'
 import type { BatchContext } from '../consumer/delivery/run-loop.ts'
 import { Batch, type Message, ownerOf } from '../consumer/message.ts'
@@ -18,6 +18,9 @@ import type { PipelineHandlers, PipelineOutput } from './pipeline-handlers.ts'
  * Streams uses the same interval.
  */
 const commitIntervalMs = 100
+
+/** After this long, a batch yields to other partitions. Its remainder is then fetched again. */
+const maxTurnMs = 1_000
 
 /** What brokers answer after the coordinator has aborted a transaction at its timeout. */
 const errorsAfterTimeout: ReadonlySet<string> = new Set([
@@ -71,7 +74,8 @@ export class BatchProcessor<K, V, OutK, OutV> {
 
   /** An empty batch only moves the committed offset. */
   async process(batch: Batch<K, V>, context: BatchContext): Promise<void> {
-    const { env, closing } = this.#options
+    const { env, closing, consumer } = this.#options
+    const turnEndMs = env.clock.monotonicMs() + maxTurnMs
     const mustStop = (): boolean => context.signal.aborted || closing.aborted
     let next = 0
     while (!mustStop()) {
@@ -92,6 +96,7 @@ export class BatchProcessor<K, V, OutK, OutV> {
       next += attempt.count
       context.resolveOffset(batch.messages[next - 1]?.offset ?? batch.lastOffset)
       if (next === batch.length) return
+      if (env.clock.monotonicMs() >= turnEndMs && consumer[hasQueuedPartition]()) return
     }
   }
 

@@ -164,8 +164,11 @@ export class Pipeline<K = Buffer, V = Buffer, OutK = RawData, OutV = RawData>
     const deadlineMs = clock.monotonicMs() + timeoutMs
     const closed = this.#consumer.close({ timeoutMs })
     this.#closing.abort()
-    await closed
-    await this.#producer.close({ timeoutMs: Math.max(0, deadlineMs - clock.monotonicMs()) })
+    try {
+      await closed
+    } finally {
+      await this.#producer.close({ timeoutMs: Math.max(0, deadlineMs - clock.monotonicMs()) })
+    }
   }
 
   [Symbol.asyncDispose](): Promise<void> {

@@ -42,6 +42,7 @@ const stickyRunBytes = 64 * 1024
 export function resolveProducerOptions<K, V>(
   options: ProducerOptions<K, V>,
   random: Random,
+  spreads = false,
 ): ResolvedProducerOptions {
   const acks = acksOf(options.acks ?? 'all')
   const isIdempotent = options.idempotent ?? acks === 'all'
@@ -81,7 +82,12 @@ export function resolveProducerOptions<K, V>(
     onFull,
     deliveryTimeoutMs: milliseconds('deliveryTimeoutMs', options.deliveryTimeoutMs ?? 120_000, 1),
     maxInFlight,
-    partitioner: partitionerOf(options.partitioner, Math.min(batchBytes, stickyRunBytes), random),
+    partitioner: partitionerOf(
+      options.partitioner,
+      Math.min(batchBytes, stickyRunBytes),
+      random,
+      spreads,
+    ),
     allowAutoTopicCreation: options.allowAutoTopicCreation ?? true,
     transactions,
   }
@@ -111,11 +117,13 @@ function partitionerOf(
   given: ProducerOptions<never, never>['partitioner'],
   runBytes: number,
   random: Random,
+  spreads: boolean,
 ): Partitioner {
   if (typeof given === 'function') return { partition: given }
   if (typeof given === 'object' && typeof given.partition === 'function') return given
   const name = given ?? 'murmur2'
-  const named = typeof name === 'string' ? partitionerNamed(name, runBytes, random) : undefined
+  const named =
+    typeof name === 'string' ? partitionerNamed(name, runBytes, random, spreads) : undefined
   if (named !== undefined) return named
   throw invalid(
     `partitioner must be murmur2, sticky, roundRobin, kafkajsLegacy or a custom partitioner, got ${String(name)}`,

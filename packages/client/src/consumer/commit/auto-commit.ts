@@ -7,6 +7,7 @@ import type { CommitOwner, Commits } from './commits.ts'
 /** A partition and its position. */
 export interface PartitionProgress extends CommitOwner {
   readonly isCommitDue: boolean
+  readonly awaitsHook?: boolean
   readonly fetch: CommitOwner['fetch'] & {
     readonly position: number
     readonly positionEpoch: number
@@ -36,7 +37,7 @@ export class AutoCommit {
     if (intervalMs === undefined) return
     this.#timer = clock.setTimer(intervalMs, () => {
       // Failures are reported through the `commit` event, and logged if they last.
-      this.commitProcessed(partitions()).catch(() => {})
+      this.#commitUnlessHeld(partitions()).catch(() => {})
       this.start()
     })
   }
@@ -62,6 +63,10 @@ export class AutoCommit {
     await this.#commits.commit(offsets, ({ topic, partition }) => due.get(`${topic}-${partition}`))
   }
 
+  #commitUnlessHeld(partitions: Iterable<PartitionProgress>): Promise<void> {
+    return this.commitProcessed([...partitions].filter(({ awaitsHook }) => !awaitsHook))
+  }
+
   /**
    * Before partitions are revoked: commits processed offsets and waits for in-flight commits.
    * Retries for as long as the error is retriable. Never rejects.
@@ -69,7 +74,7 @@ export class AutoCommit {
   async flush(partitions: readonly PartitionProgress[]): Promise<void> {
     for (;;) {
       try {
-        if (this.#options.intervalMs !== undefined) await this.commitProcessed(partitions)
+        if (this.#options.intervalMs !== undefined) await this.#commitUnlessHeld(partitions)
         await this.#commits.whenIdle()
         return
       } catch (error) {

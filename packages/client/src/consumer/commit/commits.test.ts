@@ -4,9 +4,9 @@
 import {
   errorCodes,
   Heartbeat,
-  JoinGroup,
   OffsetCommit,
   type OffsetCommitRequest,
+  SyncGroup,
 } from '@klamm/protocol'
 import { expect, test } from 'vitest'
 import type { Message } from '../message.ts'
@@ -186,9 +186,13 @@ test('a commit that cannot be sent fails after a minute', async () => {
   const { cluster, group } = bench
   const consumer = bench.consumer({ autoCommit: false })
   const [message] = await read(bench, ['a'], consumer)
-  cluster.on(JoinGroup, () => 'drop')
+  let isSyncing = false
+  cluster.on(SyncGroup, () => {
+    isSyncing = true
+    return 'drop'
+  })
   group.rebalance()
-  await cluster.until(() => consumer.health().state === 'rebalancing')
+  await cluster.until(() => isSyncing)
   const startMs = cluster.nowMs
   const error = await cluster.rejection(message?.commit() ?? Promise.resolve())
   expect(error).toMatchObject({ code: 'REBALANCE_IN_PROGRESS', retriable: true, topic: 't' })

@@ -1,6 +1,6 @@
 // Queues offset commits and sends one request at a time, so that commits are never reordered. Each
 // request carries the group generation in which this member owns the partitions. While the
-// generation is about to change, commits wait in the queue.
+// member has no such generation, commits wait in the queue.
 
 import { backoffMs, type Uuid } from '@klamm/base'
 import type { Timer } from '@klamm/base/env'
@@ -55,6 +55,8 @@ interface CommitsOptions {
    * `sendPending` is called.
    */
   readonly identity: () => MemberIdentity | undefined
+  /** Whether a join is in progress, which can end the generation of `identity` at any moment. */
+  readonly isRejoining: () => boolean
   readonly onFailed: (identity: MemberIdentity, error: GroupError) => void
 }
 
@@ -216,14 +218,16 @@ export class Commits {
     this.#waiting = new Map()
     this.#sending = batch
     const { core } = this.#options
+    const isRejoining = this.#options.isRejoining()
     core.scope.spawn('commit', async () => {
       try {
         const offsets = [...batch.values()].map(({ at }) => at)
-        this.#onResponse(
-          batch,
-          identity,
-          await requestCommit(core, this.#options, identity, offsets),
-        )
+        const errors = await requestCommit(core, this.#options, identity, offsets)
+        if (isRejoining && [...errors.values()].some(endsGeneration)) {
+          // No failure yet: the result of the join shows whether the partitions are still owned.
+          for (const [key, pending] of batch) this.#requeue(key, pending)
+          this.#backOff()
+        } else this.#onResponse(batch, identity, errors)
       } catch (error) {
         if (!KafkaError.is(error)) throw error
         this.#onNoResponse(batch, error)
@@ -296,7 +300,7 @@ export class Commits {
    */
   #requeue(key: string, pending: PendingCommit): void {
     const newer = this.#waiting.get(key)
-    if (this.#isClosed) pending.done.reject(pending.error)
+    if (this.#isClosed) pending.done.reject(pending.error ?? closedError())
     else if (pending.owner?.state === 'removed') pending.done.reject(revokedError(pending.at))
     else if (newer !== undefined) pending.done.resolve(newer.done.promise)
     else this.#waiting.set(key, pending)
@@ -331,6 +335,10 @@ export class Commits {
 function shouldResend(action: GroupAction, { owner }: PendingCommit): boolean {
   if (action === 'resetGeneration') return owner !== undefined
   return action === 'retry' || action === 'findCoordinator' || action === 'rejoin'
+}
+
+function endsGeneration(error: ErrorName): boolean {
+  return ['rejoin', 'resetGeneration', 'resetMember'].includes(actionFor('commit', error))
 }
 
 function succeed({ owner, at, seekEpoch, done }: PendingCommit): void {

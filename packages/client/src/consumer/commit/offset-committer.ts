@@ -50,7 +50,8 @@ export class OffsetCommitter<K, V> {
       events,
       groupId,
       groupInstanceId: this.groupInstanceId,
-      identity: () => this.identity,
+      identity: () => this.identity ?? this.rejoiningIdentity,
+      isRejoining: () => this.identity === undefined,
       onFailed: (identity, error) => group()?.onCommitFailed(identity, error),
     })
     this.autoCommit = new AutoCommit(this.commits, {
@@ -69,6 +70,11 @@ export class OffsetCommitter<K, V> {
   get identity(): MemberIdentity | undefined {
     const group = this.#deps.group()
     return group === undefined ? nonMember : group.commitIdentity
+  }
+
+  /** See `ClassicMembership.rejoiningIdentity`. */
+  get rejoiningIdentity(): MemberIdentity | undefined {
+    return this.#deps.group()?.rejoiningIdentity
   }
 
   /** Commits `offsets`, or all processed offsets if undefined. */
@@ -90,8 +96,8 @@ export class OffsetCommitter<K, V> {
   async beforeRevoke(partitions: readonly OwnedPartition<K, V>[]): Promise<void> {
     const { core, options } = this.#deps
     await this.autoCommit.flush(partitions)
-    const starting = partitions.filter(({ topic, committed }) => {
-      return committed < 0 && options.resetPolicy(topic) !== 'earliest'
+    const starting = partitions.filter(({ topic, committed, fetch }) => {
+      return !fetch.isHeld && committed < 0 && options.resetPolicy(topic) !== 'earliest'
     })
     if (starting.length === 0 || this.startCommits === undefined) return
     await this.startCommits.whenPositioned(starting, core.scope.signal)

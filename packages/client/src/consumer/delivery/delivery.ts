@@ -5,6 +5,8 @@
 
 import type { Clock } from '@klamm/base/env'
 import type { OwnedPartition } from '../owned-partition.ts'
+import type { Batching } from './batching.ts'
+import { Turn } from './turn.ts'
 
 export class Delivery<K, V> {
   readonly #clock: Clock
@@ -16,6 +18,9 @@ export class Delivery<K, V> {
   #head = 0
   readonly #waiting: (() => void)[] = []
   #isSuspended = false
+  #batching: Batching<K, V> | undefined
+  /** Revoked partitions with a partial batch. Each promise resolves when its wait ends. */
+  readonly #lastBatches = new Map<OwnedPartition<K, V>, PromiseWithResolvers<void>>()
 
   constructor(clock: Clock) {
     this.#clock = clock
@@ -26,12 +31,53 @@ export class Delivery<K, V> {
     return this.#isSuspended
   }
 
+  /** Whether a partition waits for its turn. */
+  get hasQueued(): boolean {
+    return this.#head < this.#queue.length || this.#lastBatches.size > 0
+  }
+
+  /** Set while the active handler or iterator has a `maxWait`. */
+  get batching(): Batching<K, V> | undefined {
+    return this.#batching
+  }
+
+  setBatching(batching: Batching<K, V> | undefined): void {
+    const before = this.#batching
+    this.#batching = batching
+    before?.close()
+    this.cancelBatches(this.#lastBatches.keys())
+  }
+
+  /** Delivers a revoked partition's partial batch, and resolves when that has been handled. */
+  async deliverLastBatch(partition: OwnedPartition<K, V>): Promise<void> {
+    if (this.#isSuspended || this.#batching?.isPartial(partition) !== true) return
+    const claimed = this.#lastBatches.get(partition) ?? Promise.withResolvers<void>()
+    this.#lastBatches.set(partition, claimed)
+    this.#waiting.shift()?.()
+    await claimed.promise
+    await partition.whenIdle()
+  }
+
+  /** Leaves the partitions' partial batches to their next owner. */
+  cancelBatches(partitions: Iterable<OwnedPartition<K, V>>): void {
+    for (const partition of partitions) {
+      this.#batching?.cancel(partition)
+      this.#lastBatches.get(partition)?.resolve()
+      this.#lastBatches.delete(partition)
+    }
+  }
+
+  startTurn(maxItems: number): Turn {
+    return new Turn(this.#clock, maxItems)
+  }
+
   /**
    * Stops delivering messages until `resume` is called. The queue of partitions that have messages
    * to deliver is cleared and stays empty. Callers of `whenReady` keep waiting.
    */
   suspend(): void {
     this.#isSuspended = true
+    this.cancelBatches(this.#lastBatches.keys())
     for (const partition of this.#queue.slice(this.#head)) partition.isQueued = false
     this.#queue = []
     this.#head = 0
@@ -47,6 +93,7 @@ export class Delivery<K, V> {
    * stream (see `Consumer.partitions`) is not queued; its `onReady` callback is called instead.
    */
   ready(partition: OwnedPartition<K, V>): void {
+    this.#batching?.noteArrivals(partition)
     if (!partition.isReady || this.#isSuspended) return
     if (partition.onReady !== undefined) {
       partition.onReady()
@@ -64,6 +111,12 @@ export class Delivery<K, V> {
    */
   claim(): OwnedPartition<K, V> | undefined {
     if (this.#isSuspended) return undefined
+    for (const partition of this.#lastBatches.keys()) {
+      this.cancelBatches([partition])
+      if (partition.isBusy) continue
+      partition.beginLastBatch()
+      return partition
+    }
     for (;;) {
       const partition = this.#queue[this.#head]
       if (partition === undefined) {
@@ -78,7 +131,7 @@ export class Delivery<K, V> {
       }
       partition.isQueued = false
       if (!partition.isReady) continue
-      if (partition.backoff !== undefined) continue
+      if (partition.backoff !== undefined || this.#batching?.waits(partition)) continue
       partition.begin()
       return partition
     }
@@ -100,7 +153,7 @@ export class Delivery<K, V> {
 
   /** Resolves when a partition may have messages to deliver, or when the signal aborts. */
   whenReady(signal: AbortSignal): Promise<void> {
-    if (this.#head < this.#queue.length || signal.aborted) return Promise.resolve()
+    if (this.hasQueued || signal.aborted) return Promise.resolve()
     const { promise, resolve } = Promise.withResolvers<void>()
     const wake = (): void => {
       signal.removeEventListener('abort', onAbort)

@@ -190,8 +190,7 @@ export class PartitionReader<K, V> {
     this.#first = undefined
     const { readOffset } = this
     if (readOffset > this.#fetch.position) this.#fetch.done(readOffset, this.#leaderEpoch)
-    if (this.#cursor !== undefined) return
-    this.#fetch.release()
+    this.#fetch.release(this.#cursor === undefined ? 0 : this.#batch?.length)
     this.#owner.released()
   }
 

@@ -80,6 +80,8 @@ export class PartitionStreams<K, V> implements StreamSource<PartitionStream<K, V
   }
 
   #offer(partition: OwnedPartition<K, V>): void {
+    // It is offered again when `onPartitionsAssigned` has returned.
+    if (partition.fetch.isHeld) return
     // Keep the partition out of the shared queue of ready partitions, because this partition's
     // messages are delivered through its own stream.
     partition.onReady = () => {}

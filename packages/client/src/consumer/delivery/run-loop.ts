@@ -6,11 +6,13 @@ import type { ProcessEvent } from '../../diagnostics.ts'
 import { invalid } from '../../errors.ts'
 import { Batch, type Message } from '../message.ts'
 import type { OwnedPartition } from '../owned-partition.ts'
+import type { ConsumerBatchOptions } from './batching.ts'
 import { EventLoopYielder } from './event-loop-yielder.ts'
 import { type FailureDependencies, HandlerFailures } from './handler-failures.ts'
 import { withHandlerTimeout } from './handler-timeout.ts'
 import { RecordFailed } from './record-failure.ts'
 import type { RunningHandlers } from './running-handlers.ts'
+import { maxTurnMessages } from './turn.ts'
 
 /** The second argument that is passed to an `eachMessage` or `eachBatch` handler. */
 export interface HandlerContext {
@@ -27,7 +29,7 @@ export interface BatchContext extends HandlerContext {
 }
 
 /** The handler and the options of `Consumer.run`. */
-export interface RunOptions<K, V> {
+export interface RunOptions<K, V> extends ConsumerBatchOptions {
   /** Called for each message, which counts as processed when the handler returns or resolves. */
   readonly eachMessage?: ((message: Message<K, V>, context: HandlerContext) => unknown) | undefined
   /** Called for each batch of messages fetched from one partition. */
@@ -62,14 +64,9 @@ export interface InternalRunOptions<K, V> extends RunOptions<K, V> {
   readonly [isTransactionFailure]?: () => boolean
 }
 
-/**
- * The maximum number of consecutive messages that a worker processes from one partition before it
- * switches to another partition.
- */
-const maxConsecutive = 1_000
-
 interface RunLoopDependencies<K, V> extends FailureDependencies<K, V> {
   readonly handlers: RunningHandlers
+  readonly batchSize: number | undefined
 }
 
 /** A loop that calls the handler. The `concurrency` option sets the number of these loops. */
@@ -156,7 +153,8 @@ export class RunLoop<K, V> {
     const { reader, fetch } = partition
     const yielder = this.#yielder
     const context: HandlerContext = { signal: partition.abort.signal }
-    for (let count = 0; count < maxConsecutive && this.#canDeliver(partition); count++) {
+    const turn = this.#deps.delivery.startTurn(maxTurnMessages)
+    while (turn.takes() && this.#canDeliver(partition)) {
       let message: Message<K, V> | undefined
       try {
         message = reader.next()
@@ -195,12 +193,13 @@ export class RunLoop<K, V> {
 
   async #deliverBatches(partition: OwnedPartition<K, V>): Promise<void> {
     const { reader, fetch } = partition
-    const { options, attempts } = this.#deps
-    const most = attempts?.maxMessages(partition.key)
+    const { options, attempts, batchSize } = this.#deps
+    const most = Math.min(attempts?.maxMessages(partition.key) ?? Infinity, batchSize ?? Infinity)
+    const maxBytes = batchSize === undefined ? options.maxBytesPerPartition : Infinity
     while (this.#canDeliver(partition)) {
       let messages: Message<K, V>[] | undefined
       try {
-        messages = reader.nextBatch(options.maxBytesPerPartition, this.#run[reportsGaps], most)
+        messages = reader.nextBatch(maxBytes, this.#run[reportsGaps], most)
       } catch (error) {
         await this.#onUnreadable(partition, error)
         continue
@@ -283,7 +282,7 @@ export class RunLoop<K, V> {
 
   #canDeliver(partition: OwnedPartition<K, V>): boolean {
     if (this.#signal.aborted || this.#deps.delivery.isSuspended) return false
-    return partition.state === 'active' && !partition.fetch.isPaused
+    return partition.isDeliverable
   }
 
   /** Skips an unreadable record, or rejects if the failure is fatal. */

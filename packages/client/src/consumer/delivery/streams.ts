@@ -12,6 +12,7 @@ import { EventLoopYielder } from './event-loop-yielder.ts'
 import type { RecordErrors } from './record-errors.ts'
 import { RecordFailed, type RecordFailure } from './record-failure.ts'
 import type { HandledPartition, RunningHandlers } from './running-handlers.ts'
+import { maxTurnMessages, type Turn } from './turn.ts'
 
 /** Supplies the items of a stream. */
 export interface StreamSource<T> {
@@ -230,12 +231,6 @@ export class RecordStream<T> implements AsyncIterableIterator<T, undefined> {
   }
 }
 
-/**
- * The maximum number of consecutive messages that a stream yields from one partition before it
- * switches to another partition.
- */
-const maxConsecutive = 1_000
-
 /** Supplies messages or batches from all partitions, round-robin. */
 export class SharedSource<K, V, T> implements StreamSource<T> {
   readonly #delivery: Delivery<K, V>
@@ -244,15 +239,18 @@ export class SharedSource<K, V, T> implements StreamSource<T> {
   #partition: OwnedPartition<K, V> | undefined
   #version = -1
   #item: T | undefined
-  #consecutive = 0
+  readonly #maxTurnItems: number
+  #turn: Turn | undefined
   #hasFailed = false
 
   constructor(
     delivery: Delivery<K, V>,
+    maxTurnItems: number,
     read: (partition: OwnedPartition<K, V>) => T | undefined,
     done: (partition: OwnedPartition<K, V>, item: T) => void,
   ) {
     this.#delivery = delivery
+    this.#maxTurnItems = maxTurnItems
     this.#read = read
     this.#done = done
   }
@@ -268,10 +266,9 @@ export class SharedSource<K, V, T> implements StreamSource<T> {
         partition = this.#delivery.claim()
         if (partition === undefined) return undefined
         this.#partition = partition
-        this.#consecutive = 0
+        this.#turn = this.#delivery.startTurn(this.#maxTurnItems)
       }
-      this.#consecutive += 1
-      if (this.#consecutive <= maxConsecutive && canDeliver(partition, this.#delivery)) {
+      if (this.#turn?.takes() && canDeliver(partition, this.#delivery)) {
         this.#hasFailed = true
         const item = this.#read(partition)
         this.#hasFailed = false
@@ -385,13 +382,14 @@ export class PartitionSource<K, V> implements StreamSource<Message<K, V>> {
 }
 
 function canDeliver<K, V>(partition: OwnedPartition<K, V>, delivery: Delivery<K, V>): boolean {
-  return partition.state === 'active' && !partition.fetch.isPaused && !delivery.isSuspended
+  return partition.isDeliverable && !delivery.isSuspended
 }
 
 /** Returns a source of single messages. */
 export function messageSource<K, V>(delivery: Delivery<K, V>): StreamSource<Message<K, V>> {
   return new SharedSource<K, V, Message<K, V>>(
     delivery,
+    maxTurnMessages,
     partition => partition.reader.next(),
     (partition, message) => partition.fetch.done(message.offset + 1, message.leaderEpoch),
   )
@@ -401,12 +399,14 @@ export function messageSource<K, V>(delivery: Delivery<K, V>): StreamSource<Mess
 export function batchSource<K, V>(
   delivery: Delivery<K, V>,
   maxBytes: number,
+  size: number | undefined,
 ): StreamSource<Batch<K, V>> {
   return new SharedSource<K, V, Batch<K, V>>(
     delivery,
+    1,
     partition => {
       const { reader, fetch } = partition
-      const messages = reader.nextBatch(maxBytes)
+      const messages = reader.nextBatch(size === undefined ? maxBytes : Infinity, false, size)
       if (messages === undefined) return undefined
       return new Batch(partition, messages, fetch.highWatermark, reader.readOffset)
     },

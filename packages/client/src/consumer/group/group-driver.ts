@@ -43,6 +43,8 @@ export interface Membership<E> {
    * join; commits must then wait.
    */
   readonly commitIdentity: MemberIdentity | undefined
+  /** In place of `commitIdentity` during a join, for commits that can be retried. */
+  readonly rejoiningIdentity?: MemberIdentity | undefined
   takeEffects(): readonly E[]
   nextDeadlineMs(): number | undefined
   tick(nowMs: number): void
@@ -83,6 +85,10 @@ export abstract class GroupDriver<E = unknown> {
 
   get commitIdentity(): MemberIdentity | undefined {
     return this.membership.commitIdentity
+  }
+
+  get rejoiningIdentity(): MemberIdentity | undefined {
+    return this.membership.rejoiningIdentity
   }
 
   /** Joins the group. */
@@ -209,7 +215,7 @@ export abstract class GroupDriver<E = unknown> {
     }
     this.#isDriving = false
     if (membership.state === 'left' || membership.state === 'failed') this.#left?.resolve()
-    if (membership.commitIdentity !== undefined) this.#listener.onCommitsAllowed()
+    if (membership.commitIdentity ?? membership.rejoiningIdentity) this.#listener.onCommitsAllowed()
     this.#setTimer()
   }
 

@@ -9,13 +9,22 @@ interface Run {
   remainingBytes: number
 }
 
+/** The shortest run with `spreads`. A burst of a thousand small records has about twenty. */
+const minRunBytes = 1_024
+
 export class StickyPartitioner implements Partitioner {
   readonly #runBytes: number
   readonly #random: Random
+  readonly #spreads: boolean
   readonly #runs = new Map<string, Run>()
 
-  /** The partitioner switches to another partition after every `runBytes` bytes of records. */
-  constructor(runBytes: number, random: Random) {
+  /**
+   * The partitioner switches to another partition after every `runBytes` bytes of records. With
+   * `spreads`, runs are that long only under load: a run doubles its partition's queue, and ends
+   * when that is empty, because there is then no batch to fill.
+   */
+  constructor(runBytes: number, random: Random, spreads = false) {
+    this.#spreads = spreads
     this.#runBytes = runBytes
     this.#random = random
   }
@@ -26,9 +35,14 @@ export class StickyPartitioner implements Partitioner {
       run = { partition: -1, remainingBytes: 0 }
       this.#runs.set(topic, run)
     }
-    if (run.remainingBytes <= 0 || !isUsable(run.partition, partitions)) {
+    if (
+      run.remainingBytes <= 0 ||
+      !isUsable(run.partition, partitions) ||
+      (this.#spreads && partitions.queuedBytes(run.partition) === 0)
+    ) {
       run.partition = this.#choose(partitions, run.partition)
-      run.remainingBytes = this.#runBytes
+      const wantedBytes = this.#spreads ? partitions.queuedBytes(run.partition) : Infinity
+      run.remainingBytes = Math.min(this.#runBytes, Math.max(minRunBytes, wantedBytes))
     }
     run.remainingBytes -= sizeInBytes
     return run.partition
@@ -36,10 +50,12 @@ export class StickyPartitioner implements Partitioner {
 
   /**
    * Picks two random partitions and returns the one with fewer queued bytes. Slow brokers thus
-   * receive fewer records, but are not starved.
+   * receive fewer records, but are not starved. With `spreads`, the first is the next in order.
    */
   #choose(partitions: PartitionsView, current: number): number {
-    const first = this.#another(partitions, current)
+    const next = (current + 1) % partitions.count
+    const rotates = this.#spreads && current >= 0 && isUsable(next, partitions)
+    const first = rotates ? next : this.#another(partitions, current)
     const second = this.#another(partitions, current)
     return partitions.queuedBytes(second) < partitions.queuedBytes(first) ? second : first
   }

@@ -62,6 +62,8 @@ export class FetchPartition {
   /** After a read replica fails, the partition is fetched only from the leader until this time. */
   leaderOnlyUntilMs = 0
   isPaused = false
+  /** Until `onPartitionsAssigned` has returned, no offset is looked up or record delivered. */
+  isHeld = false
   /** No request is sent for the partition before this time. */
   retryAtMs = 0
   failures = 0
@@ -82,6 +84,10 @@ export class FetchPartition {
   lastStableOffset = -1
   logStartOffset = -1
   bufferedBytes = 0
+  /** Buffer space beyond the partition's share, which idle partitions do not use. */
+  borrowedBytes = 0
+  /** The records from `takenOffset` to `fetchOffset`. */
+  #untakenRecords = 0
   #version = 0
   #seekEpoch = 0
   #batches: FetchedBatch[] = []
@@ -107,6 +113,11 @@ export class FetchPartition {
    */
   get seekEpoch(): number {
     return this.#seekEpoch
+  }
+
+  /** The fetched records that are not processed. Too high within a partly read, compacted batch. */
+  get bufferedRecords(): number {
+    return this.hasPosition ? this.#untakenRecords + this.takenOffset - this.position : 0
   }
 
   get hasBatches(): boolean {
@@ -173,6 +184,7 @@ export class FetchPartition {
     const droppedBytes = this.bufferedBytes - this.#takenBytes
     this.#batches = []
     this.#head = 0
+    this.#untakenRecords = 0
     this.bufferedBytes = this.#takenBytes
     if (this.hasPosition) this.#fetchFrom(this.takenOffset, -1)
     return droppedBytes
@@ -182,6 +194,7 @@ export class FetchPartition {
     for (const batch of batches) {
       this.#batches.push(batch)
       this.bufferedBytes += batch.bytes?.length ?? 0
+      this.#untakenRecords += recordsFrom(this.fetchOffset, batch)
       this.fetchOffset = batch.nextOffset
     }
     if (leaderEpoch >= 0) this.fetchEpoch = leaderEpoch
@@ -200,15 +213,16 @@ export class FetchPartition {
       this.#head = 0
     }
     this.isRecreated = false
+    this.#untakenRecords -= recordsFrom(this.takenOffset, batch)
     this.takenOffset = batch.nextOffset
     this.#takenBytes += batch.bytes?.length ?? 0
     return batch
   }
 
-  /** Subtracts from `bufferedBytes` the size of all batches that `take` has returned so far. */
-  release(): void {
-    this.bufferedBytes -= this.#takenBytes
-    this.#takenBytes = 0
+  /** Frees the batches that `take` has returned, except for `keptBytes` still being read. */
+  release(keptBytes = 0): void {
+    this.bufferedBytes -= this.#takenBytes - keptBytes
+    this.#takenBytes = keptBytes
     assert(this.bufferedBytes >= 0, 'bufferedBytes must not be negative', () => this.key)
   }
 
@@ -246,6 +260,7 @@ export class FetchPartition {
     this.#batches = []
     this.#head = 0
     this.#takenBytes = 0
+    this.#untakenRecords = 0
     this.bufferedBytes = 0
     this.inFlightFetchId = undefined
     this.caughtUpDuring = undefined
@@ -254,4 +269,8 @@ export class FetchPartition {
     this.retryAtMs = 0
     this.failures = 0
   }
+}
+
+function recordsFrom(offset: number, { header, nextOffset }: FetchedBatch): number {
+  return Math.min(header?.recordCount ?? 0, nextOffset - offset)
 }

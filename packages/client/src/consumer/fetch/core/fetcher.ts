@@ -115,6 +115,18 @@ export class Fetcher {
     this.positions.updateLeader(partition, topic?.partitions[partition.partition])
   }
 
+  /** Lets partitions buffer this many records, as far as the budget allows; 0 to end that. */
+  setBatchSize(records: number): void {
+    this.#budget.batchSize = records
+  }
+
+  /** Whether no more records will arrive for the partition until some are processed. */
+  isFull(partition: FetchPartition): boolean {
+    if (partition.inFlightFetchId !== undefined || this.wantsMore(partition)) return false
+    this.#budget.lend()
+    return this.#budget.bytesFor(partition) === 0
+  }
+
   /** Whether the partition has buffer space for another fetch and none is in flight. */
   wantsMore(partition: FetchPartition): boolean {
     if (partition.inFlightFetchId !== undefined || partition.phase !== 'fetching') return false
@@ -126,6 +138,7 @@ export class Fetcher {
    * `onNoResponse`.
    */
   plans(nowMs: number): readonly FetchPlan[] {
+    this.#budget.lend()
     const byBroker = new Map<number, FetchPartition[]>()
     for (const partition of this.#partitions.values()) {
       if (!this.#isFetchable(partition, nowMs)) continue
@@ -251,7 +264,10 @@ export class Fetcher {
       const partition = chosen[(first + i) % chosen.length]
       if (partition === undefined) continue
       const maxBytes = this.#budget.bytesFor(partition)
-      wantedBytes += maxBytes
+      wantedBytes = Math.max(
+        maxBytes,
+        wantedBytes + this.#budget.reservationFor(partition, maxBytes),
+      )
       const { key, version, fetchOffset } = partition
       planned.set(key, { partition, version, fetchOffset })
       partitionRequests.push(this.#requestOf(partition, maxBytes))

@@ -43,7 +43,7 @@ export class Positions {
     const taken: FetchPartition[] = []
     for (const partition of this.#host.partitions()) {
       if (partition.phase !== 'positioning' || partition.isLookupInFlight) continue
-      if (nowMs < partition.retryAtMs) continue
+      if (partition.isHeld || nowMs < partition.retryAtMs) continue
       partition.isLookupInFlight = true
       taken.push(partition)
     }

@@ -56,6 +56,10 @@ export class ClassicDriver extends GroupDriver<ClassicEffect> {
         groupInstanceId: options.groupInstanceId,
         sessionTimeoutMs: options.sessionTimeoutMs,
         heartbeatIntervalMs: options.heartbeatIntervalMs,
+        minStallMs: Math.min(
+          core.options.defaults.minHeartbeatStallMs,
+          options.sessionTimeoutMs / 2,
+        ),
         isCooperative: isCooperative(options.assignors),
         retry: core.options.retry,
       },

@@ -4,6 +4,7 @@
 interface HeartbeatTimings {
   readonly sessionTimeoutMs: number
   readonly heartbeatIntervalMs: number
+  readonly minStallMs?: number
 }
 
 /** Heartbeats are reported as stalled if none is acknowledged for this many heartbeat intervals. */
@@ -92,7 +93,8 @@ export class HeartbeatState {
   }
 
   get #stallAtMs(): number {
-    return this.#acknowledgedAtMs + stallIntervals * this.#options.heartbeatIntervalMs
+    const { heartbeatIntervalMs, minStallMs = 0 } = this.#options
+    return this.#acknowledgedAtMs + Math.max(minStallMs, stallIntervals * heartbeatIntervalMs)
   }
 
   get #expiresAtMs(): number {

@@ -87,6 +87,18 @@ export class ClassicMembership {
     return { memberId: this.#memberId, generationId: this.#generationId }
   }
 
+  /**
+   * The identity for commits while JoinGroup waits for other members, which can take a session
+   * timeout. The coordinator accepts it until the next generation begins, so the caller must be
+   * able to retry. After one failed SyncGroup the partitions still have no other owner, because
+   * the member claimed them in that generation. After more, a leader may have ignored its claim.
+   */
+  get rejoiningIdentity(): MemberIdentity | undefined {
+    if (this.#state !== 'joining' || this.#partitions.isEmpty) return undefined
+    if (this.#generationId > this.#partitions.generationId + 1) return undefined
+    return { memberId: this.#memberId, generationId: this.#generationId }
+  }
+
   /** Returns and clears the effects produced since the last call. */
   takeEffects(): readonly ClassicEffect[] {
     const effects = this.#effects

@@ -11,6 +11,7 @@ export interface ClassicOptions {
   /** The coordinator removes the member after this long without a heartbeat. */
   readonly sessionTimeoutMs: number
   readonly heartbeatIntervalMs: number
+  readonly minStallMs?: number
   /** Whether the member keeps its partitions while rejoining (KIP-429). */
   readonly isCooperative: boolean
   /** Backoff after failures. */

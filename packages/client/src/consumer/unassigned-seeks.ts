@@ -1,0 +1,48 @@
+// Handles seeks for partitions that the group has not assigned to this member. At a later
+// rebalance, such a seek would repeat or skip the work of the member that had the partition.
+
+import { KafkaError } from '../errors.ts'
+import type { Engine } from './engine.ts'
+import type { PendingSeek } from './partition-overrides.ts'
+
+export class UnassignedSeeks<K, V> {
+  readonly #engine: Engine<K, V>
+  readonly #seeks: Map<string, PendingSeek>
+  #isWaiting = false
+
+  constructor(engine: Engine<K, V>, seeks: Map<string, PendingSeek>) {
+    this.#engine = engine
+    this.#seeks = seeks
+  }
+
+  /** Once the member has its assignment, warns of the seeks that remain, or discards them. */
+  check(): void {
+    const engine = this.#engine
+    if (this.#isWaiting || this.#seeks.size === 0 || engine.group === undefined) return
+    this.#isWaiting = true
+    engine.core.scope.spawn('unassigned seeks', async signal => {
+      try {
+        await engine.joined(signal)
+      } catch (error) {
+        // The consumer has stopped, and its next run checks again.
+        if (KafkaError.is(error)) return
+        throw error
+      }
+      this.#isWaiting = false
+      this.#report()
+    })
+  }
+
+  #report(): void {
+    const { core, options, owned } = this.#engine
+    const partitions = [...this.#seeks.keys()].filter(key => !owned.has(key))
+    if (partitions.length === 0) return
+    const expires = core.options.defaults.seeksExpire || options.hooks !== undefined
+    if (expires) for (const key of partitions) this.#seeks.delete(key)
+    const outcome = expires
+      ? 'is discarded: seek in onPartitionsAssigned instead'
+      : 'will apply at a later rebalance, and may repeat or skip messages: seek only assigned partitions'
+    const fields = { groupId: options.groupId, partitions }
+    core.env.log.warn(`a seek for a partition that this member does not own ${outcome}`, fields)
+  }
+}

@@ -1,0 +1,61 @@
+// Bugs in a consumer's rebalance hooks and batches, and in its commits during a join.
+
+import { Delivery } from '../../../packages/client/src/consumer/delivery/delivery.ts'
+import { ClassicMembership } from '../../../packages/client/src/consumer/group/classic/core/classic-membership.ts'
+import { HookRunner } from '../../../packages/client/src/consumer/hook-runner.ts'
+import type { PatternName } from '../rebalances/patterns.ts'
+import { runPattern, runSurvivor } from '../rebalances/simulation.ts'
+import { getter, type Mutation, method, violationOf } from './mutation.ts'
+
+const huntIn = (name: PatternName) => (seed: number) =>
+  runPattern(name, seed).then(() => undefined, violationOf)
+
+export const rebalanceMutations: readonly Mutation[] = [
+  {
+    name: 'cli-delivers-before-assignment-hook',
+    what: 'messages are delivered while `onPartitionsAssigned` is still choosing the offset',
+    hunt: huntIn('ownOffsets'),
+    apply: () =>
+      method(HookRunner.prototype, 'assigned', original => {
+        return function (partitions) {
+          for (const { fetch } of partitions) fetch.isHeld = false
+          original.call(this, partitions)
+        }
+      }),
+  },
+  {
+    name: 'cli-revocation-hook-is-not-awaited',
+    what: 'a partition moves while `onPartitionsRevoked` is still flushing',
+    hunt: huntIn('ownBuffer'),
+    apply: () =>
+      method(HookRunner.prototype, 'revoke', original => {
+        return async function (...args) {
+          void original.apply(this, args)
+          return []
+        }
+      }),
+  },
+  {
+    name: 'cli-loss-is-not-reported',
+    what: '`onPartitionsLost` is not called after a session has expired',
+    hunt: huntIn('state'),
+    apply: () => method(HookRunner.prototype, 'lost', () => () => {}),
+  },
+  {
+    name: 'cli-partial-batch-is-not-awaited',
+    what: 'a partition moves while its partial batch is being handled',
+    hunt: huntIn('batchingSink'),
+    apply: () =>
+      method(Delivery.prototype, 'deliverLastBatch', original => {
+        return async function (partition) {
+          void original.call(this, partition)
+        }
+      }),
+  },
+  {
+    name: 'cli-commits-wait-for-join',
+    what: 'commits wait for a join, so a dead peer stops a healthy member',
+    hunt: seed => runSurvivor(seed).then(() => undefined, violationOf),
+    apply: () => getter(ClassicMembership.prototype, 'rejoiningIdentity', () => () => undefined),
+  },
+]
