@@ -194,7 +194,7 @@ export const exceptions: readonly Exception[] = [
   {
     releases: ['0.3.0', '0.4.0', '0.5.0', '0.6.0'],
     file: 'test/integration/protocol.test.ts',
-    corrected: 'The highest level was written as a number, and each release adds one.',
+    corrected: 'The highest level was written as a number, and later releases have added levels.',
     was: 'expect(Object.fromEntries(levels))',
     now: "expect(Object.fromEntries(levels)).toEqual({ 'klamm.version': 8, 'share.version': 2, 'transaction.version': 2, 'group.version': 1, 'metadata.version': 25 })",
   },
@@ -418,5 +418,14 @@ export const exceptions: readonly Exception[] = [
     admittedAs: '`stopBetweenSteps: true`',
     was: "expect(await queue.getJob(id)).toMatchObject({ state: 'waiting'",
     now: "expect(await queue.getJob(id)).toMatchObject({ state: 'completed', attempts: [] })",
+  },
+  {
+    releases: ['0.7.0'],
+    file: 'test/integration/service/service-shutdown.test.ts',
+    corrected: "None: the test's example of an unknown value of defaults, '0.8', is now valid.",
+    after: "a definition's defaults refuse",
+    when: "env.KLAMM_BROKER_DEFAULTS === '0.8'",
+    was: 'expect(stderr).toContain(message)',
+    now: "expect(existsSync(join(cwd, 'data')), stderr).toBe(true)",
   },
 ]

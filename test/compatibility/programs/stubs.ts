@@ -11,6 +11,10 @@ export const otherInternalUsers: readonly string[] = [
   'a definition extends only a retention that a definition has set',
   'a second call of subscribe warns if it replaces the handler of another event',
   'without a job store, both report that they need one',
+  'a number that is probably not in ms is shown in words, once',
+  'a step without await reports its error',
+  'a second subscribe is a warning, except in development',
+  'each error of dead jobs is logged, and waits get its fields',
   // It spies on the broker's `Recovery` while a call is open, which then rejects unhandled.
   'klamm recover reaches a restarted survivor',
   // These two of 0.3.0 depend on the console's layout. Their forms of 0.4.0 run.
