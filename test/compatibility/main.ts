@@ -51,6 +51,7 @@ try {
     workflows: runUntilKilled('workflow-contents.ts', join(scratch, 'workflows')),
     definitions: runUntilKilled('definition-contents.ts', join(scratch, 'workspace')),
     deploys: runUntilKilled('deploy-contents.ts', join(scratch, 'deployed')),
+    builds: runUntilKilled('build-contents.ts', join(scratch, 'builds')),
     benchmark: writeBaseline(),
     backup: await writeBackup(join(scratch, 'backup')),
     outbox: await outboxStatements(),
