@@ -17,6 +17,10 @@ export const programs: Readonly<Record<string, Readonly<Record<string, Program>>
     queue: ['bench/src/queues/main.ts', 'the job queue against BullMQ and pg-boss'],
     publish: ['bench/src/publish.ts', 'the published run: queues and streams, and their pages'],
     client: ['bench/src/clients/main.ts', 'the client against three other Kafka clients'],
+    rebalances: [
+      'bench/src/rebalances/main.ts',
+      'a rolling deploy and a busy partition, by client',
+    ],
     scale: ['bench/src/scale/main.ts', 'small requests and idle cost by the size of a cluster'],
     idle: ['bench/src/idle/main.ts', 'the memory and CPU time that Klamm adds to an idle service'],
     retained: ['bench/src/retained/main.ts', 'memory and start-up time by retained batches'],

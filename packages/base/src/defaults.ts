@@ -55,6 +55,8 @@ const table = {
   heartbeatIntervalMs: row(3_000, 500, '0.8'),
   /** Keeps that short interval from turning every brief delay into a warning. */
   minHeartbeatStallMs: row(0, 9_000, '0.8'),
+  /** The factor by which a partition's fetches may grow while its handler waits for them. */
+  maxFetchGrowth: row(1, 8, '0.8'),
   /** How often producers and consumers check for new partitions and topics. */
   topicRefreshMs: row(300_000, 5_000, '0.8'),
 

@@ -1,7 +1,8 @@
 // Batches by count and time, and fairness between partitions.
 
 import type { Batch, Consumer, ConsumerBatchOptions, TopicPartition } from '@klamm/client'
-import { describe, expect, test } from 'vitest'
+import { describe, expect, test, vi } from 'vitest'
+import { FetchPartition } from '../../../packages/client/src/consumer/fetch/core/fetch-partition.ts'
 import { base, scene } from './scene.ts'
 
 type Handle = (batch: Batch) => unknown
@@ -94,6 +95,18 @@ test('a busy partition gets the buffer of 199 idle ones', () =>
     await consumer.caughtUp()
     expect(sizes.length).toBeLessThanOrEqual(6)
   }))
+
+test.each([undefined, 1_000_000])('with defaults 0.8, fetches grow unless limited: %s', limit =>
+  scene(1, async ({ world, send }) => {
+    await send(0, 700, 10_000)
+    const client = world.client({ defaults: '0.8' })
+    const consumer = client.consumer({ ...base, maxBytesPerPartition: limit })
+    using fetched = vi.spyOn(FetchPartition.prototype, 'fetched')
+    void consumer.run({ eachBatch: () => {} })
+    await consumer.caughtUp()
+    expect(fetched).toHaveBeenCalledTimes(limit === undefined ? 3 : 8)
+  }),
+)
 
 test('blocked partitions that have borrowed leave buffer for the last one', () =>
   scene(12, async ({ kafka, send, sleep }) => {

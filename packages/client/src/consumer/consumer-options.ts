@@ -143,6 +143,7 @@ export interface ResolvedConsumerOptions<K, V> {
   readonly autoCommitIntervalMs: number
   readonly maxBufferedBytes: number
   readonly maxBytesPerPartition: number
+  readonly maxFetchGrowth: number
   readonly minBytes: number
   readonly maxWaitMs: number
   readonly isReadCommitted: boolean
@@ -200,6 +201,7 @@ export function resolveConsumerOptions<K, V>(
     autoCommitIntervalMs: positive(options, 'autoCommitIntervalMs', 5_000),
     maxBufferedBytes: positive(options, 'maxBufferedBytes', 32 * 1024 * 1024),
     maxBytesPerPartition: positive(options, 'maxBytesPerPartition', 1024 * 1024),
+    maxFetchGrowth: options.maxBytesPerPartition === undefined ? defaults.maxFetchGrowth : 1,
     minBytes: positive(options, 'minBytes', 1),
     maxWaitMs: positive(options, 'maxWaitMs', 500),
     isReadCommitted: isReadCommitted(options.isolationLevel),

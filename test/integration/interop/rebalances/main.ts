@@ -1,11 +1,11 @@
 // npm run suite -- interop:rebalances HOST:PORT: runs the programs of the guide to partitions on
 // any cluster, while a second member and a Java member come and go. KAFKA_HOME must be set.
 
-import { spawn } from '@klamm/base/fixture'
 import { once } from 'node:events'
 import { createInterface } from 'node:readline'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
+import { spawn } from '@klamm/base/fixture'
 import { type Consumer, Kafka } from '@klamm/client'
 import { checkCounts, watched } from '../../../simulation/rebalances/checks.ts'
 import {

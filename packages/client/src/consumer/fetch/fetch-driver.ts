@@ -54,6 +54,7 @@ export class FetchDriver {
       {
         maxBufferedBytes: options.maxBufferedBytes,
         maxBytesPerPartition: options.maxBytesPerPartition,
+        maxFetchGrowth: options.maxFetchGrowth,
         resetPolicy: options.resetPolicy,
         isReadCommitted: options.isReadCommitted,
         readReplicaMs: core.options.metadataMaxAgeMs,

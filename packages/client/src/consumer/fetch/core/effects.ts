@@ -21,6 +21,8 @@ export interface FetcherOptions {
    * buffered for each partition.
    */
   readonly maxBytesPerPartition: number
+  /** The limit of `FetchPartition.fetchGrowth`. Default: 1. */
+  readonly maxFetchGrowth?: number
   readonly resetPolicy: (topic: string) => ResetPolicy
   /** Whether records of open and aborted transactions are hidden (KIP-98). */
   readonly isReadCommitted: boolean

@@ -78,11 +78,11 @@ export class FetchBudget {
   /** Returns the bytes to request for a partition; 0 if enough is buffered. */
   bytesFor(partition: FetchPartition): number {
     const { bufferedBytes, borrowedBytes, nextBatchBytes } = partition
-    const { maxBytesPerPartition } = this.#limits
+    const fetchBytes = this.#limits.maxBytesPerPartition * partition.fetchGrowth
     const ownBytes = this.#shareBytes + borrowedBytes
     const limitBytes = Math.min(this.#mostBytes(partition), ownBytes)
-    const freeBytes = Math.min(maxBytesPerPartition, limitBytes - bufferedBytes)
-    if (freeBytes < maxBytesPerPartition && 2 * freeBytes < limitBytes) return 0
+    const freeBytes = Math.min(fetchBytes, limitBytes - bufferedBytes)
+    if (freeBytes < fetchBytes && 2 * freeBytes < limitBytes) return 0
     return Math.max(freeBytes, nextBatchBytes)
   }
 
@@ -91,8 +91,9 @@ export class FetchBudget {
     return this.#isIdle(partition) ? Math.min(bytes, this.#loanBytes) : bytes
   }
 
-  #mostBytes({ bufferedRecords }: FetchPartition): number {
-    return bufferedRecords < this.batchSize ? Infinity : 2 * this.#limits.maxBytesPerPartition
+  #mostBytes({ bufferedRecords, fetchGrowth }: FetchPartition): number {
+    if (bufferedRecords < this.batchSize) return Infinity
+    return 2 * fetchGrowth * this.#limits.maxBytesPerPartition
   }
 
   #isIdle(partition: FetchPartition): boolean {

@@ -86,6 +86,8 @@ export class FetchPartition {
   bufferedBytes = 0
   /** Buffer space beyond the partition's share, which idle partitions do not use. */
   borrowedBytes = 0
+  /** Multiplies `maxBytesPerPartition`. It doubles when a backlog waits for the network. */
+  fetchGrowth = 1
   /** The records from `takenOffset` to `fetchOffset`. */
   #untakenRecords = 0
   #version = 0
@@ -265,6 +267,7 @@ export class FetchPartition {
     this.inFlightFetchId = undefined
     this.caughtUpDuring = undefined
     this.nextBatchBytes = 0
+    this.fetchGrowth = 1
     this.isLookupInFlight = false
     this.retryAtMs = 0
     this.failures = 0

@@ -347,7 +347,11 @@ export class Fetcher {
     const aborted = this.#options.isReadCommitted ? data.abortedTransactions : null
     const fetched = fetchedRecords(records, partition.fetchOffset, aborted)
     partition.nextBatchBytes = fetched.partialBatchBytes
+    const wasDrained = partition.bufferedBytes === 0
     partition.fetched(fetched.batches, fetched.leaderEpoch)
+    if (wasDrained && partition.fetchOffset < data.highWatermark) {
+      partition.fetchGrowth = Math.min(2 * partition.fetchGrowth, this.#options.maxFetchGrowth ?? 1)
+    }
     if (fetched.problem === undefined) partition.failures = 0
     else this.#malformed(partition, fetched.problem, nowMs)
   }
