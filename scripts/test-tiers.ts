@@ -43,7 +43,7 @@ export const slow: readonly string[] = [
   'test/power-cuts/power-cuts',
   ...[
     ...['explain', 'new-partitions', 'recreated-topics', 'regressions', 'wrong-clock'],
-    ...['jobs/upgrade', 'jobs/upgrade-load', 'tier/damage', 'tier/faults'],
+    ...['reads/replays', 'jobs/upgrade', 'jobs/upgrade-load', 'tier/damage', 'tier/faults'],
     ...['aim/bugs', 'aim/reports', 'rebalances/patterns', 'subscriptions/simulation'],
     ...['queue/store/connections', 'queue/adding/enqueue-full-disk', 'queue/store/faults'],
     ...['queue/store/names', 'queue/store/restarts', 'queue/steps/steps', 'queue/finding/stuck'],

@@ -48,6 +48,7 @@ export const klamm: Package = {
   modules: {
     client: 'packages/client/src/index.ts',
     'bench-thread': 'packages/cli/src/bench/bench-thread.ts',
+    'read-thread-main': 'packages/broker/src/storage/engine/read-thread-main.ts',
     'disk-thread-main': 'packages/broker/src/storage/engine/disk-thread-main.ts',
     'object-thread-main': 'packages/node/src/objects/object-thread-main.ts',
     cleaner: 'packages/broker/src/compaction/cleaner.ts',

@@ -21,7 +21,7 @@ const addonsOf: Readonly<Record<string, readonly string[]>> = {
       `@lmdb/lmdb-${each}`,
       ...['', '.glibc', '.musl'].map(libc => `@lmdb/lmdb-${each}/node.napi${libc}.node`),
     ]),
-    // For trim-allocator.ts, which only a broker uses.
+    // For glibc.ts, which only a broker uses.
     ...architectures.map(arch => `@koromix/koffi-linux-${arch}/linux_${arch}/koffi.node`),
   ],
 }

@@ -7,6 +7,7 @@ import { computingFlags } from '../../scripts/computing-flags.ts'
 import { judgedReleases } from '../compatibility/programs/release-tree.ts'
 import { obstacleOf } from '../platforms/needs.ts'
 import { canRecord } from '../power-cuts/can-record.ts'
+import { firstUncachedSeed } from '../simulation/reads/uncached-disk.ts'
 import { shortRunFaultsMs } from '../simulation/short-run.ts'
 import type { Part } from './runner.ts'
 
@@ -33,6 +34,14 @@ const simulations: readonly Row[] = [
   ['copies', 'simulation/copies', [1, 2, 12]],
   ['slow', 'simulation/slow', [11, 1, 8]],
   ['jobs', 'simulation/jobs', [9, 15, 150]],
+  [
+    'sim-uncached',
+    'simulation',
+    [firstUncachedSeed, 1, 40],
+    '--seconds',
+    `${shortRunFaultsMs / 1_000}`,
+  ],
+  ['jobs-uncached', 'simulation/jobs', [firstUncachedSeed, 1, 40]],
   ['admission', 'simulation/admission', [1, 2, 30]],
   ['definitions', 'simulation/definitions', [4, 4, 62], '--seconds', '240'],
   ['subscriptions', 'simulation/subscriptions', [2, 4, 60]],
@@ -65,6 +74,8 @@ const seededFiles: readonly Row[] = [
   ['disaster', 'test/simulation/disaster/disaster', [4, 0, 15]],
   ['injection', 'test/simulation/injection/injection', [4, 0, 37]],
   ['snapshots', 'test/simulation/snapshots/snapshots', [3, 0, 18]],
+  ['replays', 'test/simulation/reads/replays', [2, 0, 10]],
+  ['changing-logs', 'test/simulation/reads/changing-logs', [6, 0, 200]],
   ['reclaim', 'packages/broker/src/storage/segments/reclaim-task', [4, 0, 7]],
 ]
 

@@ -6,6 +6,7 @@ import {
   type FaultSchedule,
   randomFaultSchedule,
 } from '../../packages/testing/src/simulation/faults.ts'
+import { readsOf } from './reads/uncached-disk.ts'
 import { shareMachines, shareOptions, withQueueSkew, withShareLoad } from './share/share-options.ts'
 import { stalledLinks } from './stalled-links.ts'
 import { programsOf, type SwarmOptions, swarmOptions } from './swarm.ts'
@@ -46,7 +47,7 @@ function swarmOf(seed: number, { mayShare = true } = {}): SwarmOptions {
 /** The scenario of a seed. If `mayShare` is false, it is built as if no share group were drawn. */
 export function scenarioOf(seed: number, durationMs: number, { mayShare = true } = {}): Scenario {
   const random = seededRandom(`${seed}`)
-  const swarm = swarmOf(seed, { mayShare })
+  const swarm = { ...swarmOf(seed, { mayShare }), reads: readsOf(seed) }
   const sharing = swarm.share === undefined ? [] : Object.values(shareMachines(swarm.share)).flat()
   const clients = [...programsOf(swarm).map(({ name }) => name), ...sharing]
   const schedule = randomFaultSchedule(random.fork('harm'), {

@@ -80,7 +80,7 @@ export async function simulate(
   const world = new SimWorld({
     seed: scenario.seed,
     trace: { keepLines: withText ? 2_000_000 : 0 },
-    disk: { capacityBytes: diskBytes },
+    disk: { capacityBytes: diskBytes, reads: scenario.swarm.reads },
   })
   const run = new Run(world, scenario, extension)
   const { stackTraceLimit } = Error

@@ -4,6 +4,7 @@
 
 import type { Random } from '@klamm/base'
 import type { AssignorName } from '@klamm/client'
+import type { DiskOptions } from '@klamm/sim'
 import type { StoreSizes } from '../../packages/broker/src/storage/segments/segment-store.ts'
 import {
   type Conditions,
@@ -55,6 +56,7 @@ export interface SwarmOptions extends FaultSettings, Conditions {
   readonly hasIdleProducers?: boolean
   /** If absent, the default sizes apply, and a run fills neither a segment nor a cache. */
   readonly storeSizes?: StoreSizes | undefined
+  readonly reads?: DiskOptions['reads']
   readonly rarities?: Rarities
   readonly transactions?: TransactionOptions | undefined
   readonly share?: ShareOptions | undefined

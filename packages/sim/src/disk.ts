@@ -25,6 +25,15 @@ export interface DiskOptions {
    */
   readonly maxVisibleMs: number
   readonly capacityBytes: number
+  /** Without it, reads take no time. It applies to storage engines that are opened later. */
+  readonly reads?: ReadOptions | undefined
+}
+
+export interface ReadOptions {
+  /** The size of the page cache. */
+  readonly cacheBytes: number
+  /** The time to read a value that it lacks. */
+  readonly readMs: number
 }
 
 export const defaultDisk: DiskOptions = {
@@ -113,6 +122,8 @@ export class SimDisk {
    * verify that data which a process reports as durable is really on disk.
    */
   onDurable: ((name: string, puts: readonly StoredPut[]) => void) | undefined
+  /** Called when the event loop waits for a read, with the number of those in this turn so far. */
+  onBlockingRead: ((name: string, count: number) => void) | undefined
   /** Called when the disk is wiped by `replace`. */
   onReplaced: (() => void) | undefined
   readonly #scheduler: Scheduler

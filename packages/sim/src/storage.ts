@@ -14,12 +14,14 @@ import {
 } from '@klamm/base/env'
 import type { DiskFile, SimDisk, StoredPut } from './disk.ts'
 import type { Gate } from './gate.ts'
+import { SimReads } from './reads.ts'
 
 /** Records an event in the node's trace. */
 export type RecordEvent = (kind: string, detail: string) => void
 
 export class SimStorage implements StorageEngine {
   readonly durability: Durability
+  readonly reads: SimReads | undefined
   readonly #disk: SimDisk
   readonly #gate: Gate
   readonly #record: RecordEvent
@@ -31,6 +33,7 @@ export class SimStorage implements StorageEngine {
     this.#gate = gate
     this.#record = record
     this.durability = disk.options.durability
+    this.reads = disk.options.reads && new SimReads(disk, gate, disk.options.reads)
     disk.lock(gate)
     if (this.durability === 'memory') disk.replace()
   }
@@ -48,6 +51,7 @@ export class SimStorage implements StorageEngine {
       disk: this.#disk,
       file: this.#disk.file(name),
       gate: this.#gate,
+      reads: this.reads,
       record: this.#record,
       isAppendOnly: options.appendOnly === true,
       durability: flushesEachCommit(this.durability, options) ? 'fsync' : this.durability,
@@ -88,6 +92,7 @@ interface EnvironmentContext {
   readonly disk: SimDisk
   readonly file: DiskFile
   readonly gate: Gate
+  readonly reads: SimReads | undefined
   readonly record: RecordEvent
   readonly isAppendOnly: boolean
   readonly durability: Durability
@@ -160,7 +165,9 @@ class SimEnvironment implements Environment {
 
   #peek(key: Uint8Array): Uint8Array | undefined {
     this.#throwIfUnusable()
-    return this.#file.visible.get(key)
+    const value = this.#file.visible.get(key)
+    if (value !== undefined) this.#context.reads?.read(this.name, value)
+    return value
   }
 
   visit(
@@ -210,7 +217,9 @@ class SimEnvironment implements Environment {
     const key = new Uint8Array(put.key)
     if (put.value === null) return { key, value: null }
     const parts = put.value instanceof Uint8Array ? [put.value] : put.value
-    return { key, value: concatBytes(parts) }
+    const value = concatBytes(parts)
+    this.#context.reads?.touch(value)
+    return { key, value }
   }
 
   #revealOne(): void {

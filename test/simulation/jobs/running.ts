@@ -5,6 +5,7 @@ import { ClientNemesis } from '../../../packages/testing/src/simulation/client-n
 import { Nemesis } from '../../../packages/testing/src/simulation/nemesis.ts'
 import { SimCluster } from '../../../packages/testing/src/simulation/sim-cluster.ts'
 import type { Extension } from '../extension.ts'
+import { readsOf } from '../reads/uncached-disk.ts'
 import type { RunResult } from '../seeds.ts'
 import { Violation } from '../violation.ts'
 import { brokerIds, type Faults, machines } from './scenario.ts'
@@ -39,7 +40,7 @@ export function newCluster(
   const world = new SimWorld({
     seed,
     trace: { keepLines: withText ? 2_000_000 : 0 },
-    disk: { capacityBytes: 1_000_000_000 },
+    disk: { capacityBytes: 1_000_000_000, reads: readsOf(seed) },
   })
   const all = new Map([...config, ...Object.entries(more)])
   const { storeSizes } = swarm

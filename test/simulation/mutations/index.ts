@@ -39,6 +39,7 @@ import { producerMutations } from './producers.ts'
 import { programMutations } from './programs.ts'
 import { queueMutations } from './queues.ts'
 import { rebalanceMutations } from './rebalances.ts'
+import { readMutations } from './reads.ts'
 import { recoveryMutations } from './recovery.ts'
 import { registryMutations } from './registry.ts'
 import { replicationMutations } from './replication.ts'
@@ -109,4 +110,5 @@ export const mutations: readonly Mutation[] = [
   ...programMutations,
   ...buildMutations,
   ...warningMutations,
+  ...readMutations,
 ]

@@ -33,11 +33,13 @@ export type { Secrets } from './secrets.ts'
 export { offerSimulatedClients, simulatedClient } from './simulation-hook.ts'
 export { sleepOn } from './sleep.ts'
 export type {
+  DiskReads,
   Durability,
   Environment,
   EnvironmentOptions,
   Put,
   StorageEngine,
+  ValuePart,
 } from './storage.ts'
 export { flushesEachCommit } from './storage.ts'
 export { TaskScope } from './task-scope.ts'

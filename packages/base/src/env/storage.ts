@@ -85,6 +85,27 @@ export interface Environment {
   close(): Promise<void>
 }
 
+/** `length` bytes of the value of `key`, from its byte `from` on. */
+export interface ValuePart {
+  readonly key: Uint8Array
+  readonly from: number
+  readonly length: number
+}
+
+/** What an engine offers if its synchronous reads may have to wait for a disk. */
+export interface DiskReads {
+  /** How often, and for how long in all, this event loop has waited for a synchronous read. */
+  readonly waits: { readonly count: number; readonly totalMs: number }
+  /** Set if even data that was just written is slow to read, as under an injected fault. */
+  readonly isUncached?: boolean
+  /**
+   * Reads committed parts of the store `name` into one buffer, while the event loop goes on. The
+   * store need not be open. Commits go on too, so the caller must verify the bytes. Resolves to
+   * undefined after any failure, whose cause a synchronous read then reports.
+   */
+  load(name: string, parts: readonly ValuePart[]): Promise<Uint8Array | undefined>
+}
+
 /** The durability guarantee that holds once the promise returned by `commit` has resolved. */
 export type Durability =
   /** Survives a power cut: flushed before `commit` resolves. */
@@ -114,6 +135,8 @@ export interface StorageEngine {
   readonly durability: Durability
   /** The size of the file system when the engine was opened. Undefined if that is unknown. */
   readonly deviceBytes?: number | undefined
+  /** Undefined while reads never wait. */
+  readonly reads?: DiskReads | undefined
   /** Names of the key-value stores that exist, sorted. */
   list(): readonly string[]
   /** Opens a key-value store, creating it if necessary. Names must match `[a-z0-9-]{1,64}`. */

@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs'
 import { expect, test } from 'vitest'
-import { hasGlibc, trimAllocator } from './trim-allocator.ts'
+import { hasGlibc } from './glibc.ts'
+import { trimAllocator } from './trim-allocator.ts'
 
 test.each([
   ['/usr/lib/x86_64-linux-gnu/libc.so.6', true],

@@ -125,7 +125,8 @@ export class CompactionTask implements AsyncDisposable {
     const plans: Planned[] = []
     const candidates = [...partitions].filter(({ config }) => config.isCompacted)
     for (const [i, partition] of candidates.entries()) {
-      if ((i + 1) % partitionsPerStep === 0) await this.#options.pacer.turn(signal)
+      if ((i + 1) % partitionsPerStep === 0 || !partition.log.allowance.mayRead())
+        await this.#options.pacer.turn(signal)
       const plan = await this.#plan(partition, signal)
       if (plan !== undefined) plans.push(plan)
     }
@@ -145,6 +146,7 @@ export class CompactionTask implements AsyncDisposable {
         sizeBytes: log.sizeBytes,
         openedMs: log.openedMs,
         bytesBefore: offset => log.bytesBefore(offset),
+        mayRead: () => log.allowance.mayRead(),
         batches: (from, to) => log.batches(from, to),
       },
       partition.config,
@@ -178,7 +180,8 @@ export class CompactionTask implements AsyncDisposable {
     }
     const keys = new SharedArrayBuffer(KeyOffsets.bytesFor(recordCount))
     for (let offset = dirtyOffset; offset < endOffset; ) {
-      const piece = isSame() ? readPiece(partition, offset, endOffset) : undefined
+      const maxBytes = await log.load(offset, pieceBytes, endOffset)
+      const piece = isSame() ? readPiece(partition, offset, endOffset, maxBytes) : undefined
       if (piece === undefined) return false
       // An aborted record must not supersede the committed value of its key.
       const live = piece.batches.filter((_batch, i) => piece.infos[i]?.isAborted !== true)
@@ -190,7 +193,8 @@ export class CompactionTask implements AsyncDisposable {
     if (lastHeaders === undefined) return false
     const withBatches = new Set<number>()
     for (let offset = log.logStartOffset; offset < endOffset; ) {
-      const piece = isSame() ? readPiece(partition, offset, endOffset) : undefined
+      const maxBytes = await log.load(offset, pieceBytes, endOffset)
+      const piece = isSame() ? readPiece(partition, offset, endOffset, maxBytes) : undefined
       if (piece === undefined) return false
       const cleaned = await cleaner.clean({
         batches: concatBytes(piece.batches),
@@ -258,7 +262,7 @@ export function readPiece(
   partition: Partition,
   from: number,
   endOffset: number,
-  maxBytes: number = pieceBytes,
+  maxBytes: number,
 ): Piece | undefined {
   const { log } = partition
   // Retention may have advanced the log start offset.

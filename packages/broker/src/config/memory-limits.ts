@@ -79,7 +79,9 @@ export const bufferShares = {
   detachedBatches: { share: 0.15, mostMiB: 64 },
   /** Unsent responses and remote reads. Fetches shrink to one batch at half of this. */
   responses: { share: 0.2, mostMiB: 512 },
-  tailCache: { share: 0.1, mostMiB: 16 },
+  tailCache: { share: 0.05, mostMiB: 16 },
+  /** Older batches that are loaded ahead of their readers. */
+  readCache: { share: 0.05, mostMiB: 32 },
   indexCache: { share: 0.05, mostMiB: 16 },
   /** Decompressed batches that consecutive share fetches read from. */
   parsedBatches: { share: 0.05, mostMiB: 32 },

@@ -123,6 +123,13 @@ interface PartitionRead {
   readonly verdict: { readonly error: ErrorName; readonly end: EpochEnd | undefined } | undefined
 }
 
+/** One fetch waits for the disk in at most this many partitions. The others follow later. */
+const maxLoadingPartitions = 8
+/** A response waits for further slices at most this often, and until it has this size. */
+const slicing = { maxWaits: 16, maxBytes: 8 * 1024 * 1024 }
+/** A load wakes its fetch, so this timeout is only a precaution. */
+const loadWaitMs = 1_000
+
 export class FetchReader {
   readonly #options: FetchReaderOptions
   readonly #partitionReads: PartitionRead[]
@@ -137,6 +144,9 @@ export class FetchReader {
   #isReleased = false
   /** Time until a throttled follower may receive data again. */
   #throttleWaitMs = Number.POSITIVE_INFINITY
+  /** How many partitions of the last attempt have further records that are being loaded. */
+  #loading = { slices: 0, disk: 0 }
+  #sliceWaitCount = 0
 
   /**
    * If the fetch is from a follower, the constructor records the follower's replication progress,
@@ -160,6 +170,8 @@ export class FetchReader {
       const data = this.#tryRead(remainingMs > 0, isCertain)
       if (data === 'too little')
         await this.#waitForUpdate(Math.min(remainingMs, this.#throttleWaitMs))
+      else if (data === 'loading')
+        await this.#waitForUpdate(remainingMs > 0 ? Math.min(remainingMs, loadWaitMs) : loadWaitMs)
       else if (data === 'in doubt') isCertain = await confirmNotFenced(signal)
       else return data
     }
@@ -175,14 +187,31 @@ export class FetchReader {
   }
 
   #tryRead(mayWait: boolean, isCertain: boolean | undefined) {
-    const { isSatisfied, data } = this.#attempt()
-    const goesOn = !isSatisfied && mayWait && !this.#isReleased && !this.#options.signal.aborted
+    const { isSatisfied, mustRespond, data } = this.#attempt()
+    const isLoading = this.#loading.slices + this.#loading.disk > 0
+    if (isLoading && !mustRespond && this.#waitsForLoads(data, mayWait)) return 'loading'
+    const goesOn =
+      !isSatisfied && !isLoading && mayWait && !this.#isReleased && !this.#options.signal.aborted
     if (goesOn) return 'too little'
     if (isCertain === true || !this.#needsLeaderConfirmation(data))
       return this.#recordConsumerRead(data)
     return isCertain === undefined
       ? 'in doubt'
       : this.#recordConsumerRead(data.map(withoutStaleError))
+  }
+
+  /**
+   * Records that are ready never wait for the disk. Without any, a consumer waits even beyond its
+   * `maxWaitMs`, as in Kafka: some take an empty response for the end of the log.
+   */
+  #waitsForLoads(data: readonly FetchedData[], mayWait: boolean): boolean {
+    const { follower, signal } = this.#options
+    if (signal.aborted) return false
+    const bytes = data.reduce((sum, { sizeInBytes }) => sum + sizeInBytes, 0)
+    if (follower !== undefined) return bytes === 0 && mayWait && !this.#isReleased
+    if (bytes === 0) return true
+    if (this.#loading.slices === 0 || bytes >= slicing.maxBytes) return false
+    return this.#sliceWaitCount++ < slicing.maxWaits
   }
 
   /**
@@ -268,6 +297,7 @@ export class FetchReader {
     const isShort = availableBytes !== undefined && availableBytes < limits.maxBytes
     const plan = new ReadPlan(isShort ? limitedToAvailableMemory(limits, availableBytes) : limits)
     let mustRespond = false
+    this.#loading = { slices: 0, disk: 0 }
     this.#throttleWaitMs = Number.POSITIVE_INFINITY
     const data = this.#partitionReads.map(reading => {
       const fetched = this.#withStart(this.#read(plan, reading, availableBytes !== undefined))
@@ -276,7 +306,7 @@ export class FetchReader {
       if (this.#owesHighWatermark(reading.located.partition)) mustRespond = true
       return fetched
     })
-    return { isSatisfied: mustRespond || plan.isSatisfied, data }
+    return { isSatisfied: mustRespond || plan.isSatisfied, mustRespond, data }
   }
 
   #read(
@@ -305,8 +335,13 @@ export class FetchReader {
     if (step.kind === 'nothing' || !hasCapacity || this.#isThrottled(partition)) {
       return found(located, partition, noChunks, 0)
     }
-    const { fromOffset, maxBytes, endOffset, atLeastOne } = step
+    const { fromOffset, maxBytes, atLeastOne } = step
     if (fromOffset < log.logStartOffset) return this.#readRemote(plan, step, located, partition)
+    const mode = this.#loading.disk < maxLoadingPartitions ? 'ahead' : 'recent'
+    const loaded = partition.loaded(step, mode)
+    if (loaded.waitsFor !== undefined) this.#loading[loaded.waitsFor] += 1
+    const endOffset = Math.min(step.endOffset, loaded.endOffset)
+    if (endOffset <= fromOffset) return found(located, partition, noChunks, 0)
     const result = partition.read(fromOffset, maxBytes, endOffset, atLeastOne)
     if (result === undefined) return emptyResult(located, 'KAFKA_STORAGE_ERROR')
     const { chunks, sizeBytes } = this.#take(plan, step, partition, result)

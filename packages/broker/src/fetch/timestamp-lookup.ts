@@ -136,6 +136,7 @@ export class TimestampLookup {
   }
 
   async #firstLocal(timestamp: number): Promise<TimestampedOffset | undefined> {
+    while (!this.#mayReadIndex()) await this.#yield()
     const first = this.#partition.log.firstBatchAtOrAfterTimestamp(timestamp)
     if (first === undefined || first.baseOffset >= this.#endOffset) return undefined
     const isFound = (record: TimestampedOffset | undefined) => timestampOf(record) >= timestamp
@@ -152,6 +153,7 @@ export class TimestampLookup {
   }
 
   async #latestLocal(): Promise<TimestampedOffset | undefined> {
+    while (!this.#mayReadIndex()) await this.#yield()
     const top = this.#partition.log.batchWithMaxTimestamp(this.#endOffset)
     if (top === undefined) return undefined
     if (top.maxTimestamp < 0) return this.#firstRecord()
@@ -216,7 +218,7 @@ export class TimestampLookup {
   async *#indexChunks(fromOffset: number): AsyncGenerator<BatchInfo[]> {
     const { log } = this.#partition
     for (let offset = fromOffset; ; ) {
-      while (!this.#work.mayRunInline) await this.#yield()
+      while (!this.#work.mayRunInline || !this.#mayReadIndex()) await this.#yield()
       this.#checkLeader()
       const batches: BatchInfo[] = []
       for (const batch of log.batches(Math.max(offset, log.logStartOffset), this.#endOffset)) {
@@ -240,6 +242,8 @@ export class TimestampLookup {
   ): Promise<TimestampedOffset | undefined> {
     const [work, budget] = [this.#work, this.#budget]
     if (this.#maxTimestampOf(batch) < timestamp) return undefined
+    if (block === undefined)
+      await this.#partition.log.load(batch.baseOffset, 1, batch.lastOffset + 1)
     while (!work.mayRunInline) await this.#yield()
     const makeTask = () =>
       block ? this.#remoteTaskFor(batch, timestamp, block) : this.#taskFor(batch, timestamp)
@@ -289,6 +293,11 @@ export class TimestampLookup {
     const known = actualMaxTimestamps.get(this.#leader) ?? new Map<number, number>()
     actualMaxTimestamps.set(this.#leader, known)
     if (known.size < maxCorrectedTimestamps) known.set(baseOffset, maxTimestamp)
+  }
+
+  #mayReadIndex(): boolean {
+    this.#checkLeader()
+    return this.#partition.log.allowance.mayRead(true)
   }
 
   async #yield(): Promise<void> {

@@ -130,7 +130,7 @@ export class StoreReplica {
     else this.#owedBytes += sizeBytes - this.#steppedBytes
     this.#steppedBytes = partition.log.sizeBytes
     if (this.leading === undefined) this.#stopLeading()
-    const bytes = this.#leading === undefined ? table.advance(this.#stepBytes) : 0
+    const bytes = this.#leading === undefined ? table.advance(this.#stepBytes, this.#goOn) : 0
     if (hasTurn) this.#options.pacer.charge(bytes)
     this.#owedBytes = table.isCurrent ? 0 : Math.max(0, this.#owedBytes - bytes)
     // Nothing on a follower reads a batch again once the table has it.
@@ -140,10 +140,7 @@ export class StoreReplica {
     const leader = this.#leading?.leader
     const mark = leader?.mark
     leader?.step(hasTurn)
-    if (leader === undefined && !table.isCurrent && !table.isFull) {
-      if (this.#owedBytes > 0 || this.#isTableAwaited) this.#options.wake()
-      else this.#options.wakeInBackground()
-    }
+    if (leader === undefined && !table.isCurrent && !table.isFull && !table.isLoading) this.#goOn()
     if (leader?.takesForwarded === true || partition.leader === undefined) this.#progress.notify()
     return bytes + (leader?.mark === mark ? 0 : bytesPerStep / 4)
   }
@@ -172,6 +169,11 @@ export class StoreReplica {
     this.#stopLeading()
     this.table.close()
     this.#progress.notify()
+  }
+
+  readonly #goOn = (): void => {
+    if (this.#owedBytes > 0 || this.#isTableAwaited) this.#options.wake()
+    else this.#options.wakeInBackground()
   }
 
   /** Whether this replica leads, or soon will as the preferred leader. */

@@ -238,6 +238,7 @@ export class IndexedReplicas<Replica extends { readonly partition: Partition }, 
     for (const replica of [...this.#runnable]) {
       if (work >= this.#kind.workPerTurn) break
       if (this.#runnable.delete(replica)) work += this.#step(replica, false)
+      if (!replica.partition.log.allowance.mayRead()) break
     }
     if (this.#runnable.size > 0) this.#nextTurn.schedule()
   }

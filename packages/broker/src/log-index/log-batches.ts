@@ -3,7 +3,7 @@
 import { StorageError } from '@klamm/base/env'
 import { splitBatches } from '@klamm/protocol'
 import type { Partition } from '../partition/partition.ts'
-import type { BatchInfo } from '../storage/segments/store-api.ts'
+import type { BatchInfo, LoadRequest } from '../storage/segments/store-api.ts'
 
 /**
  * Reads whole batches, starting with the one that contains `offset`. Returns at least one batch
@@ -13,10 +13,20 @@ export function batchesFrom(
   partition: Pick<Partition, 'key' | 'log' | 'read'>,
   offset: number,
   maxBytes: number,
+  endOffset: number = partition.log.logEndOffset,
 ): Uint8Array[] {
-  const read = partition.read(offset, maxBytes, partition.log.logEndOffset, true)
+  const read = partition.read(offset, maxBytes, endOffset, true)
   if (read === undefined) throw new StorageError('corrupt', `the log ${partition.key} is corrupt`)
   return read.chunks.flatMap(splitBatches)
+}
+
+/** The request to load what `batchesFrom` reads. */
+export function loadFrom(
+  { log }: Pick<Partition, 'log'>,
+  fromOffset: number,
+  maxBytes: number,
+): LoadRequest {
+  return { fromOffset, maxBytes, endOffset: log.logEndOffset, atLeastOne: true }
 }
 
 export function batchAt({ log }: Partition, offset: number): BatchInfo | undefined {

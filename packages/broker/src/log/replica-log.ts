@@ -7,7 +7,11 @@ import type { Clock } from '@klamm/base/env'
 import { type BatchHeader, isControlBatch, RecordsError, readMarker } from '@klamm/protocol'
 import type {
   BatchInfo,
+  Loaded,
+  LoadMode,
+  LoadRequest,
   PartitionLog,
+  ReadAllowance,
   ReadResult,
   StoredBatch,
   StoredBatchHeader,
@@ -188,6 +192,20 @@ export class ReplicaLog {
     return this.#log.read(fromOffset, maxBytes, endOffset, minOneBatch)
   }
 
+  /** How much of a read is in memory; see `PartitionLog`. */
+  loaded(request: LoadRequest, mode: LoadMode, onLoad: () => void): Loaded {
+    return this.#log.loaded(request, mode, onLoad)
+  }
+
+  /** Prepares a read. The log may change meanwhile; see `PartitionLog`. */
+  load(fromOffset: number, maxBytes: number, endOffset: number): Promise<number> {
+    return this.#log.load(fromOffset, maxBytes, endOffset)
+  }
+
+  get allowance(): ReadAllowance {
+    return this.#log.allowance
+  }
+
   /** Evicts the durable batches below `offset` from the cache; see `PartitionLog`. */
   uncache(offset: number): void {
     this.#log.uncache(offset)
@@ -304,7 +322,7 @@ export class ReplicaLog {
       let count = 0
       for (const batch of this.batches(offset, endOffset)) {
         note(batch)
-        count += 1
+        count = this.allowance.mayRead() ? count + 1 : stepBatches
         if (count === stepBatches) break
       }
       if (count < stepBatches) return new Set(lastOffsets.values())

@@ -103,6 +103,10 @@ export interface BrokerReport {
     readonly usedBytes: number
     /** Whether produce requests are rejected for lack of disk space. */
     readonly isFull: boolean
+    /** Missing before 0.8.0. */
+    readonly reads?: Readonly<
+      Record<'count' | 'bytes' | 'waitMs' | 'blockingCount' | 'blockingMs', number>
+    >
     /** Number of times the volume was expanded. */
     readonly expansions: number
   }

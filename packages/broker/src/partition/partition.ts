@@ -12,7 +12,7 @@ import type { PartitionImage, Tier } from '../metadata/index.ts'
 import type { TopicTraffic } from '../metrics/topic-traffic.ts'
 import type { DiskMonitor } from '../storage/disk/disk-monitor.ts'
 import type { Appender } from '../storage/disk/disk-space.ts'
-import type { ReadResult } from '../storage/segments/segment-store.ts'
+import type { Loaded, LoadMode, LoadRequest, ReadResult } from '../storage/segments/store-api.ts'
 import type { BackupHooks, LogPin } from './backup-hooks.ts'
 import type { IsrProposal } from './core/isr-state.ts'
 import { PartitionFollower } from './core/partition-follower.ts'
@@ -131,6 +131,7 @@ export class Partition {
   isInIsr = false
   /** Called when a consumer has read the partition, or waits for its records. */
   onFetched: (() => void) | undefined
+  #onLoad: (() => void) | undefined
   #consumedMs = Number.NEGATIVE_INFINITY
 
   constructor(options: PartitionOptions) {
@@ -340,6 +341,15 @@ export class Partition {
     const { durableEndOffset, checkpointedHighWatermark } = this.log
     const known = Math.max(this.#highWatermark, checkpointedHighWatermark)
     this.log.checkpointHighWatermark(Math.min(known, durableEndOffset))
+  }
+
+  /** Like `PartitionLog.loaded`. As with `RemoteLog.blockAt`, a load wakes the subscribers. */
+  loaded(request: LoadRequest, mode: LoadMode = 'ahead'): Loaded {
+    this.#onLoad ??= () => {
+      wake(this.#followersWaiting)
+      wake(this.#consumersWaiting)
+    }
+    return this.log.loaded(request, mode, this.#onLoad)
   }
 
   /**

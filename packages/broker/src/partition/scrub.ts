@@ -15,7 +15,7 @@ export interface ScrubOptions {
   readonly onFailure: (error: unknown) => void
 }
 
-/** Bytes per read. Each read blocks the event loop, especially on a page cache miss. */
+/** Bytes per read. */
 const stepBytes = 128 * 1024
 /** Nothing waits for a pass, so even an idle broker reads only about 12 MiB/s. */
 const stepPauseMs = 10
@@ -63,13 +63,15 @@ export class Scrub implements AsyncDisposable {
     const { clock, pacer, partitions } = this.#options
     const { topicId, partitionIndex, log } = partition
     let offset = log.logStartOffset
-    while (partitions.get(topicId, partitionIndex) === partition) {
+    for (;;) {
+      const maxBytes = await log.load(offset, stepBytes, end)
+      if (partitions.get(topicId, partitionIndex) !== partition) return
       // Retention or a truncation may have moved the log start offset.
       offset = Math.max(offset, log.logStartOffset)
       // The log may have been truncated.
       const endOffset = Math.min(end, log.durableEndOffset)
       if (offset >= endOffset) return
-      const result = partition.read(offset, stepBytes, endOffset, true)
+      const result = partition.read(offset, maxBytes, endOffset, true)
       if (result === undefined || result.nextOffset === offset) return
       offset = result.nextOffset
       pacer.charge(result.sizeBytes)

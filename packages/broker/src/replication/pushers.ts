@@ -239,7 +239,21 @@ export class Pusher {
     }
     const room = this.#windowBytes - this.#unacknowledgedBytes
     const maxBytes = Math.min(room, this.#options.partitionMaxBytes)
-    const read = partition.read(position.nextOffset, maxBytes, logEndOffset, true)
+    const fromOffset = position.nextOffset
+    const loaded = partition.loaded({
+      fromOffset,
+      maxBytes,
+      endOffset: logEndOffset,
+      atLeastOne: true,
+    })
+    // The load wakes the stream.
+    if (loaded.endOffset <= fromOffset) return
+    const read = partition.read(
+      fromOffset,
+      maxBytes,
+      Math.min(logEndOffset, loaded.endOffset),
+      true,
+    )
     if (read === undefined || read.sizeBytes === 0) {
       this.#end(stream)
       return

@@ -54,7 +54,8 @@ export class Retention implements AsyncDisposable {
       await pause(clock, checkIntervalMs, signal)
       this.#options.producerMemory.relieve()
       for (const [i, partition] of [...partitions].entries()) {
-        if ((i + 1) % stepPartitions === 0) await this.#options.pacer.turn(signal)
+        if ((i + 1) % stepPartitions === 0 || !partition.log.allowance.mayRead())
+          await this.#options.pacer.turn(signal)
         partition.log.expireProducers(producerExpirationMs())
         const wallMs = retentionTimeMs(clock, partition)
         while (applyRetention(partition, wallMs)) await this.#options.pacer.turn(signal)
@@ -95,7 +96,7 @@ export function retainedFrom(
   function* oldest(): Generator<BatchInfo> {
     for (const batch of log.batches(logStartOffset, lastStableOffset)) {
       if (seen === stepBatches) return
-      seen += 1
+      seen = log.allowance.mayRead() ? seen + 1 : stepBatches
       yield batch
     }
   }

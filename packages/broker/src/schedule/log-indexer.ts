@@ -5,7 +5,7 @@
 
 import { isControlBatch, isTransactionalBatch, readBatchHeader } from '@klamm/protocol'
 import type { IndexStore, IndexTable } from '../log-index/index-store.ts'
-import { batchAt, batchesFrom } from '../log-index/log-batches.ts'
+import { batchAt, batchesFrom, loadFrom } from '../log-index/log-batches.ts'
 import type { Partition } from '../partition/partition.ts'
 import { type ChangeCount, type Changes, LayeredTable } from './core/layered-table.ts'
 import { pack, unpack } from './core/packed.ts'
@@ -122,12 +122,16 @@ export class LogIndexer {
     const partition = this.#partition
     const limit = this.allowance(maxRecords)
     if (limit === 0 || this.isCurrent) return 0
-    const batches = batchesFrom(partition, this.#nextOffset, limit * bytesPerRecord)
+    const maxBytes = limit * bytesPerRecord
+    const { endOffset } = partition.loaded(loadFrom(partition, this.#nextOffset, maxBytes))
+    // The load wakes the replica.
+    if (endOffset <= this.#nextOffset) return 0
+    const batches = batchesFrom(partition, this.#nextOffset, maxBytes, endOffset)
     // The rest of the log is a gap left by compaction.
     if (batches.length === 0) this.#nextOffset = partition.log.logEndOffset
     let work = 0
     for (const batch of batches) {
-      if (work >= limit) break
+      if (work >= limit || (work > 0 && !partition.log.allowance.mayRead())) break
       work += this.#apply(batch, limit - work)
     }
     return Math.max(work, 1)

@@ -90,6 +90,7 @@ export function readEntries(
   for (const entry of entries) {
     const { offset } = entry
     if (batch === undefined || offset < batch.baseOffset || offset > batch.lastOffset) {
+      if (chosen.length > 0 && !partition.log.allowance.mayRead(true)) break
       batch = batchAt(partition, offset)
     }
     if (batch === undefined) throw mismatchAt(offset)
@@ -126,7 +127,10 @@ function readRecordsAt(partition: Partition, offsetsByBatch: Iterable<ReadonlySe
   const skipped = new Set<number>()
   let headerCount = 0
   for (const offsets of offsetsByBatch) {
-    if (headerCount >= maxBatchHeaders) {
+    if (
+      headerCount >= maxBatchHeaders ||
+      (records.size > 0 && !partition.log.allowance.mayRead(true))
+    ) {
       for (const offset of offsets) skipped.add(offset)
       continue
     }

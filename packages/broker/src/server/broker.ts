@@ -92,6 +92,7 @@ export async function openBroker(env: Env, given: BrokerOptions): Promise<Broker
   )
   const storeSizes = {
     cacheBytes: limits.tailCache,
+    readCacheBytes: limits.readCache,
     indexCacheBytes: limits.indexCache,
     ...options.storeSizes,
   }

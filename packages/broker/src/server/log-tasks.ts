@@ -1,5 +1,5 @@
-// The broker's background log maintenance: scrubbing for corruption, retention, compaction, and
-// reclaiming disk space.
+// The broker's background log maintenance: scrubbing for corruption, retention, compaction,
+// reclaiming disk space, and regrouping small batches.
 
 import type { Random } from '@klamm/base'
 import type { Clock, Logger } from '@klamm/base/env'
@@ -11,6 +11,7 @@ import { isTrue, numberOf } from '../config/topic-config.ts'
 import type { PartitionManager } from '../partition/partition-manager.ts'
 import type { ProducerMemory } from '../partition/producer-memory.ts'
 import { Scrub } from '../partition/scrub.ts'
+import { RegroupTask } from '../retention/regroup-task.ts'
 import { Retention } from '../retention/retention-task.ts'
 import type { DiskMonitor } from '../storage/disk/disk-monitor.ts'
 import { ReclaimTask } from '../storage/segments/reclaim-task.ts'
@@ -63,5 +64,6 @@ export function startLogTasks(options: LogTasksOptions): AsyncDisposable {
   tasks.use(Retention.start({ ...common, checkIntervalMs, producerExpirationMs, producerMemory }))
   tasks.use(ReclaimTask.start({ ...common, random, store, availableBytes }))
   tasks.use(CompactionTask.start({ ...common, cleaner, settings }))
+  if (store.isOnDisk) tasks.use(RegroupTask.start({ ...common, store, disk }))
   return tasks
 }

@@ -56,6 +56,8 @@ const deadLetterTopicConfigs = new Map([['errors.deadletterqueue.group.enable', 
 export class RecordCopier {
   /** Number of dead letters that were written without the original record, or without its value. */
   incompleteCopies = 0
+  /** Whether the last search for records has passed one that is not in memory. */
+  waitsForLoad = false
   readonly #context: ShareContext
   readonly #options: CopierOptions
   readonly #backoff: Backoff
@@ -112,6 +114,7 @@ export class RecordCopier {
     const { topicName: topic, topicId, partitionIndex } = partition
     const origin = { groupId: group.id, topic, topicId, partition: partitionIndex }
     const records: FailedShareRecord[] = []
+    this.waitsForLoad = false
     let bytes = 0
     const isFull = () => {
       return (
@@ -124,7 +127,9 @@ export class RecordCopier {
       if (range.state !== rangeState || range.storage !== 'stored') continue
       for (let offset = range.first; offset < range.end && !isFull(); offset++) {
         // The share partition starts this copier again when the record has been loaded.
-        if (reader.loadedEnd(offset) === offset) break
+        const isLoading = reader.loadedEnd(offset) === offset
+        this.waitsForLoad ||= isLoading
+        if (isLoading) break
         const record = reader.record(offset)
         const content = 'problem' in record ? record.problem : contentOf(record)
         records.push({ ...origin, offset, lastDelivery: range, content })

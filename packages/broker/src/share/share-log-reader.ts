@@ -27,6 +27,9 @@ export interface MissingRecord {
   readonly isDeleted: boolean
 }
 
+/** How much is loaded at a time, since the number of records that a fetch will take is unknown. */
+const loadBytes = 128 * 1024
+
 const offline: UnreadableBatch = { problem: 'the replica is offline', maxBytes: 0 }
 
 export class ShareLogReader implements ShareLog {
@@ -36,6 +39,8 @@ export class ShareLogReader implements ShareLog {
   readonly #partition: Partition
   readonly #cache: ParsedBatchCache
   #openedBytes = 0
+  /** Local offsets that are known to be in memory. */
+  #loaded = { from: 0, to: 0 }
   #last: { readonly batch: LogBatch; readonly opened: ParsedBatch | UnreadableBatch } | undefined
 
   constructor(partition: Partition, cache: ParsedBatchCache, isReadCommitted: boolean) {
@@ -51,7 +56,13 @@ export class ShareLogReader implements ShareLog {
   }
 
   loadedEnd(offset: number): number {
-    if (offset >= this.localStartOffset) return Number.POSITIVE_INFINITY
+    if (offset >= this.localStartOffset) {
+      if (this.#loaded.from <= offset && offset < this.#loaded.to) return this.#loaded.to
+      const endOffset = Number.POSITIVE_INFINITY
+      const request = { fromOffset: offset, maxBytes: loadBytes, endOffset, atLeastOne: true }
+      this.#loaded = { from: offset, to: this.#partition.loaded(request).endOffset }
+      return this.#loaded.to
+    }
     if (offset < this.startOffset) return this.startOffset
     return this.#blockAt(offset)?.to ?? offset
   }
@@ -83,7 +94,8 @@ export class ShareLogReader implements ShareLog {
     if (opened !== undefined && !(opened instanceof ParsedBatch)) {
       return { problem: `its batch is unreadable: ${opened.problem}`, isDeleted: false }
     }
-    if (this.loadedEnd(offset) === offset) return { problem: 'it is not loaded', isDeleted: false }
+    if (offset < this.localStartOffset && this.loadedEnd(offset) === offset)
+      return { problem: 'it is not loaded', isDeleted: false }
     const problem = 'retention or compaction has deleted it'
     return opened?.record(offset) ?? { problem, isDeleted: true }
   }

@@ -93,9 +93,19 @@ export class SharePartition {
     })
     this.#unsubscribe = partition.subscribe('consumer', () => {
       if (partition.leader !== leader) this.close()
-      else if (this.parked.size > 0 || this.#deletableEnd() > 0 || partition.tier)
+      else if (
+        this.parked.size > 0 ||
+        this.#deletableEnd() > 0 ||
+        partition.tier ||
+        this.#hasCopies
+      )
         this.scheduleUpdate()
     })
+  }
+
+  /** Whether a copier may be waiting for a record to be loaded. */
+  get #hasCopies(): boolean {
+    return Object.values(this.#copiers).some(copier => copier.waitsForLoad)
   }
 
   get isClosed(): boolean {

@@ -27,8 +27,10 @@ export function faultListOf(
     if ((rule.brokerId ?? brokerId) !== brokerId) continue
     if (isOnLinks(rule)) link = 'peerId' in rule ? link : withRule(link, rule)
     else if (rule.kind === 'fillDisk') isDiskFull = true
-    else if (rule.kind === 'slowDisk') disk.delayMs += rule.delayMs
-    else if (rule.kind === 'hangDisk') disk.isHung = true
+    else if (rule.kind === 'slowDisk') {
+      disk.delayMs += rule.delayMs
+      if (rule.readDelayMs) disk.readDelayMs = (disk.readDelayMs ?? 0) + rule.readDelayMs
+    } else if (rule.kind === 'hangDisk') disk.isHung = true
     else if (rule.kind === 'limitCpu') cpuShare = Math.min(cpuShare, rule.share)
     else {
       const apiKey = 'api' in rule && rule.api !== undefined ? apiKeys[rule.api].key : anyApiKey

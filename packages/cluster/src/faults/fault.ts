@@ -25,6 +25,8 @@ export interface DiskFault {
   readonly isHung: boolean
   /** The least time that a write takes, in ms. */
   readonly delayMs: number
+  /** The time that is added to each load of old records, in ms. */
+  readonly readDelayMs?: number
 }
 
 /** The `apiKey` of a rule for all APIs. */

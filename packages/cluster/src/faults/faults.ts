@@ -147,8 +147,14 @@ export class Faults {
     return await this.#add(checkedRuleOf('fillDisk', disk))
   }
 
-  /** Makes every write to the disk of one broker or all take `delayMs`, at any durability. */
-  async slowDisk(disk: { readonly delayMs: number } & FaultOptions): Promise<Fault> {
+  /**
+   * Makes every write to the disk of one broker or all take `delayMs`, at any durability.
+   * `readDelayMs` delays each read of up to 1 MiB of records that are no longer in the broker's
+   * memory. With it, `delayMs` may be 0.
+   */
+  async slowDisk(
+    disk: { readonly delayMs: number; readonly readDelayMs?: number | undefined } & FaultOptions,
+  ): Promise<Fault> {
     return await this.#add(checkedRuleOf('slowDisk', disk))
   }
 

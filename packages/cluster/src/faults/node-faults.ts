@@ -8,6 +8,7 @@ import { type NodeFaultList, noDiskFault } from './fault.ts'
 import { FaultyLinks } from './faulty-links.ts'
 import { RequestFaults } from './request-faults.ts'
 import { SlowDisk } from './slow-disk.ts'
+import { SlowReads } from './slow-reads.ts'
 
 export class NodeFaults {
   /** The inter-broker network with this node's link faults applied. */
@@ -15,6 +16,7 @@ export class NodeFaults {
   readonly interceptor: RequestFaults
   readonly #links: FaultyLinks
   readonly #slowDisk: SlowDisk
+  readonly #slowReads: SlowReads
   readonly #cpuLimit: CpuLimit
   #isDiskFull = false
   #isReleased = false
@@ -23,6 +25,7 @@ export class NodeFaults {
     this.#links = new FaultyLinks(peers, host.clock)
     this.peers = this.#links
     this.interceptor = new RequestFaults(host)
+    this.#slowReads = new SlowReads(host.clock)
     this.#slowDisk = new SlowDisk(host.clock)
     this.#cpuLimit = new CpuLimit(host.clock)
   }
@@ -36,6 +39,7 @@ export class NodeFaults {
     this.#links.fault = link
     this.#links.peerFaults = peerLinks
     this.#slowDisk.fault = disk
+    this.#slowReads.delayMs = disk.readDelayMs ?? 0
     this.#cpuLimit.share = cpuShare
     if (this.#isReleased) this.release()
     this.#isDiskFull = isDiskFull
@@ -46,13 +50,18 @@ export class NodeFaults {
   release(): void {
     this.#isReleased = true
     this.#slowDisk.fault = noDiskFault
+    this.#slowReads.delayMs = 0
     this.#cpuLimit.share = 1
   }
 
   /** Wraps the storage engine so that it is full, slow or hung during such a fault. */
   readonly disk = (engine: StorageEngine): StorageEngine => {
     const freeBytes = (): number => (this.#isDiskFull ? 0 : engine.freeBytes())
+    const reads = this.#slowReads.of(engine)
     return {
+      get reads() {
+        return reads()
+      },
       durability: engine.durability,
       deviceBytes: engine.deviceBytes,
       list: () => engine.list(),

@@ -28,7 +28,7 @@ export const ruleKeys = {
   slow: ['delayMs', ...common, 'peerId'],
   drop: ['share', ...common, 'peerId'],
   fillDisk: common,
-  slowDisk: ['delayMs', ...common],
+  slowDisk: ['delayMs', 'readDelayMs', ...common],
   hangDisk: common,
   limitCpu: ['share', ...common],
   cutLink: [...common, 'peerId'],
@@ -85,6 +85,7 @@ const checks: Readonly<Record<Key, Check>> = {
   peerId: integerFrom(0),
   forMs: integerFrom(1),
   error: oneOf(Object.keys(errorCodes), "a Kafka error name such as 'NOT_ENOUGH_REPLICAS'"),
+  readDelayMs: integerFrom(0),
   delayMs: checkPositive,
   loses: oneOf(['request', 'answer']),
   times: checkPositive,
@@ -113,7 +114,7 @@ export function checkedRuleOf(kind: Kind, given: unknown): FaultRule {
   for (const key of keys) checks[key](key, options[key])
   const rule = Object.freeze({ kind, ...options }) as FaultRule
   if (rule.kind === 'answer') checkEffect(rule)
-  if (rule.kind === 'slowDisk') checkInteger('delayMs', rule.delayMs, 1)
+  if (rule.kind === 'slowDisk') checkInteger('delayMs', rule.delayMs, rule.readDelayMs ? 0 : 1)
   if (rule.kind === 'limitCpu' && rule.share === 1) reject('share', 'less than 1', rule.share)
   if ('peerId' in rule) checkLink(rule)
   if ('api' in rule && rule.api !== undefined) checkApi(kind, rule.api, rule)

@@ -99,7 +99,11 @@ export type FaultRule =
   | ({ readonly kind: 'slow'; readonly delayMs: number } & LinkFaultOptions)
   | ({ readonly kind: 'drop'; readonly share: number } & LinkFaultOptions)
   | ({ readonly kind: 'fillDisk' } & FaultOptions)
-  | ({ readonly kind: 'slowDisk'; readonly delayMs: number } & FaultOptions)
+  | ({
+      readonly kind: 'slowDisk'
+      readonly delayMs: number
+      readonly readDelayMs?: number | undefined
+    } & FaultOptions)
   | ({ readonly kind: 'hangDisk' } & FaultOptions)
   | ({ readonly kind: 'limitCpu'; readonly share: number } & FaultOptions)
   | ({

@@ -115,6 +115,31 @@ export const ownMetrics: Metrics = {
     'Bytes used by the broker in its data directory',
     ({ disk }) => disk.usedBytes,
   ),
+  klamm_disk_reads_total: perBroker(
+    'counter',
+    'Reads of old batches and index pages in other threads',
+    ({ disk }) => disk.reads?.count ?? 0,
+  ),
+  klamm_disk_read_bytes_total: perBroker(
+    'counter',
+    'Bytes of those reads in other threads',
+    ({ disk }) => disk.reads?.bytes ?? 0,
+  ),
+  klamm_disk_read_wait_seconds_total: perBroker(
+    'counter',
+    'Time from the request of each group of such reads to its end',
+    ({ disk }) => (disk.reads?.waitMs ?? 0) / 1_000,
+  ),
+  klamm_disk_blocking_reads_total: perBroker(
+    'counter',
+    'Reads for which the event loop has waited',
+    ({ disk }) => disk.reads?.blockingCount ?? 0,
+  ),
+  klamm_disk_blocking_read_seconds_total: perBroker(
+    'counter',
+    'Time for which the event loop has waited for reads',
+    ({ disk }) => (disk.reads?.blockingMs ?? 0) / 1_000,
+  ),
   klamm_volume_bytes: perBroker(
     'gauge',
     'Size of the volume of the data directory, in bytes',

@@ -39,6 +39,8 @@ export interface CompactableLog {
   readonly openedMs: number
   /** Total size of the batches that end before `offset`. */
   bytesBefore(offset: number): number
+  /** False if the event loop has waited long enough for the disk. */
+  mayRead?(): boolean
   /** Batches with a record in [from, to), in order. */
   batches(from: number, to: number): Iterable<CompactableBatch>
 }
@@ -135,7 +137,7 @@ function* batchesInSteps(
     for (const batch of log.batches(offset, log.lastStableOffset)) {
       yield batch
       offset = batch.lastOffset + 1
-      count += 1
+      count = log.mayRead?.() === false ? batchesPerStep : count + 1
       if (count === batchesPerStep) break
     }
     if (count < batchesPerStep) return

@@ -87,9 +87,17 @@ export class PartitionShardLog implements ShardLog {
     })
   }
 
-  async read(fromOffset: number, maxBytes: number): Promise<ShardLogChunk> {
-    const { logEndOffset } = this.#partition.log
-    const found = this.#partition.read(fromOffset, maxBytes, logEndOffset, true)
+  async read(fromOffset: number, wantedBytes: number): Promise<ShardLogChunk> {
+    const { log, leader } = this.#partition
+    const maxBytes = await log.load(fromOffset, wantedBytes, log.logEndOffset)
+    if (this.#partition.leader !== leader) throw notLeader()
+    const { logStartOffset, logEndOffset } = log
+    const found = this.#partition.read(
+      Math.max(fromOffset, logStartOffset),
+      maxBytes,
+      logEndOffset,
+      true,
+    )
     // The log is corrupt, and leadership is about to move to another broker.
     if (found === undefined) throw notLeader()
     return { batches: found.chunks.flatMap(splitBatches), nextOffset: found.nextOffset }

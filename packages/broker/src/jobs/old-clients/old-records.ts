@@ -86,6 +86,7 @@ export function readItems(
       add(unreadableBatch(batch, Math.min(end, info.lastOffset), error))
     }
     end = info.lastOffset + 1
+    if (!log.allowance.mayRead()) break
   }
   return { items, end }
 }

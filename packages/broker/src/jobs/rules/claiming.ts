@@ -18,7 +18,7 @@ import { groupOf, type Job, listedJob, shownRules, versionOf } from '../state/jo
 import { stateFor } from '../state/key-state.ts'
 import { continuingPrefix, kinds, waitingPrefix } from '../state/keys.ts'
 import { claimedOutputLength, restartOutput, writtenOutputOf } from '../state/output.ts'
-import { rawPayloadOf } from '../state/payloads.ts'
+import { isDataLoaded, rawPayloadOf } from '../state/payloads.ts'
 import { allowedStarts, countStart, nextFreeMs, uncountStart } from '../state/rate-window.ts'
 import { holdJob, moveJob, unlistAsSkipped } from '../state/states.ts'
 import { countClaim } from '../state/statistics.ts'
@@ -256,7 +256,7 @@ function startJob(
   if (suspicion > (worker.hasAlone ? suspicions.none : worker.maxSuspicion)) return false
   if (isAlone && (worker.suspects > 0 || jobs.length > 0)) return false
   if (follows !== undefined && suspicion !== suspicions.none) return false
-  if (claiming.fits?.(job) === false) {
+  if (waitsForDisk(store, claiming, group, number) || claiming.fits?.(job) === false) {
     claiming.room = 0
     return false
   }
@@ -284,6 +284,19 @@ function startJob(
   claiming.length += job.length + (claimed.state?.length ?? 0) + claimedOutputLength(job)
   claiming.room = isAlone || claiming.length >= maxResponseLength ? 0 : claiming.room - 1
   return true
+}
+
+function waitsForDisk(
+  store: Store,
+  { worker, jobs }: Claiming,
+  { name }: Group,
+  number: number,
+): boolean {
+  if (store.disk?.isCold !== true) return false
+  if (jobs.length > 0 && !store.disk.mayRead(true)) return true
+  return !isDataLoaded(store, number, count =>
+    rowsUpTo(store, waitingPrefix(name), worker.version, count).map(row => numberAt(row[1])),
+  )
 }
 
 /** Takes back the start of a job whose handler was never called, so that it uses no rate limit. */

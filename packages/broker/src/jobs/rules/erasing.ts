@@ -13,7 +13,7 @@ import { kinds } from '../state/keys.ts'
 import { demandReclaim, saveMeta } from '../state/meta.ts'
 import { hasGot, messagesFor, outboxTargets, postToOtherPartitions } from '../state/outbox.ts'
 import { keyAndHeadersOf } from '../state/payloads.ts'
-import { hasRoom, type Store } from '../state/store.ts'
+import { hasTime, type Store } from '../state/store.ts'
 import { clearTimer } from '../state/timers.ts'
 import { after, digitCount, digits, end, numberAt, quoted } from '../table/core/key-parts.ts'
 import type { Row } from '../table/core/rows.ts'
@@ -147,7 +147,7 @@ export function scanRows(
   store.rows.charge(found.length * readCost)
   for (const [i, [key, value]] of found.entries()) {
     visit(key, value)
-    if (!hasRoom(store) || (i + 1 === found.length && isFull())) return after(key)
+    if (!hasTime(store) || (i + 1 === found.length && isFull())) return after(key)
   }
   return undefined
 }

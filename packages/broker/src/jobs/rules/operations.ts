@@ -29,7 +29,7 @@ import { demandReclaim, saveMeta, setPaused } from '../state/meta.ts'
 import { appendOutput } from '../state/output.ts'
 import { payloadOf, replacePayload } from '../state/payloads.ts'
 import { lengthChanged, moveJob, raiseVersion } from '../state/states.ts'
-import { hasRoom, type Store } from '../state/store.ts'
+import { hasRoom, hasTime, type Store } from '../state/store.ts'
 import { isStopping, isUndoing } from '../state/undo-rows.ts'
 import { deleteValidations, keepValidation } from '../state/validation-rows.ts'
 import { levelRefusal, sizeRefusal } from './adding.ts'
@@ -344,9 +344,20 @@ function bulk(store: Store, given: JobOperations['bulk'][0]): Result<'bulk'> {
       if (result === true) count += 1
       else if (result !== false && given.explains) reason ??= result.message
     }
-    if (i + 1 === bulkLimitOf(given) || !hasRoom(store)) return { count, until, cursor, reason }
+    if (i + 1 === bulkLimitOf(given) || mustStop(store, given, jobs.length))
+      return { count, until, cursor, reason }
   }
   return { count, until, reason }
+}
+
+/** An action that fits in one request stays atomic, even if it waits for the disk. */
+function mustStop(
+  store: Store,
+  given: { readonly cursor?: string | undefined },
+  jobCount: number,
+): boolean {
+  const isSingle = given.cursor === undefined && jobCount < bulkLimitOf(given)
+  return !(isSingle ? hasRoom(store) : hasTime(store))
 }
 
 function changeSelected(store: Store, given: JobOperations['change'][0]): Result<'change'> {
@@ -366,7 +377,7 @@ function changeSelected(store: Store, given: JobOperations['change'][0]): Result
         reason ??= result.message
       }
     }
-    const isFull = length >= maxRead.length || !hasRoom(store)
+    const isFull = length >= maxRead.length || mustStop(store, given, page.length)
     if (i + 1 === bulkLimitOf(given) || isFull) return { done, failed, reason, cursor }
   }
   return { done, failed, reason }

@@ -227,6 +227,7 @@ export function* listInSteps(
   const [total, count] = isFiltered(query) ? [maxRead.jobs, jobsPerTurn.read] : [limit, limit + 1]
   for (let read = count; ; read += count) {
     const page = candidates(store, criteria, position, count)
+    let [seen, isPaused] = [0, false]
     for (const [i, { number, cursor }] of page.entries()) {
       const job = query.numbers ? readJob(store, number) : listedJob(store, number)
       if (job !== undefined && isKept(job, criteria)) {
@@ -237,9 +238,14 @@ export function* listInSteps(
       const isFull = items.length >= limit || length >= maxRead.length
       if (i + 1 === count ? isFull || read >= total : isFull && i + 1 < page.length)
         return { items, cursor }
+      seen += 1
+      isPaused = seen < page.length && store.disk?.mayRead(true) === false
+      if (isPaused) break
     }
-    if (page.length < count) return { items }
-    position = { ...query, cursor: page.at(-1)?.cursor }
+    if (page.length < count && !isPaused) return { items }
+    position = { ...query, cursor: page[seen - 1]?.cursor }
+    read -= count - seen
+    if (read >= maxRead.jobs) return { items, cursor: position.cursor }
     yield
   }
 }

@@ -3,7 +3,7 @@
 
 import { readJob } from '../state/job.ts'
 import { kinds } from '../state/keys.ts'
-import { hasRoom, type Store } from '../state/store.ts'
+import { hasTime, type Store } from '../state/store.ts'
 import { dueAt } from '../state/timers.ts'
 import { numberAt } from '../table/core/key-parts.ts'
 import { deleteJob } from './endings.ts'
@@ -51,7 +51,7 @@ function expire(store: Store, kind: string, afterMs: number, budget: Budget): bo
       dueAt(store, dueMs)
       return true
     }
-    if (budget.jobs <= 0 || (count > 0 && !hasRoom(store))) return false
+    if (budget.jobs <= 0 || (count > 0 && !hasTime(store))) return false
     budget.jobs -= 1
     const job = readJob(store, numberAt(key))
     if (job !== undefined) deleteJob(store, job)
@@ -86,7 +86,7 @@ function trimHistory(store: Store, budget: Budget): boolean {
       deleteJob(store, job)
       budget.jobs -= 1
     }
-    if (!hasRoom(store)) return false
+    if (!hasTime(store)) return false
   }
   return true
 }

@@ -9,9 +9,10 @@ import { isSuccessor, never, readJob } from '../state/job.ts'
 import { expireState } from '../state/key-state.ts'
 import { kinds } from '../state/keys.ts'
 import { deleteOutputRows } from '../state/output.ts'
+import { isDataLoaded } from '../state/payloads.ts'
 import { moveJob } from '../state/states.ts'
 import { startStatistics } from '../state/statistics.ts'
-import { hasRoom, type Store } from '../state/store.ts'
+import { hasTime, type Store } from '../state/store.ts'
 import { dueAt, takeTimer } from '../state/timers.ts'
 import { after, numberAt } from '../table/core/key-parts.ts'
 import type { Row } from '../table/core/rows.ts'
@@ -87,15 +88,19 @@ function takeDue(
   limit: number,
   take: (key: string, value: string) => void,
 ): void {
+  const following = (count: number): number[] =>
+    store.rows.under(kind, count).map(([key]) => numberAt(key))
   for (let count = 0; ; count++) {
     const [key, value = ''] = store.rows.first(kind) ?? []
     if (key === undefined) return
     const dueMs = numberAt(key, 1)
     // Each list gets at least one row, so that none starves.
-    if (dueMs > store.nowMs || count === limit || (count > 0 && !hasRoom(store))) {
+    if (dueMs > store.nowMs || count === limit || (count > 0 && !hasTime(store))) {
       dueAt(store, dueMs)
       return
     }
+    // The end of the load makes the store due again.
+    if (kind === kinds.delayed && !isDataLoaded(store, numberAt(key), following)) return
     take(key, value)
   }
 }

@@ -65,11 +65,11 @@ export class CommitCleaner {
     const copy = (key: string, value: string): boolean => {
       if (!copied.has(key)) relogRow(store, key, value)
       copied.add(key)
-      return leftBytes() > 0
+      return leftBytes() > 0 && this.#log.allowance.mayRead()
     }
     for (const batch of this.#log.batches(this.#offset, endOffset)) {
       if (batch.baseOffset > this.#offset) break
-      if (leftBytes() <= 0) return
+      if (leftBytes() <= 0 || (readBytes > 0 && !this.#log.allowance.mayRead())) return
       if (isStateBatch(batch)) {
         this.#changes ??= this.#read()
         if (this.#changes === undefined) break

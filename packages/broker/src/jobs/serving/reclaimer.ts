@@ -130,7 +130,7 @@ export class Reclaimer {
   }
 
   #work(): void {
-    const { store, isSpaceWanted } = this.#options
+    const { store, partition, isSpaceWanted } = this.#options
     const owedParts = Math.min(Math.floor(this.#owedBytes / partLength), maxPartsPerChange)
     const turnParts = store.hasTurn ? partsPerTurn[isSpaceWanted() ? 'onFullDisk' : 'usual'] : 0
     let parts = Math.max(owedParts, turnParts)
@@ -141,6 +141,7 @@ export class Reclaimer {
       this.#owedBytes = Math.max(0, this.#owedBytes - partLength)
       this.#scheduleDeletion()
       this.#method = this.#nextMethod()
+      if (!partition.log.allowance.mayRead()) break
     }
     if (this.#method === undefined) this.#owedBytes = 0
     else store.wantsTurn = true

@@ -28,6 +28,7 @@ import { skipOwnBatches, takeIn } from './intake.ts'
 import { takeRecordBatches } from './job-records.ts'
 import { LoggedData } from './logged-data.ts'
 import { Reclaimer } from './reclaimer.ts'
+import { storeDisk } from './store-disk.ts'
 import { schedulerTicks } from './store-rules.ts'
 
 export interface LeaderOptions {
@@ -101,6 +102,10 @@ export class StoreLeader {
     this.#leader = leader
     this.#data = new LoggedData(partition)
     const dataAt = (offset: number) => this.#data.at(offset)
+    const disk = storeDisk(partition, options.wake, () => {
+      this.store.nextDueMs = 0
+      options.wake()
+    })
     const rows = new Rows(table.tree)
     const { logStartOffset, logEndOffset } = partition.log
     const upgrade = partition.config.isUpgradedQueue ? 'state' : undefined
@@ -111,7 +116,17 @@ export class StoreLeader {
     const address = { topic: partition.topicName, partition: partition.partitionIndex }
     const tools = { ticksOf: schedulerTicks, textOf, kind: options.kindOf(meta), oldClients }
     const cluster = { instances, demoted }
-    this.store = newStore({ rows, meta, rules, address, random, dataAt, ...cluster, ...tools })
+    this.store = newStore({
+      rows,
+      meta,
+      rules,
+      address,
+      random,
+      dataAt,
+      disk,
+      ...cluster,
+      ...tools,
+    })
     pauseForClone(this.store, rules.cloneId)
     this.#clockOffsetMs = meta.clockMs - clock.monotonicMs()
     this.#readClock()

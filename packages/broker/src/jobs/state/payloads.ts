@@ -16,6 +16,8 @@ import type { Store } from './store.ts'
 /** For shorter data, a reference would save less than it costs to read. */
 const minReferencedLength = 192
 
+const jobsLoadedAhead = 32
+
 interface Reference {
   readonly offset: number
   readonly dataLength: number
@@ -42,6 +44,26 @@ export function rawPayloadOf(store: Store, { number }: Job): JobPayload<JobData>
   const reference = referenceIn(row)
   if (reference !== undefined) return joined(store.dataAt(reference.offset), reference.rest)
   return row[0] === '{' ? (JSON.parse(row) as JobPayload) : { data: row.slice(1) }
+}
+
+/**
+ * Whether the job's data can be read without waiting for the disk. If not, this loads it, and that
+ * of the jobs which `following` returns.
+ */
+export function isDataLoaded(
+  store: Store,
+  number: number,
+  following: (count: number) => readonly number[],
+): boolean {
+  const { disk, rows } = store
+  if (disk?.isCold !== true) return true
+  const isLoaded = (each: number): boolean => {
+    const reference = referenceIn(rows.get(payloadKey(each)) ?? '')
+    return reference === undefined || disk.isLoaded(reference.offset)
+  }
+  if (isLoaded(number)) return true
+  for (const each of following(jobsLoadedAhead)) if (disk.mayRead()) isLoaded(each)
+  return false
 }
 
 /** The payload without its data, which saves reading that. */
@@ -102,6 +124,7 @@ export function relogPayloads(
   for (const [key, row, moved] of found) {
     if (moved === undefined) rows.set(key, row)
     else moveData(store, key, moved)
+    if (moved !== undefined && store.disk?.mayRead() === false) return after(key)
   }
   const last = found.at(-1)
   return left > 0 || last === undefined ? undefined : after(last[0])

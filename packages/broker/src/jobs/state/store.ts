@@ -137,6 +137,18 @@ export interface StoreOptions {
   readonly textOf: (base64: string) => string
   /** The value of a record in the store's log. */
   readonly dataAt: (offset: number) => JobData
+  /** Undefined if no read waits for a disk. */
+  readonly disk?: StoreDisk | undefined
+}
+
+/** Keeps the event loop from waiting for the disk. After `false`, the driver makes another change. */
+export interface StoreDisk {
+  /** Whether reads have waited lately. If not, data is read without loading it first. */
+  readonly isCold: boolean
+  /** Whether this turn may look up more rows. Work that a client awaits stops later. */
+  mayRead(isAwaited?: boolean): boolean
+  /** Whether `dataAt` would not wait. Otherwise this starts to load the record. */
+  isLoaded(offset: number): boolean
 }
 
 export interface Store extends Omit<StoreOptions, 'rules'> {
@@ -217,4 +229,9 @@ export function newStore(options: StoreOptions): Store {
 /** Whether the commit may take more work. Long loops ask, so that no commit blocks the broker. */
 export function hasRoom({ rows }: Store): boolean {
   return rows.changedLength < commitLength
+}
+
+/** Like `hasRoom`, for work that may as well go on later. It also stops after waits for the disk. */
+export function hasTime(store: Store): boolean {
+  return hasRoom(store) && store.disk?.mayRead() !== false
 }

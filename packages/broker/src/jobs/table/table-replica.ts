@@ -4,14 +4,14 @@
 
 import { Buffer } from 'node:buffer'
 import { StorageError } from '@klamm/base/env'
-import { crc32c, readBatchHeader } from '@klamm/protocol'
+import { crc32c, lastOffsetOf, readBatchHeader } from '@klamm/protocol'
 import type {
   IndexChanges,
   IndexFormat,
   IndexStore,
   IndexTable,
 } from '../../log-index/index-store.ts'
-import { batchesFrom } from '../../log-index/log-batches.ts'
+import { batchesFrom, loadFrom } from '../../log-index/log-batches.ts'
 import type { Partition } from '../../partition/partition.ts'
 import type { PageCache } from './core/page-cache.ts'
 import { PageTree, type TreeRoot } from './core/page-tree.ts'
@@ -91,6 +91,8 @@ export class TableReplica {
   #sealedOffset = 0
   #storedOffset = 0
   #truncationCount = 0
+  /** Whether `advance` waits for the disk, and will call its `onLoad`. Without that, it blocks. */
+  isLoading = false
   /** See `requestCheckpoint`. */
   #request: 'open' | 'sealed' | undefined
 
@@ -149,15 +151,26 @@ export class TableReplica {
   }
 
   /** Applies about `maxBytes` more of the log. Returns how many bytes that were. */
-  advance(maxBytes: number): number {
+  advance(maxBytes: number, onLoad?: () => void): number {
+    this.isLoading = false
     this.#handleTruncation()
     if (this.isCurrent || this.isFull) return 0
     const { runs, bytes, endOffset } = this.#nextRuns(maxBytes)
+    const { log } = this.#partition
+    let appliedBytes = 0
     for (const run of runs) {
-      for (const batch of batchesFrom(this.#partition, run.offset, run.bytes)) {
+      this.#nextOffset = run.offset
+      const request = loadFrom(this.#partition, run.offset, run.bytes)
+      const loaded = onLoad && log.loaded(request, runs.length === 1 ? 'ahead' : 'next', onLoad)
+      for (const batch of batchesFrom(this.#partition, run.offset, run.bytes, loaded?.endOffset)) {
+        if (appliedBytes > 0 && !log.allowance.mayRead()) return appliedBytes
         const header = readBatchHeader(batch)
         if (isStateBatch(header)) applyChanges(this.#tree, changesIn(batch, header))
+        this.#nextOffset = lastOffsetOf(header) + 1
+        appliedBytes += batch.length
       }
+      this.isLoading = loaded?.waitsFor !== undefined
+      if (this.isLoading) return appliedBytes
     }
     this.#nextOffset = endOffset
     return bytes
@@ -214,7 +227,8 @@ export class TableReplica {
     let run: Run | undefined
     let bytes = 1
     for (const batch of log.batches(this.#nextOffset, log.logEndOffset)) {
-      if (bytes >= maxBytes) return { runs, bytes, endOffset: batch.baseOffset }
+      if (bytes >= maxBytes || (bytes > 1 && !log.allowance.mayRead()))
+        return { runs, bytes, endOffset: batch.baseOffset }
       if (batch.sizeInBytes >= skipped.minBytes && !isStateBatch(batch)) {
         run = undefined
         bytes += skipped.costBytes

@@ -26,6 +26,7 @@ import { LmdbEnvironment, openDatabase } from './lmdb-environment.ts'
 import { LmdbFile } from './lmdb-file.ts'
 import { hasLostTail } from './lost-tail.ts'
 import { OpenFiles } from './open-files.ts'
+import { ReadThreads } from './read-threads.ts'
 import type { FlushPoint } from './unsynced-marker.ts'
 
 export interface LmdbEngineOptions {
@@ -63,6 +64,7 @@ export function openLmdbEngine(options: LmdbEngineOptions): StorageEngine {
 class Engine implements StorageEngine {
   readonly durability: Durability
   readonly deviceBytes: number | undefined
+  readonly reads = new ReadThreads(name => this.#directory.environmentPath(name))
   readonly #directory: DataDirectory
   readonly #disk: DiskThreads
   readonly #log: Logger
@@ -180,6 +182,7 @@ class Engine implements StorageEngine {
     this.#ensureOpen()
     assert(!this.#open.has(name), 'cannot drop a database that is open', () => name)
     try {
+      for (const read of this.reads.running(name)) await read
       const isReusable = this.#reusable.delete(name)
       await this.#directory.drop(name, reason ?? (isReusable ? 'reusable' : undefined))
     } catch (error) {
@@ -235,6 +238,7 @@ class Engine implements StorageEngine {
     this.#isClosed = true
     using _disk = this.#disk
     await Promise.all([...this.#open.values()].map(environment => environment.close()))
+    for (const read of this.reads.running()) await read
     await this.#directory.close(!this.#hasFailed)
   }
 

@@ -3,19 +3,39 @@
 
 import { closeSync, fstatSync, openSync, readSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
+import { performance } from 'node:perf_hooks'
 import { Damage } from './damage.ts'
+
+/** The reads of this thread that have waited for the disk. */
+export const readWaits = { count: 0, totalMs: 0 }
+
+/** The page cache serves a read in less than this, and a disk that does too delays nobody. */
+const quick = { ms: 0.1, bytesPerMs: 1024 * 1024 }
+/** The blocks that the process had read from a disk at the last slow read or opened file. */
+let blocksRead = 0
+
+function noteRead(bytes: number, ms: number): void {
+  if (ms < quick.ms + bytes / quick.bytesPerMs) return
+  // A thread that has lost its CPU is slow too. Linux can tell that nothing came from a disk.
+  const before = blocksRead
+  blocksRead = process.platform === 'linux' ? process.resourceUsage().fsRead : before + 1
+  if (blocksRead === before) return
+  readWaits.count += 1
+  readWaits.totalMs += ms
+}
 
 export class ReadableFile implements Disposable {
   readonly #path: string
-  readonly #descriptor: number
+  readonly descriptor: number
 
   constructor(path: string) {
     this.#path = path
-    this.#descriptor = openSync(path, 'r')
+    if (process.platform === 'linux') blocksRead = process.resourceUsage().fsRead
+    this.descriptor = openSync(path, 'r')
   }
 
   get size(): number {
-    return fstatSync(this.#descriptor).size
+    return fstatSync(this.descriptor).size
   }
 
   /**
@@ -39,7 +59,9 @@ export class ReadableFile implements Disposable {
 
   #read(position: number, target: Uint8Array): boolean {
     for (let done = 0; done < target.length; ) {
-      const count = readSync(this.#descriptor, target, done, target.length - done, position + done)
+      const startMs = performance.now()
+      const count = readSync(this.descriptor, target, done, target.length - done, position + done)
+      noteRead(count, performance.now() - startMs)
       if (count === 0) return false
       done += count
     }
@@ -47,7 +69,7 @@ export class ReadableFile implements Disposable {
   }
 
   [Symbol.dispose](): void {
-    closeSync(this.#descriptor)
+    closeSync(this.descriptor)
   }
 }
 

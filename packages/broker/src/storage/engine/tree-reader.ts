@@ -3,7 +3,7 @@
 // docs/internals/design/storage.md#checksums-and-checked-reads.
 
 import { fillFrom } from '@klamm/base'
-import type { EnvironmentOptions } from '@klamm/base/env'
+import type { EnvironmentOptions, ValuePart } from '@klamm/base/env'
 import { uninitialized } from '../uninitialized.ts'
 import { Damage } from './damage.ts'
 import { pageHeader, readMetaPages } from './lmdb-header.ts'
@@ -74,6 +74,16 @@ export class TreeReader {
     if (from + target.length > leaf.valueBytes(slot)) return false
     this.#readOverflow(overflow, from, target)
     return true
+  }
+
+  /** The bytes of a part if its leaf has them, or else their position in the file. */
+  locate({ key, from, length }: ValuePart): Uint8Array | number | undefined {
+    const found = this.#find(key)
+    if (found === undefined || from + length > found.leaf.valueBytes(found.slot)) return undefined
+    const { leaf, slot } = found
+    const overflow = leaf.overflow(slot)
+    if (overflow === undefined) return leaf.inlineValue(slot)?.subarray(from, from + length)
+    return overflow.page * this.#tree.meta.pageBytes + pageHeader.bytes + from
   }
 
   /** Yields the entries in [from, to). */

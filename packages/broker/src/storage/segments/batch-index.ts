@@ -189,6 +189,16 @@ export class BatchIndex {
     return sum
   }
 
+  /** The chunk of the batch that `findPosition` returns. Unlike that, this loads no page. */
+  chunkWith(offset: number): IndexChunk | undefined {
+    return this.#chunks[this.#chunkHolding(offset)]
+  }
+
+  /** Whether reading the row at position `n` would load its page. */
+  isEvicted(n: number): boolean {
+    return this.#chunk(n).isEvicted
+  }
+
   /** The position of the first batch that ends at or after `offset`, or `end` if there is none. */
   findPosition(offset: number): number {
     const at = this.#chunkHolding(offset)

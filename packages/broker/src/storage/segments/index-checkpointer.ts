@@ -16,7 +16,7 @@ import type { PagesListener } from './index-pages.ts'
 import { positionOf } from './index-record.ts'
 import { checkpointRowsOf, hasSpaceFor, type LoadedStore } from './load-store.ts'
 import { lossOf } from './recovery.ts'
-import type { LogSnapshot, SegmentStoreOptions } from './store-api.ts'
+import type { LogSnapshot, ReadAllowance, SegmentStoreOptions } from './store-api.ts'
 
 /**
  * The store normally saves its batch index after a certain number of batches. It also saves the
@@ -42,6 +42,7 @@ const stepPages = 32
 
 export interface IndexCheckpointerOptions extends SegmentStoreOptions {
   readonly queue: CommitQueue
+  readonly allowance: ReadAllowance
   readonly snapshotOf: (logId: string) => LogSnapshot | undefined
 }
 
@@ -195,7 +196,7 @@ export class IndexCheckpointer implements PagesListener {
     this.#isReleasing = false
     if (this.#isClosed) return
     void this.#unlessFailed(() => {
-      pages.releaseDiscarded(stepPages)
+      pages.releaseDiscarded(stepPages, this.#options.allowance)
       // The step above read index pages to find out which segment files held the deleted batches. A
       // restart would repeat those reads unless the index is saved first. A save starts when
       // `#rows` reaches a threshold, so increase `#rows` to bring that save forward.

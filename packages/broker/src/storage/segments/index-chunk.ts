@@ -178,6 +178,12 @@ export class IndexChunk {
     this.#source = source
   }
 
+  /** Undoes `evict`, with the rows of its page. */
+  restore(rows: Float64Array): void {
+    this.#setRows(rows)
+    this.#source = undefined
+  }
+
   /** Adds a row for a new record batch. The disk location is filled in later by `setLocation`. */
   append(header: StoredBatchHeader): void {
     const row = this.#newRow()
@@ -413,9 +419,7 @@ export class IndexChunk {
   }
 
   #load(): void {
-    if (this.#source === undefined) return
-    this.#setRows(this.#source.load(this))
-    this.#source = undefined
+    if (this.#source !== undefined) this.restore(this.#source.load(this))
   }
 
   #rows(from: number): Float64Array {

@@ -14,10 +14,16 @@
 //   chunk   page id       a summary of the page: offsets, size, greatest timestamp and checksum
 
 import { present } from '@klamm/base'
-import { type Environment, type Put, type StorageEngine, StorageError } from '@klamm/base/env'
+import {
+  type Environment,
+  type Put,
+  type StorageEngine,
+  StorageError,
+  type ValuePart,
+} from '@klamm/base/env'
 import { crc32c } from '@klamm/protocol'
 import { seal, unseal } from '../sealed-value.ts'
-import { rowDoubles } from './batch-row.ts'
+import { rowBytes, rowDoubles } from './batch-row.ts'
 import { CorruptIndexError } from './corrupt-index-error.ts'
 import type { Page, SavedChunk } from './index-chunk.ts'
 import type { RecordedState, RecordPosition } from './recorded-state.ts'
@@ -219,6 +225,10 @@ export function pagePut(id: number, rows: Float64Array, puts: Put[]): Page {
   const value = new Uint8Array(rows.buffer)
   puts.push({ key: keyOf('page', id), value })
   return { id, rowCount: rows.length / rowDoubles, crc: crc32c(value) }
+}
+
+export function pagePart({ id, rowCount }: Page): ValuePart {
+  return { key: keyOf('page', id), from: 0, length: rowCount * rowBytes }
 }
 
 export function pageDeletes(id: number): Put[] {

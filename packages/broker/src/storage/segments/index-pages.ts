@@ -8,12 +8,13 @@
 
 import { present } from '@klamm/base'
 import type { Put } from '@klamm/base/env'
+import { crc32c } from '@klamm/protocol'
 import { rowBytes } from './batch-row.ts'
 import { Fifo } from './fifo.ts'
 import { chunkRows, type IndexChunk, type Page, type PageSource } from './index-chunk.ts'
 import { chunkPut, type IndexFile, pageDeletes, pagePut } from './index-file.ts'
 import type { Segments } from './segments.ts'
-import type { StoreSizes } from './store-api.ts'
+import type { ReadAllowance, StoreSizes } from './store-api.ts'
 
 const defaultCacheBytes = 16 * 1024 * 1024
 /** The memory overhead of one cached index page: an ArrayBuffer and three typed array objects. */
@@ -89,6 +90,8 @@ export class IndexPages implements PageSource {
    */
   readonly #discarded = new Fifo<IndexChunk>()
   #freedIds: number[] = []
+  /** A load of their pages may still end. */
+  readonly #freed = new WeakSet<IndexChunk>()
 
   constructor(file: IndexFile, segments: Segments, sizes: StoreSizes) {
     this.#file = file
@@ -121,6 +124,22 @@ export class IndexPages implements PageSource {
     } catch (error) {
       this.listener.onUnreadable(error)
       throw error
+    }
+  }
+
+  /** Takes a page that a thread has read. If that has failed, reads it again to report the cause. */
+  loaded(chunk: IndexChunk, bytes: Uint8Array | undefined): void {
+    const { page } = chunk
+    if (page === undefined || !chunk.isEvicted || this.#freed.has(chunk)) return
+    if (bytes !== undefined && crc32c(bytes) === page.crc) {
+      this.#cache(chunk, page)
+      chunk.restore(new Float64Array(bytes.buffer))
+      return
+    }
+    try {
+      chunk.restore(this.load(chunk))
+    } catch {
+      // The listener has stopped the store.
     }
   }
 
@@ -175,8 +194,8 @@ export class IndexPages implements PageSource {
    * chunk is one page of the index on disk. This method reads the page to find the segment file of
    * each batch, and lowers that file's count of batches in use.
    */
-  releaseDiscarded(maxPages = Number.POSITIVE_INFINITY): void {
-    for (let i = 0; i < maxPages; i++) {
+  releaseDiscarded(maxPages = Number.POSITIVE_INFINITY, allowance?: ReadAllowance): void {
+    for (let i = 0; i < maxPages && (i === 0 || allowance?.mayRead() !== false); i++) {
       const chunk = this.#discarded.shift()
       if (chunk === undefined) return
       this.release(chunk, chunk.first, chunk.end)
@@ -191,6 +210,7 @@ export class IndexPages implements PageSource {
   free(chunk: IndexChunk): void {
     this.#uncache(chunk)
     this.#changed.delete(chunk)
+    this.#freed.add(chunk)
     if (chunk.page !== undefined) this.#freedIds.push(chunk.page.id)
   }
 

@@ -9,6 +9,7 @@
 
 import { assert } from '@klamm/base'
 import { type Durability, type Logger, type StorageEngine, StorageError } from '@klamm/base/env'
+import { BatchLoader } from './batch-loader.ts'
 import { CommitBuilder } from './commit-builder.ts'
 import { CommitQueue } from './commit-queue.ts'
 import { mayHaveDeleted } from './deleted-batches.ts'
@@ -21,7 +22,9 @@ import { isMostlyDead, isWasteful, Reclaimer } from './reclaimer.ts'
 import { lossOf, type Recovered } from './recovery.ts'
 import { type Segment, type Segments, segmentIds, segmentName } from './segments.ts'
 import type {
+  BatchInfo,
   PartitionLog,
+  ReadCounts,
   RewriteProgress,
   SegmentStore,
   SegmentStoreOptions,
@@ -106,6 +109,7 @@ class Store implements SegmentStore {
   readonly #builder: CommitBuilder
   readonly #queue: CommitQueue
   readonly #reclaimer: Reclaimer
+  readonly #loader: BatchLoader
   readonly #logOf: (number: number) => StoredLog | undefined
   readonly #pages: IndexPages
   readonly #checkpointer: IndexCheckpointer
@@ -150,18 +154,26 @@ class Store implements SegmentStore {
       onSegmentFlushed: options.onSegmentFlushed,
       onFailure: error => this.#failed(error, options),
     })
+    const loader = new BatchLoader({
+      ...{ engine, segments, pages, clock: options.clock, readCacheBytes: options.readCacheBytes },
+      endSequence: () => this.endSequence,
+      onFailure: error => this.#queue.fail(error),
+    })
+    this.#loader = loader
     this.#checkpointer = new IndexCheckpointer(loaded, {
       ...options,
       queue: this.#queue,
+      allowance: loader.allowance,
       snapshotOf: id => this.#logs.get(id)?.snapshot,
     })
     const logOf = (number: number) => this.#intactLog(table.get(number)?.id, number)
     this.#logOf = logOf
-    this.#reclaimer = new Reclaimer({ log: options.log, segments, pages, logOf })
+    this.#reclaimer = new Reclaimer({ log: options.log, segments, pages, logOf, loader })
     this.#context = {
       queue: this.#queue,
       segments,
       cache,
+      loader,
       ensureStoreOpen: () => this.#ensureOpen(),
       onSnapshot: (number, batchCount) => this.#checkpointer.snapshotSaved(number, batchCount),
       create: (id, startOffset) => this.#newState(id, startOffset),
@@ -184,6 +196,18 @@ class Store implements SegmentStore {
 
   get endSequence(): number {
     return this.#builder.sequence
+  }
+
+  get storedBytes(): number {
+    return this.#segments.all.reduce((sum, { bytes }) => sum + bytes, 0)
+  }
+
+  get isOnDisk(): boolean {
+    return this.#engine.reads !== undefined && this.#engine.durability !== 'memory'
+  }
+
+  get readCounts(): ReadCounts {
+    return this.#loader.counts
   }
 
   get corruptLogs(): ReadonlyMap<string, Error> {
@@ -245,6 +269,16 @@ class Store implements SegmentStore {
     return this.#reclaiming
   }
 
+  async regroup(
+    id: string,
+    from: number,
+    to: number,
+    isLasting: (batches: readonly BatchInfo[]) => boolean,
+  ): Promise<number> {
+    const log = this.#corrupt.has(id) ? undefined : this.#logs.get(id)
+    return log === undefined ? from : await log.regroup(from, to, isLasting)
+  }
+
   async *rewrite(
     isChosen: (logId: string) => boolean,
     headroomBytes: () => number,
@@ -299,7 +333,12 @@ class Store implements SegmentStore {
     const [segments, pages, logOf] = [this.#segments, this.#pages, this.#logOf]
     if (segments.isDamaged(segment.id)) return true
     if (this.#engine.mayHaveForeignBytes?.(segmentName(segment.id))) return true
-    return yield* mayHaveDeleted(segment, isChosen, { segments, pages, logOf })
+    return yield* mayHaveDeleted(segment, isChosen, {
+      segments,
+      pages,
+      logOf,
+      loader: this.#loader,
+    })
   }
 
   async #empty(
@@ -327,6 +366,7 @@ class Store implements SegmentStore {
   async close(): Promise<void> {
     if (this.#isClosed) return
     this.#isClosed = true
+    this.#loader.close()
     await this.#checkpointer.close()
     await this.#queue.close()
     await this.#segments.close()
@@ -348,6 +388,7 @@ class Store implements SegmentStore {
   }
 
   #failed(error: unknown, { log, onFailure }: SegmentStoreOptions): void {
+    this.#loader.close()
     log.error('the segment store stopped after an error', { error })
     for (const stored of this.#logs.values()) stored.fail(this.#queue.failure ?? closedError())
     onFailure(error)

@@ -92,6 +92,8 @@ export class Segments {
   readonly #released = new Set<Segment>()
   readonly #damaged = new Set<number>()
   readonly #key = new Uint8Array(8)
+  /** The first sequences of the two newest segments, in their order. */
+  #newest: readonly number[] = []
   #dropping: Promise<void> = Promise.resolve()
 
   constructor(engine: StorageEngine, maxBytes: number, log: Logger) {
@@ -124,6 +126,7 @@ export class Segments {
     const live = { liveCount: 0, liveBytes: 0, releasedBy: 0 }
     const segment = { id, firstSequence, bytes: 0, ...live }
     this.#segments.set(id, segment)
+    this.#newest = [...this.#newest, firstSequence].sort((a, b) => a - b).slice(-2)
     return segment
   }
 
@@ -134,6 +137,15 @@ export class Segments {
   forget(segment: Segment): void {
     this.#segments.delete(segment.id)
     this.#released.delete(segment)
+  }
+
+  /** Where the two newest segments begin. */
+  get recentSequence(): number {
+    return this.#newest[0] ?? 0
+  }
+
+  get areAllRecent(): boolean {
+    return this.#segments.size <= this.#newest.length
   }
 
   get all(): Segment[] {

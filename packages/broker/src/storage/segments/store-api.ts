@@ -1,5 +1,6 @@
 // The storage interface for the rest of the broker: one store per broker, one log per replica.
 // Appends and reads are synchronous; durability is reported later, by promises and `onDurable`.
+// A reader first has the batches loaded, so that its read does not wait for the disk.
 
 import type { Clock, Logger, StorageError } from '@klamm/base/env'
 import type { DiskThrottle } from '../disk/disk-throttle.ts'
@@ -53,6 +54,46 @@ export interface ReadResult {
   readonly nextOffset: number
 }
 
+/** What a reader is about to read, as in `PartitionLog.read`. */
+export interface LoadRequest {
+  readonly fromOffset: number
+  readonly maxBytes: number
+  readonly endOffset: number
+  readonly atLeastOne: boolean
+}
+
+/**
+ * How much of what is missing to load: all of it and as much again, the next block, or only what
+ * the page cache has.
+ */
+export type LoadMode = 'ahead' | 'next' | 'recent'
+
+export interface Loaded {
+  /** A read that ends here does not wait for the disk. */
+  readonly endOffset: number
+  /** Set if the request has more, with what that needs: a few turns of the event loop, or the disk. */
+  readonly waitsFor?: 'slices' | 'disk' | undefined
+}
+
+/** Bounds the reads that must be synchronous (invariant STO-12). All logs share one. */
+export interface ReadAllowance {
+  /** Whether the event loop has waited for a read in the last seconds. */
+  readonly isCold: boolean
+  /** If false, go on in a later turn of the event loop. Work that a client awaits stops later. */
+  mayRead(isAwaited?: boolean): boolean
+}
+
+/** Since the store was opened. */
+export interface ReadCounts {
+  /** The reads in other threads, their bytes, and the time from each load's request to its end. */
+  readonly count: number
+  readonly bytes: number
+  readonly waitMs: number
+  /** The reads for which the event loop has waited. */
+  readonly blockingCount: number
+  readonly blockingMs: number
+}
+
 /**
  * The error with which `whenDurable` rejects if the awaited offset is truncated or the log deleted.
  */
@@ -73,6 +114,8 @@ export interface StoreSizes {
   readonly segmentBytes?: number
   /** Size of the cache of recently appended batches, over all logs. 16 MiB by default. */
   readonly cacheBytes?: number
+  /** The memory for batches that are loaded ahead of their readers. 32 MiB by default. */
+  readonly readCacheBytes?: number
   /** Size of the cache of batch index pages, over all logs. 16 MiB by default. */
   readonly indexCacheBytes?: number
   /**
@@ -100,8 +143,10 @@ export interface SegmentStoreOptions extends StoreSizes {
    * - Flushing segment files shortly after a write, if `durability` is 'os'. Without a clock, a
    *   flush happens only on a segment roll, a segment removal, a save of the index, or `close`.
    * - Spreading the work of a large deletion over several event loop iterations.
+   *
+   * Without a clock nothing is loaded in advance, so reads wait for the disk.
    */
-  readonly clock?: Pick<Clock, 'setTimer'>
+  readonly clock?: Pick<Clock, 'setTimer' | 'monotonicMs'>
   /**
    * With a clock and the default `checkpointRows`, the batch index is also saved this long after an
    * eighth of those entries have been written.
@@ -198,6 +243,21 @@ export interface SegmentStore {
    * failed write would lose its data. The caller must call this periodically.
    */
   resume(): void
+  /**
+   * Does one step of storing a log's small batches in [from, to) side by side; see regrouping.ts.
+   * Resolves to the offset at which to go on, which is `from` if nothing is to be done for now.
+   */
+  regroup(
+    id: string,
+    from: number,
+    to: number,
+    isLasting: (batches: readonly BatchInfo[]) => boolean,
+  ): Promise<number>
+  /** The size of the segments' contents, with the batches that are no longer in a log. */
+  readonly storedBytes: number
+  readonly readCounts: ReadCounts
+  /** Whether it lasts on a disk, where the number of reads matters. */
+  readonly isOnDisk: boolean
   /** Bytes appended and not yet durable. The caller uses this for backpressure. */
   readonly queuedBytes: number
   /** Bytes appended since the store was opened, durable or not. */
@@ -265,6 +325,17 @@ export interface PartitionLog {
    * StorageError `corrupt` if the data fails verification, and `io` if the disk read fails.
    */
   read(fromOffset: number, maxBytes: number, upToOffset: number, minOneBatch: boolean): ReadResult
+  /**
+   * Tells how much of a read is in memory, and starts to load the rest. With `waitsFor`, `onLoad`
+   * is called once when it is worth asking again. Damage counts as loaded: `read` reports it.
+   */
+  loaded(request: LoadRequest, mode: LoadMode, onLoad: () => void): Loaded
+  /**
+   * Loads what `read` would return, or its beginning if memory is short. Resolves to the `maxBytes`
+   * for that read. The log may change meanwhile, so check it afterwards.
+   */
+  load(fromOffset: number, maxBytes: number, endOffset: number): Promise<number>
+  readonly allowance: ReadAllowance
   /** Evicts durable batches below `offset` from the cache, as they are unlikely to be read soon. */
   uncache(offset: number): void
   /**

@@ -1,9 +1,11 @@
 // Reads batches from their segment files and verifies them against the batch index.
 
+import { StorageError } from '@klamm/base/env'
 import { crcSeries } from '@klamm/protocol'
 import { uninitialized } from '../uninitialized.ts'
 import type { BatchIndex } from './batch-index.ts'
-import { checkedPart, verifyBatch } from './batch-row.ts'
+import { checkedPart, type ExpectedBatch, verifyBatch } from './batch-row.ts'
+import type { LoadedBlocks } from './loaded-blocks.ts'
 import type { Segments } from './segments.ts'
 
 /**
@@ -18,18 +20,43 @@ export function storedBatches(
   index: BatchIndex,
   rows: readonly number[],
   where: string,
+  blocks?: LoadedBlocks,
 ): Uint8Array[] {
   const chunks: Uint8Array[] = []
   let first = 0
   for (let i = 0; i < rows.length; i++) {
-    const appended = index.appended(rows[i] as number)
-    if (appended === undefined) continue
+    const n = rows[i] as number
+    const appended = index.appended(n)
+    const block = appended === undefined ? blocks?.at(index, index.baseOffset(n)) : undefined
+    if (appended === undefined && block?.bytes === undefined) continue
     if (first < i) chunks.push(fromSegments(segments, index, rows.slice(first, i), where))
-    chunks.push(appended.bytes)
+    if (appended !== undefined) chunks.push(appended.bytes)
+    else if (block !== undefined) {
+      const begin = block.find(index.baseOffset(n))
+      const count = Math.min(block.batches.length - begin, rows.length - i)
+      chunks.push(block.take(begin, begin + count))
+      i += count - 1
+    }
     first = i + 1
   }
   if (first < rows.length) chunks.push(fromSegments(segments, index, rows.slice(first), where))
   return chunks
+}
+
+/** Whether `bytes` are these batches. */
+export function areIntact(bytes: Uint8Array, batches: readonly ExpectedBatch[]): boolean {
+  const series = crcSeries(bytes.length)
+  let at = 0
+  try {
+    for (const batch of batches) {
+      series.add(checkedPart(bytes, at, batch, 'a log'), batch.crc)
+      at += batch.size
+    }
+  } catch (error) {
+    if (error instanceof StorageError) return false
+    throw error
+  }
+  return series.end()
 }
 
 function fromSegments(

@@ -6,15 +6,21 @@ import { assert } from '@klamm/base'
 import { StorageError } from '@klamm/base/env'
 import { batchHeaderBytes, isTransactionalBatch, splitBatches } from '@klamm/protocol'
 import { BatchIndex } from './batch-index.ts'
+import type { BatchLoader } from './batch-loader.ts'
 import { hasOffsetAndCrc } from './batch-row.ts'
 import type { CommitQueue } from './commit-queue.ts'
 import type { LogState, Range } from './log-state.ts'
 import { Appended } from './log-state.ts'
+import { nextGroup } from './regrouping.ts'
 import type { Segments } from './segments.ts'
 import type {
   BatchInfo,
+  Loaded,
+  LoadMode,
+  LoadRequest,
   LogSnapshot,
   PartitionLog,
+  ReadAllowance,
   ReadResult,
   StoredBatch,
   StoredBatchHeader,
@@ -26,6 +32,7 @@ export interface StoredLogContext {
   readonly queue: CommitQueue
   readonly segments: Segments
   readonly cache: TailCache
+  readonly loader: BatchLoader
   /** Throws when the store is closed or has failed. */
   readonly ensureStoreOpen: () => void
   readonly onSnapshot: (logNumber: number, batchCount: number) => void
@@ -134,6 +141,8 @@ export class StoredLog implements PartitionLog {
     let sizeBytes = 0
     let nextOffset = fromOffset
     for (let n = index.findPosition(fromOffset); n < index.end; n = index.next(n)) {
+      // The next row may be on a page that is not loaded.
+      if (nextOffset >= upToOffset || (sizeBytes > 0 && sizeBytes >= maxBytes)) break
       const lastOffset = index.lastOffset(n)
       if (lastOffset >= upToOffset) break
       const size = index.sizeOf(n)
@@ -143,6 +152,19 @@ export class StoredLog implements PartitionLog {
       nextOffset = lastOffset + 1
     }
     return { chunks: this.#batchesAt(rows), sizeBytes, nextOffset }
+  }
+
+  loaded(request: LoadRequest, mode: LoadMode, onLoad: () => void): Loaded {
+    return this.#context.loader.loaded(this.#state.index, request, mode, onLoad)
+  }
+
+  load(fromOffset: number, maxBytes: number, endOffset: number): Promise<number> {
+    const request = { fromOffset, maxBytes, endOffset, atLeastOne: true }
+    return this.#context.loader.load(this.#state.index, request)
+  }
+
+  get allowance(): ReadAllowance {
+    return this.#context.loader.allowance
   }
 
   uncache(offset: number): void {
@@ -168,6 +190,7 @@ export class StoredLog implements PartitionLog {
     )
     const removed = index.fingerprint(n, index.end, true)
     this.#changed = this.#context.queue.change('truncate', state, endOffset, { removed })
+    this.#invalidate(endOffset)
     state.truncate(n, endOffset, this.#context.queue.lastItem)
     return this.#changed
   }
@@ -179,6 +202,7 @@ export class StoredLog implements PartitionLog {
     const state = create(this.id, offset)
     state.onDurable = this.#onDurable
     this.#changed = queue.change('create', state, offset, { replaced: old })
+    this.#invalidate(0)
     old.delete(queue.lastItem)
     this.#state = state
     if (headers.length === 0) return this.#changed
@@ -196,6 +220,7 @@ export class StoredLog implements PartitionLog {
     assert(offset <= state.endOffset, 'the log start offset must not exceed the log end offset')
     const removed = state.index.fingerprint(state.first, state.index.findPosition(offset))
     const retainedHeaders = headersOf(state, remember)
+    this.#invalidate(0, offset)
     this.#changed = this.#context.queue.change('start', state, offset, { removed, retainedHeaders })
     state.startAt(offset, retainedHeaders)
     return this.#changed
@@ -235,6 +260,7 @@ export class StoredLog implements PartitionLog {
     let n = index.findPosition(baseOffset)
     const segmentId = index.segmentId(n)
     for (let bytes = 0; n < index.end && bytes < maxBytes; n = index.next(n)) {
+      if (run.length > 0 && index.isEvicted(n) && !this.allowance.mayRead()) break
       if (index.segmentId(n) !== segmentId || index.sequence(n) < 0) break
       run.push(index.info(n))
       bytes += index.sizeOf(n)
@@ -264,8 +290,46 @@ export class StoredLog implements PartitionLog {
     return undefined
   }
 
-  /** Rewrites these batches to the newest segment. */
-  move(batches: readonly BatchInfo[]): Promise<boolean> {
+  /** See `SegmentStore.regroup`. */
+  async regroup(
+    from: number,
+    to: number,
+    isLasting: (batches: readonly BatchInfo[]) => boolean,
+  ): Promise<number> {
+    await this.#context.loader.loadIndex(this.#state.index, from)
+    this.#context.ensureStoreOpen()
+    const { index, startOffset, durableEndOffset } = this.#state
+    const range = { from: Math.max(from, startOffset), to: Math.min(to, durableEndOffset) }
+    const { batches, nextOffset } = nextGroup(index, range, this.allowance)
+    try {
+      if (batches.length > 0 && isLasting(batches)) await this.move(batches)
+    } catch (error) {
+      // The scrubber finds the damage too, and has the log replaced.
+      if (!(error instanceof StorageError) || error.code !== 'corrupt') throw error
+    }
+    return nextOffset
+  }
+
+  /**
+   * Rewrites these batches to the newest segment, unless they change while they are loaded. If
+   * memory is short, it takes only the first ones.
+   */
+  async move(wanted: readonly BatchInfo[]): Promise<boolean> {
+    let batches = wanted
+    const [first, last] = [batches[0], batches.at(-1)]
+    if (first !== undefined && last !== undefined && this.#context.loader.isOn) {
+      let leftBytes = await this.load(
+        first.baseOffset,
+        Number.POSITIVE_INFINITY,
+        last.lastOffset + 1,
+      )
+      batches = wanted.filter(({ sizeInBytes }, i) => {
+        leftBytes -= sizeInBytes
+        return i === 0 || leftBytes >= 0
+      })
+      this.#context.ensureStoreOpen()
+      if (this.#state.find(batches) === undefined) return false
+    }
     const { index } = this.#state
     const rows = batches.map(({ baseOffset }) => index.findPosition(baseOffset))
     const read = this.#batchesAt(rows).flatMap(splitBatches)
@@ -346,6 +410,7 @@ export class StoredLog implements PartitionLog {
   delete(): Promise<void> {
     const state = this.#state
     const done = this.#context.queue.change('delete', state, state.endOffset)
+    this.#invalidate(0)
     state.delete(this.#context.queue.lastItem)
     return done
   }
@@ -384,13 +449,24 @@ export class StoredLog implements PartitionLog {
     checkWithin(appended, fromOffset, toOffset)
     const { queue } = this.#context
     const done = queue.replace({ state, fromOffset, toOffset, removed, batches: appended })
+    this.#invalidate(fromOffset, toOffset)
     state.replace(range, replacement)
     return done
   }
 
   #batchesAt(rows: readonly number[]): Uint8Array[] {
     const { index, id } = this.#state
-    return storedBatches(this.#context.segments, index, rows, `log ${id}`)
+    return storedBatches(
+      this.#context.segments,
+      index,
+      rows,
+      `log ${id}`,
+      this.#context.loader.blocks,
+    )
+  }
+
+  #invalidate(from: number, to = Number.POSITIVE_INFINITY): void {
+    this.#context.loader.blocks.invalidate(this.#state.index, from, to)
   }
 
   #ensureOpen(): void {

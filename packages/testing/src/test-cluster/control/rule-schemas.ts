@@ -25,6 +25,7 @@ export const ruleFields = {
     .describe('the fraction of requests or packets affected, or of the time that a broker runs'),
   forMs: whole(1).describe('heal the fault after this many ms'),
   error: z.string().describe('the name of a Kafka error, such as NOT_ENOUGH_REPLICAS'),
+  readDelayMs: z.number().min(0).describe('the delay of each read of old records from disk'),
   delayMs: z.number().min(0).describe('the delay of each response, packet or write'),
   loses: z.enum(['request', 'answer']).describe('close the connection, so that this is lost'),
   at: z.enum(['request', 'response']).describe('what is held; by default the request'),

@@ -1,0 +1,127 @@
+// Has the small batches of each log stored side by side, unless they will soon be deleted. See
+// docs/internals/design/storage.md#regrouping-small-batches.
+
+import { type Clock, TaskScope } from '@klamm/base/env'
+import type { Pacer } from '../background/pacer.ts'
+import type { Partition } from '../partition/partition.ts'
+import type { DiskMonitor } from '../storage/disk/disk-monitor.ts'
+import type { BatchInfo, SegmentStore } from '../storage/segments/store-api.ts'
+import { isLasting, lastingMs } from './core/lasting-batches.ts'
+import { retentionTimeMs } from './retention-task.ts'
+
+export interface RegroupOptions {
+  readonly clock: Clock
+  readonly pacer: Pacer
+  /** All online replicas. */
+  readonly partitions: Iterable<Partition>
+  readonly store: SegmentStore
+  readonly disk: Pick<DiskMonitor, 'headroomBytes'>
+  readonly onFailure: (error: unknown) => void
+}
+
+const roundPauseMs = 5_000
+/** The pause for each batch of a group. It limits the work to a few percent of a core. */
+const pauseMsPerBatch = 0.5
+/** One round does this many steps of a log at most, so that a long one delays no other. */
+const maxSteps = 64
+/** A log is looked at again when it has grown by this many offsets. */
+const minNewOffsets = 64
+/** A job store deletes its own log, but a large one lasts, and is what a new replica copies. */
+const minJobStoreBytes = 8 * 1024 * 1024
+
+/** Only in memory. After a start, the index of each log is searched once more. */
+interface Progress {
+  /** Everything before it has been dealt with. */
+  offset: number
+  /** The end of the last search that found nothing more to do. */
+  searchedOffset: number
+  /** The high watermark at the last round, and its time. Consumers have passed it by now. */
+  mark: { readonly offset: number; readonly atMs: number }
+}
+
+export class RegroupTask implements AsyncDisposable {
+  readonly #options: RegroupOptions
+  readonly #scope: TaskScope
+  readonly #progress = new WeakMap<Partition, Progress>()
+
+  private constructor(options: RegroupOptions) {
+    this.#options = options
+    this.#scope = new TaskScope((_task, error) => options.onFailure(error))
+  }
+
+  static start(options: RegroupOptions): RegroupTask {
+    const task = new RegroupTask(options)
+    task.#scope.spawn('regroup', signal => task.#run(signal))
+    return task
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.#scope[Symbol.asyncDispose]()
+  }
+
+  async #run(signal: AbortSignal): Promise<void> {
+    const { clock, partitions } = this.#options
+    for (;;) {
+      await clock.sleep(roundPauseMs, signal)
+      for (const partition of [...partitions]) {
+        const { highWatermark, log, config } = partition
+        const progress = this.#progress.get(partition)
+        const endOffset = config.isCompacted ? log.cleanEndOffset : highWatermark
+        if (endOffset - (progress?.searchedOffset ?? log.logStartOffset) < minNewOffsets) continue
+        if (config.isJobStore && log.sizeBytes < minJobStoreBytes) continue
+        const mark = { offset: highWatermark, atMs: clock.monotonicMs() }
+        if (progress === undefined)
+          this.#progress.set(partition, { offset: 0, searchedOffset: 0, mark })
+        else {
+          await this.#regroup(partition, progress, endOffset, signal)
+          progress.mark = mark
+        }
+      }
+    }
+  }
+
+  async #regroup(
+    partition: Partition,
+    progress: Progress,
+    endOffset: number,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const { clock, pacer, store, disk } = this.#options
+    for (let step = 0; step < maxSteps; step++) {
+      await pacer.turn(signal)
+      // The originals stay until their segment is reclaimed, so the files can double in size.
+      if (disk.headroomBytes <= store.storedBytes) return
+      const to = Math.min(endOffset, progress.mark.offset, this.#lastingEnd(partition))
+      let count = 0
+      const offset = await store.regroup(partition.key, progress.offset, to, batches => {
+        count = this.#isLasting(partition, progress, batches[0] as BatchInfo) ? batches.length : 0
+        return count > 0
+      })
+      if (offset === progress.offset) {
+        progress.searchedOffset = to
+        return
+      }
+      progress.offset = offset
+      if (count > 0) await clock.sleep(Math.ceil(count * pauseMsPerBatch), signal)
+    }
+  }
+
+  /** A job store has no retention to go by, so its batches must have lasted already. */
+  #lastingEnd({ config, log }: Partition): number {
+    const sinceMs = this.#options.clock.wallMs() - lastingMs
+    const young = config.isJobStore ? log.firstBatchAtOrAfterTimestamp(sinceMs) : undefined
+    return young?.baseOffset ?? log.logEndOffset
+  }
+
+  #isLasting(partition: Partition, { mark }: Progress, batch: BatchInfo): boolean {
+    const { clock } = this.#options
+    const { config, log } = partition
+    if (config.isJobStore || !config.isDeleted) return true
+    const bytesFrom = (offset: number): number => log.sizeBytes - log.bytesBefore(offset)
+    return isLasting(batch, config.localRetention ?? config, {
+      wallMs: retentionTimeMs(clock, partition),
+      newerBytes: bytesFrom(batch.baseOffset),
+      bytesPerMs: bytesFrom(mark.offset) / (clock.monotonicMs() - mark.atMs),
+    })
+  }
+}

@@ -1,0 +1,43 @@
+// Entry point of a read thread; see read-threads.ts.
+
+import { getPriority, setPriority } from 'node:os'
+import { loadGlibc } from '@klamm/base/glibc'
+import { onParentMessage, postToParent, uninterrupted } from '@klamm/base/safe-worker'
+import { readParts } from './read-parts.ts'
+import type { ReadTask } from './read-threads.ts'
+import { ReadableFile } from './readable-file.ts'
+
+/** POSIX_FADV_RANDOM */
+const randomAccess = 1
+let advise: ((...values: number[]) => unknown) | undefined
+
+/** What follows a batch in its file mostly belongs to other logs. */
+function turnOffReadAhead({ descriptor }: ReadableFile): void {
+  using _ = uninterrupted()
+  advise ??= loadGlibc()?.func('int posix_fadvise(int, long, long, int)') ?? (() => {})
+  advise(descriptor, 0, 0, randomAccess)
+}
+
+/** Otherwise each task takes the CPU from the event loop that has just sent it. */
+function lowerPriority(): void {
+  try {
+    // Only on Linux does a priority belong to the thread, and not to its process.
+    if (process.platform === 'linux') setPriority(Math.min(19, getPriority() + 5))
+  } catch {
+    // A sandbox may forbid it.
+  }
+}
+
+lowerPriority()
+onParentMessage(({ path, parts }: ReadTask) => {
+  let result: Uint8Array | undefined
+  try {
+    using file = new ReadableFile(path)
+    turnOffReadAhead(file)
+    result = readParts(file, parts)
+  } catch {
+    // The event loop repeats the read, and knows whether the file should have these parts.
+  }
+  postToParent({ result }, result && [result.buffer as ArrayBuffer])
+})
+postToParent(null)
