@@ -1,3 +1,4 @@
+import { temporaryDirectory } from '@klamm/base/fixture'
 import { expect, test } from 'vitest'
 import { testCluster } from '../test-cluster.ts'
 
@@ -5,7 +6,8 @@ test.each([
   ['inline', 'memory'],
   ['worker', 'os'],
 ] as const)('slow reads hold a replay, and no send (%s, %s)', async (mode, durability) => {
-  await using cluster = await testCluster({ mode, durability, zones: 1 })
+  const stored = durability === 'os' && { dataDirectory: temporaryDirectory() }
+  await using cluster = await testCluster({ mode, durability, zones: 1, ...stored })
   const kafka = cluster.client()
   await kafka.admin().createTopics({ topics: [{ topic: 'old' }] })
   const producer = kafka.producer()

@@ -1,6 +1,8 @@
 import { seeds } from '@klamm/base/testing'
+import { Fetch, zeroUuid } from '@klamm/protocol'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { StoredLog } from '../../../packages/broker/src/storage/segments/stored-log.ts'
+import { RawClient } from '../raw/raw-client.ts'
 import { Replays, replayAll } from './replays.ts'
 
 test.each(seeds(1))('replays get their records, and never stall a broker (seed %d)', async seed => {
@@ -32,4 +34,46 @@ test('small batches are regrouped once, if they will last and the disk has room'
   const logs = new Set(moves.mock.contexts.map(log => (log as StoredLog).id))
   expect([...logs]).toEqual([site.replicas('kept')[0]?.key])
   await site.consume('kept', 'reader')
+})
+
+test('a fetch with a live partition also has records of one on disk', async () => {
+  const site = new Replays(2)
+  await site.fill({ old: { 'retention.ms': '500000' }, live: { 'retention.ms': '500000' } })
+  const [old, live] = ['old', 'live'].map(
+    topic => site.replicas(topic).find(each => each.brokerId === 1)!,
+  )
+  const env = site.world.node('raw').start()
+  const address = { host: 'broker-1', port: 9092 }
+  const client = new RawClient({ env, random: env.random, bootstrap: [address] })
+  const unknown = {
+    currentLeaderEpoch: -1,
+    lastFetchedEpoch: -1,
+    logStartOffset: -1,
+    highWatermark: -1,
+  }
+  const topics = [live!, old!].map(({ topicName, highWatermark }, i) => ({
+    topic: topicName,
+    topicId: zeroUuid,
+    partitions: [
+      {
+        partition: 0,
+        fetchOffset: i === 0 ? highWatermark - 1 : 0,
+        partitionMaxBytes: 1e6,
+        ...unknown,
+        replicaDirectoryId: zeroUuid,
+      },
+    ],
+  }))
+  const request = {
+    ...{ clusterId: null, replicaId: -1, replicaState: { replicaId: -1, replicaEpoch: -1 } },
+    ...{ sessionId: 0, sessionEpoch: -1, forgottenTopicsData: [], rackId: '' },
+    isolationLevel: 0,
+    maxBytes: 1e7,
+    maxWaitMs: 0,
+    minBytes: 1,
+    topics,
+  }
+  const response = await site.settle(client.ask(address, to => to.request(Fetch, 11, request)))
+  const sizes = response!.responses.map(({ partitions }) => partitions[0]!.records!.length)
+  expect(sizes.map(size => size > 0)).toEqual([true, true])
 })

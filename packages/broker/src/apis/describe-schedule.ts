@@ -128,7 +128,7 @@ function describeIndex(
     const start = { dueMs: Math.max(from.dueMs, 0), offset: Math.max(from.offset, 0) }
     found = index.list(list, count + 1, undefined, start)
   }
-  const read = readEntries(partition, found.slice(0, count), budget).filter(
+  const read = readEntries(partition, found.slice(0, count), { ...budget, isAtomic: true }).filter(
     each => !each.followsSkippedEntry,
   )
   const next = found[read.length]

@@ -308,7 +308,7 @@ async function listInTurns(
   for (;;) {
     const step = leader.view(() => steps.next())
     if (step.done === true) return step.value
-    await pacer.turn(signal)
+    await (isFiltered(query) ? pacer.turn(signal) : leader.clock.sleep(0, signal))
   }
 }
 

@@ -91,12 +91,31 @@ export class PinnedLog implements LogPin {
     return batch !== undefined && batch.lastOffset < endOffset
   }
 
-  read(offset: number, maxBytes: number, endOffset: number = this.cut.endOffset): Batches {
-    this.check(offset)
-    const found = this.partition.read(offset, maxBytes, endOffset, true)
-    if (found === undefined || found.sizeBytes === 0) throw this.#changed()
-    const { chunks, nextOffset } = found
-    return { chunks, nextOffset, infos: [...this.partition.log.batches(offset, nextOffset)] }
+  async read(
+    offset: number,
+    maxBytes: number,
+    endOffset: number = this.cut.endOffset,
+  ): Promise<Batches> {
+    const { log } = this.partition
+    const all = { chunks: [] as Uint8Array[], infos: [] as BatchInfo[], nextOffset: offset }
+    for (let leftBytes = maxBytes, isDone = false; !isDone; ) {
+      const from = all.nextOffset
+      const bytes = await log.load(from, leftBytes, endOffset)
+      this.check(offset)
+      const found = this.partition.read(
+        from,
+        bytes,
+        endOffset,
+        from === offset || bytes < leftBytes,
+      )
+      if (found === undefined || found.nextOffset === offset) throw this.#changed()
+      all.chunks = all.chunks.concat(found.chunks)
+      for (const info of log.batches(from, found.nextOffset)) all.infos.push(info)
+      all.nextOffset = found.nextOffset
+      isDone = bytes === leftBytes || found.sizeBytes === 0 || found.sizeBytes >= leftBytes
+      leftBytes -= found.sizeBytes
+    }
+    return all
   }
 
   #changed(): RoundFailed {

@@ -131,8 +131,7 @@ async function uploadLog(work: Work, options: UploadOptions): Promise<void> {
   let mustFinish = !isRepaired || task.hasErased === true
   for (let offset = work.from; offset < log.cut.endOffset; ) {
     if (isLate() && !mustFinish) throw new RoundFailed('the upload has not caught up yet')
-    const maxBytes = await log.partition.log.load(offset, extentBytes, log.cut.endOffset)
-    const batches = log.read(offset, maxBytes)
+    const batches = await log.read(offset, extentBytes)
     mustFinish ||= hasHoles(offset, batches.infos)
     if (mustFinish && work.from > firstOffset) {
       offset = firstOffset
@@ -160,8 +159,9 @@ async function repair(work: Work, firstOffset: number, options: UploadOptions): 
     if (from >= to || to > work.from) continue
     const extents: Extent[] = []
     for (let offset = from; offset < to; ) {
-      const maxBytes = await log.partition.log.load(offset, options.extentBytes, to)
-      const batches = log.has(offset, to) ? log.read(offset, maxBytes, to) : undefined
+      const batches = log.has(offset, to)
+        ? await log.read(offset, options.extentBytes, to)
+        : undefined
       if (batches === undefined || hasHoles(offset, batches.infos)) return false
       const extent = addExtent(offset, batches, isFinal, options)
       extents.push(extent)

@@ -124,7 +124,7 @@ interface PartitionRead {
 }
 
 /** One fetch waits for the disk in at most this many partitions. The others follow later. */
-const maxLoadingPartitions = 8
+const maxAwaitedPartitions = 16
 /** A response waits for further slices at most this often, and until it has this size. */
 const slicing = { maxWaits: 16, maxBytes: 8 * 1024 * 1024 }
 /** A load wakes its fetch, so this timeout is only a precaution. */
@@ -144,8 +144,10 @@ export class FetchReader {
   #isReleased = false
   /** Time until a throttled follower may receive data again. */
   #throttleWaitMs = Number.POSITIVE_INFINITY
-  /** How many partitions of the last attempt have further records that are being loaded. */
-  #loading = { slices: 0, disk: 0 }
+  /** How many partitions of the last attempt are being loaded, and how many of those are awaited. */
+  #loading = { slices: 0, disk: 0, awaited: 0 }
+  /** The partitions that had nothing in memory, and whether they have had something since. */
+  #awaited: Map<Partition, boolean> | undefined
   #sliceWaitCount = 0
 
   /**
@@ -201,15 +203,15 @@ export class FetchReader {
   }
 
   /**
-   * Records that are ready never wait for the disk. Without any, a consumer waits even beyond its
-   * `maxWaitMs`, as in Kafka: some take an empty response for the end of the log.
+   * A follower's new records never wait for its old ones. A consumer waits for the disk as in Kafka,
+   * even beyond `maxWaitMs`: what was loaded for it might be gone by its next fetch.
    */
   #waitsForLoads(data: readonly FetchedData[], mayWait: boolean): boolean {
     const { follower, signal } = this.#options
     if (signal.aborted) return false
     const bytes = data.reduce((sum, { sizeInBytes }) => sum + sizeInBytes, 0)
     if (follower !== undefined) return bytes === 0 && mayWait && !this.#isReleased
-    if (bytes === 0) return true
+    if (bytes === 0 || this.#loading.awaited > 0) return true
     if (this.#loading.slices === 0 || bytes >= slicing.maxBytes) return false
     return this.#sliceWaitCount++ < slicing.maxWaits
   }
@@ -297,7 +299,7 @@ export class FetchReader {
     const isShort = availableBytes !== undefined && availableBytes < limits.maxBytes
     const plan = new ReadPlan(isShort ? limitedToAvailableMemory(limits, availableBytes) : limits)
     let mustRespond = false
-    this.#loading = { slices: 0, disk: 0 }
+    this.#loading = { slices: 0, disk: 0, awaited: 0 }
     this.#throttleWaitMs = Number.POSITIVE_INFINITY
     const data = this.#partitionReads.map(reading => {
       const fetched = this.#withStart(this.#read(plan, reading, availableBytes !== undefined))
@@ -337,10 +339,7 @@ export class FetchReader {
     }
     const { fromOffset, maxBytes, atLeastOne } = step
     if (fromOffset < log.logStartOffset) return this.#readRemote(plan, step, located, partition)
-    const mode = this.#loading.disk < maxLoadingPartitions ? 'ahead' : 'recent'
-    const loaded = partition.loaded(step, mode)
-    if (loaded.waitsFor !== undefined) this.#loading[loaded.waitsFor] += 1
-    const endOffset = Math.min(step.endOffset, loaded.endOffset)
+    const endOffset = this.#loadedEnd(partition, step)
     if (endOffset <= fromOffset) return found(located, partition, noChunks, 0)
     const result = partition.read(fromOffset, maxBytes, endOffset, atLeastOne)
     if (result === undefined) return emptyResult(located, 'KAFKA_STORAGE_ERROR')
@@ -350,6 +349,18 @@ export class FetchReader {
     const isCommitted = this.#options.limits.isolation === 'readCommitted'
     const aborted = isCommitted ? partition.log.abortedIn(fromOffset, result.nextOffset) : undefined
     return found(located, partition, chunks, sizeBytes, aborted)
+  }
+
+  #loadedEnd(partition: Partition, step: Extract<ReadStep, { kind: 'read' }>): number {
+    const wasServed = this.#awaited?.get(partition)
+    const mayLoad = wasServed !== undefined || (this.#awaited?.size ?? 0) < maxAwaitedPartitions
+    const { endOffset, waitsFor } = partition.loaded(step, mayLoad ? 'ahead' : 'recent')
+    if (waitsFor !== undefined) this.#loading[waitsFor] += 1
+    if (waitsFor === 'disk' && endOffset <= step.fromOffset && mayLoad && !wasServed) {
+      this.#awaited = (this.#awaited ?? new Map()).set(partition, false)
+      this.#loading.awaited += 1
+    } else if (wasServed === false) this.#awaited?.set(partition, true)
+    return Math.min(step.endOffset, endOffset)
   }
 
   /**

@@ -36,6 +36,8 @@ export interface ReadBudget {
    * estimated uncompressed size divided by the number of records in the batch.
    */
   recordBytes: number
+  /** Set if the read must not end early because it has waited for the disk. */
+  readonly isAtomic?: boolean
 }
 
 export interface ReadEntry {
@@ -86,11 +88,12 @@ export function readEntries(
 ): ReadEntry[] {
   const offsetsByBatch = new Map<number, Set<number>>()
   let batch: BatchInfo | undefined
+  const mayRead = (): boolean => budget.isAtomic === true || partition.log.allowance.mayRead(true)
   const chosen: ListedEntry[] = []
   for (const entry of entries) {
     const { offset } = entry
     if (batch === undefined || offset < batch.baseOffset || offset > batch.lastOffset) {
-      if (chosen.length > 0 && !partition.log.allowance.mayRead(true)) break
+      if (chosen.length > 0 && !mayRead()) break
       batch = batchAt(partition, offset)
     }
     if (batch === undefined) throw mismatchAt(offset)
@@ -106,7 +109,7 @@ export function readEntries(
     budget.recordBytes -= readCostOf(batch) / batch.recordCount
     chosen.push(entry)
   }
-  const { records, skipped } = readRecordsAt(partition, offsetsByBatch.values())
+  const { records, skipped } = readRecordsAt(partition, offsetsByBatch.values(), mayRead)
   const read = chosen.filter(({ offset }) => !skipped.has(offset))
   return read.map((entry, i) => {
     const record = records.get(entry.offset)
@@ -122,15 +125,16 @@ export function readEntries(
  * batches once `maxBatchHeaders` record headers have been decoded. This limit is needed in addition
  * to the limit on bytes, because even a small compressed batch can hold that many headers.
  */
-function readRecordsAt(partition: Partition, offsetsByBatch: Iterable<ReadonlySet<number>>) {
+function readRecordsAt(
+  partition: Partition,
+  offsetsByBatch: Iterable<ReadonlySet<number>>,
+  mayRead: () => boolean,
+) {
   const records = new Map<number, KeyedRecord>()
   const skipped = new Set<number>()
   let headerCount = 0
   for (const offsets of offsetsByBatch) {
-    if (
-      headerCount >= maxBatchHeaders ||
-      (records.size > 0 && !partition.log.allowance.mayRead(true))
-    ) {
+    if (headerCount >= maxBatchHeaders || (records.size > 0 && !mayRead())) {
       for (const offset of offsets) skipped.add(offset)
       continue
     }

@@ -111,6 +111,7 @@ export function checkedRuleOf(kind: Kind, given: unknown): FaultRule {
   const options = checkedOptions(`faults.${kind}()`, given, ruleKeys[kind])
   if (kind === 'answer' && options.delayMs === 0) delete options.delayMs
   const keys = new Set([...(requiredKeys[kind] ?? []), ...(Object.keys(options) as Key[])])
+  if (options.readDelayMs && options.delayMs === 0) keys.delete('delayMs')
   for (const key of keys) checks[key](key, options[key])
   const rule = Object.freeze({ kind, ...options }) as FaultRule
   if (rule.kind === 'answer') checkEffect(rule)

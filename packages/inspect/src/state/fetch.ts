@@ -51,20 +51,27 @@ export function fetcherOf(reader: Reader, isCommitted: boolean): FetchAll {
     const results = await fetchAll(fetches)
     // Where a transaction's marker lies beyond the response, ask again: brokers list the aborted
     // transactions only for a read_committed fetch.
-    const unsure = results
-      .filter(({ value }) => value?.batches.some(isUnknown))
-      .map(({ key }) => key)
-    if (unsure.length === 0) return results
-    const stable = new Map(
-      (await plainFetcherOf(reader, true)(unsure)).map(each => [each.key, each.value]),
-    )
-    return results.map(result => {
-      const committed = stable.get(result.key)
-      if (committed === undefined || result.value === undefined) return result
-      return {
-        key: result.key,
-        value: { ...result.value, batches: resolved(result.value, committed) },
+    const values = new Map(results.map(({ key, value }) => [key, value]))
+    // Such a response can end earlier than the first, so go on while that resolves any batch.
+    for (let hasResolved = true; hasResolved; ) {
+      const unsure = [...values].flatMap(([key, value]) => {
+        const first = value?.batches.find(isUnknown)
+        const offset = Math.max(key.offset, first?.header?.baseOffset ?? 0)
+        return value && first ? [{ ...key, offset, asked: { key, value, first } }] : []
+      })
+      if (unsure.length === 0) break
+      hasResolved = false
+      for (const { key: again, value: committed } of await plainFetcherOf(reader, true)(unsure)) {
+        if (committed === undefined) continue
+        const { key, value, first } = again.asked
+        const batches = resolved(value, committed)
+        values.set(key, { ...value, batches })
+        hasResolved ||= !batches.includes(first)
       }
+    }
+    return results.map(result => {
+      const value = values.get(result.key)
+      return value === undefined ? result : { key: result.key, value }
     })
   }
 }

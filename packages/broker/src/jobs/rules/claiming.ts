@@ -179,6 +179,7 @@ export function takeSkipped(store: Store, { version }: Worker): ClaimedJob[] | u
     unlistAsSkipped(store, job)
     jobs.push(claimedJobOf(store, job))
     length += job.length + claimedOutputLength(job)
+    if (store.disk?.mayRead(true) === false) break
   }
   return jobs.length === 0 ? undefined : jobs
 }

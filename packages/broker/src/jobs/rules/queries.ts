@@ -224,13 +224,16 @@ export function* listInSteps(
   const criteria = { ...query, states: state && [state] }
   const items: JobQueries['list'][1]['items'][number][] = []
   let [position, length] = [query, 0]
+  const numbers = new Set<number>()
   const [total, count] = isFiltered(query) ? [maxRead.jobs, jobsPerTurn.read] : [limit, limit + 1]
   for (let read = count; ; read += count) {
     const page = candidates(store, criteria, position, count)
     let [seen, isPaused] = [0, false]
     for (const [i, { number, cursor }] of page.entries()) {
       const job = query.numbers ? readJob(store, number) : listedJob(store, number)
-      if (job !== undefined && isKept(job, criteria)) {
+      // A job can move within the list between two steps.
+      if (job !== undefined && isKept(job, criteria) && !numbers.has(number)) {
+        numbers.add(number)
         if (isFound(store, job, query))
           items.push({ ...describe(store, job, parts), cursor, number })
         length += costOf(job, parts.length > 0 || search !== undefined)

@@ -13,7 +13,7 @@ import { batchAt, batchesFrom } from '../../log-index/log-batches.ts'
 import type { Partition } from '../../partition/partition.ts'
 import { addProduced, ownLog } from '../rules/arrivals.ts'
 import { kinds } from '../state/keys.ts'
-import { hasTime, type Store } from '../state/store.ts'
+import { hasRoom, type Store } from '../state/store.ts'
 import { digits, end, numberAt } from '../table/core/key-parts.ts'
 import { isOwnBatch } from './job-records.ts'
 import { type ProducedRecord, producedJobOf, unreadableBatch } from './produced-jobs.ts'
@@ -27,7 +27,7 @@ export function takeIn(store: Store, partition: Partition): boolean {
   if (meta.upgrade === 'state') return true
   meta.intakeOffset = Math.max(meta.intakeOffset, logStartOffset)
   for (let count = 0; meta.intakeOffset < logEndOffset; count++) {
-    if (count === batchesPerStep || !hasTime(store)) return false
+    if (count === batchesPerStep || !hasRoom(store)) return false
     const batch = batchAt(partition, meta.intakeOffset)
     let next = batch === undefined ? logEndOffset : batch.lastOffset + 1
     if (batch === undefined || isOwnBatch(batch)) meta.intakeOffset = next
@@ -77,7 +77,7 @@ function endTransaction(
   const { rows } = store
   const prefix = transactionPrefix(producerId)
   for (let row = rows.first(prefix); row !== undefined; row = rows.first(prefix)) {
-    if (!hasTime(store)) return false
+    if (!hasRoom(store)) return false
     const offset = numberAt(row[0])
     rows.delete(row[0])
     const isInLog = offset >= partition.log.logStartOffset
@@ -103,7 +103,7 @@ function addRecords(store: Store, partition: Partition, fromOffset: number): num
     while (cursor.next()) {
       const offset = header.baseOffset + cursor.offsetDelta
       if (offset < fromOffset) continue
-      if (offset > fromOffset && !hasTime(store)) return offset
+      if (offset > fromOffset && !hasRoom(store)) return offset
       const { key, value, timestamp } = cursor
       add({ offset, key, value, timestamp, headers: cursor.headers() })
     }

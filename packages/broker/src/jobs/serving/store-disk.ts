@@ -17,7 +17,8 @@ export function storeDisk(partition: Partition, wake: () => void, onLoad: () => 
       wake()
       return false
     },
-    isLoaded: offset =>
-      log.loaded(loadFrom(partition, offset, 0), 'next', onLoad).waitsFor === undefined,
+    isLoaded: (offset, isNeededNow) =>
+      log.loaded(loadFrom(partition, offset, 0), isNeededNow ? 'next' : 'spare', onLoad)
+        .waitsFor === undefined,
   }
 }

@@ -199,7 +199,8 @@ export class BatchLoader {
     const isRecent = this.#reader.isRecent(index.sequence(first))
     if (!this.#mayStart(isRecent, mode)) return 'refused'
     const wantedBytes = request.maxBytes - (isRecent || mode !== 'ahead' ? cursor.bytes : 0)
-    const maxBytes = Math.min(this.#blockBytes, wantedBytes)
+    // Smaller blocks let the partitions of a large fetch fit in memory together.
+    const maxBytes = Math.min(this.#blockBytes / (this.blocks.hasRoom ? 1 : 4), wantedBytes)
     let { endOffset } = request
     for (const { from } of this.blocks.of(index)) {
       if (from > cursor.offset) endOffset = Math.min(endOffset, from)
@@ -218,6 +219,7 @@ export class BatchLoader {
   }
 
   #mayStart(isRecent: boolean, mode: LoadMode): boolean {
+    if (mode === 'spare' && !this.blocks.hasRoom) return false
     return (isRecent || mode !== 'recent') && this.#reader.queued(isRecent) < maxQueued.all
   }
 

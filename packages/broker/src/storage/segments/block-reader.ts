@@ -11,7 +11,6 @@ import { areIntact } from './stored-batch.ts'
 
 /** What one turn reads from the page cache, which takes about 1 ms. */
 const slice = { bytes: 1024 * 1024, bytesPerRead: 8 * 1024 }
-/** Blocks that nobody asks for stay between this long and twice as long. */
 const expiryMs = 2_000
 
 export interface BlockReaderOptions {

@@ -33,6 +33,8 @@ export class Block {
   /** Whether its last batch has been read. */
   isSpent = false
   isDropped = false
+  /** The calls of `expire` since a reader last asked for it. */
+  age = 0
 
   /** Begins with the batch at position `n`, which is the first that ends at or after `offset`. */
   constructor(index: BatchIndex, n: number, offset: number) {
@@ -86,15 +88,21 @@ export class Block {
   }
 }
 
+/** The ages from which an unread block makes way for loading ahead, and at which it goes. */
+const ages = { stale: 2, max: 30 }
+
 const none: readonly Block[] = []
 
 export class LoadedBlocks {
   readonly #maxBytes: number
-  readonly #byLog = new Map<BatchIndex, { readonly blocks: Block[]; isUsed: boolean }>()
+  readonly #byLog = new Map<BatchIndex, Block[]>()
   /** Those whose load has ended, oldest first. */
   readonly #loaded = new Set<Block>()
   #loadedBytes = 0
   #loadingBytes = 0
+  /** The loaded blocks whose readers seem to have gone. */
+  readonly #stale = new Set<Block>()
+  #staleBytes = 0
 
   constructor(maxBytes: number) {
     this.#maxBytes = maxBytes
@@ -106,23 +114,22 @@ export class LoadedBlocks {
 
   /** Whether loading ahead is unlikely to evict a block before it is read. */
   get hasRoom(): boolean {
-    return this.#loadedBytes + this.#loadingBytes < this.#maxBytes / 2
+    return this.#loadedBytes - this.#staleBytes + this.#loadingBytes < this.#maxBytes / 2
   }
 
   of(index: BatchIndex): readonly Block[] {
-    const log = this.#byLog.get(index)
-    if (log !== undefined) log.isUsed = true
-    return log?.blocks ?? none
+    return this.#byLog.get(index) ?? none
   }
 
   at(index: BatchIndex, offset: number): Block | undefined {
-    return this.of(index).find(({ from, to }) => from <= offset && offset < to)
+    const block = this.of(index).find(({ from, to }) => from <= offset && offset < to)
+    if (block !== undefined) block.age = 0
+    return block
   }
 
   add(block: Block): void {
-    const log = this.#byLog.get(block.index) ?? { blocks: [], isUsed: true }
-    this.#byLog.set(block.index, log)
-    log.blocks.push(block)
+    if (this.#byLog.get(block.index)?.push(block) === undefined)
+      this.#byLog.set(block.index, [block])
     this.#loadingBytes += block.costBytes
   }
 
@@ -144,9 +151,10 @@ export class LoadedBlocks {
     if (block.isDropped) return
     block.isDropped = true
     block.bytes = undefined
-    const blocks = this.#byLog.get(block.index)?.blocks ?? []
+    const blocks = this.#byLog.get(block.index) ?? []
     blocks.splice(blocks.indexOf(block), 1)
     if (blocks.length === 0) this.#byLog.delete(block.index)
+    if (this.#stale.delete(block)) this.#staleBytes -= block.costBytes
     if (this.#loaded.delete(block)) this.#loadedBytes -= block.costBytes
   }
 
@@ -157,11 +165,16 @@ export class LoadedBlocks {
     }
   }
 
-  /** Drops the loaded blocks that were read, and those of logs without a reader since last time. */
+  /** Call every few seconds. Drops the blocks that were read, and in the end those that never are. */
   expire(): void {
     for (const block of this.#loaded) {
-      if (block.isSpent || this.#byLog.get(block.index)?.isUsed === false) this.drop(block)
+      block.age += 1
+      if (block.age < ages.stale) continue
+      if (block.isSpent || block.age >= ages.max) this.drop(block)
+      else if (!this.#stale.has(block)) {
+        this.#stale.add(block)
+        this.#staleBytes += block.costBytes
+      }
     }
-    for (const log of this.#byLog.values()) log.isUsed = false
   }
 }

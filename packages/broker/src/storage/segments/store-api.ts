@@ -63,10 +63,10 @@ export interface LoadRequest {
 }
 
 /**
- * How much of what is missing to load: all of it and as much again, the next block, or only what
- * the page cache has.
+ * How much of what is missing to load: all of it and as much again, the next block, that block if
+ * memory is to spare, or only what the page cache has.
  */
-export type LoadMode = 'ahead' | 'next' | 'recent'
+export type LoadMode = 'ahead' | 'next' | 'spare' | 'recent'
 
 export interface Loaded {
   /** A read that ends here does not wait for the disk. */
