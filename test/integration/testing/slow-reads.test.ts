@@ -16,7 +16,7 @@ test.each([
   await send('b')
   const fault = await cluster.faults.slowDisk({ delayMs: 0, readDelayMs: 600_000 })
   const seen: string[] = []
-  await using consumer = kafka.consumer({ topics: ['old'], fromBeginning: true })
+  await using consumer = kafka.consumer({ groupId: 'g', topics: ['old'], fromBeginning: true })
   void consumer.run({ eachMessage: ({ value }) => void seen.push(`${value}`) })
   await new Promise(resolve => setTimeout(resolve, 500))
   await send('c')

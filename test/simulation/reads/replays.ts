@@ -109,7 +109,7 @@ export class Replays {
   /** The jobs become due together, are listed, and then run. */
   async jobs(): Promise<void> {
     const queue = await this.settle(this.kafka.queue<string>('jobs', { partitions: 1 }))
-    const runAt = new Date(this.world.node('client').wallMs + 8_000)
+    const runAt = Math.floor(this.world.node('client').wallMs + 8_000)
     for (let i = 0; i < count; i++) await this.settle(queue.add('job', textOf(i), { runAt }))
     await this.world.scheduler.runFor(9_000)
     const listed = await this.settle(queue.getJobs({ state: 'waiting', limit: count }))

@@ -2,11 +2,15 @@
 // each other through timers, so they would stand still with faked ones. See
 // docs/internals/design/testing.md#the-clock-of-a-test-cluster.
 
+import { performance } from 'node:perf_hooks'
 import timers from 'node:timers'
 import promises from 'node:timers/promises'
 
 // Fake timers replace the global `performance`, but not this one.
-export { performance } from 'node:perf_hooks'
+export { performance }
+
+/** The monotonic clock, for a thread that is too small to load an `Env`. */
+export const elapsedMs = (): number => performance.now()
 
 export interface Timeout {
   unref(): this

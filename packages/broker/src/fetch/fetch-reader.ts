@@ -144,7 +144,9 @@ export class FetchReader {
   #isReleased = false
   /** Time until a throttled follower may receive data again. */
   #throttleWaitMs = Number.POSITIVE_INFINITY
-  /** How many partitions of the last attempt are being loaded, and how many of those are awaited. */
+  /**
+   * How many partitions of the last attempt are being loaded, and how many of those are awaited.
+   */
   #loading = { slices: 0, disk: 0, awaited: 0 }
   /** The partitions that had nothing in memory, and whether they have had something since. */
   #awaited: Map<Partition, boolean> | undefined
@@ -203,8 +205,8 @@ export class FetchReader {
   }
 
   /**
-   * A follower's new records never wait for its old ones. A consumer waits for the disk as in Kafka,
-   * even beyond `maxWaitMs`: what was loaded for it might be gone by its next fetch.
+   * A follower's new records never wait for its old ones. A consumer waits for the disk as in
+   * Kafka, even beyond `maxWaitMs`: what was loaded for it might be gone by its next fetch.
    */
   #waitsForLoads(data: readonly FetchedData[], mayWait: boolean): boolean {
     const { follower, signal } = this.#options

@@ -141,7 +141,9 @@ export interface StoreOptions {
   readonly disk?: StoreDisk | undefined
 }
 
-/** Keeps the event loop from waiting for the disk. After `false`, the driver makes another change. */
+/**
+ * Keeps the event loop from waiting for the disk. After `false`, the driver makes another change.
+ */
 export interface StoreDisk {
   /** Whether reads have waited lately. If not, data is read without loading it first. */
   readonly isCold: boolean
@@ -231,7 +233,9 @@ export function hasRoom({ rows }: Store): boolean {
   return rows.changedLength < commitLength
 }
 
-/** Like `hasRoom`, for work that may as well go on later. It also stops after waits for the disk. */
+/**
+ * Like `hasRoom`, for work that may as well go on later. It also stops after waits for the disk.
+ */
 export function hasTime(store: Store): boolean {
   return hasRoom(store) && store.disk?.mayRead() !== false
 }

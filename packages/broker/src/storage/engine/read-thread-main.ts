@@ -23,8 +23,9 @@ function lowerPriority(): void {
   try {
     // Only on Linux does a priority belong to the thread, and not to its process.
     if (process.platform === 'linux') setPriority(Math.min(19, getPriority() + 5))
-  } catch {
+  } catch (error) {
     // A sandbox may forbid it.
+    if ((error as NodeJS.ErrnoException).code !== 'ERR_SYSTEM_ERROR') throw error
   }
 }
 
@@ -37,6 +38,7 @@ onParentMessage(({ path, parts }: ReadTask) => {
     result = readParts(file, parts)
   } catch {
     // The event loop repeats the read, and knows whether the file should have these parts.
+    result = undefined
   }
   postToParent({ result }, result && [result.buffer as ArrayBuffer])
 })

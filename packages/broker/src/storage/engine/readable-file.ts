@@ -3,7 +3,7 @@
 
 import { closeSync, fstatSync, openSync, readSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { performance } from 'node:perf_hooks'
+import { elapsedMs } from '@klamm/base/real-time'
 import { Damage } from './damage.ts'
 
 /** The reads of this thread that have waited for the disk. */
@@ -59,9 +59,9 @@ export class ReadableFile implements Disposable {
 
   #read(position: number, target: Uint8Array): boolean {
     for (let done = 0; done < target.length; ) {
-      const startMs = performance.now()
+      const startMs = elapsedMs()
       const count = readSync(this.descriptor, target, done, target.length - done, position + done)
-      noteRead(count, performance.now() - startMs)
+      noteRead(count, elapsedMs() - startMs)
       if (count === 0) return false
       done += count
     }

@@ -161,7 +161,9 @@ export class BatchLoader {
     return last
   }
 
-  /** What the log has at the cursor. Passes batches of the tail cache, and starts a missing block. */
+  /**
+   * What the log has at the cursor. Passes batches of the tail cache, and starts a missing block.
+   */
   #next(index: BatchIndex, request: LoadRequest, cursor: Cursor, mode: LoadMode): Next {
     const { endOffset, maxBytes, atLeastOne } = request
     const fits = (size: number): boolean =>

@@ -7,7 +7,7 @@
 // when batches are removed from an index.
 
 import { present } from '@klamm/base'
-import type { Put } from '@klamm/base/env'
+import { type Put, StorageError } from '@klamm/base/env'
 import { crc32c } from '@klamm/protocol'
 import { rowBytes } from './batch-row.ts'
 import { Fifo } from './fifo.ts'
@@ -127,7 +127,9 @@ export class IndexPages implements PageSource {
     }
   }
 
-  /** Takes a page that a thread has read. If that has failed, reads it again to report the cause. */
+  /**
+   * Takes a page that a thread has read. If that has failed, reads it again to report the cause.
+   */
   loaded(chunk: IndexChunk, bytes: Uint8Array | undefined): void {
     const { page } = chunk
     if (page === undefined || !chunk.isEvicted || this.#freed.has(chunk)) return
@@ -138,8 +140,9 @@ export class IndexPages implements PageSource {
     }
     try {
       chunk.restore(this.load(chunk))
-    } catch {
+    } catch (error) {
       // The listener has stopped the store.
+      if (!(error instanceof StorageError)) throw error
     }
   }
 

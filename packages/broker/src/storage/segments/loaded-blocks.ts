@@ -133,7 +133,9 @@ export class LoadedBlocks {
     this.#loadingBytes += block.costBytes
   }
 
-  /** Ends a block's load. It stays even if it alone exceeds the limit, so that its reader goes on. */
+  /**
+   * Ends a block's load. It stays even if it alone exceeds the limit, so that its reader goes on.
+   */
   finish(block: Block, bytes: Uint8Array | undefined): void {
     this.#loadingBytes -= block.costBytes
     block.waiting = undefined
@@ -165,7 +167,9 @@ export class LoadedBlocks {
     }
   }
 
-  /** Call every few seconds. Drops the blocks that were read, and in the end those that never are. */
+  /**
+   * Call every few seconds. Drops the blocks that were read, and in the end those that never are.
+   */
   expire(): void {
     for (const block of this.#loaded) {
       block.age += 1

@@ -71,7 +71,9 @@ export type LoadMode = 'ahead' | 'next' | 'spare' | 'recent'
 export interface Loaded {
   /** A read that ends here does not wait for the disk. */
   readonly endOffset: number
-  /** Set if the request has more, with what that needs: a few turns of the event loop, or the disk. */
+  /**
+   * Set if the request has more, with what that needs: a few turns of the event loop, or the disk.
+   */
   readonly waitsFor?: 'slices' | 'disk' | undefined
 }
 
