@@ -3,11 +3,11 @@
 // `onPartitionsLost`. The partition's next assignment waits for all of these.
 // See docs/internals/design/coordinators.md#rebalance-hooks.
 
-import { inspect } from 'node:util'
 import { Deadline } from '@klamm/base/env'
 import type { ClientCore } from '../core.ts'
 import { KafkaError } from '../errors.ts'
 import { finishesBefore } from '../network/with-timeout.ts'
+import { formatValue } from '../option-checks.ts'
 import { partitionsOf, partitionsText, toTopicPartitions } from './group/assignors/partitions.ts'
 import type { OwnedPartition } from './owned-partition.ts'
 import type { RebalanceHooks } from './rebalance-hooks.ts'
@@ -160,7 +160,7 @@ export class HookRunner<K, V> {
   }
 
   #threw(call: Call<K, V>, cause: unknown): void {
-    const text = cause instanceof Error ? cause.message : inspect(cause, { depth: 1 })
+    const text = cause instanceof Error ? cause.message : formatValue(cause)
     const error = errorOf(call, text, cause)
     const isFenced = KafkaError.is(cause) && fencingErrors.has(cause.code)
     if (call.abort.signal.aborted || (isFenced && call.name !== 'onPartitionsAssigned')) {
