@@ -356,8 +356,14 @@ export class FetchReader {
   #loadedEnd(partition: Partition, step: Extract<ReadStep, { kind: 'read' }>): number {
     const wasServed = this.#awaited?.get(partition)
     const mayLoad = wasServed !== undefined || (this.#awaited?.size ?? 0) < maxAwaitedPartitions
-    const { endOffset, waitsFor } = partition.loaded(step, mayLoad ? 'ahead' : 'recent')
-    if (waitsFor !== undefined) this.#loading[waitsFor] += 1
+    let loaded = partition.loaded(step, mayLoad ? 'spare' : 'recent')
+    // With little memory, one partition loads. More would evict each other before they are read.
+    const isFirst = this.#awaited === undefined || (step.atLeastOne && this.#loading.disk === 0)
+    if (loaded.waitsFor === 'room' && loaded.endOffset <= step.fromOffset && isFirst) {
+      loaded = partition.loaded(step, 'ahead')
+    }
+    const { endOffset, waitsFor } = loaded
+    if (waitsFor !== undefined) this.#loading[waitsFor === 'slices' ? 'slices' : 'disk'] += 1
     if (waitsFor === 'disk' && endOffset <= step.fromOffset && mayLoad && !wasServed) {
       this.#awaited = (this.#awaited ?? new Map()).set(partition, false)
       this.#loading.awaited += 1

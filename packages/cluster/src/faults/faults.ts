@@ -149,8 +149,9 @@ export class Faults {
 
   /**
    * Makes every write to the disk of one broker or all take `delayMs`, at any durability.
-   * `readDelayMs` delays each read of up to 1 MiB of records that are no longer in the broker's
-   * memory. With it, `delayMs` may be 0.
+   * `readDelayMs` slows replays, and then `delayMs` may be 0. It delays each load of up to 64
+   * batches and 1 MiB, less with a small `memory`. The disk has no page cache meanwhile, so only
+   * consumers that keep up with a partition are spared.
    */
   async slowDisk(
     disk: { readonly delayMs: number; readonly readDelayMs?: number | undefined } & FaultOptions,

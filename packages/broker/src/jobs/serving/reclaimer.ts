@@ -3,6 +3,7 @@
 // No tombstone or compaction is needed: a replica that starts there gets every row that exists.
 
 import { StorageError } from '@klamm/base/env'
+import { loadFrom } from '../../log-index/log-batches.ts'
 import type { PartitionLeader } from '../../partition/core/partition-leader.ts'
 import type { Partition } from '../../partition/partition.ts'
 import { kinds } from '../state/keys.ts'
@@ -136,8 +137,11 @@ export class Reclaimer {
     let parts = Math.max(owedParts, turnParts)
     if (this.#method === undefined || parts > 0) this.#method = this.#nextMethod()
     for (; parts > 0 && this.#method !== undefined; parts--) {
-      if (this.#method === 'clean') this.#cleanPart()
-      else this.#rewritePart()
+      if (this.#method === 'clean') {
+        const loadedOffset = this.#loadedOffset()
+        if (loadedOffset <= this.#cleaner.offset) return
+        this.#cleanPart(loadedOffset)
+      } else this.#rewritePart()
       this.#owedBytes = Math.max(0, this.#owedBytes - partLength)
       this.#scheduleDeletion()
       this.#method = this.#nextMethod()
@@ -168,14 +172,26 @@ export class Reclaimer {
     return this.#pending === undefined ? 'rewrite' : undefined
   }
 
-  #cleanPart(): void {
+  /** How far the cleaner can read without waiting for the disk. A load requests a change. */
+  #loadedOffset(): number {
+    const { partition } = this.#options
+    if (!partition.log.allowance.isCold) return Number.POSITIVE_INFINITY
+    const request = loadFrom(partition, this.#cleaner.offset, 4 * partLength)
+    const { endOffset, waitsFor } = partition.log.loaded(request, 'ahead', this.#onLoad)
+    return waitsFor === undefined ? Number.POSITIVE_INFINITY : endOffset
+  }
+
+  readonly #onLoad = (): void => this.#options.callAt(0)
+
+  #cleanPart(loadedOffset: number): void {
     const { store, partition, commit } = this.#options
     const { meta } = store
     const { log } = partition
     const { sizeBytes } = log
     // The copies of a commit free nothing until it is finished, so that is done in any case.
     const isDue = this.#policy.isDue(this.#usage())
-    this.#cleaner.clean(store, isDue ? this.#keptFrom() : this.#cleaner.offset + 1, partLength)
+    const endOffset = isDue ? this.#keptFrom() : this.#cleaner.offset + 1
+    this.#cleaner.clean(store, Math.min(endOffset, loadedOffset), partLength)
     meta.completeFrom = this.#cleaner.cleanOffset
     commit()
     const copiedBytes = log.sizeBytes - sizeBytes

@@ -50,7 +50,7 @@ export class BatchLoader {
   constructor(options: LoaderOptions) {
     const { engine, clock, readCacheBytes = 32 * mebibyte } = options
     // Each load takes a thread, which a broker with little memory cannot afford.
-    const maxRunning = Math.min(4, Math.max(1, Math.floor(readCacheBytes / (2 * mebibyte))))
+    const maxRunning = Math.min(4, Math.max(1, Math.ceil(readCacheBytes / mebibyte)))
     this.#options = options
     this.#blockBytes = Math.min(blockLimits.bytes, readCacheBytes / 8)
     this.#maxLoadBytes = Math.floor(readCacheBytes / 3)
@@ -79,7 +79,9 @@ export class BatchLoader {
   ): Loaded {
     if (!this.isOn) return everything
     for (const block of this.blocks.of(index)) {
-      if (block.isSpent && block.to <= cursor.offset) this.#reader.leave(block)
+      if (!block.isSpent || block.to > cursor.offset) continue
+      this.blocks.markStale(block)
+      this.#reader.leave(block)
     }
     let isFromDisk = false
     let next = this.#next(index, request, cursor, mode)
@@ -89,16 +91,20 @@ export class BatchLoader {
       next = this.#next(index, request, cursor, mode)
     }
     const endOffset = cursor.offset
-    if (next === 'refused') this.#reader.waiting.add(onLoad)
-    else if (next instanceof Block && next.isRecent) {
+    if (next === 'refused') {
+      this.#reader.waiting.add(onLoad)
+      return { endOffset, waitsFor: 'room' }
+    }
+    if (next instanceof Block && next.isRecent) {
       const last =
         mode === 'next' ? undefined : this.#loadAhead(index, request, { ...cursor }, true)
       const { waiting } = last ?? next
       waiting?.add(onLoad)
       return { endOffset, waitsFor: 'slices' }
-    } else if (next instanceof Block) next.waiting?.add(onLoad)
+    }
+    if (next instanceof Block) next.waiting?.add(onLoad)
     else if (next !== 'full') this.#loadPage(next).add(onLoad)
-    if (mode === 'ahead' && (isFromDisk || next instanceof Block)) {
+    if (loadsAhead(mode) && (isFromDisk || next instanceof Block)) {
       this.#loadAhead(index, { ...request, maxBytes: 2 * request.maxBytes }, { ...cursor }, false)
     }
     return { endOffset, waitsFor: next === 'full' ? undefined : 'disk' }
@@ -200,7 +206,7 @@ export class BatchLoader {
   ): Next {
     const isRecent = this.#reader.isRecent(index.sequence(first))
     if (!this.#mayStart(isRecent, mode)) return 'refused'
-    const wantedBytes = request.maxBytes - (isRecent || mode !== 'ahead' ? cursor.bytes : 0)
+    const wantedBytes = request.maxBytes - (isRecent || !loadsAhead(mode) ? cursor.bytes : 0)
     // Smaller blocks let the partitions of a large fetch fit in memory together.
     const maxBytes = Math.min(this.#blockBytes / (this.blocks.hasRoom ? 1 : 4), wantedBytes)
     let { endOffset } = request
@@ -221,7 +227,7 @@ export class BatchLoader {
   }
 
   #mayStart(isRecent: boolean, mode: LoadMode): boolean {
-    if (mode === 'spare' && !this.blocks.hasRoom) return false
+    if (mode === 'spare' && !isRecent && !this.blocks.hasRoom) return false
     return (isRecent || mode !== 'recent') && this.#reader.queued(isRecent) < maxQueued.all
   }
 
@@ -247,6 +253,10 @@ export class BatchLoader {
     })
     return waiting
   }
+}
+
+function loadsAhead(mode: LoadMode): boolean {
+  return mode === 'ahead' || mode === 'spare'
 }
 
 function pass(cursor: Cursor, block: Block): void {

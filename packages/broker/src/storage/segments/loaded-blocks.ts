@@ -175,10 +175,13 @@ export class LoadedBlocks {
       block.age += 1
       if (block.age < ages.stale) continue
       if (block.isSpent || block.age >= ages.max) this.drop(block)
-      else if (!this.#stale.has(block)) {
-        this.#stale.add(block)
-        this.#staleBytes += block.costBytes
-      }
+      else this.markStale(block)
     }
+  }
+
+  /** Lets loads ahead count on the memory of a loaded block. */
+  markStale(block: Block): void {
+    if (!this.#stale.has(block)) this.#staleBytes += block.costBytes
+    this.#stale.add(block)
   }
 }

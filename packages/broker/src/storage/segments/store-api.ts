@@ -63,8 +63,8 @@ export interface LoadRequest {
 }
 
 /**
- * How much of what is missing to load: all of it and as much again, the next block, that block if
- * memory is to spare, or only what the page cache has.
+ * How much of what is missing to load. `ahead`: all of it, and as much again. `spare`: the same,
+ * but only with memory to spare. `next`: one block. `recent`: only what the page cache has.
  */
 export type LoadMode = 'ahead' | 'next' | 'spare' | 'recent'
 
@@ -72,9 +72,10 @@ export interface Loaded {
   /** A read that ends here does not wait for the disk. */
   readonly endOffset: number
   /**
-   * Set if the request has more, with what that needs: a few turns of the event loop, or the disk.
+   * Set if the request has more, with what that needs: a few turns of the event loop, a load that
+   * has started, or room for one.
    */
-  readonly waitsFor?: 'slices' | 'disk' | undefined
+  readonly waitsFor?: 'slices' | 'disk' | 'room' | undefined
 }
 
 /** Bounds the reads that must be synchronous (invariant STO-12). All logs share one. */
