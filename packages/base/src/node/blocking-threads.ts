@@ -49,6 +49,8 @@ export interface BlockingThreadsOptions {
   readonly entry: URL
   readonly name: string
   readonly threadsPerUser: number
+  /** False while another thread would not help. Default: it always would. */
+  readonly mayGrow?: () => boolean
   readonly times?: Partial<typeof defaultTimes>
 }
 
@@ -159,6 +161,7 @@ export class BlockingThreads<Task> {
   }
 
   get #canGrow(): boolean {
+    if (this.#liveCount > 0 && this.#options.mayGrow?.() === false) return false
     const isFull = this.#liveCount >= this.#options.threadsPerUser * Math.max(this.#userCount, 1)
     return !isFull && performance.now() - this.#startFailure.atMs >= this.#times.retryMs
   }

@@ -4,9 +4,10 @@ import { getPriority, setPriority } from 'node:os'
 import { loadGlibc } from '@klamm/base/glibc'
 import { onParentMessage, postToParent, uninterrupted } from '@klamm/base/safe-worker'
 import { readParts } from './read-parts.ts'
-import type { ReadTask } from './read-threads.ts'
-import { ReadableFile } from './readable-file.ts'
+import type { ReadReply, ReadTask } from './read-threads.ts'
+import { ReadableFile, readWaits } from './readable-file.ts'
 
+const slowReadMs = 0.5
 /** POSIX_FADV_RANDOM */
 const randomAccess = 1
 let advise: ((...values: number[]) => unknown) | undefined
@@ -31,15 +32,21 @@ function lowerPriority(): void {
 
 lowerPriority()
 onParentMessage(({ path, parts }: ReadTask) => {
-  let result: Uint8Array | undefined
+  const before = { ...readWaits }
+  let bytes: Uint8Array | undefined
   try {
     using file = new ReadableFile(path)
     turnOffReadAhead(file)
-    result = readParts(file, parts)
+    bytes = readParts(
+      file,
+      parts.map(([key, from, length]) => ({ key: Buffer.from(key, 'latin1'), from, length })),
+    )
   } catch {
     // The event loop repeats the read, and knows whether the file should have these parts.
-    result = undefined
+    bytes = undefined
   }
-  postToParent({ result }, result && [result.buffer as ArrayBuffer])
+  const [count, ms] = [readWaits.count - before.count, readWaits.totalMs - before.totalMs]
+  const result: ReadReply = { bytes, isSlow: 2 * count >= parts.length && ms >= count * slowReadMs }
+  postToParent({ result }, bytes && [bytes.buffer as ArrayBuffer])
 })
 postToParent(null)

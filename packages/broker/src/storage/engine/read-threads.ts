@@ -8,15 +8,26 @@ import { readWaits } from './readable-file.ts'
 
 export interface ReadTask {
   readonly path: string
-  readonly parts: readonly ValuePart[]
+  /** With the key in Latin-1, because a message with many typed arrays is slow to send. */
+  readonly parts: readonly (readonly [key: string, from: number, length: number])[]
 }
+
+export interface ReadReply {
+  readonly bytes: Uint8Array | undefined
+  /** Whether most reads have waited, and for as long as on a network volume. */
+  readonly isSlow: boolean
+}
+
+/** How many of the last loads were slow, in a row. Starting a thread costs 0.1 s of CPU time. */
+let slowCount = 0
 
 /** The engines of one event loop share them. Four reads at a time saturate a cloud volume. */
 const threads = new BlockingThreads<ReadTask>({
   entry: siblingUrl('read-thread-main', import.meta.url),
   name: 'klamm read',
   threadsPerUser: 4,
-  times: { unusedMs: 10_000 },
+  mayGrow: () => slowCount >= 3,
+  times: { unusedMs: 30_000 },
 })
 
 export class ReadThreads implements DiskReads {
@@ -30,12 +41,16 @@ export class ReadThreads implements DiskReads {
   }
 
   async load(name: string, parts: readonly ValuePart[]): Promise<Uint8Array | undefined> {
-    const task = { path: join(this.#pathOf(name), 'data.mdb'), parts }
+    const task: ReadTask = {
+      path: join(this.#pathOf(name), 'data.mdb'),
+      parts: parts.map(({ key, from, length }) => [String.fromCharCode(...key), from, length]),
+    }
     const read = threads.call(task, () => undefined).catch(() => undefined)
     this.#running.set(read, name)
-    const bytes = await read
+    const reply = (await read) as ReadReply | undefined
     this.#running.delete(read)
-    return bytes as Uint8Array | undefined
+    slowCount = reply?.isSlow ? slowCount + 1 : 0
+    return reply?.bytes
   }
 
   /** The running loads of one environment or of all. Windows cannot move a file during one. */

@@ -84,7 +84,7 @@ export class Block {
     const view = this.bytes.subarray(this.positionOf(first), this.positionOf(end))
     this.isSpent ||= end === this.batches.length
     // A small response must not keep a large block in memory.
-    return 2 * view.length < this.sizeBytes ? view.slice() : view
+    return 4 * view.length < this.sizeBytes ? view.slice() : view
   }
 }
 
